@@ -51,8 +51,8 @@ test('every script that starts Node is guarded', () => {
 });
 
 test('in the lock, Node for Linux needs glibc', () => {
-  // Else npm would put them before the machine's own Node on Alpine, where they do not run. npm
-  // keeps this when it changes the lock.
+  // Else npm would put them before the machine's own Node on Alpine, where they do not run.
+  // `npm update` removes these entries: put them back by hand.
   const { packages } = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8')) as {
     readonly packages: Readonly<Record<string, { readonly libc?: readonly string[] }>>;
   };

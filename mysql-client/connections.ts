@@ -3,7 +3,7 @@ import {
 } from 'mysql2';
 import { Deadline, Semaphore, unlessAborted } from './async.ts';
 import { cutOff } from './cut-off.ts';
-import { type Encryption, encrypted } from './encryption.ts';
+import { type Encryption, driverOptions, encrypted } from './encryption.ts';
 import { DeadlineError } from './errors.ts';
 
 /** Where a member listens. */
@@ -153,7 +153,7 @@ export class Session {
 const connectTo = ({ member, user, password, database, encryption }: Target): Connection =>
   createConnection({
     host: member.host, port: member.port, user, password, ...(database && { database }),
-    ...(encryption && { ssl: encryption }),
+    ...driverOptions(encryption),
     multipleStatements: true, charset: 'utf8mb4', timezone: 'Z',
     dateStrings: true, jsonStrings: true, supportBigNumbers: true,
     flags: ['-LOCAL_FILES', '-FOUND_ROWS'],

@@ -1,8 +1,7 @@
-import tls from 'node:tls';
-import type { SslOptions } from 'mysql2';
+import type { ConnectionOptions, SslOptions } from 'mysql2';
 
 /** How connections are encrypted. One object serves all: the driver keeps TLS sessions for it. */
-export type Encryption = Pick<SslOptions, 'ca' | 'verifyIdentity'>;
+export type Encryption = Pick<SslOptions, 'ca' | 'verifyIdentity' | 'ecdhCurve'>;
 
 /** mysql2: the server does not offer TLS. */
 const NO_TLS = 'HANDSHAKE_NO_SSL_SUPPORT';
@@ -15,11 +14,16 @@ const known = new Set<string>();
  */
 export function encryptionBy(ca: string): Encryption | undefined {
   if (ca === '') return undefined;
-  // MySQL refuses Node's first choice, and asks for the first one here: that would take another
-  // round trip.
-  tls.DEFAULT_ECDH_CURVE = 'P-256:X25519';
-  return { ca, verifyIdentity: true };
+  // MySQL refuses the curve that Node offers first, which would cost another round trip.
+  return { ca, verifyIdentity: true, ecdhCurve: 'P-256:X25519' };
 }
+
+/**
+ * Without TLS, the password is encrypted with a key that the server sends. That hides it from a
+ * listener, but not from somebody who can change packets.
+ */
+export const driverOptions = (encryption: Encryption | undefined): ConnectionOptions =>
+  encryption === undefined ? { allowPublicKeyRetrieval: true } : { ssl: encryption };
 
 /**
  * Connects with TLS. Without it only to a host that says it has none, and has never had any: in

@@ -11,7 +11,7 @@ export async function openSession(
 ): Promise<Connection> {
   const sql = await createConnection({
     host: '127.0.0.1', port, user, password, connectTimeout: 3000, supportBigNumbers: true,
-    dateStrings: true,
+    dateStrings: true, allowPublicKeyRetrieval: true,
   });
   // A member may die while nothing is asked of it. The next statement gets the error.
   sql.on('error', () => undefined);

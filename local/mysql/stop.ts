@@ -29,7 +29,7 @@ export async function askMysqldToEnd(access: SupervisorAccess, pid: number): Pro
 
 async function closeClients(access: SupervisorAccess, signal: AbortSignal): Promise<void> {
   const { host, adminPort: port, password } = access;
-  const login = { host, port, user: USERS.supervisor, password };
+  const login = { host, port, user: USERS.supervisor, password, allowPublicKeyRetrieval: true };
   const connection = await createConnection({ ...login, connectTimeout: CLOSE_CLIENTS_MS });
   connection.on('error', () => undefined);
   signal.addEventListener('abort', () => connection.destroy(), { once: true });

@@ -50,7 +50,8 @@ async function opened(basePort: number, { mysql, redis }: Secrets): Promise<read
       const port = ['operator', 'supervisor'].includes(account)
         ? ports.mysqlAdmin(index) : ports.mysql(index);
       const login = { host: '127.0.0.1', port, user: USERS[account], password: mysql[account] };
-      const connection = await createConnection(login).catch(() => undefined);
+      const connection = await createConnection({ ...login, allowPublicKeyRetrieval: true })
+        .catch(() => undefined);
       connection?.destroy();
       return connection && `${account} on ${port}`;
     }));

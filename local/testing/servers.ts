@@ -128,7 +128,7 @@ export class TestMember {
     const login = {
       user: USERS[account], password: TEST_PASSWORDS[account], connectTimeout: 2000,
     };
-    const to = { host: this.host, port, ...login };
+    const to = { host: this.host, port, ...login, allowPublicKeyRetrieval: true };
     const connection = await createConnection(database === undefined ? to : { ...to, database });
     connection.on('error', () => undefined);
     return connection;

@@ -48,7 +48,8 @@ async function loginsTo(
 ): Promise<readonly Connection[]> {
   const tries = [...Object.values(USERS), 'root'].flatMap((user) =>
     passwordsIn(stolen).map((password) =>
-      createConnection({ ...member, user, password }).catch(() => undefined)));
+      createConnection({ ...member, user, password, allowPublicKeyRetrieval: true })
+        .catch(() => undefined)));
   return (await Promise.all(tries)).filter((login) => login !== undefined);
 }
 

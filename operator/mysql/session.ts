@@ -3,7 +3,7 @@ import type { Connection, QueryError } from 'mysql2';
 import { TLS_FILES } from '../../common/kubernetes.ts';
 import type { Endpoint, MemberAddress } from '../../common/members.ts';
 import { cutOff } from '../../mysql-client/cut-off.ts';
-import { encrypted, hasEncrypted } from '../../mysql-client/encryption.ts';
+import { driverOptions, encrypted, hasEncrypted } from '../../mysql-client/encryption.ts';
 import type { Encryption } from '../../mysql-client/encryption.ts';
 
 /**
@@ -106,7 +106,7 @@ async function attempt(
   const connection = createConnection({
     host: member.host, port, ...login, connectTimeout: deadlineMs, enableKeepAlive: true,
     keepAliveInitialDelay: KEEP_ALIVE_MS, dateStrings: true, supportBigNumbers: true,
-    ...(encryption && { ssl: encryption }),
+    ...driverOptions(encryption),
   });
   const lost = watchLoss(connection);
   await within(

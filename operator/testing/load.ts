@@ -91,7 +91,7 @@ export async function clientOf(
 ): Promise<Connection> {
   const connection = await createConnection({
     host, port, user: USERS.service, password: passwords['service'] ?? '', connectTimeout: 1000,
-    multipleStatements: true,
+    multipleStatements: true, allowPublicKeyRetrieval: true,
   });
   connection.on('error', () => undefined);
   return connection;

@@ -24,7 +24,7 @@ export async function bundle(entry: string, edits: readonly Edit[] = []): Promis
   const { outputFiles: [file] } = await build({
     entryPoints: [entry], absWorkingDir: ROOT, write: false, bundle: true, minify: true,
     format: 'iife', target: 'es2024', logLevel: 'warning', plugins: [changedBy(edits)],
-    alias: { mysql2: IN_BROWSER, 'node:crypto': IN_BROWSER, 'node:tls': IN_BROWSER },
+    alias: { mysql2: IN_BROWSER, 'node:crypto': IN_BROWSER },
   });
   return file?.text ?? '';
 }

@@ -17,7 +17,7 @@ const { host, port, user, password, statements, seconds } = order;
 const connections = await Promise.all(Array.from({ length: order.connections }, () =>
   createConnection({
     host, port, user, password, database: DATABASE, multipleStatements: true, charset: 'utf8mb4',
-    dateStrings: true, supportBigNumbers: true, timezone: 'Z',
+    dateStrings: true, supportBigNumbers: true, timezone: 'Z', allowPublicKeyRetrieval: true,
     flags: ['-LOCAL_FILES', '-FOUND_ROWS'],
   })));
 const [times, startedMs]: [number[], number] = [[], performance.now()];

@@ -8,6 +8,3 @@ export const randomUUID = (): string =>
 export function createConnection(): never {
   throw new Error('A browser cannot connect to MySQL.');
 }
-
-/** Of `node:tls`. */
-export default {};
