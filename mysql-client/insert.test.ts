@@ -27,7 +27,7 @@ function recorded(pace: Partial<BatchPace> = {}): {
   const alone = async (write: string): Promise<string> => (await together([write]))[0] ?? '';
   const onSplit = (error: unknown): number => splits.push(error);
   const batches = new Batches(
-    { alone, together, onSplit }, { size: 3, slowMs: 60_000, ...pace },
+    { alone, together, onSplit }, { size: 3, slowMs: 60_000, gatherMs: 1, ...pace },
   );
   return { batches, sent, splits };
 }
@@ -47,9 +47,43 @@ test('a write goes at once when none is under way; the next ones go together', a
   assert.deepEqual(writesOf(sent), [['a'], ['b', 'c', 'd']]);
   sent[1]?.end();
   await turn();
+  await sleep(10);
   assert.deepEqual(writesOf(sent), [['a'], ['b', 'c', 'd'], ['e']]);
   sent[2]?.end();
   assert.deepEqual(await Promise.all(answers), ['done a', 'done b', 'done c', 'done d', 'done e']);
+});
+
+test('after a shared transaction the next one waits for its callers, briefly', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  t.mock.method(performance, 'now', () => Date.now());
+  const { batches, sent } = recorded({ size: 10, gatherMs: 40 });
+  const add = (...writes: string[]): void => {
+    for (const write of writes) void batches.add(write, forever);
+  };
+  const lastAfter = async (ms: number): Promise<string | undefined> => {
+    t.mock.timers.tick(ms);
+    await turn();
+    return sent.at(-1)?.writes.join('');
+  };
+  const commitIn = async (ms: number): Promise<void> => {
+    t.mock.timers.tick(ms);
+    sent.at(-1)?.end();
+    await turn();
+  };
+  add('a', 'b', 'c');
+  await commitIn(5);
+  add('d');
+  await commitIn(5);
+  add('e');
+  assert.equal(await lastAfter(0), 'bc');
+  add('f');
+  assert.equal(await lastAfter(0), 'def', 'both callers are back');
+  await commitIn(5);
+  add('g', 'h');
+  assert.deepEqual([await lastAfter(9), await lastAfter(1)], ['def', 'gh'], 'twice the commit');
+  await commitIn(100);
+  add('i');
+  assert.deepEqual([await lastAfter(39), await lastAfter(1)], ['gh', 'i'], 'the limit');
 });
 
 test('a batch that is slow keeps nobody waiting', async () => {

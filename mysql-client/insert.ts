@@ -6,8 +6,7 @@ import {
 import type { Attempt, Write, Writer } from './retry.ts';
 import type { Primary } from './topology.ts';
 
-/** Rows in one transaction at most; milliseconds after which a hanging one is not waited for. */
-const PACE = { size: 64, slowMs: 200 };
+const PACE: BatchPace = { size: 64, slowMs: 200, gatherMs: 40 };
 
 const ER_DUP_ENTRY = 1062;
 
@@ -147,6 +146,8 @@ export interface BatchPace {
   readonly size: number;
   /** Milliseconds after which the next batch no longer waits for this one: it may hang. */
   readonly slowMs: number;
+  /** Milliseconds that a batch waits for more writes at most. */
+  readonly gatherMs: number;
 }
 
 /** How writes are carried out. */
@@ -174,6 +175,8 @@ export class Batches<W, A> {
   readonly #pace: BatchPace;
   #isBusy = false;
   #queue: Waiting<W, A>[] = [];
+  /** Tells {@link #gather} of each new write. */
+  #onAdd: (() => void) | undefined;
 
   constructor(sender: Sender<W, A>, pace: BatchPace) {
     this.#sender = sender;
@@ -189,6 +192,7 @@ export class Batches<W, A> {
   add(write: W, signal: AbortSignal): Promise<A> {
     const answer = Promise.withResolvers<A>();
     this.#queue.push({ write, signal, answer });
+    this.#onAdd?.();
     void this.#next();
     return unlessAborted(answer.promise, signal);
   }
@@ -199,16 +203,30 @@ export class Batches<W, A> {
     const batch = this.#queue.splice(0, this.#pace.size);
     if (batch.length === 0) return;
     this.#isBusy = true;
-    const slow = Promise.withResolvers<void>();
-    const timer = setTimeout(slow.resolve, this.#pace.slowMs);
-    await Promise.race([this.#send(batch), slow.promise]);
-    clearTimeout(timer);
+    const sentAt = performance.now();
+    const isDone = await atMost(this.#pace.slowMs, this.#send(batch));
+    if (isDone && batch.length > 1) await this.#gather(batch.length, performance.now() - sentAt);
     this.#isBusy = false;
     void this.#next();
   }
 
-  /** Never rejects: each write gets its own answer. */
-  async #send(batch: readonly Waiting<W, A>[]): Promise<void> {
+  /**
+   * Callers that were just answered often write again at once. Waiting for them makes one large
+   * transaction instead of two small ones. The wait is short where commits are quick.
+   */
+  async #gather(answered: number, commitMs: number): Promise<void> {
+    const { size, gatherMs } = this.#pace;
+    const expected = Math.min(size, this.#queue.length + answered);
+    const all = Promise.withResolvers<void>();
+    this.#onAdd = () => {
+      if (this.#queue.length >= expected) all.resolve();
+    };
+    this.#onAdd();
+    await atMost(Math.min(gatherMs, 2 * commitMs), all.promise);
+  }
+
+  /** Never rejects: each write gets its own answer. @returns whether the batch was committed */
+  async #send(batch: readonly Waiting<W, A>[]): Promise<boolean> {
     const [first, second] = batch;
     try {
       const answers =
@@ -216,12 +234,14 @@ export class Batches<W, A> {
           ? [await this.#sender.alone(first.write, first.signal)]
           : await this.#sender.together(batch.map(({ write }) => write));
       for (const [index, { answer }] of batch.entries()) answer.resolve(answers[index] as A);
+      return true;
     } catch (error) {
       // The queue would only go to the same member.
       const isLost = ['leaving', 'superseded'].includes(classify(error));
       const failed = isLost ? [...batch, ...this.#queue.splice(0)] : batch;
       if (isLost || second === undefined) for (const { answer } of failed) answer.reject(error);
       else this.#split(batch, error);
+      return false;
     }
   }
 
@@ -230,4 +250,13 @@ export class Batches<W, A> {
     for (const { write, signal, answer } of batch)
       if (!signal.aborted) answer.resolve(this.#sender.alone(write, signal));
   }
+}
+
+/** The promise's result, or undefined after so many milliseconds. */
+async function atMost<T>(ms: number, promise: Promise<T>): Promise<T | undefined> {
+  const over = Promise.withResolvers<undefined>();
+  const timer = setTimeout(over.resolve, ms, undefined);
+  const result = await Promise.race([promise, over.promise]);
+  clearTimeout(timer);
+  return result;
 }
