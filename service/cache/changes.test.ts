@@ -52,3 +52,17 @@ test('of very many changes the oldest are forgotten, with the pages before them'
   assert.equal(changes.isUpToDate(pageOf(1, at(11))), false);
   assert.equal(changes.isUpToDate(pageOf(1, at(60_000))), true);
 });
+
+test('a page that is read often outlives forgotten changes, but not a new beginning', () => {
+  const changes = new Changes();
+  changes.restart(at(10));
+  const [often, once] = [pageOf(1, at(10)), pageOf(11, at(10))];
+  assert.equal(changes.isUpToDate(once), true);
+  for (let n = 11; n <= 100_000; n += 1) {
+    changes.learn([change(n)], at(n));
+    if (n % 10_000 === 0) assert.equal(changes.isUpToDate(often), true);
+  }
+  assert.equal(changes.isUpToDate(once), false);
+  changes.restart(at(100_001));
+  assert.equal(changes.isUpToDate(often), false);
+});

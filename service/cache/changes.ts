@@ -54,9 +54,8 @@ const isWithin = (id: number, order: number | undefined, { first, last }: Range)
  * only moves from one place before the page to another does not.
  */
 function shifts({ id, from, to }: Change, { first, last }: Range): boolean {
-  const orders = [from, to].filter((order) => order !== undefined);
-  if (compare(Math.min(...orders), id, last) > 0) return false;
-  return orders.length === 1 || compare(Math.max(...orders), id, first) >= 0;
+  if (compare(Math.min(from ?? Infinity, to ?? Infinity), id, last) > 0) return false;
+  return from === undefined || to === undefined || compare(Math.max(from, to), id, first) >= 0;
 }
 
 /** What a page rests on. It says whether the page is up to date. */
@@ -72,7 +71,7 @@ interface Learned {
   readonly by: Position;
 }
 
-/** The most changes that are remembered. A page older than the oldest of them is made anew. */
+/** The most changes that are remembered. A page that nobody has read for longer is made anew. */
 const MOST = 50_000;
 
 /** The changes that this process has learned of. They say whether a page is out of date. */
@@ -80,14 +79,14 @@ export class Changes {
   #learned: Learned[] = [];
   /** How many were learned before the first of {@link #learned}. */
   #forgotten = 0;
-  /** Pages before it are out of date: not every change since them is known. */
+  /** Changes up to this position are not known, or were forgotten. */
   #floor: Position = LOWEST;
   /** With how many changes, of all ever learned, a page was compared. */
-  readonly #compared = new WeakMap<Basis, number>();
+  #compared = new WeakMap<Basis, number>();
 
   /** Begins anew: changes up to this position are not known. */
   restart(floor: Position): void {
-    this.#forgotten += this.#learned.length;
+    this.#compared = new WeakMap();
     this.#learned = [];
     this.#floor = floor;
   }
@@ -105,14 +104,14 @@ export class Changes {
 
   /** False when a change since then may have altered what the page shows. */
   isUpToDate(page: Basis): boolean {
-    const isSo = this.#isUntouched(page, this.#compared.get(page) ?? 0);
+    const isSo = this.#isUntouched(page, this.#compared.get(page) ?? -1);
     if (isSo) this.#compared.set(page, this.#forgotten + this.#learned.length);
     return isSo;
   }
 
   #isUntouched({ position, extent }: Basis, compared: number): boolean {
-    const isOfEpoch = position.serverUuid === this.#floor.serverUuid;
-    if (!isOfEpoch || comparePositions(position, this.#floor) < 0) return false;
+    // A page that was compared with the forgotten changes in time needs them no more.
+    if (compared < this.#forgotten && this.#isBeforeFloor(position)) return false;
     const first = Math.max(0, compared - this.#forgotten);
     for (let index = this.#learned.length - 1; index >= first; index -= 1) {
       const { change, by } = this.#learned[index] as Learned;
@@ -121,5 +120,10 @@ export class Changes {
       if (affects(change, extent)) return false;
     }
     return true;
+  }
+
+  #isBeforeFloor(position: Position): boolean {
+    const floor = this.#floor;
+    return position.serverUuid !== floor.serverUuid || comparePositions(position, floor) < 0;
   }
 }
