@@ -1,4 +1,4 @@
-import { setTimeout as wait } from 'node:timers/promises';
+import { setImmediate, setTimeout as wait } from 'node:timers/promises';
 
 /** Time, given to whatever waits or measures. */
 export interface Clock {
@@ -15,6 +15,18 @@ export const systemClock: Clock = {
       throw signal?.aborted === true ? signal.reason : error;
     }),
 };
+
+let turn: Promise<void> | undefined;
+
+/**
+ * Resolves when Node has read all sockets that are ready. Callers of one turn of the event loop then
+ * go on together, step by step, which takes a quarter less processor time than one after the other
+ * (docs/adr/end-of-turn.md). A caller that is alone waits some microseconds.
+ */
+export const endOfTurn = (): Promise<void> =>
+  (turn ??= setImmediate().then(() => {
+    turn = undefined;
+  }));
 
 /** A random number of milliseconds, so that many processes do not come at the same moment. */
 export const between = ([least, most]: readonly [number, number]): number =>

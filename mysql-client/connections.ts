@@ -1,7 +1,7 @@
 import {
   type Connection, type FieldPacket, type QueryError, type RowDataPacket, createConnection,
 } from 'mysql2';
-import { Deadline, Semaphore, unlessAborted } from './async.ts';
+import { Deadline, Semaphore, endOfTurn, unlessAborted } from './async.ts';
 import { cutOff } from './cut-off.ts';
 import { type Encryption, driverOptions, encrypted } from './encryption.ts';
 import { DeadlineError } from './errors.ts';
@@ -119,14 +119,16 @@ export class Session {
    * After {@link destroy} the promise never settles: wait for it with {@link unlessAborted}.
    * @throws the driver's error. Statements before the one that failed have been executed
    */
-  send(sql: string, values: readonly unknown[] = []): Promise<Results> {
-    return new Promise((resolve, reject) => {
+  async send(sql: string, values: readonly unknown[] = []): Promise<Results> {
+    const results = await new Promise<Results>((resolve, reject) => {
       const done = (error: QueryError | null, result: unknown, fields: unknown): void => {
         if (error === null) resolve(readResults(result, fields));
         else reject(error);
       };
       this.#connection.query({ sql, values: [...values] }, done);
     });
+    await endOfTurn();
+    return results;
   }
 
   /**
@@ -203,6 +205,8 @@ export interface MemberPool {
    * @throws the driver's error (`errno`, `code`), DeadlineError, or the signal's reason
    */
   run(sql: string, values: readonly unknown[], options: RunOptions): Promise<Results>;
+  /** The same for work that must know which connection it has. */
+  lend<T>(options: RunOptions, work: (session: Pick<Session, 'send'>) => Promise<T>): Promise<T>;
 }
 
 export interface PoolOptions {
@@ -230,11 +234,15 @@ export class Pool implements MemberPool {
     return this.#target.member;
   }
 
-  async run(
-    sql: string, values: readonly unknown[], { deadlineMs, signal }: RunOptions,
-  ): Promise<Results> {
+  run(sql: string, values: readonly unknown[], options: RunOptions): Promise<Results> {
+    return this.lend(options, (session) => session.send(sql, values));
+  }
+
+  async lend<T>(
+    { deadlineMs, signal }: RunOptions, work: (session: Session) => Promise<T>,
+  ): Promise<T> {
     using deadline = statementDeadline(this.member, deadlineMs, signal);
-    return await this.use(deadline.signal, (session) => session.send(sql, values));
+    return await this.use(deadline.signal, work);
   }
 
   /**

@@ -1,4 +1,4 @@
-export { type Clock, Deadline, Semaphore, systemClock, unlessAborted } from './async.ts';
+export { type Clock, Deadline, Semaphore, endOfTurn, systemClock, unlessAborted } from './async.ts';
 export {
   type Changed, Client, type ClientOptions, type ReadOptions, type WriteOptions, connect,
 } from './client.ts';

@@ -44,18 +44,19 @@ export class Reader {
    * Finds rows that show every write up to a position. One of the replicas is asked, each in its
    * turn; then the primary, if the replica fails, is slow or lacks the position. While there is no
    * primary, one of those that followed the last one is asked.
+   * @param latest a later position that the caller hopes for, but does not wait for
    * @throws Unavailable when no member has them in time; the driver's error for wrong SQL
    */
-  upTo(position: Position, question: Question): Promise<Found> {
+  upTo(position: Position, question: Question, latest = position): Promise<Found> {
     const primary = this.#topology.primary()?.pool;
     const others = primary ? this.#topology.replicas() : this.#topology.lastResort();
     this.#turn += 1;
     const other = others[this.#turn % others.length];
     const members = [other, primary].filter((member) => member !== undefined);
-    const attempts = members.map((member) => async () => ({
-      ...(await ask(member, question, { position, isNeeded: true })),
-      source: member === primary ? ('primary' as const) : ('replica' as const),
-    }));
+    const attempts = members.map((member) => () => {
+      const source = member === primary ? 'primary' : 'replica';
+      return ask(member, question, { position, latest, isNeeded: true, source });
+    });
     return this.#firstOf(attempts, HEAD_START_MS);
   }
 
@@ -68,9 +69,8 @@ export class Reader {
     const primary = this.#topology.primary()?.pool;
     const members = [...this.#topology.lastResort(), ...(primary ? [primary] : [])];
     const attempts = [true, false].flatMap((isNeeded) =>
-      members.map((member) => async () => ({
-        ...(await ask(member, question, { position, isNeeded })), source: 'replica' as const,
-      })),
+      members.map((member) => () =>
+        ask(member, question, { position, latest: position, isNeeded, source: 'replica' })),
     );
     return this.#firstOf(attempts, SHORT_HEAD_START_MS);
   }
@@ -83,8 +83,8 @@ export class Reader {
     for (const attempt of attempts) {
       const found = attempt();
       begun.push(found);
-      const hasRows = found.then(() => true).catch(() => false);
-      if ((await Promise.race([hasRows, this.#clock.sleep(headStartMs)])) === true) break;
+      const early = await Promise.race([found, this.#clock.sleep(headStartMs)]).catch(() => null);
+      if (early) return early;
     }
     return Promise.any(begun).catch((cause: AggregateError) => {
       cause.errors.forEach(this.#warnOfMissing);
@@ -94,24 +94,42 @@ export class Reader {
   }
 }
 
-interface AsOf {
-  readonly position: Position;
-  /** Whether a member that lacks the position is an error. */
+interface AsOf extends Omit<Found, 'rows'> {
+  /** A member that is known to have this position is not asked for its own. */
+  readonly latest: Position;
+  /** Whether a member that lacks `position` is an error. */
   readonly isNeeded: boolean;
 }
 
+const POSITION = `SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ${CATCH_UP_S}) AS isLate,
+  @@global.gtid_executed AS executed`;
+
+/**
+ * The last position that each connection has reported. It holds for the connection, not for the
+ * member: a member may come back with less data, but no connection survives that.
+ */
+const reported = new WeakMap<object, Position>();
+
 /** The member's position is read before the rows, so that these never lack anything before it. */
 async function ask(
-  pool: MemberPool, { sql, values, signal }: Question, { position, isNeeded }: AsOf,
-): Promise<Omit<Found, 'source'>> {
-  const packet = `SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ${CATCH_UP_S}) AS isLate,
-    @@global.gtid_executed AS executed; ${sql}`;
-  const { sets } = await pool.run(packet, [gtidOf(position), ...values], {
-    deadlineMs: READ_MS, ...(signal && { signal }),
+  pool: MemberPool, { sql, values, signal }: Question, { position, latest, isNeeded, source }: AsOf,
+): Promise<Found> {
+  const { epoch, serverUuid } = position;
+  const limits = { deadlineMs: READ_MS, ...(signal && { signal }) };
+  const found = await pool.lend(limits, async (session) => {
+    const known = reported.get(session);
+    if (known?.epoch === epoch && known.n >= latest.n) {
+      const { sets } = await session.send(sql, values);
+      return { rows: sets.at(-1) ?? [], position: known, source };
+    }
+    const { sets } = await session.send(`${POSITION}; ${sql}`, [gtidOf(position), ...values]);
+    const { isLate, executed } = sets[0]?.[0] ?? {};
+    const n = Math.max(position.n, highestNumber(String(executed), serverUuid));
+    if (Number(isLate) === 0) reported.set(session, { epoch, serverUuid, n });
+    else if (isNeeded) return undefined;
+    return { rows: sets.at(-1) ?? [], position: { epoch, serverUuid, n }, source };
   });
-  const { isLate, executed } = sets[0]?.[0] ?? {};
-  if (isNeeded && Number(isLate) !== 0)
-    throw new Error(`${pool.member.name} does not have ${gtidOf(position)} yet`);
-  const n = Math.max(position.n, highestNumber(String(executed), position.serverUuid));
-  return { rows: sets.at(-1) ?? [], position: { ...position, n } };
+  // Thrown out here: an error inside would close a good connection.
+  if (!found) throw new Error(`${pool.member.name} does not have ${gtidOf(position)} yet`);
+  return found;
 }

@@ -1,4 +1,4 @@
-import { type Pool, type Row, statementDeadline } from './connections.ts';
+import type { Pool, Row } from './connections.ts';
 import type { DriverError } from './errors.ts';
 
 /** What a member says of itself. */
@@ -53,8 +53,7 @@ const MISSING = new Set([1044, 1049, 1142, 1146]);
  */
 export async function askStatus(probe: Pool, deadlineMs: number): Promise<Status | undefined> {
   for (const epochTable of EPOCH_TABLES) {
-    using deadline = statementDeadline(probe.member, deadlineMs);
-    const row = await probe.use(deadline.signal, (session) =>
+    const row = await probe.lend({ deadlineMs }, (session) =>
       session.ask(statusQuery(epochTable)).catch((error: unknown) => {
         if (!MISSING.has((error as DriverError).errno ?? 0)) throw error;
         return undefined;

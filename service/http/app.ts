@@ -2,7 +2,7 @@ import type { RequestListener } from 'node:http';
 import { Router } from '@koa/router';
 import Koa, { type Middleware } from 'koa';
 import type { Logger } from 'pino';
-import { type Client, Semaphore } from '../../mysql-client/index.ts';
+import { type Client, Semaphore, endOfTurn } from '../../mysql-client/index.ts';
 import type { MustShow } from '../cache/feed.ts';
 import type { PageCache, PageRead } from '../cache/pages.ts';
 import type { ServiceMetrics } from '../metrics.ts';
@@ -78,6 +78,7 @@ export function createApp(parts: AppParts): RequestListener {
   app.silent = true;
   app.use(logged(parts));
   app.use(withErrors(log));
+  app.use(together);
   const cookie = new SeenCookie(secret);
   app.use(forReads(responseCache({ cache, cookie, memorySize })));
   app.use(forReads(inTurn(new Semaphore(READS_AT_ONCE))));
@@ -128,6 +129,18 @@ const withErrors =
     }
   };
 
+/** Requests that arrive together take each step together, which is faster. */
+const together: Middleware = async (ctx, next) => {
+  await endOfTurn();
+  await unlessGone(ctx, next);
+};
+
+/** A client that has left while it waited gets no answer; the status is for the metrics. */
+const unlessGone: Middleware = async (ctx, next) => {
+  if (ctx.writable) await next();
+  else ctx.status = 408;
+};
+
 /** A step for reads of the API only: writes and health checks skip it. */
 const forReads =
   (step: Middleware): Middleware =>
@@ -140,9 +153,7 @@ const inTurn =
   async (ctx, next) => {
     await places.acquire();
     try {
-      // A client that has left while it waited gets no answer; the status is for the metrics.
-      if (ctx.writable) await next();
-      else ctx.status = 408;
+      await unlessGone(ctx, next);
     } finally {
       places.release();
     }

@@ -1,7 +1,5 @@
 import { TABLES } from '../../../common/names.ts';
-import type {
-  MemberPool, Position, Results, Row, RunOptions,
-} from '../../../mysql-client/index.ts';
+import type { MemberPool, Position, Results, Row, RunOptions } from '../../../mysql-client/index.ts';
 import type { Change } from '../changes.ts';
 import { gtidOf } from '../../../mysql-client/position.ts';
 import { type Rows, applied, someChange } from './properties.ts';
@@ -54,6 +52,7 @@ interface FeedRow {
 }
 
 export const REPLICAS = 2;
+const READ_LIMIT = { deadlineMs: 2000 };
 const serverUuidOf = (epoch: number): string => `server-of-${epoch}`;
 const never = (): Promise<never> => new Promise(() => undefined);
 
@@ -147,6 +146,7 @@ export class MysqlModel {
     ): Promise<Results> => {
       const act = async (): Promise<Results> => {
         if (isCut()) return never();
+        if (sql === 'SELECT page') return sets([[{ state: this.history[length() - 1] }]]);
         if (sql.startsWith('SELECT WAIT_FOR'))
           return sets(await this.#page(String(values[0]), length));
         if (sql.startsWith('SELECT @@server_uuid'))
@@ -157,7 +157,9 @@ export class MysqlModel {
       };
       return call(this.#time, { owner: process, act, timeoutMs: deadlineMs });
     };
-    return { member: { name, host: name, port: 1 }, run };
+    const send = (sql: string, values: readonly unknown[] = []) => run(sql, values, READ_LIMIT);
+    const session = { send };
+    return { member: { name, host: name, port: 1 }, run, lend: (_, work) => work(session) };
   }
 
   /** Others commit between the statements of one packet. */

@@ -89,7 +89,7 @@ export function pageOf(key: string, rows: Rows): { readonly shows: string; reado
 
 /** Makes a page of a model's state, which is all that its `select` gives. */
 export const fillOf = (key: string): Fill => async (select) => {
-  const [row = {}] = await select('', []);
+  const [row = {}] = await select('SELECT page', []);
   const { index, rows } = row['state'] as { readonly index: number; readonly rows: Rows };
   const { shows, extent } = pageOf(key, rows);
   return { body: JSON.stringify({ at: index, shows }), headers: { etag: '' }, extent };

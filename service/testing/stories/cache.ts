@@ -5,7 +5,7 @@ import type { RowDataPacket } from 'mysql2/promise';
 import { API_PATH, DATABASE, USERS } from '../../../common/names.ts';
 import { randomFrom } from '../../../common/random.ts';
 import { waitFor } from '../../../local/testing/wait.ts';
-import { type Primary, connect } from '../../../mysql-client/index.ts';
+import { type Client, type Primary, connect } from '../../../mysql-client/index.ts';
 import { changeSources, openGaps, readFeed } from '../../cache/feed-table.ts';
 import { type Answer, type Ask, ask } from '../http.ts';
 import { onReplicas, primary, stack, webs } from '../shared-stack.ts';
@@ -138,10 +138,14 @@ test('a row that a person changes is seen within a second after COMMIT', LIMIT, 
     await waitFor('the change to be seen', async () => (await priceOf(one, id)) === 77, SOON_MS);
 });
 
+function openClient(): Client {
+  const { members, passwords: { service: password } } = stack.mysql;
+  return connect({ members, user: USERS.service, password, database: DATABASE });
+}
+
 /** Asks the primary as the cache of a process does. */
 async function askPrimary(work: (primary: Primary) => Promise<void>): Promise<void> {
-  const { members, passwords: { service: password } } = stack.mysql;
-  const db = connect({ members, user: USERS.service, password, database: DATABASE });
+  const db = openClient();
   try {
     await work(await db.topology.waitForPrimary(AbortSignal.timeout(5000)));
   } finally {
@@ -191,6 +195,26 @@ test('replicas that lag: the page comes from the primary', LIMIT, async () => {
     assert.ok((await counted('holdfast_cache_fills_total{source="primary"}')) > before);
   } finally {
     for (const replica of replicas) await replica.end();
+  }
+});
+
+test('a replica is asked for its position only when it may be behind', LIMIT, async (t) => {
+  const client = openClient();
+  const replicas = await Promise.all([1, 2].map((index) => connectTo(stack, index, 'operator')));
+  t.after(() => Promise.all([client.close(), ...replicas.map((replica) => replica.end())]));
+  const { position } = await client.insert('property', { address: 'early' });
+  // The rows of the last statement before this one: 1 for the position, 2 for this question.
+  const sql = 'SELECT FOUND_ROWS() AS earlier UNION ALL SELECT 0';
+  await waitFor('a read without the question', async () => {
+    const { rows, source } = await client.reader.upTo(position, { sql, values: [] });
+    return source === 'replica' && rows[0]?.['earlier'] === 2;
+  });
+  for (const replica of replicas) await replica.query('LOCK TABLES property READ');
+  await client.insert('property', { address: 'not applied' });
+  // Twice for each replica: an answer that was late must not count the next time.
+  for (let turn = 0; turn < 4; turn += 1) {
+    const rows = await client.read("SELECT address FROM property WHERE address = 'not applied'");
+    assert.deepEqual(rows, [{ address: 'not applied' }]);
   }
 });
 
