@@ -37,16 +37,19 @@ export function feedTriggers({ table, order }: FollowedTable): readonly string[]
   const [before, after] = [order.replaceAll('ROW.', 'OLD.'), order.replaceAll('ROW.', 'NEW.')];
   const insert = (values: string): string =>
     `INSERT INTO ${TABLES.change} (table_name, id, was, becomes) VALUES ('${table}', ${values});`;
+  const created = insert(`NEW.id, NULL, ${after}`);
+  const deleted = insert(`OLD.id, ${before}, NULL`);
   const trigger = (when: string, event: string, action: string): string =>
     `CREATE TRIGGER IF NOT EXISTS ${table}_${event} ${when} ${event} ON \`${table}\`
       FOR EACH ROW ${action}`;
   return [
     // Before an INSERT the id is 0 where MySQL is going to choose it.
-    trigger('BEFORE', 'insert',
-      `BEGIN IF NEW.id <> 0 THEN ${insert(`NEW.id, NULL, ${after}`)} END IF; END`),
+    trigger('BEFORE', 'insert', `BEGIN IF NEW.id <> 0 THEN ${created} END IF; END`),
+    // A row that gets another id counts as deleted and created.
+    trigger('AFTER', 'update', `BEGIN IF NEW.id = OLD.id
+      THEN ${insert(`NEW.id, ${before}, ${after}`)} ELSE ${deleted} ${created} END IF; END`),
     // Without BEGIN and END, MySQL keeps the semicolon behind it, and no dump can be imported.
-    trigger('AFTER', 'update', `BEGIN ${insert(`NEW.id, ${before}, ${after}`)} END`),
-    trigger('AFTER', 'delete', `BEGIN ${insert(`OLD.id, ${before}, NULL`)} END`),
+    trigger('AFTER', 'delete', `BEGIN ${deleted} END`),
   ];
 }
 
@@ -154,6 +157,26 @@ const toChange = (row: Row): NumberedChange => ({
   ...(row['was'] === null ? {} : { from: Number(row['was']) }),
   ...(row['becomes'] === null ? {} : { to: Number(row['becomes']) }),
 });
+
+/** Shows what no trigger tells: that a table was emptied by TRUNCATE, or replaced. */
+export interface TableState {
+  readonly createdAt: string;
+  /** The number that its next row gets. */
+  readonly next: number;
+}
+
+/** @returns the state of each table, by its name */
+export async function readTables(
+  primary: Primary, tables: readonly string[],
+): Promise<ReadonlyMap<string, TableState>> {
+  // By default MySQL answers with values that are up to a day old.
+  const sql = `SET information_schema_stats_expiry = 0;
+    SELECT table_name AS name, create_time AS createdAt, COALESCE(auto_increment, 1) AS next
+    FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name IN (?)`;
+  const { sets } = await primary.pool.run(sql, [tables], { deadlineMs: READ_MS });
+  return new Map(sets[0]?.map(({ name, createdAt, next }) =>
+    [String(name), { createdAt: String(createdAt), next: Number(next) }]));
+}
 
 /** Gaps that are looked at in one question. MySQL needs up to 0.2 ms for each. */
 const GAPS_AT_ONCE = 500;

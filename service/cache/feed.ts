@@ -4,8 +4,8 @@ import {
 } from '../../mysql-client/index.ts';
 import { type Basis, Changes } from './changes.ts';
 import {
-  type ChangeSource, type FeedAnswer, type FollowedTable, changeSources, followers, openGaps,
-  purgeFeed, readFeed,
+  type ChangeSource, type FeedAnswer, type FollowedTable, type TableState, changeSources, followers,
+  openGaps, purgeFeed, readFeed, readTables,
 } from './feed-table.ts';
 import { Numbers } from './numbers.ts';
 
@@ -24,6 +24,8 @@ const FRESH_MS = 1000;
 const CATCH_UP_MS = 300;
 /** Milliseconds between two tries meanwhile. */
 const AGAIN_MS = 20;
+/** Milliseconds between two checks whether a table was emptied or replaced. */
+const TABLES_MS = 500;
 /** Milliseconds after which a gap is given up, unless an open transaction holds a number in it. */
 const GAP_MS = 5000;
 /** The most changes that are read at once. After more than that, the process begins anew. */
@@ -62,17 +64,20 @@ export class Feed {
   /** The poll in flight, and the one after it. */
   #current: Promise<void> | undefined;
   #next: Promise<void> | undefined;
-  /** The primary that the last answer came from. */
+  /** The primary that the last answer came from; undefined: the next poll begins anew. */
   #primary: Primary | undefined;
   /** Every change up to it is known. */
   #known: Position = LOWEST;
   /** Where the primary was at the end of the last look. Changes behind `#known` may be missing. */
   #position: Position = LOWEST;
+  #latest: Position = LOWEST;
   #askedAt = -Infinity;
   #hasFailed = false;
   /** When a read last asked what it must show. */
   #readAt = -Infinity;
   #purgedAt = 0;
+  #tables: ReadonlyMap<string, TableState> = new Map();
+  #tablesReadAt = -Infinity;
 
   constructor(options: FeedOptions) {
     this.#options = options;
@@ -103,6 +108,11 @@ export class Feed {
   /** Where the primary was when it was last asked. Rows that are read as of then are up to date. */
   get position(): Position {
     return this.#position;
+  }
+
+  /** The same with the commits that were under way then. No known change lies behind it. */
+  get latest(): Position {
+    return this.#latest;
   }
 
   /** True while every write is known that was acknowledged more than a second ago. */
@@ -177,20 +187,34 @@ export class Feed {
     const askedAt = clock.now();
     const primary = topology.primary();
     if (primary === undefined) throw new Error('No primary is reached.');
-    const isAnother = primary.epoch !== this.#primary?.epoch;
-    const questions = this.#sources.map(({ source, numbers: { last, gaps } }) =>
-      isAnother
-        ? { source, last: 0, gaps: [], most: OPEN_AT_START }
-        : { source, last, gaps, most: MOST_CHANGES },
-    );
-    const answer = await readFeed(primary, questions).catch((error: unknown) => {
+    try {
+      if (askedAt - this.#tablesReadAt >= TABLES_MS) await this.#checkTables(primary, askedAt);
+      const isAnother = primary.epoch !== this.#primary?.epoch;
+      const questions = this.#sources.map(({ source, numbers: { last, gaps } }) =>
+        isAnother
+          ? { source, last: 0, gaps: [], most: OPEN_AT_START }
+          : { source, last, gaps, most: MOST_CHANGES },
+      );
+      this.#learn(await readFeed(primary, questions), isAnother);
+    } catch (error) {
       this.#hasFailed = true;
       throw error;
-    });
-    this.#learn(answer, isAnother);
+    }
     this.#primary = primary;
     this.#askedAt = askedAt;
     this.#hasFailed = false;
+  }
+
+  /** Begins anew after a TRUNCATE or the import of a dump: neither fires a trigger. */
+  async #checkTables(primary: Primary, now: number): Promise<void> {
+    const tables = await readTables(primary, this.#sources.map(({ source }) => source.table));
+    for (const { source: { table }, numbers } of this.#sources) {
+      const { createdAt, next = Infinity } = tables.get(table) ?? {};
+      const isReplaced = createdAt !== this.#tables.get(table)?.createdAt;
+      if (isReplaced || next <= numbers.last) this.#primary = undefined;
+    }
+    this.#tables = tables;
+    this.#tablesReadAt = now;
   }
 
   #learn({ changes, before, after, latest }: FeedAnswer, isAnother: boolean): void {
@@ -206,6 +230,7 @@ export class Feed {
     }
     this.#known = before;
     this.#position = after;
+    this.#latest = latest;
   }
 
   /** Gives up gaps that nothing will fill any more, and deletes old changes. */

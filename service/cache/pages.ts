@@ -130,8 +130,8 @@ export class Pages {
       metrics.hit('store');
       return stored;
     }
-    const { position } = feed;
-    const page = await makePage(fill, (question) => reader.upTo(position, question));
+    const { position, latest } = feed;
+    const page = await makePage(fill, (question) => reader.upTo(position, question, latest));
     metrics.filled(page.source);
     store.put(key, writePage(page), KEPT_S);
     return page;

@@ -3,4 +3,5 @@ import './stories/api.ts';
 import './stories/cache.ts';
 import './stories/fuzz.ts';
 import './stories/pages.ts';
+import './stories/by-hand.ts';
 import './stories/deposed.ts';
