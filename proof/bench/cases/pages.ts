@@ -31,7 +31,7 @@ export const pageRedis: Case = {
     const [page, plain] = await inTurns([
       http(context, 'page', uncachedUrl, ASKED), http(context, '"hello"', least.proxied, HELLO),
     ], context);
-    const limit = { what: 'nginx → Koa "hello"', results: plain, target: ['≥', 0.75] } as const;
+    const limit = { what: 'nginx → Koa "hello"', results: plain, target: ['≥', 0.85] } as const;
     return [loadRow('page from the cache of Koa', page, limit)];
   },
 };

@@ -38,7 +38,7 @@ async function statementOf(path: string, cursors: Cursors): Promise<Statement> {
   if (after === undefined) throw new Error(`${path} has no valid cursor.`);
   const sent = Promise.withResolvers<Statement>();
   await fillList({ limit: LIMIT, after }, cursors)((sql, values) => {
-    sent.resolve({ sql, values: values as Statement['values'] });
+    sent.resolve({ sql, values });
     return Promise.resolve([]);
   });
   return await sent.promise;

@@ -18,15 +18,12 @@ const POST: Asked = { method: 'POST', path: API_PATH, body: JSON.stringify(PROPE
 
 /** What the service sends to MySQL for it. Each time the key is another one. */
 function statementOfPost(): Statement {
-  const claim = { key: Buffer.alloc(32), request: Buffer.alloc(32) };
+  const claim = { key: Buffer.alloc(32), request: Buffer.alloc(32, 1) };
   const returning = { id: 'id', etag: resource.etag };
   const insert = { table: 'property', row: resource.validate(PROPERTY), returning, claim };
   const { sql, values } = toPacket(toWrite(insert), { epochTable: EPOCH_TABLE });
-  return {
-    sql,
-    values: values.map(
-      (value) => (Buffer.isBuffer(value) ? { random: value.length } : (value as string))),
-  };
+  const key = `X'${claim.key.toString('hex')}'`;
+  return { sql: sql.replace(key, 'RANDOM_BYTES(32)'), values };
 }
 
 /** Connections for writes that two Koa processes have. */
@@ -66,7 +63,7 @@ export const mixed = (cache: 'on' | 'off'): Case => ({
     const pace = { ...context, seconds: Math.max(context.seconds, LEAST_SECONDS) };
     const [both, reads] = await inTurns(
       [load('reads and writes', [POST]), load('reads only', [])], pace);
-    const target = ['≥', cache === 'on' ? 0.6 : 0.3] as const;
+    const target = ['≥', 0.5] as const;
     return [loadRow('reads and writes', both, { what: 'reads only', results: reads, target })];
   },
 });

@@ -1,15 +1,10 @@
 /** A program: reads a {@link StatementOrder} as JSON, and prints a {@link LoadResult}. */
-import { randomBytes } from 'node:crypto';
 import { json } from 'node:stream/consumers';
 import { createConnection } from 'mysql2/promise';
 import { percentile } from '../../../common/median.ts';
 import { DATABASE } from '../../../common/names.ts';
 import type { LoadResult } from '../turns.ts';
-import type { Statement, StatementOrder } from './statements.ts';
-
-const valuesOf = ({ values }: Statement): unknown[] => values.map((value) =>
-  typeof value === 'object' && value !== null && 'random' in value
-    ? randomBytes(value.random) : value);
+import type { StatementOrder } from './statements.ts';
 
 const order = (await json(process.stdin)) as StatementOrder;
 const { host, port, user, password, statements, seconds } = order;
@@ -27,7 +22,7 @@ await Promise.all(connections.map(async (connection) => {
     const statement = statements[(at = (at + 1) % statements.length)];
     if (statement === undefined) throw new RangeError('A load needs at least one statement.');
     const sentMs = performance.now();
-    await connection.query(statement.sql, valuesOf(statement));
+    await connection.query(statement.sql, [...statement.values]);
     times.push(performance.now() - sentMs);
   }
 }));

@@ -19,12 +19,9 @@ export interface StatementOrder {
   readonly seconds: number;
 }
 
-type Plain = string | number | null;
-
 export interface Statement {
   readonly sql: string;
-  /** `{ random: 32 }`: as many random bytes, each time other ones. */
-  readonly values: readonly (Plain | readonly Plain[] | { readonly random: number })[];
+  readonly values: readonly unknown[];
 }
 
 /** As many as the stack has Koa processes. */
