@@ -93,6 +93,8 @@ fi
   redis_access
   printf 'replica-announce-ip %s\nreplica-announce-port %s\n' "$self" "$REDIS_PORT"
   [ "$master" = "$self" ] || printf 'replicaof %s %s\n' "$master" "$REDIS_PORT"
+  # While the layer is being changed, the Sentinels of old pods would make this server a replica.
+  [ "$CACHE" = sentinel ] || printf 'rename-command %s ""\n' SLAVEOF REPLICAOF
 } >"$run/redis.conf" || exit 1
 say "the master is $master"
 touch "$run/certificate-read"

@@ -10,6 +10,7 @@ import { cutOff, redisSplit, replicaCutOff, slowNetwork } from './faults/links.t
 import { clockAhead, clockBehind, diskFull, diskHung, powerCut } from './faults/machines.ts';
 import { everything, oneByOne } from './faults/outage.ts';
 import { end, freeze, killAll, switchover } from './faults/processes.ts';
+import { inSteps } from './faults/steps.ts';
 import {
   named, primary, primaryMoved, primaryStayed, redisMaster, redisMasterMoved, replica, restarted,
 } from './faults/victims.ts';
@@ -243,6 +244,13 @@ const OTHERS: readonly Written[] = [
   {
     name: 'sentinel-majority-kill', says: 'kill -9 of two of the three Sentinels at once',
     fault: killAll('sentinel-0', 'sentinel-1'),
+  },
+  {
+    name: 'no-fault', says: 'nothing is broken: figures to compare the other drills with',
+    fault: inSteps(async (_stage, steps) => {
+      await steps.lasted(5000);
+      steps.saw('Nothing was broken.');
+    }),
   },
 ];
 

@@ -253,3 +253,28 @@ const WHOLE = ['drain-each-node', 'rollout-each-workload', 'all-pods'];
 
 for (const name of WHOLE) test(
   `the drill ${name} keeps its limits`, DRILL, async (t) => { await drill(t, name); });
+
+const REDIS_INFO = '. /etc/holdfast/access.sh; redis_cli INFO replication keyspace';
+
+for (const [layer, servers] of [['sharded', 3], ['double', 2]] as const) {
+  test(`the cache changes to ${layer}, and survives the loss of a server`, DRILL, async (t) => {
+    assert.ok(installation !== undefined);
+    const { signal } = t;
+    const kubectl = new Kubectl(NAMESPACE);
+    await installation.synth([`redis.layer=${layer}`], signal);
+    await installation.apply(signal);
+    for (const workload of ['statefulset/redis', 'deployment/web'])
+      await kubectl.run(['rollout', 'status', workload], { signal, limitMs: 300_000 });
+    await drill(t, 'container-kill-redis');
+    let start = 0;
+    for (const pod of podNames('redis').slice(0, servers)) {
+      const info = (): Promise<string> =>
+        kubectl.exec({ pod, container: 'redis' }, REDIS_INFO, { signal });
+      assert.match(await info(), /^role:master/m, `${pod} must follow no other server`);
+      await waitFor(`pages in ${pod}`, async () => {
+        await fetch(`${URLS.split(',')[0]}/api/property?start=${(start += 1)}`, { method: 'HEAD' });
+        return /^db0:keys=/m.test(await info());
+      }, 60_000);
+    }
+  });
+}

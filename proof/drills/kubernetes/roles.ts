@@ -48,6 +48,9 @@ export const ROLES: readonly Role[] = [
   },
 ];
 
+/** For a cache without Sentinels, whose servers are all alike. */
+export const ANY_REDIS: Role = { name: 'redis', ...SERVERS.redis, choose: firstOf(WORKLOADS.redis) };
+
 export function role(name: string): Role {
   const found = ROLES.find((one) => one.name === name);
   if (found === undefined) throw new Error(`There is no role ${name}.`);
@@ -78,7 +81,8 @@ export async function redisMaster({ stack, signal }: ClusterStage): Promise<stri
   }));
   const [master, second] = answers.flat();
   if (master === undefined || second !== undefined) {
-    throw new Error('There is not exactly one Redis master.');
+    throw new Error(
+      'There is not exactly one Redis master. Without Sentinels, try container-kill-redis.');
   }
   return master;
 }

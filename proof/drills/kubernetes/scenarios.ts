@@ -7,7 +7,7 @@ import {
   allNodesFail, nodeFails, primaryBesideLeader, primaryBesideNginx, type NodeFault,
 } from './nodes.ts';
 import { containerKill, podDelete } from './pods.ts';
-import { ROLES, type Role } from './roles.ts';
+import { ANY_REDIS, ROLES, type Role } from './roles.ts';
 import {
   allPods, apiAway, drainEachNode, operatorAndPrimary, replicasWiped, rolloutEachWorkload, scaleWeb,
   switchover,
@@ -59,6 +59,11 @@ const NODES: readonly Written<ClusterStage>[] = NODE_FAULTS.flatMap(([fault, say
 ]);
 
 const WHOLE: readonly Written<ClusterStage>[] = [
+  {
+    name: 'container-kill-redis',
+    says: 'kill -9 of one Redis server; also for redis.layer=double and sharded',
+    fault: containerKill(ANY_REDIS),
+  },
   {
     name: 'drain-each-node', says: 'kubectl drain and uncordon, node by node',
     fault: drainEachNode,

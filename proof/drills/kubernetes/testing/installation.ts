@@ -20,12 +20,13 @@ const NO_IMAGE = new Set([
 /** A stack that a test has installed in a namespace of its own. */
 export class Installation {
   readonly namespace: string;
-  readonly #manifests: string;
+  readonly #image: string;
+  readonly #manifests = mkdtempSync(join(tmpdir(), 'holdfast-manifests-'));
   readonly #kubectl: Kubectl;
 
-  private constructor(namespace: string, manifests: string) {
+  private constructor(namespace: string, image: string) {
     this.namespace = namespace;
-    this.#manifests = manifests;
+    this.#image = image;
     this.#kubectl = new Kubectl(namespace);
   }
 
@@ -38,15 +39,16 @@ export class Installation {
     namespace: string, image: string, signal: AbortSignal
   ): Promise<Installation> {
     await refuseASecond(signal);
-    const manifests = mkdtempSync(join(tmpdir(), 'holdfast-manifests-'));
-    const set = (path: string, value: string): readonly string[] => ['--set', `${path}=${value}`];
-    await runProgram(
-      [
-        process.execPath, join(ROOT, 'cli/main.ts'), 'synth', ...set('namespace', namespace),
-        ...set('images.holdfast', image), '--out', manifests,
-      ],
-      { signal });
-    return new Installation(namespace, manifests);
+    const installation = new Installation(namespace, image);
+    await installation.synth([], signal);
+    return installation;
+  }
+
+  /** Writes the manifests anew. @param settings such as `redis.layer=double` */
+  async synth(settings: readonly string[], signal: AbortSignal): Promise<void> {
+    const all = [`namespace=${this.namespace}`, `images.holdfast=${this.#image}`, ...settings];
+    const options = [...all.flatMap((setting) => ['--set', setting]), '--out', this.#manifests];
+    await runProgram([process.execPath, join(ROOT, 'cli/main.ts'), 'synth', ...options], { signal });
   }
 
   /** `kubectl apply`. */
