@@ -44,7 +44,7 @@ export class Reader {
    * Finds rows that show every write up to a position. One of the replicas is asked, each in its
    * turn; then the primary, if the replica fails, is slow or lacks the position. While there is no
    * primary, one of those that followed the last one is asked.
-   * @param latest a later position that the caller hopes for, but does not wait for
+   * @param latest a member that is known to have this position is not asked for its own
    * @throws Unavailable when no member has them in time; the driver's error for wrong SQL
    */
   upTo(position: Position, question: Question, latest = position): Promise<Found> {
@@ -95,7 +95,6 @@ export class Reader {
 }
 
 interface AsOf extends Omit<Found, 'rows'> {
-  /** A member that is known to have this position is not asked for its own. */
   readonly latest: Position;
   /** Whether a member that lacks `position` is an error. */
   readonly isNeeded: boolean;
@@ -129,7 +128,7 @@ async function ask(
     else if (isNeeded) return undefined;
     return { rows: sets.at(-1) ?? [], position: { epoch, serverUuid, n }, source };
   });
-  // Thrown out here: an error inside would close a good connection.
+  // An error inside `lend` would close a good connection.
   if (!found) throw new Error(`${pool.member.name} does not have ${gtidOf(position)} yet`);
   return found;
 }

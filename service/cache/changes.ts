@@ -71,7 +71,7 @@ interface Learned {
   readonly by: Position;
 }
 
-/** The most changes that are remembered. A page that nobody has read for longer is made anew. */
+/** The most changes that are remembered. A page that went unread for so many is made anew. */
 const MOST = 50_000;
 
 /** The changes that this process has learned of. They say whether a page is out of date. */
@@ -110,7 +110,7 @@ export class Changes {
   }
 
   #isUntouched({ position, extent }: Basis, compared: number): boolean {
-    // A page that was compared with the forgotten changes in time needs them no more.
+    // Forgotten changes do not matter if the page was compared with them before.
     if (compared < this.#forgotten && this.#isBeforeFloor(position)) return false;
     const first = Math.max(0, compared - this.#forgotten);
     for (let index = this.#learned.length - 1; index >= first; index -= 1) {

@@ -38,20 +38,26 @@ export function feedTriggers({ table, order }: FollowedTable): readonly string[]
   const insert = (values: string): string =>
     `INSERT INTO ${TABLES.change} (table_name, id, was, becomes) VALUES ('${table}', ${values});`;
   const created = insert(`NEW.id, NULL, ${after}`);
+  const updated = insert(`NEW.id, ${before}, ${after}`);
   const deleted = insert(`OLD.id, ${before}, NULL`);
-  const trigger = (when: string, event: string, action: string): string =>
-    `CREATE TRIGGER IF NOT EXISTS ${table}_${event} ${when} ${event} ON \`${table}\`
-      FOR EACH ROW ${action}`;
+  const trigger = (name: string, when: string, action: string): readonly string[] => [
+    `DROP TRIGGER IF EXISTS ${table}_${name}`,
+    // Without BEGIN and END, MySQL keeps the semicolon behind it, and no dump can be imported.
+    `CREATE TRIGGER ${table}_${name} ${when} ON \`${table}\` FOR EACH ROW BEGIN ${action} END`,
+  ];
   return [
     // Before an INSERT the id is 0 where MySQL is going to choose it.
-    trigger('BEFORE', 'insert', `BEGIN IF NEW.id <> 0 THEN ${created} END IF; END`),
+    trigger('insert', 'BEFORE INSERT', `IF NEW.id <> 0 THEN ${created} END IF;`),
+    trigger('first', 'AFTER INSERT', `IF NEW.id = 1 THEN ${created} END IF;`),
     // A row that gets another id counts as deleted and created.
-    trigger('AFTER', 'update', `BEGIN IF NEW.id = OLD.id
-      THEN ${insert(`NEW.id, ${before}, ${after}`)} ELSE ${deleted} ${created} END IF; END`),
-    // Without BEGIN and END, MySQL keeps the semicolon behind it, and no dump can be imported.
-    trigger('AFTER', 'delete', `BEGIN ${deleted} END`),
-  ];
+    trigger('update', 'AFTER UPDATE',
+      `IF NEW.id = OLD.id THEN ${updated} ELSE ${deleted} ${created} END IF;`),
+    trigger('delete', 'AFTER DELETE', deleted),
+  ].flat();
 }
+
+/** After a TRUNCATE, ids start at 1 again. The trigger `first` reports that row. */
+export const isFirstRow = ({ id, from }: Change): boolean => id === 1 && from === undefined;
 
 /** Where changes are read, by numbers that grow but become visible out of order. */
 export interface ChangeSource {

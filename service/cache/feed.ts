@@ -5,7 +5,7 @@ import {
 import { type Basis, Changes } from './changes.ts';
 import {
   type ChangeSource, type FeedAnswer, type FollowedTable, type TableState, changeSources, followers,
-  openGaps, purgeFeed, readFeed, readTables,
+  isFirstRow, openGaps, purgeFeed, readFeed, readTables,
 } from './feed-table.ts';
 import { Numbers } from './numbers.ts';
 
@@ -110,7 +110,7 @@ export class Feed {
     return this.#position;
   }
 
-  /** The same with the commits that were under way then. No known change lies behind it. */
+  /** {@link position} plus the commits that were under way. It includes every known change. */
   get latest(): Position {
     return this.#latest;
   }
@@ -195,7 +195,12 @@ export class Feed {
           ? { source, last: 0, gaps: [], most: OPEN_AT_START }
           : { source, last, gaps, most: MOST_CHANGES },
       );
-      this.#learn(await readFeed(primary, questions), isAnother);
+      const answer = await readFeed(primary, questions);
+      if (!isAnother && answer.changes[0]?.some(isFirstRow)) {
+        this.#primary = undefined;
+        return await this.#ask();
+      }
+      this.#learn(answer, isAnother);
     } catch (error) {
       this.#hasFailed = true;
       throw error;

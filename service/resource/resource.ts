@@ -186,12 +186,7 @@ function migrationOf(definition: Definition<Fields>): Migration {
       (part) => `ALTER TABLE ${table} ADD ${part}`,
     ),
     // In one packet and behind a lock: no change may slip through between two triggers.
-    [
-      `LOCK TABLES ${table} WRITE`,
-      ...['insert', 'update', 'delete'].map((event) => `DROP TRIGGER IF EXISTS ${name}_${event}`),
-      ...feedTriggers(followedOf(definition)),
-      'UNLOCK TABLES',
-    ].join('; '),
+    `LOCK TABLES ${table} WRITE; ${feedTriggers(followedOf(definition)).join('; ')}; UNLOCK TABLES`,
   ];
   return { name: `${name}-${hash('sha256', JSON.stringify(statements)).slice(0, 12)}`, statements };
 }

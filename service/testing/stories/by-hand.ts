@@ -40,6 +40,15 @@ test('after TRUNCATE the old rows are gone, and new ones are seen', LIMIT, async
   await shown(1, 'new');
 });
 
+test('a client sees its own write right after a TRUNCATE', LIMIT, async () => {
+  for (const address of ['first', 'second', 'third']) {
+    await primary.query('TRUNCATE property');
+    const [cookie = ''] = String((await post(address)).headers['set-cookie']).split(';');
+    const list = await ask(webs[1].url, API_PATH, { headers: { cookie } });
+    assert.deepEqual((list.json() as { address: string }[]).map((row) => row.address), [address]);
+  }
+});
+
 test('a table that takes the place of the old one is seen', LIMIT, async () => {
   const id = await create('original');
   await shown(id, 'original');
