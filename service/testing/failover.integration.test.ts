@@ -85,9 +85,9 @@ async function commitHangs({ threadId }: Connection): Promise<void> {
 test('nine seconds without a primary fail no request through nginx', LIMIT, async () => {
   const end = startLoad([await stack.startEdge(webs)], { writers: 8, readers: 8 });
   await sleep(500);
-  await members[0].kill('SIGKILL');
+  // Writes wait from the signal on. On a busy machine mysqld takes a while to end after it.
   const nineSeconds = sleep(9000);
-  await sleep(7000);
+  await Promise.all([members[0].kill('SIGKILL'), sleep(7000)]);
   await takeOver(nineSeconds);
   await sleep(500);
   const { failures, acknowledged, slowestWrite, slowestRead, olderReads } = await end();
