@@ -13,10 +13,11 @@ export async function follow(
   await replica.query(
     `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?, SOURCE_USER = ?,
       SOURCE_PASSWORD = ?, SOURCE_AUTO_POSITION = 1, SOURCE_SSL = 0, GET_SOURCE_PUBLIC_KEY = 1,
-      SOURCE_HEARTBEAT_PERIOD = 0.5, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 31536000`,
+      SOURCE_HEARTBEAT_PERIOD = 0.5, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 31536000
+      FOR CHANNEL ''`,
     [source.host, source.port, USERS.replication, TEST_PASSWORDS.replication],
   );
-  await replica.query('START REPLICA');
+  await replica.query("START REPLICA FOR CHANNEL ''");
 }
 
 const ACKNOWLEDGERS = `SELECT VARIABLE_VALUE FROM performance_schema.global_status

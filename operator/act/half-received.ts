@@ -7,13 +7,17 @@ import type { Promotion } from './promote.ts';
 /** Whether a member has received only a part of its last transaction: 1 or 0. */
 const HALF_RECEIVED = `SELECT QUEUEING_TRANSACTION <> '' AS half
   FROM performance_schema.replication_connection_status WHERE CHANNEL_NAME = ''`;
+
+const busy = (table: string, column: string): string => `EXISTS (SELECT 1
+  FROM performance_schema.${table} WHERE CHANNEL_NAME = '' AND ${column} <> '')`;
 /**
- * How many transactions its applier is busy with. One counts until it is rolled back. (The table
- * INNODB_TRX would not do: MySQL fills it anew only when nobody has read it for 100 ms.)
+ * 1 until that part is rolled back. It passes the receiver, the applier's coordinator, and with its
+ * first row a worker. (The table INNODB_TRX would not do: MySQL fills it anew only when nobody has
+ * read it for 100 ms.)
  */
-const APPLYING = `SELECT COUNT(*) AS left_over
-  FROM performance_schema.replication_applier_status_by_worker
-  WHERE CHANNEL_NAME = '' AND APPLYING_TRANSACTION <> ''`;
+const LEFT_OVER = `SELECT ${busy('replication_connection_status', 'QUEUEING_TRANSACTION')}
+  OR ${busy('replication_applier_status_by_coordinator', 'PROCESSING_TRANSACTION')}
+  OR ${busy('replication_applier_status_by_worker', 'APPLYING_TRANSACTION')} AS left_over`;
 
 /** How long the promotion waits for the end of that transaction, ms: a large one takes longer. */
 const WAIT_MS = 500;
@@ -36,7 +40,7 @@ export async function dropHalfReceived(
   journal.note(`${name} has received only a part of a transaction, and rolls it back`);
   await control.follow(controlOf(context, other.name).address, status);
   const until = clock.now() + WAIT_MS;
-  while (Number((await control.run(APPLYING))[0]?.['left_over']) > 0 && clock.now() < until) {
+  while (Number((await control.run(LEFT_OVER))[0]?.['left_over']) > 0 && clock.now() < until) {
     await clock.sleep(LOOK_MS);
   }
   await control.fence(await control.status());

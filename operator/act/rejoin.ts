@@ -104,7 +104,10 @@ async function stopAndApply(
 ): Promise<MemberStatus> {
   const control = controlOf(context, task.member);
   await control.stopReceiver();
-  await control.startApplier(await control.status());
+  const stopped = await control.status();
+  // The relay log may end with half a transaction. An applier that has begun it takes a minute to
+  // stop, so every attempt to replace the member's data would time out.
+  if (!hasAppliedAll(stopped)) await control.startApplier(stopped);
   try {
     return await waitFor(context, task, async () => {
       const status = await control.status();

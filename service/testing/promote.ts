@@ -1,6 +1,6 @@
+import type { MemberAddress } from '../../common/members.ts';
 import { USERS } from '../../common/names.ts';
 import { TEST_PASSWORDS } from '../../local/testing/servers.ts';
-import type { TestMember } from '../../local/testing/servers.ts';
 import { waitFor } from '../../local/testing/wait.ts';
 import { controlOf } from '../../operator/act/context.ts';
 import { promote as makePrimary } from '../../operator/act/promote.ts';
@@ -19,7 +19,7 @@ import { NO_TALLY } from '../../proof/simulation/operators.ts';
  * @param mayOpen settles when clients may get in; at once when it is left out
  */
 export async function promote(
-  to: TestMember, followers: readonly TestMember[], epoch: number,
+  to: MemberAddress, followers: readonly MemberAddress[], epoch: number,
   mayOpen: Promise<unknown> = Promise.resolve(),
 ): Promise<void> {
   const members = [to, ...followers];
@@ -33,7 +33,7 @@ export async function promote(
     replicationPassword: TEST_PASSWORDS.replication,
     open: openSession, clock: CLOCK, tally: NO_TALLY, listen: () => undefined,
   });
-  const fence = async ({ name }: TestMember) => {
+  const fence = async ({ name }: MemberAddress) => {
     const control = controlOf(context, name);
     await control.fence(await control.status());
     await waitFor('the relay log to be applied', async () => hasAppliedAll(await control.status()));

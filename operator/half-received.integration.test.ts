@@ -1,0 +1,106 @@
+import assert from 'node:assert/strict';
+import { connect, createServer } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Connection } from 'mysql2/promise';
+import { freePorts } from '../local/testing/ports.ts';
+import { follow, openReplication, value } from '../local/testing/replication.ts';
+import type { TestMember } from '../local/testing/servers.ts';
+import { promote } from '../service/testing/promote.ts';
+import { eventually, startCluster, takeDown, textsOf, wellAgain } from './testing/cluster.ts';
+
+const LIMIT = { timeout: 120_000 };
+const IS_HALF = `SELECT QUEUEING_TRANSACTION <> ''
+  FROM performance_schema.replication_connection_status WHERE CHANNEL_NAME = ''`;
+
+type Three<T> = readonly [T, T, T];
+
+async function start(t: TestContext) {
+  const cluster = await startCluster();
+  t.after(() => cluster.stop());
+  return { cluster, members: cluster.members as Three<TestMember> };
+}
+
+const open = (member: TestMember): Promise<Connection> =>
+  member.connect('operator', { database: 'holdfast' });
+
+/** Another port for a member. It takes 100 ms to connect, and goes silent at a text. */
+async function badLink({ host, port }: TestMember, silentAt: string): Promise<number> {
+  const [own = 0] = await freePorts(1);
+  createServer((client) => {
+    const server = connect(port, host);
+    for (const socket of [client, server]) socket.on('error', () => undefined);
+    client.pipe(server);
+    const pass = (chunk: Buffer): void => {
+      const at = chunk.indexOf(silentAt);
+      client.write(at < 0 ? chunk : chunk.subarray(0, at));
+      if (at >= 0) server.pause();
+    };
+    setTimeout(() => server.on('data', pass), 100);
+  }).listen(own, host).unref();
+  return own;
+}
+
+async function createTable([primary, ...replicas]: Three<TestMember>): Promise<void> {
+  await (await open(primary)).query('CREATE TABLE letter (text CHAR(20) PRIMARY KEY)');
+  for (const replica of await Promise.all(replicas.map(open))) {
+    await eventually('the table', () => replica.query('TABLE letter').then(Boolean, () => false));
+  }
+}
+
+/** Commits a row. The second member receives the transaction only up to a text. */
+async function sendPart([primary, member]: Three<TestMember>, upTo: string): Promise<void> {
+  const [writer, replica] = [await open(primary), await open(member)];
+  await follow(replica, { host: primary.host, port: await badLink(primary, upTo) });
+  await replica.query('STOP REPLICA SQL_THREAD');
+  void writer.query("INSERT INTO letter VALUES ('sent')").catch(() => undefined);
+  await eventually('the first part', async () => (await value(replica, IS_HALF)) === 1);
+}
+
+/** At its start MySQL removes half a transaction, except a lone GTID after a clean end (9.7.4). */
+async function restart(member: TestMember): Promise<void> {
+  await member.kill('SIGTERM');
+  await eventually('its start', () => open(member).then(Boolean, () => false));
+}
+
+for (const { title, upTo, meanwhile } of [
+  { title: 'that ends before its first row', upTo: 'letter', meanwhile: undefined },
+  { title: 'that it received before a restart', upTo: 'BEGIN', meanwhile: restart },
+]) {
+  test(`a new primary rolls back a part of a transaction ${title}`, LIMIT, async (t) => {
+    const { cluster, members } = await start(t);
+    const [old, next, other] = members;
+    await openReplication(members);
+    await createTable(members);
+    await (await open(other)).query('STOP REPLICA IO_THREAD');
+    await sendPart(members, upTo);
+    await takeDown(cluster, old);
+    await meanwhile?.(next);
+    const { name, host, adminPort } = other;
+    await promote(next, [{ name, host, adminPort, port: await badLink(other, 'never sent') }], 2);
+    const primary = await open(next);
+    const stopped = primary.query('STOP REPLICA').then(() => 'stopped');
+    assert.equal(await Promise.race([stopped, sleep(10_000, 'hangs', { ref: false })]), 'stopped');
+  });
+}
+
+test('a replica with a row of its own and half a transaction gets a copy', LIMIT, async (t) => {
+  const { cluster, members } = await start(t);
+  const first = cluster.operate();
+  assert.equal(await wellAgain(first), 'mysql-0');
+  await first.stop();
+  await createTable(members);
+  const replica = await open(members[1]);
+  await replica.query('SET GLOBAL super_read_only = OFF');
+  await replica.query("INSERT INTO letter VALUES ('errant')");
+  await replica.query('SET GLOBAL super_read_only = ON');
+  await sendPart(members, 'BEGIN');
+  await restart(members[1]);
+
+  const operator = cluster.operate();
+  // MySQL itself would wait 60 seconds for the rest of the transaction.
+  await wellAgain(operator, 55_000);
+  assert.match(textsOf(operator), /The data of mysql-1 was replaced/);
+  const rows = 'SELECT GROUP_CONCAT(text ORDER BY text) FROM letter';
+  assert.equal(await value(await open(members[1]), rows), 'sent');
+});
