@@ -24,7 +24,7 @@ async function start(t: TestContext) {
 const open = (member: TestMember): Promise<Connection> =>
   member.connect('operator', { database: 'holdfast' });
 
-/** Another port for a member. It takes 100 ms to connect, and goes silent at a text. */
+/** Starts a proxy that answers after 100 ms, and forwards up to `silentAt`. Returns its port. */
 async function badLink({ host, port }: TestMember, silentAt: string): Promise<number> {
   const [own = 0] = await freePorts(1);
   createServer((client) => {
@@ -48,7 +48,7 @@ async function createTable([primary, ...replicas]: Three<TestMember>): Promise<v
   }
 }
 
-/** Commits a row. The second member receives the transaction only up to a text. */
+/** Commits a row. The second member receives only the bytes before the text `upTo`. */
 async function sendPart([primary, member]: Three<TestMember>, upTo: string): Promise<void> {
   const [writer, replica] = [await open(primary), await open(member)];
   await follow(replica, { host: primary.host, port: await badLink(primary, upTo) });
@@ -57,7 +57,10 @@ async function sendPart([primary, member]: Three<TestMember>, upTo: string): Pro
   await eventually('the first part', async () => (await value(replica, IS_HALF)) === 1);
 }
 
-/** At its start MySQL removes half a transaction, except a lone GTID after a clean end (9.7.4). */
+/**
+ * Restarts with SIGTERM. In MySQL 9.7.4 an incomplete transaction survives a restart only if the
+ * shutdown was clean, and nothing but its GTID was received.
+ */
 async function restart(member: TestMember): Promise<void> {
   await member.kill('SIGTERM');
   await eventually('its start', () => open(member).then(Boolean, () => false));
@@ -98,7 +101,7 @@ test('a replica with a row of its own and half a transaction gets a copy', LIMIT
   await restart(members[1]);
 
   const operator = cluster.operate();
-  // MySQL itself would wait 60 seconds for the rest of the transaction.
+  // Less than the 60 seconds that STOP REPLICA hangs on an incomplete transaction.
   await wellAgain(operator, 55_000);
   assert.match(textsOf(operator), /The data of mysql-1 was replaced/);
   const rows = 'SELECT GROUP_CONCAT(text ORDER BY text) FROM letter';

@@ -11,9 +11,9 @@ const HALF_RECEIVED = `SELECT QUEUEING_TRANSACTION <> '' AS half
 const busy = (table: string, column: string): string => `EXISTS (SELECT 1
   FROM performance_schema.${table} WHERE CHANNEL_NAME = '' AND ${column} <> '')`;
 /**
- * 1 until that part is rolled back. It passes the receiver, the applier's coordinator, and with its
- * first row a worker. (The table INNODB_TRX would not do: MySQL fills it anew only when nobody has
- * read it for 100 ms.)
+ * Whether a replication thread still holds the incomplete transaction: 1 or 0. Asking the workers
+ * is not enough, since they get a transaction only when its first row arrives. The table INNODB_TRX
+ * would not do either: MySQL refreshes it only when nobody has read it for 100 ms.
  */
 const LEFT_OVER = `SELECT ${busy('replication_connection_status', 'QUEUEING_TRANSACTION')}
   OR ${busy('replication_applier_status_by_coordinator', 'PROCESSING_TRANSACTION')}

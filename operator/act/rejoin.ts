@@ -105,8 +105,8 @@ async function stopAndApply(
   const control = controlOf(context, task.member);
   await control.stopReceiver();
   const stopped = await control.status();
-  // The relay log may end with half a transaction. An applier that has begun it takes a minute to
-  // stop, so every attempt to replace the member's data would time out.
+  // Start the applier only if it has work. It may find an incomplete transaction in the relay log.
+  // STOP REPLICA then hangs for a minute, and a re-seed times out.
   if (!hasAppliedAll(stopped)) await control.startApplier(stopped);
   try {
     return await waitFor(context, task, async () => {

@@ -85,7 +85,7 @@ async function commitHangs({ threadId }: Connection): Promise<void> {
 test('nine seconds without a primary fail no request through nginx', LIMIT, async () => {
   const end = startLoad([await stack.startEdge(webs)], { writers: 8, readers: 8 });
   await sleep(500);
-  // Writes wait from the signal on. On a busy machine mysqld takes a while to end after it.
+  // Start the clock before the kill: writes wait at once, but mysqld may take a while to exit.
   const nineSeconds = sleep(9000);
   await Promise.all([members[0].kill('SIGKILL'), sleep(7000)]);
   await takeOver(nineSeconds);
