@@ -1,5 +1,5 @@
 import { durationText } from '../../common/reports.ts';
-import type { Fault, Part, Said } from '../protocol.ts';
+import type { Fault, Part, Said, Step } from '../protocol.ts';
 import { FAULTS } from '../world/faults.ts';
 import type { FailoverStep } from './steps.ts';
 
@@ -13,9 +13,11 @@ export class Diary {
   readonly #tell: (entry: Entry) => void;
   readonly #said: Entry[] = [];
   readonly #broken = new Set<string>();
-  #lastStep = 0;
+  #resumedAt = 0;
+  /** When each step last happened. One time for all would not do: two may share a millisecond. */
+  readonly #lastAt = new Map<Step, number>();
   /** Since when writes have to wait: the fault of the primary, or else the operator's notice. */
-  #waitingSince: { readonly at: number; readonly name: string } | undefined;
+  #waitingSince: number | undefined;
   /** The last role of each part that had one. */
   readonly #roles = new Map<string, string>();
 
@@ -29,7 +31,8 @@ export class Diary {
 
   /** What happened while nobody looked is not told. */
   resume(): void {
-    this.#lastStep = Date.now();
+    this.#resumedAt = Date.now();
+    this.#waitingSince = undefined;
   }
 
   say(entry: Entry): void {
@@ -41,24 +44,24 @@ export class Diary {
   fault({ name, role }: Part, fault: Fault, at: number): void {
     this.#broken.add(name);
     // A primary that is stopped in order takes writes until another one is ready.
-    if (role === 'primary' && fault !== 'delete') this.#waitingSince = { at, name };
+    if (role === 'primary' && fault !== 'delete') this.#waitingSince = at;
     const { sign, done } = FAULTS[fault];
     const more = role === 'primary' || role === 'master' ? `It was the ${role}.` : '';
     this.say({ at, sign, text: `${name} ${done}`, more });
   }
 
-  /** Whether a step has happened since the last one. */
-  isNew({ at }: FailoverStep): boolean {
-    return at > this.#lastStep;
+  /** Whether a step has yet to be told. */
+  isNew({ at, step }: FailoverStep): boolean {
+    return at > Math.max(this.#resumedAt, this.#lastAt.get(step) ?? 0);
   }
 
   step({ at, step, members: [member = ''], text }: FailoverStep): void {
-    this.#lastStep = at;
-    if (step === 'notice') this.#waitingSince ??= { at, name: member };
+    this.#lastAt.set(step, at);
+    if (step === 'notice') this.#waitingSince ??= at;
     if (step !== 'release') return;
     const since = this.#waitingSince;
     this.#waitingSince = undefined;
-    const said = `${member} took over after ${durationText(at - (since?.at ?? at))}`;
+    const said = `${member} took over after ${durationText(at - (since ?? at))}`;
     this.say({ at, sign: 'promoting', text: said, more: text });
   }
 
@@ -70,6 +73,9 @@ export class Diary {
     if (role !== '') this.#roles.set(name, role);
     if (state === 'dead' || state === 'frozen') this.#broken.add(name);
     if (state !== 'up' || !this.#broken.delete(name)) return;
+    const isNoticed = (this.#lastAt.get('notice') ?? 0) >= (this.#waitingSince ?? 0);
+    // The primary is back before a failover began.
+    if (role === 'primary' && !isNoticed) this.#waitingSince = undefined;
     const as = role === '' ? '' : ` as a ${role}`;
     this.say({ at, sign: 'yes', text: `${name} is back${as}`, more: '' });
   }

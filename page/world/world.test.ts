@@ -54,6 +54,22 @@ test('a primary that was lost by no deed of the page is a failover, too', () => 
   assert.equal(titleOf(world, 5100), 'mysql-0 is gone. Writes wait, reads go on.');
 });
 
+const FREEZE: News = { kind: 'fault', at: 1000, part: 'mysql-0', fault: 'freeze' };
+const serves = (name: string): News => ({ kind: 'parts', at: 1900, parts: [part(name, 'primary')] });
+
+test('writes no longer wait when the primary thaws before the operator acts', () => {
+  assert.equal(titleOf(after(FREEZE, serves('mysql-0'))), 'mysql-0 was frozen. The service goes on.');
+  const tooLate = after(FREEZE, step(1800, 'notice', 'mysql-0'), serves('mysql-0'));
+  assert.equal(titleOf(tooLate), 'mysql-0 is frozen. Writes wait, reads go on.');
+});
+
+test('a page that missed the end of a failover learns it from the new primary', () => {
+  const world = after(FREEZE, step(1800, 'notice', 'mysql-0'), HELLO);
+  assert.equal(titleOf(world), 'mysql-0 is frozen. Writes wait, reads go on.');
+  world.apply(serves('mysql-2'));
+  assert.equal(titleOf(world), 'mysql-0 was frozen. The service goes on.');
+});
+
 test('other parts cause no failover, and the title says what was done to them', () => {
   assert.equal(titleOf(broken('web-0', 'freeze')), 'web-0 was frozen. The service goes on.');
   const { title, text } =

@@ -41,6 +41,8 @@ export class World {
   fault: { readonly part: string; readonly fault: Fault; readonly at: number } | null = null;
   failover: Failover | null = null;
   readonly log: (Said & { readonly at: number })[] = [];
+  /** The operator has begun a failover, and the page has heard all of it so far. */
+  #followsSteps = false;
 
   apply(news: News): void {
     switch (news.kind) {
@@ -49,11 +51,9 @@ export class World {
         if (news.hint !== this.hint) Object.assign(this, { fault: null, failover: null });
         Object.assign(this, { where: news.where, faults: news.faults, hint: news.hint });
         this.log.splice(0, this.log.length, ...news.log);
+        this.#followsSteps = false;
         return;
-      case 'parts':
-        for (const name of news.gone ?? []) this.parts.delete(name);
-        for (const part of news.parts) this.parts.set(part.name, part);
-        return;
+      case 'parts': return this.#update(news);
       case 'operator':
         Object.assign(this, { epoch: news.epoch, primary: news.primary, reason: news.reason });
         return;
@@ -102,6 +102,14 @@ export class World {
     return this.failover !== null && this.failover.to === null;
   }
 
+  #update({ parts, gone = [] }: News & { kind: 'parts' }): void {
+    for (const name of gone) this.parts.delete(name);
+    for (const part of parts) this.parts.set(part.name, part);
+    // No last step will come if the primary was back in time, or if the page was not listening.
+    const hasPrimary = parts.some(({ state, role }) => state === 'up' && role === 'primary');
+    if (hasPrimary && this.isFailingOver && !this.#followsSteps) this.failover = null;
+  }
+
   #break({ part: name, fault, at }: News & { kind: 'fault' }): void {
     const role = this.parts.get(name)?.role;
     this.#put(name, FAULTS[fault].after, '');
@@ -112,6 +120,7 @@ export class World {
 
   #step({ step, at, members, text }: News & { kind: 'step' }): void {
     const [member = ''] = members;
+    this.#followsSteps = step !== 'release';
     if (step === 'notice' && !this.isFailingOver) {
       this.failover = begun(member, this.fault?.part === member ? this.fault.fault : null, at);
     }
