@@ -33,6 +33,8 @@ beforeEach(async () => {
     primary, 'DROP TABLE IF EXISTS holdfast.note',
     'CREATE TABLE holdfast.note (id INT PRIMARY KEY, text VARCHAR(100))',
   );
+  // A test may stop the applier at once, and then read the table on the replica.
+  await run(replica, `DO WAIT_FOR_EXECUTED_GTID_SET('${await executed(primary)}', 10)`);
 }, LIMIT);
 
 type Action<T> = (connection: Connection) => Promise<T>;
