@@ -8,7 +8,7 @@ import { measureFootprint } from '../../local/commands/footprint.ts';
 import { say, untilInterrupted } from '../command.ts';
 import { runDrills } from './main.ts';
 import type { DrillOptions } from './options.ts';
-import { cellsOf, figuresOf, HEADS, timeText, type DrillFigures } from './results.ts';
+import { cellsOf, figuresOf, HEADS, type DrillFigures } from './results.ts';
 import { OwnStack } from './stack/own.ts';
 
 /*
@@ -159,7 +159,8 @@ const PROMISES: Readonly<Record<string, (figures: DrillFigures) => string>> = {
     `${wrong} lost or done twice; writes waited ${durationText(writeGap[0])}`,
   'koa-kill': ({ failed, requests }) => `${failed} of ${requests.toLocaleString('en')} failed`,
   'redis-all-kill': ({ wrong }) => `${wrong} answers older than that`,
-  'all-kill': ({ heal, runs }) => `all well again after ${timeText(heal, runs)}`,
+  'all-kill': ({ heal }) =>
+    (heal === null ? 'not healed in time' : `all well again after ${durationText(heal[0])}`),
 };
 
 /** Writes the last cell of each row of the README's table that names a drill. */
