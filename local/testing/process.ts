@@ -92,6 +92,8 @@ export class ServerProcess {
 
   /** Settles when it has ended; at once while it does not run. */
   get ended(): Promise<unknown> {
+    // Else the event loop may run empty, and node:test would call its `after` hooks too early.
+    this.#child?.ref();
     return this.#ended;
   }
 
@@ -120,7 +122,7 @@ export class ServerProcess {
     if (!this.running) return;
     process.kill(-this.pid, signal);
     this.#last = signal;
-    if (signal === 'SIGKILL' || signal === 'SIGTERM') await this.#ended;
+    if (signal === 'SIGKILL' || signal === 'SIGTERM') await this.ended;
     const isAwaited = (): boolean => this.#last === 'SIGSTOP' && this.running;
     while (isAwaited() && !(await standsStill(this.pid))) await sleep(2);
   }
