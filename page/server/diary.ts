@@ -14,7 +14,7 @@ export class Diary {
   readonly #said: Entry[] = [];
   readonly #broken = new Set<string>();
   #resumedAt = 0;
-  /** When each step last happened. One time for all would not do: two may share a millisecond. */
+  /** When each step last happened. Each has its own time, since two may share a millisecond. */
   readonly #lastAt = new Map<Step, number>();
   /** Since when writes have to wait: the fault of the primary, or else the operator's notice. */
   #waitingSince: number | undefined;

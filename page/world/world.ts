@@ -105,8 +105,10 @@ export class World {
   #update({ parts, gone = [] }: News & { kind: 'parts' }): void {
     for (const name of gone) this.parts.delete(name);
     for (const part of parts) this.parts.set(part.name, part);
-    // No last step will come if the primary was back in time, or if the page was not listening.
-    const hasPrimary = parts.some(({ state, role }) => state === 'up' && role === 'primary');
+    // No `release` step will come if the primary was back in time, or the page was not listening.
+    // A simulation loses no step, and may show a deposed primary that has thawed.
+    const hasPrimary = parts.some(({ name, state, role }) => state === 'up' && role === 'primary'
+      && (name === this.failover?.from || !this.isSimulated));
     if (hasPrimary && this.isFailingOver && !this.#followsSteps) this.failover = null;
   }
 
