@@ -12,6 +12,9 @@ import { eventually, startCluster, takeDown, textsOf, wellAgain } from './testin
 const LIMIT = { timeout: 120_000 };
 const IS_HALF = `SELECT QUEUEING_TRANSACTION <> ''
   FROM performance_schema.replication_connection_status WHERE CHANNEL_NAME = ''`;
+const HUNG = `SELECT COUNT(*) FROM information_schema.processlist
+  WHERE state LIKE 'Waiting for semi-sync ACK%'`;
+const NOTE = "SELECT MAX(note) FROM letter WHERE text = 'shared'";
 
 type Three<T> = readonly [T, T, T];
 
@@ -42,7 +45,8 @@ async function badLink({ host, port }: TestMember, silentAt: string): Promise<nu
 }
 
 async function createTable([primary, ...replicas]: Three<TestMember>): Promise<void> {
-  await (await open(primary)).query('CREATE TABLE letter (text CHAR(20) PRIMARY KEY)');
+  const sql = 'CREATE TABLE letter (text CHAR(20) PRIMARY KEY, note CHAR(20))';
+  await (await open(primary)).query(sql);
   for (const replica of await Promise.all(replicas.map(open))) {
     await eventually('the table', () => replica.query('TABLE letter').then(Boolean, () => false));
   }
@@ -53,7 +57,7 @@ async function sendPart([primary, member]: Three<TestMember>, upTo: string): Pro
   const [writer, replica] = [await open(primary), await open(member)];
   await follow(replica, { host: primary.host, port: await badLink(primary, upTo) });
   await replica.query('STOP REPLICA SQL_THREAD');
-  void writer.query("INSERT INTO letter VALUES ('sent')").catch(() => undefined);
+  void writer.query("INSERT INTO letter (text) VALUES ('sent')").catch(() => undefined);
   await eventually('the first part', async () => (await value(replica, IS_HALF)) === 1);
 }
 
@@ -95,7 +99,7 @@ test('a replica with a row of its own and half a transaction gets a copy', LIMIT
   await createTable(members);
   const replica = await open(members[1]);
   await replica.query('SET GLOBAL super_read_only = OFF');
-  await replica.query("INSERT INTO letter VALUES ('errant')");
+  await replica.query("INSERT INTO letter (text) VALUES ('errant')");
   await replica.query('SET GLOBAL super_read_only = ON');
   await sendPart(members, 'BEGIN');
   await restart(members[1]);
@@ -106,4 +110,55 @@ test('a replica with a row of its own and half a transaction gets a copy', LIMIT
   assert.match(textsOf(operator), /The data of mysql-1 was replaced/);
   const rows = 'SELECT GROUP_CONCAT(text ORDER BY text) FROM letter';
   assert.equal(await value(await open(members[1]), rows), 'sent');
+});
+
+/**
+ * An update hangs on the first member. The second takes over, and acknowledges a newer update of
+ * the same row. No operator runs afterwards.
+ */
+async function deposeWithHungUpdate(t: TestContext, followers: readonly (0 | 2)[]) {
+  const { cluster, members } = await start(t);
+  const operator = cluster.operate();
+  assert.equal(await wellAgain(operator), 'mysql-0');
+  await operator.stop();
+  await createTable(members);
+  const [first, second, third] = members;
+  const deposed = await open(first);
+  await deposed.query("INSERT INTO letter VALUES ('shared', 'original')");
+  for (const replica of [second, third]) {
+    await eventually('the row', async () => (await noteOn(replica)) === 'original');
+    await (await open(replica)).query('STOP REPLICA IO_THREAD');
+  }
+  void deposed.query("UPDATE letter SET note = 'hung'").catch(() => undefined);
+  const watcher = await open(first);
+  await eventually('the commit to hang', async () => (await value(watcher, HUNG)) === 1);
+  await promote(second, followers.map((index) => members[index]), 2);
+  await (await open(second)).query("UPDATE letter SET note = 'acknowledged'");
+  for (const index of followers) {
+    await eventually('the update', async () => (await noteOn(members[index])) === 'acknowledged');
+  }
+  return { cluster, members };
+}
+
+async function noteOn(member: TestMember): Promise<string | null> {
+  const connection = await open(member);
+  return value<string | null>(connection, NOTE).finally(() => connection.destroy());
+}
+
+test('the rollback takes no hung commit from a deposed primary', LIMIT, async (t) => {
+  const { cluster, members: [first, second, third] } = await deposeWithHungUpdate(t, [2]);
+  await sendPart([second, third, first], 'letter');
+  await takeDown(cluster, second);
+  await promote(third, [first], 3);
+  assert.equal(await noteOn(third), 'acknowledged');
+});
+
+test('a deposed primary that has followed with a hung commit is not elected', LIMIT, async (t) => {
+  const { cluster, members } = await deposeWithHungUpdate(t, [0, 2]);
+  await takeDown(cluster, members[1]);
+  const operator = cluster.operate();
+  await eventually('a new primary', () => textsOf(operator).includes(' takes writes'));
+  cluster.down.delete('mysql-1');
+  await wellAgain(operator, 60_000);
+  for (const member of members) assert.equal(await noteOn(member), 'acknowledged', member.name);
 });

@@ -3,9 +3,10 @@ import { chooseWinner } from '../decide/election.ts';
 import { followersOf, mayChangeSource } from '../decide/followers.ts';
 import { answering } from '../decide/observation.ts';
 import type { AnsweringMember } from '../decide/observation.ts';
-import { isClosed } from '../decide/roles.ts';
+import { isClosed, needsDemotion } from '../decide/roles.ts';
 import { controlOf, RefusedError } from './context.ts';
 import type { Context } from './context.ts';
+import { demote } from './demote.ts';
 import { fenceMember } from './fence.ts';
 import type { Fenced } from './fence.ts';
 import type { Promotion } from './promote.ts';
@@ -36,7 +37,8 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
     const stuck = progress.stuck(clock.now());
     const election = chooseWinner(members, { prefer: plan.prefer, accept: plan.accept, stuck });
     if (election.kind === 'refused') {
-      throw new RefusedError(`no member can be promoted: ${election.reason}`, election.remedy);
+      members = await revealHungCommits(context, members, election);
+      continue;
     }
     let waitingFor = election.kind === 'wait' ? election.members : [];
     if (election.kind === 'elected') {
@@ -54,6 +56,24 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
     members = await lookAgain(context, [...members, ...returning.fenceReturning(members)]);
     progress.note(members, clock.now());
   }
+}
+
+/**
+ * A member that is marked as errant may seem to be the only one with the latest transactions, while
+ * they still hang on their writer. A demotion commits them there, so that the writer can win.
+ * @returns the members with their new status
+ * @throws RefusedError with that refusal, when no demotion can help
+ */
+async function revealHungCommits(
+  context: Context, members: readonly AnsweringMember[],
+  { reason, remedy }: { readonly reason: string; readonly remedy: string },
+): Promise<readonly AnsweringMember[]> {
+  const writers = members.filter(({ status }) => needsDemotion(status));
+  if (writers.length === 0 || !members.some(({ status }) => status.isMarkedErrant)) {
+    throw new RefusedError(`no member can be promoted: ${reason}`, remedy);
+  }
+  for (const { name } of writers) await demote(context, name);
+  return lookAgain(context, members);
 }
 
 function promotionOf(

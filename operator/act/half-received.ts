@@ -1,5 +1,6 @@
 import { contains } from '../../common/gtid.ts';
 import { everything, hasAppliedAll } from '../decide/observation.ts';
+import { needsDemotion } from '../decide/roles.ts';
 import { controlOf } from './context.ts';
 import type { Context } from './context.ts';
 import type { Promotion } from './promote.ts';
@@ -34,9 +35,16 @@ export async function dropHalfReceived(
 ): Promise<void> {
   const { clock, journal } = context;
   const control = controlOf(context, name);
-  const other = followers.find((one) => contains(status.executed, everything(one)));
-  if (other === undefined || !hasAppliedAll(status)) return;
+  if (!hasAppliedAll(status)) return;
   if (Number((await control.run(HALF_RECEIVED))[0]?.['half']) !== 1) return;
+  // A deposed primary would also send its hung commits, which its status does not list. They could
+  // overwrite newer writes that were acknowledged.
+  const other = followers.find((one) =>
+    !needsDemotion(one.status) && contains(status.executed, everything(one)));
+  if (other === undefined) {
+    return journal.warn(`${name} cannot roll back an incomplete transaction, so some rows may stay `
+      + 'locked. When all members are back, run: npx holdfast switchover');
+  }
   journal.note(`${name} has received only a part of a transaction, and rolls it back`);
   await control.follow(controlOf(context, other.name).address, status);
   const until = clock.now() + WAIT_MS;

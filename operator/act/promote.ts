@@ -1,4 +1,5 @@
 import { ofServer, subtract, union } from '../../common/gtid.ts';
+import { compare } from '../decide/compare.ts';
 import { keepsRelayLog } from '../decide/followers.ts';
 import type { MemberStatus } from '../decide/observation.ts';
 import { needsDemotion } from '../decide/roles.ts';
@@ -53,6 +54,8 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
     journal.note(`${name} recorded epoch ${epoch}${isForced ? '' : ', and a replica has it too'}`);
     // All that clients write from now on needs an acknowledgement again.
     if (isForced) await control.fixSettings('primary', context.acknowledgements);
+    // Only a person can have chosen a marked member. Its own promise clears the mark.
+    if (status.isMarkedErrant) await control.promise(epoch, status.serverUuid);
     // A cluster that was brought back from a backup has had no first start.
     if (!context.platform.initialised()) await context.platform.markInitialised();
     // The next answer of any member may come after its data is lost.
@@ -87,9 +90,12 @@ async function follow(
     const mustHide = !isHalfPromoted && !status.offline
       && getsUnacknowledged(status, primary.status);
     if (mustHide) await closeClients(context, control);
+    // A demotion lets hung commits complete, so only now does its status list them.
+    const now = isHalfPromoted ? await control.status() : status;
+    if (compare(now, primary.status).kind === 'errant') await control.markErrant(now);
     // It loses what it received, and counts again once it has received everything anew.
     if (!isHalfPromoted && !keepsRelayLog(status, address)) await control.giveUp();
-    await control.follow(address, isHalfPromoted ? await control.status() : status);
+    await control.follow(address, now);
     journal.note(`${name} follows ${primary.name}`);
     if (mustHide && (await primary.isOpen)) await control.openAsReplica();
   } catch (error) {

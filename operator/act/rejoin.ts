@@ -60,6 +60,7 @@ export async function rejoin(context: Context, task: Rejoining): Promise<void> {
   switch (comparison.kind) {
     case 'errant':
       journal.warn(`${member} has ${describe(comparison.errant)} that ${primary} never had`);
+      await control.markErrant(own);
       return reseedOrFollow(context, { ...reseeding, errant: comparison.errant }, own);
     case 'behind-binlogs':
       journal.note(`${member} lacks ${describe(comparison.missing)} that ${primary} has purged`);
@@ -87,6 +88,7 @@ async function compareConnected(
   const theirs = await controlOf(context, primary).status();
   const comparison = compare(status, theirs);
   if (comparison.kind === 'errant') {
+    await controlOf(context, member).markErrant(status);
     await checkWipe(context, { member, primary });
     return undefined;
   }
@@ -218,7 +220,8 @@ async function catchUp(
     return { left: count(subtract(target, now.executed)), what: `catches up${why}` };
   });
   if (!contains(status.executed, target)) return replaceBroken(context, task, status);
-  if (status.promise?.own !== true) {
+  // The primary has all that the member has. Its own promise also clears the errant mark.
+  if (status.promise?.own !== true || status.isMarkedErrant) {
     await control.promise(
       Math.max(status.row?.epoch ?? 1, status.promise?.epoch ?? 1), status.serverUuid,
     );

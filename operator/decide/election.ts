@@ -29,6 +29,7 @@ export interface ElectionOptions {
 const leftToApply = ({ status }: AnsweringMember): GtidSet =>
   subtract(status.received, status.executed);
 const epochOf = ({ status }: AnsweringMember): number => status.row?.epoch ?? 0;
+const isUnmarked = ({ status }: AnsweringMember): boolean => !status.isMarkedErrant;
 const namesOf = (members: Members): readonly string[] => members.map(({ name }) => name);
 
 /**
@@ -38,6 +39,8 @@ const namesOf = (members: Members): readonly string[] => members.map(({ name }) 
  * 3. Then the highest epoch row wins, and among those with it the one with all transactions. To
  *    ask for all transactions alone would fail for ever where an old primary has some of its own,
  *    and to ask for the most might choose that one.
+ *
+ * A member that is marked as errant takes part, but never wins.
  * @param fenced at least N − A members that count, with their status as read after the fence
  */
 export function chooseWinner(
@@ -45,7 +48,7 @@ export function chooseWinner(
 ): Election {
   if (accept !== undefined) return acceptedByPerson(fenced, accept);
   const voters = fenced.filter(counts);
-  const complete = voters.filter(({ status }) =>
+  const complete = voters.filter(isUnmarked).filter(({ status }) =>
     fenced.every((other) => contains(status.executed, everything(other))));
   if (complete.length > 0) return bestOf(complete, fenced, prefer);
   const applying = voters.filter((member) => count(leftToApply(member)) > 0);
@@ -76,11 +79,13 @@ function acceptedByPerson(members: Members, name: string): Election {
 function byEpoch(voters: Members, fenced: Members, prefer: string | undefined): Election {
   const top = Math.max(...voters.map(epochOf));
   const contenders = voters.filter((member) => epochOf(member) === top);
-  const complete = contenders.filter(({ status }) =>
+  const complete = contenders.filter(isUnmarked).filter(({ status }) =>
     contenders.every((other) => contains(status.executed, other.status.executed)));
-  const winners = complete.length > 0 ? complete : withWholeHistory(contenders);
+  const able = complete.length > 0 ? complete : withWholeHistory(contenders);
+  if (able.length === 0) return refuseToCompare(contenders);
+  const winners = able.filter(isUnmarked);
   const [best] = winners;
-  if (best === undefined) return refuseToCompare(contenders);
+  if (best === undefined) return refuseErrant(able);
   const holdingBack = voters.filter((member) =>
     !contains(best.status.executed, leftToApply(member)));
   return holdingBack.length > 0 ? refuseUnapplied(holdingBack) : bestOf(winners, fenced, prefer);
@@ -144,6 +149,14 @@ function refuseToCompare(contenders: Members): Election {
     remedy: `Start the missing members again, or accept the loss: ${ACCEPT_LOSS}.`,
   };
 }
+
+const refuseErrant = (members: Members): Election => ({
+  kind: 'refused',
+  reason: `the latest writes are only on ${namesOf(members).join(' and ')}, together with old, `
+    + 'unacknowledged ones that could overwrite newer rows on the replicas',
+  remedy: 'Start the last primary again with the data that it had. If that data is lost for good: '
+    + `${ACCEPT_LOSS}.`,
+});
 
 function refuseUnapplied(members: Members): Election {
   const why = ({ name, status: { applier } }: AnsweringMember): string => {

@@ -55,7 +55,7 @@ export function member(index: number, sketch: Sketch = {}): AnsweringMember {
     serverUuid: uuidOf(index), readOnly: true, superReadOnly: true, offline: false, source: false,
     wroteSinceStart: true, waiting: 0, sending: false, isGivenUp: false, unsafe: [],
     executed: gtids(executed), received: gtids(received), purged: gtids(purged),
-    hasOldTable: false,
+    hasOldTable: false, isMarkedErrant: false,
     row: row === null
       ? undefined
       : { epoch: row[0], member: `mysql-${row[1]}`, serverUuid: uuidOf(row[1]) },

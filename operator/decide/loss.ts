@@ -40,7 +40,7 @@ export function planLoss(members: readonly MemberObservation[]): LossPlan | unde
   const away = members.filter(({ contact }) => contact.kind !== 'answers').map(({ name }) => name);
   const epoch = epochAfterLoss(members);
   const id = [epoch, member, formatGtidSet(lost), away.join('+')].join('/');
-  return { member, epoch, lost, away, id, text: describe(member, lost, away) };
+  return { member, epoch, lost, away, id, text: describe(best, lost, away) };
 }
 
 /** How a plan is carried out. */
@@ -58,8 +58,10 @@ const rankOf = (member: AnsweringMember): readonly number[] =>
 const compareRanks = (a: readonly number[], b: readonly number[]): number =>
   a.map((value, index) => value - (b[index] ?? 0)).find((difference) => difference !== 0) ?? 0;
 
-function describe(member: string, lost: GtidSet, away: readonly string[]): string {
-  const sentences = [`${member} would become the primary.`];
+function describe(
+  { name, status }: AnsweringMember, lost: GtidSet, away: readonly string[],
+): string {
+  const sentences = [`${name} would become the primary.`];
   if (lost.size === 0) sentences.push('As far as known it has every transaction.');
   else {
     const many = `${count(lost)} transactions that other members have or had`;
@@ -72,5 +74,11 @@ function describe(member: string, lost: GtidSet, away: readonly string[]): strin
     'What only a returning member has is kept in its binlogs for a week.',
     'Writes go on once one more member is back, even an empty one.',
   );
+  if (status.isMarkedErrant) {
+    sentences.push(
+      `${name} has errant transactions, which may overwrite newer rows on the other members.`,
+      'Afterwards stop all the others, delete their data, and start them: they get a new copy.',
+    );
+  }
   return sentences.join(' ');
 }

@@ -79,6 +79,11 @@ export interface MemberStatus {
   readonly promise: EpochPromise | undefined;
   /** Its data was about to be replaced, and may be incomplete: it is a copy of nothing. */
   readonly isGivenUp: boolean;
+  /**
+   * It was found to have errant transactions, and is not repaired yet. It still counts, but is never
+   * elected: its replicas could apply those old transactions on top of newer ones.
+   */
+  readonly isMarkedErrant: boolean;
   /** Settings that make its acknowledgements worthless. Each is a sentence with the remedy. */
   readonly unsafe: readonly string[];
 }

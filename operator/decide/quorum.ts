@@ -13,7 +13,8 @@ import type { AnsweringMember, MemberObservation } from './observation.ts';
 export const counts = ({ status }: AnsweringMember): boolean =>
   status.promise?.own === true && status.unsafe.length === 0;
 
-const canApply = ({ status }: AnsweringMember): boolean => status.applier.error === '';
+const canWin = ({ status }: AnsweringMember): boolean =>
+  status.applier.error === '' && !status.isMarkedErrant;
 
 /** Whether a failover may begin. */
 export type FenceVerdict =
@@ -26,7 +27,7 @@ export type FenceVerdict =
  * stop a primary that works.
  *
  * An old primary that still works is fenced only if the others do not suffice: too few
- * of them count, can apply what they received, or could follow the one that is promoted.
+ * of them count, could win the election, or could follow the one that is promoted.
  * It must be drained first.
  * @param members all N
  * @param openPrimary name of a primary that answers and is open for clients
@@ -40,7 +41,7 @@ export function mayFence(
   const fence = others.map(({ name }) => name);
   const counting = others.filter(counts);
   const isPrimaryThere = there.some((member) => member.name === openPrimary && counts(member));
-  const canTakeOver = counting.filter(canApply).length >= needed
+  const canTakeOver = counting.filter(canWin).length >= needed
     && canFollow(counting, acknowledgements(members.length));
   if (counting.length >= needed && (canTakeOver || !isPrimaryThere)) {
     return { kind: 'may', fence, drain: false };

@@ -119,5 +119,6 @@ export function whyRejoin(
   if (!applier.running) return 'its applier is stopped';
   if (status.promise?.own !== true) return 'it is new or was wiped, and does not count yet';
   if (errantMs >= ERRANT_MS) return `it has transactions that ${primary.name} lacks`;
+  if (status.isMarkedErrant) return 'it is marked as errant';
   return status.offline ? 'it is closed' : undefined;
 }

@@ -9,17 +9,14 @@ import { createEpochTable, moveEpochRow, writeEpochRow } from './epoch-row.ts';
 import type { MemberLock } from './member-lock.ts';
 import { errnoOf, replicationTls } from './session.ts';
 import type { Login, OpenSession, Row, Session } from './session.ts';
-import { askStatus, GIVEN_UP, promiserOf, WROTE } from './status.ts';
+import { askStatus, errantPromiserOf, GIVEN_UP, promiserOf, WROTE } from './status.ts';
 
 /**
  * How long a statement may take, ms: one that only sets variables, and one that stops
  * threads or writes to disk.
  */
 const [QUICK_MS, SLOW_MS] = [2000, 5000];
-/**
- * An unacknowledged commit waits for ten years, ms: MySQL must never go on without an
- * acknowledgement.
- */
+/** Ten years, ms: MySQL must never stop waiting for an acknowledgement. */
 const TIMEOUT_MS = 315_360_000_000;
 /** How long mysqld may take to end by itself, ms. */
 const ENDS_MS = 10_000;
@@ -38,10 +35,7 @@ const [RETRY_S, HEARTBEAT_S] = [1, 0.5];
  */
 const RECORD_WRITES = `SET GLOBAL rpl_semi_sync_replica_trace_level = ${WROTE}`;
 
-/**
- * Keeps the empty relay log of the epoch's channel. To create it anew would take 15 ms instead of
- * 3.
- */
+/** Keeps the empty relay log of the epoch's channel. A new one would take 15 ms instead of 3. */
 const KEEP_RELAY_LOG = ', RELAY_LOG_POS = 4';
 
 /** What {@link MemberControl} needs. */
@@ -174,8 +168,12 @@ export class MemberControl {
 
   /** Records durably that its data may be incomplete from now on, so that it does not count. */
   async giveUp(): Promise<void> {
-    const change = `CHANGE REPLICATION SOURCE TO SOURCE_USER = '${GIVEN_UP}'`;
-    await this.#replicate(change, EPOCH_CHANNEL);
+    await this.#writePromise(`SOURCE_USER = '${GIVEN_UP}'`);
+  }
+
+  /** Sets {@link MemberStatus.isMarkedErrant}. A member that does not count needs no mark. */
+  async markErrant({ promise, serverUuid }: MemberStatus): Promise<void> {
+    if (promise?.own) await this.#writePromise(`SOURCE_USER = '${errantPromiserOf(serverUuid)}'`);
   }
 
   /** Lets its commits wait for acknowledgements. The operator may write, clients not yet. */

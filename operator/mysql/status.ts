@@ -145,6 +145,10 @@ const PROMISED = /^epoch-(\d+)(-last-copy)?\.invalid$/;
 export const promiserOf = (serverUuid: string): string =>
   serverUuid.replaceAll('-', '').toLowerCase();
 
+/** SOURCE_USER of a member that is marked as errant. Seven digits go, to stay at 32 characters. */
+export const errantPromiserOf = (serverUuid: string): string =>
+  promiserOf(serverUuid).replace(/^(.{8}).{7}/, 'errant-$1');
+
 /** SOURCE_USER of the epoch's channel once the data may be incomplete. */
 export const GIVEN_UP = 'wiped';
 
@@ -171,6 +175,7 @@ function readStatus(raw: RawStatus, members: number): MemberStatus {
     hasOldTable: false,
     promise: readPromise(raw),
     isGivenUp,
+    isMarkedErrant: raw.promise?.user === errantPromiserOf(raw.serverUuid),
     unsafe: unsafeSettings(raw.durable, members),
   };
 }
@@ -178,7 +183,7 @@ function readStatus(raw: RawStatus, members: number): MemberStatus {
 function readPromise({ promise, serverUuid }: RawStatus): EpochPromise | undefined {
   const [, epoch, lastCopy] = PROMISED.exec(promise?.host ?? '') ?? [];
   if (epoch === undefined) return undefined;
-  const own = promise?.user === promiserOf(serverUuid);
+  const own = [promiserOf(serverUuid), errantPromiserOf(serverUuid)].includes(promise?.user ?? '');
   return { epoch: Number(epoch), own, isLastCopy: own && lastCopy !== undefined };
 }
 

@@ -3,6 +3,9 @@ import type { Mysqld } from './mysqld.ts';
 import type { Transaction } from './transaction.ts';
 import { describe } from './transaction.ts';
 
+/** An applier that is told to stop waits this long for the rest of a transaction, ms (9.7.4). */
+export const INCOMPLETE_MS = 60_000;
+
 /** Why a transaction cannot be applied to this data; undefined when it can. */
 function obstacleTo({ kind, key }: Transaction, disk: Disk): string | undefined {
   if (disk.isBroken) return 'the applier is broken';
@@ -35,6 +38,12 @@ export class Applier {
     this.#stops = false;
     this.error = '';
     this.apply();
+  }
+
+  /** How long an incomplete transaction would delay a stop that begins now, ms. */
+  get stopDelayMs(): number {
+    const { relay, endsIncomplete } = this.#mysqld.member.disk;
+    return this.running && endsIncomplete && relay.length === 0 ? INCOMPLETE_MS : 0;
   }
 
   /** Until it is stopped. */

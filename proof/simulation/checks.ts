@@ -1,6 +1,6 @@
 import { acknowledgements, quorum } from '../../common/members.ts';
 import { FENCED_HOST } from '../../common/names.ts';
-import type { Disk } from './disk.ts';
+import { lateWrite, promisedBy } from './disk.ts';
 import type { Member } from './member.ts';
 import type { HungCommit } from './mysqld.ts';
 import type { Row, Transaction } from './transaction.ts';
@@ -13,19 +13,9 @@ import type { World } from './world.ts';
 const COPIES = 1 + acknowledgements(N);
 /** No acknowledgement is on the way for longer. */
 const ON_THE_WAY_MS = 200;
-
-/**
- * Fenced by its stopped receiver alone: another source would delete what it has received. mysqld
- * starts no receiver by itself, also after a restart (skip_replica_start).
- */
-const standsStill = ({ mysqld, disk }: Member): boolean => mysqld === undefined || (
-  mysqld.replication.receiver === 'off' && (
-    mysqld.replication.stoppedWithBacklog
-      || (!mysqld.replication.applier.running && disk.relay.length > 0)));
 /** From the fences to the epoch row at most, ms. */
 const ROW_MS = 1000;
-const promisedBy = ({ promise }: Disk): number =>
-  Number(/^epoch-(\d+)/.exec(promise?.host ?? '')?.[1] ?? 0);
+
 const has = ({ disk }: Member, transaction: Transaction): boolean =>
   disk.content.has(transaction) || disk.log.includes(transaction);
 
@@ -82,7 +72,7 @@ export class Checks {
 
   #opened(member: Member): void {
     this.#open.add(member);
-    const { row, uuid, content } = member.disk;
+    const { row, uuid } = member.disk;
     const epoch = row?.epoch ?? 0;
     if (row?.serverUuid !== uuid)
       this.broken(
@@ -106,12 +96,20 @@ export class Checks {
         'enough copies',
         `${member.name} is opened, and its ${describe(promoted)} is on ${copies(promoted)} members`
       );
-    const missing = this.kept.find((transaction) => !content.has(transaction));
+    this.#checkData(member, epoch);
+  }
+
+  /** A new primary has every acknowledged write, and no older write on top of them. */
+  #checkData({ name, disk }: Member, epoch: number): void {
+    const opened = `${name} is opened under epoch ${epoch}`;
+    const late = lateWrite(disk);
+    if (late !== undefined)
+      this.broken('deposed is deposed', `${opened}, and applied ${describe(late)} out of order`);
+    const missing = this.kept.find((transaction) => !disk.content.has(transaction));
     if (missing !== undefined)
       this.broken(
         'nothing acknowledged is missing',
-        `${member.name} is opened under epoch ${epoch} without ${describe(missing)}, which a `
-          + 'client was told of or has read');
+        `${opened} without ${describe(missing)}, which a client was told of or has read`);
   }
 
   /**
@@ -176,7 +174,7 @@ export class Checks {
         return true;
       return promisedBy(disk) >= epoch && (
         promisedBy(disk) > epoch || disk.source?.host === FENCED_HOST
-          || disk.source?.host === addresses[member.index]?.host || standsStill(one));
+          || disk.source?.host === addresses[member.index]?.host || one.standsStill);
     });
     if (held.length < quorum(N) && !this.lossAccepted)
       this.broken(

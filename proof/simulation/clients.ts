@@ -22,6 +22,11 @@ export interface Load {
   readonly pauseMs: number;
   /** Default: one. */
   readonly readers?: number;
+  /**
+   * False: a writer gives a failed write up. Its hung commit then has no twin on the next primary,
+   * so no duplicate key keeps a member from applying both histories.
+   */
+  readonly retries?: boolean;
 }
 
 /** What a client does: a writer of that number, or a reader of the member of that number. */
@@ -55,18 +60,18 @@ export class Clients {
     this.writers = load.writers;
     this.#open = simulatedSessions(world, { process: this.process, host: HOST.clients });
     for (let writer = 0; writer < load.writers; writer += 1)
-      void this.#write(writer, load.pauseMs);
+      void this.#write(writer, load);
     for (let reader = 0; reader < (load.readers ?? 1); reader += 1) this.#read();
   }
 
-  async #write(writer: number, pauseMs: number): Promise<void> {
+  async #write(writer: number, { pauseMs, retries = true }: Load): Promise<void> {
     let session: Session | undefined;
     for (let number = 0; !this.stopped; number += 1) {
       await this.#sleep(this.#random.between(0.5, 1.5) * pauseMs);
       const begun = this.#world.timeline.now;
       this.watch?.('begins a write', writer);
-      let isDone = false;
-      while (!isDone && this.#world.timeline.now - begun < GIVE_UP_MS) {
+      let [isDone, mayTry] = [false, true];
+      while (!isDone && mayTry && this.#world.timeline.now - begun < GIVE_UP_MS) {
         session ??= await this.#findPrimary();
         if (session === undefined) await this.#sleep(AGAIN_MS);
         else if (await answered(session, `w${writer}-${number}`)) {
@@ -76,6 +81,7 @@ export class Clients {
         } else {
           session.end();
           session = undefined;
+          mayTry = retries;
         }
       }
       this.watch?.(isDone ? 'has written' : 'gives up', writer);

@@ -33,6 +33,8 @@ export interface Disk {
   /** Received and not yet applied. */
   relay: Transaction[];
   received: Gtids;
+  /** The relay log ends with the start of a transaction, which has no row yet. */
+  endsIncomplete: boolean;
   source: Source | undefined;
   /** The applier cannot apply anything more. */
   isBroken: boolean;
@@ -44,7 +46,7 @@ export function emptyDisk(uuid = ''): Disk {
   return {
     uuid, log: [], purgedUntil: 0, purged: new Gtids(), base: [],
     executed: new Gtids(), content: new Set(), keys: new Set(), row: undefined, hasTable: false,
-    hasLeftovers: false,
+    hasLeftovers: false, endsIncomplete: false,
     relay: [], received: new Gtids(), source: undefined, promise: undefined, isBroken: false,
   };
 }
@@ -79,3 +81,17 @@ export function recover(disk: Disk): void {
   for (const transaction of disk.log)
     if (!disk.content.has(transaction)) commitTo(disk, transaction);
 }
+
+/** A write that was applied after the epoch row of a later primary: it may overwrite newer data. */
+export function lateWrite({ content }: Disk): Transaction | undefined {
+  let primary: string | undefined;
+  for (const transaction of content) {
+    primary = transaction.row?.serverUuid ?? primary;
+    if (transaction.kind === 'write' && transaction.uuid !== primary) return transaction;
+  }
+  return undefined;
+}
+
+/** The epoch that a member has promised; 0: none. */
+export const promisedBy = ({ promise }: Disk): number =>
+  Number(/^epoch-(\d+)/.exec(promise?.host ?? '')?.[1] ?? 0);

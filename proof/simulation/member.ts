@@ -49,6 +49,8 @@ export class Member {
   applyMs = 1;
   /** relay_log_recovery is ON. */
   isForgetful = false;
+  /** Its connections to a primary end in the middle of a transaction. */
+  getsIncomplete = false;
   /** Its data is gone, or being replaced. */
   cloning = false;
   /**
@@ -80,6 +82,17 @@ export class Member {
   /** Whether mysqld runs, frozen or not. */
   get isUp(): boolean {
     return this.mysqld !== undefined;
+  }
+
+  /**
+   * Fenced by its stopped receiver alone: another source would delete what it has received. mysqld
+   * starts no receiver by itself, also after a restart (skip_replica_start).
+   */
+  get standsStill(): boolean {
+    if (this.mysqld === undefined) return true;
+    const { receiver, applier, stoppedWithBacklog } = this.mysqld.replication;
+    const hasBacklog = stoppedWithBacklog || (!applier.running && this.disk.relay.length > 0);
+    return receiver === 'off' && hasBacklog;
   }
 
   /** When it last answered each operator in the session that holds its lock, by host. */
@@ -144,6 +157,8 @@ export class Member {
       this.name, how === 'process' ? 'mysqld has ended' : 'the machine is gone');
     this.mysqld = undefined;
     this.#isTorn ||= mysqld.receivesCopy !== undefined;
+    // Crash recovery removes an incomplete transaction. A clean shutdown keeps it (tried: 9.7.4).
+    if (!mysqld.stopping) this.disk.endsIncomplete = false;
     this.downSince = this.world.timeline.now;
     mysqld.process.alive = false;
     mysqld.process.pausedAt ??= this.world.timeline.now;
@@ -230,6 +245,7 @@ export class Member {
     for (const transaction of relay.splice(0))
       if (!content.has(transaction)) transaction.holders &= ~this.bit;
     this.disk.received = new Gtids();
+    this.disk.endsIncomplete = false;
   }
 
   /** Does something once the disk takes writes. */

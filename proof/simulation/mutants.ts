@@ -314,6 +314,37 @@ const TRUST: readonly Mutant[] = [
   },
 ];
 
+const OLD_COMMITS: readonly Mutant[] = [
+  {
+    name: 'rollback-follows-a-deposed-primary',
+    rule: 'To roll a transaction back, a member never follows one that may have hung commits.',
+    edits: [act('half-received', '!needsDemotion(one.status) && ', '')],
+  },
+  {
+    name: 'promotion-marks-no-errant',
+    rule: 'An errant member that follows a new primary is marked, and cannot be elected.',
+    edits: [act('promote', 'await control.markErrant(now);', 'await Promise.resolve();')],
+  },
+  {
+    name: 'repair-marks-no-errant',
+    rule: 'An errant member that waits for its re-seed is marked, and cannot be elected.',
+    edits: [
+      act('rejoin', 'await control.markErrant(own);', ''),
+      act('rejoin', 'await controlOf(context, member).markErrant(status);', ''),
+    ],
+  },
+  {
+    name: 'hung-row-stays-hidden',
+    rule: 'Before an errant member blocks an election, the others complete their hung commits.',
+    edits: [act('elect', 'writers.length === 0 ||', 'writers.length >= 0 ||')],
+  },
+  {
+    name: 'applier-started-without-work',
+    rule: 'A repair starts no applier that would only find an incomplete transaction.',
+    edits: [act('rejoin', 'if (!hasAppliedAll(stopped)) await', 'await')],
+  },
+];
+
 /** Each rule's mutant. */
 export const MUTANTS: readonly Mutant[] =
-  [...FENCES, ...EPOCHS, ...LOCKS, ...DEMOTIONS, ...WIPES, ...LAST_COPY, ...TRUST];
+  [...FENCES, ...EPOCHS, ...LOCKS, ...DEMOTIONS, ...WIPES, ...LAST_COPY, ...TRUST, ...OLD_COMMITS];

@@ -259,6 +259,7 @@ export class Mysqld {
     if (this.stopping) return;
     this.stopping = true;
     this.givesCopy?.donorEnded('process');
+    const { stopDelayMs } = this.replication.applier;
     this.replication.stopReceiver();
     this.replication.applier.stop();
     this.world.history?.note(
@@ -274,8 +275,8 @@ export class Mysqld {
     }
     this.release();
     this.world.checks.changed(this.member);
-    this.world.timeline.after(
-      this.world.random.spread(...STOPS_MS), () => this.member.end('process'), this.process);
+    const takesMs = stopDelayMs + this.world.random.spread(...STOPS_MS);
+    this.world.timeline.after(takesMs, () => this.member.end('process'), this.process);
   }
 
   /** The process is gone. */

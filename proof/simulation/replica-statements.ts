@@ -26,12 +26,16 @@ export const stopReplica: Handler = (mysqld, session, { sql, done }) => {
     return;
   }
   replication.applier.beginNothing();
-  mysqld.when(() => !replication.applier.isCommitting, () => {
+  const stop = (): void => mysqld.when(() => !replication.applier.isCommitting, () => {
     replication.stopReceiver();
     replication.applier.stop();
     world.history?.note(member.name, 'stops receiver and applier');
     done(OK);
   });
+  const { stopDelayMs } = replication.applier;
+  if (stopDelayMs === 0) return stop();
+  world.history?.note(member.name, 'waits for the rest of a transaction before its applier stops');
+  world.timeline.after(stopDelayMs, stop, mysqld.process);
 };
 
 /** START REPLICA, whole or one of the two. */
@@ -74,7 +78,7 @@ export const changeSource: Handler = (mysqld, session, { sql, values, done }) =>
     }
     const isLate =
       world.timeline.now - Math.min(session.running?.sentAt ?? 0, replication.stoppedAt) > LATE_MS;
-    if (host === FENCED_HOST && !isLate && world.initialised)
+    if (host === FENCED_HOST && !isLate && world.initialised && !followsFenced(mysqld))
       world.checks.fenced(
         member,
         world.members.filter(
@@ -91,6 +95,13 @@ export const changeSource: Handler = (mysqld, session, { sql, values, done }) =>
   }
 };
 
+/** It follows a fenced replica, to roll back an incomplete transaction. That serves no client. */
+function followsFenced({ member, world }: Mysqld): boolean {
+  const index = world.addresses.findIndex(({ host }) => host === member.disk.source?.host);
+  const source = world.members[index]?.disk;
+  return source?.source?.host === FENCED_HOST && source.row?.serverUuid !== source.uuid;
+}
+
 function changePromise({ member, world }: Mysqld, sql: string, done: Done): void {
   const before = member.disk.promise;
   if (before === undefined && sql.includes('RELAY_LOG_POS')) {
@@ -100,8 +111,8 @@ function changePromise({ member, world }: Mysqld, sql: string, done: Done): void
   const host = /SOURCE_HOST = '([^']*)'/.exec(sql)?.[1] ?? before?.host ?? '';
   member.disk.promise =
     { host, user: /SOURCE_USER = '([^']*)'/.exec(sql)?.[1] ?? before?.user ?? '' };
+  const mark = sql.includes("'errant-") ? 'is marked as errant' : 'counts no more';
   world.history?.note(
-    member.name,
-    sql.includes('SOURCE_HOST') ? `promises ${host.split('.')[0] ?? ''}` : 'counts no more');
+    member.name, sql.includes('SOURCE_HOST') ? `promises ${host.split('.')[0] ?? ''}` : mark);
   done(OK);
 }

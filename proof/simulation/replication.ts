@@ -59,10 +59,17 @@ export class Replication {
 
   #leave(): void {
     const stream = this.#stream;
-    this.#stream = undefined;
+    this.#endStream();
     if (stream !== undefined)
       this.#world.network.send(
         stream.up, () => stream.source.replication.forget(stream), stream.source.process);
+  }
+
+  #endStream(): void {
+    const { member, process } = this.#mysqld;
+    const wasSending = this.#stream?.source.isOpen === true;
+    if (member.getsIncomplete && wasSending && process.alive) member.disk.endsIncomplete = true;
+    this.#stream = undefined;
   }
 
   /** The source's end of a stream is closed. */
@@ -140,6 +147,8 @@ export class Replication {
     this.receiver = 'on';
     this.#stream = stream;
     this.#dataAt = this.#world.timeline.now;
+    // The first event from any source makes the applier roll an incomplete transaction back.
+    this.#mysqld.member.disk.endsIncomplete = false;
     this.#watchSilence(stream);
     this.#world.checks.changed(this.#mysqld.member);
   }
@@ -248,7 +257,7 @@ export class Replication {
     if (this.#stream !== stream) return;
     // What was heard on this connection counts on.
     this.#silentMs();
-    this.#stream = undefined;
+    this.#endStream();
     if (this.receiver === 'off') return;
     this.receiver = 'connecting';
     this.#connect();

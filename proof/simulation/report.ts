@@ -15,6 +15,7 @@ export function reportOf(schedule: Schedule): string {
     `${schedule.operators} operators, ${schedule.lease ? 'a lease' : 'no lease'}, `
       + `${schedule.load.writers} writers, seed ${schedule.seed} for all times; faults:`,
     ...schedule.faults.map((fault) => `  ${describeFault(fault)}`),
+    ...(schedule.incomplete === true ? ['  replicas are left with incomplete transactions'] : []),
     '',
     ...(left > 0 ? [`            … ${left} lines before`] : []),
     ...lines.slice(-SHOWN),

@@ -1,7 +1,8 @@
 import { quorum } from '../../common/members.ts';
-import { promiserOf } from '../../operator/mysql/status.ts';
+import { errantPromiserOf, promiserOf } from '../../operator/mysql/status.ts';
+import { INCOMPLETE_MS } from './applier.ts';
 import { Clients } from './clients.ts';
-import type { Disk } from './disk.ts';
+import { type Disk, lateWrite } from './disk.ts';
 import { Faults } from './faults.ts';
 import type { Member } from './member.ts';
 import { N } from './network.ts';
@@ -9,7 +10,7 @@ import { OperatorHost } from './operators.ts';
 import { Random } from '../random.ts';
 import type { Schedule } from './schedule.ts';
 import { HEALED_MS } from './schedule.ts';
-import type { Transaction } from './transaction.ts';
+import { describe, type Transaction } from './transaction.ts';
 import { Violation, type Rule } from './violation.ts';
 import { newWorld, type Tell, type World } from './world.ts';
 
@@ -77,12 +78,18 @@ export class Simulation {
   readonly operators: readonly OperatorHost[];
   readonly #faults: Faults;
   readonly #gapMs: number;
+  readonly #resumeMs: number;
+  readonly #equalMs: number;
   readonly #losesDisks: boolean;
 
   constructor(schedule: Schedule, tell: Tell | undefined) {
     this.#losesDisks =
       schedule.faults.some(({ kind }) => kind === 'lose-disk' || kind === 'lose-replicas');
     this.#gapMs = schedule.gapMs ?? Infinity;
+    // MySQL waits for an incomplete transaction before it stops. Writes need one replica back, and
+    // equal members need both.
+    const stopMs = schedule.incomplete === true ? INCOMPLETE_MS : 0;
+    [this.#resumeMs, this.#equalMs] = [RESUME_MS + stopMs, EQUAL_MS + 2 * stopMs];
     const { seed, lease } = schedule;
     this.world = newWorld({
       seed, hasLease: lease, tell, initialised: false,
@@ -92,6 +99,7 @@ export class Simulation {
     const { timeline, random, members } = this.world;
     for (const member of members) {
       member.isForgetful = member.index === schedule.forgetful;
+      member.getsIncomplete = schedule.incomplete ?? false;
       member.startSoon();
     }
     const operators = Array.from(
@@ -116,16 +124,16 @@ export class Simulation {
     const healed = timeline.now;
     this.#until(
       {
-        ms: RESUME_MS, rule: 'writes resume',
-        what: `no write has succeeded within ${RESUME_MS / 1000} s after the last fault`,
+        ms: this.#resumeMs, rule: 'writes resume',
+        what: `no write has succeeded within ${this.#resumeMs / 1000} s after the last fault`,
       },
       () => this.clients.lastBegun > healed || this.#isRefused(healed));
     if (this.clients.lastBegun <= healed) return this.#withPerson(healed);
     this.clients.stopped = true;
     this.#until(
       {
-        ms: EQUAL_MS, rule: 'all members equal',
-        what: `the members are not equal ${EQUAL_MS / 1000} s after the last fault`,
+        ms: this.#equalMs, rule: 'all members equal',
+        what: `the members are not equal ${this.#equalMs / 1000} s after the last fault`,
       },
       () => this.#isWhole());
     this.#runUntil(LEAST_MS);
@@ -154,9 +162,9 @@ export class Simulation {
     ask();
     this.#until(
       {
-        ms: RESUME_MS, rule: 'writes resume',
+        ms: this.#resumeMs, rule: 'writes resume',
         what: 'a person has accepted the loss, and no write has succeeded within '
-          + `${RESUME_MS / 1000} s`,
+          + `${this.#resumeMs / 1000} s`,
       },
       () => this.clients.lastBegun > healed);
     return refused;
@@ -177,8 +185,12 @@ export class Simulation {
     // A deposed primary that thaws when all that came after it is lost.
     const isOld = ({ content, row }: Disk): boolean =>
       (row?.epoch ?? 0) < checks.newestWritten || checks.kept.some((one) => !content.has(one));
+    // A member that is marked as errant cannot win: it needs the writer of its epoch row.
+    const hasPromised = ({ promise, uuid, row }: Disk): boolean => promise?.user === promiserOf(uuid)
+      || (promise?.user === errantPromiserOf(uuid)
+        && members.some(({ disk }) => disk.uuid === row?.serverUuid));
     const counting = members.filter(
-      ({ disk, isForgetful }) => disk.promise?.user === promiserOf(disk.uuid) && !isForgetful
+      ({ disk, isForgetful }) => hasPromised(disk) && !isForgetful
         && !(disk.isBroken && !disk.relay.every(applied)));
     return this.#losesDisks && timeline.now > healed + REFUSED_MS && counting.length < quorum(N)
       && members.every(({ mysqld, disk }) => mysqld?.isOpen !== true || isOld(disk));
@@ -215,6 +227,9 @@ export class Simulation {
         && disk.executed.text === primary.disk.executed.text);
     if (!follow) return false;
     for (const { name, disk } of members) {
+      const late = lateWrite(disk);
+      if (late !== undefined)
+        throw new Violation('deposed is deposed', `${name} applied ${describe(late)} out of order`);
       const missing = checks.kept.find((one) => !disk.content.has(one));
       if (missing !== undefined)
         throw new Violation(

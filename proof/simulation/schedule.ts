@@ -1,3 +1,5 @@
+import type { Load } from './clients.ts';
+
 /** Every kind of fault. */
 export type FaultKind =
   /** kill -9 of mysqld; it is started again after the time. */
@@ -74,13 +76,15 @@ export interface Schedule {
   readonly operators: 1 | 2;
   /** As on Kubernetes: its holder may end another's sessions. */
   readonly lease: boolean;
-  readonly load: { readonly writers: number; readonly pauseMs: number; readonly readers?: number };
+  readonly load: Load;
   readonly faults: readonly Fault[];
   /**
    * A member whose relay_log_recovery is ON: at each start it throws away what it received and has
    * not applied.
    */
   readonly forgetful?: 0 | 1 | 2;
+  /** Every connection from a replica to a primary ends in the middle of a transaction. */
+  readonly incomplete?: boolean;
   /** Writes must never stop for longer, ms. */
   readonly gapMs?: number;
 }

@@ -31,6 +31,11 @@ const STATEMENTS = [
   "SOURCE_USER = 'wiped'",
 ] as const;
 
+/** The share of schedules in which replicas are left with incomplete transactions. */
+const INCOMPLETE = 0.25;
+/** The share in which clients give a failed write up. */
+const NO_RETRIES = 0.3;
+
 /** What stays broken when two disks are lost is no pattern for a schedule that must end well. */
 const PATTERNS = STORIES.filter(({ ends }) => ends !== 'refused').map(({ schedule }) => schedule);
 
@@ -42,7 +47,14 @@ export function* seededSchedules(first: number, count: number): Generator<Schedu
 /** One to four faults, now and then near to those of a story; always the same for a seed. */
 export function seededSchedule(seed: number): Schedule {
   const random = new Random(seed, 1);
-  return random.chance(NEAR) ? near(random.pick(PATTERNS), seed, random) : anySchedule(seed, random);
+  const schedule =
+    random.chance(NEAR) ? near(random.pick(PATTERNS), seed, random) : anySchedule(seed, random);
+  // Both of the following may make writes wait longer than such a story allows.
+  if (schedule.gapMs !== undefined) return schedule;
+  return {
+    ...schedule, ...(random.chance(INCOMPLETE) && { incomplete: true }),
+    load: { ...schedule.load, retries: !random.chance(NO_RETRIES) },
+  };
 }
 
 /** A story with other times, and now and then one fault more. */

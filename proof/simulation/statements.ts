@@ -74,6 +74,12 @@ const clients: Handler = ({ sessions }, _, { done }) => {
   done({ rows: found.map(({ id }) => ({ id, loggingIn: 0 })) });
 };
 
+/** As `half-received.ts` asks. A transaction without a row has not reached any worker. */
+const leftOver: Handler = ({ member }, _, { sql, done }) => {
+  const isSeen = member.disk.endsIncomplete && /(?:QUEUEING|PROCESSING)_TRANSACTION/.test(sql);
+  done({ rows: [{ left_over: Number(isSeen) }] });
+};
+
 const sleep: Handler = (_, session, { done }) => {
   if (session.running !== undefined) session.running.interrupt = done;
 };
@@ -111,8 +117,11 @@ const QUESTIONS: readonly (readonly [beginning: string, Handler])[] = [
     "SELECT ID AS id, COMMAND = 'Connect' AS loggingIn FROM information_schema.processlist",
     afterDisk(clients),
   ],
-  // Transactions arrive as a whole here.
-  ["SELECT QUEUEING_TRANSACTION <> '' AS half", answer(() => ({ half: 0 }))],
+  [
+    "SELECT QUEUEING_TRANSACTION <> '' AS half",
+    answer(({ member }) => ({ half: Number(member.disk.endsIncomplete) })),
+  ],
+  ['SELECT EXISTS (SELECT 1', leftOver],
   [
     'SELECT SUM(DATA) AS done, SUM(ESTIMATE) AS estimate',
     answer(() => ({ done: 0, estimate: 1 })),

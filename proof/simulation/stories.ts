@@ -460,6 +460,47 @@ const FOLLOWERS: readonly Story[] = [
     { gapMs: 3000 }),
 ];
 
+const OLD_COMMITS: readonly Story[] = [
+  story(
+    'rollback-beside-a-deposed-primary',
+    'P freezes with hung commits; R1 takes over, and dies while it sends a transaction. R2 must '
+      + 'roll that back, and its only follower is P, which has thawed.',
+    [
+      fault(5000, 'isolate-from-members', 0, 2000), fault(5400, 'freeze', 0, 4000),
+      at(5000, ['after', 'read_only = OFF, GLOBAL offline'], ['kill', 'there', 8000]),
+    ],
+    { incomplete: true }),
+  story(
+    'errant-after-promotion',
+    'P freezes with hung commits; R1 takes over and dies. R2 takes over with P as its only '
+      + 'follower, and dies too. P has every transaction, but must not win.',
+    [
+      fault(5000, 'isolate-from-members', 0, 2000), fault(5400, 'freeze', 0, 4000),
+      at(5000, ['after', 'read_only = OFF, GLOBAL offline'], ['kill', 'there', 6000]),
+      at(9000, ['after', 'read_only = OFF, GLOBAL offline'], ['kill', 'there', 6000]),
+    ],
+    { load: { writers: 2, pauseMs: 150, retries: false } }),
+  story(
+    'row-on-the-errant-alone',
+    'P is errant, and the only follower when R2 is promoted. P applies the epoch row, but its '
+      + 'acknowledgement is lost. The row hangs on R2, so only P shows it.',
+    [
+      fault(5000, 'isolate-from-members', 0, 2000), fault(5400, 'freeze', 0, 4000),
+      at(5000, ['after', 'read_only = OFF, GLOBAL offline'], ['kill', 'there', 12_000]),
+      at(9000, ['after', 'START REPLICA FOR'], ['mute', 0, 2000]), fault(10_500, 'power', 0, 2000),
+    ],
+    { load: { writers: 2, pauseMs: 150, retries: false } }),
+  story(
+    'errant-after-repair',
+    'P dies with hung commits; R1 takes over, and R2 dies. P is back and follows, since its re-seed '
+      + 'must wait. Then R1 dies, and R2 is back. P has every transaction, but must not win.',
+    [
+      fault(5000, 'isolate-from-members', 0, 500), fault(5400, 'power', 0, 4000),
+      fault(8500, 'kill', 'other-replica', 7000), fault(14_000, 'kill', 'primary', 8000),
+    ],
+    { load: { writers: 2, pauseMs: 150, retries: false } }),
+];
+
 const OBSERVERS: readonly Story[] = [
   story(
     'sleeping-laptop', "The operator's machine sleeps: everybody looks silent when it wakes.",
@@ -473,5 +514,5 @@ const OBSERVERS: readonly Story[] = [
 /** All of them. */
 export const STORIES: readonly Story[] = [
   ...PRIMARY_DIES, ...GONE, ...RELAY_LOGS, ...HALF_DONE, ...DEMOTED, ...WIPED, ...ONE_COPY_LEFT,
-  ...BROKEN, ...FOLLOWERS, ...OBSERVERS
+  ...BROKEN, ...FOLLOWERS, ...OLD_COMMITS, ...OBSERVERS
 ];
