@@ -54,7 +54,7 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
     journal.note(`${name} recorded epoch ${epoch}${isForced ? '' : ', and a replica has it too'}`);
     // All that clients write from now on needs an acknowledgement again.
     if (isForced) await control.fixSettings('primary', context.acknowledgements);
-    // Only a person can have chosen a marked member. Its own promise clears the mark.
+    // Its history is the valid one now. Its own promise clears the errant mark.
     if (status.isMarkedErrant) await control.promise(epoch, status.serverUuid);
     // A cluster that was brought back from a backup has had no first start.
     if (!context.platform.initialised()) await context.platform.markInitialised();

@@ -68,6 +68,8 @@ const CASES: readonly (readonly [
     [errant({ isMarkedErrant: true }), follower(2, 3)], /^refused: the latest writes are only on mysql-0/],
   ['if only a marked member has the latest epoch row, none wins',
     [errant({ isMarkedErrant: true }), fenced(2)], /^refused: the latest writes are only on mysql-0/],
+  ['a marked member wins if it wrote the highest epoch row itself',
+    [fenced(1, { executed: '0:1-10,1:1', row: [2, 1], isMarkedErrant: true }), fenced(2)], 'mysql-1'],
   ['the last primary ends that refusal when it is back',
     [errant({ isMarkedErrant: true }), fenced(2), follower(1, 4)], 'mysql-1'],
   ['a member without errant transactions wins over two that have some',

@@ -29,8 +29,14 @@ export interface ElectionOptions {
 const leftToApply = ({ status }: AnsweringMember): GtidSet =>
   subtract(status.received, status.executed);
 const epochOf = ({ status }: AnsweringMember): number => status.row?.epoch ?? 0;
-const isUnmarked = ({ status }: AnsweringMember): boolean => !status.isMarkedErrant;
 const namesOf = (members: Members): readonly string[] => members.map(({ name }) => name);
+
+/**
+ * A member that is marked as errant takes part, but cannot win. The exception is one that wrote its
+ * epoch row itself: it has applied nothing of a later primary.
+ */
+const isEligible = ({ status }: AnsweringMember): boolean =>
+  !status.isMarkedErrant || status.row?.serverUuid === status.serverUuid;
 
 /**
  * Chooses the next primary among members that can receive nothing more.
@@ -39,8 +45,6 @@ const namesOf = (members: Members): readonly string[] => members.map(({ name }) 
  * 3. Then the highest epoch row wins, and among those with it the one with all transactions. To
  *    ask for all transactions alone would fail for ever where an old primary has some of its own,
  *    and to ask for the most might choose that one.
- *
- * A member that is marked as errant takes part, but never wins.
  * @param fenced at least N − A members that count, with their status as read after the fence
  */
 export function chooseWinner(
@@ -48,7 +52,7 @@ export function chooseWinner(
 ): Election {
   if (accept !== undefined) return acceptedByPerson(fenced, accept);
   const voters = fenced.filter(counts);
-  const complete = voters.filter(isUnmarked).filter(({ status }) =>
+  const complete = voters.filter(isEligible).filter(({ status }) =>
     fenced.every((other) => contains(status.executed, everything(other))));
   if (complete.length > 0) return bestOf(complete, fenced, prefer);
   const applying = voters.filter((member) => count(leftToApply(member)) > 0);
@@ -79,11 +83,11 @@ function acceptedByPerson(members: Members, name: string): Election {
 function byEpoch(voters: Members, fenced: Members, prefer: string | undefined): Election {
   const top = Math.max(...voters.map(epochOf));
   const contenders = voters.filter((member) => epochOf(member) === top);
-  const complete = contenders.filter(isUnmarked).filter(({ status }) =>
+  const complete = contenders.filter(isEligible).filter(({ status }) =>
     contenders.every((other) => contains(status.executed, other.status.executed)));
   const able = complete.length > 0 ? complete : withWholeHistory(contenders);
   if (able.length === 0) return refuseToCompare(contenders);
-  const winners = able.filter(isUnmarked);
+  const winners = able.filter(isEligible);
   const [best] = winners;
   if (best === undefined) return refuseErrant(able);
   const holdingBack = voters.filter((member) =>
@@ -105,8 +109,8 @@ function withWholeHistory(contenders: Members): Members {
   const sets = contenders.map(({ status }) => status.executed);
   const history = union(sets.reduce(intersection), ...sets.map((set) => ofServer(set, writer)));
   const able = contenders.filter(({ status }) => contains(status.executed, history));
-  const errantOf = ({ status }: AnsweringMember): number =>
-    count(subtract(status.executed, history));
+  const errantOf = (member: AnsweringMember): number =>
+    (isEligible(member) ? count(subtract(member.status.executed, history)) : Infinity);
   const least = Math.min(...able.map(errantOf));
   return able.filter((member) => errantOf(member) === least);
 }

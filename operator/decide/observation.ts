@@ -80,8 +80,8 @@ export interface MemberStatus {
   /** Its data was about to be replaced, and may be incomplete: it is a copy of nothing. */
   readonly isGivenUp: boolean;
   /**
-   * It was found to have errant transactions, and is not repaired yet. It still counts, but is never
-   * elected: its replicas could apply those old transactions on top of newer ones.
+   * It was found to have errant transactions, and is not repaired yet. It still counts. As a primary
+   * it could send those old transactions to replicas that have newer ones: see `election.ts`.
    */
   readonly isMarkedErrant: boolean;
   /** Settings that make its acknowledgements worthless. Each is a sentence with the remedy. */

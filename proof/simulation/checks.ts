@@ -90,6 +90,7 @@ export class Checks {
     this.#newest = member;
     this.#newestUuid = uuid;
     const promoted = member.disk.log.findLast((one) => one.row?.epoch === epoch);
+    if (promoted !== undefined) promoted.wasOpened = true;
     const isRare = promoted !== undefined && this.#copiesWhenAcknowledged(promoted) < COPIES;
     if (isRare && !this.lossAccepted)
       this.broken(

@@ -86,7 +86,7 @@ export function recover(disk: Disk): void {
 export function lateWrite({ content }: Disk): Transaction | undefined {
   let primary: string | undefined;
   for (const transaction of content) {
-    primary = transaction.row?.serverUuid ?? primary;
+    if (transaction.wasOpened === true) primary = transaction.row?.serverUuid;
     if (transaction.kind === 'write' && transaction.uuid !== primary) return transaction;
   }
   return undefined;

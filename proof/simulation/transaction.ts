@@ -20,6 +20,8 @@ export interface Transaction {
   kept: boolean;
   /** When a member last lost it with its disk, simulated ms; undefined when none did. */
   lostAt?: number;
+  /** An epoch row whose writer has let clients in. */
+  wasOpened?: true;
 }
 
 /** For histories: `0:17 w1-4`, with the number of the server that it came from. */
