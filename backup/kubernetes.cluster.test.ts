@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { settingsFrom } from '../charts-ts/settings.ts';
 import { manifestsOf } from '../charts-ts/synth.ts';
 import { kubectl } from '../charts-ts/testing/namespace.ts';
-import { BACKUP_SECRET } from '../common/kubernetes.ts';
+import { BACKUP_SECRET, LABELS } from '../common/kubernetes.ts';
 import { runProgram } from '../kubectl/kubectl.ts';
 import type { StackStatus } from '../local/stack/status.ts';
 import { waitFor } from '../local/testing/wait.ts';
@@ -94,8 +95,27 @@ const holdfast = (
 const statusOf = async (namespace: string): Promise<StackStatus> =>
   JSON.parse(await holdfast(namespace, ['status', '--json'])) as StackStatus;
 
-const isHealthy = (namespace: string) => async (): Promise<boolean> =>
-  (await statusOf(namespace)).operator?.situation === 'healthy';
+/** Prints pods, events and logs. They are gone once the test has deleted its namespaces. */
+function printEvidence(namespace: string): void {
+  const print = (...args: readonly string[]): unknown =>
+    spawnSync('kubectl', ['-n', namespace, ...args], { stdio: 'inherit', timeout: 30_000 });
+  print('get', 'pods', '--all-namespaces', '--output=wide');
+  print('events', '--types=Warning');
+  print('logs', '-l', LABELS.name, '--all-containers', '--prefix', '--ignore-errors', '--tail=20');
+}
+
+async function untilHealthy(namespace: string): Promise<void> {
+  try {
+    await waitFor(`${namespace} to be healthy`, async () => {
+      const { operator } = await statusOf(namespace);
+      if (operator?.situation === 'healthy') return true;
+      throw new Error(JSON.stringify({ operator }));
+    }, 300_000, LOOK_MS);
+  } catch (error) {
+    printEvidence(namespace);
+    throw error;
+  }
+}
 
 const query = (namespace: string, sql: string): Promise<string> =>
   holdfast(namespace, ['mysql', '-N', '-e', sql]);
@@ -135,7 +155,7 @@ test('a dropped table comes back in a new installation, which then stands by its
     const [, mistake] = /(\S+:\d+) {2}DROP TABLE/.exec(found) ?? assert.fail(found);
 
     install(NEW, { restore: { repository: REPOSITORY, until: mistake } });
-    await waitFor('the new installation', isHealthy(NEW), 300_000, LOOK_MS);
+    await untilHealthy(NEW);
     assert.equal(await query(NEW, COUNT), '6\t6\n');
 
     // As docs/backup.md says.
@@ -150,7 +170,7 @@ test('a dropped table comes back in a new installation, which then stands by its
     await write(NEW, [7]);
     kubectl(['-n', NEW, 'delete', 'pvc', 'data-mysql-0', '--wait=false']);
     kubectl(['-n', NEW, 'delete', 'pod', 'mysql-0']);
-    await waitFor('mysql-0 to be back', isHealthy(NEW), 300_000, LOOK_MS);
+    await untilHealthy(NEW);
     await holdfast(NEW, ['switchover', 'mysql-0']);
     assert.equal(await query(NEW, COUNT), '7\t7\n');
   });

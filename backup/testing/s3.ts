@@ -22,8 +22,10 @@ export async function startS3(
 ): Promise<{ readonly port: number; readonly server: Server }> {
   const objects = new Map<string, Buffer>();
   const server = createServer((request, response) => {
-    void answerTo(objects, request).then(({ status, headers, body }) =>
-      response.writeHead(status, headers).end(body));
+    answerTo(objects, request)
+      .then(({ status, headers, body }) => response.writeHead(status, headers).end(body))
+      // An interrupted upload must not end this process: all objects would be lost with it.
+      .catch(() => response.destroy());
   });
   await once(server.listen(port, host), 'listening');
   return { port: (server.address() as AddressInfo).port, server };
