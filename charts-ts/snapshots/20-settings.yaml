@@ -51,6 +51,13 @@ data:
     # ON only on the primary. On a replica the applier would wait for acknowledgements, too.
     rpl_semi_sync_source_enabled = OFF
     rpl_semi_sync_replica_enabled = ON
+    # A replica syncs its relay log after each event. A compressed transaction is two events.
+    binlog_transaction_compression = ON
+
+    # CLONE copies only InnoDB tables, and only InnoDB commits atomically with the binary log.
+    disabled_storage_engines = MyISAM,MRG_MYISAM,MEMORY,CSV,ARCHIVE,BLACKHOLE,FEDERATED
+    # Without a primary key, a replica may scan the table for each changed row.
+    sql_generate_invisible_primary_key = ON
 
     # A member starts without clients and replication, until the operator has compared its data.
     super_read_only = ON
@@ -140,7 +147,6 @@ data:
     loose_performance_schema_max_table_instances = 0
     loose_performance_schema_max_table_lock_stat = 0
     loose_performance_schema_max_index_stat = 0
-    loose_performance_schema_max_metadata_locks = 0
     loose_performance_schema_max_prepared_statements_instances = 0
     loose_performance_schema_max_program_instances = 0
     loose_performance_schema_session_connect_attrs_size = 0

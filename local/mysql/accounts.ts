@@ -14,6 +14,12 @@ const OPERATOR_RIGHTS = [
   'REPLICATION_SLAVE_ADMIN', 'REPLICATION_APPLIER', 'CONNECTION_ADMIN', 'SERVICE_CONNECTION_ADMIN',
   'CLONE_ADMIN', 'BACKUP_ADMIN', 'REPLICATION CLIENT', 'REPLICATION SLAVE', 'SHUTDOWN', 'RELOAD',
   'PROCESS',
+  // To end an administrator's session in a demotion.
+  'SYSTEM_USER',
+  // To verify backups of all databases.
+  'SELECT', 'SHOW VIEW', 'SHOW_ROUTINE',
+  // To enable scheduled events on a new primary, each under its own definer.
+  'EVENT', 'SET_ANY_DEFINER', 'ALLOW_NONEXISTENT_DEFINER',
 ].join(', ');
 
 /** The operator may grant these rights to other accounts: see operator/mysql/epoch-row.ts. */
@@ -21,8 +27,7 @@ const OWN_DATABASE = [`ALL ON ${OPERATOR_DATABASE}.*`, `GRANT OPTION ON ${OPERAT
 
 const GRANTS: Readonly<Record<keyof typeof USERS, readonly string[]>> = {
   operator: [
-    `${OPERATOR_RIGHTS} ON *.*`, `ALL ON ${DATABASE}.*`, 'SELECT ON performance_schema.*',
-    'SELECT ON mysql.*', 'EXECUTE ON sys.*', ...OWN_DATABASE,
+    `${OPERATOR_RIGHTS} ON *.*`, `ALL ON ${DATABASE}.*`, 'EXECUTE ON sys.*', ...OWN_DATABASE,
   ],
   replication: ['REPLICATION SLAVE, CONNECTION_ADMIN, BACKUP_ADMIN ON *.*'],
   service: [
@@ -34,10 +39,14 @@ const GRANTS: Readonly<Record<keyof typeof USERS, readonly string[]>> = {
       'applier_status_by_coordinator', 'applier_status_by_worker',
     ]),
   ],
-  migration: [`ALL ON ${DATABASE}.*`, `SELECT ON ${OPERATOR_DATABASE}.*`],
+  migration: [
+    `ALL ON ${DATABASE}.*`, `SELECT ON ${OPERATOR_DATABASE}.*`,
+    // `holdfast mysql` uses the admin port when max_connections is reached.
+    'SERVICE_CONNECTION_ADMIN ON *.*',
+  ],
   supervisor: [
     'SYSTEM_VARIABLES_ADMIN, CONNECTION_ADMIN, SERVICE_CONNECTION_ADMIN, PROCESS, '
-    + 'REPLICATION CLIENT ON *.*',
+    + 'SYSTEM_USER, REPLICATION CLIENT ON *.*',
     // For the readiness of a pod.
     ...replicationTables(['connection_status', 'applier_status', 'applier_status_by_worker']),
   ],

@@ -1,5 +1,6 @@
 import type { CertificateFiles } from '../../common/certificate.ts';
 import { acknowledgements } from '../../common/members.ts';
+import { PERFORMANCE_SCHEMA } from './performance-schema.ts';
 
 /** Settings that are the same on all members. */
 export interface SharedSettings {
@@ -46,7 +47,15 @@ rpl_semi_sync_source_wait_no_replica = ON
 rpl_semi_sync_source_wait_point = AFTER_SYNC
 # ON only on the primary. On a replica the applier would wait for acknowledgements, too.
 rpl_semi_sync_source_enabled = OFF
-rpl_semi_sync_replica_enabled = ON`;
+rpl_semi_sync_replica_enabled = ON
+# A replica syncs its relay log after each event. A compressed transaction is two events.
+binlog_transaction_compression = ON`;
+
+const REPLICABLE = `
+# CLONE copies only InnoDB tables, and only InnoDB commits atomically with the binary log.
+disabled_storage_engines = MyISAM,MRG_MYISAM,MEMORY,CSV,ARCHIVE,BLACKHOLE,FEDERATED
+# Without a primary key, a replica may scan the table for each changed row.
+sql_generate_invisible_primary_key = ON`;
 
 const CLOSED = `
 # A member starts without clients and replication, until the operator has compared its data.
@@ -117,32 +126,6 @@ temptable_max_ram = 16M
 # cost no more than 32. Each worker takes 9 MiB, for a queue whose length is fixed (9.7.4).
 replica_parallel_workers = 16`;
 
-/**
- * The performance schema is needed for its tables of replication, clone and threads. Without these
- * others it takes 2 MB instead of 177 (SHOW ENGINE PERFORMANCE_SCHEMA STATUS, MySQL 9.7.4).
- */
-const UNUSED = [
-  'digests_size',
-  'error_size',
-  ...['stages', 'statements', 'transactions', 'waits'].flatMap((kind) =>
-    [`events_${kind}_history_size`, `events_${kind}_history_long_size`]),
-  ...[
-    'cond', 'file', 'logger', 'memory', 'meter', 'metric', 'mutex', 'rwlock', 'socket', 'stage',
-    'statement',
-  ].map((kind) => `max_${kind}_classes`),
-  ...[
-    'file_handles', 'table_handles', 'table_instances', 'table_lock_stat', 'index_stat',
-    'metadata_locks', 'prepared_statements_instances', 'program_instances',
-  ].map((name) => `max_${name}`),
-  'session_connect_attrs_size',
-];
-
-const PERFORMANCE_SCHEMA = [
-  'performance_schema = ON', 'loose_performance_schema_max_statement_stack = 1',
-  ...['accounts', 'hosts', 'users'].map((what) => `loose_performance_schema_${what}_size = 16`),
-  ...UNUSED.map((name) => `loose_performance_schema_${name} = 0`),
-].join('\n');
-
 /** The `[mysqld]` settings of every member, here and on Kubernetes. */
 export const sharedSettings = (
   { members, bufferPoolMiB = 96, tls }: SharedSettings,
@@ -155,6 +138,7 @@ rpl_semi_sync_source_wait_for_replica_count = ${acknowledgements(members)}
 sync_relay_log = 1
 innodb_buffer_pool_size = ${bufferPoolMiB}M
 ${DURABLE}
+${REPLICABLE}
 ${CLOSED}${tls === undefined ? PLAIN : encrypted(tls)}
 ${SERVICE}
 ${SMALL}

@@ -1,0 +1,26 @@
+/**
+ * Each instrumented class and each history table costs memory. With these sizes at 0 the
+ * Performance Schema takes a few MB instead of 177 (SHOW ENGINE PERFORMANCE_SCHEMA STATUS, 9.7.4).
+ */
+const UNUSED = [
+  'digests_size',
+  'error_size',
+  ...['stages', 'statements', 'transactions', 'waits'].flatMap((kind) =>
+    [`events_${kind}_history_size`, `events_${kind}_history_long_size`]),
+  ...[
+    'cond', 'file', 'logger', 'memory', 'meter', 'metric', 'mutex', 'rwlock', 'socket', 'stage',
+    'statement',
+  ].map((kind) => `max_${kind}_classes`),
+  ...[
+    'file_handles', 'table_handles', 'table_instances', 'table_lock_stat', 'index_stat',
+    'prepared_statements_instances', 'program_instances',
+  ].map((name) => `max_${name}`),
+  'session_connect_attrs_size',
+];
+
+/** The options for the tables that holdfast reads: replication, clone, threads and locks. */
+export const PERFORMANCE_SCHEMA = [
+  'performance_schema = ON', 'loose_performance_schema_max_statement_stack = 1',
+  ...['accounts', 'hosts', 'users'].map((what) => `loose_performance_schema_${what}_size = 16`),
+  ...UNUSED.map((name) => `loose_performance_schema_${name} = 0`),
+].join('\n');
