@@ -31,6 +31,9 @@ export const USERS = {
   supervisor: 'holdfast_supervisor',
 } as const;
 
+/** Has the privileges that can bypass replication. root activates it with `SET ROLE ALL`. */
+export const UNSAFE_ROLE = 'holdfast_unsafe';
+
 /** The `GET_LOCK` name of the operator that may change a member. */
 export const MEMBER_LOCK = 'holdfast.operator';
 

@@ -1,4 +1,4 @@
-import { DATABASE, OPERATOR_DATABASE, USERS } from '../../common/names.ts';
+import { DATABASE, OPERATOR_DATABASE, UNSAFE_ROLE, USERS } from '../../common/names.ts';
 
 /** The purpose of an account in {@link USERS}, or root. */
 export type Account = keyof typeof USERS | 'root';
@@ -58,8 +58,35 @@ const quoted = (text: string): string =>
 const grantsTo = (account: keyof typeof USERS, grants: readonly string[]): readonly string[] =>
   grants.map((grant) => `GRANT ${grant} TO ${quoted(USERS[account])}@'%';`);
 
+const ROOT = "'root'@'localhost'";
+
+/** Each of these allows `SET sql_log_bin = 0`, with which a default mysqldump file begins. */
+const UNSAFE_PRIVILEGES = 'SUPER, SYSTEM_VARIABLES_ADMIN, SESSION_VARIABLES_ADMIN';
+
+const WRITE_PRIVILEGES = 'INSERT, UPDATE, DELETE, CREATE, DROP, ALTER, INDEX, TRIGGER, CREATE VIEW';
+
+/** What `mysql_tzinfo_to_sql` fills. */
+const TIME_ZONE_TABLES = ['', '_leap_second', '_name', '_transition', '_transition_type']
+  .map((suffix) => `mysql.time_zone${suffix}`);
+
+/**
+ * A dump that is piped into `mysql` as root must replicate or fail. So root can bypass the binary
+ * log only after `SET ROLE ALL`, and can never replace the grant tables or the epoch row.
+ */
+const ROOT_GRANTS = [
+  `GRANT ALL ON *.* TO ${ROOT} WITH GRANT OPTION;`,
+  `CREATE ROLE IF NOT EXISTS ${UNSAFE_ROLE};`,
+  `GRANT ${UNSAFE_PRIVILEGES} ON *.* TO ${UNSAFE_ROLE} WITH GRANT OPTION;`,
+  `GRANT ${UNSAFE_ROLE} TO ${ROOT};`,
+  `ALTER USER ${ROOT} DEFAULT ROLE NONE;`,
+  `REVOKE ${UNSAFE_PRIVILEGES} ON *.* FROM ${ROOT};`,
+  ...['mysql', OPERATOR_DATABASE].map((schema) =>
+    `REVOKE ${WRITE_PRIVILEGES} ON ${schema}.* FROM ${ROOT};`),
+  ...TIME_ZONE_TABLES.map((table) => `GRANT INSERT, DELETE, DROP, ALTER ON ${table} TO ${ROOT};`),
+];
+
 /** For mysqld's `--init-file` while it makes a data folder, so that nobody can log in there. */
-export const NO_ACCOUNTS = "DROP USER 'root'@'localhost';";
+export const NO_ACCOUNTS = `DROP USER ${ROOT};`;
 
 /**
  * Statements for mysqld's `init_file`, at each start, one on each line. They make the accounts that
@@ -72,8 +99,8 @@ export function accountStatements(passwords: Passwords): string {
   const users = Object.entries(USERS) as readonly [keyof typeof USERS, string][];
   return [
     'SET sql_log_bin = 0;',
-    create("'root'@'localhost'", passwords.root),
-    "GRANT ALL ON *.* TO 'root'@'localhost' WITH GRANT OPTION;",
+    create(ROOT, passwords.root),
+    ...ROOT_GRANTS,
     ...users.flatMap(([account, user]) =>
       [create(`${quoted(user)}@'%'`, passwords[account]), ...grantsTo(account, GRANTS[account])]),
     '',

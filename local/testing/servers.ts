@@ -134,6 +134,16 @@ export class TestMember {
     return connection;
   };
 
+  /** Logs in as root, over the socket and without a role. The caller ends the connection. */
+  readonly connectAsRoot = async (): Promise<Connection> => {
+    const connection = await createConnection({
+      socketPath: this.folder.socket, user: 'root', password: TEST_PASSWORDS.root,
+      multipleStatements: true,
+    });
+    connection.on('error', () => undefined);
+    return connection;
+  };
+
   /** Stops it as the supervisor does. */
   readonly stop = async (): Promise<'ended' | 'killed'> => {
     const { pid, ended } = this.#server;
