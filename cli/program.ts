@@ -161,6 +161,7 @@ function addComparisons(program: Command): void {
     .option('--pairs <n>', 'measure each case and its limit so often', whole(1, 100), 3)
     .option('--seconds <n>', 'of each load', whole(1, 600), 5)
     .option('--gigabytes <n>', 'of data, for the case "backup"', decimal(0.1, 100), 1)
+    .option('--baseline <dir>', 'compare POSTs or failovers with another checkout', path)
     .option('--keep', 'write the figures into docs/performance.md, too')
     .action(does(async () => (await import('../proof/bench/main.ts')).bench));
 }

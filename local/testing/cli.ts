@@ -32,11 +32,12 @@ export const asEnvironment = ({ httpPort, basePort }: LocalConfig): Record<strin
 /**
  * Starts a command of the CLI, in a process group of its own.
  * @param env added to this process's environment
+ * @param main the CLI of another checkout
  */
 export function startCli(
-  args: readonly string[], env: Readonly<Record<string, string>> = {},
+  args: readonly string[], env: Readonly<Record<string, string>> = {}, main: string = MAIN,
 ): RunningCli {
-  const child = spawn(process.execPath, [MAIN, ...args], {
+  const child = spawn(process.execPath, [main, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'], env: { ...process.env, ...env }, detached: true,
   });
   const texts = { stdout: '', stderr: '' };
