@@ -78,7 +78,7 @@ for (const [client, expected] of [
     LIMIT,
     async (t) => {
       sql(
-        'SET GLOBAL super_read_only = OFF; SET GLOBAL read_only = OFF; SET GLOBAL offline_mode = OFF; CREATE DATABASE IF NOT EXISTS holdfast; CREATE TABLE IF NOT EXISTS holdfast.hung (a INT); SET GLOBAL rpl_semi_sync_source_enabled = ON',
+        'SET ROLE ALL; SET GLOBAL super_read_only = OFF; SET GLOBAL read_only = OFF; SET GLOBAL offline_mode = OFF; CREATE DATABASE IF NOT EXISTS holdfast; CREATE TABLE IF NOT EXISTS holdfast.hung (a INT); SET GLOBAL rpl_semi_sync_source_enabled = ON',
       );
       const log = spawn('kubectl', ['--namespace', space.name, 'logs', '-f', POD], {
         stdio: ['ignore', 'pipe', 'inherit'],
