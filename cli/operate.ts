@@ -68,6 +68,10 @@ export const pause = (where: Where): Promise<number> =>
 export const resume = (where: Where): Promise<number> =>
   tellOperator(where, { path: OPERATOR_API.resume, limitMs: PAUSE_MS });
 
+/** `holdfast kill`. */
+export const kill = (where: Where, member: string, session: number): Promise<number> =>
+  tellOperator(where, { path: OPERATOR_API.kill, body: { member, session }, limitMs: PAUSE_MS });
+
 /** `holdfast failover --accept-loss`. */
 export async function failover(where: Where & { readonly yes?: boolean }): Promise<number> {
   const stack = await stackAt(where);

@@ -15,7 +15,7 @@ import { decimal, does, oneMore, path, time, whole } from './arguments.ts';
 
 /** Commands that know a stack on Kubernetes. */
 const ON_KUBERNETES = new Set([
-  'status', 'logs', 'mysql', 'switchover', 'pause', 'resume', 'failover',
+  'status', 'logs', 'mysql', 'switchover', 'pause', 'resume', 'failover', 'kill',
   'passwords change', 'backup', 'backup list', 'backup changes',
   'drill', 'chaos', 'measure', 'completion', 'page',
 ]);
@@ -77,6 +77,10 @@ function addOperator(program: Command): void {
     .requiredOption('--accept-loss', 'needed: without loss the operator fails over by itself')
     .option('-y, --yes', 'without asking')
     .action(does(async () => (await import('./operate.ts')).failover));
+  program.command('kill').description('end a MySQL session that the status names as a blocker')
+    .addArgument(new Argument('<member>', 'where it is').choices(podNames('mysql')))
+    .argument('<session>', 'its connection ID', whole(1, Number.MAX_SAFE_INTEGER))
+    .action(does(async () => (await import('./operate.ts')).kill));
 }
 
 const DATA = join(import.meta.dirname, '../.data');

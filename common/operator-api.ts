@@ -16,6 +16,8 @@ export const OPERATOR_API = {
    * With `{ "plan": … }` of that offer it is carried out, unless something has changed.
    */
   failover: '/failover',
+  /** Ends a client session: `{ "member": "mysql-0", "session": 42 }`. */
+  kill: '/kill',
 } as const;
 
 /** Orders for the process that makes backups. */

@@ -28,11 +28,11 @@ export function problemsOfMembers(
 }
 
 function problemOf(
-  { name, role, errant = '', lagSeconds }: MemberView, expected: string
+  { name, role, errant = '', lagSeconds, heardSeconds }: MemberView, expected: string
 ): string | undefined {
   if (role !== expected) return `${name} is ${role}`;
   if (errant !== '') return `${name} has transactions of its own: ${errant}`;
   // Under load a replica always lacks the last transactions.
-  const isBehind = expected === 'replica' && (lagSeconds ?? 0) > 1;
-  return isBehind ? `${name} is ${lagSeconds} s behind` : undefined;
+  const seconds = Math.max(lagSeconds ?? 0, heardSeconds ?? 0);
+  return expected === 'replica' && seconds > 1 ? `${name} is ${seconds} s behind` : undefined;
 }
