@@ -10,8 +10,11 @@ import type { Archive } from './archive.ts';
 import { type Access, type OpenMember, openMembers, poolOf } from './members.ts';
 import { Stream } from './stream.ts';
 
-/** A stream that brings nothing of what its member has for so long is replaced, ms. */
-const BEHIND_MS = 20_000;
+/**
+ * A stream that brings nothing of what its member has for so long is replaced, ms. The next one
+ * gets twice as long: a compressed transaction is written only once all of it has arrived.
+ */
+const [BEHIND_MS, BEHIND_MOST_MS] = [20_000, 640_000];
 /** What the primary still lacks after so long was undone, and does not just wait there, ms. */
 const UNDONE_MS = 10_000;
 /** The archive may lack something for so long before a person is told, ms. */
@@ -41,6 +44,7 @@ export class Follower {
   /** When the archive last had everything, and when the stream last got on; monotonic, ms. */
   #completeAt = performance.now();
   #movedAt = 0;
+  #patienceMs = BEHIND_MS;
   /** What the primary had at the last look, and when that was, ms since 1970. */
   #asked: { readonly executed: GtidSet; readonly at: number } | undefined;
   /** What the archive has and the primary lacks, and since when; monotonic, ms. */
@@ -103,7 +107,7 @@ export class Follower {
     if (isComplete && at !== undefined) archive.wasComplete(at);
     // Without a primary nothing is written that could be missing.
     if (isComplete || primary === undefined) this.#completeAt = performance.now();
-    if (isComplete) this.#movedAt = performance.now();
+    if (isComplete) [this.#movedAt, this.#patienceMs] = [performance.now(), BEHIND_MS];
     this.#asked = primary === undefined ? undefined : { executed: primary.executed, at: askedAt };
     if (primary !== undefined) this.#compare(primary, before);
     await this.#keepStream();
@@ -141,14 +145,20 @@ export class Follower {
     const stream = this.#stream;
     if (stream !== undefined && !this.#isOver(stream)) return;
     this.#lastError = stream?.ending ?? '';
+    if (stream !== undefined && this.#isStalled) {
+      this.#patienceMs = Math.min(this.#patienceMs * 2, BEHIND_MOST_MS);
+    }
     await stream?.stop();
     this.#options.archive.look();
     this.#stream = this.#start(stream?.member.name);
   }
 
+  get #isStalled(): boolean {
+    return performance.now() - this.#movedAt > this.#patienceMs;
+  }
+
   #isOver({ ending, member: { name } }: Stream): boolean {
-    if (ending !== undefined || this.#isDiskFull) return true;
-    if (performance.now() - this.#movedAt > BEHIND_MS) return true;
+    if (ending !== undefined || this.#isDiskFull || this.#isStalled) return true;
     const isSource = (one: OpenMember): boolean => one.member.name === name;
     // It was promoted, or the replicas lacked binlogs that the archive has by now.
     return this.#open.find(isSource)?.role === 'primary' && !this.#sources.some(isSource);

@@ -35,6 +35,8 @@ const OPTIONS = [
   '--skip-log-replica-updates', '--innodb-flush-log-at-trx-commit=0',
   '--replica-parallel-workers=8', '--innodb-buffer-pool-size=256M',
   '--innodb-redo-log-capacity=512M',
+  // Binlogs of earlier releases may create tables with any engine.
+  '--disabled-storage-engines=',
   // For a CLONE from a member with TLS.
   '--tls-version=TLSv1.2,TLSv1.3',
 ];

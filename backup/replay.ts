@@ -1,4 +1,4 @@
-import { renameSync, truncateSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
@@ -61,11 +61,10 @@ export interface Replay {
 
 const LOOK_EVERY_MS = 100;
 
-/** RESET REPLICA ALL leaves an empty first one. */
-const relayLog = (index: number): string => `relay.${String(index + 1).padStart(6, '0')}`;
+const relayLog = (index: number): string => `archived.${String(index + 1).padStart(6, '0')}`;
 
-const FROM = `CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'archive.invalid',
-  RELAY_LOG_FILE = '${relayLog(1)}', RELAY_LOG_POS = 4`;
+const CREATE_CHANNEL = "CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'archive.invalid'";
+const FROM = `CHANGE REPLICATION SOURCE TO RELAY_LOG_FILE = '${relayLog(0)}', RELAY_LOG_POS = 4`;
 
 /** The transactions that a server has executed. */
 export async function executedOn({ query }: PrivateMysqld): Promise<GtidSet> {
@@ -83,13 +82,18 @@ export async function replay(task: Replay): Promise<GtidSet> {
   await server.query('STOP REPLICA; RESET REPLICA ALL');
   await skip(server, intersection(gtids, undone));
   if (gtids.size > 0) {
-    const names = paths.map((_, index) => relayLog(index + 1));
-    for (const [index, name] of names.entries()) {
-      renameSync(paths[index] ?? '', join(folder.data, name));
+    // Before the files are in place: mysqld scans the relay logs of a new channel, and silently
+    // truncates them where an XA transaction id is used a second time.
+    await server.query(CREATE_CHANNEL);
+    for (const [index, path] of paths.entries()) {
+      renameSync(path, join(folder.data, relayLog(index)));
     }
-    // Written in place: mysqld has the file open.
-    const index = [relayLog(0), ...names].map((name) => `./${name}\n`).join('');
-    writeFileSync(join(folder.data, 'relay.index'), index);
+    // mysqld's own relay log stays the last one.
+    const index = join(folder.data, 'relay.index');
+    const archived = paths.map((_, at) => `./${relayLog(at)}\n`).join('');
+    writeFileSync(index, `${archived}${readFileSync(index, 'utf8')}`);
+    // Makes mysqld read the index again.
+    await server.query('FLUSH RELAY LOGS');
     await server.query(FROM);
     await server.query('START REPLICA SQL_THREAD');
     await applied(task);

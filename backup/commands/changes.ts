@@ -6,6 +6,7 @@ import { pathsIn } from '../../local/stack/layout.ts';
 import { Archive, binlogPath } from '../archive.ts';
 import { BinlogReader, type Transaction, gtidOf } from '../binlog.ts';
 import { type Catalogue, timeText } from '../catalogue.ts';
+import { changedRows } from '../changed-rows.ts';
 import { openRepository } from './repository.ts';
 
 /** Deleted or updated rows are shown from so many bytes in one transaction on. */
@@ -14,13 +15,17 @@ const MANY_BYTES = 50_000;
 const SHOWN = 160;
 
 /** What a transaction changed that could be a mistake; nothing for ordinary writes. */
-export function suspicionOf({ statement, removed }: Transaction): string | undefined {
+export async function suspicionOf(
+  path: string, transaction: Transaction,
+): Promise<string | undefined> {
+  const { statement, payload, from, to } = transaction;
   if (statement !== undefined) {
-    // The service does these at each start.
-    const isHarmless = /^CREATE [^(]*IF NOT EXISTS/.test(statement);
+    // The service runs the first kind at each start.
+    const isHarmless = /^(CREATE [^(]*IF NOT EXISTS|XA )/.test(statement);
     return isHarmless ? undefined : statement.replaceAll(/\s+/g, ' ').slice(0, SHOWN);
   }
-  const many = [...removed].filter(([, bytes]) => bytes >= MANY_BYTES);
+  if ((payload?.uncompressedBytes ?? to - from) < MANY_BYTES) return undefined;
+  const many = [...await changedRows(path, transaction)].filter(([, bytes]) => bytes >= MANY_BYTES);
   if (many.length === 0) return undefined;
   return many.map(([what, bytes]) => `${what}, ${Math.round(bytes / 1000)} KB of rows`).join('; ');
 }
@@ -46,7 +51,7 @@ export async function changes(options: Options): Promise<number> {
   const own = join(pathsIn(options.data).backup, 'archive');
   // What the stack of this machine has archived need not be fetched.
   const found = Archive.isIn(own)
-    ? pathsFor(Archive.read(own), options).flatMap((path) => suspicionsIn(join(own, path), options))
+    ? await suspicionsIn(own, pathsFor(Archive.read(own), options), options)
     : await fetched(options);
   for (const line of found) print(line);
   print(found.length === 0
@@ -64,7 +69,7 @@ async function fetched(options: Options): Promise<readonly string[]> {
       const names = pathsFor(catalogue, options);
       const place = { folder: join(folder, catalogue.cluster), names };
       if (names.length > 0) await repository.restore(snapshot, place, new AbortController().signal);
-      lines.push(...names.flatMap((name) => suspicionsIn(join(place.folder, name), options)));
+      lines.push(...await suspicionsIn(place.folder, names, options));
     }
     return lines;
   } finally {
@@ -72,12 +77,18 @@ async function fetched(options: Options): Promise<readonly string[]> {
   }
 }
 
-function suspicionsIn(path: string, { from, to }: Options): readonly string[] {
+async function suspicionsIn(
+  folder: string, names: readonly string[], { from, to }: Options,
+): Promise<readonly string[]> {
   const lines: string[] = [];
-  for (const transaction of new BinlogReader(path).read()) {
-    const { committedAt } = transaction;
-    const text = committedAt < from || committedAt > to ? undefined : suspicionOf(transaction);
-    if (text !== undefined) lines.push(`${timeText(committedAt)}  ${gtidOf(transaction)}  ${text}`);
+  for (const path of names.map((name) => join(folder, name))) {
+    for (const transaction of new BinlogReader(path).read()) {
+      const { committedAt: at } = transaction;
+      const text = at < from || at > to ? undefined : await suspicionOf(path, transaction);
+      if (text === undefined) continue;
+      // Names and statements may contain terminal control characters.
+      lines.push(`${timeText(at)}  ${gtidOf(transaction)}  ${text.replaceAll(/\p{Cc}/gu, '?')}`);
+    }
   }
   return lines;
 }

@@ -1,0 +1,129 @@
+import { createReadStream, readSync } from 'node:fs';
+import { pipeline } from 'node:stream';
+import { crc32, createZstdDecompress } from 'node:zlib';
+
+/* The binary log's event format. Memory use does not depend on the size of an event. */
+
+/** Bytes of the file's magic number, of an event's header, and of its checksum. */
+export const [MAGIC, HEADER, CHECKSUM] = [4, 19, 4];
+
+/** The event types that are used here. */
+export const EVENT = {
+  query: 2, xid: 16, tableMap: 19, update: 31, delete: 32, gtid: 33, xaPrepare: 38,
+  partialUpdate: 39, payload: 40, taggedGtid: 42,
+} as const;
+
+/** An event in a file. */
+export interface Event {
+  readonly type: number;
+  /** Offset of its header in the file. */
+  readonly at: number;
+  /** Bytes, with header and checksum. */
+  readonly length: number;
+  /** Reads at most so many bytes of its body. */
+  readonly body: (most: number) => Buffer;
+}
+
+function readAt(file: number, from: number, length: number): Buffer {
+  const bytes = Buffer.alloc(length);
+  readSync(file, bytes, 0, length, from);
+  return bytes;
+}
+
+export function eventAt(file: number, at: number): Event {
+  const header = readAt(file, at, HEADER);
+  const length = header.readUInt32LE(9);
+  const body = (most: number): Buffer =>
+    readAt(file, at + HEADER, Math.min(length - HEADER - CHECKSUM, most));
+  return { type: header[4] ?? 0, at, length, body };
+}
+
+const CHUNK = 64 * 1024;
+
+/** Whether an event matches its CRC32 checksum. */
+export function isIntact(file: number, { at, length }: Event): boolean {
+  const end = at + length - CHECKSUM;
+  const chunk = Buffer.allocUnsafe(Math.min(CHUNK, length));
+  let sum = 0;
+  for (let from = at; from < end; from += chunk.length) {
+    const read = readSync(file, chunk, 0, Math.min(chunk.length, end - from), from);
+    sum = crc32(chunk.subarray(0, read), sum);
+  }
+  return sum === readAt(file, end, CHECKSUM).readUInt32LE();
+}
+
+/** Bytes of a file: `from` is the first one, `to` the first one after them. */
+export interface Span {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** The events of a transaction that was written with `binlog_transaction_compression`. */
+export interface Payload extends Span {
+  /** MySQL stores them as they are when it fails to compress them. */
+  readonly isCompressed: boolean;
+  readonly uncompressedBytes: number;
+}
+
+const FIELD = { end: 0, compression: 2, uncompressedSize: 3 } as const;
+const ZSTD = 0;
+/** The fields of a payload event fit into so many bytes. */
+const FIELDS = 128;
+
+/** A length-encoded integer of the MySQL protocol, and the offset after it. */
+function packedAt(bytes: Buffer, at: number): readonly [value: number, next: number] {
+  const first = bytes.readUInt8(at);
+  if (first === 252) return [bytes.readUIntLE(at + 1, 2), at + 3];
+  if (first === 253) return [bytes.readUIntLE(at + 1, 3), at + 4];
+  return first === 254 ? [Number(bytes.readBigUInt64LE(at + 1)), at + 9] : [first, at + 1];
+}
+
+/** Reads the type-length-value fields at the start of a Transaction_payload event. */
+export function payloadOf({ at, length, body }: Event): Payload {
+  const bytes = body(FIELDS);
+  const fields = new Map<number, number>();
+  let [type, next] = packedAt(bytes, 0);
+  while (type !== FIELD.end) {
+    const [size, valueAt] = packedAt(bytes, next);
+    fields.set(type, packedAt(bytes, valueAt)[0]);
+    [type, next] = packedAt(bytes, valueAt + size);
+  }
+  const [from, to] = [at + HEADER + next, at + length - CHECKSUM];
+  return {
+    from, to, isCompressed: fields.get(FIELD.compression) === ZSTD,
+    uncompressedBytes: fields.get(FIELD.uncompressedSize) ?? to - from,
+  };
+}
+
+/** An event with the start of its body. */
+export interface EventHead extends Pick<Event, 'type' | 'length'> {
+  readonly head: Buffer;
+}
+
+/** Enough for the names in a Table_map event. */
+const HEAD = 512;
+
+/** Streams the events in a part of a file, and decompresses them if necessary. */
+export async function* eventsIn(
+  path: string, { from, to, isCompressed = false }: Span & { readonly isCompressed?: boolean },
+): AsyncGenerator<EventHead> {
+  const stored = createReadStream(path, { start: from, end: to - 1 });
+  // An error of either stream ends the loop below.
+  const chunks: AsyncIterable<Buffer> =
+    isCompressed ? pipeline(stored, createZstdDecompress(), () => undefined) : stored;
+  let pending: Buffer = Buffer.alloc(0);
+  /** Offset of the next event in `pending`. Beyond its end while a long event is skipped. */
+  let at = 0;
+  for await (const chunk of chunks) {
+    pending = pending.length === 0 ? chunk : Buffer.concat([pending, chunk]);
+    while (at + HEADER <= pending.length) {
+      const length = pending.readUInt32LE(at + 9);
+      if (length < HEADER) throw new Error(`${path} is damaged after ${from}`);
+      const end = at + Math.min(length, HEADER + HEAD);
+      if (end > pending.length) break;
+      yield { type: pending.readUInt8(at + 4), length, head: pending.subarray(at + HEADER, end) };
+      at += length;
+    }
+    [pending, at] = [pending.subarray(at), Math.max(0, at - pending.length)];
+  }
+}

@@ -1,0 +1,136 @@
+import assert from 'node:assert/strict';
+import {
+  closeSync, copyFileSync, mkdtempSync, openSync, readFileSync, readdirSync, rmSync, statSync,
+  writeSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { createConnection } from 'mysql2/promise';
+import { contains, formatGtidSet, parseGtidSet } from '../common/gtid.ts';
+import { memberFolder } from '../local/mysql/files.ts';
+import { makeData } from '../local/mysql/initialise.ts';
+import { run } from '../local/programs/run.ts';
+import { value } from '../local/testing/replication.ts';
+import { startMembers, testPrograms } from '../local/testing/servers.ts';
+import { waitFor } from '../local/testing/wait.ts';
+import { Archive } from './archive.ts';
+import { BinlogReader } from './binlog.ts';
+import { suspicionOf } from './commands/changes.ts';
+import { startPrivateMysqld } from './private-mysqld.ts';
+import { cutBinlogs, replay } from './replay.ts';
+import { Stream } from './stream.ts';
+
+/* One archived binlog with compressed and uncompressed transactions, from a real member. */
+
+const LIMIT = { timeout: 90_000 };
+
+const { mysqld, mysqlbinlog } = await testPrograms();
+const { members: [member], passwords, stop } = await startMembers({ count: 1 });
+assert.ok(member);
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-compression-'));
+after(async () => {
+  await stop();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+const root = await createConnection({
+  socketPath: member.folder.socket, user: 'root', password: passwords.root,
+  multipleStatements: true,
+});
+const workload = (table: string): string => `
+  CREATE TABLE ${table} (id INT PRIMARY KEY, text LONGTEXT);
+  INSERT INTO ${table} SELECT id, REPEAT('x', 1000) FROM numbers;
+  UPDATE ${table} SET text = 'small' WHERE id = 1;
+  XA START 'x'; INSERT INTO ${table} VALUES (0, 'xa'); XA END 'x'; XA PREPARE 'x'; XA COMMIT 'x';
+  DELETE FROM ${table} WHERE id > 400`;
+await root.query(`SET ROLE ALL; SET GLOBAL super_read_only = OFF; CREATE DATABASE shop; USE shop;
+  CREATE TABLE numbers (id INT PRIMARY KEY);
+  INSERT INTO numbers
+    WITH RECURSIVE n (id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM n WHERE id < 500) TABLE n;
+  SET binlog_transaction_compression = OFF; ${workload('plain')};
+  SET binlog_transaction_compression = ON; ${workload('packed')};
+  CREATE TABLE large (id INT PRIMARY KEY, text LONGTEXT);
+  INSERT INTO large VALUES (1, REPEAT('x', 2000000));
+  BEGIN; ${"UPDATE large SET text = REPEAT(IF(text LIKE 'x%', 'y', 'x'), 2000000);".repeat(50)}
+  COMMIT`);
+const executed = await value<string>(root, 'SELECT @@global.gtid_executed');
+root.destroy();
+
+const archive = Archive.open(join(folder, 'archive'), mysqld.version);
+archive.begin(new Map());
+const stream = new Stream({
+  mysqlbinlog, member, without: new Map(), prefix: archive.nextPrefix(member.name),
+  access: { ...passwords, encryption: undefined, caFile: '' },
+});
+await waitFor('the archive to catch up', async () => {
+  archive.look();
+  return contains(archive.covered, parseGtidSet(executed));
+}, 60_000);
+await stream.stop();
+await stop();
+const binlogs = join(archive.folder, 'binlogs');
+const path = join(binlogs, readdirSync(binlogs).toSorted().at(-1) ?? '');
+const transactions = [...new BinlogReader(path).read()];
+
+function copyOfBinlog(name: string): string {
+  copyFileSync(path, join(folder, name));
+  return join(folder, name);
+}
+
+test('finds the end of every transaction, including XA', () => {
+  assert.equal(transactions.length, 18);
+  assert.deepEqual(
+    transactions.slice(1).map(({ from }) => from), transactions.slice(0, -1).map(({ to }) => to));
+  assert.equal(transactions.at(-1)?.to, statSync(path).size);
+});
+
+test('lists mass changes alike in compressed and uncompressed transactions', async () => {
+  const found = await Promise.all(transactions.map((one) => suspicionOf(path, one)));
+  assert.deepEqual(found.filter((text) => text?.startsWith('CREATE') === false), [
+    'DELETE shop.plain, 101 KB of rows', 'DELETE shop.packed, 101 KB of rows',
+    'UPDATE shop.large, 200003 KB of rows',
+  ]);
+  assert.ok(statSync(path).size < 1_000_000);
+});
+
+test('reads a 200 MB transaction in less than 100 MB of additional memory', async () => {
+  const script = `const { changedRows } = await import(process.argv[1]);
+    const before = process.resourceUsage().maxRSS;
+    await changedRows(process.argv[2], JSON.parse(process.argv[3]));
+    console.log(String(process.resourceUsage().maxRSS - before));`;
+  const { stdout: kiB } = await run([
+    process.execPath, '--input-type=module', '-e', script,
+    import.meta.resolve('./changed-rows.ts'), path, JSON.stringify(transactions.at(-1)),
+  ]);
+  assert.ok(Number.parseInt(kiB, 10) < 100_000, `${kiB} KiB`);
+});
+
+test('detects a lost block inside a compressed transaction', () => {
+  const damaged = copyOfBinlog('damaged');
+  const { from = 0, to = 0 } = transactions.at(-1) ?? {};
+  const file = openSync(damaged, 'r+');
+  writeSync(file, Buffer.alloc(512), 0, 512, to - 1000);
+  closeSync(file);
+  assert.notDeepEqual(readFileSync(damaged), readFileSync(path));
+  const reader = new BinlogReader(damaged);
+  assert.throws(() => [...reader.read()], /damaged is damaged at \d+/);
+  assert.equal(reader.whole, from);
+});
+
+test('replays both kinds, and stops before a compressed transaction', LIMIT, async (t) => {
+  const own = memberFolder(join(folder, 'restored'));
+  await makeData(own.data, { mysqld });
+  const { signal } = t;
+  const server = await startPrivateMysqld({ mysqld, folder: own, signal });
+  t.after(server.kill);
+  const restored = await replay({
+    server, folder: own, undone: new Map(), signal, report: () => undefined,
+    binlogs: cutBinlogs([copyOfBinlog('cut')], ({ number }) => number === 15),
+  });
+  assert.match(formatGtidSet(restored), /^[\w-]+:1-14$/);
+  const [counts] = await server.query(`SELECT (SELECT COUNT(*) FROM shop.plain) AS plain,
+    (SELECT COUNT(*) FROM shop.packed) AS packed`);
+  assert.deepEqual({ ...counts }, { plain: 401, packed: 501 });
+  assert.deepEqual(readdirSync(own.data).filter((name) => name.startsWith('archived')), []);
+});
