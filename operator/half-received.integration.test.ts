@@ -57,6 +57,8 @@ async function sendPart([primary, member]: Three<TestMember>, upTo: string): Pro
   const [writer, replica] = [await open(primary), await open(member)];
   await follow(replica, { host: primary.host, port: await badLink(primary, upTo) });
   await replica.query('STOP REPLICA SQL_THREAD');
+  // The link looks for the text. MySQL also sends uncompressed what would not get smaller.
+  await writer.query('SET SESSION binlog_transaction_compression = OFF');
   void writer.query("INSERT INTO letter (text) VALUES ('sent')").catch(() => undefined);
   await eventually('the first part', async () => (await value(replica, IS_HALF)) === 1);
 }

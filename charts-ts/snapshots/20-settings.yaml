@@ -94,6 +94,9 @@ data:
     binlog_expire_logs_seconds = 259200
     max_binlog_size = 128M
     replica_net_timeout = 10
+    # The applier has the same lock wait timeout. After the default of 10 retries it would stop, and a
+    # replica with one slow locking read would be re-seeded.
+    replica_transaction_retries = 1000000
     # A statement's new ids have no gaps. The service adds the rows of many POSTs in one statement.
     innodb_autoinc_lock_mode = 1
 
@@ -123,6 +126,10 @@ data:
     loose_performance_schema_accounts_size = 16
     loose_performance_schema_hosts_size = 16
     loose_performance_schema_users_size = 16
+    performance_schema_instrument = 'wait/io/file/%=OFF'
+    performance_schema_instrument = 'wait/io/file/sql/binlog=COUNTED'
+    performance_schema_instrument = 'wait/io/file/innodb/innodb_data_file=COUNTED'
+    performance_schema_instrument = 'wait/io/file/innodb/innodb_log_file=COUNTED'
     loose_performance_schema_digests_size = 0
     loose_performance_schema_error_size = 0
     loose_performance_schema_events_stages_history_size = 0
@@ -134,7 +141,6 @@ data:
     loose_performance_schema_events_waits_history_size = 0
     loose_performance_schema_events_waits_history_long_size = 0
     loose_performance_schema_max_cond_classes = 0
-    loose_performance_schema_max_file_classes = 0
     loose_performance_schema_max_logger_classes = 0
     loose_performance_schema_max_memory_classes = 0
     loose_performance_schema_max_meter_classes = 0
@@ -142,9 +148,7 @@ data:
     loose_performance_schema_max_mutex_classes = 0
     loose_performance_schema_max_rwlock_classes = 0
     loose_performance_schema_max_socket_classes = 0
-    loose_performance_schema_max_stage_classes = 0
     loose_performance_schema_max_statement_classes = 0
-    loose_performance_schema_max_file_handles = 0
     loose_performance_schema_max_table_handles = 0
     loose_performance_schema_max_table_instances = 0
     loose_performance_schema_max_table_lock_stat = 0

@@ -8,19 +8,25 @@ const UNUSED = [
   ...['stages', 'statements', 'transactions', 'waits'].flatMap((kind) =>
     [`events_${kind}_history_size`, `events_${kind}_history_long_size`]),
   ...[
-    'cond', 'file', 'logger', 'memory', 'meter', 'metric', 'mutex', 'rwlock', 'socket', 'stage',
-    'statement',
+    'cond', 'logger', 'memory', 'meter', 'metric', 'mutex', 'rwlock', 'socket', 'statement',
   ].map((kind) => `max_${kind}_classes`),
   ...[
-    'file_handles', 'table_handles', 'table_instances', 'table_lock_stat', 'index_stat',
+    'table_handles', 'table_instances', 'table_lock_stat', 'index_stat',
     'prepared_statements_instances', 'program_instances',
   ].map((name) => `max_${name}`),
   'session_connect_attrs_size',
 ];
 
-/** The options for the tables that holdfast reads: replication, clone, threads and locks. */
+/** Counters that tell a slow commit from a hung disk: see operator/observe/hung-commits.ts. */
+const FILE_INSTRUMENTS = [
+  'wait/io/file/%=OFF', 'wait/io/file/sql/binlog=COUNTED',
+  'wait/io/file/innodb/innodb_data_file=COUNTED', 'wait/io/file/innodb/innodb_log_file=COUNTED',
+];
+
+/** The options for the tables that holdfast reads: replication, clone, threads, locks and files. */
 export const PERFORMANCE_SCHEMA = [
   'performance_schema = ON', 'loose_performance_schema_max_statement_stack = 1',
   ...['accounts', 'hosts', 'users'].map((what) => `loose_performance_schema_${what}_size = 16`),
+  ...FILE_INSTRUMENTS.map((setting) => `performance_schema_instrument = '${setting}'`),
   ...UNUSED.map((name) => `loose_performance_schema_${name} = 0`),
 ].join('\n');

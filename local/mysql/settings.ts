@@ -102,6 +102,9 @@ innodb_lock_wait_timeout = 2
 binlog_expire_logs_seconds = 259200
 max_binlog_size = 128M
 replica_net_timeout = 10
+# The applier has the same lock wait timeout. After the default of 10 retries it would stop, and a
+# replica with one slow locking read would be re-seeded.
+replica_transaction_retries = 1000000
 # A statement's new ids have no gaps. The service adds the rows of many POSTs in one statement.
 innodb_autoinc_lock_mode = 1`;
 

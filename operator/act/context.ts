@@ -115,6 +115,6 @@ export async function settleEnough<T>(
     done.push(value);
     if (done.length >= enough) resolve();
   }, () => undefined));
-  await Promise.race([Promise.all(all), reached.then(() => clock.sleep(graceMs))]);
+  await Promise.race([Promise.all(all), reached.then(() => (graceMs > 0 ? clock.sleep(graceMs) : undefined))]);
   return [...done];
 }

@@ -4,6 +4,7 @@ import { isLastCopy } from '../decide/observation.ts';
 import { needsDemotion } from '../decide/roles.ts';
 import type { MemberControl } from '../mysql/control.ts';
 import { errnoOf } from '../mysql/session.ts';
+import { behindWriteBarrier } from '../mysql/write-barrier.ts';
 import { controlOf } from './context.ts';
 import type { Context } from './context.ts';
 
@@ -24,8 +25,7 @@ const ER_LOCK_WAIT_TIMEOUT = 1205;
 
 const PROCESSES = 'information_schema.processlist';
 /** Accounts of replication, the operators, what starts mysqld, and mysqld itself. */
-const NO_CLIENTS =
-  [USERS.operator, USERS.replication, USERS.supervisor, 'system user', 'event_scheduler'];
+const NO_CLIENTS = [USERS.operator, USERS.replication, USERS.supervisor, 'system user'];
 /** Sessions of clients. A killed session that still waits has no client any more. */
 const CLIENTS = `SELECT ID AS id, COMMAND = 'Connect' AS loggingIn FROM ${PROCESSES}
   WHERE COMMAND NOT IN ('Killed', 'Daemon', 'Binlog Dump GTID', 'Binlog Dump')
@@ -34,6 +34,7 @@ const CLIENTS = `SELECT ID AS id, COMMAND = 'Connect' AS loggingIn FROM ${PROCES
 /**
  * Closes a member that is or was a primary. The order matters:
  * 1. Clients are disconnected. Else those with a hung commit would be told OK by the next step.
+ *    Privileged ones can reconnect, so a barrier keeps them from writing until the end.
  * 2. Its commits wait for acknowledgements no more.
  * 3. It becomes read-only. Only the statement's return proves that: the variable
  *    already reads 1 while it hangs.
@@ -42,8 +43,13 @@ const CLIENTS = `SELECT ID AS id, COMMAND = 'Connect' AS loggingIn FROM ${PROCES
  * @returns 'restarted' when that was needed: it comes back closed
  */
 export async function demote(context: Context, name: string): Promise<'closed' | 'restarted'> {
-  const { journal } = context;
   const control = controlOf(context, name);
+  return behindWriteBarrier(control, context.clock, () => close(context, control));
+}
+
+async function close(context: Context, control: MemberControl): Promise<'closed' | 'restarted'> {
+  const { journal } = context;
+  const { name } = control;
   await closeClients(context, control);
   try {
     await control.run('SET GLOBAL rpl_semi_sync_source_enabled = OFF');
@@ -99,7 +105,7 @@ async function becomeReadOnly(control: MemberControl, waitS: number): Promise<vo
  * look for the primary try many times a second.
  */
 export async function closeClients({ clock }: Context, control: MemberControl): Promise<void> {
-  await control.run('SET GLOBAL offline_mode = ON');
+  await control.run('SET GLOBAL offline_mode = ON, GLOBAL event_scheduler = OFF');
   const until = clock.now() + CLIENTS_GONE_MS;
   let newest: number | undefined;
   for (;;) {

@@ -1,15 +1,17 @@
+import { ACCEPT_LOSS } from '../decide/decision.ts';
 import type { Failover } from '../decide/decision.ts';
 import { chooseWinner } from '../decide/election.ts';
 import { followersOf, mayChangeSource } from '../decide/followers.ts';
 import { answering } from '../decide/observation.ts';
 import type { AnsweringMember } from '../decide/observation.ts';
-import { isClosed, needsDemotion } from '../decide/roles.ts';
+import { needsDemotion } from '../decide/roles.ts';
 import { controlOf, RefusedError } from './context.ts';
 import type { Context } from './context.ts';
 import { demote } from './demote.ts';
-import { fenceMember } from './fence.ts';
 import type { Fenced } from './fence.ts';
 import type { Promotion } from './promote.ts';
+import { ReturningMembers } from './returning-members.ts';
+import { unblockApplier } from './unblock-applier.ts';
 
 /** A member that has applied nothing for so long is not waited for, ms. */
 const STUCK_MS = 10_000;
@@ -20,6 +22,8 @@ const STUCK_MS = 10_000;
 const [LOOK_MS, LATER_LOOK_MS] = [5, 25];
 /** When the looks become fewer, ms. */
 const LATER_MS = 200;
+/** How often an election that waits looks for what holds it up, ms. */
+const SLOW_MS = 1000;
 
 /**
  * Step 4: chooses the next primary. Usually a member has already applied all that any of them has,
@@ -33,6 +37,7 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
   const progress = new Progress();
   const returning = new ReturningMembers(context, epoch);
   let { members } = fenced;
+  let helpAt = began + SLOW_MS;
   for (;;) {
     const stuck = progress.stuck(clock.now());
     const election = chooseWinner(members, { prefer: plan.prefer, accept: plan.accept, stuck });
@@ -46,12 +51,15 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
       // Those that still apply cannot follow yet. The epoch row may need them.
       const hasEnough = winner.followers.length >= context.acknowledgements;
       waitingFor = hasEnough ? [] : namesOfBusy(members, stuck);
-      if (waitingFor.length === 0) {
-        journal.note(`${winner.name} elected: ${election.reason}`);
-        return winner;
-      }
+      if (waitingFor.length === 0) return confirm(context, winner, election.reason);
     }
     journal.note(`Waiting for ${waitingFor.join(' and ')} to apply what they received`);
+    if (clock.now() > helpAt) {
+      helpAt = clock.now() + SLOW_MS;
+      returning.closeThawed();
+      const awaited = members.filter(({ name }) => waitingFor.includes(name));
+      for (const member of awaited) await unblockApplier(context, member);
+    }
     await clock.sleep(clock.now() - began < LATER_MS ? LOOK_MS : LATER_LOOK_MS);
     members = await lookAgain(context, [...members, ...returning.fenceReturning(members)]);
     progress.note(members, clock.now());
@@ -74,6 +82,23 @@ async function revealHungCommits(
   }
   for (const { name } of writers) await demote(context, name);
   return lookAgain(context, members);
+}
+
+/** @throws RefusedError when the epoch row would hang, since no member can follow the winner */
+function confirm({ watch, journal }: Context, winner: Promotion, reason: string): Promotion {
+  const { name, followers, acknowledgements } = winner;
+  if (followers.length >= acknowledgements) {
+    journal.note(`${name} elected: ${reason}`);
+    return winner;
+  }
+  const away = watch.known().filter(({ contact }) => contact.kind !== 'answers');
+  throw new RefusedError(
+    `${name} has every transaction, but no replica can acknowledge for it: the others need `
+      + 'transactions that are no longer in its binary logs, or cannot apply their relay logs',
+    away.length > 0
+      ? `Start ${away.map((member) => member.name).join(' or ')} again, even without data.`
+      : `If this persists, promote it alone: ${ACCEPT_LOSS}.`,
+  );
 }
 
 function promotionOf(
@@ -122,51 +147,5 @@ class Progress {
   /** Members that have applied nothing for too long. */
   stuck(now: number): readonly string[] {
     return [...this.#last].filter(([, { at }]) => now - at > STUCK_MS).map(([name]) => name);
-  }
-}
-
-/**
- * Members that come back while an election waits. Each is fenced and promises the epoch, and then
- * takes part. That helps: an old primary has already applied all that its replicas still apply.
- * More fenced members than N − A never do harm.
- */
-class ReturningMembers {
-  readonly #context: Context;
-  readonly #epoch: number;
-  readonly #begun = new Set<string>();
-  readonly #fenced: AnsweringMember[] = [];
-
-  /** @param epoch the promise of those that are fenced already */
-  constructor(context: Context, epoch: number) {
-    this.#context = context;
-    this.#epoch = epoch;
-  }
-
-  /**
-   * Begins to fence those that have just come back, without waiting for that.
-   * @param members those that take part already
-   * @returns those that were fenced since the last call
-   */
-  fenceReturning(members: readonly AnsweringMember[]): readonly AnsweringMember[] {
-    const isNew = ({ name }: AnsweringMember): boolean =>
-      !this.#begun.has(name) && members.every((member) => member.name !== name);
-    for (const member of answering(this.#context.watch.known())) {
-      if (!isClosed(member) || !isNew(member)) continue;
-      this.#begun.add(member.name);
-      const mayTryAgain = (): boolean => this.#begun.delete(member.name);
-      void this.#fence(member).then((fenced) => this.#fenced.push(fenced), mayTryAgain);
-    }
-    return this.#fenced.splice(0);
-  }
-
-  async #fence(seen: AnsweringMember): Promise<AnsweringMember> {
-    const { name } = seen;
-    await this.#context.locks.of(name).take();
-    const member = { ...seen, status: await controlOf(this.#context, name).status() };
-    const known = Math.max(member.status.row?.epoch ?? 0, member.status.promise?.epoch ?? 0);
-    if (!isClosed(member) || known >= this.#epoch) {
-      throw new Error(`${name} is no longer closed, or knows epoch ${known} already`);
-    }
-    return fenceMember(this.#context, member, this.#epoch);
   }
 }

@@ -1,12 +1,15 @@
 import { ofServer, subtract, union } from '../../common/gtid.ts';
+import { backlogOf, SMALL_BACKLOG } from '../decide/backlog.ts';
 import { compare } from '../decide/compare.ts';
 import { keepsRelayLog } from '../decide/followers.ts';
 import type { MemberStatus } from '../decide/observation.ts';
 import { needsDemotion } from '../decide/roles.ts';
-import { controlOf } from './context.ts';
+import { receiveBacklog } from './backlog.ts';
+import { controlOf, settleEnough } from './context.ts';
 import type { Context } from './context.ts';
 import { closeClients, demote } from './demote.ts';
 import { dropHalfReceived } from './half-received.ts';
+import { recordEpoch } from './record-epoch.ts';
 
 /** A fenced member, with its status as read after the fence. */
 interface Member {
@@ -43,14 +46,14 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
   await dropHalfReceived(context, promotion);
   const opened = Promise.withResolvers<boolean>();
   const primary = { name, status, isOpen: opened.promise };
-  for (const follower of followers) {
-    context.followings.set(follower.name, follow(context, follower, primary));
-  }
+  const ready = followers.map((follower) => startFollowing(context, follower, primary));
   try {
     await control.becomeSource(acknowledgements, status);
+    // A follower never acknowledges what it receives as a part of its backlog.
+    if (!isForced) await settleEnough(context.clock, ready, { enough: acknowledgements, graceMs: 0 });
     // Throws if this operator has lost its locks.
     context.locks.of(name);
-    await control.writeEpochRow(epoch);
+    await recordEpoch(context, promotion);
     journal.note(`${name} recorded epoch ${epoch}${isForced ? '' : ', and a replica has it too'}`);
     // All that clients write from now on needs an acknowledgement again.
     if (isForced) await control.fixSettings('primary', context.acknowledgements);
@@ -74,12 +77,28 @@ interface NewPrimary extends Member {
   readonly isOpen: Promise<boolean>;
 }
 
+/** Whether a member can acknowledge as soon as it connects. */
+const isClose = (status: MemberStatus, primary: MemberStatus): boolean =>
+  status.acknowledges && backlogOf(status, primary) <= SMALL_BACKLOG;
+
+/** @returns settles when the follower will acknowledge the next commit, or has failed */
+function startFollowing(context: Context, follower: Member, primary: NewPrimary): Promise<void> {
+  const { promise: caughtUp, resolve, reject } = Promise.withResolvers<void>();
+  if (isClose(follower.status, primary.status)) resolve();
+  const following = follow(context, follower, { ...primary, caughtUp: resolve });
+  context.followings.set(follower.name, following);
+  void following.then(reject);
+  // Nobody awaits it if the promotion fails first.
+  caughtUp.catch(() => undefined);
+  return caughtUp;
+}
+
 /**
  * Lets a fenced member follow the new primary. Never rejects: a member that fails is repaired
  * later.
  */
 async function follow(
-  context: Context, { name, status }: Member, primary: NewPrimary,
+  context: Context, { name, status }: Member, primary: NewPrimary & { readonly caughtUp: () => void },
 ): Promise<void> {
   const { journal } = context;
   try {
@@ -97,6 +116,10 @@ async function follow(
     if (!isHalfPromoted && !keepsRelayLog(status, address)) await control.giveUp();
     await control.follow(address, now);
     journal.note(`${name} follows ${primary.name}`);
+    if (!isClose(status, primary.status)) {
+      await receiveBacklog(context, { member: name, primary: primary.name });
+      primary.caughtUp();
+    }
     if (mustHide && (await primary.isOpen)) await control.openAsReplica();
   } catch (error) {
     journal.warn(`${name} could not follow ${primary.name}: ${(error as Error).message}`);

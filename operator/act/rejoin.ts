@@ -1,11 +1,15 @@
 import { contains, count, EMPTY_GTID_SET, formatGtidSet, subtract } from '../../common/gtid.ts';
 import type { GtidSet } from '../../common/gtid.ts';
 import type { Endpoint } from '../../common/members.ts';
+import { isApplying } from '../decide/backlog.ts';
 import { compare } from '../decide/compare.ts';
 import { answering, hasAppliedAll } from '../decide/observation.ts';
 import type { MemberStatus } from '../decide/observation.ts';
 import { whyNotReceive } from '../decide/quorum.ts';
 import { needsDemotion } from '../decide/roles.ts';
+import { mayDiscardRelayLog } from '../decide/wipe.ts';
+import { setAcknowledging } from '../mysql/acknowledging.ts';
+import { receiveBacklog } from './backlog.ts';
 import { controlOf } from './context.ts';
 import type { Context } from './context.ts';
 import { demote } from './demote.ts';
@@ -51,6 +55,8 @@ export async function rejoin(context: Context, task: Rejoining): Promise<void> {
   if (needsDemotion(before) && (await demote(context, member)) === 'restarted') return;
   signal.throwIfAborted();
   const reseeding = { ...task, errant: EMPTY_GTID_SET, before };
+  // An interrupted transfer leaves it so. Its acknowledgements may be needed during any step.
+  if (!before.acknowledges) await setAcknowledging(control, true, before);
   const source = await compareConnected(context, task, before);
   if (source !== undefined) return catchUp(context, reseeding, source);
   const own = await stopAndApply(context, task, before);
@@ -110,6 +116,7 @@ async function stopAndApply(
   // Start the applier only if it has work. It may find an incomplete transaction in the relay log.
   // STOP REPLICA then hangs for a minute, and a re-seed times out.
   if (!hasAppliedAll(stopped)) await control.startApplier(stopped);
+  if (await isOnlyLagging(context, task, stopped)) return stopped;
   try {
     return await waitFor(context, task, async () => {
       const status = await control.status();
@@ -125,6 +132,18 @@ async function stopAndApply(
     if (isReplica) await control.startReceiver();
     throw error;
   }
+}
+
+/**
+ * Whether a replica of this primary has nothing of its own, and only needs time to apply. It can
+ * acknowledge meanwhile.
+ */
+async function isOnlyLagging(
+  context: Context, { primary }: Rejoining, status: MemberStatus,
+): Promise<boolean> {
+  const source = controlOf(context, primary);
+  return !hasAppliedAll(status) && follows(status, source.address) && status.promise?.own === true
+    && status.applier.error === '' && compare(status, await source.status()).kind === 'contained';
 }
 
 /** Whether a member's source is this one, whether or not it is connected. */
@@ -198,14 +217,29 @@ async function replaceBroken(
   context.journal.warn(`${member} cannot apply what it receives: ${problem}`);
   await control.stopReceiver();
   const isItsSource = follows(status, controlOf(context, primary).address);
-  await reseedOr(context, task, async () => { if (isItsSource) await control.startReceiver(); });
+  await reseedOr(context, task, () =>
+    (isItsSource ? control.startReceiver() : followWithoutRelayLog(context, task)));
 }
+
+/**
+ * Points a member with a broken applier at the primary, if its relay log is redundant. It then
+ * receives everything, which may be what the re-seed of another broken member is waiting for.
+ */
+const followWithoutRelayLog = (context: Context, { member, primary }: Rejoining): Promise<void> =>
+  context.wiping.run(async () => {
+    const [control, source] = [controlOf(context, member), controlOf(context, primary)];
+    const { executed: primarySet } = await source.status();
+    await context.watch.refresh();
+    const question = { members: context.watch.known(), victim: member, primary, primarySet };
+    if (mayDiscardRelayLog(question)) await control.follow(source.address, await control.status());
+  });
 
 /** Waits until the member has all that the primary had. Then it counts, and serves reads. */
 async function catchUp(
   context: Context, task: Reseeding, { executed: target }: MemberStatus,
 ): Promise<void> {
   const control = controlOf(context, task.member);
+  await receiveBacklog(context, task);
   const status = await waitFor(context, task, async () => {
     const now = await control.status();
     if (contains(now.executed, target)) return { done: now };
@@ -217,7 +251,10 @@ async function catchUp(
       throw new Error(`its applier stopped: ${now.applier.error.slice(0, SHOWN)}`);
     }
     const why = now.receiver.error === '' ? '' : ` (${now.receiver.error.slice(0, SHOWN)})`;
-    return { left: count(subtract(target, now.executed)), what: `catches up${why}` };
+    return {
+      left: count(subtract(target, now.executed)), what: `catches up${why}`,
+      isBusy: now.receiver.state === 'on' && isApplying(now),
+    };
   });
   if (!contains(status.executed, target)) return replaceBroken(context, task, status);
   // The primary has all that the member has. Its own promise also clears the errant mark.
@@ -230,7 +267,12 @@ async function catchUp(
   await control.warmReplicationLogin();
 }
 
-type Look<T> = { readonly done: T } | { readonly left: number; readonly what: string };
+type Look<T> = { readonly done: T } | {
+  readonly left: number;
+  readonly what: string;
+  /** It is in the middle of a transaction, which may take any time. */
+  readonly isBusy?: boolean;
+};
 
 /** Looks again and again, as long as there is progress. */
 async function waitFor<T>(
@@ -243,9 +285,9 @@ async function waitFor<T>(
     if ('done' in seen) return seen.done;
     const text = `${seen.what}: ${seen.left} transactions left`;
     report(text);
-    if (seen.left < best.left) best = { left: seen.left, at: clock.now() };
+    if (seen.left < best.left || seen.isBusy === true) best = { left: seen.left, at: clock.now() };
     if (clock.now() - best.at > NO_PROGRESS_MS) {
-      throw new Error(`it ${text}, and made no progress for ${NO_PROGRESS_MS / 1000} s`);
+      throw new Error(`it ${text}, and has finished none for ${NO_PROGRESS_MS / 1000} s`);
     }
     await clock.sleep(LOOK_MS, signal);
   }

@@ -97,8 +97,15 @@ test('a refusal says what would help, and a wait names the members', () => {
   const refused = chooseWinner([behind, other], { stuck: ['mysql-1'] });
   assert.equal(
     refused.kind === 'refused' && refused.remedy,
-    'Start the last primary again with the data that it had, or correct the applier error.',
+    'Start the last primary again with the data that it had, or wait for the applier.',
   );
   const waiting = chooseWinner([behind, other]);
   assert.deepEqual(waiting.kind === 'wait' && waiting.members, ['mysql-1']);
+});
+
+test('waits for a slow applier instead of refusing', () => {
+  const slow = fenced(1, { received: '0:11', applier: { applyingMs: 95_000 } });
+  assert.deepEqual(chooseWinner([slow, fenced(2)], { stuck: ['mysql-1'] }), {
+    kind: 'wait', members: ['mysql-1'], reason: 'mysql-1 still has to apply 1 transactions',
+  });
 });

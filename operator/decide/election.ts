@@ -2,6 +2,7 @@ import {
   contains, count, formatGtidSet, intersection, ofServer, subtract, union,
 } from '../../common/gtid.ts';
 import type { GtidSet } from '../../common/gtid.ts';
+import { isApplying } from './backlog.ts';
 import { ACCEPT_LOSS } from './decision.ts';
 import { everything } from './observation.ts';
 import type { AnsweringMember } from './observation.ts';
@@ -20,7 +21,10 @@ export type Election =
 export interface ElectionOptions {
   /** Wins among equals. */
   readonly prefer?: string | undefined;
-  /** Members that have applied nothing for so long that nobody waits for them. */
+  /**
+   * Members that have finished no transaction for a long time. One that is in the middle of a
+   * transaction is still waited for when the only alternative is a refusal.
+   */
   readonly stuck?: readonly string[];
   /** A person wants this member, and accepts that transactions are lost. */
   readonly accept?: string | undefined;
@@ -58,13 +62,14 @@ export function chooseWinner(
   const applying = voters.filter((member) => count(leftToApply(member)) > 0);
   const waiting = applying.filter(({ name, status }) =>
     status.applier.error === '' && !stuck.includes(name));
-  if (waiting.length > 0) {
-    return {
-      kind: 'wait', members: namesOf(waiting), reason: waiting.map(describeBacklog).join(', '),
-    };
-  }
-  return byEpoch(voters, fenced, prefer);
+  if (waiting.length > 0) return waitFor(waiting);
+  const election = byEpoch(voters, fenced, prefer);
+  const slow = applying.filter(({ status }) => isApplying(status));
+  return election.kind === 'refused' && slow.length > 0 ? waitFor(slow) : election;
 }
+
+const waitFor = (members: Members): Election =>
+  ({ kind: 'wait', members: namesOf(members), reason: members.map(describeBacklog).join(', ') });
 
 /** The member that a person chose, once it has applied what it received. */
 function acceptedByPerson(members: Members, name: string): Election {
@@ -164,12 +169,13 @@ const refuseErrant = (members: Members): Election => ({
 
 function refuseUnapplied(members: Members): Election {
   const why = ({ name, status: { applier } }: AnsweringMember): string => {
-    const error = applier.error === '' ? '' : ` (${applier.error})`;
-    return `${name} has received transactions that it cannot apply${error}`;
+    if (applier.error === '') return `${name} has not applied all that it received`;
+    return `${name} has received transactions that it cannot apply (${applier.error})`;
   };
+  const hasError = members.some(({ status }) => status.applier.error !== '');
   return {
     kind: 'refused', reason: members.map(why).join('; '),
-    remedy: 'Start the last primary again with the data that it had, or correct the '
-      + 'applier error.',
+    remedy: 'Start the last primary again with the data that it had, or '
+      + (hasError ? 'correct the applier error.' : 'wait for the applier.'),
   };
 }

@@ -55,7 +55,8 @@ export function member(index: number, sketch: Sketch = {}): AnsweringMember {
     serverUuid: uuidOf(index), readOnly: true, superReadOnly: true, offline: false, source: false,
     wroteSinceStart: true, waiting: 0, sending: false, isGivenUp: false, unsafe: [],
     executed: gtids(executed), received: gtids(received), purged: gtids(purged),
-    hasOldTable: false, isMarkedErrant: false,
+    hasOldTable: false, isMarkedErrant: false, acknowledges: true, awaitsAcknowledgement: false,
+    disk: { binlogBytes: 0, syncs: 0 },
     row: row === null
       ? undefined
       : { epoch: row[0], member: `mysql-${row[1]}`, serverUuid: uuidOf(row[1]) },
@@ -63,9 +64,10 @@ export function member(index: number, sketch: Sketch = {}): AnsweringMember {
       ? undefined
       : { epoch: Math.abs(promise), own: promise > 0, isLastCopy },
     receiver: {
-      state: 'on', ...addressOf(0), autoPosition: true, error: '', heardMs: 100, ...receiver
+      state: 'on', ...addressOf(0), autoPosition: true, error: '', heardMs: 100,
+      queueingMs: undefined, ...receiver
     },
-    applier: { running: true, error: '', ...applier },
+    applier: { running: true, error: '', applyingMs: undefined, ...applier },
     ...flags,
   };
   const observation =

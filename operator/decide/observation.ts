@@ -40,6 +40,8 @@ export interface Receiver {
   readonly error: string;
   /** Since the last heartbeat or transaction, by the member's own clock, ms; undefined: never. */
   readonly heardMs: number | undefined;
+  /** Since it began to receive a transaction that is not complete or not synced yet, ms. */
+  readonly queueingMs: number | undefined;
 }
 
 /** The applier: the thread that executes what the receiver has fetched. */
@@ -47,6 +49,8 @@ export interface Applier {
   readonly running: boolean;
   /** '' when there is none. */
   readonly error: string;
+  /** Since it began the oldest transaction that it is still applying, ms. */
+  readonly applyingMs: number | undefined;
 }
 
 /** A member's answer to the status statement. */
@@ -69,8 +73,17 @@ export interface MemberStatus {
   readonly wroteSinceStart: boolean;
   /** Sessions that wait in a commit: for an acknowledgement, or for the disk. */
   readonly waiting: number;
+  /** One of those sessions waits for an acknowledgement. */
+  readonly awaitsAcknowledgement: boolean;
   /** It is sending transactions to a replica. */
   readonly sending: boolean;
+  /** On a primary: bytes written to the binary log, and InnoDB syncs, since mysqld started. */
+  readonly disk: { readonly binlogBytes: number; readonly syncs: number };
+  /**
+   * As a replica it acknowledges commits. Otherwise it is receiving a backlog, and its relay log may
+   * not be synced: see `act/backlog.ts`.
+   */
+  readonly acknowledges: boolean;
   readonly receiver: Receiver;
   readonly applier: Applier;
   readonly row: EpochRow | undefined;

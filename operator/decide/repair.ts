@@ -1,8 +1,9 @@
 import { acknowledgements } from '../../common/members.ts';
+import { backlogOf } from './backlog.ts';
 import type { Repair } from './decision.ts';
 import { hasHungCommits } from './compare.ts';
 import { answering, everything } from './observation.ts';
-import type { AnsweringMember, MemberObservation } from './observation.ts';
+import type { AnsweringMember, MemberObservation, MemberStatus } from './observation.ts';
 
 /** A replica that has had transactions of its own for so long is compared with the primary, ms. */
 export const ERRANT_MS = 1000;
@@ -11,6 +12,11 @@ export const ERRANT_MS = 1000;
  * ms.
  */
 export const LOST_ACKNOWLEDGEMENT_MS = 300;
+/**
+ * A connected replica that has not received this many transactions gets them without syncs. A
+ * smaller difference may only mean that the two members were polled at different times.
+ */
+const LARGE_BACKLOG = 2000;
 
 /**
  * What the members need while a primary works. Members that the operator is working on are left
@@ -64,7 +70,8 @@ function isAcknowledgementLost(
 ): boolean {
   return stalledMs >= LOST_ACKNOWLEDGEMENT_MS && answering(members).some((replica) => {
     const { state, host, port } = replica.status.receiver;
-    return state === 'on' && host === address.host && port === address.port
+    return state === 'on' && replica.status.acknowledges
+      && host === address.host && port === address.port
       && hasHungCommits(everything(replica), status.executed, status.serverUuid);
   });
 }
@@ -120,5 +127,11 @@ export function whyRejoin(
   if (status.promise?.own !== true) return 'it is new or was wiped, and does not count yet';
   if (errantMs >= ERRANT_MS) return `it has transactions that ${primary.name} lacks`;
   if (status.isMarkedErrant) return 'it is marked as errant';
-  return status.offline ? 'it is closed' : undefined;
+  return status.offline ? 'it is closed' : whyCatchUp(status, primary);
+}
+
+function whyCatchUp(status: MemberStatus, primary: AnsweringMember): string | undefined {
+  if (!status.acknowledges) return 'it does not acknowledge commits';
+  const isBehind = status.receiver.state === 'on' && backlogOf(status, primary.status) > LARGE_BACKLOG;
+  return isBehind ? `it has not received over ${LARGE_BACKLOG} transactions` : undefined;
 }

@@ -1,13 +1,17 @@
 import { count, subtract } from '../../common/gtid.ts';
+import { backlogOf } from './backlog.ts';
 import type { Decision } from './decision.ts';
 import { answering } from './observation.ts';
 import type { AnsweringMember, ClusterObservation } from './observation.ts';
 import { planFailover } from './plan-failover.ts';
+import { counts } from './quorum.ts';
 import { whyRejoin } from './repair.ts';
 import { hears } from './roles.ts';
 
 /** When a switchover begins, the next primary may lack so many transactions at most. */
 const MAY_LACK = 500;
+/** It may not have been applying one transaction for longer than this, ms. */
+const MAY_APPLY_MS = 1000;
 
 /**
  * Another member should take over from a primary that works: a person asked for it, or the
@@ -51,14 +55,38 @@ function handOver(
     const isWanted = to === undefined ? name !== from : name === to;
     const missing = count(subtract(status.executed, member.status.executed));
     return isWanted && !leaving.includes(name) && work === undefined && missing <= MAY_LACK
+      && (member.status.applier.applyingMs ?? 0) <= MAY_APPLY_MS
       && hears(member, primary) && whyRejoin(member, primary) === undefined;
   };
   const ready = answering(members).filter(isReady).map(({ name }) => name);
   if (ready.length === 0) {
-    const waiting = `waiting until ${to ?? 'a replica'} stays, hears ${from} and lacks at most `
-      + `${MAY_LACK} transactions`;
+    const waiting = `waiting until ${to ?? 'a replica'} stays, hears ${from}, lacks at most `
+      + `${MAY_LACK} transactions and is not applying a large one`;
     return { kind: 'wait', situation, reason: `${reason}; ${waiting}` };
   }
   const prefer = to ?? ready.find((name) => !outdated.includes(name)) ?? ready[0];
+  const late = lateFollowers(observation, primary, prefer);
+  if (late.length > 0) {
+    const waiting = `waiting until ${late.join(' or ')} has caught up, to acknowledge for ${prefer}`;
+    return { kind: 'wait', situation, reason: `${reason}; ${waiting}` };
+  }
   return planFailover(observation, situation, { from, isOpen: true, drain: true, prefer, reason });
+}
+
+/**
+ * The remaining replicas, if none of them could acknowledge for the next primary at once. An old
+ * primary that stays can do that itself, so then only a replica that is catching up is waited for.
+ */
+function lateFollowers(
+  { members, leaving }: ClusterObservation, primary: AnsweringMember, next: string | undefined,
+): readonly string[] {
+  const remaining =
+    members.filter(({ name }) => name !== primary.name && name !== next && !leaving.includes(name));
+  const isClose = (member: AnsweringMember): boolean => hears(member, primary)
+    && member.status.acknowledges && backlogOf(member.status, primary.status) <= MAY_LACK;
+  if (answering(remaining).some(isClose)) return [];
+  const awaited = leaving.includes(primary.name)
+    ? remaining
+    : answering(remaining).filter((member) => counts(member) && hears(member, primary));
+  return awaited.map(({ name }) => name);
 }

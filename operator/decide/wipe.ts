@@ -54,13 +54,31 @@ export function whyNotWipe(
   const others = there.filter(({ name }) => name !== victim && name !== primary);
   const isRelied = own === undefined || own.promise?.own === true;
   const isCopy = isRelied ? counts : keepsItsData;
-  const copies = others.filter((member) =>
-    isCopy(member) && contains(everything(member), primarySet));
+  const copies = others.filter((member) => isCopy(member) && contains(synced(member), primarySet));
   const needed = acknowledgements(members.length);
   if (copies.length >= needed) return undefined;
   return `${needed} other members must have all that ${primary} has, and `
     + describeOthers(others, primarySet);
 }
+
+/**
+ * Whether a member may discard its relay log and receive it again from the primary, as it must to
+ * change its source while its applier is stopped. The primary and A others have to hold all of it.
+ */
+export function mayDiscardRelayLog({ members, victim, primary, primarySet }: WipeQuestion): boolean {
+  const there = answering(members);
+  const [own, source] = [victim, primary].map((name) => there.find((one) => one.name === name));
+  if (own === undefined || source === undefined || !isOpen(source)) return false;
+  const data = everything(own);
+  const copies = there.filter((member) =>
+    member !== own && member !== source && keepsItsData(member) && contains(synced(member), data));
+  return contains(primarySet, data) && contains(own.status.executed, source.status.purged)
+    && copies.length >= acknowledgements(members.length);
+}
+
+/** What a power cut would leave of its transactions. */
+const synced = (member: AnsweringMember): GtidSet =>
+  (member.status.acknowledges ? everything(member) : member.status.executed);
 
 const keepsItsData = ({ status }: AnsweringMember): boolean =>
   !status.isGivenUp && status.unsafe.length === 0;
@@ -70,7 +88,7 @@ const isPromoted = (member: AnsweringMember): boolean => isOpen(member) || isLas
 
 function describeOthers(others: readonly AnsweringMember[], primarySet: GtidSet): string {
   if (others.length === 0) return 'no other answers';
-  return others.map((member) => (contains(everything(member), primarySet)
+  return others.map((member) => (contains(synced(member), primarySet)
     ? `${member.name} does not count yet`
     : `${member.name} is behind`)).join(', ');
 }

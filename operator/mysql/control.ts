@@ -202,7 +202,7 @@ export class MemberControl {
       GLOBAL rpl_semi_sync_source_wait_point = 'AFTER_SYNC',
       GLOBAL rpl_semi_sync_source_timeout = ${TIMEOUT_MS},
       GLOBAL rpl_semi_sync_source_wait_for_replica_count = ${Math.max(1, acknowledgements)},
-      GLOBAL rpl_semi_sync_replica_enabled = ON`);
+      GLOBAL sync_relay_log = 1`);
     if (role === 'primary' && acknowledgements > 0) {
       await this.run('SET GLOBAL rpl_semi_sync_source_enabled = ON');
     }
@@ -213,7 +213,7 @@ export class MemberControl {
 
   /** Writes the epoch row and waits until it is acknowledged: so is all that came before it. */
   async writeEpochRow(epoch: number): Promise<void> {
-    await this.inOwnSession((session) => writeEpochRow(session, this.name, epoch));
+    await this.inOwnSession((session) => writeEpochRow(session, { member: this.name, epoch }));
   }
 
   /**

@@ -1,6 +1,7 @@
 import {
   DATABASE, EPOCH_TABLE, OLD_EPOCH_TABLE, OPERATOR_DATABASE, USERS,
 } from '../../common/names.ts';
+import type { EpochRow } from '../decide/observation.ts';
 import { errnoOf } from './session.ts';
 import type { Row, Session } from './session.ts';
 
@@ -105,8 +106,8 @@ const inItsPlace = <T>(task: (table: string) => Promise<T>): Promise<T> =>
  * Commits something that changes nothing, and waits until it is acknowledged, with all before it.
  * It locks no row, so one that hangs is in nobody's way.
  */
-export async function commitNothing(session: Session): Promise<void> {
-  await session.query('FLUSH OPTIMIZER_COSTS', ACKNOWLEDGED_MS);
+export async function commitNothing(session: Session, deadlineMs = ACKNOWLEDGED_MS): Promise<void> {
+  await session.query('FLUSH OPTIMIZER_COSTS', deadlineMs);
 }
 
 /**
@@ -114,10 +115,11 @@ export async function commitNothing(session: Session): Promise<void> {
  * @throws Error when another promotion was faster
  */
 export async function writeEpochRow(
-  session: Session, member: string, epoch: number,
+  session: Session, { member, epoch }: Pick<EpochRow, 'member' | 'epoch'>,
+  deadlineMs = ACKNOWLEDGED_MS,
 ): Promise<void> {
   const table = await inItsPlace(async (place) => {
-    await session.query(writeRow(place), ACKNOWLEDGED_MS, [epoch, member]);
+    await session.query(writeRow(place), deadlineMs, [epoch, member]);
     return place;
   });
   const check = `SELECT epoch, server_uuid = @@global.server_uuid AS own FROM ${table}`;

@@ -8,6 +8,7 @@ const GOOD: DurableSettings = {
   rpl_semi_sync_source_wait_for_replica_count: 1, rpl_semi_sync_source_timeout: 315_360_000_000,
   rpl_semi_sync_source_wait_point: 'AFTER_SYNC', rpl_semi_sync_source_wait_no_replica: 1,
   gtid_mode: 'ON', log_bin: 1, log_replica_updates: 1, skip_replica_start: 1,
+  rpl_semi_sync_replica_enabled: 1, sync_relay_log: 1,
 };
 
 test('good settings have no complaint', () => {
@@ -15,6 +16,11 @@ test('good settings have no complaint', () => {
   assert.deepEqual(
     unsafeSettings({ ...GOOD, rpl_semi_sync_source_wait_for_replica_count: 2 }, 5), [],
   );
+});
+
+test('a replica that acknowledges nothing need not sync its relay log', () => {
+  const catchingUp = { ...GOOD, rpl_semi_sync_replica_enabled: 0, sync_relay_log: 0 };
+  assert.deepEqual(unsafeSettings(catchingUp, 3), []);
 });
 
 const WRONG: readonly (
@@ -36,6 +42,7 @@ const WRONG: readonly (
     'rpl_semi_sync_source_wait_no_replica must be ON'],
   ['a member that follows whom it followed, before it is compared', { skip_replica_start: 0 },
     'skip_replica_start must be ON (a member follows nobody until it is compared)'],
+  ['acknowledgements of unsynced relay logs', { sync_relay_log: 10_000 }, 'sync_relay_log must be 1'],
   ['no GTIDs', { gtid_mode: 'OFF' }, 'gtid_mode must be ON'],
 ];
 for (const [title, change, complaint, members = 3] of WRONG) {

@@ -27,12 +27,14 @@ export interface DurableSettings
   extends Readonly<Record<keyof typeof NEEDED, number | string>> {
   readonly rpl_semi_sync_source_wait_for_replica_count: number;
   readonly rpl_semi_sync_source_timeout: number;
+  readonly rpl_semi_sync_replica_enabled: number;
+  readonly sync_relay_log: number;
 }
 
 /** The names of all of them. */
 export const DURABLE: readonly string[] = [
   ...Object.keys(NEEDED), 'rpl_semi_sync_source_wait_for_replica_count',
-  'rpl_semi_sync_source_timeout',
+  'rpl_semi_sync_source_timeout', 'rpl_semi_sync_replica_enabled', 'sync_relay_log',
 ];
 
 /**
@@ -46,6 +48,9 @@ export function unsafeSettings(settings: DurableSettings, members: number): read
   const wrong = Object.entries(needed)
     .filter(([name, [value]]) => settings[name as keyof typeof needed] !== value)
     .map(([name, [, text]]) => `${name} must be ${text}`);
+  if (settings.rpl_semi_sync_replica_enabled === 1 && settings.sync_relay_log !== 1) {
+    wrong.push('sync_relay_log must be 1');
+  }
   return settings.rpl_semi_sync_source_timeout >= LEAST_TIMEOUT_MS
     ? wrong
     : [...wrong, `rpl_semi_sync_source_timeout must be at least ${LEAST_TIMEOUT_MS}`];

@@ -24,6 +24,10 @@ const RECEIVER = `(SELECT ${object({
   errorNumber: 's.LAST_ERROR_NUMBER', error: 's.LAST_ERROR_MESSAGE',
   heartbeat: age('s.LAST_HEARTBEAT_TIMESTAMP'),
   queued: age('s.LAST_QUEUED_TRANSACTION_END_QUEUE_TIMESTAMP'),
+  queueing: age('s.QUEUEING_TRANSACTION_START_QUEUE_TIMESTAMP'),
+  // The timestamp above is not set while the first or the last event is synced.
+  writing: `EXISTS (SELECT 1 FROM performance_schema.threads t WHERE t.THREAD_ID = s.THREAD_ID
+    AND (t.PROCESSLIST_STATE LIKE 'Queueing%' OR t.PROCESSLIST_STATE LIKE 'Flushing relay log%'))`,
 })} FROM ${STATUS} s JOIN ${CONFIGURATION} c USING (CHANNEL_NAME) WHERE CHANNEL_NAME = '')`;
 
 /** The last error of the applier's threads; null when there is none. */
@@ -34,6 +38,8 @@ const APPLIER = `(SELECT ${object({
   running: 'SERVICE_STATE',
   error: `COALESCE(${applierError(`${APPLIER_STATUS}_by_worker`)},
     ${applierError(`${APPLIER_STATUS}_by_coordinator`)}, '')`,
+  applying: `(SELECT MAX(${age('APPLYING_TRANSACTION_START_APPLY_TIMESTAMP')})
+    FROM ${APPLIER_STATUS}_by_worker WHERE CHANNEL_NAME = '')`,
 })} FROM ${APPLIER_STATUS} WHERE CHANNEL_NAME = '')`;
 
 const PROMISE = `(SELECT ${object({ host: 'HOST', user: 'USER' })}
@@ -46,8 +52,15 @@ const PROMISE = `(SELECT ${object({ host: 'HOST', user: 'USER' })}
 const SESSIONS = `IF(@@global.rpl_semi_sync_source_enabled, (SELECT ${object({
   waiting: `COUNT(IF(COMMAND = 'Query' AND STATE IN (
     'Waiting for semi-sync ACK from replica', 'waiting for handler commit'), 1, NULL))`,
+  unacknowledged: "COUNT(IF(STATE = 'Waiting for semi-sync ACK from replica', 1, NULL))",
   sending: "COUNT(IF(COMMAND = 'Binlog Dump GTID' AND STATE LIKE 'Sending%', 1, NULL))",
 })} FROM information_schema.processlist), NULL)`;
+
+/** The activity of a primary's disk. Nearly all miscellaneous operations are syncs. */
+const DISK = `IF(@@global.rpl_semi_sync_source_enabled, (SELECT ${object({
+  binlogBytes: "SUM(IF(EVENT_NAME = 'wait/io/file/sql/binlog', SUM_NUMBER_OF_BYTES_WRITE, 0))",
+  syncs: "SUM(IF(EVENT_NAME LIKE 'wait/io/file/innodb/%', COUNT_MISC, 0))",
+})} FROM performance_schema.file_summary_by_event_name), NULL)`;
 
 const rowIn = (table: string): string => `(SELECT ${
   object({ epoch: 'epoch', member: 'member', serverUuid: 'server_uuid' })} FROM ${table})`;
@@ -57,7 +70,7 @@ const statement = (row: string): string => `SELECT ${object({
   purged: '@@global.gtid_purged',
   readOnly: '@@global.read_only', superReadOnly: '@@global.super_read_only',
   offline: '@@global.offline_mode', source: '@@global.rpl_semi_sync_source_enabled',
-  trace: '@@global.rpl_semi_sync_replica_trace_level', sessions: SESSIONS,
+  trace: '@@global.rpl_semi_sync_replica_trace_level', sessions: SESSIONS, disk: DISK,
   receiver: RECEIVER, applier: APPLIER, promise: PROMISE, row,
   durable: object(Object.fromEntries(DURABLE.map((name) => [name, `@@global.${name}`]))),
 } satisfies Record<keyof RawStatus, string>)} AS status`;
@@ -105,6 +118,8 @@ interface RawReceiver {
   readonly error: string;
   readonly heartbeat: number | null;
   readonly queued: number | null;
+  readonly queueing: number | null;
+  readonly writing: boolean;
 }
 
 /** What {@link STATUS_STATEMENT} gives. */
@@ -117,9 +132,15 @@ export interface RawStatus {
   readonly offline: number;
   readonly source: number;
   readonly trace: number;
-  readonly sessions: { readonly waiting: number; readonly sending: number } | null;
+  readonly sessions: {
+    readonly waiting: number; readonly unacknowledged: number; readonly sending: number;
+  } | null;
+  /** The values are null on a member that version 0.2.0 or older has started. */
+  readonly disk: { readonly binlogBytes: number | null; readonly syncs: number | null } | null;
   readonly receiver: RawReceiver | null;
-  readonly applier: { readonly running: string; readonly error: string } | null;
+  readonly applier: {
+    readonly running: string; readonly error: string; readonly applying: number | null;
+  } | null;
   readonly promise: { readonly host: string; readonly user: string } | null;
   readonly row: { readonly epoch: number; readonly member: string; readonly serverUuid: string }
     | null;
@@ -134,7 +155,7 @@ export const WROTE = 33;
 
 const NO_RECEIVER: RawReceiver = {
   state: 'OFF', host: '', port: 0, auto: '0', received: '', errorNumber: 0,
-  error: '', heartbeat: null, queued: null,
+  error: '', heartbeat: null, queued: null, queueing: null, writing: false,
 };
 const PROMISED = /^epoch-(\d+)(-last-copy)?\.invalid$/;
 
@@ -167,10 +188,10 @@ function readStatus(raw: RawStatus, members: number): MemberStatus {
     offline: raw.offline !== 0,
     source: raw.source !== 0,
     wroteSinceStart: raw.trace === WROTE,
-    waiting: raw.sessions?.waiting ?? 0,
-    sending: (raw.sessions?.sending ?? 0) > 0,
+    ...readActivity(raw),
+    acknowledges: raw.durable.rpl_semi_sync_replica_enabled === 1,
     receiver: readReceiver(receiver),
-    applier: { running: raw.applier?.running === 'ON', error: raw.applier?.error ?? '' },
+    applier: readApplier(raw),
     row: raw.row ?? undefined,
     hasOldTable: false,
     promise: readPromise(raw),
@@ -179,6 +200,23 @@ function readStatus(raw: RawStatus, members: number): MemberStatus {
     unsafe: unsafeSettings(raw.durable, members),
   };
 }
+
+const readActivity = (
+  { sessions, disk }: RawStatus,
+): Pick<MemberStatus, 'waiting' | 'awaitsAcknowledgement' | 'sending' | 'disk'> => ({
+  waiting: sessions?.waiting ?? 0,
+  awaitsAcknowledgement: (sessions?.unacknowledged ?? 0) > 0,
+  sending: (sessions?.sending ?? 0) > 0,
+  disk: { binlogBytes: disk?.binlogBytes ?? 0, syncs: disk?.syncs ?? 0 },
+});
+
+const toMs = (microseconds: number | null): number | undefined =>
+  (microseconds === null ? undefined : Math.max(0, microseconds / 1000));
+
+const readApplier = ({ applier }: RawStatus): MemberStatus['applier'] => ({
+  running: applier?.running === 'ON', error: applier?.error ?? '',
+  applyingMs: toMs(applier?.applying ?? null),
+});
 
 function readPromise({ promise, serverUuid }: RawStatus): EpochPromise | undefined {
   const [, epoch, lastCopy] = PROMISED.exec(promise?.host ?? '') ?? [];
@@ -191,11 +229,12 @@ const STATES: Readonly<Record<string, MemberStatus['receiver']['state']>> =
   { ON: 'on', CONNECTING: 'connecting', OFF: 'off' };
 
 function readReceiver(
-  { state, host, port, auto, error, heartbeat, queued }: RawReceiver,
+  { state, host, port, auto, error, heartbeat, queued, queueing, writing }: RawReceiver,
 ): MemberStatus['receiver'] {
   const microseconds = Math.min(heartbeat ?? Infinity, queued ?? Infinity);
+  const heardMs = toMs(microseconds === Infinity ? null : microseconds);
   return {
     state: STATES[state] ?? 'off', host, port, autoPosition: auto === '1', error,
-    heardMs: microseconds === Infinity ? undefined : Math.max(0, microseconds / 1000),
+    heardMs, queueingMs: toMs(queueing) ?? (writing ? heardMs : undefined),
   };
 }

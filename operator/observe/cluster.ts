@@ -168,14 +168,16 @@ export class ClusterWatch {
     const { answeredAt } = watcher.times;
     const received = members.flatMap((member) =>
       (member.name === name || member.status === undefined ? [] : [member.status.received]));
-    const isFollowed = answering(members).some((member) =>
-      member.name !== name && member.status.receiver.state === 'on');
-    const stalledMs = this.#hungCommits.lastingMs(primary, { now, isFollowed });
+    const replicas =
+      answering(members).filter((member) => member.name !== name).map(({ status }) => status);
+    const stalledMs = this.#hungCommits.lastingMs(primary, { now, replicas });
     const hungMs = this.#hungDisk.lastingMs({
       primary: name, answeredAt, hungAt: Math.min(answeredAt, now - stalledMs),
       openedAt: watcher.openedAt, received, now,
     });
-    if (primary.contact.kind === 'silent') return { name, ms: hungMs };
+    if (primary.contact.kind === 'silent') {
+      return { name, ms: Math.max(0, hungMs - this.#hungCommits.allowanceMs) };
+    }
     return { name, ms: servingPrimary(members) === undefined ? 0 : stalledMs };
   }
 

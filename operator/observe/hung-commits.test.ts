@@ -4,7 +4,8 @@ import { member } from '../decide/fixtures.ts';
 import { HungCommits } from './hung-commits.ts';
 
 const hung = (executed: string, waiting = 1) => member(0, { executed, waiting });
-const at = (now: number, isFollowed = true) => ({ now, isFollowed });
+const at = (now: number, replica = member(1)) => ({ now, replicas: [replica.status] });
+const DISCONNECTED = member(1, { receiver: { state: 'connecting' } });
 
 test('commits hang while sessions wait and no transaction is finished', () => {
   const commits = new HungCommits();
@@ -24,5 +25,41 @@ test('a large transaction on its way to a replica is no hung commit', () => {
   assert.equal(commits.lastingMs(sending, at(1000)), 0);
   assert.equal(commits.lastingMs(sending, at(9000)), 0);
   assert.equal(commits.lastingMs(hung('0:1-10'), at(9400)), 400, 'it was sent');
-  assert.equal(commits.lastingMs(sending, at(9900, false)), 900, 'no replica receives it');
+  assert.equal(commits.lastingMs(sending, at(9900, DISCONNECTED)), 900, 'no replica receives it');
+});
+
+test('a commit does not hang while a replica syncs it to its relay log', () => {
+  const commits = new HungCommits();
+  const waiting = member(0, { waiting: 1, awaitsAcknowledgement: true });
+  const syncing = (queueingMs: number) => member(1, { receiver: { queueingMs } });
+  assert.equal(commits.lastingMs(waiting, at(1000, syncing(0))), 0);
+  assert.equal(commits.lastingMs(waiting, at(9000, syncing(8000))), 0);
+  assert.equal(commits.lastingMs(waiting, at(70_000, syncing(69_000))), 61_000, 'it is stuck');
+});
+
+const writing = (binlogBytes: number, syncs = 0, awaitsAcknowledgement = false) =>
+  member(0, { waiting: 1, disk: { binlogBytes, syncs }, awaitsAcknowledgement });
+
+test('a commit of 200 MB gets 20 s to sync the binary log', () => {
+  const commits = new HungCommits();
+  assert.equal(commits.lastingMs(writing(5e9), at(1000)), 0);
+  assert.equal(commits.lastingMs(writing(5.1e9), at(1500)), 0);
+  assert.equal(commits.lastingMs(writing(5.2e9), at(2000)), 0);
+  assert.equal(commits.lastingMs(writing(5.2e9), at(21_000)), 0);
+  assert.equal(commits.lastingMs(writing(5.2e9), at(24_000)), 3000);
+});
+
+test('bytes of earlier commits extend no later stall', () => {
+  const commits = new HungCommits();
+  const idle = (binlogBytes: number) => member(0, { disk: { binlogBytes, syncs: 0 } });
+  commits.lastingMs(idle(0), at(1000));
+  for (const now of [2000, 3000, 4000]) commits.lastingMs(idle(2e8), at(now));
+  assert.equal(commits.lastingMs(writing(2e8), at(6000)), 2000);
+});
+
+test('completed syncs show that a disk is only busy, but excuse no missing acknowledgement', () => {
+  const commits = new HungCommits();
+  commits.lastingMs(writing(0, 1), at(1000));
+  assert.equal(commits.lastingMs(writing(0, 2), at(5000)), 0);
+  assert.equal(commits.lastingMs(writing(0, 3, true), at(7000)), 2000);
 });

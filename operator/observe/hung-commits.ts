@@ -1,39 +1,74 @@
 import { sameGtidSet } from '../../common/gtid.ts';
+import { isReceiving } from '../decide/backlog.ts';
 import type { MemberObservation, MemberStatus } from '../decide/observation.ts';
 
+/** A slow disk still syncs this much of the binary log, bytes per ms: 10 MB/s. */
+const SLOWEST_SYNC = 10_000;
+/** Bytes written this long before the last commit may belong to the next one, ms. */
+const OVERLAP_MS = 1000;
+
+interface Sample {
+  readonly at: number;
+  readonly binlogBytes: number;
+}
+
 /**
- * Notices a primary whose commits hang, as when no replica acknowledges them: sessions wait in a
- * commit, and no transaction is finished, nor a large one on its way to a replica. Times are on
- * the operator's monotonic clock, ms.
+ * Detects a primary whose commits hang: sessions wait in a commit, and nothing shows that the commit
+ * advances. A slow commit does not hang. Times are on the operator's monotonic clock, ms.
  */
 export class HungCommits {
-  /** When a primary last finished a transaction, or sent one. */
-  #progress: {
-    readonly member: string; readonly executed: MemberStatus['executed']; readonly at: number
-  } | undefined;
+  #last: { readonly name: string; readonly status: MemberStatus } | undefined;
+  #progressAt = 0;
+  /** Oldest first, from shortly before the last progress. */
+  #samples: Sample[] = [];
 
-  /** Begins anew, after a time in which nobody looked. */
+  /** Starts over, after a period without observations. */
   forget(): void {
-    this.#progress = undefined;
+    this.#last = undefined;
   }
 
   /**
-   * For how long that has been so, ms; 0 when it is not. To be called at each look.
-   * @param isFollowed a replica is connected to it
+   * Time for the primary to sync what it has just written to its binary log, ms. MySQL reports no
+   * progress during that one system call.
+   */
+  get allowanceMs(): number {
+    const bytes = (this.#samples.at(-1)?.binlogBytes ?? 0) - (this.#samples[0]?.binlogBytes ?? 0);
+    return Math.floor(Math.max(0, bytes) / SLOWEST_SYNC);
+  }
+
+  /**
+   * For how long commits have hung beyond {@link allowanceMs}; 0 when they do not. Call it with each
+   * observation.
+   * @param replicas the other members that respond
    */
   lastingMs(
     { name, status }: Pick<MemberObservation, 'name' | 'status'>,
-    { now, isFollowed }: { readonly now: number; readonly isFollowed: boolean },
+    { now, replicas }: { readonly now: number; readonly replicas: readonly MemberStatus[] },
   ): number {
     if (status === undefined) return 0;
-    const last = this.#progress;
-    const hasMoved = last === undefined || last.member !== name
-      || !sameGtidSet(last.executed, status.executed);
-    // A connection that was cut looks as if it went on sending, until the replica gives it up.
-    const isSending = status.sending && isFollowed;
-    if (hasMoved || status.waiting === 0 || isSending) {
-      this.#progress = { member: name, executed: status.executed, at: now };
+    const before = this.#last?.name === name ? this.#last.status : undefined;
+    if (before === undefined) this.#samples = [];
+    if (before !== status) this.#samples.push({ at: now, binlogBytes: status.disk.binlogBytes });
+    this.#last = { name, status };
+    if (before === undefined || hasAdvanced(before, status) || isInTransit(status, replicas)) {
+      this.#progressAt = now;
     }
-    return status.waiting === 0 ? 0 : now - (this.#progress?.at ?? now);
+    while ((this.#samples[1]?.at ?? Infinity) < this.#progressAt - OVERLAP_MS) this.#samples.shift();
+    // Only the first and the last sample matter during a stall, however long it lasts.
+    if ((this.#samples.at(-2)?.at ?? 0) > this.#progressAt) this.#samples.splice(-2, 1);
+    return Math.max(0, now - this.#progressAt - this.allowanceMs);
   }
 }
+
+/** Whether commits finish, or wait only for a disk that is busy and still completes syncs. */
+const hasAdvanced = (before: MemberStatus, now: MemberStatus): boolean =>
+  now.waiting === 0 || !sameGtidSet(before.executed, now.executed)
+  || (!now.awaitsAcknowledgement && now.disk.syncs > before.disk.syncs);
+
+/**
+ * Whether a transaction is on its way into a relay log. A connection that was cut looks the same
+ * until the replica gives it up.
+ */
+const isInTransit = (primary: MemberStatus, replicas: readonly MemberStatus[]): boolean =>
+  replicas.some((replica) => (primary.sending && replica.receiver.state === 'on')
+    || (primary.awaitsAcknowledgement && isReceiving(replica)));

@@ -28,9 +28,15 @@ export class Applier {
   #stops = false;
   /** One is being applied. */
   #busy = false;
+  #beganAt = 0;
 
   constructor(mysqld: Mysqld) {
     this.#mysqld = mysqld;
+  }
+
+  /** For how long it has been at its current transaction, ms. */
+  get applyingMs(): number | undefined {
+    return this.#busy && this.running ? this.#mysqld.world.timeline.now - this.#beganAt : undefined;
   }
 
   start(): void {
@@ -61,6 +67,7 @@ export class Applier {
     const { member, process, world } = this.#mysqld;
     if (this.#busy || this.#stops || !this.running || member.disk.relay.length === 0) return;
     this.#busy = true;
+    this.#beganAt = world.timeline.now;
     world.timeline.after(member.applyMs * world.random.between(0.5, 2), () => {
       this.#busy = false;
       const [next] = member.disk.relay;

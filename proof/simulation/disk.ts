@@ -33,6 +33,8 @@ export interface Disk {
   /** Received and not yet applied. */
   relay: Transaction[];
   received: Gtids;
+  /** The end of the relay log that is in the page cache only. A power cut loses it. */
+  unsynced: Transaction[];
   /** The relay log ends with the start of a transaction, which has no row yet. */
   endsIncomplete: boolean;
   source: Source | undefined;
@@ -46,7 +48,7 @@ export function emptyDisk(uuid = ''): Disk {
   return {
     uuid, log: [], purgedUntil: 0, purged: new Gtids(), base: [],
     executed: new Gtids(), content: new Set(), keys: new Set(), row: undefined, hasTable: false,
-    hasLeftovers: false, endsIncomplete: false,
+    hasLeftovers: false, endsIncomplete: false, unsynced: [],
     relay: [], received: new Gtids(), source: undefined, promise: undefined, isBroken: false,
   };
 }

@@ -1,5 +1,5 @@
 import {
-  contains, EMPTY_GTID_SET, formatGtidSet, highest, union, type GtidSet,
+  contains, EMPTY_GTID_SET, formatGtidSet, highest, subtract, union, type GtidSet,
 } from '../../common/gtid.ts';
 import type { Transaction } from './transaction.ts';
 
@@ -24,6 +24,10 @@ export class Gtids {
   /** The same with one more. */
   with({ uuid, number }: Transaction): Gtids {
     return new Gtids(union(this.#set, new Map([[uuid, [{ first: number, last: number }]]])));
+  }
+
+  without({ uuid, number }: Transaction): Gtids {
+    return new Gtids(subtract(this.#set, new Map([[uuid, [{ first: number, last: number }]]])));
   }
 
   /** Everything that is in one of both. */

@@ -123,6 +123,7 @@ export class Member {
     this.#isFresh = false;
     for (const transaction of this.disk.log.slice(this.disk.purgedUntil))
       this.saved.add(transaction);
+    this.syncRelayLog();
     recover(this.disk);
     if (this.isForgetful) this.dropRelay();
     this.isOff = false;
@@ -165,6 +166,7 @@ export class Member {
     mysqld.ended(how);
     if (how === 'machine') {
       this.isOff = true;
+      this.#loseUnsynced();
       this.world.network.forget(this.index);
     }
     this.diskResumes();
@@ -245,7 +247,20 @@ export class Member {
     for (const transaction of relay.splice(0))
       if (!content.has(transaction)) transaction.holders &= ~this.bit;
     this.disk.received = new Gtids();
+    this.disk.unsynced = [];
     this.disk.endsIncomplete = false;
+  }
+
+  /** Makes all that it has received durable. */
+  syncRelayLog(): void {
+    for (const transaction of this.disk.unsynced.splice(0)) transaction.holders |= this.bit;
+  }
+
+  #loseUnsynced(): void {
+    const { disk } = this;
+    const lost = disk.unsynced.splice(0);
+    disk.relay = disk.relay.filter((transaction) => !lost.includes(transaction));
+    for (const transaction of lost) disk.received = disk.received.without(transaction);
   }
 
   /** Does something once the disk takes writes. */

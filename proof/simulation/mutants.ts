@@ -148,8 +148,8 @@ const EPOCHS: readonly Mutant[] = [
     name: 'clients-before-row', rule: 'Clients get in only after the epoch row is acknowledged.',
     edits: [
       act(
-        'promote', '  await control.writeEpochRow(epoch);\n',
-        '  await control.openAsPrimary();\n  await control.writeEpochRow(epoch);\n')
+        'promote', '  await recordEpoch(context, promotion);\n',
+        '  await control.openAsPrimary();\n  await recordEpoch(context, promotion);\n')
     ],
   },
   {
@@ -309,8 +309,13 @@ const TRUST: readonly Mutant[] = [
     name: 'receivers-stay-stopped',
     rule: 'A member with a broken applier goes on receiving while its re-seed must wait.',
     edits: [
-      act('rejoin', 'if (isItsSource) await control.startReceiver();', 'await Promise.resolve();')
+      act('rejoin', 'isItsSource ? control.startReceiver()', 'isItsSource ? Promise.resolve()')
     ]
+  },
+  {
+    name: 'broken-member-never-repointed',
+    rule: 'A member with a broken applier and a redundant relay log follows the new primary.',
+    edits: [decide('wipe', 'return contains(primarySet, data) &&', 'return data.size < 0 &&')],
   },
 ];
 
@@ -345,6 +350,25 @@ const OLD_COMMITS: readonly Mutant[] = [
   },
 ];
 
+const BACKLOGS: readonly Mutant[] = [
+  {
+    name: 'acknowledges-unsynced', rule: 'A replica that does not sync acknowledges nothing.',
+    edits: [
+      mysql(
+        'acknowledging', 'SET GLOBAL sync_relay_log = 1, GLOBAL rpl_semi_sync_replica_enabled = ON',
+        'SET GLOBAL rpl_semi_sync_replica_enabled = ON'),
+    ],
+  },
+  {
+    name: 'switches-without-reconnect', rule: 'Acknowledgements end only with the connection.',
+    edits: [
+      mysql('acknowledging', 'await control.stopReceiver();', 'await Promise.resolve();'),
+    ],
+  },
+];
+
 /** Each rule's mutant. */
-export const MUTANTS: readonly Mutant[] =
-  [...FENCES, ...EPOCHS, ...LOCKS, ...DEMOTIONS, ...WIPES, ...LAST_COPY, ...TRUST, ...OLD_COMMITS];
+export const MUTANTS: readonly Mutant[] = [
+  ...FENCES, ...EPOCHS, ...LOCKS, ...DEMOTIONS, ...WIPES, ...LAST_COPY, ...TRUST, ...OLD_COMMITS,
+  ...BACKLOGS,
+];

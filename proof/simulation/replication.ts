@@ -16,6 +16,12 @@ export class Replication {
   readonly #mysqld: Mysqld;
   receiver: 'on' | 'connecting' | 'off' = 'off';
   receiverError: ReceiverError = { number: 0, text: '' };
+  /** rpl_semi_sync_replica_enabled */
+  isSemiSync = true;
+  /** sync_relay_log = 1 */
+  syncsRelayLog = true;
+  /** Since when the receiver has been waiting for the disk. */
+  queueingSince: number | undefined;
   readonly applier: Applier;
   /** Its receiver was stopped while its applier did not run, and left something to apply. */
   stoppedWithBacklog = false;
@@ -117,7 +123,7 @@ export class Replication {
     const had = executed.union(received);
     const stream: Stream = {
       replica, source: this.#mysqld, up, down, sent: member.disk.purgedUntil, sending: true,
-      connectedAt: this.#world.timeline.now, had,
+      connectedAt: this.#world.timeline.now, had, isSemiSync: replica.replication.isSemiSync,
     };
     const refusal = this.#refusal(had);
     // The handshake takes several turns: who has gone meanwhile is never served.
@@ -147,6 +153,8 @@ export class Replication {
     this.receiver = 'on';
     this.#stream = stream;
     this.#dataAt = this.#world.timeline.now;
+    // Each connection rotates the relay log, which syncs the closed file (tried: 9.7.4).
+    this.#mysqld.member.syncRelayLog();
     // The first event from any source makes the applier roll an incomplete transaction back.
     this.#mysqld.member.disk.endsIncomplete = false;
     this.#watchSilence(stream);
@@ -224,15 +232,19 @@ export class Replication {
     if (this.#stream !== stream) return;
     const { member } = this.#mysqld;
     this.#dataAt = this.#world.timeline.now;
+    this.queueingSince ??= this.#dataAt;
     member.whenDisk(() => {
+      this.queueingSince = undefined;
       if (this.#stream !== stream) return;
       const { disk } = member;
       if (!disk.executed.has(transaction) && !disk.received.has(transaction)) {
         disk.relay.push(transaction);
         disk.received = disk.received.with(transaction);
-        transaction.holders |= member.bit;
+        disk.unsynced.push(transaction);
         this.applier.apply();
       }
+      if (this.syncsRelayLog) member.syncRelayLog();
+      if (!stream.isSemiSync) return;
       this.#world.network.send(
         stream.up, () => stream.sending && stream.source.replication.acknowledge(stream, index),
         stream.source.process);

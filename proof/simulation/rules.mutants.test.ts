@@ -16,7 +16,7 @@ const TIMES = [1, 2, 3, 4, 5];
 for (const { name, rule, edits } of MUTANTS) {
   test(`${name} is caught: ${rule}`, { timeout: 600_000 }, async () => {
     const stories = ALONE > 0 ? [] : STORIES.flatMap(
-      ({ schedule }) => TIMES.map((seed) => ({ ...schedule, seed })));
+      ({ schedule }) => [...new Set([schedule.seed, ...TIMES])].map((seed) => ({ ...schedule, seed })));
     const schedules = [...stories, ...seededSchedules(1, ALONE > 0 ? ALONE : SEEDS)];
     const { violations, done } = await runAll(schedules, { edits, stopAtFirst: true });
     assert.notEqual(

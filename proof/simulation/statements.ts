@@ -89,6 +89,11 @@ const createDatabase: Handler = (mysqld, session, statement) => {
   else writeSchema(mysqld, session, statement);
 };
 
+const flushRelayLog: Handler = ({ member }, _, { done }) => {
+  member.syncRelayLog();
+  done(OK);
+};
+
 const restart: Handler = (mysqld, _, { done }) => {
   done(OK);
   mysqld.stop();
@@ -138,6 +143,10 @@ const QUESTIONS: readonly (readonly [beginning: string, Handler])[] = [
       ({ member: { disk: { hasTable } } }) =>
         ({ service: Number(hasTable), operator: Number(hasTable) })),
   ],
+  // The model has no privileged clients to keep out, and no readers that hold locks.
+  ['FLUSH TABLES WITH READ LOCK', (_, __, { done }) => done(OK)],
+  ['SELECT COUNT(*) AS queued', afterDisk(answer(() => ({ queued: 0 })))],
+  ['SELECT (\n  EXISTS (SELECT 1 FROM information_schema', afterDisk(answer(() => ({ blocked: 0 })))],
   ['FIND', find],
 ];
 
@@ -151,6 +160,7 @@ const CHANGES: readonly (readonly [beginning: string, Handler])[] = [
   ['CHANGE REPLICATION SOURCE TO ', changeSource],
   ['CREATE DATABASE ', createDatabase],
   ['CREATE TABLE ', writeSchema],
+  ['FLUSH LOCAL RELAY LOGS', afterDisk(flushRelayLog)],
   ['RESTART', restart],
   ['CLONE INSTANCE FROM ', clone],
 ];

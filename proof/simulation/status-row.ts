@@ -25,27 +25,35 @@ export function statusOf(member: Member): RawStatus {
   if (mysqld === undefined) throw new Error(`${member.name} does not run: it has no status.`);
   const { replication } = mysqld;
   const heard = replication.heardMs();
+  const { queueingSince, applier: { applyingMs } } = replication;
   return {
     serverUuid: disk.uuid, executed: disk.executed.text, purged: disk.purged.text,
     readOnly: Number(mysqld.readOnly), superReadOnly: Number(mysqld.superReadOnly),
     offline: Number(mysqld.offline), source: Number(mysqld.source), trace: mysqld.trace,
     // Its transactions are small: none is seen on its way.
-    sessions: mysqld.source ? { waiting: waiting(mysqld), sending: 0 } : null,
+    sessions: mysqld.source
+      ? { waiting: waiting(mysqld), unacknowledged: mysqld.hung.length, sending: 0 }
+      : null,
+    disk: null,
     receiver: disk.source === undefined ? null : {
       state: STATES[replication.receiver], host: disk.source.host, port: disk.source.port,
       auto: disk.source.autoPosition ? '1' : '0',
       received: disk.received.text, errorNumber: replication.receiverError.number,
       error: replication.receiverError.text, heartbeat: heard === undefined ? null : heard * 1000,
-      queued: null,
+      queued: null, writing: false,
+      queueing: queueingSince === undefined ? null : (member.world.timeline.now - queueingSince) * 1000,
     },
     applier: disk.source === undefined ? null : {
       running: replication.applier.running ? 'ON' : 'OFF', error: replication.applier.error,
+      applying: applyingMs === undefined ? null : applyingMs * 1000,
     },
     promise: disk.promise ?? null,
     row: disk.row ?? null,
-    durable: mysqld.waitCount === 1 && !member.isForgetful ? DURABLE : {
+    durable: {
       ...DURABLE, relay_log_recovery: Number(member.isForgetful),
       rpl_semi_sync_source_wait_for_replica_count: mysqld.waitCount,
+      rpl_semi_sync_replica_enabled: Number(replication.isSemiSync),
+      sync_relay_log: Number(replication.syncsRelayLog),
     },
   };
 }

@@ -22,6 +22,12 @@ for (const { name, text, schedule, ends } of STORIES) {
   }));
 }
 
+test('two-broken-appliers heals without an administrator at the times of seed 5055195', async () => {
+  const { schedule } = STORIES.find(({ name }) => name === 'two-broken-appliers') ?? assert.fail();
+  const { violation, refused } = await outside(() => run(schedule));
+  assert.deepEqual([schedule.seed, violation, refused], [5_055_195, undefined, false]);
+});
+
 const fault = (at: number, kind: Fault['kind'], forMs: number): Fault =>
   ({ at, kind, target: 'primary', operator: 0, forMs });
 

@@ -501,6 +501,50 @@ const OLD_COMMITS: readonly Story[] = [
     { load: { writers: 2, pauseMs: 150, retries: false } }),
 ];
 
+/** Enough writes for a backlog that is received without syncs. */
+const BUSY = { writers: 2, pauseMs: 40 };
+
+const BACKLOGS: readonly Story[] = [
+  story(
+    'lagging-follower', 'R2 is far behind when P dies. It alone can acknowledge the epoch row of R1.',
+    [fault(3000, 'isolate-from-members', 2, 5000), fault(7900, 'kill', 0, 8000)],
+    { load: BUSY, gapMs: 3000 }),
+  story(
+    'only-acknowledger-catches-up', 'R1 dies while R2 receives its backlog without syncs.',
+    [
+      fault(3000, 'kill', 2, 4000), at(3000, ['before', 'sync_relay_log = 0'], ['kill', 1, 8000]),
+    ],
+    { load: BUSY }),
+  story(
+    'blackout-during-catch-up', 'All machines lose power while R2 has an unsynced relay log.',
+    [
+      fault(3000, 'kill', 2, 4000), fault(3000, 'lag', 2, 9000),
+      at(3000, ['before', 'FLUSH LOCAL RELAY LOGS'], ['blackout', 2, 2000]),
+    ],
+    { load: BUSY }),
+  story(
+    'operator-dies-during-catch-up',
+    'The operator dies while R2 acknowledges nothing. Later R1 dies, and R2 is needed.',
+    [
+      fault(3000, 'kill', 2, 4000), fault(14_000, 'kill', 1, 12_000),
+      at(3000, ['before', 'FLUSH LOCAL RELAY LOGS'], ['operator-kill', 2, 500]),
+    ],
+    { load: BUSY, gapMs: 3000 }),
+  story(
+    'two-broken-appliers',
+    'P loses its disk. Its applier is broken, and so is that of R2, which still points at P. Each '
+      + 're-seed would wait for the other.',
+    [
+      { at: 7335, kind: 'applier-breaks', target: 'other-replica', operator: 1, forMs: 4588 },
+      { at: 7547, kind: 'lose-disk', target: 'primary', operator: 1, forMs: 3590 },
+      { at: 7549, kind: 'applier-breaks', target: 'primary', operator: 0, forMs: 84 },
+    ],
+    {
+      seed: 5_055_195, operators: 2, lease: true, ends: 'healed or refused',
+      load: { writers: 2, pauseMs: 511.9212720439508, retries: true },
+    }),
+];
+
 const OBSERVERS: readonly Story[] = [
   story(
     'sleeping-laptop', "The operator's machine sleeps: everybody looks silent when it wakes.",
@@ -514,5 +558,5 @@ const OBSERVERS: readonly Story[] = [
 /** All of them. */
 export const STORIES: readonly Story[] = [
   ...PRIMARY_DIES, ...GONE, ...RELAY_LOGS, ...HALF_DONE, ...DEMOTED, ...WIPED, ...ONE_COPY_LEFT,
-  ...BROKEN, ...FOLLOWERS, ...OLD_COMMITS, ...OBSERVERS
+  ...BROKEN, ...FOLLOWERS, ...OLD_COMMITS, ...BACKLOGS, ...OBSERVERS
 ];

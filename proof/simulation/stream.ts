@@ -16,6 +16,8 @@ export interface Stream {
   /** The source's end is open. */
   sending: boolean;
   readonly connectedAt: number;
+  /** Negotiated when the replica connects. A later change of its variable has no effect. */
+  readonly isSemiSync: boolean;
   /** What the replica had when it connected: never sent to it. */
   readonly had: Gtids;
 }

@@ -5,7 +5,7 @@ import { ER_LOCK_WAIT_TIMEOUT, ModelError, OK, type Done, type Handler } from '.
 const IGNORED = new Set([
   'clone_valid_donor_list', 'sync_binlog', 'innodb_flush_log_at_trx_commit',
   'rpl_semi_sync_source_wait_no_replica', 'rpl_semi_sync_source_wait_point',
-  'rpl_semi_sync_source_timeout', 'rpl_semi_sync_replica_enabled',
+  'rpl_semi_sync_source_timeout', 'event_scheduler',
 ]);
 
 /**
@@ -59,6 +59,12 @@ function assign(mysqld: Mysqld, name: string, value: string): void {
       return;
     case 'rpl_semi_sync_source_wait_for_replica_count':
       mysqld.waitCount = Number(value);
+      return;
+    case 'rpl_semi_sync_replica_enabled':
+      mysqld.replication.isSemiSync = value === 'ON';
+      return;
+    case 'sync_relay_log':
+      mysqld.replication.syncsRelayLog = value === '1';
       return;
     case 'rpl_semi_sync_replica_trace_level':
       mysqld.trace = Number(value);

@@ -1,0 +1,55 @@
+import { count } from '../../common/gtid.ts';
+import { isReceiving } from '../decide/backlog.ts';
+import { answering } from '../decide/observation.ts';
+import { commitNothing, writeEpochRow } from '../mysql/epoch-row.ts';
+import { controlOf } from './context.ts';
+import type { Context } from './context.ts';
+import type { Promotion } from './promote.ts';
+
+/** The promotion fails when no follower has received anything for this long, ms. */
+const NO_PROGRESS_MS = 5000;
+const POLL_MS = 250;
+/** A last resort: it is the lack of progress that ends the wait, ms. */
+const STATEMENT_MS = 3_600_000;
+
+/**
+ * Writes the epoch row, and waits until it is acknowledged, which covers all earlier transactions.
+ * Followers receive those first, so the wait lasts as long as one of them makes progress. A second
+ * attempt would only queue behind the row lock of the first.
+ * @throws Error when the row is not acknowledged, or another promotion was faster
+ */
+export async function recordEpoch(context: Context, promotion: Promotion): Promise<void> {
+  const { name, epoch, status } = promotion;
+  await controlOf(context, name).inOwnSession(async (session) => {
+    const write = async (): Promise<void> => {
+      // The row of an earlier attempt may still hang, with its lock. This commit releases it.
+      if (status.source && !status.superReadOnly) await commitNothing(session, STATEMENT_MS);
+      await writeEpochRow(session, { member: name, epoch }, STATEMENT_MS);
+    };
+    const written = new AbortController();
+    try {
+      await Promise.race([write(), failWithoutProgress(context, promotion, written.signal)]);
+    } finally {
+      written.abort();
+    }
+  });
+}
+
+async function failWithoutProgress(
+  context: Context, { name, followers }: Promotion, signal: AbortSignal,
+): Promise<never> {
+  const { clock, watch } = context;
+  let received = 0;
+  let progressAt = clock.now();
+  while (clock.now() - progressAt < NO_PROGRESS_MS) {
+    await clock.sleep(POLL_MS, signal);
+    const statuses = answering(watch.known())
+      .filter((member) => followers.some((follower) => follower.name === member.name))
+      .map(({ status }) => status);
+    const total = statuses.reduce((sum, status) => sum + count(status.received), 0);
+    if (total > received || statuses.some(isReceiving)) progressAt = clock.now();
+    received = Math.max(received, total);
+  }
+  throw new Error(`no replica has acknowledged the epoch row of ${name}, and none has received `
+    + `anything for ${NO_PROGRESS_MS / 1000} s`);
+}

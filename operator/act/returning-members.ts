@@ -1,0 +1,67 @@
+import { answering } from '../decide/observation.ts';
+import type { AnsweringMember } from '../decide/observation.ts';
+import { isClosed, needsDemotion } from '../decide/roles.ts';
+import { controlOf } from './context.ts';
+import type { Context } from './context.ts';
+import { demote } from './demote.ts';
+import { fenceMember } from './fence.ts';
+
+/**
+ * Members that come back while an election waits. Each is fenced and promises the epoch, and then
+ * takes part. That helps: an old primary has already applied all that its replicas still apply.
+ * More fenced members than N − A never do harm.
+ */
+export class ReturningMembers {
+  readonly #context: Context;
+  readonly #epoch: number;
+  readonly #begun = new Set<string>();
+  readonly #fenced: AnsweringMember[] = [];
+  /** Members that did not respond when the election began, and were not demoted since. */
+  readonly #away: Set<string>;
+
+  /** @param epoch the promise of those that are fenced already */
+  constructor(context: Context, epoch: number) {
+    this.#context = context;
+    this.#epoch = epoch;
+    const away = context.watch.known().filter(({ contact }) => contact.kind !== 'answers');
+    this.#away = new Set(away.map(({ name }) => name));
+  }
+
+  /** Begins to demote an old primary that is back without a restart, so that it can take part. */
+  closeThawed(): void {
+    const context = this.#context;
+    for (const { name, status } of answering(context.watch.known())) {
+      if (!needsDemotion(status) || !this.#away.delete(name)) continue;
+      void context.locks.of(name).take().then(() => demote(context, name))
+        .catch(() => this.#away.add(name));
+    }
+  }
+
+  /**
+   * Begins to fence those that have just come back, without waiting for that.
+   * @param members those that take part already
+   * @returns those that were fenced since the last call
+   */
+  fenceReturning(members: readonly AnsweringMember[]): readonly AnsweringMember[] {
+    const isNew = ({ name }: AnsweringMember): boolean =>
+      !this.#begun.has(name) && members.every((member) => member.name !== name);
+    for (const member of answering(this.#context.watch.known())) {
+      if (!isClosed(member) || !isNew(member)) continue;
+      this.#begun.add(member.name);
+      const mayTryAgain = (): boolean => this.#begun.delete(member.name);
+      void this.#fence(member).then((fenced) => this.#fenced.push(fenced), mayTryAgain);
+    }
+    return this.#fenced.splice(0);
+  }
+
+  async #fence(seen: AnsweringMember): Promise<AnsweringMember> {
+    const { name } = seen;
+    await this.#context.locks.of(name).take();
+    const member = { ...seen, status: await controlOf(this.#context, name).status() };
+    const known = Math.max(member.status.row?.epoch ?? 0, member.status.promise?.epoch ?? 0);
+    if (!isClosed(member) || known >= this.#epoch) {
+      throw new Error(`${name} is no longer closed, or knows epoch ${known} already`);
+    }
+    return fenceMember(this.#context, member, this.#epoch);
+  }
+}

@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { decide } from './decide.ts';
+import { cluster, gone, member, primary } from './fixtures.ts';
+
+const TO_1 = { switchover: { to: 'mysql-1' } };
+
+test('a switchover waits while its target applies a large transaction', () => {
+  const members = [primary(0), member(1, { applier: { applyingMs: 5000 } }), member(2)];
+  assert.equal(decide(cluster(members, TO_1)).kind, 'wait');
+});
+
+test('a switchover waits until the remaining replica is close', () => {
+  const ahead = { executed: '0:1-900' };
+  const withThird = (received: string) =>
+    decide(cluster([primary(0, ahead), member(1, ahead), member(2, { received })], TO_1));
+  assert.match(withThird('0:1-10').reason, /waiting until mysql-2 has caught up/);
+  assert.equal(withThird('0:1-899').kind, 'failover');
+});
+
+test('a primary that is being deleted waits for a replica that is not back yet', () => {
+  const members = [primary(0), member(1), gone(2, { row: null })];
+  assert.equal(decide(cluster(members, { leaving: ['mysql-0'] })).kind, 'wait');
+});
+
+test('a replica that acknowledges nothing, or has a large backlog, is repaired', () => {
+  const ahead = { executed: '0:1-9000' };
+  const members = [primary(0, ahead), member(1, { ...ahead, acknowledges: false }), member(2)];
+  assert.equal(
+    decide(cluster(members)).reason,
+    'mysql-1: it does not acknowledge commits; mysql-2: it has not received over 2000 transactions',
+  );
+});

@@ -1,0 +1,37 @@
+import type { Clock } from '../ports.ts';
+import type { MemberControl } from './control.ts';
+import type { Session } from './session.ts';
+
+/** mysqld removes the barrier of an operator that hangs after this long, s. */
+const LIFETIME_S = 10;
+const QUICK_MS = 2000;
+const POLL_MS = 5;
+
+const IS_QUEUED = `SELECT COUNT(*) AS queued FROM information_schema.processlist
+  WHERE ID = ? AND STATE LIKE 'Waiting for%'`;
+
+/**
+ * Runs a task while no session can begin a write. Accounts with CONNECTION_ADMIN can log in despite
+ * `offline_mode`, and `super_read_only` cannot be set while a commit hangs. A request for the global
+ * read lock has to wait for that commit too, but all later writes queue behind it.
+ */
+export const behindWriteBarrier = <T>(
+  control: MemberControl, clock: Clock, task: () => Promise<T>,
+): Promise<T> => control.inOwnSession(async (session) => {
+  await requestReadLock(control, clock, session);
+  return task();
+});
+
+/** Returns once the lock is granted or queued. */
+async function requestReadLock(
+  control: MemberControl, clock: Clock, session: Session,
+): Promise<void> {
+  await session.query(
+    `SET SESSION wait_timeout = ${LIFETIME_S}, SESSION lock_wait_timeout = ${LIFETIME_S}`, QUICK_MS,
+  );
+  const granted = session.query('FLUSH TABLES WITH READ LOCK', LIFETIME_S * 1000).then(() => true);
+  while (!(await Promise.race([granted, clock.sleep(POLL_MS)]))) {
+    const [row] = await control.run(IS_QUEUED, QUICK_MS, [session.id]);
+    if (Number(row?.['queued']) > 0) return;
+  }
+}

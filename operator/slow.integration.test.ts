@@ -1,0 +1,105 @@
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { value } from '../local/testing/replication.ts';
+import type { Operator } from './operator.ts';
+import { anotherPrimary, eventually, startCluster, takeDown, wellAgain } from './testing/cluster.ts';
+import type { TestCluster } from './testing/cluster.ts';
+import { sameEverywhere } from './testing/load.ts';
+import { NEEDS_STRACE, traceSyncs } from './testing/syncs.ts';
+
+const LIMIT = { timeout: 170_000 };
+const TRACED = { ...LIMIT, skip: NEEDS_STRACE };
+let cluster: TestCluster;
+let operator: Operator;
+
+before(async () => {
+  cluster = await startCluster();
+  operator = cluster.operate();
+  const { connection } = await begin();
+  await connection.query('CREATE TABLE slow (id INT AUTO_INCREMENT PRIMARY KEY, data BLOB)');
+}, LIMIT);
+after(() => cluster.stop(), LIMIT);
+
+/** Waits for a healthy cluster. `events` returns what the operator has reported since. */
+async function begin() {
+  const primary = cluster.member(await wellAgain(operator, 90_000));
+  await sameEverywhere(cluster.members);
+  const since = new Date().toISOString();
+  return {
+    primary,
+    replicas: cluster.members.filter((member) => member !== primary),
+    connection: await primary.connect('operator', { database: 'holdfast' }),
+    events: () => operator.context.journal.events
+      .filter(({ at }) => at >= since).map(({ text }) => text).join('\n'),
+  };
+}
+
+test('a large commit that takes 4 s to sync causes no failover', TRACED, async (t) => {
+  const { primary, connection, events } = await begin();
+  await connection.query('SET SESSION cte_max_recursion_depth = 50000');
+  await connection.beginTransaction();
+  await connection.query(`INSERT INTO slow (data)
+    WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 50000)
+    SELECT RANDOM_BYTES(1000) FROM n`);
+  const detach = await traceSyncs(primary, 'binlog', 4000);
+  t.after(detach);
+  await connection.commit();
+  await detach();
+  assert.doesNotMatch(events(), /A new primary is needed/);
+  await connection.query('TRUNCATE slow');
+  await eventually('the replicas', () => sameEverywhere(cluster.members).then(() => true, () => false),
+    { deadlineMs: 90_000 });
+});
+
+test('replicas that are slow to sync a transaction cause no failover', TRACED, async (t) => {
+  const { replicas, connection, events } = await begin();
+  const detach = await Promise.all(replicas.map((replica) => traceSyncs(replica, 'relay', 2500)));
+  for (const one of detach) t.after(one);
+  await connection.query("INSERT INTO slow (data) VALUES ('a')");
+  assert.doesNotMatch(events(), /A new primary is needed/);
+});
+
+test('a failover waits for an applier that needs 13 s, and blames no error', LIMIT, async () => {
+  const { primary, connection, events } = await begin();
+  const id = await value<number>(connection, 'SELECT @@server_id');
+  await connection.query("SET SESSION binlog_format = 'STATEMENT'");
+  await connection.query(`INSERT INTO slow VALUES (900000, SLEEP(IF(@@global.server_id = ${id}, 0, 13)))`);
+  await takeDown(cluster, primary);
+  const next = cluster.member(await anotherPrimary(operator, primary.name));
+  assert.doesNotMatch(events(), /Changing the primary failed|cannot apply/);
+  const count = 'SELECT COUNT(*) FROM holdfast.slow WHERE id = 900000';
+  assert.equal(await value(await next.connect('operator'), count), 1);
+  cluster.down.clear();
+});
+
+test('an idle root session does not block a switchover', LIMIT, async () => {
+  const { primary } = await begin();
+  const root = await primary.connectAsRoot();
+  operator.loop.requestSwitchover(undefined);
+  await anotherPrimary(operator, primary.name);
+  await assert.rejects(root.query('DO 0'));
+  assert.equal(await value(await primary.connect('operator'), 'SELECT @@super_read_only'), 1);
+});
+
+test('root gets no OK from a deposed primary, however often it reconnects', LIMIT, async () => {
+  const { primary } = await begin();
+  await primary.freeze();
+  const next = cluster.member(await anotherPrimary(operator, primary.name));
+  const state = { acknowledged: 0, isOver: false };
+  const write = async () => {
+    const root = await primary.connectAsRoot();
+    await root.query("INSERT INTO holdfast.slow (data) VALUES ('root')").finally(() => root.destroy());
+    state.acknowledged += 1;
+  };
+  const writers = [1, 2, 3].map(async () => {
+    while (!state.isOver) await write().catch(() => sleep(5));
+  });
+  await primary.thaw();
+  await eventually('its demotion', () => operator.loop.observe().members
+    .some(({ name, status }) => name === primary.name && status?.readOnly === true));
+  state.isOver = true;
+  await Promise.all(writers);
+  const count = "SELECT COUNT(*) FROM holdfast.slow WHERE data = 'root'";
+  assert.deepEqual([state.acknowledged, await value(await next.connect('operator'), count)], [0, 0]);
+});
