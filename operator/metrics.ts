@@ -2,7 +2,10 @@ import { Counter, Gauge, Histogram, Registry } from '@prometheus-io/client';
 import { count, subtract } from '../common/gtid.ts';
 import type { ClusterObservation } from './decide/observation.ts';
 import { highestRow } from './decide/epoch.ts';
-import { servingPrimary } from './decide/roles.ts';
+import { lastPrimary, servingPrimary } from './decide/roles.ts';
+import { BLOCKER_KINDS } from './diagnose/blockers.ts';
+import type { Diagnosis } from './diagnose/diagnosis.ts';
+import { errantOn } from './diagnose/errant.ts';
 import type { Tally } from './ports.ts';
 
 const PREFIX = 'holdfast_operator_';
@@ -10,6 +13,7 @@ const PREFIX = 'holdfast_operator_';
 /** What the gauges show. */
 export interface Snapshot {
   readonly observation: ClusterObservation;
+  readonly diagnosis: Diagnosis;
   readonly leads: boolean;
   readonly paused: boolean;
   /** How long ago each member last answered, ms. */
@@ -46,7 +50,7 @@ export function createMetrics(snapshot: () => Snapshot): Metrics {
     help: 'From the last answer of the old primary to the opening of the new one',
     buckets: [0.05, 0.1, 0.25, 0.5, 1, 2, 5, 10, 30], registers,
   });
-  const fillGauges = gauges(registers, snapshot);
+  const fills = [clusterGauges(registers), diagnosisGauges(registers)];
   return {
     failover: (situation) => failovers.inc({ situation }),
     switchover: () => switchovers.inc(),
@@ -55,15 +59,19 @@ export function createMetrics(snapshot: () => Snapshot): Metrics {
     errantSaved: (member, transactions) => saved.inc({ member }, transactions),
     writeGap: (ms) => gap.observe(ms / 1000),
     page: () => {
-      fillGauges();
+      const now = snapshot();
+      for (const fill of fills) fill(now);
       return registry?.metrics() ?? Promise.resolve('');
     },
   };
 }
 
-function gauges(registers: Registry[], snapshot: () => Snapshot): () => void {
-  const gauge = (name: string, help: string, labelNames: readonly string[] = []): Gauge<string> =>
+const gaugesIn = (registers: Registry[]) =>
+  (name: string, help: string, labelNames: readonly string[] = []): Gauge<string> =>
     new Gauge<string>({ name: PREFIX + name, help, labelNames: [...labelNames], registers });
+
+function clusterGauges(registers: Registry[]): (snapshot: Snapshot) => void {
+  const gauge = gaugesIn(registers);
   const epoch = gauge('epoch', 'Epoch of the primary');
   const acting = gauge('acting', '1 while this operator holds the locks of N - A members');
   const paused = gauge('paused', '1 during maintenance');
@@ -77,8 +85,7 @@ function gauges(registers: Registry[], snapshot: () => Snapshot): () => void {
     'replication_missing_transactions',
     'Transactions of the primary that the member has not applied', ['member'],
   );
-  return () => {
-    const { observation, leads, paused: isPaused, lastContactMs } = snapshot();
+  return ({ observation, leads, paused: isPaused, lastContactMs }) => {
     const serving = servingPrimary(observation.members);
     epoch.set(highestRow(observation.members)?.epoch ?? 0);
     acting.set(Number(leads));
@@ -92,6 +99,42 @@ function gauges(registers: Registry[], snapshot: () => Snapshot): () => void {
       const heardMs = member === serving?.name ? undefined : status?.receiver.heardMs;
       if (heardMs === undefined) heard.remove({ member });
       else heard.set({ member }, heardMs / 1000);
+    }
+  };
+}
+
+function diagnosisGauges(registers: Registry[]): (snapshot: Snapshot) => void {
+  const gauge = gaugesIn(registers);
+  const blocked = gauge(
+    'writes_blocked', '1 while there is no open primary, or something blocks writes there');
+  const blockers = gauge(
+    'blockers', "Causes that block the primary's writes or a replica's applier",
+    ['member', 'kind'],
+  );
+  const lag = gauge(
+    'replication_lag_seconds', 'Age of the oldest transaction that the member has not applied',
+    ['member'],
+  );
+  const applying = gauge(
+    'replication_applying_seconds', 'Time that the applier has spent on its current transaction',
+    ['member'],
+  );
+  const errant = gauge('errant', '1 while the member has errant transactions', ['member']);
+  return ({ observation: { members }, diagnosis }) => {
+    const onPrimary = diagnosis.get(lastPrimary(members)?.name ?? '')?.blockers ?? [];
+    const serving = servingPrimary(members);
+    blocked.set(Number(serving === undefined || onPrimary.length > 0));
+    for (const observed of members) {
+      const { name: member, status } = observed;
+      const found = diagnosis.get(member);
+      lag.set({ member }, found?.lagSeconds ?? 0);
+      applying.set({ member }, found?.applying?.seconds ?? 0);
+      const isErrant = status?.isMarkedErrant === true || errantOn(observed, serving).size > 0;
+      errant.set({ member }, Number(isErrant));
+      for (const kind of BLOCKER_KINDS) {
+        const ofKind = found?.blockers.filter((one) => one.kind === kind) ?? [];
+        blockers.set({ member, kind }, ofKind.length);
+      }
     }
   };
 }

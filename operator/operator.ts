@@ -2,15 +2,19 @@ import type { Server } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { USERS } from '../common/names.ts';
-import { operatorToken } from '../common/operator-api.ts';
+import { OPERATOR_API, operatorToken } from '../common/operator-api.ts';
 import { encryptionBy } from '../mysql-client/encryption.ts';
 import type { Context } from './act/context.ts';
 import { assemble } from './assemble.ts';
+import { Diagnostics } from './diagnose/diagnostics.ts';
+import { killOrder } from './diagnose/kill.ts';
 import { statusServer } from './http.ts';
+import type { Page } from './http.ts';
 import type { OperatorEvent } from './journal.ts';
 import type { ControlLoop } from './loop.ts';
 import { createMetrics } from './metrics.ts';
-import type { Metrics } from './metrics.ts';
+import type { Metrics, Snapshot } from './metrics.ts';
+import type { Access } from './mysql/poller.ts';
 import { sessionsWith } from './mysql/session.ts';
 import { ordersOf } from './orders.ts';
 import type { Clock, Platform } from './ports.ts';
@@ -66,28 +70,24 @@ export interface OperatorOptions {
 /** Starts an operator: it watches the members, and acts once it has their locks. */
 export function startOperator({ name, host, log }: OperatorOptions): Operator {
   const { platform, passwords } = host;
-  const metrics: Metrics = createMetrics(() => ({
-    observation: loop.observe(), leads: context.locks.leads, paused: platform.paused(),
-    lastContactMs: context.watch.lastContactMs(),
-  }));
+  const access = accessOf(host);
+  const metrics: Metrics = createMetrics(() => snapshotOf({ context, loop, diagnostics }));
   const { context, loop } = assemble({
-    platform, open: sessionsWith(encryptionBy(host.ca)), clock: CLOCK, tally: metrics,
-    login: { user: USERS.operator, password: passwords.operator },
-    replicationPassword: passwords.replication,
+    ...access, platform, tally: metrics, replicationPassword: passwords.replication,
     listen: (event) => {
       const { text, member, isWarning } = event;
       log[isWarning === true ? 'warn' : 'info']({ member }, text);
       host.report(event);
     },
   });
-  const status = (): string => JSON.stringify(statusOf(name, context, loop));
-  const pages = {
-    '/healthz': { type: 'text/plain', body: () => 'ok\n' },
-    '/status': { type: 'application/json', body: status },
-    '/metrics': { type: 'text/plain; version=0.0.4', body: metrics.page },
-  };
-  const orders = ordersOf(context, loop);
-  const server = statusServer({ pages, orders, token: operatorToken(passwords.operator) });
+  const diagnostics = new Diagnostics(context);
+  const server = statusServer({
+    pages: pagesOf(name, metrics, { context, loop, diagnostics }),
+    orders: { ...ordersOf(context, loop), [OPERATOR_API.kill]: killOrder(context, access) },
+    token: operatorToken(passwords.operator),
+  });
+  const stopped = new AbortController();
+  diagnostics.start(access, stopped.signal);
   context.watch.start();
   const operator: Operator = {
     server, context, loop,
@@ -97,10 +97,40 @@ export function startOperator({ name, host, log }: OperatorOptions): Operator {
     },
     stop: async () => {
       server.close();
+      stopped.abort();
       context.watch.stop();
       await loop.stop();
     },
   };
   host.attend(operator);
   return operator;
+}
+
+const accessOf = ({ ca, passwords }: Host): Access => ({
+  open: sessionsWith(encryptionBy(ca)), clock: CLOCK,
+  login: { user: USERS.operator, password: passwords.operator },
+});
+
+interface Parts extends Pick<Operator, 'context' | 'loop'> {
+  readonly diagnostics: Diagnostics;
+}
+
+function snapshotOf({ context, loop, diagnostics }: Parts): Snapshot {
+  const observation = loop.observe();
+  return {
+    observation, diagnosis: diagnostics.diagnose(observation.members), leads: context.locks.leads,
+    paused: context.platform.paused(), lastContactMs: context.watch.lastContactMs(),
+  };
+}
+
+function pagesOf(
+  name: string, metrics: Metrics, { context, loop, diagnostics }: Parts,
+): Readonly<Record<string, Page>> {
+  const status = (): string =>
+    JSON.stringify(statusOf(name, context, loop, (members) => diagnostics.diagnose(members)));
+  return {
+    '/healthz': { type: 'text/plain', body: () => 'ok\n' },
+    '/status': { type: 'application/json', body: status },
+    '/metrics': { type: 'text/plain; version=0.0.4', body: metrics.page },
+  };
 }

@@ -1,11 +1,13 @@
 import { count, formatGtidSet, subtract } from '../common/gtid.ts';
 import type { Context } from './act/context.ts';
 import { highestRow } from './decide/epoch.ts';
-import type {
-  AnsweringMember, Contact, MemberObservation, MemberStatus,
-} from './decide/observation.ts';
+import type { AnsweringMember, Contact, MemberObservation } from './decide/observation.ts';
 import { isFenced, isOpen, servingPrimary } from './decide/roles.ts';
-import type { ControlLoop } from './loop.ts';
+import type { Diagnosis } from './diagnose/diagnosis.ts';
+import { errantOn } from './diagnose/errant.ts';
+import { summarize } from './diagnose/summary.ts';
+import type { Findings, Summary } from './diagnose/summary.ts';
+import type { ControlLoop, Decided } from './loop.ts';
 
 /** A member's role, for people. */
 export type Role =
@@ -17,23 +19,29 @@ export type Role =
   | 'reseeding'
   | 'rejoining';
 
-/** The JSON of `GET /status`. */
+/** The JSON of `GET /status`. `docs/status.md` describes it. */
 export function statusOf(
   name: string, context: Context, loop: ControlLoop,
+  diagnose: (members: readonly MemberObservation[]) => Diagnosis,
 ): Record<string, unknown> {
   const { members } = loop.observe();
   const primary = servingPrimary(members);
   const contactMs = context.watch.lastContactMs();
+  const diagnosis = diagnose(members);
+  const paused = context.platform.paused();
+  const { decided } = loop;
+  const decision = decided === undefined ? null : shown(decided, { members, diagnosis, paused });
   return {
     name,
     acting: context.locks.leads,
-    paused: context.platform.paused(),
+    paused,
     epoch: highestRow(members)?.epoch ?? 0,
     primary: primary?.name ?? null,
-    situation: loop.decided?.situation ?? 'starting',
-    decision: loop.decided ?? null,
+    situation: decision?.situation ?? 'starting',
+    decision,
     members: members.map((member) => ({
       ...statusOfMember(member, primary),
+      ...diagnosis.get(member.name),
       lastContactMs: Math.round(contactMs.get(member.name) ?? 0),
       problem: loop.repairs.problem(member.name) ?? null,
     })),
@@ -41,10 +49,18 @@ export function statusOf(
   };
 }
 
+/** The last decision, corrected by the diagnosis. */
+function shown(decided: Decided, findings: Findings): Summary & { readonly at: string } {
+  const { seconds, ...summary } = summarize(decided, findings);
+  const at = seconds === undefined ? decided.at
+    : new Date(Date.now() - seconds * 1000).toISOString();
+  return { ...decided, ...summary, at };
+}
+
 function statusOfMember(
   member: MemberObservation, primary: AnsweringMember | undefined,
 ): Record<string, unknown> {
-  const { name, status, errantMs, work } = member;
+  const { name, status, work } = member;
   const heardMs = name === primary?.name ? undefined : status?.receiver.heardMs;
   return {
     name,
@@ -54,23 +70,25 @@ function statusOfMember(
     counts: status?.promise?.own === true && status.unsafe.length === 0,
     serverUuid: status?.serverUuid ?? null,
     executed: status === undefined ? null : formatGtidSet(status.executed),
-    ...comparisonOf(status, primary, errantMs > 0),
-    lagSeconds: Math.round(heardMs ?? 0) / 1000,
-    evidence: evidenceOf(member, primary?.name),
+    ...comparisonOf(member, primary),
+    markedErrant: status?.isMarkedErrant ?? false,
+    unappliedCount: status === undefined ? null : count(subtract(status.received, status.executed)),
+    heardSeconds: heardMs === undefined ? null : Math.round(heardMs) / 1000,
+    evidence: evidenceOf(member, primary),
     work: work ?? null,
   };
 }
 
 /** Transactions that the member lacks, and that only it has. */
 function comparisonOf(
-  status: MemberStatus | undefined, primary: AnsweringMember | undefined, hasErrant: boolean,
+  member: MemberObservation, primary: AnsweringMember | undefined,
 ): Record<string, unknown> {
+  const { status } = member;
   if (status === undefined || primary === undefined) {
     return { missing: null, missingCount: null, errant: '' };
   }
-  const { executed } = primary.status;
-  const missing = subtract(executed, status.executed);
-  const errant = hasErrant ? formatGtidSet(subtract(status.executed, executed)) : '';
+  const missing = subtract(primary.status.executed, status.executed);
+  const errant = formatGtidSet(errantOn(member, primary));
   return { missing: formatGtidSet(missing), missingCount: count(missing), errant };
 }
 
@@ -87,19 +105,20 @@ function roleOf(member: MemberObservation, primary: AnsweringMember | undefined)
 }
 
 function evidenceOf(
-  { name, contact, status, stalledMs, errantMs }: MemberObservation, primary: string | undefined,
+  member: MemberObservation, primary: AnsweringMember | undefined,
 ): readonly string[] {
+  const { name, contact, status, stalledMs, errantMs } = member;
   const evidence = [describeContact(contact)];
   const error = (text: string): string => (text === '' ? '' : `: ${text}`);
   // A primary's receiver is off, and its last error is from before the promotion.
-  if (status !== undefined && status.receiver.host !== '' && name !== primary) {
+  if (status !== undefined && status.receiver.host !== '' && name !== primary?.name) {
     evidence.push(`receiver ${status.receiver.state}${error(status.receiver.error)}`);
   }
   if (status !== undefined && status.applier.error !== '') {
     evidence.push(`applier${error(status.applier.error)}`);
   }
   if (stalledMs > 0) evidence.push(`commits hang for ${Math.round(stalledMs)} ms`);
-  if (errantMs > 0) {
+  if (errantOn(member, primary).size > 0) {
     evidence.push(`transactions that the primary lacks, for ${Math.round(errantMs)} ms`);
   }
   return evidence;

@@ -21,6 +21,8 @@ export interface Part {
   readonly lagSeconds: number | null;
   /** Transactions that it lacks; null: nobody knows. */
   readonly missing: number | null;
+  /** What is wrong with a member that runs; absent: nothing. */
+  readonly alert?: 'writes blocked' | 'applier blocked' | 'errant' | 'still applying';
   /** Clients that are connected to an edge; null: it is none, or the system does not say. */
   readonly clients: number | null;
 }

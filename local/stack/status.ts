@@ -1,3 +1,5 @@
+import type { Applying } from '../../operator/diagnose/applying.ts';
+import type { MemberDiagnosis } from '../../operator/diagnose/diagnosis.ts';
 import { askRedis } from '../redis/ask.ts';
 import type { Question } from '../redis/ask.ts';
 import { LOOPBACK } from '../supervisor/spec.ts';
@@ -8,7 +10,18 @@ import { fetchJson } from './http.ts';
 export interface MemberView {
   readonly name: string;
   readonly role: string;
+  /** The age of the oldest transaction of the primary that it has not applied. */
   readonly lagSeconds?: number | null;
+  /** Since it last received a transaction or a heartbeat; null: it is the primary, or never did. */
+  readonly heardSeconds?: number | null;
+  /** Transactions that it has received and not applied. */
+  readonly unappliedCount?: number | null;
+  /** A transaction that it has been applying for a second or more. */
+  readonly applying?: Applying | null;
+  /** What blocks writes on the primary, or the applier on a replica. */
+  readonly blockers?: MemberDiagnosis['blockers'];
+  /** It was found to have errant transactions, and has not been repaired yet. */
+  readonly markedErrant?: boolean;
   /** Milliseconds since it last answered the operator. */
   readonly lastContactMs?: number;
   /** The epoch in its data, and the highest that it has promised to follow. */
@@ -16,6 +29,7 @@ export interface MemberView {
   readonly promised?: number;
   /** Whether its acknowledgements count. */
   readonly counts?: boolean;
+  readonly serverUuid?: string | null;
   /** GTID sets; null: not known. */
   readonly executed?: string | null;
   /** What the primary has and this member has not. */
@@ -77,7 +91,7 @@ export interface BackupView {
 export interface ProcessView extends ProcessStatus {
   /** What it does for the stack now, such as `primary`; null: not known. */
   readonly role: string | null;
-  /** How far a replica is behind; null for all others, and when it is not known. */
+  /** A replica's replication lag; null for all others, and when it is not known. */
   readonly lagSeconds: number | null;
 }
 

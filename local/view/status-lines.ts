@@ -62,7 +62,7 @@ function decisionLines(operator: OperatorView | null): readonly string[] {
   ].join(', ');
   const since = at === undefined ? '' : ` since ${timeOfDay(at)}`;
   const text = `${what}${since}: ${reason}${remedy === undefined ? '' : `. ${remedy}`}`;
-  const isBad = kind === 'refuse' || operator.primary === null;
+  const isBad = kind === 'refuse' || situation === 'blocked' || operator.primary === null;
   return [isBad ? styleText('red', text) : text];
 }
 
@@ -81,12 +81,17 @@ function backupLines({ backup }: StatusView): readonly string[] {
 }
 
 const memberLines = (operator: OperatorView): readonly string[] =>
-  operator.members.map((member) => `${member.name}  ${factsOf(member, operator).join('; ')}`);
+  operator.members.flatMap((member) => [
+    `${member.name}  ${factsOf(member, operator).join('; ')}`,
+    ...(member.blockers ?? []).map(({ seconds, reason, remedy }) => styleText('red',
+      `${member.name}  blocked for ${duration(seconds * 1000)}: ${reason}. ${remedy}`)),
+  ]);
 
 function factsOf(member: MemberView, operator: OperatorView): readonly string[] {
   const { role, epoch, promised = 0, counts, executed, evidence = [], work, problem } = member;
   const facts = [
     epoch === undefined ? role : `${role}, epoch ${epoch}`, ...evidence,
+    member.markedErrant === true && 'marked errant', member.applying?.text,
     promised > (epoch ?? 0) && `has promised epoch ${promised}`,
     counts === false && executed !== null && 'its acknowledgements do not count yet',
     ...dataFacts(member, operator).map((fact) =>

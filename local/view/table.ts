@@ -26,11 +26,18 @@ export function errantCount({ errant, missing }: MemberView): number | undefined
   return count(parseGtidSet(errant));
 }
 
+/** The mark lasts while there is no primary to compare with. */
+function errantCell(member: MemberView): number | string | undefined {
+  const many = errantCount(member);
+  if (member.markedErrant !== true) return many;
+  return (many ?? 0) > 0 ? `${many}, marked` : 'marked';
+}
+
 function cellsOf(row: TableRow, member: MemberView | undefined): readonly string[] {
   const { name, role, state, pid, port, node, lagSeconds, restarts, health } = row;
   const lag = lagSeconds === null ? null : `${lagSeconds.toFixed(1)} s`;
   const isKnown = member !== undefined && pid !== null && member.role !== 'unreachable';
-  const differences = isKnown ? [member.missingCount, errantCount(member)] : [null, null];
+  const differences = isKnown ? [member.missingCount, errantCell(member)] : [null, null];
   const shownState = health === 'silent' ? 'silent' : state;
   const cells = [name, role, shownState, pid, port, node, lag, ...differences, restarts];
   return cells.map((cell) => String(cell ?? '-'));

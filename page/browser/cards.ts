@@ -184,8 +184,13 @@ function drawPart(world: World, card: HTMLElement): void {
 const dutyOf = ({ epoch }: World, { role }: Part): string =>
   role === 'stands by' ? role : epoch === null ? '' : `epoch ${epoch}`;
 
-function lagOf({ state, role, lagSeconds, missing }: Part): string {
-  if (state === 'healing' && missing !== null && missing > 0) return `${number(missing)} to go`;
+function lagOf({ state, role, lagSeconds, missing, alert }: Part): string {
+  if (alert !== undefined) return alert;
+  if (state === 'healing' && missing !== null && missing > 0) {
+    // One large transaction is little to go, and may take minutes.
+    const seconds = lagSeconds ?? 0;
+    return seconds >= 1 ? `lag ${number(seconds)}\u00a0s` : `${number(missing)} to go`;
+  }
   if (state !== 'up' || role !== 'replica' || lagSeconds === null) return '';
   return `lag ${lasting(lagSeconds * 1000)}`;
 }

@@ -16,6 +16,10 @@ export function factsOfMember({ members }: OperatorView, name: string): readonly
     ['GTID set', executed ?? 'unknown'],
     ['lag', role === 'primary' ? 'none: it is the primary' : lag],
     ...(errant === undefined || errant === '' ? [] : [['only it has', errant] as const]),
+    ...(member.markedErrant === true ? [['errant mark', 'set until it is repaired'] as const] : []),
+    ...(member.applying ? [['applier', member.applying.text] as const] : []),
+    ...(member.blockers ?? []).map(({ reason, remedy }): Fact =>
+      ['blocked', `${reason}. ${remedy}`]),
     ['operator', said.filter((word) => word !== null && word !== undefined).join('; ')],
   ];
 }

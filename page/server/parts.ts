@@ -25,6 +25,7 @@ export function partOf(seen: Seen, { operator, before }: Known): Part {
   const part = {
     name, role: roleOf(seen, member) ?? before?.role ?? '', clients,
     lagSeconds: member?.lagSeconds ?? null, missing: member?.missingCount ?? null,
+    ...alertOf(member),
   };
   if (process === 'gone' || process === 'stopped') {
     return { ...part, state: AWAY[process], role: '' };
@@ -46,10 +47,20 @@ function roleOf({ kind, role }: Seen, member: MemberView | undefined): string | 
   return ['primary', 'replica'].includes(member.role) ? member.role : '';
 }
 
-function stateOfMember({ role, missingCount, lagSeconds }: MemberView): State {
+function alertOf(member: MemberView | undefined): Pick<Part, 'alert'> {
+  if (member === undefined || member.role === 'unreachable') return {};
+  if (member.markedErrant === true) return { alert: 'errant' };
+  if ((member.blockers ?? []).length > 0) {
+    return { alert: member.role === 'primary' ? 'writes blocked' : 'applier blocked' };
+  }
+  return member.role === 'fenced' && member.applying ? { alert: 'still applying' } : {};
+}
+
+function stateOfMember({ role, missingCount, lagSeconds, heardSeconds }: MemberView): State {
   if (role === 'primary') return 'up';
   if (role === 'fenced') return 'fenced';
   if (role === 'unreachable') return 'starting';
-  const isClose = (missingCount ?? 0) <= CLOSE && (lagSeconds ?? 0) <= CLOSE_SECONDS;
+  const isClose = (missingCount ?? 0) <= CLOSE
+    && Math.max(lagSeconds ?? 0, heardSeconds ?? 0) <= CLOSE_SECONDS;
   return role === 'replica' && isClose ? 'up' : 'healing';
 }

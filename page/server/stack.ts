@@ -181,7 +181,9 @@ export class WatchedStack {
 
   #operatorNews(): News & { kind: 'operator' } {
     const { epoch = null, primary = null, decision } = this.#operator ?? {};
-    return { kind: 'operator', at: Date.now(), epoch, primary, reason: decision?.reason ?? '' };
+    const remedy = decision?.remedy?.replace(/\.$/, '');
+    const reason = [decision?.reason, remedy].filter(Boolean).join('. ');
+    return { kind: 'operator', at: Date.now(), epoch, primary, reason };
   }
 
   /** Tells the parts that are otherwise than before. */

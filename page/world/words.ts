@@ -47,6 +47,11 @@ export function headlineOf(world: World, moment: Moment): Headline {
     return { title: `Nothing was heard since ${clock(deafSince)}.`, text };
   }
   if (world.isFailingOver) return failingOver(world, moment);
+  const blocked = [...world.parts.values()].find(({ alert }) => alert === 'writes blocked');
+  if (blocked !== undefined) {
+    const text = 'Select it to see the cause and the remedy.';
+    return { title: `Writes are blocked on ${blocked.name}.`, text };
+  }
   return world.fault === null && world.failover === null ? invitation(world) : aftermath(world);
 }
 

@@ -1,5 +1,10 @@
 import { FENCED_HOST } from '../../common/names.ts';
 import type { OperatorView } from '../../local/stack/status.ts';
+import type { Context } from '../../operator/act/context.ts';
+import type { MemberObservation } from '../../operator/decide/observation.ts';
+import { servingPrimary } from '../../operator/decide/roles.ts';
+import type { Diagnosis } from '../../operator/diagnose/diagnosis.ts';
+import { PrimaryHistory } from '../../operator/diagnose/lag.ts';
 import { statusOf } from '../../operator/status.ts';
 import type { Part, State } from '../../page/protocol.ts';
 import type { Member } from '../simulation/member.ts';
@@ -60,5 +65,20 @@ export function viewOf({ operators }: Simulation): OperatorView | undefined {
   const acting = awake.find(({ context }) => context?.locks.leads === true);
   const { name, context, loop } = acting ?? awake.find((one) => one.context !== undefined) ?? {};
   if (name === undefined || context === undefined || loop === undefined) return undefined;
-  return statusOf(name, context, loop) as unknown as OperatorView;
+  const status = statusOf(name, context, loop, (members) => lagOnly(context, members));
+  return status as unknown as OperatorView;
+}
+
+const histories = new WeakMap<Context, PrimaryHistory>();
+
+/** The simulated members have no sessions or locks to diagnose. */
+function lagOnly(context: Context, members: readonly MemberObservation[]): Diagnosis {
+  const history = histories.get(context) ?? new PrimaryHistory();
+  histories.set(context, history);
+  const [primary, at] = [servingPrimary(members), context.clock.now()];
+  if (primary) history.record(primary.name, { executed: primary.status.executed, at });
+  return new Map(members.map(({ name, status }) => [name, {
+    lagSeconds: status === undefined ? 0 : history.lagMs({ executed: status.executed, at }) / 1000,
+    applying: null, blockers: [],
+  }]));
 }

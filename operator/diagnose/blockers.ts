@@ -1,0 +1,199 @@
+import { DATABASE } from '../../common/names.ts';
+import { COMMIT_STATES, WRITE_EXCLUDING } from './sample.ts';
+import type { MetadataLock, Sample, SessionInfo } from './sample.ts';
+import { command, counted, printable, statementKind } from './text.ts';
+import { objectOf, queueBehind, tablesWrittenBy, waitsIn } from './waits.ts';
+import type { Wait } from './waits.ts';
+
+/** The kinds of {@link Blocker}. `docs/status.md` has a table of them. */
+export const BLOCKER_KINDS = [
+  'global-read-lock', 'table-lock', 'metadata-lock', 'row-lock', 'commit', 'connections', 'disk',
+  'read-only',
+] as const;
+
+/** Something that blocks writes on the primary, or the applier on a replica. */
+export interface Blocker {
+  readonly kind: (typeof BLOCKER_KINDS)[number];
+  /** The connection ID of the session that is responsible, if there is one. */
+  readonly session: number | null;
+  /** How many sessions wait for it. */
+  readonly waiting: number;
+  readonly reason: string;
+  readonly remedy: string;
+}
+
+/** What may be a {@link Blocker}: it is one when it lasts. */
+export interface Suspect extends Blocker {
+  /** The same in every sample while the cause is the same. */
+  readonly key: string;
+  /** It blocks an applier worker. */
+  readonly blocksApplier: boolean;
+}
+
+/** A sample, and the name of its member. */
+export interface MemberSample extends Sample {
+  readonly member: string;
+}
+
+/** Everything in one sample that keeps a write waiting, or would. Pure. */
+export const suspectsIn = (sample: MemberSample): readonly Suspect[] => [
+  ...fullDisk(sample), ...lockHolders(sample), ...stuckCommits(sample), ...connectionLimit(sample),
+  ...readOnlySettings(sample),
+];
+
+const NO_SESSION = { session: null, waiting: 0, blocksApplier: false } as const;
+
+const isGlobalReadLock = ({ scope, type }: MetadataLock): boolean =>
+  scope === 'GLOBAL' && type === 'SHARED';
+
+/** The sessions at the head of a queue, and those whose lock would stop the next write. */
+function lockHolders(sample: MemberSample): readonly Suspect[] {
+  const waits = waitsIn(sample);
+  const waiters = new Set(waits.map(({ waiter }) => waiter));
+  const excluding = sample.locks.filter((lock) => lock.status === 'GRANTED'
+    && (isGlobalReadLock(lock) || WRITE_EXCLUDING.includes(lock.type)));
+  const holders = new Set([
+    ...excluding.map(({ session }) => session), ...waits.map(({ holder }) => holder),
+  ]);
+  return [...holders].filter((holder) => !waiters.has(holder))
+    .map((holder) => lockHolder(sample, {
+      holder, waits, excluding: excluding.filter(({ session }) => session === holder),
+    }))
+    .toSorted((a, b) => b.waiting - a.waiting);
+}
+
+interface Holding {
+  readonly holder: number;
+  readonly waits: readonly Wait[];
+  /** Its locks that exclude writes. */
+  readonly excluding: readonly MetadataLock[];
+}
+
+function lockHolder(sample: MemberSample, holding: Holding): Suspect {
+  const { holder, waits } = holding;
+  const queue = queueBehind(holder, waits);
+  const [kind, held] = heldBy(sample, holding);
+  const transaction = sample.transactions.find(({ id, session }) =>
+    session === holder && sample.rowLockWaits.some((wait) => wait.holder === id));
+  const blocksApplier = sample.workers.some(({ session }) => queue.has(session));
+  // Row locks end with their transaction. A session that runs many short ones blocks nothing.
+  const key = kind === 'row-lock' ? rowLockKey(transaction?.id ?? '') : `${kind} ${holder} ${held}`;
+  const common = { kind, key, waiting: queue.size, blocksApplier };
+  if (holder === 0) {
+    return {
+      ...common, session: null, reason: `a transaction without a session holds ${held}`,
+      remedy: 'If XA RECOVER lists it, end it with XA COMMIT or XA ROLLBACK. Otherwise it is being '
+        + 'rolled back.',
+    };
+  }
+  const session = sample.sessions.find(({ id }) => id === holder);
+  return {
+    ...common, session: holder, reason: `${describe(holder, sample)} holds ${held}`,
+    remedy: session?.command === 'Killed' || session?.user === 'system user'
+      ? 'Wait until it has finished or rolled back.'
+      : `To end it (KILL ${holder}): ${command(`kill ${sample.member} ${holder}`)}.`,
+  };
+}
+
+/** The {@link Suspect.key} of a transaction's row locks. */
+export const rowLockKey = (transaction: string): string => `row-lock ${transaction}`;
+
+function heldBy(
+  sample: Sample, { holder, waits, excluding }: Holding,
+): readonly [kind: Blocker['kind'], text: string] {
+  if (excluding.some(isGlobalReadLock)) {
+    return ['global-read-lock', 'the global read lock (FLUSH TABLES WITH READ LOCK)'];
+  }
+  const tables = excluding.map(objectOf);
+  if (tables.length > 0) return ['table-lock', `a table lock on ${some(tables)}`];
+  const direct = waits.filter((wait) => wait.holder === holder);
+  const objects = direct.flatMap(({ lock }) => (lock === undefined ? [] : objectOf(lock)));
+  if (objects.length > 0) return ['metadata-lock', `a metadata lock on ${some(objects)}`];
+  const written = direct.flatMap(({ waiter }) => tablesWrittenBy(waiter, sample));
+  const own = tablesWrittenBy(holder, sample);
+  const shared = written.filter((table) => own.length === 0 || own.includes(table));
+  return ['row-lock', shared.length === 0 ? 'row locks' : `row locks in ${some(shared)}`];
+}
+
+/** The first few names of a list that may be long. */
+export function some(names: readonly string[]): string {
+  const distinct = [...new Set(names)].toSorted();
+  const more = distinct.length > 3 ? ` and ${distinct.length - 3} more` : '';
+  return `${distinct.slice(0, 3).join(', ')}${more}`;
+}
+
+const accountOf = ({ user, host }: SessionInfo): string =>
+  printable(`${user}@${host.replace(/:\d+$/, '')}`);
+
+/** Such as `session 42 (app@10.0.0.7, idle for 12 s, in a transaction for 15 s)`. */
+function describe(id: number, { sessions, transactions }: Sample): string {
+  const session = sessions.find((one) => one.id === id);
+  if (session === undefined) return `session ${id}`;
+  const transaction = transactions.find((one) => one.session === id);
+  const doing = session.command === 'Sleep' ? 'idle'
+    : `running ${statementKind(session.sql) ?? 'a statement'}`;
+  const facts = [
+    accountOf(session), `${doing} for ${session.seconds} s`,
+    ...(transaction === undefined ? [] : [`in a transaction for ${transaction.seconds} s`]),
+  ];
+  return `session ${id} (${facts.join(', ')})`;
+}
+
+/** Commits are written in order: one that is large or unacknowledged holds up all later ones. */
+function stuckCommits(sample: MemberSample): readonly Suspect[] {
+  const { committing, executed, sessions, transactions } = sample;
+  if (committing === 0) return [];
+  const inCommit = sessions.filter(({ state }) => COMMIT_STATES.includes(state ?? ''));
+  const [largest] = transactions.filter(({ session }) => inCommit.some(({ id }) => id === session))
+    .toSorted((a, b) => b.rowsModified - a.rowsModified);
+  const states = new Set(inCommit.map(({ state }) => state));
+  const awaited = states.has('Waiting for semi-sync ACK from replica')
+    ? "a replica's acknowledgement" : 'the disk';
+  const who = largest === undefined ? ''
+    : `; the largest, of ${counted(largest.rowsModified, 'row')}, is that of `
+      + describe(largest.session, sample);
+  return [{
+    // Any commit that finishes changes the key.
+    kind: 'commit', key: `commit ${executed}`, session: largest?.session ?? null,
+    waiting: committing, blocksApplier: false, reason: `commits wait for ${awaited}${who}`,
+    remedy: 'A large commit finishes by itself, and KILL does not end it. Otherwise check the '
+      + 'replicas, the network and the free disk space.',
+  }];
+}
+
+function connectionLimit(sample: MemberSample): readonly Suspect[] {
+  const { member, connections, maxConnections, sessions } = sample;
+  if (connections < maxConnections) return [];
+  const [most = []] = [...Map.groupBy(sessions, accountOf).values()]
+    .toSorted((a, b) => b.length - a.length);
+  const idle = most.filter((one) => one.command === 'Sleep')
+    .toSorted((a, b) => b.seconds - a.seconds);
+  const [first, session] = [most[0], idle[0]?.id ?? null];
+  const who = first === undefined ? ''
+    : `; ${accountOf(first)} has ${counted(most.length, 'connection')}, ${idle.length} idle`;
+  const kill = session === null ? ''
+    : ` To end the one that is idle longest: ${command(`kill ${member} ${session}`)}.`;
+  return [{
+    ...NO_SESSION, kind: 'connections', key: 'connections', session,
+    reason: `max_connections (${maxConnections}) is reached, so new clients are refused${who}`,
+    remedy: `Close connections in that client, or reduce its pool.${kill}`,
+  }];
+}
+
+const fullDisk = ({ member, diskError }: MemberSample): readonly Suspect[] =>
+  (diskError === null ? [] : [{
+    ...NO_SESSION, kind: 'disk', key: 'disk', blocksApplier: true,
+    reason: `its disk is full (${diskError} in its error log)`,
+    remedy: `Free space on the volume of ${member}, or enlarge it.`,
+  }]);
+
+const readOnlySettings = ({ transactionsReadOnly, schemaReadOnly }: Sample): readonly Suspect[] => [
+  ...(transactionsReadOnly ? [{
+    reason: 'transaction_read_only is ON, so new sessions cannot write',
+    remedy: 'As root, run SET ROLE ALL; SET GLOBAL transaction_read_only = OFF.',
+  }] : []),
+  ...(schemaReadOnly ? [{
+    reason: `the database ${DATABASE} is READ ONLY`,
+    remedy: `Run ALTER DATABASE ${DATABASE} READ ONLY = 0.`,
+  }] : []),
+].map((texts) => ({ ...NO_SESSION, ...texts, kind: 'read-only', key: texts.reason }));

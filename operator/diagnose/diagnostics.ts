@@ -1,0 +1,127 @@
+import { contains } from '../../common/gtid.ts';
+import type { Context } from '../act/context.ts';
+import type { MemberObservation } from '../decide/observation.ts';
+import { lastPrimary, servingPrimary } from '../decide/roles.ts';
+import { pollMember } from '../mysql/poller.ts';
+import type { Access } from '../mysql/poller.ts';
+import { errnoOf } from '../mysql/session.ts';
+import type { Session } from '../mysql/session.ts';
+import { applyingIn } from './applying.ts';
+import { suspectsIn } from './blockers.ts';
+import type { Blocker } from './blockers.ts';
+import type { Diagnosis, MemberDiagnosis } from './diagnosis.ts';
+import { PrimaryHistory } from './lag.ts';
+import { LastingSuspects } from './lasting.ts';
+import type { Sample } from './sample.ts';
+import { takeSample } from './take-sample.ts';
+
+/** Between two samples of a member: normally, and while something may be blocked, ms. */
+const [POLL_MS, SUSPECT_POLL_MS] = [1000, 500];
+const ER_TABLEACCESS_DENIED = 1142;
+
+/** The control loop has its own events for commits. A dump locks every table that it loads. */
+const isEvent = ({ kind, waiting }: Blocker): boolean =>
+  kind !== 'commit' && (kind !== 'table-lock' || waiting > 0);
+
+interface Sampled {
+  readonly sample: Sample;
+  /** On the operator's monotonic clock, ms. */
+  readonly at: number;
+  readonly suspects: LastingSuspects;
+}
+
+/**
+ * Finds blocked writes, replication lag and slow appliers. It only reports: no decision of the
+ * control loop depends on it, and it goes on during a failover and while the operator is paused.
+ */
+export class Diagnostics {
+  readonly #context: Context;
+  readonly #history = new PrimaryHistory();
+  readonly #sampled = new Map<string, Sampled>();
+  readonly #denied = new Set<string>();
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  /** Samples all members until the signal is aborted. */
+  start(access: Access, signal: AbortSignal): void {
+    for (const member of this.#context.platform.members) {
+      void pollMember(access, member, {
+        signal, poll: (session) => this.#poll(member.name, session),
+        failed: (error) => this.#failed(member.name, error),
+      });
+    }
+  }
+
+  async #poll(member: string, session: Session): Promise<number> {
+    const { clock, journal, locks } = this.#context;
+    const suspects = this.#sampled.get(member)?.suspects ?? new LastingSuspects();
+    const sample = await takeSample(session, suspects.hasAny);
+    const known = new Set(suspects.blockers.map(({ key }) => key));
+    const at = clock.now();
+    suspects.update(suspectsIn({ ...sample, member }), sample.transactions, at);
+    this.#sampled.set(member, { sample, at, suspects });
+    const members = this.#context.watch.known();
+    const isPrimary = member === lastPrimary(members)?.name;
+    if (isPrimary) this.#recordPrimary(members);
+    const fresh = suspects.blockers.find((blocker) =>
+      !known.has(blocker.key) && isEvent(blocker) && (isPrimary || blocker.blocksApplier));
+    if (fresh !== undefined && locks.leads) {
+      journal.warn(`${isPrimary ? 'Writes are' : 'The applier is'} blocked on ${member}: `
+        + fresh.reason);
+    }
+    return suspects.hasAny ? SUSPECT_POLL_MS : POLL_MS;
+  }
+
+  #failed(member: string, error: Error): void {
+    this.#sampled.delete(member);
+    if (errnoOf(error) !== ER_TABLEACCESS_DENIED || this.#denied.has(member)) return;
+    this.#denied.add(member);
+    this.#context.journal.note(`Blocked writes cannot be detected on ${member} until this `
+      + 'version restarts it: the operator lacks a privilege there');
+  }
+
+  #recordPrimary(members: readonly MemberObservation[]): void {
+    const primary = servingPrimary(members);
+    if (primary === undefined) return;
+    const { name, status: { executed } } = primary;
+    this.#history.record(name, { executed, at: this.#answeredAt(name) });
+    this.#history.prune(members.flatMap(({ status }) => status?.executed ?? []));
+  }
+
+  #answeredAt(member: string): number {
+    const { clock, watch } = this.#context;
+    return clock.now() - (watch.lastContactMs().get(member) ?? 0);
+  }
+
+  /** What is known now. Sends no query. */
+  diagnose(members: readonly MemberObservation[]): Diagnosis {
+    const primary = lastPrimary(members);
+    return new Map(members.map((member): [string, MemberDiagnosis] => {
+      const { sample, suspects } = this.#sampled.get(member.name) ?? {};
+      const isPrimary = member.name === primary?.name;
+      const blockers = (suspects?.blockers ?? [])
+        .filter(({ blocksApplier }) => isPrimary || blocksApplier)
+        .map(({ kind, session, waiting, seconds, reason, remedy }) =>
+          ({ kind, session, waiting, seconds, reason, remedy }));
+      return [member.name, {
+        lagSeconds: isPrimary ? 0 : Math.round(this.#lagMs(member, primary)) / 1000,
+        applying: sample === undefined ? null : applyingIn(sample), blockers,
+      }];
+    }));
+  }
+
+  #lagMs({ name, status }: MemberObservation, primary: MemberObservation | undefined): number {
+    if (status === undefined) return 0;
+    const { executed, received } = status;
+    const byHistory = this.#history.lagMs({ executed, at: this.#answeredAt(name) });
+    const own = this.#sampled.get(name);
+    const [worker] = own?.sample.workers ?? [];
+    if (own === undefined || worker === undefined || contains(executed, received)) return byHistory;
+    // The history begins when this operator starts. Commit timestamps reach back further.
+    const source = this.#sampled.get(primary?.name ?? '') ?? own;
+    const sourceNowMs = source.sample.now * 1000 + own.at - source.at;
+    return Math.max(byHistory, sourceNowMs - worker.committedAt * 1000);
+  }
+}

@@ -1,0 +1,90 @@
+/** A session on a member. Its texts come from users: show them only through `text.ts`. */
+export interface SessionInfo {
+  /** The connection ID, as `KILL` takes it. */
+  readonly id: number;
+  readonly user: string;
+  readonly host: string;
+  readonly command: string;
+  /** Since its statement began, or since it became idle. */
+  readonly seconds: number;
+  readonly state: string | null;
+  /** The beginning of its statement. */
+  readonly sql: string | null;
+}
+
+/** A row of `performance_schema.metadata_locks`. */
+export interface MetadataLock {
+  readonly session: number;
+  /** Such as `TABLE` or `GLOBAL`. */
+  readonly scope: string;
+  readonly schema: string | null;
+  readonly name: string | null;
+  readonly type: string;
+  readonly status: 'GRANTED' | 'PENDING';
+}
+
+/** An open InnoDB transaction. */
+export interface Transaction {
+  readonly id: string;
+  /** 0 for a prepared XA transaction, which has no session. */
+  readonly session: number;
+  readonly seconds: number;
+  readonly rowsModified: number;
+}
+
+/** One transaction waits for a row lock of another. Both are {@link Transaction.id}s. */
+export interface RowLockWait {
+  readonly waiter: string;
+  readonly holder: string;
+}
+
+/** An applier worker with a transaction in progress. */
+export interface Worker {
+  readonly session: number;
+  readonly gtid: string;
+  /** Since the worker began it. */
+  readonly seconds: number;
+  /** MySQL's estimate of how much of an ALTER TABLE is done, from 0 to about 1. */
+  readonly progress: number | null;
+  /** When the source committed it, by the source's clock, seconds since 1970. */
+  readonly committedAt: number;
+}
+
+/** What is read at every poll. */
+export interface Overview {
+  /** The member's clock, seconds since 1970. */
+  readonly now: number;
+  readonly executed: string;
+  readonly connections: number;
+  readonly maxConnections: number;
+  /** Sessions in a commit whose statement has run for a second. */
+  readonly committing: number;
+  /** The global `transaction_read_only`. */
+  readonly transactionsReadOnly: boolean;
+  /** The service's database has the option READ ONLY. */
+  readonly schemaReadOnly: boolean;
+  /** The error code with which mysqld has just logged a full disk. */
+  readonly diskError: string | null;
+  /** Oldest first. */
+  readonly workers: readonly Worker[];
+}
+
+/** What is read only when something waits: InnoDB latches its lock system to list it. */
+export interface Activity {
+  readonly sessions: readonly SessionInfo[];
+  readonly locks: readonly MetadataLock[];
+  readonly transactions: readonly Transaction[];
+  readonly rowLockWaits: readonly RowLockWait[];
+}
+
+/** One poll of one member. */
+export type Sample = Overview & Activity;
+
+/** States of a session that waits for the disk, for an acknowledgement, or behind one that does. */
+export const COMMIT_STATES: readonly string[] = [
+  'Waiting for semi-sync ACK from replica', 'waiting for handler commit', 'Waiting for disk space',
+];
+
+/** Metadata lock types that exclude writes to a table. */
+export const WRITE_EXCLUDING: readonly string[] =
+  ['SHARED_READ_ONLY', 'SHARED_NO_WRITE', 'SHARED_NO_READ_WRITE'];

@@ -1,0 +1,268 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { after, afterEach, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Connection } from 'mysql2/promise';
+import type { MemberView, OperatorView } from '../../local/stack/status.ts';
+import { errantPromiserOf } from '../mysql/status.ts';
+import { startCluster, takeDown, wellAgain } from '../testing/cluster.ts';
+import type { TestCluster } from '../testing/cluster.ts';
+import { clientOf } from '../testing/status.ts';
+import type { OperatorClient } from '../testing/status.ts';
+
+let cluster: TestCluster;
+let client: OperatorClient;
+let primary = '';
+let replicas: readonly string[] = [];
+const connections: Connection[] = [];
+
+async function kept(opening: Promise<Connection>, ...statements: string[]): Promise<Connection> {
+  const connection = await opening;
+  connections.push(connection);
+  for (const statement of statements) await connection.query(statement);
+  return connection;
+}
+const root = (member: string, ...statements: string[]): Promise<Connection> =>
+  kept(cluster.member(member).connectAsRoot(), 'SET ROLE ALL', 'USE holdfast', ...statements);
+const app = (...statements: string[]): Promise<Connection> => kept(
+  cluster.member(primary).connect('migration', { port: 'normal', database: 'holdfast' }), ...statements);
+const inBackground = (connection: Connection, sql: string): Promise<unknown> =>
+  connection.query(sql).catch(() => undefined);
+
+const memberIn = ({ members }: OperatorView, name: string): MemberView =>
+  members.find((member) => member.name === name) ?? assert.fail(`no ${name}`);
+
+/** Waits until the status blames one session alone, or none for null. */
+const blockedBy = (kind: string, session: number | null): Promise<OperatorView> =>
+  client.statusWhen(`a blocker ${kind} ${session}`, (status) => {
+    const { blockers = [] } = memberIn(status, primary);
+    return status.situation === 'blocked' && blockers.length === 1
+      && blockers[0]?.kind === kind && blockers[0].session === session;
+  });
+
+async function healthy(): Promise<void> {
+  const status = await client.statusWhen('healthy', ({ situation }) => situation === 'healthy');
+  primary = status.primary ?? '';
+  replicas = status.members.map(({ name }) => name).filter((name) => name !== primary);
+}
+
+before(async () => {
+  cluster = await startCluster();
+  const operator = cluster.operate();
+  client = await clientOf(operator);
+  primary = await wellAgain(operator);
+  await app('CREATE TABLE note (id INT PRIMARY KEY, text VARCHAR(50))',
+    'CREATE TABLE bulk (id INT PRIMARY KEY)', "INSERT INTO note VALUES (1, '')");
+  await healthy();
+});
+afterEach(async () => {
+  for (const connection of connections.splice(0)) connection.destroy();
+  await client.order('/resume');
+  await healthy();
+});
+after(() => cluster.stop());
+
+test('names the holder of the global read lock, and its remedy ends the session', async () => {
+  const { threadId: session } = await root(primary, 'FLUSH TABLES WITH READ LOCK');
+  const { decision } = await blockedBy('global-read-lock', session);
+  assert.match(decision?.reason ?? '', new RegExp(`^writes on ${primary} are blocked: session `
+    + `${session} \\(root@localhost, idle for \\d+ s\\) holds the global read lock`));
+  assert.match(decision?.remedy ?? '', new RegExp(`npx holdfast kill ${primary} ${session} `));
+  assert.match(await client.metrics(), /^holdfast_operator_writes_blocked 1$/m);
+  assert.equal((await client.order('/kill', { member: primary, session })).ok, true);
+  await app("UPDATE note SET text = 'free'");
+  await healthy();
+  assert.match(await client.metrics(), /^holdfast_operator_writes_blocked 0$/m);
+});
+
+test('refuses to kill what is no client session', async () => {
+  const own = await kept(cluster.member(primary).connect('operator'));
+  const refusal = async (member: unknown, session: unknown): Promise<string> =>
+    (await client.order('/kill', { member, session })).text;
+  assert.match(await refusal(primary, own.threadId), /belongs to the cluster itself/);
+  assert.match(await refusal(primary, 999_999), /does not exist/);
+  assert.match(await refusal(primary, '1 OR 1'), /must be a connection ID/);
+  assert.match(await refusal('mysql-9', 1), /Name one of the members mysql-0, mysql-1, mysql-2/);
+  await own.query('SELECT 1');
+});
+
+test('names the holder of LOCK TABLES, without the control characters in a name', async () => {
+  const table = '`a\u001b[2Jb`';
+  const { threadId } = await app(`CREATE TABLE ${table} (id INT PRIMARY KEY)`, `LOCK TABLES ${table} READ`);
+  const { decision } = await blockedBy('table-lock', threadId);
+  assert.match(decision?.reason ?? '', /holds a table lock on holdfast\.a\?\[2Jb$/);
+});
+
+test('blames the idle transaction at the head of a metadata lock queue', async () => {
+  const idle = await app('BEGIN', 'SELECT * FROM note');
+  const altered = inBackground(await app(), 'ALTER TABLE note ADD COLUMN extra INT');
+  await blockedBy('metadata-lock', idle.threadId);
+  const written = inBackground(await app(), "UPDATE note SET text = 'queued'");
+  await client.statusWhen('two waiting sessions', ({ decision }) =>
+    /in a transaction for \d+ s\) holds a metadata lock on holdfast\.note, with 2 sessions waiting$/
+      .test(decision?.reason ?? ''));
+  await idle.query('COMMIT');
+  await Promise.all([altered, written]);
+});
+
+test('blames the long query that a FLUSH waits for, and shows none of its text', async () => {
+  const slow = await app();
+  void inBackground(slow, "SELECT 'hunter2', SLEEP(60) FROM note");
+  await sleep(300);
+  const flushed = inBackground(await root(primary), 'FLUSH LOCAL TABLES WITH READ LOCK');
+  const status = await blockedBy('metadata-lock', slow.threadId);
+  assert.match(status.decision?.reason ?? '', /running SELECT for \d+ s/);
+  assert.doesNotMatch(JSON.stringify(status), /hunter2/);
+  await client.order('/kill', { member: primary, session: slow.threadId });
+  await flushed;
+});
+
+test('names the holder of a row lock, also after the waiter has timed out', async () => {
+  const holder = await app('BEGIN', "UPDATE note SET text = 'held'");
+  const writer = await app('SET innodb_lock_wait_timeout = 60');
+  const written = inBackground(writer, "UPDATE note SET text = 'late'");
+  await blockedBy('row-lock', holder.threadId);
+  await app(`KILL QUERY ${writer.threadId}`);
+  await written;
+  const { situation, decision } = await client.statusWhen('no waiter', (status) =>
+    (memberIn(status, primary).blockers?.[0]?.waiting ?? 0) === 0);
+  assert.equal(situation, 'blocked');
+  assert.match(decision?.reason ?? '', /holds row locks in holdfast\.note$/);
+});
+
+test('an open transaction, a slow query and a wait in GET_LOCK block nothing', async () => {
+  await app('BEGIN', "UPDATE note SET text = 'open'", "SELECT GET_LOCK('job', 0)");
+  const waited = inBackground(await app(), "SELECT GET_LOCK('job', 3)");
+  await app('SELECT SLEEP(3) FROM note');
+  assert.deepEqual(memberIn(await client.status(), primary).blockers, []);
+  await waited;
+});
+
+test('says when max_connections is reached, and by whom', async () => {
+  const admin = await root(primary, 'SET GLOBAL max_connections = 30');
+  try {
+    const first = await app();
+    await sleep(1100);
+    await assert.rejects(async () => { for (;;) await app(); }, { errno: 1040 });
+    const { decision } = await blockedBy('connections', first.threadId);
+    assert.match(decision?.reason ?? '',
+      /max_connections \(30\) is reached.*holdfast_migration@127\.0\.0\.1 has \d+ connections/);
+  } finally {
+    await admin.query('SET GLOBAL max_connections = 300');
+  }
+});
+
+test('says that transaction_read_only is on', async () => {
+  const admin = await root(primary, 'SET GLOBAL transaction_read_only = ON');
+  await blockedBy('read-only', null);
+  await admin.query('SET GLOBAL transaction_read_only = OFF');
+});
+
+test('says that the database is read-only', async () => {
+  const admin = await app('ALTER DATABASE holdfast READ ONLY = 1');
+  await blockedBy('read-only', null);
+  await admin.query('ALTER DATABASE holdfast READ ONLY = 0');
+});
+
+test('points to a prepared XA transaction, which has no session', async () => {
+  const owner = await app("XA START 'x'", "UPDATE note SET text = 'xa'", "XA END 'x'", "XA PREPARE 'x'");
+  const altered = inBackground(await app(), "ALTER TABLE note COMMENT 'later'");
+  const { decision } = await blockedBy('metadata-lock', null);
+  await owner.query("XA COMMIT 'x'");
+  assert.match(decision?.remedy ?? '', /XA RECOVER/);
+  await altered;
+});
+
+test('says that the disk is full', async (t) => {
+  const admin = await root(primary, 'SET sql_log_bin = 0', 'CREATE DATABASE cramped');
+  const directory = join(cluster.member(primary).dataDir, 'cramped');
+  const isMounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=256k', 'tmpfs', directory]).status === 0;
+  try {
+    if (!isMounted) return t.skip('needs the privilege to mount a tmpfs');
+    await admin.query('CREATE TABLE cramped.t (id INT PRIMARY KEY, b LONGBLOB)');
+    await assert.rejects(admin.query("INSERT INTO cramped.t VALUES (1, REPEAT('x', 1e6))"), { errno: 1114 });
+    assert.match((await blockedBy('disk', null)).decision?.remedy ?? '', /^Free space on the volume/);
+  } finally {
+    await admin.query('DROP TABLE IF EXISTS cramped.t');
+    if (isMounted) spawnSync('umount', ['--lazy', directory]);
+    await admin.query('DROP DATABASE cramped');
+  }
+});
+
+test('names the commit that no replica acknowledges while the operator is paused', async () => {
+  await client.order('/pause');
+  for (const replica of replicas) await root(replica, "STOP REPLICA IO_THREAD FOR CHANNEL ''");
+  const writer = await app();
+  const written = inBackground(writer, "UPDATE note SET text = 'hangs'");
+  const { decision } = await blockedBy('commit', writer.threadId);
+  assert.match(decision?.reason ?? '', /commits wait for a replica's acknowledgement.*the operator is paused$/);
+  assert.match(decision?.remedy ?? '', /npx holdfast resume/);
+  await client.order('/resume');
+  await written;
+});
+
+test('counts what a replica has not received as lag, and silence alone as none', async () => {
+  const [replica = ''] = replicas;
+  await client.order('/pause');
+  await root(replica, "STOP REPLICA IO_THREAD FOR CHANNEL ''");
+  const silent = await client.statusWhen('silence', (status) =>
+    (memberIn(status, replica).heardSeconds ?? 0) > 1);
+  assert.equal(memberIn(silent, replica).lagSeconds, 0);
+  await app("UPDATE note SET text = 'unreceived'");
+  await client.statusWhen('lag', (status) => (memberIn(status, replica).lagSeconds ?? 0) > 1);
+});
+
+test('shows the lag of a blocked applier, and the session that blocks it', async () => {
+  const [replica = '', other = ''] = replicas;
+  const { threadId: session } = await root(replica, 'LOCK TABLES note READ');
+  await app('ALTER TABLE note ADD INDEX by_text (text)');
+  const status = await client.statusWhen('lag', (now) => (memberIn(now, replica).lagSeconds ?? 0) >= 5);
+  const { applying, blockers } = memberIn(status, replica);
+  assert.equal(status.situation, 'degraded');
+  assert.deepEqual([applying?.statement, applying?.tables], ['ALTER TABLE', ['holdfast.note']]);
+  assert.deepEqual(blockers?.map((one) => [one.kind, one.session]), [['table-lock', session]]);
+  assert.equal(memberIn(status, other).lagSeconds, 0);
+  assert.match(await client.metrics(),
+    new RegExp(`^holdfast_operator_replication_lag_seconds{member="${replica}"} ([5-9]|\\d\\d)`, 'm'));
+  assert.equal((await client.order('/kill', { member: replica, session })).ok, true);
+  await healthy();
+});
+
+test('says that read_only is on while the operator is paused', async () => {
+  await client.order('/pause');
+  const admin = await root(primary, 'SET GLOBAL read_only = ON');
+  const { situation } = await client.statusWhen('the cause', ({ decision }) =>
+    decision?.reason?.endsWith(`read_only is ON on ${primary}; the operator is paused`) === true);
+  assert.notEqual(situation, 'healthy');
+  await admin.query('SET GLOBAL read_only = OFF');
+});
+
+test('shows an errant mark', async () => {
+  const [errant = ''] = replicas;
+  // A running operator repairs a marked member at once.
+  await client.order('/pause');
+  const { serverUuid } = memberIn(await client.status(), errant);
+  await root(errant,
+    `CHANGE REPLICATION SOURCE TO SOURCE_USER = '${errantPromiserOf(serverUuid ?? '')}' FOR CHANNEL 'epoch'`);
+  await client.statusWhen('the mark', (status) => memberIn(status, errant).markedErrant === true);
+  assert.match(await client.metrics(), new RegExp(`^holdfast_operator_errant{member="${errant}"} 1$`, 'm'));
+});
+
+test('says how far the replicas are when the primary dies during their transaction', async () => {
+  // A failover ends no session of this account, so both appliers stop after 900 rows.
+  for (const replica of replicas) {
+    await kept(cluster.member(replica).connect('operator'), 'LOCK TABLES holdfast.note READ');
+  }
+  await app('BEGIN', `INSERT INTO bulk WITH RECURSIVE n (i) AS
+    (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 900) SELECT i FROM n`,
+  "UPDATE note SET text = 'last'", 'COMMIT');
+  await takeDown(cluster, cluster.member(primary));
+  const progress = (replica: string): RegExp => new RegExp(`${replica} [^;]*has been applying `
+    + '[\\da-f-]{36}:\\d+ for \\d+ s \\(row changes on holdfast\\.bulk, holdfast\\.note, '
+    + '900 rows so far\\), with 1 transaction left');
+  await client.statusWhen('their progress', (status) => status.primary === null
+    && replicas.every((replica) => progress(replica).test(status.decision?.reason ?? '')));
+  for (const connection of connections.splice(0)) connection.destroy();
+  cluster.down.clear();
+});

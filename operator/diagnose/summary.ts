@@ -1,0 +1,108 @@
+import { count, subtract } from '../../common/gtid.ts';
+import type { Decision, Situation } from '../decide/decision.ts';
+import type { MemberObservation } from '../decide/observation.ts';
+import { lastPrimary } from '../decide/roles.ts';
+import type { Diagnosis, MemberDiagnosis } from './diagnosis.ts';
+import { command, counted } from './text.ts';
+
+/** A replica with so much lag makes the cluster `degraded`: a failover to it would wait. */
+const DEGRADED_LAG_SECONDS = 5;
+
+/** The state of the cluster as the status shows it. */
+export interface Summary {
+  /** `blocked`: there is a primary, but writes wait or fail there. */
+  readonly situation: Situation | 'blocked';
+  readonly reason: string;
+  readonly remedy?: string;
+  /** For how long it has been so, if the situation is not the decision's. */
+  readonly seconds?: number;
+}
+
+/** What {@link summarize} needs. */
+export interface Findings {
+  readonly members: readonly MemberObservation[];
+  readonly diagnosis: Diagnosis;
+  readonly paused: boolean;
+}
+
+interface Note {
+  readonly reason: string;
+  readonly remedy?: string;
+  readonly seconds?: number;
+}
+
+/** Adds the diagnosis to the control loop's last decision, which knows nothing of it. Pure. */
+export function summarize(decision: Decision, { members, diagnosis, paused }: Findings): Summary {
+  const primary = lastPrimary(members);
+  const blocked = primary === undefined ? [] : writeNotes(primary, diagnosis.get(primary.name));
+  const isHealthy = decision.situation === 'healthy';
+  const replicas = members
+    .filter((member) => member !== primary && member.contact.kind === 'answers')
+    .flatMap((member) => replicaNotes(member, diagnosis.get(member.name), isHealthy));
+  const notes: readonly Note[] = [
+    ...blocked, ...(isHealthy && blocked.length + replicas.length > 0 ? [] : [decision]),
+    ...replicas, ...(paused ? pausedNotes(decision, primary) : []),
+  ];
+  const remedy = [...new Set(notes.flatMap((note) => note.remedy ?? []))].join(' ');
+  // The control loop's other situations say already that there are no writes, and why.
+  const isServing = isHealthy || ['degraded', 'suspected'].includes(decision.situation);
+  const situation = isServing && blocked.length > 0 ? 'blocked'
+    : isHealthy && replicas.length > 0 ? 'degraded' : decision.situation;
+  const causes = blocked.length > 0 ? blocked : replicas;
+  const seconds = Math.max(0, ...causes.map((note) => note.seconds ?? 0));
+  return {
+    situation, ...(situation === decision.situation ? {} : { seconds }),
+    reason: notes.map(({ reason }) => reason).join('; '),
+    ...(remedy === '' ? {} : { remedy }),
+  };
+}
+
+const isBehind = ({ lagSeconds }: MemberDiagnosis): boolean => lagSeconds >= DEGRADED_LAG_SECONDS;
+
+/** The first blocker of a member in words. The status lists all of them. */
+function blockerNotes(subject: string, { blockers }: MemberDiagnosis): readonly Note[] {
+  const [first, ...others] = blockers;
+  if (first === undefined) return [];
+  const waiting = first.waiting === 0 ? '' : `, with ${counted(first.waiting, 'session')} waiting`;
+  const more = others.length === 0 ? '' : ` (and ${counted(others.length, 'more cause')})`;
+  const { reason, remedy, seconds } = first;
+  return [{ reason: `${subject}: ${reason}${waiting}${more}`, remedy, seconds }];
+}
+
+const writeNotes = (
+  { name }: MemberObservation, diagnosis: MemberDiagnosis | undefined,
+): readonly Note[] =>
+  (diagnosis === undefined ? [] : blockerNotes(`writes on ${name} are blocked`, diagnosis));
+
+function replicaNotes(
+  { name, status }: MemberObservation, diagnosis: MemberDiagnosis | undefined, isHealthy: boolean,
+): readonly Note[] {
+  if (diagnosis === undefined || status === undefined) return [];
+  const { lagSeconds, applying } = diagnosis;
+  const left = count(subtract(status.received, status.executed));
+  // A transaction of a few seconds is ordinary work, unless something else waits for it.
+  const isNotable = left > 0 && (!isHealthy || isBehind(diagnosis));
+  const facts = [
+    ...(status.isMarkedErrant ? ['is marked errant'] : []),
+    ...(isBehind(diagnosis) ? [`has a replication lag of ${Math.floor(lagSeconds)} s`] : []),
+    ...(applying === null || !isNotable ? []
+      : [`${applying.text}, with ${counted(left, 'transaction')} left`]),
+  ];
+  const reason = `${name} ${facts.join(' and ')}`;
+  return [
+    ...(facts.length === 0 ? [] : [{ reason, seconds: lagSeconds }]),
+    ...blockerNotes(`the applier of ${name} is blocked`, diagnosis),
+  ];
+}
+
+/** A paused operator decides as always, and does not act. */
+function pausedNotes({ kind }: Decision, primary: MemberObservation | undefined): readonly Note[] {
+  if (!['failover', 'repair', 'first-start'].includes(kind)) return [];
+  const { name, status, contact } = primary ?? {};
+  const closed = contact?.kind !== 'answers' ? []
+    : [...(status?.readOnly ? ['read_only'] : []), ...(status?.offline ? ['offline_mode'] : [])];
+  return [
+    ...closed.map((variable) => ({ reason: `${variable} is ON on ${name}` })),
+    { reason: 'the operator is paused', remedy: `To let it act: ${command('resume')}.` },
+  ];
+}

@@ -1,0 +1,29 @@
+/* `/status` needs no authentication, and its texts end up in terminals. */
+
+/** A name that a user chose, without control and formatting characters. */
+export const printable = (text: string, longest = 130): string =>
+  text.replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, '?').slice(0, longest);
+
+const KEYWORDS = new Set(`ALTER ANALYZE BACKUP CALL CHECK CHECKSUM COMMIT CREATE DATABASE DELETE DO
+  DROP EVENT FLUSH FOR FULLTEXT FUNCTION GLOBAL INDEX INSERT INSTANCE LOAD LOCK OPTIMIZE PROCEDURE
+  READ RENAME REPAIR REPLACE ROLLBACK SCHEMA SELECT SET SPATIAL TABLE TABLES TRIGGER TRUNCATE UNIQUE
+  UPDATE VIEW WITH XA`.split(/\s+/));
+
+/**
+ * The leading keywords of a statement, such as `ALTER TABLE`. The rest may hold secrets.
+ * @returns null when it begins with none
+ */
+export function statementKind(sql: string | null): string | null {
+  const words = (sql ?? '').replaceAll(/\/\*!\d*|\/\*.*?\*\//gs, ' ').trim().toUpperCase()
+    .split(/[\s;]+/);
+  const end = words.findIndex((word) => !KEYWORDS.has(word));
+  return end === 0 ? null : words.slice(0, end === -1 ? undefined : end).join(' ');
+}
+
+/** Such as `1 row` and `30,000 rows`. */
+export const counted = (count: number, noun: string): string =>
+  `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
+
+/** A command line that works on both platforms. */
+export const command = (words: string): string =>
+  `npx holdfast ${words} (on Kubernetes with --target kubernetes)`;

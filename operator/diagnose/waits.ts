@@ -1,0 +1,102 @@
+import type { Activity, MetadataLock } from './sample.ts';
+import { printable } from './text.ts';
+
+/** One session waits for another. */
+export interface Wait {
+  readonly waiter: number;
+  /** 0 when it has no session, like a prepared XA transaction. */
+  readonly holder: number;
+  /** The holder's metadata lock; undefined for a row lock. */
+  readonly lock: MetadataLock | undefined;
+}
+
+const WRITES = ['SHARED_WRITE', 'SHARED_WRITE_LOW_PRIO'];
+const UPGRADABLE = ['SHARED_UPGRADABLE', 'SHARED_NO_WRITE', 'SHARED_NO_READ_WRITE'];
+
+/** Pairs of metadata lock types that exclude each other. `EXCLUSIVE` excludes all. */
+const EXCLUDES: Readonly<Record<string, readonly string[]>> = {
+  INTENTION_EXCLUSIVE: ['SHARED'],
+  SHARED_UPGRADABLE: UPGRADABLE,
+  SHARED_READ_ONLY: WRITES,
+  SHARED_NO_WRITE: [...WRITES, ...UPGRADABLE],
+  SHARED_NO_READ_WRITE: [...WRITES, ...UPGRADABLE, 'SHARED_READ', 'SHARED_READ_ONLY'],
+};
+
+const excludes = (a: MetadataLock, b: MetadataLock): boolean =>
+  a.type === 'EXCLUSIVE' || EXCLUDES[a.type]?.includes(b.type) === true;
+
+const areRivals = (a: MetadataLock, b: MetadataLock): boolean =>
+  a.session !== b.session && a.scope === b.scope && a.schema === b.schema && a.name === b.name;
+
+/** Who waits for whom. A session may wait for several. */
+export const waitsIn = (activity: Activity): readonly Wait[] =>
+  [...metadataLockWaits(activity), ...flushWaits(activity), ...rowLockWaits(activity)];
+
+/** A request waits for granted locks, or else in the queue behind a stronger request. */
+function metadataLockWaits(activity: Activity): readonly Wait[] {
+  const { locks } = activity;
+  return locks.filter(({ status }) => status === 'PENDING').flatMap((wanted) => {
+    const conflicts = locks.filter((other) =>
+      areRivals(wanted, other) && (excludes(wanted, other) || excludes(other, wanted)));
+    if (conflicts.length === 0) return { waiter: wanted.session, holder: 0, lock: wanted };
+    const granted = conflicts.filter(({ status }) => status === 'GRANTED');
+    return (granted.length > 0 ? granted : conflicts)
+      .map((lock) => ({ waiter: wanted.session, holder: holderOf(lock, activity), lock }));
+  });
+}
+
+/** MySQL lists a prepared XA transaction's locks under its former session. KILL frees none. */
+function holderOf({ session, type }: MetadataLock, { sessions, transactions }: Activity): number {
+  const isDetached = WRITES.includes(type) && transactions.some((one) => one.session === 0)
+    && transactions.every((one) => one.session !== session)
+    && sessions.some(({ id, command }) => id === session && command === 'Sleep');
+  return isDetached ? 0 : session;
+}
+
+/**
+ * After FLUSH TABLES, a table cannot be opened until the older statements on it have ended. That
+ * wait is in no lock table, and it lasts even when the FLUSH is killed.
+ */
+function flushWaits({ sessions, locks }: Activity): readonly Wait[] {
+  const waiting = sessions.filter(({ state }) => state === 'Waiting for table flush');
+  const tables = locks.filter(({ scope, status }) => scope === 'TABLE' && status === 'GRANTED');
+  return waiting.flatMap((waiter) => {
+    const older = new Set(sessions.filter((other) => other.sql !== null
+      && !waiting.includes(other) && other.seconds >= waiter.seconds).map(({ id }) => id));
+    const own = tables.filter(({ session }) => session === waiter.id);
+    // The FLUSH itself has no lock on a table, and waits for all of them.
+    const isInTheWay = (lock: MetadataLock): boolean =>
+      own.length === 0 || own.some((one) => areRivals(one, lock));
+    return tables.filter((lock) => older.has(lock.session) && isInTheWay(lock))
+      .map((lock) => ({ waiter: waiter.id, holder: lock.session, lock }));
+  });
+}
+
+function rowLockWaits({ rowLockWaits: waits, transactions }: Activity): readonly Wait[] {
+  const sessionOf = new Map(transactions.map(({ id, session }) => [id, session]));
+  return waits.flatMap((wait) => {
+    const [waiter, holder] = [sessionOf.get(wait.waiter), sessionOf.get(wait.holder)];
+    return waiter === undefined || holder === undefined ? [] : { waiter, holder, lock: undefined };
+  });
+}
+
+/** All sessions that wait for one, directly or behind others. */
+export function queueBehind(holder: number, waits: readonly Wait[]): ReadonlySet<number> {
+  const queue = new Set([holder]);
+  // Iterating a set also visits what is added meanwhile.
+  for (const session of queue) {
+    for (const wait of waits) if (wait.holder === session) queue.add(wait.waiter);
+  }
+  queue.delete(holder);
+  return queue;
+}
+
+/** What a lock is on, such as `shop.orders`. */
+export const objectOf = ({ scope, schema, name }: MetadataLock): string =>
+  printable([schema, name].filter((part) => part !== null).join('.') || scope.toLowerCase());
+
+/** The tables that a session has opened for writing or for DDL. */
+export const tablesWrittenBy = (session: number, { locks }: Activity): readonly string[] => [
+  ...new Set(locks.filter((lock) => lock.session === session && lock.scope === 'TABLE'
+    && lock.type !== 'SHARED_READ' && lock.name?.startsWith('#sql') === false).map(objectOf)),
+].toSorted();

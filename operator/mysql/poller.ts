@@ -1,0 +1,48 @@
+import type { MemberAddress } from '../../common/members.ts';
+import type { Clock } from '../ports.ts';
+import type { Login, OpenSession, Session } from './session.ts';
+
+const CONNECT_MS = 2000;
+/** Delay after a poll that failed, ms. */
+const RETRY_MS = 1000;
+
+/** How background work reaches the members, outside of the control loop's sessions. */
+export interface Access {
+  readonly open: OpenSession;
+  readonly login: Login;
+  readonly clock: Clock;
+}
+
+/** What {@link pollMember} runs. */
+export interface PollTask {
+  /** @returns the delay until the next poll, ms */
+  readonly poll: (session: Session) => Promise<number>;
+  /** Called when connecting or polling failed. The next poll gets a new session. */
+  readonly failed: (error: Error) => void;
+  readonly signal: AbortSignal;
+}
+
+/** Opens a session on the admin port, which ignores `max_connections`. The caller ends it. */
+export const adminSession = ({ open, login }: Access, member: MemberAddress): Promise<Session> =>
+  open({ member, login, via: 'admin', deadlineMs: CONNECT_MS });
+
+/** Polls one member in a session of its own until the signal is aborted. Never rejects. */
+export async function pollMember(
+  access: Access, member: MemberAddress, { poll, failed, signal }: PollTask,
+): Promise<void> {
+  let session: Session | undefined;
+  const end = (): void => session?.end();
+  signal.addEventListener('abort', end);
+  while (!signal.aborted) {
+    let delayMs = RETRY_MS;
+    try {
+      if (session?.alive !== true) session = await adminSession(access, member);
+      signal.throwIfAborted();
+      delayMs = await poll(session);
+    } catch (error) {
+      end();
+      if (!signal.aborted) failed(error as Error);
+    }
+    await access.clock.sleep(delayMs, signal).catch(() => undefined);
+  }
+}
