@@ -18,6 +18,7 @@ import type { Access } from './mysql/poller.ts';
 import { sessionsWith } from './mysql/session.ts';
 import { ordersOf } from './orders.ts';
 import type { Clock, Platform } from './ports.ts';
+import { keepEventsRunning } from './scheduler/scheduler.ts';
 import { statusOf } from './status.ts';
 
 /** A running operator. */
@@ -88,6 +89,7 @@ export function startOperator({ name, host, log }: OperatorOptions): Operator {
   });
   const stopped = new AbortController();
   diagnostics.start(access, stopped.signal);
+  keepEventsRunning({ context, loop }, access, stopped.signal);
   context.watch.start();
   const operator: Operator = {
     server, context, loop,

@@ -1,0 +1,144 @@
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { after, before, test } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
+import type { Operator } from '../operator.ts';
+import {
+  anotherPrimary, eventually, purgeBinlogs, startCluster, takeDown, textsOf, wellAgain,
+} from '../testing/cluster.ts';
+import type { TestCluster } from '../testing/cluster.ts';
+import { clientOf } from '../testing/status.ts';
+import type { OperatorClient } from '../testing/status.ts';
+
+/** For a member to start, or to be re-seeded, on a busy machine. */
+const PATIENCE_MS = 120_000;
+
+let cluster: TestCluster;
+let operator: Operator;
+let client: OperatorClient;
+let primary = '';
+
+/** Runs statements as root. @returns the first column of the last one */
+async function on(member: string, ...statements: string[]): Promise<readonly unknown[]> {
+  const connection = await cluster.member(member).connectAsRoot();
+  try {
+    let rows: unknown;
+    for (const sql of ['SET ROLE ALL', ...statements]) [rows] = await connection.query({ sql, rowsAsArray: true });
+    return Array.isArray(rows) ? (rows as unknown[][]).map(([first]) => first) : [];
+  } finally {
+    connection.destroy();
+  }
+}
+
+async function becomes(sql: string, expected: readonly unknown[]): Promise<void> {
+  let last: unknown;
+  const holds = async (): Promise<boolean> => {
+    await new Promise((resolve) => setTimeout(resolve, 100));
+    return isDeepStrictEqual(last = await on(primary, sql).catch(String), expected);
+  };
+  await eventually(sql, holds, { why: () => `${JSON.stringify(last)}\n${textsOf(operator)}` });
+}
+
+const every = (name: string, clauses = ''): string => `EVENT shop.\`${name}\`
+  ON SCHEDULE EVERY 1 SECOND ${clauses} DO INSERT INTO shop.run (event) VALUES ('${name}')`;
+const STATUSES = `SELECT CONCAT(event_name, ' ', status) FROM information_schema.events
+  ORDER BY event_name`;
+const RECORDED = 'SELECT CONCAT(event_name, enabled) FROM holdfast_operator.scheduled_event ORDER BY 1';
+const others = (): readonly string[] =>
+  cluster.members.map(({ name }) => name).filter((name) => name !== primary);
+
+/** Exactly these events run from now on, on the primary alone. */
+async function run(...events: readonly string[]): Promise<void> {
+  await on(primary, 'DELETE FROM shop.run');
+  await becomes('SELECT event FROM shop.run GROUP BY event HAVING COUNT(*) >= 2 ORDER BY event', events);
+  for (const other of others().filter((name) => !cluster.down.has(name))) {
+    assert.deepEqual(await on(other, 'SELECT @@event_scheduler'), ['OFF']);
+  }
+}
+
+async function switchover(to = others()[0]): Promise<void> {
+  assert.equal((await client.order('/switchover', { to })).ok, true);
+  primary = await wellAgain(operator, PATIENCE_MS);
+}
+
+before(async () => {
+  cluster = await startCluster();
+  operator = cluster.operate();
+  client = await clientOf(operator);
+  primary = await wellAgain(operator, PATIENCE_MS);
+  await on(primary, 'CREATE DATABASE shop', 'CREATE USER `job@s`@`10.%`',
+    'GRANT EVENT, INSERT ON shop.* TO `job@s`@`10.%`',
+    'CREATE TABLE shop.run (id INT AUTO_INCREMENT PRIMARY KEY, event VARCHAR(20))');
+});
+after(() => cluster.stop());
+
+test('enabled events run on the primary, and disabled ones do not', async () => {
+  await on(primary, `CREATE ${every('tick')}`, `CREATE ${every('off', 'DISABLE')}`,
+    'SET character_set_client = latin1, collation_connection = latin1_german1_ci',
+    `CREATE DEFINER = \`job@s\`@\`10.%\` ${every('zähler')}`);
+  await run('tick', 'zähler');
+  await becomes(RECORDED, ['off0', 'tick1', 'zähler1']);
+});
+
+test('they move with a switchover and back, with their definers and character sets', async () => {
+  const first = primary;
+  for (const to of [others()[0], first]) {
+    await switchover(to);
+    await becomes(STATUSES, ['off DISABLED', 'tick ENABLED', 'zähler ENABLED']);
+    await run('tick', 'zähler');
+    assert.deepEqual(await on(primary, `SELECT CONCAT_WS(' ', definer, collation_connection)
+      FROM information_schema.events WHERE event_name = 'zähler'`), ['job@s@10.% latin1_german1_ci']);
+  }
+  assert.doesNotMatch(textsOf(operator), /never had|may not run/);
+});
+
+test('a scheduler that was started on a replica is stopped', async () => {
+  const [replica = ''] = others();
+  await on(replica, 'SET GLOBAL event_scheduler = ON');
+  await eventually('OFF', async () => (await on(replica, 'SELECT @@event_scheduler'))[0] === 'OFF');
+});
+
+test('a finished one-time event does not run again on the next primary', async () => {
+  await on(primary, `CREATE EVENT shop.once ON SCHEDULE AT NOW() + INTERVAL 1 SECOND
+    ON COMPLETION PRESERVE DO INSERT INTO shop.run (event) VALUES ('once')`);
+  await becomes(RECORDED, ['off0', 'once0', 'tick1', 'zähler1']);
+  await switchover();
+  await becomes(STATUSES, ['off DISABLED', 'once DISABLED', 'tick ENABLED', 'zähler ENABLED']);
+  assert.deepEqual(await on(primary, "SELECT COUNT(*) FROM shop.run WHERE event = 'once'"), [1]);
+  await on(primary, 'DROP EVENT shop.once');
+  await becomes(RECORDED, ['off0', 'tick1', 'zähler1']);
+});
+
+test('they run on a member that was re-seeded and has no binlog of them', async () => {
+  const member = cluster.member(others()[0] ?? '');
+  await takeDown(cluster, member);
+  rmSync(member.dataDir, { recursive: true });
+  await purgeBinlogs(cluster.member(primary));
+  cluster.down.clear();
+  await eventually('a re-seed', () => textsOf(operator).includes(`${member.name} was replaced`),
+    { deadlineMs: PATIENCE_MS, why: () => textsOf(operator) });
+  await wellAgain(operator, PATIENCE_MS);
+  await switchover(member.name);
+  await run('tick', 'zähler');
+});
+
+test('changes right before a crash count, although nothing recorded them', async () => {
+  await client.order('/pause');
+  await on(primary, `CREATE ${every('new')}`, `CREATE ${every('new_off', 'DISABLE')}`,
+    'ALTER EVENT shop.tick DISABLE', 'FLUSH BINARY LOGS', "ALTER EVENT shop.tick COMMENT 'ENABLE'",
+    'USE shop', 'ALTER EVENT off RENAME TO woken ENABLE', 'ALTER EVENT new RENAME TO renamed');
+  await takeDown(cluster, cluster.member(primary));
+  await client.order('/resume');
+  primary = await anotherPrimary(operator, primary);
+  await becomes(STATUSES,
+    ['new_off DISABLED', 'renamed ENABLED', 'tick DISABLED', 'woken ENABLED', 'zähler ENABLED']);
+  await run('new', 'off', 'zähler');
+});
+
+test('they run after a restart of all members', async () => {
+  cluster.down.clear();
+  await wellAgain(operator, PATIENCE_MS);
+  await Promise.all(cluster.members.map((member) => member.kill('SIGKILL')));
+  primary = await wellAgain(operator, PATIENCE_MS);
+  await run('new', 'off', 'zähler');
+});

@@ -1,0 +1,134 @@
+import type { Context } from '../act/context.ts';
+import { servingPrimary } from '../decide/roles.ts';
+import { printable } from '../diagnose/text.ts';
+import type { ControlLoop } from '../loop.ts';
+import { pollMember } from '../mysql/poller.ts';
+import type { Access } from '../mysql/poller.ts';
+import { errnoOf } from '../mysql/session.ts';
+import type { Session } from '../mysql/session.ts';
+import { readEventStatements } from './binlog.ts';
+import { keyOf } from './events.ts';
+import type { EventRecord, ScheduledEvent } from './events.ts';
+import { planFor } from './plan.ts';
+import {
+  deleteRecords, limitLockWaits, readEvents, readRecords, readScheduler, setStatus, startScheduler,
+  stopScheduler, writeRecords,
+} from './statements.ts';
+import { trace } from './trace.ts';
+
+const POLL_MS = 1000;
+/** Transient errors: a lock wait timeout, or the member is being closed or stopped. */
+const PASSING = new Set([1205, 1290, 1053, 1317]);
+
+/** Runs scheduled events on the primary and nowhere else, until the signal is aborted. */
+export function keepEventsRunning(
+  { context, loop }: { readonly context: Context; readonly loop: ControlLoop },
+  access: Access, signal: AbortSignal,
+): void {
+  for (const member of context.platform.members) {
+    const keeper = new EventKeeper(context, loop, member.name);
+    void pollMember(access, member, {
+      signal, poll: (session) => keeper.reconcile(session).then(() => POLL_MS),
+      failed: (error) => keeper.report(error),
+    });
+  }
+}
+
+/**
+ * Looks after the scheduled events of one member. Replication drops the status of an event, so the
+ * primary records it in a replicated table, and its successor restores it from there. What changed
+ * too late for a record is looked up in the successor's binlog.
+ */
+class EventKeeper {
+  readonly #context: Context;
+  readonly #loop: ControlLoop;
+  readonly #member: string;
+  readonly #prepared = new WeakSet<Session>();
+  /** Versions of events that were looked up in vain. */
+  readonly #unknown = new Set<string>();
+  readonly #reported = new Set<string>();
+  /** Whether there may be records. While there are none and no events, the table is not read. */
+  #hasRecords = true;
+
+  constructor(context: Context, loop: ControlLoop, member: string) {
+    [this.#context, this.#loop, this.#member] = [context, loop, member];
+  }
+
+  get #mayAct(): boolean {
+    return this.#context.locks.leads && !this.#context.platform.paused();
+  }
+
+  /** Checked before every write, because this account may write in spite of `read_only`. */
+  get #mayWrite(): boolean {
+    return this.#mayAct && servingPrimary(this.#context.watch.known())?.name === this.#member
+      && !this.#loop.isChangePending;
+  }
+
+  async reconcile(session: Session): Promise<void> {
+    if (!this.#mayAct) return;
+    if (!this.#prepared.has(session)) await limitLockWaits(session);
+    this.#prepared.add(session);
+    const { setting, isRunning, isOpen } = await readScheduler(session);
+    // MySQL would start it in the middle of the next promotion, when super_read_only goes off.
+    if (!isOpen && setting === 'ON') await stopScheduler(session);
+    if (!isOpen || !this.#mayWrite) return;
+    const events = await readEvents(session);
+    const records = events.length > 0 || this.#hasRecords ? await readRecords(session) : [];
+    this.#hasRecords = events.length + records.length > 0;
+    const { restore, lookUp, record, forget } = planFor(events, records);
+    for (const { event, enabled } of restore) await this.#restore(session, event, enabled);
+    if (!isRunning && setting !== 'DISABLED' && this.#mayWrite) await startScheduler(session);
+    if (record.length > 0 && this.#mayWrite) await writeRecords(session, record);
+    await this.#lookUp(session, lookUp, records);
+    if (forget.length > 0 && this.#mayWrite) await deleteRecords(session, forget);
+  }
+
+  async #lookUp(
+    session: Session, events: readonly ScheduledEvent[], records: readonly EventRecord[],
+  ): Promise<void> {
+    const open = events.filter((event) => !this.#unknown.has(versionOf(event)));
+    if (open.length === 0) return;
+    const statements = await readEventStatements(session, (found) =>
+      open.every((event) => trace(event, found, records).isFinal));
+    for (const event of open) {
+      const { enabled } = trace(event, statements, records);
+      if (enabled === undefined) this.#giveUp(event);
+      else await this.#restore(session, event, enabled);
+    }
+  }
+
+  #giveUp(event: ScheduledEvent): void {
+    this.#unknown.add(versionOf(event));
+    this.#context.journal.warn(`The scheduled event ${nameOf(event)} does not run on `
+      + `${this.#member}: no record or recent binlog says whether it was enabled. `
+      + 'Run ALTER EVENT with ENABLE or DISABLE, as its definer');
+  }
+
+  async #restore(session: Session, event: ScheduledEvent, enabled: boolean): Promise<void> {
+    // A user may have altered it since it was read.
+    const [now] = await readEvents(session, event);
+    const isUnchanged = now?.status === event.status && now.alteredAt === event.alteredAt;
+    if (!isUnchanged || !this.#mayWrite) return;
+    try {
+      await setStatus(session, event, enabled);
+    } catch (error) {
+      if (errnoOf(error) === undefined || PASSING.has(errnoOf(error) ?? 0)) throw error;
+      // One event that cannot be altered must not hold up the others.
+      return this.report(error as Error);
+    }
+    // One event for all of them: the journal records the same text only once in a row.
+    if (enabled) this.#context.journal.note(`Scheduled events are enabled on ${this.#member}`);
+  }
+
+  /** Reports what MySQL refused, once. The control loop reports members that do not answer. */
+  report(error: Error): void {
+    const errno = errnoOf(error) ?? 0;
+    const isRefusal = errno > 0 && !PASSING.has(errno);
+    if (!isRefusal || !this.#mayWrite || this.#reported.has(error.message)) return;
+    this.#reported.add(error.message);
+    this.#context.journal.warn(`Scheduled events may not run: ${printable(error.message, 400)}`);
+  }
+}
+
+const versionOf = (event: ScheduledEvent): string => `${keyOf(event)} ${event.alteredAt}`;
+const nameOf = ({ schema, name }: ScheduledEvent): string => printable(`${schema}.${name}`);

@@ -1,0 +1,123 @@
+import { OPERATOR_DATABASE } from '../../common/names.ts';
+import { errnoOf } from '../mysql/session.ts';
+import type { Session } from '../mysql/session.ts';
+import type { EventName, EventRecord, ScheduledEvent } from './events.ts';
+
+/** Longer than {@link LOCK_WAIT_SECONDS}, so that MySQL ends a wait for a lock itself, ms. */
+const DEADLINE_MS = 10_000;
+const LOCK_WAIT_SECONDS = 2;
+const ER_NO_SUCH_TABLE = 1146;
+
+/** Exists only in clusters that have had a scheduled event. */
+const RECORDS = `${OPERATOR_DATABASE}.scheduled_event`;
+
+const CREATE_RECORDS = `CREATE TABLE ${RECORDS} (
+  event_schema VARCHAR(64) COLLATE utf8mb4_bin NOT NULL,
+  event_name VARCHAR(64) COLLATE utf8mb4_general_ci NOT NULL,
+  altered_at BIGINT NOT NULL,
+  enabled BOOLEAN NOT NULL,
+  PRIMARY KEY (event_schema, event_name))`;
+
+/** The thread stops by itself after some errors, while the variable stays ON. */
+const SCHEDULER = `SELECT @@global.event_scheduler AS setting,
+  NOT (@@global.read_only OR @@global.offline_mode) AS isOpen,
+  EXISTS (SELECT 1 FROM performance_schema.threads
+    WHERE NAME = 'thread/sql/event_scheduler') AS isRunning`;
+
+/** The event scheduler of a member. */
+export interface SchedulerState {
+  readonly setting: 'ON' | 'OFF' | 'DISABLED';
+  readonly isRunning: boolean;
+  /** The member accepts writes from clients. */
+  readonly isOpen: boolean;
+}
+
+export async function readScheduler(session: Session): Promise<SchedulerState> {
+  const [row] = await session.query(SCHEDULER, DEADLINE_MS);
+  return {
+    setting: row?.['setting'] as SchedulerState['setting'],
+    isRunning: Number(row?.['isRunning']) === 1, isOpen: Number(row?.['isOpen']) === 1,
+  };
+}
+
+/** Starts the scheduler, unless the member has been closed since the caller looked. */
+export async function startScheduler(session: Session): Promise<void> {
+  await session.query(`SET GLOBAL event_scheduler =
+    IF(@@global.read_only OR @@global.offline_mode, 'OFF', 'ON')`, DEADLINE_MS);
+}
+
+export async function stopScheduler(session: Session): Promise<void> {
+  await session.query('SET GLOBAL event_scheduler = OFF', DEADLINE_MS);
+}
+
+/** Keeps a session from waiting behind a user's lock for longer than a moment. */
+export async function limitLockWaits(session: Session): Promise<void> {
+  await session.query(`SET SESSION lock_wait_timeout = ${LOCK_WAIT_SECONDS}`, DEADLINE_MS);
+}
+
+/** @param only undefined: all events */
+export async function readEvents(
+  session: Session, only?: EventName,
+): Promise<readonly ScheduledEvent[]> {
+  const rows = await session.query(`SELECT EVENT_SCHEMA AS \`schema\`, EVENT_NAME AS name,
+    STATUS AS status, UNIX_TIMESTAMP(LAST_ALTERED) AS alteredAt,
+    TIMESTAMPDIFF(SECOND, LAST_ALTERED, NOW()) AS age, DEFINER AS definer,
+    CHARACTER_SET_CLIENT AS characterSet, COLLATION_CONNECTION AS collation
+    FROM information_schema.events ${only ? 'WHERE EVENT_SCHEMA = ? AND EVENT_NAME = ?' : ''}`,
+  DEADLINE_MS, only ? [only.schema, only.name] : []);
+  return rows.map((row) =>
+    ({ ...row, alteredAt: Number(row['alteredAt']), age: Number(row['age']) }) as ScheduledEvent);
+}
+
+export async function readRecords(session: Session): Promise<readonly EventRecord[]> {
+  const read = session.query(`SELECT * FROM ${RECORDS}`, DEADLINE_MS);
+  const rows = await read.catch((error: unknown) => {
+    if (errnoOf(error) === ER_NO_SUCH_TABLE) return [];
+    throw error;
+  });
+  return rows.map((row) => ({
+    schema: String(row['event_schema']), name: String(row['event_name']),
+    alteredAt: Number(row['altered_at']), enabled: row['enabled'] === 1,
+  }));
+}
+
+export async function writeRecords(
+  session: Session, records: readonly EventRecord[],
+): Promise<void> {
+  const rows = records.map((one) => [one.schema, one.name, one.alteredAt, one.enabled]);
+  const write = (): Promise<unknown> =>
+    session.query(`REPLACE INTO ${RECORDS} VALUES ?`, DEADLINE_MS, [rows]);
+  await write().catch(async (error: unknown) => {
+    if (errnoOf(error) !== ER_NO_SUCH_TABLE) throw error;
+    await session.query(CREATE_RECORDS, DEADLINE_MS);
+    await write();
+  });
+}
+
+export async function deleteRecords(session: Session, events: readonly EventName[]): Promise<void> {
+  await session.query(`DELETE FROM ${RECORDS} WHERE (event_schema, event_name) IN (?)`, DEADLINE_MS,
+    [events.map(({ schema, name }) => [schema, name])]);
+}
+
+const quoted = (identifier: string): string => `\`${identifier.replaceAll('`', '``')}\``;
+
+/** The statement that enables or disables an event, and keeps its definer. */
+function alterStatement({ schema, name, definer }: ScheduledEvent, enabled: boolean): string {
+  const at = definer.lastIndexOf('@');
+  return `ALTER DEFINER = ${quoted(definer.slice(0, at))}@${quoted(definer.slice(at + 1))} `
+    + `EVENT ${quoted(schema)}.${quoted(name)} ${enabled ? 'ENABLE' : 'DISABLE'}`;
+}
+
+/** Changes the status of an event, and nothing else. */
+export async function setStatus(
+  session: Session, event: ScheduledEvent, enabled: boolean,
+): Promise<void> {
+  // ALTER EVENT stores the character set of its session, by which the old body is then read.
+  await session.query('SET character_set_client = ?, collation_connection = ?', DEADLINE_MS,
+    [event.characterSet, event.collation]);
+  try {
+    await session.query(alterStatement(event, enabled), DEADLINE_MS);
+  } finally {
+    await session.query('SET NAMES utf8mb4', DEADLINE_MS);
+  }
+}

@@ -1,0 +1,37 @@
+import type { EventStatement } from './event-statement.ts';
+import { keyOf } from './events.ts';
+import type { EventName, EventRecord } from './events.ts';
+
+/** What the last statements say about an event. */
+export interface Trace {
+  /** Undefined: neither the statements nor the records tell. */
+  readonly enabled: boolean | undefined;
+  /** Older statements cannot change the result. */
+  readonly isFinal: boolean;
+}
+
+/**
+ * Follows an event back through its statements, to the last one that set its status. Pure.
+ * @param statements oldest first, up to the present
+ * @param records count for the time before the statements
+ */
+export function trace(
+  event: EventName, statements: readonly EventStatement[], records: readonly EventRecord[],
+): Trace {
+  let key = keyOf(event);
+  // CREATE EVENT IF NOT EXISTS is logged even when it does nothing.
+  let ifAbsent: boolean | undefined;
+  for (const { verb, event: subject, renamedTo, enabled } of statements.toReversed()) {
+    const isGone = keyOf(subject) === key && (verb === 'DROP' || renamedTo !== undefined);
+    if (isGone) return { enabled: ifAbsent, isFinal: true };
+    if (keyOf(renamedTo ?? subject) !== key) continue;
+    if (verb === 'CREATE IF NOT EXISTS') ifAbsent = enabled;
+    else if (enabled !== undefined) return { enabled, isFinal: true };
+    key = keyOf(subject);
+  }
+  // Without a statement that explains the change, an older record proves nothing.
+  const isExplained = statements.some(({ event: subject, renamedTo }) =>
+    keyOf(renamedTo ?? subject) === keyOf(event));
+  const record = isExplained ? records.find((one) => keyOf(one) === key) : undefined;
+  return { enabled: record?.enabled ?? ifAbsent, isFinal: false };
+}
