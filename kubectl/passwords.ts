@@ -28,7 +28,7 @@ export function kubernetesPasswords(kubectl: Kubectl): PasswordHome {
     write: (secrets) => writeSecret(kubectl, secrets),
     sql: async (statement) => {
       const where = { pod: await primaryPod(kubectl), container: WORKLOADS.mysql };
-      const options = { limitMs: STATEMENT_MS, input: `${statement};\n` };
+      const options = { limitMs: STATEMENT_MS, input: `SET ROLE ALL;\n${statement};\n` };
       const lines = await kubectl.exec(where, AS_ROOT, options);
       return lines.split('\n').filter((line) => line !== '');
     },

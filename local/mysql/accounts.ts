@@ -14,6 +14,8 @@ const OPERATOR_RIGHTS = [
   'REPLICATION_SLAVE_ADMIN', 'REPLICATION_APPLIER', 'CONNECTION_ADMIN', 'SERVICE_CONNECTION_ADMIN',
   'CLONE_ADMIN', 'BACKUP_ADMIN', 'REPLICATION CLIENT', 'REPLICATION SLAVE', 'SHUTDOWN', 'RELOAD',
   'PROCESS',
+  // To roll back prepared XA transactions before a re-seed.
+  'XA_RECOVER_ADMIN',
   // To end an administrator's session in a demotion.
   'SYSTEM_USER',
   // To verify backups of all databases.
@@ -29,7 +31,8 @@ const GRANTS: Readonly<Record<keyof typeof USERS, readonly string[]>> = {
   operator: [
     `${OPERATOR_RIGHTS} ON *.*`, `ALL ON ${DATABASE}.*`, 'EXECUTE ON sys.*', ...OWN_DATABASE,
   ],
-  replication: ['REPLICATION SLAVE, CONNECTION_ADMIN, BACKUP_ADMIN ON *.*'],
+  // SYSTEM_USER protects the account: see UNSAFE_PRIVILEGES.
+  replication: ['REPLICATION SLAVE, CONNECTION_ADMIN, BACKUP_ADMIN, SYSTEM_USER ON *.*'],
   service: [
     'REPLICATION CLIENT ON *.*',
     `SELECT, INSERT, UPDATE, DELETE, EXECUTE ON ${DATABASE}.*`,
@@ -60,8 +63,14 @@ const grantsTo = (account: keyof typeof USERS, grants: readonly string[]): reado
 
 const ROOT = "'root'@'localhost'";
 
-/** Each of these allows `SET sql_log_bin = 0`, with which a default mysqldump file begins. */
-const UNSAFE_PRIVILEGES = 'SUPER, SYSTEM_VARIABLES_ADMIN, SESSION_VARIABLES_ADMIN';
+const UNSAFE_PRIVILEGES = [
+  // Each of these allows `SET sql_log_bin = 0`, with which a default mysqldump file begins.
+  'SUPER', 'SYSTEM_VARIABLES_ADMIN', 'SESSION_VARIABLES_ADMIN',
+  // Allows changing or dropping the accounts that a failover needs.
+  'SYSTEM_USER',
+  // Allows attaching a replica. If it acknowledges commits, a failover can lose them.
+  'REPLICATION SLAVE',
+].join(', ');
 
 const WRITE_PRIVILEGES = 'INSERT, UPDATE, DELETE, CREATE, DROP, ALTER, INDEX, TRIGGER, CREATE VIEW';
 
@@ -85,6 +94,10 @@ const ROOT_GRANTS = [
   ...TIME_ZONE_TABLES.map((table) => `GRANT INSERT, DELETE, DROP, ALTER ON ${table} TO ${ROOT};`),
 ];
 
+/** `SET PERSIST` overrides the settings file, and a member must never start open for writes. */
+const START_CLOSED = 'SET GLOBAL super_read_only = ON, GLOBAL offline_mode = ON, '
+  + 'GLOBAL rpl_semi_sync_source_enabled = OFF;';
+
 /** For mysqld's `--init-file` while it makes a data folder, so that nobody can log in there. */
 export const NO_ACCOUNTS = `DROP USER ${ROOT};`;
 
@@ -103,6 +116,8 @@ export function accountStatements(passwords: Passwords): string {
     ...ROOT_GRANTS,
     ...users.flatMap(([account, user]) =>
       [create(`${quoted(user)}@'%'`, passwords[account]), ...grantsTo(account, GRANTS[account])]),
+    // Last: with super_read_only set here, no account can be changed any more.
+    START_CLOSED,
     '',
   ].join('\n');
 }

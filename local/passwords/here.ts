@@ -51,6 +51,7 @@ async function asRoot(
 ): Promise<readonly string[]> {
   const connection = await createConnection({ socketPath, user: 'root', password });
   try {
+    await connection.query('SET ROLE ALL');
     const [rows] = await connection.query<RowDataPacket[]>({ sql, timeout: STATEMENT_MS });
     return Array.isArray(rows) ? rows.map((row) => String(Object.values(row)[0])) : [];
   } finally {

@@ -12,6 +12,11 @@ import type { Encryption } from '../../mysql-client/encryption.ts';
  */
 const KEEP_ALIVE_MS = 10_000;
 
+/** Sessions inherit global values, which an administrator may set to suit an application. */
+const SESSION_SETTINGS = `SET SESSION autocommit = ON, sql_mode = 'STRICT_TRANS_TABLES',
+  transaction_isolation = 'REPEATABLE-READ', transaction_read_only = OFF, sql_safe_updates = OFF,
+  sql_select_limit = 18446744073709551615, sql_big_selects = ON, max_execution_time = 0`;
+
 /** How a session logs in. */
 export interface Login {
   readonly user: string;
@@ -111,7 +116,8 @@ async function attempt(
   const lost = watchLoss(connection);
   await within(
     deadlineMs, `Connecting to ${member.name}`,
-    (done) => connection.connect((error) => (error === null ? done(undefined) : done(error))),
+    (done) => connection.connect((error) =>
+      (error === null ? void connection.query(SESSION_SETTINGS, done) : done(error))),
   ).catch((error: unknown) => {
     cutOff(connection);
     throw named(error, `Connecting to ${member.name} (${member.host}:${port})`);
