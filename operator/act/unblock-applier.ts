@@ -1,17 +1,25 @@
+import { FENCED_HOST } from '../../common/names.ts';
 import type { AnsweringMember } from '../decide/observation.ts';
+import type { MemberControl } from '../mysql/control.ts';
 import { controlOf } from './context.ts';
 import type { Context } from './context.ts';
 import { closeClients } from './demote.ts';
 
 /** The warning is not repeated within this many events. */
 const RECENT = 4;
+const STATEMENT_MS = 5000;
 
-/** Whether the applier waits for a metadata lock, or has timed out on a row lock. */
+/**
+ * Whether the applier waits for a metadata lock, or has timed out on a row lock; and the seconds
+ * for which it still holds back a transaction because of SOURCE_DELAY.
+ */
 const IS_BLOCKED = `SELECT (
   EXISTS (SELECT 1 FROM information_schema.processlist
     WHERE USER = 'system user' AND (STATE LIKE 'Waiting for%lock' OR STATE LIKE '%table flush'))
   OR EXISTS (SELECT 1 FROM performance_schema.replication_applier_status_by_worker
-    WHERE APPLYING_TRANSACTION_RETRIES_COUNT > 0)) AS blocked`;
+    WHERE APPLYING_TRANSACTION_RETRIES_COUNT > 0)) AS blocked,
+  (SELECT REMAINING_DELAY FROM performance_schema.replication_applier_status
+    WHERE CHANNEL_NAME = '') AS delay`;
 
 /**
  * Disconnects the clients of a replica if its applier waits for a lock. An election needs that
@@ -22,6 +30,10 @@ export async function unblockApplier(
 ): Promise<void> {
   const control = controlOf(context, name);
   const [row] = await control.run(IS_BLOCKED);
+  if (Number(row?.['delay']) > 0 && status.receiver.host === FENCED_HOST) {
+    context.journal.warn(`${name} loses its SOURCE_DELAY: the failover needs its transactions now`);
+    return removeDelay(control);
+  }
   if (Number(row?.['blocked']) !== 1) return;
   const text = `${name} disconnects its clients: replication is waiting for a lock`;
   if (!context.journal.events.slice(-RECENT).some((event) => event.text === text)) {
@@ -29,4 +41,17 @@ export async function unblockApplier(
   }
   await closeClients(context, control);
   if (!status.offline && status.superReadOnly) await control.openAsReplica();
+}
+
+/**
+ * The applier must be stopped for this, and MySQL deletes the relay log if the receiver is stopped
+ * too. So the receiver runs meanwhile. It is fenced, and can connect to nothing.
+ */
+async function removeDelay(control: MemberControl): Promise<void> {
+  await control.startReceiver();
+  for (const statement of [
+    'STOP REPLICA SQL_THREAD', 'CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 0',
+    'START REPLICA SQL_THREAD',
+  ]) await control.run(`${statement} FOR CHANNEL ''`, STATEMENT_MS);
+  await control.stopReceiver();
 }
