@@ -31,8 +31,12 @@ const GRANTS: Readonly<Record<keyof typeof USERS, readonly string[]>> = {
   operator: [
     `${OPERATOR_RIGHTS} ON *.*`, `ALL ON ${DATABASE}.*`, 'EXECUTE ON sys.*', ...OWN_DATABASE,
   ],
-  // SYSTEM_USER protects the account: see UNSAFE_PRIVILEGES.
-  replication: ['REPLICATION SLAVE, CONNECTION_ADMIN, BACKUP_ADMIN, SYSTEM_USER ON *.*'],
+  replication: [
+    // SYSTEM_USER protects the account: see UNSAFE_PRIVILEGES.
+    'REPLICATION SLAVE, CONNECTION_ADMIN, BACKUP_ADMIN, SYSTEM_USER ON *.*',
+    // To verify backups. MySQL shows triggers and events only to accounts that may change them.
+    'SELECT, SHOW VIEW, SHOW_ROUTINE, TRIGGER, EVENT ON *.*',
+  ],
   service: [
     'REPLICATION CLIENT ON *.*',
     `SELECT, INSERT, UPDATE, DELETE, EXECUTE ON ${DATABASE}.*`,
