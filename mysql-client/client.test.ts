@@ -13,3 +13,14 @@ test('without a cluster a write is unconfirmed and a read unavailable, and both 
     assert.match(String(error.cause), /ECONNREFUSED/);
   }
 });
+
+test('refuses unusable settings, and calls after close()', async () => {
+  const options = { members: ['127.0.0.1:1'], user: 'x', password: 'x', database: 'x' };
+  assert.throws(() => connect({ ...options, members: [] }), /members: expected at least one/);
+  assert.throws(() => connect({ ...options, poolSize: 0 }), /poolSize: expected a number above 0/);
+  assert.throws(() => connect({ ...options, deadlineMs: Infinity }), /deadlineMs: expected/);
+  const client = connect(options);
+  await client.close();
+  await assert.rejects(client.read('SELECT 1'), /The client was closed/);
+  await assert.rejects(client.write('DO 0'), /The client was closed/);
+});

@@ -1,7 +1,7 @@
 import { Deadline, systemClock, unlessAborted } from './async.ts';
 import type { Member, Row } from './connections.ts';
 import { type Encryption, encryptionBy } from './encryption.ts';
-import { Unavailable, Unconfirmed } from './errors.ts';
+import { InvalidInput, Unavailable, Unconfirmed } from './errors.ts';
 import { Inserts } from './insert.ts';
 import { type Log, SILENT } from './log.ts';
 import { type MigrateOptions, type Migration, isMigrated, migrate } from './migrate.ts';
@@ -9,8 +9,10 @@ import { type Returning, type Written, claim, purgeKeys, toJsonObject } from './
 import { LOWEST, comparePositions } from './position.ts';
 import { Reader } from './read-routing.ts';
 import { type WriteEvents, Writer } from './retry.ts';
+import { checkStatements } from './statements.ts';
 import { type Topology, WatchedTopology } from './topology.ts';
 import { type Transaction, runTransaction } from './transaction.ts';
+import { toParameters, toRow } from './values.ts';
 
 export interface ClientOptions {
   /** All members of the cluster, as `host:port` or with a name of their own for the log. */
@@ -46,7 +48,7 @@ export interface ReadOptions {
 export interface WriteOptions extends ReadOptions {
   /**
    * Names the write. However often it is repeated under the same name, by this process or another,
-   * it is done once, and each repetition gets the first result.
+   * it is done once, and each repetition gets the first result. It must not be blank.
    */
   readonly once?: string;
   /**
@@ -94,6 +96,7 @@ export class Client {
   #seen = LOWEST;
 
   constructor(options: ClientOptions) {
+    checkOptions(options);
     const { members, user, password, database, ca = '' } = options;
     const { poolSize = 10, log = SILENT, events = {} } = options;
     this.#encryption = encryptionBy(ca);
@@ -115,11 +118,14 @@ export class Client {
   /**
    * Reads rows. They show every write that was made through this object. Writes of other processes
    * may be missing for as long as a replica is behind, mostly some milliseconds.
-   * @throws the driver's error for wrong SQL; Unavailable when no member answers in time
+   * @throws InvalidInput for a write or a bad value; the driver's error for wrong SQL; Unavailable
+   *   when no member answers in time
    */
-  async read<R extends Row = Row>(
+  async read<R extends object = Row>(
     sql: string, values: readonly unknown[] = [], options: ReadOptions = {},
   ): Promise<readonly R[]> {
+    checkStatements(sql, 'read');
+    const parameters = toParameters(values);
     let cause: unknown;
     using deadline = this.#deadline((seconds) =>
       new Unavailable(`No member gave rows within ${seconds} s`, {
@@ -128,7 +134,7 @@ export class Client {
     const { signal = deadline.signal } = options;
     while (true) {
       const found = await unlessAborted(
-        this.reader.upTo(this.#seen, { sql, values, signal }), signal,
+        this.reader.upTo(this.#seen, { sql, values: parameters, signal }), signal,
       ).catch((error: unknown) => {
         signal.throwIfAborted();
         if (!(error instanceof Unavailable)) throw error;
@@ -141,28 +147,33 @@ export class Client {
 
   /**
    * Executes one or more statements in a transaction of their own, in one packet to the primary.
-   * @throws the driver's error when MySQL refuses the statements; KeyReused; Unconfirmed
+   * @throws the driver's error when MySQL refuses the statements; InvalidInput; KeyReused;
+   *   Unconfirmed
    */
   async write<T = Changed>(
     sql: string, values: readonly unknown[] = [], options: WriteOptions = {},
   ): Promise<Written<T>> {
     const { once, request = [sql, values], returning = CHANGED, signal } = options;
-    const write = { sql, values, result: toJsonObject(returning), claim: claim(once, request) };
+    checkStatements(sql, 'write');
+    const write = {
+      sql, values: toParameters(values), result: toJsonObject(returning), claim: claim(once, request),
+    };
     return this.#confirmed(signal, (limit) =>
       this.#writer.untilDone((attempt) => this.#writer.execute<T>(write, attempt), limit),
     );
   }
 
   /**
-   * Inserts a row into a table with an AUTO_INCREMENT column `id`. Rows that come at the same time
-   * share a transaction, which makes this more than twice as fast as {@link write} under load.
+   * Inserts a row into `table` or `database.table`. Objects and arrays in it are stored as JSON.
+   * Concurrent rows whose key MySQL generates share a transaction, which makes this more than twice
+   * as fast as {@link write} under load.
    * @throws as {@link write}
    */
   async insert<T = { readonly id: number }>(
-    table: string, row: Readonly<Record<string, unknown>>, options: WriteOptions = {},
+    table: string, row: object, options: WriteOptions = {},
   ): Promise<Written<T>> {
-    const { once, request = [table, row], returning = { id: 'id' }, signal } = options;
-    const insert = { table, row, returning, claim: claim(once, request) };
+    const { once, request = [table, row], returning, signal } = options;
+    const insert = { table, row: toRow(row), returning, claim: claim(once, request) };
     return this.#confirmed(
       signal,
       (limit) => this.#inserts.insert(insert, limit) as Promise<Written<T>>,
@@ -173,7 +184,8 @@ export class Client {
    * Runs several statements in one transaction, with code between them. `work` may run more than
    * once, since a failover starts it anew: it must change nothing but through `tx`.
    * @returns what `work` returned, as JSON gives it back
-   * @throws what `work` threw, after everything was rolled back; KeyReused; Unconfirmed
+   * @throws what `work` threw, after everything was rolled back; InvalidInput, also rolled back, for
+   *   a result that JSON cannot hold, such as a BigInt; KeyReused; Unconfirmed
    */
   async transaction<T>(
     work: (tx: Transaction) => Promise<T>, options: Omit<WriteOptions, 'returning'> = {},
@@ -226,8 +238,20 @@ export class Client {
   }
 
   #deadline(toError: (seconds: number) => Error): Deadline {
+    this.#closing.signal.throwIfAborted();
     const { deadlineMs = 10_000 } = this.#options;
     return new Deadline(deadlineMs, () => toError(deadlineMs / 1000));
+  }
+}
+
+/** The longest delay that a timer accepts. */
+const MAX_SETTING = 2 ** 31 - 1;
+
+function checkOptions({ members, poolSize, deadlineMs, keepKeysHours }: ClientOptions): void {
+  if (members.length === 0) throw new InvalidInput('members: expected at least one host:port');
+  for (const [name, value] of Object.entries({ poolSize, deadlineMs, keepKeysHours })) {
+    if (value !== undefined && !(value > 0 && value <= MAX_SETTING))
+      throw new InvalidInput(`${name}: expected a number above 0 and up to ${MAX_SETTING}, not ${value}`);
   }
 }
 

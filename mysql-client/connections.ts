@@ -1,10 +1,11 @@
-import {
-  type Connection, type FieldPacket, type QueryError, type RowDataPacket, createConnection,
-} from 'mysql2';
+import { type Connection, type QueryError, type RowDataPacket, createConnection } from 'mysql2';
 import { Deadline, Semaphore, endOfTurn, unlessAborted } from './async.ts';
 import { cutOff } from './cut-off.ts';
 import { type Encryption, driverOptions, encrypted } from './encryption.ts';
-import { DeadlineError } from './errors.ts';
+import { DeadlineError, InvalidInput } from './errors.ts';
+import { type Results, type Row, readResults } from './results.ts';
+
+export type { Results, Row };
 
 /** Where a member listens. */
 export interface Member {
@@ -24,22 +25,8 @@ export interface Target {
   readonly encryption?: Encryption | undefined;
   /** Time limit that the server itself sets to each SELECT, in milliseconds. Default: none. */
   readonly selectMs?: number;
-}
-
-/**
- * One row: column name → value. DECIMAL, JSON and DATETIME come as text, BIGINT as a number
- * (as text beyond 2^53), BINARY as a Buffer.
- */
-export type Row = Readonly<Record<string, unknown>>;
-
-/** What one packet of one or more statements gave. */
-export interface Results {
-  /** The rows of every statement that returns rows, in order. */
-  readonly sets: readonly (readonly Row[])[];
-  /** Rows that the last statement without rows changed. */
-  readonly affectedRows: number;
-  /** `uuid:n` of the transaction that the packet committed; absent when it committed none. */
-  readonly gtid?: string;
+  /** The server refuses every write in these sessions. */
+  readonly readOnly?: boolean;
 }
 
 const SQL_MODE = [
@@ -61,15 +48,14 @@ const SETTINGS = [
   'innodb_lock_wait_timeout=1',
 ].join(', ');
 
-interface Header {
-  readonly affectedRows: number;
-  readonly stateChanges?: { readonly gtids: readonly string[] };
-}
+/** The command byte, and an empty list of query attributes. */
+const PACKET_HEADER_BYTES = 3;
 
 /** One connection to one member. */
 export class Session {
   readonly #connection: Connection;
   #lost = false;
+  #maxPacketBytes = Infinity;
 
   private constructor(target: Target) {
     this.#connection = connectTo(target);
@@ -98,9 +84,11 @@ export class Session {
     };
     session.#connection.on('error', end).on('end', end);
     try {
-      const { selectMs = 0 } = target;
-      const settings = `${SETTINGS}, max_execution_time=${selectMs}`;
-      await unlessAborted(session.send(`SET SESSION ${settings}`), signal);
+      const { selectMs = 0, readOnly = false } = target;
+      const sql = `SET SESSION ${SETTINGS}, max_execution_time=${selectMs},
+        transaction_read_only=${Number(readOnly)}; SELECT @@max_allowed_packet AS bytes`;
+      const { sets } = await unlessAborted(session.send(sql), signal);
+      session.#maxPacketBytes = Number(sets[0]?.[0]?.['bytes']);
       return session;
     } catch (error) {
       session.destroy();
@@ -117,18 +105,33 @@ export class Session {
    * Sends one packet of one or more statements, and reads all results. `?` stands for a value; it
    * is escaped here, since a packet of several statements cannot be prepared.
    * After {@link destroy} the promise never settles: wait for it with {@link unlessAborted}.
-   * @throws the driver's error. Statements before the one that failed have been executed
+   * @throws InvalidInput; the driver's error. Statements before the one that failed have been executed
    */
   async send(sql: string, values: readonly unknown[] = []): Promise<Results> {
+    const packet = this.#format(sql, values);
     const results = await new Promise<Results>((resolve, reject) => {
       const done = (error: QueryError | null, result: unknown, fields: unknown): void => {
         if (error === null) resolve(readResults(result, fields));
         else reject(error);
       };
-      this.#connection.query({ sql, values: [...values] }, done);
+      this.#connection.query(packet, done);
     });
     await endOfTurn();
     return results;
+  }
+
+  /** The server closes the connection on a packet that is too large, which looks like a crash. */
+  #format(sql: string, values: readonly unknown[]): string {
+    let packet: string;
+    try {
+      packet = this.#connection.format(sql, [...values]);
+    } catch (cause) {
+      throw cause instanceof InvalidInput ? cause : new InvalidInput(String(cause), { cause });
+    }
+    const bytes = Buffer.byteLength(packet) + PACKET_HEADER_BYTES;
+    if (bytes < this.#maxPacketBytes) return packet;
+    throw new InvalidInput(`The statement has ${bytes} bytes, but MySQL's max_allowed_packet is `
+      + `${this.#maxPacketBytes}. Split it into smaller ones`);
   }
 
   /**
@@ -165,25 +168,6 @@ const connectTo = ({ member, user, password, database, encryption }: Target): Co
     // would wait in it.
     enableKeepAlive: true, keepAliveInitialDelay: 5000,
   });
-
-/**
- * mysql2 gives one result as it is. It gives several as an array, beside an array of their fields,
- * in which a statement without rows has none.
- */
-function readResults(result: unknown, fields: unknown): Results {
-  const several =
-    Array.isArray(fields) &&
-    (fields as readonly (FieldPacket | FieldPacket[] | undefined)[]).some(
-      (entry) => entry === undefined || Array.isArray(entry),
-    );
-  const all = (several ? result : [result]) as readonly (readonly Row[] | Header)[];
-  const sets = all.filter((one): one is readonly Row[] => Array.isArray(one));
-  const headers = all.filter((one): one is Header => !Array.isArray(one));
-  const gtid = headers.flatMap(({ stateChanges }) => stateChanges?.gtids ?? []).at(-1);
-  return {
-    sets, affectedRows: headers.at(-1)?.affectedRows ?? 0, ...(gtid !== undefined && { gtid }),
-  };
-}
 
 /** Limits of one round trip. */
 export interface RunOptions {

@@ -18,7 +18,9 @@ test('an error says whether to try again, and where', () => {
   assert.deepEqual(kinds([1064, 1142], '42000'), ['refused']);
   assert.deepEqual(kinds([1136], '21S01'), ['refused']);
   assert.deepEqual(kinds([1093, 1267]), ['refused']);
-  assert.deepEqual(kinds([1030]), ['unexpected']);
+  assert.deepEqual(kinds([1111, 1193, 1210, 1442, 3572]), ['refused']);
+  assert.deepEqual(kinds([3, 1030, 1114, 3024]), ['unexpected']);
+  assert.deepEqual(kinds([1045], '28000'), ['unexpected']);
   assert.equal(classify('nonsense'), 'unexpected');
 });
 

@@ -19,6 +19,9 @@ export type Failure =
 const CONTENDED = new Set([
   1205, // ER_LOCK_WAIT_TIMEOUT
   1213, // ER_LOCK_DEADLOCK
+  1412, // ER_TABLE_DEF_CHANGED
+  1615, // ER_NEED_REPREPARE
+  3058, // ER_USER_LOCK_DEADLOCK
 ]);
 
 /** MySQL's error when a trigger or a procedure refuses something with SIGNAL. */
@@ -61,16 +64,19 @@ const UNREADY = new Set([
   1305, // ER_SP_DOES_NOT_EXIST
 ]);
 
-/** Wrong values and statements whose SQLSTATE does not tell. */
-const REFUSED = new Set([
-  1093, // ER_UPDATE_TABLE_USED
-  1265, // WARN_DATA_TRUNCATED: none of an ENUM's values
-  1267, // ER_CANT_AGGREGATE_2COLLATIONS
-  1364, // ER_NO_DEFAULT_FOR_FIELD: a value is missing
-  1366, // ER_TRUNCATED_WRONG_VALUE_FOR_FIELD
-  3105, // ER_NON_DEFAULT_VALUE_FOR_GENERATED_COLUMN
-  3819, // ER_CHECK_CONSTRAINT_VIOLATED
+/** The server is in trouble, and the statement is not to blame. */
+const SERVER_FAULTS = new Set([
+  1004, 1005, 1015, 1016, 1017, 1018, 1024, 1026, // a file cannot be created, read or written
+  1021, 1114, 3675, // the disk is full
+  1030, 1034, 1194, 1712, 1877, // the storage engine failed, or a table is corrupt
+  1037, 1041, 1135, 1206, 1637, // out of memory, threads, locks or undo slots
+  1105, 1815, // unknown and internal errors
+  1129, 1130, 1820, 1862, 3118, // the host or the account is blocked
+  1181, 1598, // the rollback or the binlog failed
+  3024, // ER_QUERY_TIMEOUT: another member may be faster
 ]);
+/** Lower numbers come from the server's file and memory routines. */
+const FIRST_SQL_ERROR = 1000;
 
 const LOST = new Set([
   'PROTOCOL_CONNECTION_LOST', 'ECONNREFUSED', 'ECONNRESET', 'EPIPE', 'ETIMEDOUT', 'EHOSTUNREACH',
@@ -99,18 +105,27 @@ export class Superseded extends Error {
   override name = 'Superseded';
 }
 
+/** The client refused an argument or a statement. Nothing was changed. */
+export class InvalidInput extends TypeError {
+  override name = 'InvalidInput';
+}
+
 /** Reads an error of a statement. A member that does not answer in time counts as leaving. */
 export function classify(error: unknown): Failure {
   if (!(error instanceof Error)) return 'unexpected';
   if (error instanceof Superseded) return 'superseded';
+  if (error instanceof InvalidInput) return 'refused';
   const { errno = 0, code = '', sqlState = '', fatal, message } = error as DriverError;
   if (errno === ER_SIGNAL_EXCEPTION) return message === KEY_DELETED ? 'contended' : 'refused';
   if (CONTENDED.has(errno)) return 'contended';
   if (LEAVING.has(errno)) return 'leaving';
   if (UNREADY.has(errno)) return 'unready';
   if (fatal === true || error instanceof DeadlineError || LOST.has(code)) return 'leaving';
-  // SQLSTATE classes: 21 wrong number of columns, 22 data, 23 constraints, 42 syntax and rights.
-  return REFUSED.has(errno) || /^(?:2[123]|42)/.test(sqlState) ? 'refused' : 'unexpected';
+  // SQLSTATE classes: 08 connection, 28 login, 40 transaction rolled back, 70 interrupted.
+  const isAboutStatement = /^(?!08|28|40|70)\w{5}$/.test(sqlState);
+  // Hundreds of statement errors have the general SQLSTATE HY000, so the exceptions are listed.
+  const isServerFault = errno < FIRST_SQL_ERROR || SERVER_FAULTS.has(errno);
+  return isAboutStatement && !isServerFault ? 'refused' : 'unexpected';
 }
 
 /** Whether trying the same statement again is useless. Its transaction is still open. */

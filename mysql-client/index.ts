@@ -3,7 +3,7 @@ export {
   type Changed, Client, type ClientOptions, type ReadOptions, type WriteOptions, connect,
 } from './client.ts';
 export type { Member, MemberPool, Results, Row, RunOptions } from './connections.ts';
-export { type DriverError, KeyReused, Unavailable, Unconfirmed } from './errors.ts';
+export { type DriverError, InvalidInput, KeyReused, Unavailable, Unconfirmed } from './errors.ts';
 export type { Log } from './log.ts';
 export type { Migration } from './migrate.ts';
 export type { Written } from './once.ts';

@@ -1,10 +1,12 @@
 import { hash, randomUUID } from 'node:crypto';
+import { escape } from 'mysql2';
 import { systemClock } from './async.ts';
 import type { Results, Row } from './connections.ts';
-import { KEY_DELETED } from './errors.ts';
+import { InvalidInput, KEY_DELETED } from './errors.ts';
 import type { Log } from './log.ts';
 import type { Position } from './position.ts';
 import type { Primary, Topology } from './topology.ts';
+import { isRawSql } from './values.ts';
 
 /**
  * How a write is done exactly once.
@@ -94,17 +96,26 @@ export interface Claim {
 
 const sha256 = (text: string): Buffer => hash('sha256', text, 'buffer');
 
-/** JSON has no BigInt, which the driver takes for numbers beyond 2^53. */
-const toJson = (request: unknown): string =>
-  JSON.stringify(request, (_, value: unknown) => (typeof value === 'bigint' ? `${value}` : value));
+/** JSON has no BigInt, and writes every Set, Map and piece of raw SQL as `{}`. */
+function distinguishable(_: string, value: unknown): unknown {
+  if (typeof value === 'bigint') return `${value}`;
+  if (value instanceof Set || value instanceof Map) return [...value];
+  return isRawSql(value) ? { sql: value.toSqlString() } : value;
+}
 
 /**
  * @param once the caller's key; without one the write gets a key of its own
  * @param request all that must be the same when the key is
+ * @throws InvalidInput for a key that different writes would share by accident
  */
-export const claim = (once: string | undefined, request: unknown): Claim => ({
-  key: sha256(once ?? randomUUID()), request: sha256(toJson(request)),
-});
+export function claim(once: string | undefined, request: unknown): Claim {
+  const key: unknown = once ?? randomUUID();
+  if (typeof key !== 'string' || key.trim() === '' || !key.isWellFormed()) {
+    throw new InvalidInput('The idempotency key (once) must be a non-blank, well-formed string.'
+      + ' Omit it if the write has none');
+  }
+  return { key: sha256(key), request: sha256(JSON.stringify(request, distinguishable)) };
+}
 
 /** What a write has given. */
 export interface Written<T> {
@@ -139,7 +150,7 @@ export type Returning = Readonly<Record<string, string>>;
 /** `{ id: 'id' }` → `JSON_OBJECT('id', id)`. */
 export const toJsonObject = (returning: Returning): string =>
   `JSON_OBJECT(${Object.entries(returning)
-    .map(([name, sql]) => `'${name}', ${sql}`)
+    .map(([name, sql]) => `${escape(name)}, ${sql}`)
     .join(', ')})`;
 
 /** Keys that are deleted in one transaction: few, so that no writer waits. */
@@ -163,7 +174,7 @@ export async function purgeKeys({ topology, keepHours, log, signal }: PurgeOptio
   while (!signal.aborted) {
     const deleted = await topology
       .primary()
-      ?.pool.run(sql, [keepHours], { deadlineMs: 2000, signal })
+      ?.writes.run(sql, [keepHours], { deadlineMs: 2000, signal })
       .catch((error: unknown) => log.debug({ err: error }, 'Old keys could not be deleted'));
     const isDone = deleted?.affectedRows !== PURGED_AT_ONCE;
     const pauseMs = isDone ? PURGE_PAUSE_MS.none * Math.random() : PURGE_PAUSE_MS.more;

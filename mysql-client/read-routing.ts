@@ -1,8 +1,9 @@
 import { type Clock, systemClock } from './async.ts';
 import type { MemberPool, Row } from './connections.ts';
-import { Unavailable, isRefusal } from './errors.ts';
+import { type DriverError, InvalidInput, Unavailable, isRefusal } from './errors.ts';
 import { SILENT, warnOfMissing } from './log.ts';
 import { type Position, gtidOf, highestNumber } from './position.ts';
+import { NOT_A_READ } from './statements.ts';
 import { READ_MS, type Topology } from './topology.ts';
 
 /** Seconds that a member may take to catch up with a position. */
@@ -11,6 +12,8 @@ const CATCH_UP_S = 0.1;
 const HEAD_START_MS = 500;
 /** The same when no primary has answered for a while. */
 const SHORT_HEAD_START_MS = 50;
+
+const ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION = 1792;
 
 /** What is read. */
 export interface Question {
@@ -88,6 +91,10 @@ export class Reader {
     }
     return Promise.any(begun).catch((cause: AggregateError) => {
       cause.errors.forEach(this.#warnOfMissing);
+      const write = (cause.errors as readonly DriverError[])
+        .find(({ errno }) => errno === ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION);
+      if (write !== undefined)
+        throw new InvalidInput(`read() cannot run this statement: ${NOT_A_READ}`, { cause: write });
       const text = `None of ${attempts.length} attempts to read gave rows; try again shortly`;
       throw cause.errors.find(isRefusal) ?? new Unavailable(text, { cause });
     });
@@ -126,7 +133,7 @@ async function ask(
     const n = Math.max(position.n, highestNumber(String(executed), serverUuid));
     if (Number(isLate) === 0) reported.set(session, { epoch, serverUuid, n });
     else if (isNeeded) return undefined;
-    return { rows: sets.at(-1) ?? [], position: { epoch, serverUuid, n }, source };
+    return { rows: sets.slice(1).at(-1) ?? [], position: { epoch, serverUuid, n }, source };
   });
   // An error inside `lend` would close a good connection.
   if (!found) throw new Error(`${pool.member.name} does not have ${gtidOf(position)} yet`);

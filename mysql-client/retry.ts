@@ -7,6 +7,7 @@ import {
 import { type Log, warnOfMissing } from './log.ts';
 import { BEGIN, type Claim, type Commit, type Written, commitOnce, readCommit } from './once.ts';
 import type { Primary, Topology } from './topology.ts';
+import { fromJson } from './values.ts';
 
 /** Milliseconds for one statement on the primary. */
 export const STATEMENT_MS = 3000;
@@ -199,8 +200,8 @@ export const toPacket = (
 };
 
 /** @throws Final when the key was used for another write */
-export function readWritten<T>({ row, position }: Commit): Written<T> {
+export function readWritten<T>({ row, position }: Commit, parse = fromJson): Written<T> {
   const { result, isReplay, isOther } = row;
   if (isOther === 1) throw new Final('The key is taken', { cause: new KeyReused() });
-  return { result: JSON.parse(String(result)) as T, isReplay: isReplay === 1, position };
+  return { result: parse(String(result)) as T, isReplay: isReplay === 1, position };
 }

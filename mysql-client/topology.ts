@@ -11,9 +11,10 @@ export interface Primary {
   readonly serverUuid: string;
   /** Where it has the row that names it the primary. */
   readonly epochTable: string;
+  /** Read-only sessions. */
   readonly pool: MemberPool;
   /** Connections for writes alone: writes that hang must not keep reads waiting. */
-  readonly writes: Pick<Pool, 'use'>;
+  readonly writes: Pick<Pool, 'use' | 'run'>;
 }
 
 /** Which member is the primary, and which follow it. Never goes back to a lower epoch. */
@@ -179,7 +180,7 @@ export class WatchedTopology implements Topology {
     const size = this.#options.poolSize;
     const watch: Watch = {
       name: target.member.name,
-      pool: new Pool({ ...target, selectMs: READ_MS }, { size }),
+      pool: new Pool({ ...target, selectMs: READ_MS, readOnly: true }, { size }),
       writes: new Pool(target, { size }),
       probe: new Pool(login, { size: 1, onLost: () => this.#lost(watch) }),
       wake: () => undefined,

@@ -2,17 +2,19 @@ import { unlessAborted } from './async.ts';
 import {
   type Member, type Results, type Row, type Session, statementDeadline,
 } from './connections.ts';
-import { isRefusal } from './errors.ts';
+import { InvalidInput, isRefusal } from './errors.ts';
 import { BEGIN, type Claim, type Commit, type Written, commitOnce, readCommit } from './once.ts';
 import { type Attempt, STATEMENT_MS, type Writer, readWritten } from './retry.ts';
+import { checkStatements } from './statements.ts';
+import { toJson, toParameters } from './values.ts';
 
 /** The open transaction. */
 export interface Transaction {
   /**
    * Executes a statement, and gives its rows.
-   * @throws the driver's error. After a refusal, such as a duplicate, the transaction goes on
+   * @throws InvalidInput; the driver's error. After a refusal, such as a duplicate, the transaction goes on
    */
-  query<R extends Row = Row>(sql: string, values?: readonly unknown[]): Promise<readonly R[]>;
+  query<R extends object = Row>(sql: string, values?: readonly unknown[]): Promise<readonly R[]>;
 }
 
 /** The caller's own error, thrown while the transaction was well. */
@@ -38,16 +40,17 @@ export async function runTransaction<T>(
     const statements = new Statements(session, attempt.primary.pool.member);
     const isKnown = await statements.begin(claim);
     // Under a known key `commitOnce` finds the first result. It must not keep this NULL.
-    const result = isKnown ? null : JSON.stringify((await statements.during(work)) ?? null);
+    const result = isKnown ? null : await statements.during(work);
     const sql = commitOnce(attempt.primary, '?, ?, ?');
     const results = await statements.send(sql, [claim.key, claim.request, result]);
     return readCommit(results, attempt.primary);
   };
   try {
-    return readWritten<T>(await writer.onPrimary(attempt, execute, TRANSACTION_MS));
+    return readWritten<T>(await writer.onPrimary(attempt, execute, TRANSACTION_MS), JSON.parse);
   } catch (error) {
-    if (!(error instanceof Thrown)) throw error;
-    return writer.confirmRefusal(error.cause, attempt, claim);
+    if (error instanceof Thrown) return writer.confirmRefusal(error.cause, attempt, claim);
+    if (isRefusal(error)) return writer.confirmRefusal(error, attempt, claim);
+    throw error;
   }
 }
 
@@ -56,6 +59,8 @@ class Statements {
   readonly #session: Session;
   readonly #member: Member;
   #broken: unknown;
+  /** Settles when all statements that were sent so far have ended. */
+  #queue: Promise<unknown> = Promise.resolve();
 
   constructor(session: Session, member: Member) {
     this.#session = session;
@@ -69,22 +74,40 @@ class Statements {
     return sets[0]?.length === 1;
   }
 
-  /** @throws what broke the transaction, or {@link Thrown} */
-  async during<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
-    const query = async <R extends Row>(
+  /**
+   * @returns what `work` returned, as JSON
+   * @throws what broke the transaction, or {@link Thrown}
+   */
+  async during<T>(work: (tx: Transaction) => Promise<T>): Promise<string> {
+    let isOpen = true;
+    const query = async <R extends object>(
       sql: string, values: readonly unknown[] = [],
-    ): Promise<readonly R[]> => ((await this.send(sql, values)).sets.at(-1) ?? []) as readonly R[];
+    ): Promise<readonly R[]> => {
+      // The connection may belong to another caller by now.
+      if (!isOpen) throw new InvalidInput('The transaction has ended. Await every query() inside it');
+      checkStatements(sql, 'query');
+      return ((await this.send(sql, toParameters(values))).sets.at(-1) ?? []) as readonly R[];
+    };
     try {
       const result = await work({ query });
       // `work` may have caught the error of a broken transaction: the rest must not be committed.
       if (this.#broken !== undefined) throw this.#broken;
-      return result;
+      return toJson(result, "the transaction's result");
     } catch (error) {
       throw this.#broken ?? new Thrown('The caller gave up the transaction', { cause: error });
+    } finally {
+      isOpen = false;
     }
   }
 
-  async send(sql: string, values: readonly unknown[]): Promise<Results> {
+  /** One at a time: the driver would send a queued statement even after a deadlock. */
+  send(sql: string, values: readonly unknown[]): Promise<Results> {
+    const results = this.#queue.then(() => this.#sendNow(sql, values));
+    this.#queue = results.catch(() => undefined);
+    return results;
+  }
+
+  async #sendNow(sql: string, values: readonly unknown[]): Promise<Results> {
     // MySQL has rolled it back: a further statement would be a transaction of its own.
     if (this.#broken !== undefined) throw this.#broken;
     using deadline = statementDeadline(this.#member, STATEMENT_MS);

@@ -10,7 +10,7 @@ import { orExit, readServiceConfig } from './config.ts';
 import { createApp } from './http/app.ts';
 import { createApiServer, listen, stop } from './http/server.ts';
 import { createLog } from './log.ts';
-import { createMetrics, metricsHandler, watchTopology } from './metrics.ts';
+import { createMetrics, metricsHandler, watchCoverage, watchTopology } from './metrics.ts';
 import { MIGRATIONS } from './migrations.ts';
 import * as resources from './resources.ts';
 
@@ -45,6 +45,7 @@ const tables = all.map(({ resource }) => resource.followed);
 const clock = systemClock;
 const replicas = acknowledgements(config.members.length);
 const feed = new Feed({ tables, topology, acknowledgements: replicas, clock, log });
+watchCoverage(metrics.registry, tables.map(({ table }) => table), (table) => feed.covers(table));
 const store = createStore(config, log);
 const cache = new Pages({ feed, reader, store, clock, metrics: metrics.cache });
 

@@ -75,6 +75,17 @@ export function watchTopology(registry: Registry, topology: Topology): void {
     () => topology.replicas().length);
 }
 
+/** Adds which tables bypass the cache at the moment of each scrape. */
+export const watchCoverage = (
+  registry: Registry, tables: readonly string[], covers: (table: string) => boolean,
+): Gauge => new Gauge({
+  name: 'holdfast_cache_table_bypassed', labelNames: ['table'], registers: [registry],
+  help: '1 while a table is not cached because the change feed may miss its changes',
+  collect() {
+    for (const table of tables) this.set({ table }, covers(table) ? 0 : 1);
+  },
+});
+
 /** Answers `GET /metrics`. */
 export const metricsHandler = (registry: Registry): RequestListener => (request, response) => {
   if (request.url?.split('?')[0] !== '/metrics') {

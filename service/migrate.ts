@@ -7,6 +7,7 @@ import { connect } from '../mysql-client/index.ts';
 import { orExit, readMigrationConfig } from './config.ts';
 import { createLog } from './log.ts';
 import { MIGRATIONS } from './migrations.ts';
+import { triggerRepairs } from './repair-triggers.ts';
 
 // The program that has started this one is gone: nobody else would end it.
 process.once('disconnect', () => process.exit());
@@ -17,8 +18,11 @@ const db = connect({
   members, user: USERS.service, password: servicePassword, database: DATABASE, ca, poolSize: 1,
   log: createLog('migrations', logLevel),
 });
-await db.migrate(MIGRATIONS, {
+const options = {
   account: { user: USERS.migration, password: migrationPassword, database: DATABASE },
   signal: new AbortController().signal,
-});
+};
+await db.migrate(MIGRATIONS, options);
+const repairs = await triggerRepairs(db.topology, options.signal);
+if (repairs.length > 0) await db.migrate(repairs, options);
 await db.close();

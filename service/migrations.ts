@@ -1,4 +1,5 @@
 import type { Migration } from '../mysql-client/index.ts';
+import { TRIGGERS_PROCEDURE } from './cache/coverage.ts';
 import { FEED_TABLE } from './cache/feed-table.ts';
 import * as resources from './resources.ts';
 import { UPGRADE } from './upgrade.ts';
@@ -6,6 +7,7 @@ import { UPGRADE } from './upgrade.ts';
 /** All that the service needs in its database. */
 export const MIGRATIONS: readonly Migration[] = [
   { name: 'feed-1', statements: [FEED_TABLE] },
+  { name: 'feed-2', statements: [TRIGGERS_PROCEDURE] },
   ...Object.values(resources).map(({ resource }) => resource.migration),
   ...UPGRADE,
 ];

@@ -3,6 +3,7 @@ import {
   type Position, type Primary, type Row, type Topology, highestNumber,
 } from '../../mysql-client/index.ts';
 import type { Change } from './changes.ts';
+import { LIST_TRIGGERS } from './coverage.ts';
 import type { Gap } from './numbers.ts';
 
 /** A table whose changes are followed. It has a whole number `id`, which MySQL gives its rows. */
@@ -86,6 +87,8 @@ export type NumberedChange = Change & { readonly number: number };
 export interface FeedAnswer {
   /** Of each source, ascending by number. */
   readonly changes: readonly (readonly NumberedChange[])[];
+  /** The database's triggers, listed after {@link before}. */
+  readonly triggers: readonly Row[];
   /** The primary's position before they were read: no change up to it is missing. */
   readonly before: Position;
   /** Its position afterwards. */
@@ -135,13 +138,14 @@ export async function readFeed(
       ORDER BY ${number} DESC LIMIT ${most}`;
   });
   const values = questions.flatMap(({ last, gaps }) => [last, ...endsOf(gaps)]);
-  const packet = [POSITION, ...selects, COMMITTING, POSITION].join('; ');
+  const packet = [POSITION, ...selects, LIST_TRIGGERS, COMMITTING, POSITION].join('; ');
   const { sets } = await primary.pool.run(packet, values, { deadlineMs: READ_MS });
   const after = positionOf(primary, sets.at(-1)?.[0]);
   // Such as `uuid:17#45:18#46`, each with its thread.
   const committing = String(sets.at(-2)?.[0]?.['owned']).matchAll(/:(\d+)#/g);
   return {
-    changes: sets.slice(1, -2).map((rows) => rows.map(toChange).toReversed()),
+    changes: sets.slice(1, -3).map((rows) => rows.map(toChange).toReversed()),
+    triggers: sets.at(-3) ?? [],
     before: positionOf(primary, sets[0]?.[0]), after,
     latest: { ...after, n: Math.max(after.n, ...[...committing].map(([, n]) => Number(n))) },
   };
@@ -169,6 +173,8 @@ export interface TableState {
   readonly createdAt: string;
   /** The number that its next row gets. */
   readonly next: number;
+  /** A foreign key can change or delete its rows. */
+  readonly cascades: boolean;
 }
 
 /** @returns the state of each table, by its name */
@@ -178,10 +184,15 @@ export async function readTables(
   // By default MySQL answers with values that are up to a day old.
   const sql = `SET information_schema_stats_expiry = 0;
     SELECT table_name AS name, create_time AS createdAt, COALESCE(auto_increment, 1) AS next
-    FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name IN (?)`;
+    FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name IN (?);
+    SELECT table_name AS name FROM information_schema.referential_constraints
+    WHERE constraint_schema = DATABASE()
+      AND (update_rule IN ('CASCADE', 'SET NULL') OR delete_rule IN ('CASCADE', 'SET NULL'))`;
   const { sets } = await primary.pool.run(sql, [tables], { deadlineMs: READ_MS });
-  return new Map(sets[0]?.map(({ name, createdAt, next }) =>
-    [String(name), { createdAt: String(createdAt), next: Number(next) }]));
+  const cascading = new Set(sets[1]?.map(({ name }) => name));
+  return new Map(sets[0]?.map(({ name, createdAt, next }) => [
+    String(name), { createdAt: String(createdAt), next: Number(next), cascades: cascading.has(name) },
+  ]));
 }
 
 /** Gaps that are looked at in one question. MySQL needs up to 0.2 ms for each. */
@@ -207,7 +218,7 @@ export async function openGaps(
 export async function purgeFeed(primary: Primary, last: number): Promise<void> {
   const sql = `DELETE FROM ${TABLES.change} WHERE number <= ?
     ORDER BY number LIMIT ${PURGED_AT_ONCE}`;
-  await primary.pool.run(sql, [Math.max(0, last - KEPT)], { deadlineMs: PURGE_MS });
+  await primary.writes.run(sql, [Math.max(0, last - KEPT)], { deadlineMs: PURGE_MS });
 }
 
 /** `SERVICE_STATE` is OFF on a replica that was taken from its primary. */

@@ -3,6 +3,7 @@ import {
   type Clock, LOWEST, type Position, type Primary, type Topology, comparePositions,
 } from '../../mysql-client/index.ts';
 import { type Basis, Changes } from './changes.ts';
+import { Coverage } from './coverage.ts';
 import {
   type ChangeSource, type FeedAnswer, type FollowedTable, type TableState, changeSources, followers,
   isFirstRow, openGaps, purgeFeed, readFeed, readTables,
@@ -52,13 +53,14 @@ export interface FeedOptions {
   /** How many replicas acknowledge a write. */
   readonly acknowledgements: number;
   readonly clock: Clock;
-  readonly log: Pick<Logger, 'debug'>;
+  readonly log: Pick<Logger, 'debug' | 'info' | 'warn'>;
 }
 
 /** Follows the feed of changes on the primary, and knows from it which pages are up to date. */
 export class Feed {
   readonly #options: FeedOptions;
   readonly #changes = new Changes();
+  readonly #coverage: Coverage;
   /** Where changes are read, the feed's own table first, and which of them have arrived. */
   readonly #sources: readonly { readonly source: ChangeSource; readonly numbers: Numbers }[];
   /** The poll in flight, and the one after it. */
@@ -81,6 +83,7 @@ export class Feed {
 
   constructor(options: FeedOptions) {
     this.#options = options;
+    this.#coverage = new Coverage(options.log);
     const sources = changeSources(options.tables);
     this.#sources = sources.map((source) => ({ source, numbers: new Numbers() }));
   }
@@ -128,9 +131,14 @@ export class Feed {
     return write === undefined || comparePositions(this.#known, write) >= 0;
   }
 
-  /** False when a change that is known may have changed what the page shows. */
+  /** False when a change may have altered what the page shows. */
   isUpToDate(page: Basis): boolean {
-    return this.#changes.isUpToDate(page);
+    return this.covers(page.extent.table) && this.#changes.isUpToDate(page);
+  }
+
+  /** False while the table can change without an entry in the feed. */
+  covers(table: string): boolean {
+    return this.#coverage.covers(table);
   }
 
   /**
@@ -222,11 +230,13 @@ export class Feed {
     this.#tablesReadAt = now;
   }
 
-  #learn({ changes, before, after, latest }: FeedAnswer, isAnother: boolean): void {
+  #learn({ changes, triggers, before, after, latest }: FeedAnswer, isAnother: boolean): void {
     const now = this.#options.clock.now();
     // A new primary may lack changes that nobody acknowledged, and give their numbers again.
     const isNew = isAnother || changes.some(({ length }) => length === MOST_CHANGES);
-    if (isNew) this.#changes.restart(latest);
+    const missed = this.#options.tables.filter(({ table }) =>
+      this.#coverage.update(table, triggers, this.#tables.get(table)?.cascades ?? false));
+    if (isNew || missed.length > 0) this.#changes.restart(latest);
     else this.#changes.learn(changes.flat(), latest);
     for (const [index, { numbers }] of this.#sources.entries()) {
       const arrived = (changes[index] ?? []).map(({ number }) => number);

@@ -82,13 +82,15 @@ async function commitHangs({ threadId }: Connection): Promise<void> {
   });
 }
 
-test('nine seconds without a primary fail no request through nginx', LIMIT, async () => {
+test('nine seconds without a primary fail no request through nginx', LIMIT, async (t) => {
   const end = startLoad([await stack.startEdge(webs)], { writers: 8, readers: 8 });
   await sleep(500);
   // Start the clock before the kill: writes wait at once, but mysqld may take a while to exit.
   const nineSeconds = sleep(9000);
   await Promise.all([members[0].kill('SIGKILL'), sleep(7000)]);
   await takeOver(nineSeconds);
+  // Also after a failure: the next tests need three members.
+  t.after(replaceOld);
   await sleep(500);
   const { failures, acknowledged, slowestWrite, slowestRead, olderReads } = await end();
   assert.deepEqual(failures, []);
@@ -103,7 +105,6 @@ test('nine seconds without a primary fail no request through nginx', LIMIT, asyn
   const metrics = await (await fetch(web.metricsUrl)).text();
   assert.match(metrics, /holdfast_failovers_seen_total 1/);
   assert.match(metrics, /holdfast_primary_epoch 2/);
-  await replaceOld();
 });
 
 test('after kill -9 of the primary writes go on at once, each done once', LIMIT, async () => {

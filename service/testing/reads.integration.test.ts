@@ -4,4 +4,5 @@ import './stories/cache.ts';
 import './stories/fuzz.ts';
 import './stories/pages.ts';
 import './stories/by-hand.ts';
+import './stories/missing-triggers.ts';
 import './stories/deposed.ts';

@@ -33,6 +33,8 @@ export interface TestStack {
   readonly redis: TestRedisCluster;
   /** Starts a process of the service; resolves when it answers, and all tables are there. */
   readonly startWeb: (name: string, settings?: Settings) => Promise<TestWeb>;
+  /** Runs the migrations again, as a restart of the stack or of the operator's pod does. */
+  readonly migrate: () => Promise<void>;
   /** Starts nginx in front of them, without a cache of its own; resolves with its URL. */
   readonly startEdge: (webs: readonly TestWeb[]) => Promise<string>;
   /** The environment that a process of the service gets. */
@@ -67,6 +69,7 @@ export async function startStack(): Promise<TestStack> {
       await migrated;
       return web;
     },
+    migrate: () => migrate(guardian, mysql, environment),
     startEdge: (webs) => startEdge(guardian, webs),
   };
 }

@@ -2,7 +2,7 @@ import { TABLES } from '../../../common/names.ts';
 import type { MemberPool, Position, Results, Row, RunOptions } from '../../../mysql-client/index.ts';
 import type { Change } from '../changes.ts';
 import { gtidOf } from '../../../mysql-client/position.ts';
-import { type Rows, applied, someChange } from './properties.ts';
+import { type Rows, TRIGGERS, applied, someChange } from './properties.ts';
 import { type VirtualTime, call } from './virtual-time.ts';
 
 /** A rule that the model's answers break, to show that the check would notice. */
@@ -183,7 +183,7 @@ export class MysqlModel {
     const before = this.#position(length());
     const answers: Row[][] = [];
     let at = 0;
-    for (const select of sql.split(';').slice(1, -2)) {
+    for (const select of sql.split(';').slice(1, -3)) {
       await this.#pause();
       const count = select.split('?').length - 1;
       const [last = 0, ...gaps] = values.slice(at, (at += count));
@@ -200,7 +200,7 @@ export class MysqlModel {
     const isForgotten =
       is('position only before the changes') || is('commits under way are forgotten');
     return [
-      [is('position only after the changes') ? after : before], ...answers,
+      [is('position only after the changes') ? after : before], ...answers, TRIGGERS,
       [{ owned: isForgotten ? '' : owned }],
       [is('position only before the changes') ? before : after],
     ];

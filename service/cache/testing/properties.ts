@@ -3,6 +3,11 @@ import { extentOf } from '../../property/sql.ts';
 import type { PageRequest } from '../../resource/parameters.ts';
 import type { Change, Extent } from '../changes.ts';
 import type { Fill } from '../pages.ts';
+import { triggerNames } from '../coverage.ts';
+
+/** As MySQL lists them. */
+export const TRIGGERS =
+  triggerNames('property').map((name) => ({ tableName: 'property', name, createdAt: '2027' }));
 
 /** Properties, as far as the order of the list goes: id → sold time. */
 export type Rows = ReadonlyMap<number, number>;

@@ -1,3 +1,4 @@
+import { pino } from 'pino';
 import type { MemberPool, Primary, Topology } from '../../../mysql-client/index.ts';
 import { Reader } from '../../../mysql-client/read-routing.ts';
 import { Feed } from '../feed.ts';
@@ -23,6 +24,7 @@ const ALLOWED_MS = 1000;
 const LOOK_MS = 500;
 /** By turns nobody reads from one of the processes, long enough for its feed to be idle. */
 const QUIET_MS = 7000;
+const SILENT = pino({ level: 'silent' });
 
 /** What one process knows of the members. */
 class TopologyModel implements Topology {
@@ -88,7 +90,8 @@ class TopologyModel implements Topology {
     if (this.#primary?.epoch === epoch) return;
     const pool: MemberPool | undefined =
       epoch === undefined ? undefined : this.#mysql.primaryPool(this.#name, epoch, () => false);
-    const writes = { use: () => Promise.reject(new Error('The cache does not write')) };
+    const refuse = (): Promise<never> => Promise.reject(new Error('The model has no purge'));
+    const writes = { use: refuse, run: refuse };
     const serverUuid = `server-of-${epoch}`;
     this.#primary = pool && { epoch: epoch ?? 0, serverUuid, epochTable: 'epoch', pool, writes };
     for (const listener of this.#listeners) listener();
@@ -149,7 +152,7 @@ export async function play(seed: number, weakness: Weakness = 'none'): Promise<E
     const clock = time.clockOf(name);
     const feed = new Feed({
       tables: [{ table: 'property', order: 'ROW.place' }],
-      topology, acknowledgements: 1, clock, log: { debug: () => undefined },
+      topology, acknowledgements: 1, clock, log: SILENT,
     });
     const metrics = {
       hit: (where: string) => count(`hit: ${where}`),

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn, setTimeout as sleep } from 'node:timers/promises';
+import { type BatchPace, Batches } from './batches.ts';
 import { DeadlineError } from './errors.ts';
-import { type BatchPace, Batches } from './insert.ts';
 
 interface Sent {
   readonly writes: readonly string[];

@@ -1,0 +1,241 @@
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { raw } from 'mysql2';
+import { openReplication, value } from '../local/testing/replication.ts';
+import { type TestMember, startMembers } from '../local/testing/servers.ts';
+import { type Transaction, connect } from './index.ts';
+
+// Unusual tables, values and statements. A call that is retried until its deadline ends with
+// Unconfirmed or Unavailable, so the name of an error shows that it came at once.
+
+const LIMIT = { timeout: 60_000 };
+const INVALID = { name: 'InvalidInput' };
+const SCHEMA = [
+  'CREATE TABLE note (id BIGINT AUTO_INCREMENT PRIMARY KEY, body TEXT, doc JSON, `a.b?` INT)',
+  'CREATE VIEW note_view AS SELECT id, body FROM note',
+  'CREATE TABLE keyless (body TEXT)',
+  'CREATE TABLE keyless_id (id INT, body TEXT)',
+  'CREATE TABLE ticket (number INT AUTO_INCREMENT PRIMARY KEY, body TEXT)',
+  'CREATE TABLE country (code VARCHAR(10) PRIMARY KEY)',
+  'CREATE TABLE seat (hall INT, place INT, PRIMARY KEY (hall, place))',
+  'CREATE TABLE token (id BINARY(2) PRIMARY KEY DEFAULT (RANDOM_BYTES(2)))',
+  'CREATE TABLE big (id BIGINT AUTO_INCREMENT PRIMARY KEY) AUTO_INCREMENT = 9007199254740993',
+  'CREATE TABLE chosen (id INT AUTO_INCREMENT PRIMARY KEY, body TEXT) AUTO_INCREMENT = 100',
+  `CREATE TRIGGER choose BEFORE INSERT ON chosen FOR EACH ROW
+    BEGIN IF NEW.body = 'c' THEN SET NEW.id = 7; END IF; END`,
+  'CREATE TABLE counter (id INT PRIMARY KEY, n INT NOT NULL)',
+  'INSERT INTO counter VALUES (1, 0), (2, 0)',
+  'CREATE FUNCTION bump() RETURNS INT BEGIN UPDATE counter SET n = n + 1; RETURN 1; END',
+  'CREATE PROCEDURE bump_all() BEGIN START TRANSACTION; UPDATE counter SET n = n + 1; COMMIT; END',
+  'CREATE PROCEDURE one() BEGIN SELECT 1 AS one; END',
+];
+const cluster = await startMembers({ count: 1 });
+const [member] = cluster.members as readonly [TestMember];
+await openReplication(cluster.members);
+const operator = await member.connect('operator', { database: 'holdfast' });
+await operator.query('SET GLOBAL max_allowed_packet = 1048576');
+const db = connect({
+  members: [member], user: 'holdfast_service', password: cluster.passwords.service,
+  database: 'holdfast',
+});
+const account =
+  { user: 'holdfast_migration', password: cluster.passwords.migration, database: 'holdfast' };
+const migrate = (name: string, statements: readonly string[]): Promise<void> =>
+  db.migrate([{ name, statements }], { account, signal: AbortSignal.timeout(60_000) });
+await migrate('schema', SCHEMA);
+after(async () => {
+  operator.destroy();
+  await db.close();
+  await cluster.stop();
+});
+
+const idOf = async (table: string, row: object): Promise<unknown> =>
+  (await db.insert(table, row)).result.id;
+const total = async (): Promise<number> =>
+  Number(await value(operator, 'SELECT SUM(n) FROM counter'));
+const LETTERS = ['a', 'b', 'c', 'd', 'e'];
+
+test('concurrent inserts get their own ids when some bring one', LIMIT, async () => {
+  assert.equal(await idOf('note', { id: 100, body: 'first' }), 100);
+  const given = [null, null, 50, null, 0, undefined, '60', null];
+  const ids = await Promise.all(given.map((id, index) => idOf('note', { id, body: `row ${index}` })));
+  assert.deepEqual([ids[2], ids[6]], [50, 60]);
+  for (const [index, id] of ids.entries())
+    assert.equal(await value(operator, 'SELECT body FROM note WHERE id = ?', [id]), `row ${index}`);
+  const again = (): Promise<unknown> =>
+    db.insert('note', { ID: 900 }, { once: '900' }).then(({ result }) => result);
+  assert.deepEqual([await again(), await again()], [{ id: 900 }, { id: 900 }]);
+  await assert.rejects(db.insert('note', { id: 900 }), { errno: 1062 });
+});
+
+for (const [table, column] of [
+  ['keyless', 'my_row_id'], ['ticket', 'number'], ['holdfast.note', 'id'], ['note_view', 'id'],
+] as const) {
+  test(`inserts into ${table} return ${column}`, LIMIT, async () => {
+    const ids = await Promise.all(LETTERS.map((body) => idOf(table, { body })));
+    const sql = 'SELECT body FROM ?? WHERE ?? = ?';
+    const bodies = await Promise.all(ids.map((id) => value(operator, sql, [table, column, id])));
+    assert.deepEqual(bodies, LETTERS);
+  });
+}
+
+test('insert returns keys that MySQL does not generate', LIMIT, async () => {
+  const ids = await Promise.all([5, 5, 3].map((id) => idOf('keyless_id', { id })));
+  assert.deepEqual(ids, [5, 5, 3]);
+  assert.equal(await idOf('country', { code: "5'th?" }), "5'th?");
+  assert.equal(await idOf('country', { code: 5 }), '5');
+  assert.equal(await idOf('token', { id: Buffer.from([1, 171]) }), '01AB');
+  assert.deepEqual((await db.insert('seat', { hall: 1, place: 2 })).result, { hall: 1, place: 2 });
+  const returning = { "it's": '`a.b?`' };
+  assert.deepEqual((await db.insert('note', { 'a.b?': 4 }, { returning })).result, { "it's": 4 });
+});
+
+test('ids beyond 2^53 keep their digits', LIMIT, async () => {
+  assert.deepEqual(
+    await Promise.all([idOf('big', {}), idOf('big', {}), idOf('big', {})]),
+    ['9007199254740993', '9007199254740994', '9007199254740995'],
+  );
+  assert.equal(await idOf('big', { id: 9007199254740997n }), '9007199254740997');
+  assert.equal(await idOf('big', { id: '9007199254740999' }), '9007199254740999');
+  const { result } = await db.write('INSERT INTO big VALUES ()');
+  assert.deepEqual(result, { affectedRows: 1, insertId: '9007199254741000' });
+});
+
+test('insert refuses a row that it cannot identify, and spares its batch', LIMIT, async () => {
+  await assert.rejects(db.insert('token', {}), INVALID);
+  const calls = await Promise.allSettled(LETTERS.map((body) => idOf('chosen', { body })));
+  const outcomes = await Promise.all(calls.map(async (call) => (call.status === 'rejected'
+    ? (call.reason as Error).name
+    : value(operator, 'SELECT body FROM chosen WHERE id = ?', [call.value]))));
+  assert.deepEqual(outcomes, ['a', 'b', 'InvalidInput', 'd', 'e']);
+  assert.equal(await value(operator, 'SELECT COUNT(*) FROM chosen'), 4);
+  await assert.rejects(db.insert('mysql.user', {}), { errno: 1142 });
+});
+
+test('insert follows a table whose key changes', LIMIT, async () => {
+  await migrate('create', ['CREATE TABLE evolving (body TEXT)']);
+  assert.equal(await idOf('evolving', { body: 'old' }), 1);
+  await migrate('recreate', [
+    'DROP TABLE evolving', 'CREATE TABLE evolving (name CHAR(3) PRIMARY KEY)',
+  ]);
+  assert.equal(await idOf('evolving', { name: 'new' }), 'new');
+});
+
+test('read refuses writes in any form', LIMIT, async () => {
+  const BUMP = 'UPDATE counter SET n = n + 1';
+  for (const sql of [
+    BUMP, `/* SELECT */ ${BUMP}`, `/*!80000 ${BUMP} */`, `SELECT ';'; ${BUMP}`,
+    `WITH x AS (SELECT 1) ${BUMP}`, 'SELECT bump()', 'DO bump()', 'SET @x = bump()',
+    'CALL bump_all()', 'START TRANSACTION READ WRITE; SELECT bump(); COMMIT',
+    'SET TRANSACTION READ WRITE; SELECT bump()', 'SET @a = 1, @@session.transaction_read_only = 0',
+    'SET `transaction_read_only` := OFF', `PREPARE s FROM '${BUMP}'; EXECUTE s`,
+    'TRUNCATE counter', 'SET autocommit = 0', 'USE mysql', 'SET NAMES latin1',
+  ]) await assert.rejects(db.read(sql), INVALID, sql);
+  assert.equal(await total(), 0);
+});
+
+test('read accepts what only looks like a write', LIMIT, async () => {
+  interface One { readonly one: number }
+  for (const sql of [
+    'CALL one()', 'SET @autocommit = 1; SELECT @autocommit AS one', '(SELECT 1 AS one);',
+    "SELECT LENGTH('\\'; DELETE') DIV 9 AS one -- ; UPDATE", 'SELECT 1 AS one /* ; COMMIT */',
+    'SELECT one FROM (SELECT 1 AS one, 2 AS `; DROP`) AS t', 'SELECT 0--1 AS one',
+  ]) assert.deepEqual(await db.read<One>(sql), [{ one: 1 }], sql);
+  await db.write('DO 0');
+  assert.deepEqual(await db.read('DO 0'), []);
+});
+
+test('a write cannot commit ahead of its idempotency key', LIMIT, async () => {
+  for (const end of ['COMMIT', 'BEGIN', 'ROLLBACK', 'SET autocommit = 1', 'DROP TABLE seat']) {
+    const sql = `UPDATE counter SET n = n + 1; ${end}`;
+    await assert.rejects(db.write(sql), INVALID, sql);
+    await assert.rejects(db.transaction((tx) => tx.query(sql)), INVALID, sql);
+  }
+  await db.write('SAVEPOINT s; UPDATE counter SET n = n + 1; ROLLBACK TO s');
+  assert.equal(await total(), 0);
+});
+
+test('objects are stored as JSON', LIMIT, async () => {
+  const stored = (id: unknown): Promise<unknown> =>
+    db.read('SELECT body, doc FROM note WHERE id = ?', [id]);
+  const expected = [{ body: '{"a":["it\'s"]}', doc: '["x"]' }];
+  const row = { body: { a: ["it's"] }, doc: ['x'] };
+  assert.deepEqual(await stored(await idOf('note', row)), expected);
+  await db.write('INSERT INTO note SET ?', [{ id: 1, ...row }]);
+  await db.write('INSERT INTO note SET id = 2, body = ?, doc = ?', [row.body, '["x"]']);
+  await db.transaction((tx) =>
+    tx.query('INSERT INTO note (id, body, doc) VALUES ?', [[[3, row.body, '["x"]']]]));
+  for (const id of [1, 2, 3]) assert.deepEqual(await stored(id), expected);
+  const others = [new URL('https://example.com'), new Date(0), raw('1 + 1'), Uint8Array.of(65)];
+  assert.deepEqual(await db.read("SELECT CONCAT_WS(' ', ?) AS text", [others]), [
+    { text: Buffer.from('https://example.com/ 1970-01-01 00:00:00.000 2 A') },
+  ]);
+});
+
+test('values that MySQL would not receive unchanged are refused', LIMIT, async () => {
+  const cycle: Record<string, unknown> = {};
+  cycle['self'] = cycle;
+  for (const bad of [
+    NaN, -Infinity, new Date(NaN), '\uD83D', Symbol('x'), () => 1, new Map([[1, 2]]), cycle,
+    Promise.resolve(1), new Float32Array(1), new ArrayBuffer(1), { n: 1n }, { n: [NaN] },
+    'x'.repeat(1_100_000),
+  ]) {
+    await assert.rejects(db.insert('note', { body: bad }), INVALID);
+    await assert.rejects(db.write('UPDATE note SET body = ?', [bad]), INVALID);
+    await assert.rejects(db.read('SELECT ?', [bad]), INVALID);
+    await assert.rejects(db.transaction((tx) => tx.query('SELECT ?', [bad])), INVALID);
+  }
+  await assert.rejects(db.read('SELECT ?', 'abc' as never), INVALID);
+  await assert.rejects(db.write('UPDATE note SET ?', [{}]), INVALID);
+});
+
+test('different writes never share a key by accident', LIMIT, async () => {
+  for (const once of ['', ' ', '\uD83D'])
+    await assert.rejects(db.transaction(() => Promise.resolve(1), { once }), INVALID);
+  await db.write('DO 1 IN (?)', [new Set([1])], { once: 'set' });
+  await assert.rejects(db.write('DO 1 IN (?)', [new Set([2])], { once: 'set' }), { name: 'KeyReused' });
+});
+
+test('a transaction whose result cannot be stored is rolled back', LIMIT, async () => {
+  const returning = (result: unknown): Promise<unknown> => db.transaction(async (tx) => {
+    await tx.query('UPDATE counter SET n = n + 1');
+    return result;
+  });
+  for (const result of [1n, { id: 1n }, () => 1, NaN, new Set([1])])
+    await assert.rejects(returning(result), INVALID);
+  await assert.rejects(returning(JSON.parse(`${'['.repeat(200)}${']'.repeat(200)}`)), { errno: 3157 });
+  assert.equal(await total(), 0);
+});
+
+test('statement errors with the general SQLSTATE are final', LIMIT, async () => {
+  for (const [sql, errno] of [
+    ['SELECT n FROM counter WHERE SUM(n) > 0', 1111], ['SELECT @@no_such_variable', 1193],
+    ["SELECT 'a' REGEXP '('", 3691], ["SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 30001", 30_001],
+  ] as const) {
+    await assert.rejects(db.read(sql), { errno });
+    await assert.rejects(db.write(sql), { errno });
+    await assert.rejects(db.transaction((tx) => tx.query(sql)), { errno });
+  }
+});
+
+test('a query after the end of its transaction is refused', LIMIT, async () => {
+  const leaked = Promise.withResolvers<Transaction>();
+  await db.transaction((tx) => Promise.resolve(leaked.resolve(tx)));
+  await assert.rejects((await leaked.promise).query('UPDATE counter SET n = n + 1'), INVALID);
+  assert.equal(await total(), 0);
+});
+
+test('queries queued behind a deadlock do not run outside the transaction', LIMIT, async () => {
+  const locked = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const run = (first: number, second: number): Promise<unknown> => db.transaction(async (tx) => {
+    await tx.query('UPDATE counter SET n = n + 1 WHERE id = ?', [first]);
+    locked[first - 1]?.resolve();
+    await locked[second - 1]?.promise;
+    await Promise.allSettled([
+      tx.query('UPDATE counter SET n = n - 1 WHERE id = ?', [second]),
+      tx.query("INSERT INTO ticket (body) VALUES ('queued')"),
+    ]);
+  });
+  await Promise.all([run(1, 2), run(2, 1)]);
+  assert.equal(await value(operator, "SELECT COUNT(*) FROM ticket WHERE body = 'queued'"), 2);
+});

@@ -1,0 +1,41 @@
+import type { FieldPacket } from 'mysql2';
+
+/**
+ * One row: column name → value. DECIMAL, JSON and DATETIME come as text, BIGINT as a number
+ * (as text beyond 2^53), BINARY as a Buffer.
+ */
+export type Row = Readonly<Record<string, unknown>>;
+
+/** What one packet of one or more statements gave. */
+export interface Results {
+  /** The rows of every statement that returns rows, in order. */
+  readonly sets: readonly (readonly Row[])[];
+  /** Rows that the last statement without rows changed. */
+  readonly affectedRows: number;
+  /** `uuid:n` of the transaction that the packet committed; absent when it committed none. */
+  readonly gtid?: string;
+}
+
+interface Header {
+  readonly affectedRows: number;
+  readonly stateChanges?: { readonly gtids: readonly string[] };
+}
+
+/**
+ * mysql2 gives one result as it is. It gives several as an array, beside an array of their fields,
+ * in which a statement without rows has none.
+ */
+export function readResults(result: unknown, fields: unknown): Results {
+  const several =
+    Array.isArray(fields) &&
+    (fields as readonly (FieldPacket | FieldPacket[] | undefined)[]).some(
+      (entry) => entry === undefined || Array.isArray(entry),
+    );
+  const all = (several ? result : [result]) as readonly (readonly Row[] | Header)[];
+  const sets = all.filter((one): one is readonly Row[] => Array.isArray(one));
+  const headers = all.filter((one): one is Header => !Array.isArray(one));
+  const gtid = headers.flatMap(({ stateChanges }) => stateChanges?.gtids ?? []).at(-1);
+  return {
+    sets, affectedRows: headers.at(-1)?.affectedRows ?? 0, ...(gtid !== undefined && { gtid }),
+  };
+}

@@ -1,0 +1,106 @@
+import { InvalidInput } from './errors.ts';
+
+/*
+ * The driver turns any value into SQL: NaN into a column name, an invalid Date into NULL, an object
+ * into '[object Object]'. These functions let through only what MySQL receives unchanged.
+ */
+
+/** `Object`, `Map`, `Date`, `Uint8Array` and so on. */
+const tagOf = (value: unknown): string => Object.prototype.toString.call(value).slice(8, -1);
+
+const refuse = (where: string, problem: string): never => {
+  throw new InvalidInput(`Cannot send ${where} to MySQL: ${problem}`);
+};
+
+/** Marks an object that was made by the driver's `expand()`. */
+const EXPANDED = Symbol.for('sql-escaper.expand');
+
+/** An object that the driver's `raw()` made: SQL instead of a value. */
+export const isRawSql = (value: unknown): value is { readonly toSqlString: () => string } =>
+  typeof (value as { readonly toSqlString?: unknown } | null)?.toSqlString === 'function';
+
+/** Objects that stand for one value: bytes, a time, or a class with a text form such as URL. */
+function isScalar(value: object): boolean {
+  if (value instanceof Uint8Array || isRawSql(value) || EXPANDED in value) return true;
+  if (Array.isArray(value) || ArrayBuffer.isView(value) || value instanceof Error) return false;
+  return typeof value.toString === 'function' && value.toString !== Object.prototype.toString;
+}
+
+function check(value: unknown, where: string): void {
+  if (typeof value === 'number' && !Number.isFinite(value))
+    refuse(where, `it is ${value}. Pass a finite number or null`);
+  if (typeof value === 'string' && !value.isWellFormed())
+    refuse(where, 'the string has a lone surrogate, which UTF-8 cannot encode. Use toWellFormed()');
+  if (typeof value === 'function' || typeof value === 'symbol')
+    refuse(where, `it is a ${typeof value}. Pass a string, number, Date, Buffer or plain object`);
+  if (value instanceof Date && Number.isNaN(value.getTime()))
+    refuse(where, 'it is an invalid Date. Pass a valid one or null');
+}
+
+/**
+ * JSON text of a value.
+ * @param where names the value in an error
+ * @throws InvalidInput for what JSON would lose: BigInt, NaN, Map, Set, functions, cycles
+ */
+export function toJson(value: unknown, where: string): string {
+  function replacer(this: Readonly<Record<string, unknown>>, key: string, part: unknown): unknown {
+    const at = key === '' ? where : `${where} (property ${JSON.stringify(key)})`;
+    // `part` is what toJSON() returned, which is null for an invalid Date.
+    check(this[key], at);
+    const isObject = typeof part === 'object' && part !== null;
+    if (typeof part === 'bigint' || (isObject && !['Object', 'Array'].includes(tagOf(part))))
+      refuse(at, `JSON has no ${tagOf(part)}. Convert it to a string, array or plain object`);
+    return part;
+  }
+  try {
+    return JSON.stringify(value ?? null, replacer);
+  } catch (cause) {
+    if (cause instanceof InvalidInput) throw cause;
+    throw new InvalidInput(`Cannot send ${where} to MySQL: ${(cause as Error).message}`, { cause });
+  }
+}
+
+/** Parses a result. Integers beyond 2^53 become strings, as they do in rows. */
+export const fromJson = (text: string): unknown =>
+  /\d{16}/.test(text) ? JSON.parse(text, keepDigits) : JSON.parse(text);
+
+const keepDigits = (_: string, value: unknown, { source = '' } = {}): unknown =>
+  /^-?\d+$/.test(source) && !Number.isSafeInteger(value) ? source : value;
+
+/** The value of one column. Objects and arrays become JSON. */
+function toCell(value: unknown, where: string): unknown {
+  check(value, where);
+  const isDocument = typeof value === 'object' && value !== null && !isScalar(value);
+  return isDocument ? toJson(value, where) : value;
+}
+
+/**
+ * A copy of a row, ready for the driver.
+ * @throws InvalidInput
+ */
+export function toRow(row: object): Readonly<Record<string, unknown>> {
+  if (tagOf(row) !== 'Object')
+    refuse('the row', `it is of type ${tagOf(row)}. Pass an object with one property per column`);
+  return Object.fromEntries(
+    Object.entries(row).map(([column, value]) => [column, toCell(value, `column ${column}`)]),
+  );
+}
+
+function toParameter(value: unknown, where: string): unknown {
+  if (Array.isArray(value) || value instanceof Set)
+    return Array.from(value as Iterable<unknown>, (item) => toParameter(item, where));
+  const isRecord = value instanceof Map || (tagOf(value) === 'Object' && !isScalar(value as object));
+  if (!isRecord) return toCell(value, where);
+  // After SET the driver expands an object into assignments. Elsewhere it converts it to a string.
+  const columns = value instanceof Map ? Object.fromEntries(value) as object : value as object;
+  return { ...toRow(columns), [Symbol.toPrimitive]: () => toJson(value, where) };
+}
+
+/**
+ * A copy of the values for a statement's placeholders, ready for the driver.
+ * @throws InvalidInput
+ */
+export function toParameters(values: readonly unknown[]): readonly unknown[] {
+  if (!Array.isArray(values)) refuse('the values', 'pass an array with one item per placeholder');
+  return values.map((value, index) => toParameter(value, `values[${index}]`));
+}

@@ -1,0 +1,69 @@
+import type { Logger } from 'pino';
+import type { Row } from '../../mysql-client/index.ts';
+
+/** The feed's triggers of a table are named `TABLE_insert` and so on. */
+export const triggerNames = (table: string): readonly string[] =>
+  ['insert', 'first', 'update', 'delete'].map((suffix) => `${table}_${suffix}`);
+
+/** Listing triggers takes the TRIGGER privilege, which the service must not have. */
+export const TRIGGERS_PROCEDURE = `CREATE PROCEDURE IF NOT EXISTS list_triggers_v1()
+  READS SQL DATA SQL SECURITY DEFINER
+  BEGIN
+    SELECT event_object_table AS tableName, trigger_name AS name, created AS createdAt
+    FROM information_schema.triggers WHERE trigger_schema = DATABASE();
+  END`;
+
+export const LIST_TRIGGERS = 'CALL list_triggers_v1()';
+
+/**
+ * When each of the feed's triggers on a table was created.
+ * @param triggers the result of {@link LIST_TRIGGERS}
+ * @returns undefined when one is missing
+ */
+export function triggerTimes(table: string, triggers: readonly Row[]): string | undefined {
+  const times = triggerNames(table).map((name) =>
+    triggers.find((row) => row['tableName'] === table && row['name'] === name)?.['createdAt']);
+  return times.includes(undefined) ? undefined : times.map(String).join();
+}
+
+const PROBLEMS = {
+  triggers: 'lacks its change feed triggers. To restore them, run the migrations: "npm stop && npm'
+    + ' start", or on Kubernetes "kubectl rollout restart deployment/operator"',
+  cascade: 'has a foreign key with CASCADE or SET NULL, whose changes fire no trigger. To cache it,'
+    + ' change the foreign key to RESTRICT',
+} as const;
+
+interface State {
+  readonly times: string | undefined;
+  readonly problem: keyof typeof PROBLEMS | undefined;
+}
+
+/** Knows the tables whose changes may be missing from the feed. They must not be cached. */
+export class Coverage {
+  readonly #log: Pick<Logger, 'info' | 'warn'>;
+  readonly #states = new Map<string, State>();
+
+  constructor(log: Pick<Logger, 'info' | 'warn'>) {
+    this.#log = log;
+  }
+
+  covers(table: string): boolean {
+    return this.#states.get(table)?.problem === undefined;
+  }
+
+  /**
+   * @param triggers the result of {@link LIST_TRIGGERS}
+   * @param cascades whether a foreign key can change the table's rows
+   * @returns true when changes may have been missed since the last call
+   */
+  update(table: string, triggers: readonly Row[], cascades: boolean): boolean {
+    const before = this.#states.get(table);
+    const times = triggerTimes(table, triggers);
+    const problem = times === undefined ? 'triggers' : cascades ? 'cascade' : undefined;
+    this.#states.set(table, { times, problem });
+    if (problem === before?.problem) return times !== before?.times;
+    if (problem === undefined) this.#log.info({ table }, `Table ${table} is cached again`);
+    else this.#log.warn({ table }, `Table ${table} is not cached: it ${PROBLEMS[problem]}`);
+    return true;
+  }
+}
