@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { createConnection } from 'node:net';
+import { type AddressInfo, type Socket, createConnection, createServer } from 'node:net';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { pino } from 'pino';
 import { makeAuthority, makeCertificate } from '../../common/certificate.ts';
@@ -96,6 +97,26 @@ for (const layer of ['double', 'sharded'])
     const REDIS_SERVERS = `localhost:${master?.port}`;
     await keeps(storeWith({ CACHE: layer, REDIS_SERVERS }), layer);
   });
+
+test('the store works with 30 ms of latency, and gives up on a hung server', LIMIT, async () => {
+  let isHung = false;
+  const forward = (from: Socket, to: Socket): Socket => from
+    .on('data', (data: Buffer) => setTimeout(() => isHung || to.write(data), 15))
+    .on('error', () => to.destroy());
+  const proxy = createServer((near) => {
+    const far = createConnection({ host: 'localhost', port: master?.port ?? 0 });
+    forward(near, far);
+    forward(far, near);
+  }).listen(0, 'localhost');
+  await once(proxy, 'listening');
+  const REDIS_SERVERS = `localhost:${(proxy.address() as AddressInfo).port}`;
+  const store = storeWith({ CACHE: 'sharded', REDIS_SERVERS });
+  await keeps(store, 'far away');
+  isHung = true;
+  // Timers fire in order, however busy the machine is.
+  assert.equal(await Promise.race([store.get('far away'), sleep(500, 'still waiting')]), undefined);
+  proxy.close();
+});
 
 test('a server answers nothing without TLS', LIMIT, async () => {
   for (const server of [master, sentinel]) {

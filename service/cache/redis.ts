@@ -3,6 +3,7 @@ import { crc32 } from 'node:zlib';
 import { Redis, type RedisOptions } from 'ioredis';
 import type { Logger } from 'pino';
 import { REDIS_KEYS, REDIS_MASTER, USERS } from '../../common/names.ts';
+import { Deadline, unlessAborted } from '../../mysql-client/index.ts';
 import type { ServiceConfig } from '../config.ts';
 import type { PageStore } from './pages.ts';
 
@@ -11,8 +12,10 @@ import type { PageStore } from './pages.ts';
  * of theirs.
  */
 const PREFIX = `${REDIS_KEYS}4:page:`;
-/** Milliseconds that a read gives Redis. */
+/** Milliseconds that a read gives Redis, plus twice the last round trip. */
 const ANSWER_MS = 20;
+/** The upper limit of that wait. */
+const MAX_ANSWER_MS = 150;
 /** Milliseconds for which reads pass Redis by when it was late. */
 const PAUSE_MS = 200;
 /** Milliseconds after which a connection is given up on which an answer is due. */
@@ -67,13 +70,11 @@ export function sharded(stores: readonly PageStore[]): PageStore {
   };
 }
 
-/**
- * Pages in one Redis, which may be dead, slow or hung without anybody waiting for it longer than
- * 20 ms.
- */
+/** Pages in one Redis, which may be dead, slow or hung without delaying a read for long. */
 class RedisPages implements PageStore {
   readonly #redis: Redis;
   #pausedUntil = 0;
+  #roundTripMs = 0;
 
   /** @param server its address, or the Sentinels that know it */
   constructor(server: Server, log: Pick<Logger, 'info'>) {
@@ -81,7 +82,8 @@ class RedisPages implements PageStore {
     this.#redis = new Redis({
       ...server,
       keyPrefix: PREFIX,
-      commandTimeout: ANSWER_MS,
+      // It also applies to the handshake, so reads have a shorter timeout of their own.
+      commandTimeout: SILENT_MS,
       socketTimeout: SILENT_MS,
       connectTimeout: SILENT_MS,
       sentinelCommandTimeout: SILENT_MS / 2,
@@ -99,7 +101,10 @@ class RedisPages implements PageStore {
       if (isConnected !== is) log.info(details, text);
       isConnected = is;
     };
-    this.#redis.on('ready', () => say(true, {}, 'Redis is connected'));
+    this.#redis.on('ready', () => {
+      say(true, {}, 'Redis is connected');
+      this.#timed(this.#redis.ping()).catch(() => undefined);
+    });
     this.#redis.on('error', (error: Error) =>
       say(false, { err: error }, 'Redis is not reached; pages come from MySQL'),
     );
@@ -107,8 +112,10 @@ class RedisPages implements PageStore {
 
   async get(key: string): Promise<string | undefined> {
     if (!this.#isReady() || performance.now() < this.#pausedUntil) return undefined;
+    const waitMs = Math.min(MAX_ANSWER_MS, ANSWER_MS + 2 * this.#roundTripMs);
+    using deadline = new Deadline(waitMs, () => new Error('Redis did not respond in time'));
     try {
-      return (await this.#redis.get(key)) ?? undefined;
+      return (await unlessAborted(this.#timed(this.#redis.get(key)), deadline.signal)) ?? undefined;
     } catch {
       this.#pausedUntil = performance.now() + PAUSE_MS;
       return undefined;
@@ -117,6 +124,14 @@ class RedisPages implements PageStore {
 
   put(key: string, text: string, seconds: number): void {
     if (this.#isReady()) this.#redis.set(key, text, 'EX', seconds).catch(() => undefined);
+  }
+
+  /** Late replies count too: they show that the network has become slower. */
+  async #timed<T>(command: Promise<T>): Promise<T> {
+    const sentAt = performance.now();
+    const reply = await command;
+    this.#roundTripMs = performance.now() - sentAt;
+    return reply;
   }
 
   /** Without a connection each command would only cost an error. */
