@@ -7,7 +7,7 @@ import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { EPOCH_TABLE, OLD_EPOCH_TABLE } from '../common/names.ts';
 import { waitFor } from '../local/testing/wait.ts';
 import { type StoredValues, resource } from './property/fields-and-order.ts';
-import { ask } from './testing/http.ts';
+import { ask, sameAnswer } from './testing/http.ts';
 import { type TestStack, type TestWeb, connectTo, startStack } from './testing/stack.ts';
 
 /** The tables and procedures that version 0.1.0 made. */
@@ -113,3 +113,41 @@ test(
     for (const address of ['before', 'during', 'after']) assert.equal(await count(address), 1);
   },
 );
+
+const NULLS = '["suburb_name",null],["property_type",null],["bedrooms",null],["bathrooms",null],'
+  + '["carparks",null],["land_size",null],["price",null],["sold_time",null],["link",null]';
+const NINE_NULLS = Array.from({ length: 9 }, () => null);
+const send = (method: string, path: string, key: string, address: string): ReturnType<typeof ask> =>
+  ask(web.url, path, { method, body: { address }, headers: { 'idempotency-key': key } });
+
+test('replays a POST and a PUT that 0.1.0 hashed with their null fields', LIMIT, async () => {
+  const [[created]] = await old.query<RowDataPacket[][]>('CALL create_property_v1(?)', [[
+    sha256(['client', 'POST', PATH, '42']),
+    hash('sha256', `[[["address","1 Main Street"],${NULLS}],null]`, 'buffer'),
+    '1 Main Street', ...NINE_NULLS,
+  ]]);
+  const path = `${PATH}/${String(created?.[0]?.['id'])}`;
+  const replayed = await send('POST', PATH, '42', '1 Main Street');
+  assert.deepEqual([replayed.status, replayed.headers['location']], [201, path]);
+  assert.equal(await count('1 Main Street'), 1);
+  assert.equal((await send('POST', PATH, '42', '2 Main Street')).status, 422);
+  assert.equal(await count('2 Main Street'), 0);
+
+  await old.query('CALL replace_property_v1(?)', [[
+    sha256(['client', 'PUT', path, '43']),
+    hash('sha256', `[[["address","3 Main Street"],${NULLS}],{}]`, 'buffer'),
+    created?.[0]?.['id'], '*', '', '3 Main Street', ...NINE_NULLS,
+  ]]);
+  assert.equal((await send('PUT', path, '44', '4 Main Street')).status, 200);
+  assert.equal((await send('PUT', path, '43', '3 Main Street')).status, 200);
+  assert.deepEqual([await count('3 Main Street'), await count('4 Main Street')], [0, 1]);
+});
+
+test('stores and replays the hash of 0.2.0, without null fields', LIMIT, async () => {
+  const first = await send('POST', PATH, '45', '5 Main Street');
+  const [[stored]] = await old.query<RowDataPacket[]>(
+    'SELECT body_hash FROM idempotency_key WHERE key_hash = ?', [sha256(['client', 'POST', PATH, '45'])],
+  );
+  assert.deepEqual(stored?.['body_hash'], hash('sha256', '[[["address","5 Main Street"]],null]', 'buffer'));
+  assert.deepEqual(sameAnswer(await send('POST', PATH, '45', '5 Main Street')), sameAnswer(first));
+});

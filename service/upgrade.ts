@@ -1,4 +1,4 @@
-import type { Migration } from '../mysql-client/index.ts';
+import { KeyReused, type Migration } from '../mysql-client/index.ts';
 
 /**
  * The migration from version 0.1.0. Processes of 0.1.0 may still run during a rolling update. They
@@ -52,6 +52,31 @@ BEGIN
   SELECT the_status AS status, the_id AS id, HEX(the_etag) AS etag, is_replay AS replay,
     the_epoch AS epoch, 0 AS generation, 'off' AS redisRunId;
 END`;
+
+const OLD_FIELDS = new Set([
+  'address', 'suburb_name', 'property_type', 'bedrooms', 'bathrooms', 'carparks', 'land_size',
+  'price', 'sold_time', 'link',
+]);
+
+/**
+ * Does a write whose key may have been stored by 0.1.0, which also hashed its null fields.
+ * @param write gets the fields that identify the request. Null ones are left out, so that a client
+ *   can repeat its write across an update that adds an optional field
+ * @throws KeyReused when the key's hash is of neither kind
+ */
+export async function withEitherHash<T>(
+  values: object, write: (fields: readonly unknown[]) => Promise<T>,
+): Promise<T> {
+  const fields = Object.entries(values);
+  const given = fields.filter(([, value]) => value !== null);
+  try {
+    return await write(given);
+  } catch (error) {
+    const old = fields.filter(([name, value]) => value !== null || OLD_FIELDS.has(name));
+    if (!(error instanceof KeyReused) || old.length === given.length) throw error;
+    return write(old);
+  }
+}
 
 export const UPGRADE: readonly Migration[] = [
   {

@@ -5,6 +5,7 @@ import { type Preconditions, quoteEtag } from '../http/headers.ts';
 import type { WriteLimits } from '../http/waiting-writes.ts';
 import type { Client, Row, Written } from '../../mysql-client/index.ts';
 import type { Cursor, Cursors, PageRequest } from '../resource/parameters.ts';
+import { withEitherHash } from '../upgrade.ts';
 import { type StoredValues, resource } from './fields-and-order.ts';
 
 const { name, path, columns, etag, sortedBy } = resource;
@@ -103,13 +104,6 @@ function behind(
   );
 }
 
-/**
- * What a write asks for. An optional field that is added later does not change it: a client may
- * repeat its write across the update.
- */
-const given = (values: StoredValues): readonly unknown[] =>
-  Object.entries(values).filter(([, value]) => value !== null);
-
 /** What became of a write. */
 export interface Outcome {
   /** 201, 200, 204, 404 or 412. */
@@ -123,10 +117,10 @@ export interface Outcome {
 export const create = (
   db: Client, values: StoredValues, limits: WriteLimits,
 ): Promise<Written<Outcome>> =>
-  db.insert(name, values, {
-    ...limits, request: [given(values), null],
+  withEitherHash(values, (fields) => db.insert(name, values, {
+    ...limits, request: [fields, null],
     returning: { status: '201', id: 'id', etag },
-  });
+  }));
 
 /** What is changed, under which preconditions. */
 export interface Change {
@@ -141,13 +135,13 @@ export const replace = (
   limits: WriteLimits,
 ): Promise<Written<Outcome>> => {
   const found = look(id, preconditions, 200);
-  return db.write(
+  return withEitherHash(values, (fields) => db.write(
     `${found.sql};
     UPDATE ${TABLE} SET ? WHERE id = ? AND @status = 200;
     SELECT ${etag} INTO @etag FROM ${TABLE} WHERE id = ? AND @status = 200`,
     [...found.values, values, id, id],
-    { ...limits, request: [given(values), preconditions], returning: outcome(id) },
-  );
+    { ...limits, request: [fields, preconditions], returning: outcome(id) },
+  ));
 };
 
 export const remove = (
