@@ -9,7 +9,7 @@ import {
   type CertifiedServer, type Workload,
 } from '../common/kubernetes.ts';
 import { selectorOf } from './objects.ts';
-import type { Settings } from './settings.ts';
+import { mebibytes, type Settings } from './settings.ts';
 
 /** The folder with settings and scripts in every container. */
 export const SETTINGS_PATH = '/etc/holdfast';
@@ -51,12 +51,16 @@ export const podBasics = (settings: Settings, workload: Workload, user: number) 
 
 /** What every container has. It is locked as the `restricted` standard asks. CPU has no limit. */
 export const containerBasics = (
-  { images, imagePullPolicy }: Settings, image: keyof Settings['images'],
+  { images, imagePullPolicy, mysql }: Settings, image: keyof Settings['images'],
   { cpu, memory }: { readonly cpu: string; readonly memory: string },
 ) => ({
   image: images[image],
   imagePullPolicy,
-  resources: { requests: { cpu, memory }, limits: { memory } },
+  resources: {
+    requests: { cpu, memory },
+    // mysqld and mysqlbinlog hold a compressed transaction in memory as a whole.
+    limits: { memory: image === 'mysql' ? `${mebibytes(memory) + mysql.burstMemoryMiB}Mi` : memory },
+  },
   securityContext: {
     allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] }, readOnlyRootFilesystem: true,
   },

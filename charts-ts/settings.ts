@@ -23,8 +23,9 @@ const repository = text(
   's3:https://SERVER/BUCKET, or another one that restic reaches without ssh');
 
 /**
- * Requests of a container. Memory is also its limit. CPU has no limit, since a throttled operator
- * would lose its lease. On a busy node each container gets CPU in proportion to its request: MySQL
+ * Requests of a container. Memory is also its limit, except for `mysql.burstMemoryMiB`. CPU has no
+ * limit, since a throttled operator would lose its lease.
+ * On a busy node each container gets CPU in proportion to its request: MySQL
  * most, since writes need it while other pods start.
  */
 const resources = (cpu: string, memory: string) => section({
@@ -53,6 +54,8 @@ const SETTINGS = Type.Object({
     storage: storage('2Gi'),
     /** InnoDB's cache of pages, MiB. */
     bufferPoolMiB: whole(32, 1_048_576, 128),
+    /** Memory above the request that a container may use for a large transaction, MiB. */
+    burstMemoryMiB: whole(64, 1_048_576, 3328),
     resources: resources('400m', '768Mi'),
   }),
   tls: section({
@@ -171,7 +174,7 @@ function problem(error: ErrorObject): string {
   return `${path}: ${JSON.stringify(data)} is not valid: ${why}`;
 }
 
-const mebibytes = (text: string): number =>
+export const mebibytes = (text: string): number =>
   Number(text.slice(0, -2)) * (text.endsWith('Gi') ? 1024 : 1);
 
 /**

@@ -64,11 +64,20 @@ test('every container meets the restricted standard', () => {
 });
 
 test('memory is limited and CPU is not, and images are reused', () => {
-  for (const { name, resources, imagePullPolicy } of containers) {
+  for (const { name, image, resources, imagePullPolicy } of containers) {
     assert.deepEqual(Object.keys(resources?.limits ?? {}), ['memory'], name);
-    assert.equal(resources?.requests?.['memory'], resources?.limits?.['memory']);
+    const isAtLimit = resources?.requests?.['memory'] === resources?.limits?.['memory'];
+    assert.equal(isAtLimit, image !== 'mysql:9.7', name);
     assert.equal(imagePullPolicy, 'IfNotPresent');
   }
+});
+
+test('MySQL refuses transactions that would exceed a lowered memory limit', () => {
+  const lowered = setting('mysql.burstMemoryMiB', 650);
+  const [mysql] = podOf(workloads(lowered).get('mysql')).containers;
+  assert.equal(mysql?.resources?.limits?.['memory'], '1418Mi');
+  assert.match(JSON.stringify(all(lowered)), /max_binlog_cache_size = 200M/);
+  assert.doesNotMatch(JSON.stringify(all()), /max_binlog_cache_size/);
 });
 
 test('only the operator has a token', () => {

@@ -42,6 +42,18 @@ no_accounts="${NO_ACCOUNTS}"
 `;
 }
 
+/**
+ * Peak memory of a replica for each byte of an incompressible transaction: 200 MiB took 629 MiB
+ * (9.7.4). MySQL sends a transaction uncompressed, in small events, if it would exceed 1 GiB.
+ */
+const [MEMORY_PER_BYTE, LARGEST_COMPRESSED_MIB] = [3.25, 1024];
+
+/** Refuses transactions that could get every replica OOM-killed, again after each restart. */
+function transactionLimit({ mysql }: Settings): string {
+  const largestMiB = Math.floor(mysql.burstMemoryMiB / MEMORY_PER_BYTE);
+  return largestMiB >= LARGEST_COMPRESSED_MIB ? '' : `max_binlog_cache_size = ${largestMiB}M\n`;
+}
+
 const myCnf = (settings: Settings): string => `[mysqld]
 bind_address = *
 port = ${PORTS.mysql}
@@ -54,7 +66,7 @@ report_port = ${PORTS.mysql}
 # The container may not choose a memory bank.
 loose_innodb_numa_interleave = OFF
 loose_container_aware = ON
-${sharedSettings({ ...settings.mysql, members: COUNTS.mysql, tls: TLS_FILES })}`;
+${transactionLimit(settings)}${sharedSettings({ ...settings.mysql, members: COUNTS.mysql, tls: TLS_FILES })}`;
 
 /** MySQL's settings and scripts. */
 export const mysqlFiles = (settings: Settings): Record<string, string> => ({

@@ -160,7 +160,7 @@ spec:
             timeoutSeconds: 3
           resources:
             limits:
-              memory: 768Mi
+              memory: 4096Mi
             requests:
               cpu: 400m
               memory: 768Mi

@@ -45,6 +45,9 @@ prepare_start() {
     rm -rf "$broken_off"
     more=$(first_start "$1") || return 1
   fi
+  # mysqld may have been killed while it received a backlog without syncs. From this start on it
+  # acknowledges again, which vouches for all earlier relay logs.
+  for log in "$data"/relay.[0-9]*; do [ ! -e "$log" ] || sync "$log" || return 1; done
   # first-start.pid must be on the disk, or gone from it, also after a power cut.
   sync "$data"
 }

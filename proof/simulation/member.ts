@@ -116,7 +116,8 @@ export class Member {
   }
 
   /**
-   * Starts mysqld as the supervisor does: links the binlogs, renews the identity of replaced data.
+   * Starts mysqld as the supervisor does: links the binlogs, syncs the relay logs, and renews the
+   * identity of replaced data.
    */
   start(): void {
     if (this.#isTorn) this.replaceData(emptyDisk());
