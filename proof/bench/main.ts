@@ -1,12 +1,13 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { EXIT } from '../../common/command.ts';
+import { EXIT, UsageError } from '../../common/command.ts';
 import { reasonOf } from '../../common/reports.ts';
 import { chosen, inColumns, list, say, untilInterrupted } from '../command.ts';
 import {
   betweenMarks, circumstancesNow, FIGURES, markdown, where, type AllFigures, type Circumstances,
 } from '../drills/measure.ts';
 import { backup } from './cases/backup.ts';
+import { besideBaseline } from './cases/baseline.ts';
 import { failover } from './cases/failover.ts';
 import { connections, pageCached, pageRedis } from './cases/pages.ts';
 import { deep, pageMysql } from './cases/reads.ts';
@@ -24,15 +25,22 @@ export const CASES: readonly Case[] = [
 export interface BenchOptions extends Pick<BenchContext, 'pairs' | 'seconds' | 'gigabytes'> {
   /** Whether the figures go into docs/performance.md, too. */
   readonly keep: boolean;
+  /** Another checkout to compare with. It has its own list of cases. */
+  readonly baseline?: string;
 }
 
 /** `holdfast bench`: measures the cases that are named, or lists all. */
 export async function bench(options: BenchOptions, names: readonly string[]): Promise<number> {
+  const { baseline } = options;
+  if (baseline !== undefined && options.keep) {
+    throw new UsageError('--keep records only the standard cases: leave out --keep or --baseline.');
+  }
+  const all = baseline === undefined ? CASES : besideBaseline(baseline);
   if (names.length === 0) {
-    list(CASES);
+    list(all);
     return EXIT.ok;
   }
-  const cases = chosen(names, CASES, 'case');
+  const cases = chosen(names, all, 'case');
   const signal = untilInterrupted('The measurement was interrupted.');
   const bed = await Bed.create(signal, say);
   const results: CaseResult[] = [];

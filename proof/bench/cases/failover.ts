@@ -3,7 +3,7 @@ import { Film } from '../../../page/server/film.ts';
 import { chosen } from '../../command.ts';
 import { newMarker, removeRowsOf, runOnce } from '../../drills/run.ts';
 import { SCENARIOS } from '../../drills/scenarios.ts';
-import { DRILL_LOAD } from '../../load/load.ts';
+import { DRILL_LOAD, type LoadOptions } from '../../load/load.ts';
 import type { Figures } from '../../load/requests.ts';
 import { rowOf } from '../results.ts';
 import { stack } from '../servers/stack.ts';
@@ -16,15 +16,19 @@ type Pressure = Pick<typeof DRILL_LOAD, 'writers' | 'writePauseMs'>;
 const LOW: Pressure = { writers: 16, writePauseMs: 50 };
 const FULL: Pressure = { writers: 256, writePauseMs: 0 };
 
-/** The drill that kills the primary, with writes alone. */
-async function drill({ bed, signal, say }: BenchContext, pressure: Pressure): Promise<Figures> {
+const writesAlone = (pressure: Pressure): LoadOptions =>
+  ({ ...DRILL_LOAD, readers: 0, contenders: 0, ...pressure });
+
+/** The drill that kills the primary. @param checkout whose stack is used; default: this one */
+export async function killPrimary(
+  { bed, signal, say }: BenchContext, load: LoadOptions, checkout?: string,
+): Promise<Figures> {
   const [scenario] = chosen(['mysql-primary-kill'], SCENARIOS, 'drill');
   if (scenario === undefined) throw new Error('There is no drill that kills the primary.');
   const stage = {
-    stack: (await stack(bed)).stack, own: null, now: () => performance.now(), signal, note: say,
-    film: new Film(),
+    stack: (await stack(bed, checkout)).stack, own: null, now: () => performance.now(), signal,
+    note: say, film: new Film(),
   };
-  const load = { ...DRILL_LOAD, readers: 0, contenders: 0, ...pressure };
   const [marker, file] = [newMarker(), join(bed.folder('failover'), 'history.jsonl')];
   const { outcome } = await runOnce({ ...scenario, load }, stage, { run: 1, marker, file });
   await removeRowsOf(stage, marker);
@@ -40,9 +44,9 @@ export const failover: Case = {
     const [low, full]: [Figures[], Figures[]] = [[], []];
     for (let pair = 1; pair <= pairs; pair += 1) {
       say(`at low load: ${pair} of ${pairs}`);
-      low.push(await drill(context, LOW));
+      low.push(await killPrimary(context, writesAlone(LOW)));
       say(`at full load: ${pair} of ${pairs}`);
-      full.push(await drill(context, FULL));
+      full.push(await killPrimary(context, writesAlone(FULL)));
     }
     const gap = ({ longestWriteGapMs }: Figures): number => longestWriteGapMs;
     const slowest = ({ slowestWriteMs }: Figures): number => slowestWriteMs;

@@ -14,7 +14,7 @@ const PROPERTY = {
 };
 
 /** It sorts behind the pages that are read. */
-const POST: Asked = { method: 'POST', path: API_PATH, body: JSON.stringify(PROPERTY) };
+export const POST: Asked = { method: 'POST', path: API_PATH, body: JSON.stringify(PROPERTY) };
 
 /** What the service sends to MySQL for it. Each time the key is another one. */
 function statementOfPost(): Statement {

@@ -27,27 +27,29 @@ interface BenchStack {
   readonly grow: (rows: number) => Promise<void>;
 }
 
-/** The stack that all cases share. */
-export const stack = (bed: Bed): Promise<BenchStack> => bed.part('stack', async () => {
+/** The stack that all cases share. @param checkout whose code runs; default: this one */
+export const stack = (
+  bed: Bed, checkout: string = ROOT,
+): Promise<BenchStack> => bed.part(`stack of ${checkout}`, async () => {
   const { signal } = bed;
-  bed.say('starting a stack');
+  bed.say(`starting a stack from ${checkout}`);
   const own = await OwnStack.create({});
   bed.atEnd(async () => {
     await own.end();
     own.remove();
   });
-  const started = await own.start(signal);
+  const started = await own.start(signal, checkout);
   let there = 0;
   const grow = async (wanted: number): Promise<void> => {
     const more = Math.max(0, wanted - there);
     bed.say(`adding ${more} rows`);
     const args = ['seed', '--rows', String(more), '--seed', String(there), '--data', own.dataDir];
-    if (more > 0) await run([process.execPath, join(ROOT, 'cli/main.ts'), ...args], { signal });
+    if (more > 0) await run([process.execPath, join(checkout, 'cli/main.ts'), ...args], { signal });
     there += more;
   };
   await grow(ROWS);
   const webPorts = numbered('web').map(({ index }) => portsFrom(started.basePort).web(index));
-  const uncachedUrl = await startUncachedNginx(bed, 'uncached', webPorts);
+  const uncachedUrl = await startUncachedNginx(bed, `uncached-${started.basePort}`, webPorts);
   const page = await fetch(`${uncachedUrl}${PAGE}`, { signal });
   return {
     stack: started, url: started.urls[0] ?? '', uncachedUrl, grow,

@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { Links } from '../../../local/links/links.ts';
 import { LINK_SETTING } from '../../../local/stack/config.ts';
 import { openDataFolder } from '../../../local/stack/data-folder.ts';
-import { numbered } from '../../../local/stack/layout.ts';
+import { numbered, ROOT } from '../../../local/stack/layout.ts';
 import { startCli, type RunningCli } from '../../../local/testing/cli.ts';
 import { freePorts, reservePorts } from '../../../local/testing/ports.ts';
 import { signalGroup } from '../../../local/supervisor/processes.ts';
@@ -75,10 +75,15 @@ export class OwnStack implements Parts {
     return new OwnStack(dataDir, { links, disks, clocks }, env, say);
   }
 
-  /** Also starts it again. @throws Error when it is not healthy in time */
-  async start(signal: AbortSignal): Promise<Stack> {
+  /**
+   * Also starts it again.
+   * @param checkout whose code runs; default: this one
+   * @throws Error when it is not healthy in time
+   */
+  async start(signal: AbortSignal, checkout: string = ROOT): Promise<Stack> {
     // A process group of its own: Ctrl-C ends the drill, and the drill ends the stack.
-    const running = startCli(['start', '--data', this.dataDir], this.env);
+    const running = startCli(
+      ['start', '--data', this.dataDir], this.env, join(checkout, 'cli/main.ts'));
     this.#running = running;
     for (const stream of [running.child.stdout, running.child.stderr]) {
       if (stream !== null) createInterface(stream).on('line', this.#say);

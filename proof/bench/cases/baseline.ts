@@ -1,0 +1,64 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { UsageError } from '../../../common/command.ts';
+import { DRILL_LOAD } from '../../load/load.ts';
+import type { Figures } from '../../load/requests.ts';
+import { rowOf } from '../results.ts';
+import { stack } from '../servers/stack.ts';
+import { http, inTurns, loadRow, type Case } from '../turns.ts';
+import { killPrimary } from './failover.ts';
+import { POST } from './writes.ts';
+
+const post = (baseline: string, clients: number): Case => ({
+  name: `post-${clients}`,
+  says: `POST by ${clients === 1 ? '1 client' : `${clients} clients`}, beside the baseline`,
+  run: async (context) => {
+    const [own, other] = [await stack(context.bed), await stack(context.bed, baseline)];
+    const [posts, results] = await inTurns([
+      http({ ...context, clients }, 'POST', own.uncachedUrl, [POST]),
+      http({ ...context, clients }, 'baseline', other.uncachedUrl, [POST]),
+    ], context);
+    return [loadRow('POST', posts, { what: 'baseline', results }), loadRow('baseline', results)];
+  },
+});
+
+const primaryKill = (baseline: string): Case => ({
+  name: 'mysql-primary-kill',
+  says: 'the drill of that name, beside the baseline',
+  run: async (context) => {
+    const { bed, pairs, say } = context;
+    // Both run from the first pair on, so that each has the other as an idle neighbor.
+    await stack(bed);
+    await stack(bed, baseline);
+    const [own, other]: [Figures[], Figures[]] = [[], []];
+    const sides = [['this checkout', own, undefined], ['baseline', other, baseline]] as const;
+    for (let pair = 1; pair <= pairs; pair += 1) {
+      for (const [what, results, checkout] of pair % 2 === 1 ? sides : sides.toReversed()) {
+        say(`${what}: ${pair} of ${pairs}`);
+        results.push(await killPrimary(context, DRILL_LOAD, checkout));
+      }
+    }
+    const gaps = (runs: readonly Figures[]): readonly number[] =>
+      runs.map(({ longestWriteGapMs }) => longestWriteGapMs);
+    const failed = (runs: readonly Figures[]): number =>
+      runs.reduce((sum, run) => sum + run.failed, 0);
+    const beside = { what: 'baseline', values: gaps(other) };
+    return [
+      { ...rowOf('longest write gap', 'ms', gaps(own), beside), failed: failed(own) },
+      { ...rowOf('baseline', 'ms', gaps(other)), failed: failed(other) },
+    ];
+  },
+});
+
+/**
+ * Cases that load a stack of this checkout and one of another checkout in turns.
+ * @throws UsageError when the directory is no checkout with its dependencies installed
+ */
+export function besideBaseline(baseline: string): readonly Case[] {
+  for (const needed of ['cli/main.ts', 'node_modules']) {
+    if (existsSync(join(baseline, needed))) continue;
+    throw new UsageError(`--baseline ${baseline} has no ${needed}: name a checkout of holdfast, `
+      + 'and run npm ci there.');
+  }
+  return [...[1, 16, 256].map((clients) => post(baseline, clients)), primaryKill(baseline)];
+}
