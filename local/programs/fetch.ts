@@ -37,10 +37,11 @@ const PACKAGES: Readonly<Record<Product, readonly string[]>> = {
   nginx: ['^nginx$'],
   restic: ['^restic$'],
   wrk: ['^wrk$'],
+  sysbench: ['^sysbench$'],
 };
 
 /** Of all dependencies only programs, their data and libraries are needed. */
-const WANTED = /^(mysql|redis|nginx|restic|wrk|lib)/;
+const WANTED = /^(mysql|redis|nginx|restic|wrk|sysbench|lib)/;
 const UNWANTED = /^lib(perl|pam|semanage|sepol|audit|debconf|db5)|-perl$/;
 
 /** Whether packages can be fetched here: on Debian, Ubuntu and their derivatives. */

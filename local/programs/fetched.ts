@@ -47,8 +47,16 @@ export function unpackedProgram(root: string, name: string, version: string): Pr
   const loader = libraries.flatMap(loadersIn)[0];
   if (file === undefined || loader === undefined) return undefined;
   const command = [loader, '--library-path', libraries.join(':'), '--argv0', file, file];
-  return { version, command, extraArgs: pathArgs(root, name), env: {} };
+  const env = name === 'sysbench' ? sysbenchPaths(root, libraries) : {};
+  return { version, command, extraArgs: pathArgs(root, name), env };
 }
+
+/** Where sysbench finds its workload scripts, and its MySQL driver the authentication plugins. */
+const sysbenchPaths = (root: string, libraries: readonly string[]): Program['env'] => ({
+  LUA_PATH: join(root, 'usr/share/sysbench/?.lua'),
+  MARIADB_PLUGIN_DIR: libraries.map((folder) => join(folder, 'libmariadb3/plugin'))
+    .find((folder) => existsSync(folder)) ?? '',
+});
 
 /** Such as `lib/x86_64-linux-gnu`. Where `lib` is a link to `usr/lib` it is skipped. */
 const libraryFolders = (folder: string): readonly string[] =>

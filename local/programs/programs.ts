@@ -27,7 +27,7 @@ export interface Programs extends MysqlPrograms {
 
 const NAMES = {
   mysql: ['mysqld', 'mysql', 'mysqlbinlog'], redis: ['redis-server'], nginx: ['nginx'],
-  restic: ['restic'], wrk: ['wrk'],
+  restic: ['restic'], wrk: ['wrk'], sysbench: ['sysbench'],
 } as const;
 
 /**
@@ -79,6 +79,13 @@ async function findAll(products: readonly Product[], options: FetchOptions): Pro
  */
 export const findRestic = async (options: FetchOptions): Promise<Program> =>
   (await findAll(['restic'], options))('restic', 'restic');
+
+/**
+ * Finds sysbench in the same way.
+ * @throws Problem that says how to install it
+ */
+export const findSysbench = async (options: FetchOptions): Promise<Program> =>
+  (await findAll(['sysbench'], options))('sysbench', 'sysbench');
 
 /**
  * Finds wrk in the same way.

@@ -1,12 +1,12 @@
 import { run, RunError } from './run.ts';
 import type { Program } from './run.ts';
 
-/** A project whose programs are needed. restic is for backups, wrk for `npx holdfast bench`. */
-export type Product = 'mysql' | 'redis' | 'nginx' | 'restic' | 'wrk';
+/** A project whose programs are needed. restic is for backups; wrk and sysbench generate load. */
+export type Product = 'mysql' | 'redis' | 'nginx' | 'restic' | 'wrk' | 'sysbench';
 
 /** The oldest usable version of each: major and minor. */
 export const MINIMUM: Readonly<Record<Product, readonly [number, number]>> = {
-  mysql: [8, 4], redis: [7, 0], nginx: [1, 22], wrk: [4, 0],
+  mysql: [8, 4], redis: [7, 0], nginx: [1, 22], wrk: [4, 0], sysbench: [1, 0],
   // The first one that compresses.
   restic: [0, 14],
 };
@@ -14,6 +14,7 @@ export const MINIMUM: Readonly<Record<Product, readonly [number, number]>> = {
 /** Names for messages. */
 export const TITLE: Readonly<Record<Product, string>> = {
   mysql: 'MySQL', redis: 'Redis', nginx: 'nginx', restic: 'restic', wrk: 'wrk',
+  sysbench: 'sysbench',
 };
 
 const ANSWERS: Readonly<Record<Product, RegExp>> = {
@@ -22,6 +23,7 @@ const ANSWERS: Readonly<Record<Product, RegExp>> = {
   nginx: /^nginx version: nginx\/(\d+\.\d+\.\d+)/,
   restic: /^restic (\d+\.\d+\.\d+)/,
   wrk: /^wrk (?:\w+\/)?(\d+\.\d+\.\d+)/,
+  sysbench: /^sysbench (\d+\.\d+\.\d+)/,
 };
 
 /**
@@ -36,6 +38,7 @@ export function versionOf(product: Product, answer: string): string | undefined 
 /** The argument with which a program prints its version. */
 const VERSION: Readonly<Record<Product, string>> = {
   mysql: '--version', redis: '--version', nginx: '-v', restic: 'version', wrk: '-v',
+  sysbench: '--version',
 };
 
 /**

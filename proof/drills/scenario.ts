@@ -86,9 +86,8 @@ export interface Scenario<S extends Ground = Stage> {
 
 /** A drill as the lists have it: with what differs from all others there. */
 export type Written<S extends Ground = Stage> =
-  Omit<Scenario<S>, 'bounds' | 'load' | 'needs'> & Partial<Pick<Scenario<S>, 'needs'>> & {
-    readonly bounds?: Partial<Bounds>;
-  };
+  Omit<Scenario<S>, 'bounds' | 'load' | 'needs'> & Partial<Pick<Scenario<S>, 'needs' | 'load'>>
+  & { readonly bounds?: Partial<Bounds> };
 
 export const scenariosOf = <S extends Ground>(
   written: readonly Written<S>[], { bounds, load }: Pick<Scenario, 'bounds' | 'load'>,

@@ -6,18 +6,24 @@ import { errant } from './faults/errant.ts';
 import {
   killedTwice, operatorFrozen, operatorKilled, replicasBehind, twoOperators,
 } from './faults/failovers.ts';
+import { frozenWithBacklog } from './faults/lag.ts';
 import { cutOff, redisSplit, replicaCutOff, slowNetwork } from './faults/links.ts';
-import { clockAhead, clockBehind, diskFull, diskHung, powerCut } from './faults/machines.ts';
+import { clockAhead, clockBehind, diskFull, diskHung } from './faults/machines.ts';
 import { everything, oneByOne } from './faults/outage.ts';
+import { powerCut, powerCutAfterCatchUp, powerCutDuringCatchUp } from './faults/power.ts';
 import { end, freeze, killAll, switchover } from './faults/processes.ts';
 import { inSteps } from './faults/steps.ts';
 import {
   named, primary, primaryMoved, primaryStayed, redisMaster, redisMasterMoved, replica, restarted,
 } from './faults/victims.ts';
 import { NOTHING_FAILS, scenariosOf, type Scenario, type Written } from './scenario.ts';
+import { prepareSysbench, tenFaults } from './sysbench/ten-faults.ts';
 
 /** kill -9 of one process, which its supervisor starts again. */
 const killed = (name: string): Scenario['fault'] => end(named(name), 'SIGKILL', [restarted]);
+
+/** Four clients that write without a pause, so that a replica's backlog grows quickly. */
+const BUSY_WRITERS = { ...DRILL_LOAD, writers: 4, writePauseMs: 0 };
 
 const PROCESSES: readonly Written[] = [
   {
@@ -127,6 +133,12 @@ const MEMBERS: readonly Written[] = [
     // The wait ends when a replica has applied everything, or when the old primary is back.
     fault: replicasBehind(60_000), bounds: { longestWriteGapMs: 9500, healMs: 60_000 },
   },
+  {
+    name: 'replica-backlog',
+    says: 'the primary is frozen when one replica has received nothing for 40 s',
+    fault: frozenWithBacklog(40_000), load: BUSY_WRITERS,
+    bounds: { longestWriteGapMs: 3000, healMs: 60_000 },
+  },
 ];
 
 const OPERATORS: readonly Written[] = [
@@ -212,12 +224,31 @@ const MACHINES: readonly Written[] = [
     says: 'the power of all members fails in one moment, and the disk of the primary is lost',
     fault: powerCut, bounds: { failures: 'any', healMs: 120_000 }, needs: 'disks',
   },
+  {
+    name: 'power-cut-catching-up', says: 'the same, while a replica is receiving its backlog',
+    fault: powerCutDuringCatchUp, load: BUSY_WRITERS,
+    bounds: { failures: 'any', healMs: 120_000 }, needs: 'disks',
+  },
+  {
+    name: 'power-cut-caught-up',
+    says: 'the same, just after that replica has caught up and alone acknowledges writes',
+    fault: powerCutAfterCatchUp, load: BUSY_WRITERS,
+    bounds: { failures: 'any', healMs: 120_000 }, needs: 'disks',
+  },
 ];
 
 const OTHERS: readonly Written[] = [
   {
     name: 'long-transaction', says: 'a switchover while a transaction with 20,000 rows is open',
     fault: longTransaction(switchover), bounds: { longestWriteGapMs: 2000 },
+  },
+  {
+    name: 'sysbench',
+    says: 'sysbench oltp_read_write, online DDL and a 200 MB transaction, through ten faults',
+    prepare: prepareSysbench, fault: tenFaults, needs: 'its own stack',
+    load: { ...DRILL_LOAD, writers: 2, readers: 2, contenders: 1, writePauseMs: 200 },
+    // Commits queue behind the large transaction, also on the replicas.
+    bounds: { failures: 'any', healMs: 120_000 },
   },
   {
     name: 'connection-storm', says: '2,000 clients connect to nginx at once',

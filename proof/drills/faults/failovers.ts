@@ -112,7 +112,7 @@ export const twoOperators: Fault = inSteps(async (stage, steps) => {
   }
 });
 
-async function epochOf({ stack }: Stage): Promise<number> {
+export async function epochOf({ stack }: Stage): Promise<number> {
   const epoch = (await stack.operator())?.epoch ?? null;
   if (epoch === null) throw new Error('The operator does not know the epoch.');
   return epoch;
@@ -162,7 +162,7 @@ export async function stopApplying(
 
 /** The primary is killed when both replicas are far behind in applying what they have received. */
 export const replicasBehind = (forMs: number): Fault => inSteps(async (stage, steps) => {
-  const { stack, signal } = stage;
+  const { signal } = stage;
   const names = await replicaNames(stage);
   const [victim, epoch] = [await primary(stage), await epochOf(stage)];
   {
@@ -171,15 +171,22 @@ export const replicasBehind = (forMs: number): Fault => inSteps(async (stage, st
     steps.saw(await backlogsOf(stage, names, victim.name));
   }
   kill(victim, steps);
-  // The old primary may be back before a replica has applied everything.
+  steps.saw(await promotedAfter(stage, epoch));
+  steps.saw(await restarted(stage, victim));
+});
+
+/**
+ * Waits for a promotion of any member: the old primary may be back before a replica has applied
+ * everything.
+ */
+export function promotedAfter({ stack, signal }: Stage, epoch: number): Promise<string> {
   const wait = { what: `A primary of a later epoch than ${epoch}`, limitMs: EPOCH_MS, signal };
-  steps.saw(await until(wait, async () => {
+  return until(wait, async () => {
     const operator = await stack.operator();
     const { primary: name = null, epoch: now = null } = operator ?? {};
     return name === null || (now ?? 0) <= epoch ? null : `${name} is the primary, epoch ${now}.`;
-  }));
-  steps.saw(await restarted(stage, victim));
-});
+  });
+}
 
 /** @throws Error when one of them has applied everything */
 export async function backlogsOf(

@@ -1,19 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isAlive, signalProcess } from '../../../local/supervisor/processes.ts';
+import { isAlive } from '../../../local/supervisor/processes.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import type { Clocks } from '../stack/clocks.ts';
 import type { Disks } from '../stack/disks.ts';
 import { valueOn } from '../stack/table.ts';
-import { backlogsOf, stopApplying } from './failovers.ts';
-import { gone, kill } from './processes.ts';
+import { kill } from './processes.ts';
 import { inSteps } from './steps.ts';
-import {
-  named, primary, primaryMoved, primaryStayed, replica, replicaNames, restarted,
-} from './victims.ts';
+import { primary, primaryMoved, primaryStayed, replica, restarted } from './victims.ts';
 
 /* Disks and clocks that fail. Each member has its own here. */
 
-function disksOf({ own }: Stage): Disks {
+export function disksOf({ own }: Stage): Disks {
   if (own === null || own.disks === null) throw new Error('The members have no own disks.');
   return own.disks;
 }
@@ -49,32 +46,6 @@ export const diskFull = (forMs: number): Fault => inSteps(async (stage, steps) =
   } finally {
     disks.empty(victim.name);
   }
-});
-
-/** So long the replicas only receive: what they acknowledge is in their relay logs alone. */
-const ONLY_RECEIVE_MS = 3000;
-
-/** The power of all members fails in one moment, and the disk of the primary is lost. */
-export const powerCut: Fault = inSteps(async (stage, steps) => {
-  const [disks, old, names] = [disksOf(stage), await primary(stage), await replicaNames(stage)];
-  const members = [old, ...(await Promise.all(names.map((name) => named(name)(stage))))];
-  const { pid: supervisor } = await stage.stack.status();
-  using _locks = await stopApplying(stage, names, steps);
-  await sleep(ONLY_RECEIVE_MS, undefined, { signal: stage.signal });
-  steps.saw(await backlogsOf(stage, names, old.name));
-  // Otherwise it would start them before their disks are back.
-  signalProcess(supervisor, 'SIGSTOP');
-  try {
-    for (const member of members) kill(member, steps);
-    for (const member of members) await gone(member, stage.signal);
-    await disks.powerOff();
-    steps.did('The disks lost what was not synced.');
-    for (const name of names) await disks.powerOn(name);
-    steps.did(`The power is back. The disk of ${old.name} is empty.`);
-  } finally {
-    signalProcess(supervisor, 'SIGCONT');
-  }
-  steps.saw(await primaryMoved(stage, old));
 });
 
 const HOUR_S = 3600;

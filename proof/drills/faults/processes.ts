@@ -79,7 +79,7 @@ export const freeze = (
 });
 
 /** On a busy machine processes do not stop at once. */
-async function frozen(victim: Victim, signal: AbortSignal): Promise<void> {
+export async function frozen(victim: Victim, signal: AbortSignal): Promise<void> {
   const wait = { what: `The stop of ${titleOf(victim)}`, limitMs: END_MS, everyMs: 5, signal };
   await until(wait, () => {
     const isFrozen = groupMembers(victim.pid).every(({ pid }) => stateOf(pid) !== 'runs');

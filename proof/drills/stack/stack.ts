@@ -1,7 +1,10 @@
 import { readFileSync } from 'node:fs';
-import type { Connection } from 'mysql2/promise';
+import { join } from 'node:path';
+import { createConnection, type Connection } from 'mysql2/promise';
 import { USERS } from '../../../common/names.ts';
+import { operatorToken } from '../../../common/operator-api.ts';
 import { NotRunningError } from '../../../local/commands/running.ts';
+import { memberFolder } from '../../../local/mysql/files.ts';
 import { Problem } from '../../../local/programs/problem.ts';
 import { fetchJson } from '../../../local/stack/http.ts';
 import { numbered, pathsIn, portsFrom } from '../../../local/stack/layout.ts';
@@ -15,6 +18,7 @@ import { problemsOf } from './health.ts';
 import { untilHealthy, type Target } from './target.ts';
 
 const STATUS_MS = 2000;
+const ORDER_MS = 10_000;
 
 /** A running stack on this machine, as a drill sees it from outside. */
 export class Stack implements Target {
@@ -80,6 +84,31 @@ export class Stack implements Target {
     const { mysql, mysqlAdmin } = portsFrom(this.basePort);
     const portOf = user === USERS.operator ? mysqlAdmin : mysql;
     return openSession(portOf(this.memberNames.indexOf(name)), this.password(user), user);
+  }
+
+  /** A session of root on a member, with all its roles. The caller ends it. */
+  async root(name: string): Promise<Connection> {
+    const sql = await createConnection({
+      socketPath: memberFolder(join(this.dataDir, name)).socket, user: 'root',
+      password: this.password('root'),
+    });
+    sql.on('error', () => undefined);
+    await sql.query('SET ROLE ALL');
+    return sql;
+  }
+
+  /**
+   * Sends the operator a command, without the CLI's startup time.
+   * @param path one of OPERATOR_API
+   * @throws Error when the operator refuses it
+   */
+  async order(path: string): Promise<void> {
+    const response = await fetch(`http://127.0.0.1:${portsFrom(this.basePort).operator}${path}`, {
+      method: 'POST', signal: AbortSignal.timeout(ORDER_MS),
+      headers: { authorization: `Bearer ${operatorToken(this.password(USERS.operator))}` },
+    });
+    const text = await response.text();
+    if (!response.ok) throw new Error(`The operator refused ${path}: ${text}`);
   }
 
   async waitForHealth(limitMs: number, signal: AbortSignal): Promise<void> {

@@ -4,6 +4,10 @@ import { until } from '../../../common/wait.ts';
 import type { Ground } from '../scenario.ts';
 import type { Target } from './target.ts';
 
+/** The database of the sysbench drill. */
+export const SYSBENCH_DATABASE = 'holdfast_sysbench';
+const COMPARED = [DATABASE, OPERATOR_DATABASE, SYSBENCH_DATABASE];
+
 /** A failover may be under way. */
 const PRIMARY_MS = 20_000;
 
@@ -86,7 +90,7 @@ const contentsOf = (
   const executed = await valueIn(sql, '@@global.gtid_executed');
   const [tables] = await sql.query<RowDataPacket[]>(
     `SELECT CONCAT(table_schema, '.', table_name) AS name FROM information_schema.tables
-      WHERE table_schema IN (?) AND table_type = 'BASE TABLE'`, [[DATABASE, OPERATOR_DATABASE]]);
+      WHERE table_schema IN (?) AND table_type = 'BASE TABLE'`, [COMPARED]);
   const names = tables.map((table) => String(table['name'])).sort();
   const [rows] = await sql.query<RowDataPacket[]>(`CHECKSUM TABLE ${names.join(', ')}`);
   if ((await valueIn(sql, '@@global.gtid_executed')) !== executed) {

@@ -1,0 +1,55 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { OPERATOR_API } from '../../../common/operator-api.ts';
+import { signalGroup } from '../../../local/supervisor/processes.ts';
+import type { Fault, Stage } from '../scenario.ts';
+import { withSql } from '../stack/table.ts';
+import { backlogOf } from './failovers.ts';
+import { inSteps, type Steps } from './steps.ts';
+import { primary, primaryMoved, replica } from './victims.ts';
+
+/* A replica that has not received what the primary committed. */
+
+interface Backlog {
+  readonly replica: string;
+  readonly source: string;
+  readonly forMs: number;
+}
+
+/**
+ * Stops a replica's receiver, and lets a backlog build up. The operator would restart the receiver,
+ * so it is paused until the result is disposed.
+ */
+export async function buildBacklog(
+  stage: Stage, { replica: name, source, forMs }: Backlog, steps: Steps,
+): Promise<AsyncDisposable> {
+  const { stack, signal } = stage;
+  await using paused = new AsyncDisposableStack();
+  await stack.order(OPERATOR_API.pause);
+  paused.defer(() => stack.order(OPERATOR_API.resume));
+  steps.did(`The operator was paused, and ${name} stopped receiving.`);
+  await withSql(stack, name, (sql) => sql.query("STOP REPLICA IO_THREAD FOR CHANNEL ''"));
+  await sleep(forMs, undefined, { signal });
+  steps.saw(`${name} lacks ${await backlogOf(stage, name, source)} transactions.`);
+  return paused.move();
+}
+
+/** The old primary stays frozen so long after the promotion, so that it cannot acknowledge. */
+const STAYS_FROZEN_MS = 5000;
+
+/** The primary freezes. The next one needs an acknowledgement from a replica with a backlog. */
+export const frozenWithBacklog = (forMs: number): Fault => inSteps(async (stage, steps) => {
+  const [victim, lagging] = [await primary(stage), await replica(stage)];
+  try {
+    {
+      await using _paused =
+        await buildBacklog(stage, { replica: lagging.name, source: victim.name, forMs }, steps);
+      steps.did(`${victim.name} was frozen, and the operator resumed.`);
+      signalGroup(victim.pid, 'SIGSTOP');
+    }
+    steps.saw(await primaryMoved(stage, victim));
+    await sleep(STAYS_FROZEN_MS, undefined, { signal: stage.signal });
+    steps.did(`${victim.name} goes on.`);
+  } finally {
+    signalGroup(victim.pid, 'SIGCONT');
+  }
+});

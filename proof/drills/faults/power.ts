@@ -1,0 +1,178 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Connection, RowDataPacket } from 'mysql2/promise';
+import { count, parseGtidSet, subtract, union, type GtidSet } from '../../../common/gtid.ts';
+import { DATABASE } from '../../../common/names.ts';
+import { until } from '../../../common/wait.ts';
+import { signalGroup, signalProcess } from '../../../local/supervisor/processes.ts';
+import type { Fault, Stage } from '../scenario.ts';
+import { withSql } from '../stack/table.ts';
+import { backlogsOf, stopApplying } from './failovers.ts';
+import { buildBacklog } from './lag.ts';
+import { disksOf } from './machines.ts';
+import { frozen, gone, kill } from './processes.ts';
+import { inSteps, type Steps } from './steps.ts';
+import { named, primary, primaryMoved, replicaNames, type Victim } from './victims.ts';
+
+/* The power of all members fails in one moment, and the disk of the primary is lost. */
+
+/** Looked up beforehand, so that the power can be cut without delay. */
+interface Processes {
+  readonly old: Victim;
+  readonly replicas: readonly [Victim, Victim];
+  readonly supervisor: number;
+}
+
+async function processesOf(stage: Stage): Promise<Processes> {
+  const [first = '', second = ''] = await replicaNames(stage);
+  return {
+    old: await primary(stage), replicas: [await named(first)(stage), await named(second)(stage)],
+    supervisor: (await stage.stack.status()).pid,
+  };
+}
+
+async function cutPower(
+  stage: Stage, { old, replicas, supervisor }: Processes, steps: Steps,
+): Promise<void> {
+  const [disks, members] = [disksOf(stage), [old, ...replicas]];
+  // Otherwise it would start them before their disks are back.
+  signalProcess(supervisor, 'SIGSTOP');
+  try {
+    for (const member of members) kill(member, steps);
+    for (const member of members) await gone(member, stage.signal);
+    await disks.powerOff();
+    steps.did('The disks lost what was not synced.');
+    for (const { name } of replicas) await disks.powerOn(name);
+    steps.did(`The power is back. The disk of ${old.name} is empty.`);
+  } finally {
+    signalProcess(supervisor, 'SIGCONT');
+  }
+  steps.saw(await primaryMoved(stage, old));
+}
+
+/** So long the replicas only receive: what they acknowledge is in their relay logs alone. */
+const ONLY_RECEIVE_MS = 3000;
+
+export const powerCut: Fault = inSteps(async (stage, steps) => {
+  const processes = await processesOf(stage);
+  const names = processes.replicas.map(({ name }) => name);
+  using _locks = await stopApplying(stage, names, steps);
+  await sleep(ONLY_RECEIVE_MS, undefined, { signal: stage.signal });
+  steps.saw(await backlogsOf(stage, names, processes.old.name));
+  await cutPower(stage, processes, steps);
+});
+
+const BACKLOG_MS = 10_000;
+const CATCH_UP_MS = 120_000;
+
+/** What a member has, applied or in its relay log, and how it receives. */
+interface Reception {
+  readonly has: GtidSet;
+  readonly syncRelayLog: number;
+  readonly acknowledges: boolean;
+}
+
+async function receptionOf(sql: Connection): Promise<Reception> {
+  const [[row]] = await sql.query<RowDataPacket[]>(`SELECT @@global.gtid_executed AS executed,
+    @@global.sync_relay_log AS sync, (SELECT RECEIVED_TRANSACTION_SET
+      FROM performance_schema.replication_connection_status WHERE CHANNEL_NAME = '') AS received`);
+  const [[status]] = await sql.query<RowDataPacket[]>(
+    "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_replica_status'");
+  const gtids = (column: string): GtidSet => parseGtidSet(String(row?.[column] ?? ''));
+  return {
+    has: union(gtids('executed'), gtids('received')),
+    syncRelayLog: Number(row?.['sync']), acknowledges: status?.['Value'] === 'ON',
+  };
+}
+
+/** Adds 300 transactions and 60 MB, so that a catch-up lasts long enough to be interrupted. */
+async function addBallast(sql: Connection): Promise<void> {
+  const table = `${DATABASE}.drill_ballast`;
+  await sql.query(`CREATE TABLE ${table} (id SERIAL, body VARBINARY(1000))`);
+  const rows = Array.from({ length: 200 }, () => '(RANDOM_BYTES(1000))').join();
+  for (let done = 0; done < 300; done += 1) {
+    await sql.query(`INSERT INTO ${table} (body) VALUES ${rows}`);
+  }
+  await sql.query(`DROP TABLE ${table}`);
+}
+
+/** A replica that is catching up. Until this is disposed, it applies nothing that it receives. */
+interface CatchUp extends Disposable {
+  readonly name: string;
+  readonly backlog: GtidSet;
+}
+
+async function beginCatchUp(
+  stage: Stage, { old, replicas: [{ name }] }: Processes, steps: Steps,
+): Promise<CatchUp> {
+  const has = async (member: string): Promise<GtidSet> =>
+    (await withSql(stage.stack, member, receptionOf)).has;
+  await using _paused =
+    await buildBacklog(stage, { replica: name, source: old.name, forMs: BACKLOG_MS }, steps);
+  await withSql(stage.stack, old.name, addBallast);
+  const backlog = subtract(await has(old.name), await has(name));
+  const locks = await stopApplying(stage, [name], steps);
+  steps.did(`The operator was resumed, with a backlog of ${count(backlog)} transactions.`);
+  return { ...locks, name, backlog };
+}
+
+/**
+ * Waits for a moment of the catch-up.
+ * @param isTime gets the share of the backlog that has arrived, 0 to 1
+ * @returns that share
+ */
+function untilReceived(
+  { stack, signal }: Stage, { name, backlog }: CatchUp, steps: Steps,
+  isTime: (share: number, reception: Reception) => boolean,
+): Promise<number> {
+  const wait = { what: `The catch-up of ${name}`, limitMs: CATCH_UP_MS, everyMs: 1, signal };
+  return withSql(stack, name, (sql) => until(wait, async () => {
+    const reception = await receptionOf(sql);
+    const share = 1 - count(subtract(backlog, reception.has)) / count(backlog);
+    if (!isTime(share, reception)) return null;
+    steps.saw(`${name} has received ${Math.floor(share * 100)} % of its backlog, with `
+      + `sync_relay_log = ${reception.syncRelayLog} and acknowledgements `
+      + `${reception.acknowledges ? 'on' : 'off'}.`);
+    return share;
+  }));
+}
+
+/** The lagging replica comes back with a torn relay log, and the next primary needs it. */
+export const powerCutDuringCatchUp: Fault = inSteps(async (stage, steps) => {
+  const processes = await processesOf(stage);
+  using catchUp = await beginCatchUp(stage, processes, steps);
+  if ((await untilReceived(stage, catchUp, steps, (share) => share > 0.1)) === 1) {
+    throw new Error(`${catchUp.name} had caught up before the power could be cut.`);
+  }
+  await cutPower(stage, processes, steps);
+});
+
+/** Commits that only the replica that caught up acknowledges. */
+const SOLE_ACKNOWLEDGEMENTS = 50;
+
+/**
+ * The last writes are in one relay log only, after the backlog. They are lost unless the backlog
+ * was synced before the replica acknowledged them.
+ */
+export const powerCutAfterCatchUp: Fault = inSteps(async (stage, steps) => {
+  const processes = await processesOf(stage);
+  const { old, replicas: [lagging, other] } = processes;
+  const { stack, signal } = stage;
+  await withSql(stack, old.name, async (sql) => {
+    const committed = async (): Promise<number> => count((await receptionOf(sql)).has);
+    using catchUp = await beginCatchUp(stage, processes, steps);
+    await untilReceived(
+      stage, catchUp, steps, (share, { acknowledges }) => share === 1 && acknowledges);
+    try {
+      steps.did(`${other.name} was frozen.`);
+      signalGroup(other.pid, 'SIGSTOP');
+      await frozen(other, signal);
+      const enough = (await committed()) + SOLE_ACKNOWLEDGEMENTS;
+      const wait = { what: `Acknowledgements by ${lagging.name}`, limitMs: CATCH_UP_MS, signal };
+      await until(wait, async () => ((await committed()) >= enough ? true : null));
+      steps.saw(`${lagging.name} alone acknowledged ${SOLE_ACKNOWLEDGEMENTS} commits or more.`);
+      await cutPower(stage, processes, steps);
+    } finally {
+      signalGroup(other.pid, 'SIGCONT');
+    }
+  });
+});

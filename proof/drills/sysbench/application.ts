@@ -1,0 +1,167 @@
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Connection } from 'mysql2/promise';
+import { reasonOf } from '../../../common/reports.ts';
+import { until } from '../../../common/wait.ts';
+import { findSysbench, type FetchProgress } from '../../../local/programs/programs.ts';
+import { argvOf, run, RunError, type RunOptions } from '../../../local/programs/run.ts';
+import { CACHE_DIR, portsFrom } from '../../../local/stack/layout.ts';
+import { openSession } from '../../sql.ts';
+import type { Stage } from '../scenario.ts';
+import { primaryOf, SYSBENCH_DATABASE } from '../stack/table.ts';
+
+/* Someone else's application: its own database and account, and no holdfast client. */
+
+const USER = 'sysbench';
+/** sysbench takes it on the command line. The account exists only on the drill's own stack. */
+const PASSWORD = randomUUID();
+/** Transactions per second. A fixed rate leaves the replicas CPU time to catch up. */
+const RATE = 40;
+const RECONNECT_MS = 200;
+const DDL_PAUSE_MS = 2000;
+const PROGRESS_MS = 120_000;
+
+const portOf = ({ stack }: Stage, name: string): number =>
+  portsFrom(stack.basePort).mysql(stack.memberNames.indexOf(name));
+
+async function sysbench(
+  stage: Stage, member: string, args: readonly string[], options: RunOptions,
+): Promise<void> {
+  let said = '';
+  const report = ({ text }: FetchProgress): void => {
+    if (text !== said) stage.note((said = text));
+  };
+  const program = await findSysbench({ cacheDir: CACHE_DIR, report, signal: stage.signal });
+  await run(argvOf(program, [
+    'oltp_read_write', '--mysql-host=127.0.0.1', `--mysql-port=${portOf(stage, member)}`,
+    `--mysql-user=${USER}`, `--mysql-password=${PASSWORD}`, `--mysql-db=${SYSBENCH_DATABASE}`,
+    '--tables=2', '--table-size=10000', ...args,
+  ]), { ...options, env: program.env });
+}
+
+/** Creates the database, the account and sysbench's tables. */
+export async function install(stage: Stage): Promise<void> {
+  const primary = await primaryOf(stage.stack, stage.signal);
+  const sql = await stage.stack.root(primary);
+  try {
+    await sql.query(`DROP DATABASE IF EXISTS ${SYSBENCH_DATABASE}`);
+    await sql.query(`CREATE DATABASE ${SYSBENCH_DATABASE}`);
+    await sql.query(`CREATE USER IF NOT EXISTS ${USER} IDENTIFIED BY ?`, [PASSWORD]);
+    await sql.query(`GRANT ALL ON ${SYSBENCH_DATABASE}.* TO ${USER}`);
+  } finally {
+    sql.destroy();
+  }
+  await sysbench(stage, primary, ['prepare'], { signal: stage.signal });
+}
+
+/** Uses a session of the application's account until the task ends or the signal aborts. */
+export async function withSession<T>(
+  stage: Stage, member: string, signal: AbortSignal, use: (sql: Connection) => Promise<T>,
+): Promise<T> {
+  const sql = await openSession(portOf(stage, member), PASSWORD, USER);
+  const aborted = Promise.withResolvers<never>();
+  const abort = (): void => aborted.reject(signal.reason);
+  signal.addEventListener('abort', abort);
+  try {
+    signal.throwIfAborted();
+    const task = sql.query(`USE ${SYSBENCH_DATABASE}`).then(() => use(sql));
+    return await Promise.race([task, aborted.promise]);
+  } finally {
+    signal.removeEventListener('abort', abort);
+    sql.destroy();
+  }
+}
+
+/** Runs on one member until it fails or the signal aborts, and reports each success. */
+type Work = (member: string, signal: AbortSignal, succeeded: (count: number) => void) =>
+  Promise<void>;
+
+/** A client that is restarted on the current primary whenever it fails or the primary changes. */
+export class Client implements AsyncDisposable {
+  /** Commits or statements that have succeeded. */
+  count = 0;
+  readonly #stage: Stage;
+  readonly #what: string;
+  readonly #stop = new AbortController();
+  readonly #running: Promise<void>;
+  #lastError = 'none';
+
+  constructor(stage: Stage, what: string, work: Work) {
+    this.#stage = stage;
+    this.#what = what;
+    this.#running = this.#keepRunning(work);
+  }
+
+  async #keepRunning(work: Work): Promise<void> {
+    while (!this.#stop.signal.aborted) {
+      await this.#runOnPrimary(work).catch((error: unknown) => {
+        this.#lastError = error instanceof RunError
+          ? (/^FATAL: .*/m.exec(error.output)?.[0] ?? 'it was restarted') : reasonOf(error);
+      });
+      await sleep(RECONNECT_MS);
+    }
+  }
+
+  async #runOnPrimary(work: Work): Promise<void> {
+    const { stack } = this.#stage;
+    const member = await primaryOf(stack, this.#stop.signal);
+    // A frozen primary never closes its connections.
+    const moved = new AbortController();
+    const watch = setInterval(() => void stack.operator().then((operator) => {
+      if ((operator?.primary ?? member) !== member) moved.abort();
+    }, () => undefined), RECONNECT_MS);
+    try {
+      await work(
+        member, AbortSignal.any([moved.signal, this.#stop.signal]), (more) => (this.count += more));
+    } finally {
+      clearInterval(watch);
+    }
+  }
+
+  /** Waits for new successes. @throws Error with the client's last error when there are none */
+  async progresses(): Promise<void> {
+    const { signal } = this.#stage;
+    // The first report may be of work from before this call.
+    for (let report = 0; report < 2; report += 1) {
+      const before = this.count;
+      await until({ what: `Progress of ${this.#what}`, limitMs: PROGRESS_MS, signal }, () => {
+        if (this.count > before) return true;
+        throw new Error(`Its last error: ${this.#lastError}`);
+      });
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#stop.abort();
+    await this.#running;
+  }
+}
+
+const RUN = ['--threads=4', `--rate=${RATE}`, '--time=0', '--report-interval=1', 'run'];
+
+/** Commits in one of sysbench's reports, each of which covers one second. */
+const commitsIn = (line: string): number =>
+  Math.round(Number(/ tps: ([\d.]+)/.exec(line)?.[1] ?? 0));
+
+/** sysbench `oltp_read_write`. It counts commits. */
+export const startOltp = (stage: Stage): Client =>
+  new Client(stage, 'sysbench', (member, signal, committed) =>
+    sysbench(stage, member, RUN, { signal, onLine: (line) => committed(commitsIn(line)) }));
+
+/** Each succeeds whether or not the one before it was committed. */
+const ONLINE_DDL = [
+  'ALTER TABLE sbtest1 DROP INDEX k_1, ADD INDEX k_1 (k, pad), ALGORITHM = INPLACE, LOCK = NONE',
+  'ALTER TABLE sbtest2 FORCE, ALGORITHM = INPLACE, LOCK = NONE',
+  'ALTER TABLE sbtest1 DROP INDEX k_1, ADD INDEX k_1 (k), ALGORITHM = INPLACE, LOCK = NONE',
+];
+
+/** Rebuilds indexes and tables that sysbench is using. It counts statements. */
+export const startOnlineDdl = (stage: Stage): Client =>
+  new Client(stage, 'online DDL', (member, signal, altered) =>
+    withSession(stage, member, signal, async (sql) => {
+      for (const statement of ONLINE_DDL) {
+        await sql.query(statement);
+        altered(1);
+        await sleep(DDL_PAUSE_MS, undefined, { signal });
+      }
+    }));

@@ -1,0 +1,113 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { purgeBinlogs, wiped } from '../faults/data.ts';
+import { epochOf, promotedAfter } from '../faults/failovers.ts';
+import { end, freeze, kill, switchover } from '../faults/processes.ts';
+import { inSteps } from '../faults/steps.ts';
+import { named, primary, replica, restarted } from '../faults/victims.ts';
+import type { Fault, Stage } from '../scenario.ts';
+import { primaryOf, SYSBENCH_DATABASE, valueOn } from '../stack/table.ts';
+import { startOltp, startOnlineDdl, withSession } from './application.ts';
+
+export { install as prepareSysbench } from './application.ts';
+
+const HEAL_MS = 180_000;
+/** Of 1,000 random bytes each, which binary log compression cannot shrink. */
+const LARGE_ROWS = 200_000;
+/** A failover that the commit provoked would show by then. The replicas are still applying it. */
+const AFTER_COMMIT_MS = 1000;
+
+/** Commits 200 MB in one transaction. That alone must cause no failover. */
+const largeTransaction: Fault = inSteps(async (stage, steps) => {
+  const [name, epoch] = [await primaryOf(stage.stack, stage.signal), await epochOf(stage)];
+  steps.did(`A transaction of 200 MB began on ${name}.`);
+  await withSession(stage, name, stage.signal, async (sql) => {
+    await sql.query('CREATE TABLE large (id INT PRIMARY KEY, body VARBINARY(1000))');
+    await sql.query(`SET cte_max_recursion_depth = ${LARGE_ROWS}`);
+    await sql.query(`INSERT INTO large WITH RECURSIVE n (id) AS
+      (SELECT 1 UNION ALL SELECT id + 1 FROM n WHERE id < ${LARGE_ROWS})
+      SELECT id, RANDOM_BYTES(1000) FROM n`);
+  }).catch((cause: unknown) => {
+    throw new Error('The transaction of 200 MB failed although nothing was broken', { cause });
+  });
+  steps.saw('It was committed.');
+  await sleep(AFTER_COMMIT_MS, undefined, { signal: stage.signal });
+  const operator = await stage.stack.operator();
+  if (operator?.primary !== name || operator.epoch !== epoch) {
+    throw new Error('The large transaction caused a failover.');
+  }
+});
+
+/** The old primary may win the election: it can be back before a replica has applied everything. */
+const primaryGets = (signal: 'SIGKILL' | 'SIGTERM'): Fault => async (stage) => {
+  const epoch = await epochOf(stage);
+  return await end(primary, signal, [() => promotedAfter(stage, epoch), restarted])(stage);
+};
+
+const killedAfterLargeCommit: Fault = inSteps(async (stage, steps) => {
+  const [victim, epoch] = [await primary(stage), await epochOf(stage)];
+  for (const text of (await largeTransaction(stage)).evidence) steps.saw(`(${text})`);
+  kill(victim, steps);
+  steps.saw(await promotedAfter(stage, epoch));
+  steps.saw(await restarted(stage, victim));
+  const name = await primaryOf(stage.stack, stage.signal);
+  const rows =
+    await valueOn(stage.stack, name, `(SELECT COUNT(*) FROM ${SYSBENCH_DATABASE}.large)`);
+  if (Number(rows) !== LARGE_ROWS) {
+    throw new Error(`${name} has ${rows} of the large transaction's ${LARGE_ROWS} rows.`);
+  }
+});
+
+const primaryFrozen: Fault = async (stage) => {
+  const epoch = await epochOf(stage);
+  return await freeze(primary, { meanwhile: [() => promotedAfter(stage, epoch)] })(stage);
+};
+
+/** Without the old binary logs, the replica needs a CLONE while the DDL goes on. */
+const reseed: Fault = async (stage) => {
+  await purgeBinlogs(stage, await primaryOf(stage.stack, stage.signal));
+  return await wiped(stage);
+};
+
+/** Each with the number of promotions that it justifies. */
+const FAULTS: readonly (readonly [name: string, fault: Fault, promotions: 0 | 1])[] = [
+  ['kill -9 of the primary', primaryGets('SIGKILL'), 1],
+  ['kill -9 of a replica', end(replica, 'SIGKILL', [restarted]), 0],
+  ['a switchover', switchover, 1],
+  ['a frozen replica', freeze(replica, { forMs: 5000 }), 0],
+  ['a frozen primary', primaryFrozen, 1],
+  ['kill -9 of the operator', end(named('operator'), 'SIGKILL', [restarted]), 0],
+  ['SIGTERM to a replica', end(replica, 'SIGTERM', [restarted]), 0],
+  ['SIGTERM to the primary', primaryGets('SIGTERM'), 1],
+  ['kill -9 of the primary after a commit of 200 MB', killedAfterLargeCommit, 1],
+  ["the loss of a replica's data, which is re-seeded", reseed, 0],
+];
+
+/**
+ * Ten faults, one after the other, under sysbench and online DDL.
+ * @throws Error when a client does not recover, or after a promotion that no fault justifies
+ */
+export const tenFaults: Fault = inSteps(async (stage, steps) => {
+  await using oltp = startOltp(stage);
+  await using ddl = startOnlineDdl(stage);
+  await Promise.all([oltp.progresses(), ddl.progresses()]);
+  let expected = await epochOf(stage);
+  for (const [index, [name, fault, promotions]] of FAULTS.entries()) {
+    const title = `Fault ${index + 1} of ${FAULTS.length}: ${name}.`;
+    stage.note(title);
+    steps.did(title);
+    const { evidence } = await fault(stage);
+    await oltp.progresses();
+    steps.saw(`sysbench commits again. (${evidence.join(' ')})`);
+    await Promise.all([ddl.progresses(), stage.stack.waitForHealth(HEAL_MS, stage.signal)]);
+    expected += promotions;
+    await checkEpoch(stage, expected, name);
+  }
+  steps.did(`sysbench committed ${oltp.count} transactions, beside ${ddl.count} ALTER TABLE.`);
+});
+
+async function checkEpoch(stage: Stage, expected: number, fault: string): Promise<void> {
+  const epoch = await epochOf(stage);
+  if (epoch === expected) return;
+  throw new Error(`After ${fault} the epoch is ${epoch} instead of ${expected}: a failover was `
+    + "needless or had to be repeated. The operator's log has the reason.");
+}
