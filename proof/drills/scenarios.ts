@@ -106,7 +106,8 @@ const MEMBERS: readonly Written[] = [
   {
     name: 'errant-thawed',
     says: 'the same primary is frozen instead, and goes on when another one has its place',
-    fault: errant('frozen'), bounds: { healMs: 20_000 },
+    // It heals later than a killed one: it must first be demoted and restarted to save its binlog.
+    fault: errant('frozen'),
   },
   {
     name: 'replica-wiped', says: 'a replica is killed and its data deleted',
