@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freeBytes } from '../common/folders.ts';
 import { formatGtidSet } from '../common/gtid.ts';
-import { DATABASE, USERS } from '../common/names.ts';
+import { USERS } from '../common/names.ts';
 import { memberFolder } from '../local/mysql/files.ts';
 import { makeData } from '../local/mysql/initialise.ts';
 import { Problem } from '../local/programs/problem.ts';
@@ -12,6 +12,7 @@ import { hasEncrypted } from '../mysql-client/encryption.ts';
 import type { Archive } from './archive.ts';
 import type { Copy } from './catalogue.ts';
 import type { Follower } from './follow.ts';
+import { checkEngines, sizeOf } from './inspect.ts';
 import { type PrivateMysqld, startPrivateMysqld } from './private-mysqld.ts';
 import type { Access } from './members.ts';
 import { prove } from './proof.ts';
@@ -52,6 +53,7 @@ export async function makeCopy(options: CopyOptions): Promise<Copy> {
     options.report(`uploading the copy: ${Math.round(share * 100)} %`);
   try {
     clear();
+    for (const { member } of options.follower.members) await checkEngines({ ...options, member });
     await checkRoom(options);
     const path = await cloneReplica(options);
     const takenAt = Date.now();
@@ -68,15 +70,11 @@ export async function makeCopy(options: CopyOptions): Promise<Copy> {
 
 const mega = (bytes: unknown): string => (Number(bytes ?? 0) / 1e6).toFixed(0);
 
-const SIZE = `SELECT SUM(DATA_LENGTH + INDEX_LENGTH) AS bytes FROM information_schema.tables
-  WHERE TABLE_SCHEMA = '${DATABASE}'`;
-const SIZE_MS = 10_000;
-
 /** The members may be on the same disk, and must never find it full. */
-async function checkRoom({ follower, folder, signal }: CopyOptions): Promise<void> {
-  const { sets } = await follower.replica.pool.run(SIZE, [], { deadlineMs: SIZE_MS, signal });
+async function checkRoom({ follower, access, folder, signal }: CopyOptions): Promise<void> {
+  const needed = await sizeOf({ member: follower.replica.member, access, signal }) + ROOM;
   const disk = dirname(folder);
-  const [free, needed] = [freeBytes(disk), Number(sets[0]?.[0]?.['bytes'] ?? 0) + ROOM];
+  const free = freeBytes(disk);
   if (free >= needed) return;
   throw new Problem(`A full copy needs ${mega(needed)} MB for a while, and the disk of ${disk} has`
     + ` ${mega(free)} MB left: free some space; it is tried again.`);

@@ -67,6 +67,17 @@ export class Follower {
     throw new Problem('No replica follows the primary: a full copy is made once one does.');
   }
 
+  /** The members that served at the last look. */
+  get members(): readonly OpenMember[] {
+    return this.#open;
+  }
+
+  /** Whether a member is a replica, and there is a primary. */
+  isFollowing(name: string): boolean {
+    return this.#open.some(({ role }) => role === 'primary')
+      && this.#open.some(({ role, member }) => role === 'replica' && member.name === name);
+  }
+
   /** Whether one is the primary and all others follow. */
   get isWhole(): boolean {
     const isAll = this.#open.length === this.#options.members.length;

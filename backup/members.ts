@@ -18,7 +18,6 @@ export interface Access {
 /** A member that lets clients in. */
 export interface OpenMember {
   readonly member: Member;
-  readonly pool: Pool;
   readonly role: 'primary' | 'replica';
   readonly epoch: number;
   readonly executed: GtidSet;
@@ -26,11 +25,6 @@ export interface OpenMember {
   readonly purged: GtidSet;
 }
 
-/**
- * The most connections to a member. One may compare tables for minutes; the other asks meanwhile
- * whether the member still serves.
- */
-const CONNECTIONS = 2;
 /** For one answer, and for connecting where that is needed, ms. */
 const LIMIT_MS = 2000;
 
@@ -44,7 +38,7 @@ const QUESTION = `SELECT @@global.gtid_executed AS executed, @@global.gtid_purge
 export const poolOf = (member: MemberAddress, { service, encryption }: Access): Pool =>
   new Pool(
     { member, user: USERS.service, password: service, database: DATABASE, encryption },
-    { size: CONNECTIONS },
+    { size: 1 },
   );
 
 /** The members that serve now. One that does not answer, or follows nobody, is left out. */
@@ -59,7 +53,7 @@ async function ask(pool: Pool): Promise<OpenMember | undefined> {
   const isPrimary = row?.['isPrimary'] === 1;
   if (row === undefined || (!isPrimary && row['receiver'] !== 'ON')) return undefined;
   return {
-    member: pool.member, pool, role: isPrimary ? 'primary' : 'replica', epoch: Number(row['epoch']),
+    member: pool.member, role: isPrimary ? 'primary' : 'replica', epoch: Number(row['epoch']),
     executed: parseGtidSet(String(row['executed'])), purged: parseGtidSet(String(row['purged'])),
   };
 }

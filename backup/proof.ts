@@ -5,14 +5,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type GtidSet, contains, formatGtidSet, parseGtidSet, sameGtidSet, subtract, union,
 } from '../common/gtid.ts';
-import { DATABASE } from '../common/names.ts';
 import type { MemberFolder } from '../local/mysql/files.ts';
 import { Problem } from '../local/programs/problem.ts';
-import type { Row, Session } from '../mysql-client/connections.ts';
 import type { Archive } from './archive.ts';
 import { holds } from './binlog.ts';
+import {
+  type Query, UnreadableError, differences, fingerprints, listed, tablesOf,
+} from './fingerprints.ts';
 import type { Follower } from './follow.ts';
-import type { OpenMember } from './members.ts';
+import { type Snapshot, snapshotOf } from './inspect.ts';
+import type { Access } from './members.ts';
 import type { PrivateMysqld } from './private-mysqld.ts';
 import { cutBinlogs, executedOn, replay } from './replay.ts';
 
@@ -23,18 +25,10 @@ export interface ProofOptions {
   readonly folder: MemberFolder;
   readonly archive: Archive;
   readonly follower: Follower;
+  readonly access: Access;
   readonly report: (text: string) => void;
   readonly signal: AbortSignal;
 }
-
-/** What a member had at one moment. */
-interface Moment {
-  readonly executed: GtidSet;
-  /** By table. */
-  readonly checksums: ReadonlyMap<string, string>;
-}
-
-type Query = (sql: string) => Promise<readonly Row[]>;
 
 /**
  * How many times copy and member are compared before they count as different. A transaction may be
@@ -42,72 +36,65 @@ type Query = (sql: string) => Promise<readonly Row[]>;
  */
 const TRIES = 8;
 const AGAIN_MS = 500;
+const LOOK_MS = 200;
 /** The archive has a transaction some milliseconds after the member; it may take so long, ms. */
 const ARCHIVED_MS = 30_000;
 
 /**
- * Brings a copy to the state of a living member, by the archived binlogs, and compares every table.
+ * Brings a restored backup to the state of a replica, by the archived binlogs, and compares all
+ * databases and accounts.
  * @throws Problem when they differ
  */
 export async function prove(options: ProofOptions): Promise<void> {
-  const { server, report, follower, signal } = options;
-  const query: Query = (sql) => server.query(sql);
+  const { server, signal } = options;
   let different: readonly string[] = [];
   for (let tries = 0; tries < TRIES; tries += 1) {
-    report('reading the living data');
-    const { executed, checksums: living } = await momentOf(follower.replica, signal);
-    if (await catchUp(options, executed)) {
-      report(`comparing ${living.size} tables`);
-      const copied = await checksums(query);
-      const all = [...new Set([...living.keys(), ...copied.keys()])];
-      different = all.filter((table) => living.get(table) !== copied.get(table));
-      if (different.length === 0) return checkTables(query, all);
-    }
+    different = await compare(options).catch((error: unknown) => {
+      if (error instanceof UnreadableError) return [error.what];
+      throw error;
+    });
+    if (different.length === 0) return checkTables(server.query);
     await sleep(AGAIN_MS, undefined, { signal });
   }
-  const where = different.join(', ') || 'its transactions';
-  throw new Problem(`The copy that was brought back differs from the living data in ${where}, and`
-    + ' does not count. Another one is made by itself.');
+  throw new Problem(`The restored backup differs from the live data in ${listed(different)}, and`
+    + ' does not count. The backup is retried.');
 }
 
-/** All tables in one snapshot, with the transactions that are in it. */
-const momentOf = ({ pool }: OpenMember, signal: AbortSignal): Promise<Moment> =>
-  pool.use(signal, async (session) => {
-    const executed = await beginSnapshot(session);
-    const query: Query = async (sql) => (await session.send(sql)).sets[0] ?? [];
-    const moment = { executed, checksums: await checksums(query) };
-    await session.send('COMMIT');
-    return moment;
-  });
+/** @returns what differs */
+async function compare(options: ProofOptions): Promise<readonly string[]> {
+  const { server, report } = options;
+  const live = await readReplica(options);
+  if (!(await catchUp(options, live.executed))) return ['its transactions'];
+  const restored = await fingerprints(server.query, async (done, total) =>
+    report(`comparing: ${done} of ${total} tables`));
+  return differences(live.fingerprints, restored);
+}
 
-const EXECUTED = 'SELECT @@global.gtid_executed AS executed';
-const SNAPSHOT = `${EXECUTED}; SET TRANSACTION ISOLATION LEVEL REPEATABLE READ;
-  START TRANSACTION WITH CONSISTENT SNAPSHOT; ${EXECUTED}`;
-
-/** Begins a snapshot between two transactions. */
-async function beginSnapshot(session: Session): Promise<GtidSet> {
-  for (;;) {
-    const { sets } = await session.send(SNAPSHOT);
-    const [before, after] = sets.map(([row]) => String(row?.['executed']));
-    if (before !== undefined && before === after) return parseGtidSet(before);
-    await session.send('ROLLBACK');
+/** Gives way to a failover, which waits for DDL that the snapshot's metadata lock may block. */
+async function readReplica({ follower, access, report, signal }: ProofOptions): Promise<Snapshot> {
+  const { member } = follower.replica;
+  const needed = new AbortController();
+  const watch = setInterval(() => {
+    if (follower.isFollowing(member.name)) return;
+    needed.abort(new Problem(`${member.name} stopped following the primary while a backup was`
+      + ' compared with it. The backup is retried.'));
+  }, LOOK_MS);
+  try {
+    const inspection = { member, access, signal: AbortSignal.any([signal, needed.signal]) };
+    return await snapshotOf(inspection, (done, total) =>
+      report(`reading ${member.name}: ${done} of ${total} tables`));
+  } finally {
+    clearInterval(watch);
   }
 }
 
-async function checksums(query: Query): Promise<ReadonlyMap<string, string>> {
-  const tables = await query(`SHOW FULL TABLES FROM ${DATABASE} WHERE Table_type = 'BASE TABLE'`);
-  const names = tables.map((row) => `${DATABASE}.\`${String(Object.values(row)[0])}\``);
-  const rows = names.length === 0 ? [] : await query(`CHECKSUM TABLE ${names.join(', ')}`);
-  return new Map(rows.map((row) => [String(row['Table']), String(row['Checksum'])]));
-}
-
-async function checkTables(query: Query, tables: readonly string[]): Promise<void> {
-  for (const table of tables) {
-    const said = await query(`CHECK TABLE ${table}`);
+async function checkTables(query: Query): Promise<void> {
+  for (const { name } of (await tablesOf(query)).filter(({ engine }) => engine === 'InnoDB')) {
+    const said = await query(`CHECK TABLE ${name}`);
     const status = said.find((row) => row['Msg_type'] === 'status')?.['Msg_text'];
     if (status !== 'OK') {
-      throw new Problem(`The copy of ${table} is damaged (${String(status)}), and does not count.`
-        + ' Another one is made.');
+      throw new Problem(`The backup of ${listed([name])} is damaged (${String(status)}), and does`
+        + ' not count. The backup is retried.');
     }
   }
 }

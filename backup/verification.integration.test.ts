@@ -1,0 +1,150 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { createConnection } from 'mysql2/promise';
+import { findRestic } from '../local/programs/programs.ts';
+import { CACHE_DIR } from '../local/stack/layout.ts';
+import { openReplication, value } from '../local/testing/replication.ts';
+import { type TestMember, startMembers, testPrograms } from '../local/testing/servers.ts';
+import { waitFor } from '../local/testing/wait.ts';
+import { Archive } from './archive.ts';
+import { makeCopy } from './copy.ts';
+import { type Fingerprints, differences } from './fingerprints.ts';
+import { Follower } from './follow.ts';
+import { snapshotOf } from './inspect.ts';
+import { startPrivateMysqld } from './private-mysqld.ts';
+import { Repository } from './repository.ts';
+
+/* Full backups of a primary and a replica that have more than the service's database. */
+
+const LIMIT = { timeout: 400_000 };
+
+const { mysqld, mysqlbinlog } = await testPrograms();
+const { members, passwords, stop } = await startMembers({ count: 2 });
+const [primary, replica] = members as readonly [TestMember, TestMember];
+await openReplication(members);
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-verification-'));
+const access = { ...passwords, encryption: undefined, caFile: '' };
+
+async function asRoot({ folder: { socket } }: TestMember, sql: string): Promise<void> {
+  const root = await createConnection({
+    socketPath: socket, user: 'root', password: passwords.root, multipleStatements: true,
+  });
+  try {
+    await root.query(`SET ROLE ALL; ${sql}`);
+  } finally {
+    root.destroy();
+  }
+}
+
+async function replicated(sql: string): Promise<void> {
+  await asRoot(primary, sql);
+  const operator = await primary.connect('operator');
+  const executed = await value<string>(operator, 'SELECT @@global.gtid_executed');
+  operator.destroy();
+  await asRoot(replica, `DO WAIT_FOR_EXECUTED_GTID_SET('${executed}')`);
+}
+
+const ODD = '`a.b ``?``; é`';
+await replicated(`CREATE DATABASE ${ODD}; USE ${ODD};
+  CREATE TABLE ${ODD} (id INT PRIMARY KEY AUTO_INCREMENT, doc JSON, secret INT INVISIBLE);
+  INSERT INTO ${ODD} (doc, secret) VALUES ('{"a": 1}', 1);
+  BEGIN; INSERT INTO ${ODD} (doc) VALUES (NULL); ROLLBACK;
+  CREATE DATABASE shop; USE shop;
+  CREATE TABLE orders (total INT); INSERT INTO orders VALUES (1);
+  CREATE VIEW totals AS SELECT SUM(total) AS total FROM orders;
+  CREATE PROCEDURE clear(IN above INT) DELETE FROM orders WHERE total > above;
+  CREATE TRIGGER doubled BEFORE INSERT ON orders FOR EACH ROW SET NEW.total = NEW.total * 2;
+  CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY DO CALL clear(100);
+  CREATE ROLE reader; GRANT SELECT (total) ON shop.orders TO reader;
+  CREATE USER 'o''neil' IDENTIFIED BY 'one', app IDENTIFIED BY 'two'; GRANT reader TO app;
+  GRANT EXECUTE ON PROCEDURE shop.clear TO app`);
+
+const archive = Archive.open(join(folder, 'archive'), mysqld.version);
+const follower = new Follower({ archive, members, access, mysqlbinlog, say: () => undefined });
+const repository = new Repository({
+  restic: await findRestic({ cacheDir: CACHE_DIR, report: () => undefined }),
+  location: join(folder, 'repository'), password: 'test', cacheDir: join(folder, 'cache'),
+});
+await repository.create();
+await waitFor('both members', () => follower.look().then(() => follower.isWhole));
+const looking = setInterval(() => archive.look(), 200);
+after(async () => {
+  clearInterval(looking);
+  await follower.stop();
+  await stop();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+const backUp = (signal: AbortSignal, report = (_text: string): void => {}): Promise<unknown> =>
+  makeCopy({
+    mysqld, access, archive, follower, repository, folder: join(folder, 'copy'), report, signal,
+  });
+
+const fingerprintsOf = async (member: TestMember, signal: AbortSignal): Promise<Fingerprints> =>
+  (await snapshotOf({ member, access, signal }, () => undefined)).fingerprints;
+
+/** Changes the replica outside of replication. */
+const diverge = (sql: string): Promise<void> => asRoot(replica,
+  `SET GLOBAL super_read_only = OFF; SET sql_log_bin = 0; USE shop; ${sql};
+  SET GLOBAL super_read_only = ON`);
+
+test('a primary and its replica have the same fingerprints', LIMIT, async ({ signal }) => {
+  const ofPrimary = await fingerprintsOf(primary, signal);
+  assert.deepEqual(differences(ofPrimary, await fingerprintsOf(replica, signal)), []);
+  assert.deepEqual([...ofPrimary.keys()].filter((what) => !/`mysql|`holdfast/.test(what)).sort(), [
+    'account `app`@`%`', "account `o'neil`@`%`", 'account `reader`@`%`',
+    'database `a.b ``?``; é`', 'database `shop`', 'event `shop`.`nightly`',
+    'routine `shop`.`clear`', 'table `a.b ``?``; é`.`a.b ``?``; é`', 'table `shop`.`orders`',
+    'trigger `shop`.`doubled`', 'view `shop`.`totals`',
+  ]);
+});
+
+test('verifies a backup of all databases, with changes since the clone', LIMIT, async (t) => {
+  let changed: Promise<void> | undefined;
+  await backUp(t.signal, (text) => {
+    if (!text.startsWith('bringing')) return;
+    changed = replicated(`INSERT INTO shop.orders VALUES (2); CREATE USER late IDENTIFIED BY 'x';
+      GRANT SELECT ON shop.orders TO late; CREATE TABLE shop.late (name VARCHAR(10));
+      CREATE EVENT shop.late ON SCHEDULE EVERY 1 HOUR DO DO 1`);
+  });
+  await (changed ?? assert.fail('the backup was not restored'));
+});
+
+test('a backup fails when anything differs, and names it', LIMIT, async (t) => {
+  const backup = backUp(t.signal, (text) => {
+    if (!text.startsWith('bringing')) return;
+    void diverge(`UPDATE ${ODD}.${ODD} SET secret = 2; ALTER TABLE orders ADD INDEX (total);
+      ALTER VIEW totals AS SELECT 0 AS total; ALTER PROCEDURE clear SQL SECURITY INVOKER;
+      DROP TRIGGER doubled; ALTER EVENT nightly DO DO 1; CREATE DATABASE extra;
+      ALTER USER 'o''neil' IDENTIFIED BY 'other'; REVOKE reader FROM app;
+      REVOKE SELECT (total) ON orders FROM reader`);
+  });
+  await assert.rejects(backup, {
+    message: 'The restored backup differs from the live data in account `app`@`%`, '
+      + "account `o'neil`@`%`, account `reader`@`%`, database `extra`, event `shop`.`nightly`, "
+      + 'routine `shop`.`clear`, table `a.b ``?``; é`.`a.b ``?``; é`, table `shop`.`orders`, '
+      + 'trigger `shop`.`doubled`, view `shop`.`totals`, and does not count. The backup is '
+      + 'retried.',
+  });
+});
+
+test('refuses a backup while only the primary has the rows of a MyISAM table', LIMIT, async (t) => {
+  // As in a data directory of an earlier release, after the replica was re-seeded.
+  await primary.stop();
+  const old = await startPrivateMysqld({ mysqld, folder: primary.folder, signal: t.signal });
+  await old.query('CREATE TABLE shop.legacy (id INT PRIMARY KEY) ENGINE=MyISAM');
+  await old.query('INSERT INTO shop.legacy VALUES (1)');
+  await old.query("ALTER USER 'root'@'localhost' IDENTIFIED BY ?", [passwords.root]);
+  await old.stop();
+  await primary.start();
+  await asRoot(primary, 'SET GLOBAL offline_mode = OFF, GLOBAL read_only = OFF');
+  await waitFor('both members', () => follower.look().then(() => follower.isWhole), 60_000, 200);
+  await assert.rejects(backUp(t.signal), {
+    message: 'A full backup would lack the rows of `shop`.`legacy` (MyISAM) on mysql-0: it copies '
+      + 'InnoDB tables only. Convert each table with ALTER TABLE … ENGINE=InnoDB; the backup is '
+      + 'then retried.',
+  });
+});
