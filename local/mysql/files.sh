@@ -5,6 +5,7 @@
 #   data/             mysqld's own files
 #   binlogs-kept/ID/  hard links of the binlogs that this member wrote with the server_uuid ID
 #   data-broken-off/  what an interrupted CLONE left, until the next one succeeds
+#   data-damaged-TIME/  data that was set aside: see damage.sh
 #   partial/          data that is being made, or is to be deleted
 data=$volume/data
 kept=$volume/binlogs-kept
@@ -42,7 +43,7 @@ prepare_start() {
   if clone_is_complete; then is_first=yes; else is_first=; fi
   renew_identity && keep_binlogs "$(server_uuid)" || return 1
   if [ -n "$is_first" ]; then
-    rm -rf "$broken_off"
+    rm -rf "$broken_off" "$data/corrupt"
     more=$(first_start "$1") || return 1
   fi
   # mysqld may have been killed while it received a backlog without syncs. From this start on it
@@ -67,17 +68,18 @@ first_start() {
     --replicate-same-server-id=OFF
 }
 
+# Prints nothing where auto.cnf is missing or damaged: the member then gets a new one.
 server_uuid() {
-  [ -e "$data/auto.cnf" ] || return 0
-  while IFS== read -r key value; do
-    [ "$key" != server-uuid ] || echo "$value"
-  done <"$data/auto.cnf"
+  grep -a -m 1 -E '^server-uuid=[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$' \
+    "$data/auto.cnf" 2>/dev/null | cut -d = -f 2
 }
 
 # CLONE keeps the server_uuid. A member that is promoted with it would use the GTIDs of its deleted
 # transactions again. A new one is always safe: a member is known by its name. It is synced, since a
 # member that loses it in a power cut counts as wiped, and the cluster stops when all do.
 renew_identity() {
+  # An unreadable file is not a missing one.
+  [ ! -f "$data/auto.cnf" ] || cat "$data/auto.cnf" >/dev/null || return 1
   uuid=$(server_uuid)
   [ -z "$uuid" ] || clone_is_complete || history_restarted "$uuid" || return 0
   [ -z "$uuid" ] || say "has new data and gets a new server_uuid"

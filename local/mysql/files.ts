@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { Problem } from '../programs/problem.ts';
-import { run, RunError } from '../programs/run.ts';
+import { run, RunError, type RunOptions } from '../programs/run.ts';
 
 /** The folder of a member. */
 export interface MemberFolder {
@@ -37,11 +37,11 @@ const linesOf = (text: string): readonly string[] =>
  * @throws Problem when they fail, as on a full disk
  */
 export async function runOnFiles(
-  { root }: MemberFolder, commands: string,
+  { root }: MemberFolder, commands: string, options: RunOptions = {},
 ): Promise<{ readonly lines: readonly string[]; readonly events: readonly string[] }> {
-  const script = `set -u; volume=$1; say() { echo "$*" >&2; }; . "$2"; ${commands}`;
+  const script = `set -u; volume=$1; say() { printf '%s\\n' "$*" >&2; }; . "$2"; ${commands}`;
   try {
-    const { stdout, stderr } = await run(['sh', '-c', script, 'sh', root, SCRIPT]);
+    const { stdout, stderr } = await run(['sh', '-c', script, 'sh', root, SCRIPT], options);
     return { lines: linesOf(stdout), events: linesOf(stderr) };
   } catch (cause) {
     if (!(cause instanceof RunError)) throw cause;

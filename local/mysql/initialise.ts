@@ -60,6 +60,10 @@ export async function initialiseMember(member: Initialisation): Promise<readonly
   return [...events, 'had no data and got an empty data folder'];
 }
 
+/** Path of the empty data folder that new members get a copy of. */
+export const emptyDataIn = (cacheDir: string, { version }: Program): string =>
+  join(cacheDir, `first-data-${version}`);
+
 /**
  * Makes the empty data folder that new members get a copy of, unless it is there. That takes a
  * second or two.
@@ -68,7 +72,7 @@ export async function initialiseMember(member: Initialisation): Promise<readonly
 async function firstData(
   { cacheDir, ...making }: Omit<Initialisation, 'folder'>,
 ): Promise<string> {
-  const place = join(cacheDir, `first-data-${making.mysqld.version}`);
+  const place = emptyDataIn(cacheDir, making.mysqld);
   if (existsSync(place)) return place;
   // Others may make the same now, also in this process.
   const partial = `${place}-${randomUUID()}`;
@@ -164,12 +168,16 @@ interface UpgradeHistory {
   readonly upgrade_history?: readonly { readonly version: string }[];
 }
 
-/** The version that last started on this data: mysqld writes it down. */
+/** The version that last started on this data; undefined when mysqld's record of it is damaged. */
 function dataVersion({ data }: MemberFolder): string | undefined {
-  const name = 'mysql_upgrade_history';
-  if (!readdirSync(data).includes(name)) return undefined;
-  const history = JSON.parse(readFileSync(join(data, name), 'utf8')) as UpgradeHistory;
-  return history.upgrade_history?.at(-1)?.version;
+  try {
+    const text = readFileSync(join(data, 'mysql_upgrade_history'), 'utf8');
+    const version = (JSON.parse(text) as UpgradeHistory).upgrade_history?.at(-1)?.version;
+    return /^\d+\.\d+\.\d+/.exec(version ?? '')?.[0];
+  } catch {
+    // mysqld recreates the file, or reports why it cannot read the directory.
+    return undefined;
+  }
 }
 
 /**
@@ -182,10 +190,9 @@ export async function initialiseMembers(
 ): Promise<void> {
   const missing = members.filter(({ data }) => !existsSync(data));
   const names = missing.map(({ root }) => basename(root)).join(', ');
-  if (missing.length > 0) {
-    progress.busy('data', `making it for ${names}`);
-    await firstData(options);
-  }
+  if (missing.length > 0) progress.busy('data', `making it for ${names}`);
+  // Also needed to tell whether a member fails because of its data.
+  await firstData(options);
   for (const folder of members) {
     if (existsSync(folder.data)) checkVersion(folder, options.mysqld.version);
   }

@@ -7,6 +7,7 @@ import {
   membersForOperator, membersForWeb, portsOfWeb, redisSettings,
 } from '../links/addresses.ts';
 import { memberFolder } from '../mysql/files.ts';
+import { MemberRepair } from '../mysql/repair.ts';
 import { prepareMember, RESTART_CODE } from '../mysql/start.ts';
 import { askMysqldToEnd } from '../mysql/stop.ts';
 import { prepareNginx, workerUser } from '../nginx/prepare.ts';
@@ -75,9 +76,8 @@ export function mysqlStop(
   return { askToStop: (pid) => askMysqldToEnd(access, pid), stopLimitMs: 20_000 };
 }
 
-function mysqlSpec(
-  { dataDir, config, secrets, programs }: StackParts, index: number,
-): ProcessSpec {
+function mysqlSpec(parts: StackParts, index: number): ProcessSpec {
+  const { dataDir, config, secrets, programs } = parts;
   const { mysqld } = programs;
   const ports = portsFrom(config.basePort);
   const name = `mysql-${index}`;
@@ -106,7 +106,20 @@ function mysqlSpec(
     ...mysqlStop(config.basePort, secrets, index),
     ready: { port: settings.adminPort },
     restartCodes: [RESTART_CODE],
+    recovery: repairOf(parts, index),
   };
+}
+
+function repairOf({ dataDir, config, programs }: StackParts, index: number): MemberRepair {
+  const [paths, name] = [pathsIn(dataDir), `mysql-${index}`];
+  const others = membersFrom(config.basePort).filter((member) => member.name !== name);
+  return new MemberRepair({
+    folder: memberFolder(paths.process(name)), logFile: paths.log(name), programs,
+    cacheDir: CACHE_DIR, peers: others.map(({ adminPort }) => adminPort),
+    password: () => readSecrets(paths.secrets).mysql.supervisor,
+    // Different for each member, so that two damaged replicas do not stop at the same moment.
+    everyMs: 5000 + index * 1000,
+  });
 }
 
 /** A program of this checkout that serves HTTP. */

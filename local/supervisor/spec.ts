@@ -34,6 +34,29 @@ export interface Launch {
   readonly events?: readonly string[];
 }
 
+/** How a run failed. */
+export interface Ending {
+  /** Milliseconds since the process first answered; 0 when it never did. */
+  readonly answeredMs: number;
+  /** Whether SIGKILL ended it. */
+  readonly wasKilled: boolean;
+  /** Why it could not be started. */
+  readonly error?: string;
+}
+
+/** Diagnoses and repairs a process that a restart alone does not heal. */
+export interface Recovery {
+  /** What is wrong and what to do, to follow the name of the process. */
+  readonly problem: string | undefined;
+  /** Called before each start. */
+  readonly starting: () => void;
+  /** Polled every {@link everyMs} while the process runs. True: it is killed to be repaired. */
+  readonly mustStop: (signal: AbortSignal) => Promise<boolean>;
+  readonly everyMs: number;
+  /** Called after each failure, before the next start. @returns events */
+  readonly failed: (ending: Ending, signal: AbortSignal) => Promise<readonly string[]>;
+}
+
 /** Everything that the supervisor knows of a process. It knows nothing of roles. */
 export interface ProcessSpec {
   readonly name: string;
@@ -60,4 +83,5 @@ export interface ProcessSpec {
    * that is done at once, and is no failure.
    */
   readonly restartCodes?: readonly number[];
+  readonly recovery?: Recovery;
 }

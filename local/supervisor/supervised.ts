@@ -1,12 +1,13 @@
 import { spawn } from 'node:child_process';
 import { closeSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { openLog } from './log-file.ts';
 import {
   cpuMs, endGroup, identify, programOf, sendSigterm, signalGroup,
 } from './processes.ts';
 import type { Identity } from './processes.ts';
 import { Restarts } from './restarts.ts';
-import type { Launch, ProcessSpec } from './spec.ts';
+import type { Ending, Launch, ProcessSpec, Recovery } from './spec.ts';
 import { watch } from './watch.ts';
 import type { Health } from './watch.ts';
 
@@ -26,7 +27,12 @@ interface Run extends Identity {
   health: Health;
 }
 
-type Asked = 'restart' | 'nothing';
+/** How a run ended. */
+interface Outcome extends Omit<Ending, 'answeredMs'> {
+  readonly asked: 'restart' | 'nothing';
+}
+
+const NOT_STARTED: Outcome = { asked: 'nothing', wasKilled: false };
 
 /** `backing-off`: it waits for its next start. */
 export type State = 'starting' | 'running' | 'stopped' | 'backing-off';
@@ -90,35 +96,64 @@ export class Supervised {
   /** One run, from its preparation to the timer of the next one. Never rejects. */
   async #live(): Promise<void> {
     this.#answeredAt = undefined;
-    const asked = await this.#runOnce();
-    if (this.#state === 'stopped') return this.#listener.onChange();
+    const { signal } = (this.#preparing = new AbortController());
+    const { asked, ...ending } = await this.#runOnce(signal);
     const now = performance.now();
-    const pauseMs = this.#restarts.pauseAfter(now - (this.#answeredAt ?? now), asked);
-    this.#enter('backing-off');
+    const answeredMs = now - (this.#answeredAt ?? now);
+    if (!signal.aborted) this.#enter('backing-off');
+    const isRepaired =
+      asked === 'nothing' && await this.#recover({ ...ending, answeredMs }, signal);
+    if (signal.aborted) return this.#listener.onChange();
+    const pauseMs = this.#restarts.pauseAfter(answeredMs, isRepaired ? 'restart' : asked);
     this.#pause = setTimeout(() => this.start(), pauseMs);
   }
 
-  async #runOnce(): Promise<Asked> {
-    const { signal } = (this.#preparing = new AbortController());
+  async #runOnce(signal: AbortSignal): Promise<Outcome> {
     try {
+      this.spec.recovery?.starting();
       const launch = await this.spec.launch(signal);
-      return signal.aborted ? 'nothing' : await this.#spawn(launch);
+      return signal.aborted ? NOT_STARTED : await this.#spawn(launch);
     } catch (error) {
-      if (signal.aborted) return 'nothing';
-      this.#listener.onEvent(`could not be started: ${(error as Error).message}`);
-      return 'nothing';
+      const { message } = error as Error;
+      if (!signal.aborted) this.#listener.onEvent(`could not be started: ${message}`);
+      return { ...NOT_STARTED, error: message };
     }
   }
 
-  async #spawn({ argv: [program = '', ...args], env, events = [] }: Launch): Promise<Asked> {
-    const { cwd, logFile } = this.spec;
+  /** @returns whether anything was repaired */
+  async #recover(ending: Ending, signal: AbortSignal): Promise<boolean> {
+    const { recovery } = this.spec;
+    if (recovery === undefined || signal.aborted) return false;
+    try {
+      const events = await recovery.failed(ending, signal);
+      for (const event of events) this.#listener.onEvent(event);
+      return events.length > 0 && recovery.problem === undefined;
+    } catch (error) {
+      const text = `could not be diagnosed: ${(error as Error).message}`;
+      if (!signal.aborted) this.#listener.onEvent(text);
+      return false;
+    }
+  }
+
+  async #killWhenDamaged(recovery: Recovery, { pid }: Run, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const mustStop = await sleep(recovery.everyMs, undefined, { signal })
+        .then(() => recovery.mustStop(signal)).catch(() => false);
+      if (!mustStop || signal.aborted || this.#state === 'stopped') continue;
+      this.#listener.onEvent('is stopped for a repair');
+      signalGroup(pid, 'SIGKILL');
+    }
+  }
+
+  async #spawn({ argv: [program = '', ...args], env, events = [] }: Launch): Promise<Outcome> {
+    const { cwd, logFile, recovery } = this.spec;
     for (const event of events) this.#listener.onEvent(event);
     const log = openLog(logFile);
     // In a process group of its own: Ctrl-C then reaches only the supervisor, which stops the
     // processes one after the other.
     const child = spawn(program, args, { cwd, env, detached: true, stdio: ['ignore', log, log] });
     closeSync(log);
-    const ended = new Promise<Asked>((resolve, reject) => {
+    const ended = new Promise<Outcome>((resolve, reject) => {
       child.once('error', reject);
       child.once('exit', (code, signal) => resolve(this.#exited(code, signal)));
     });
@@ -132,6 +167,7 @@ export class Supervised {
     this.#run = run;
     this.#listener.onChange();
     void this.#watch(run, over.signal);
+    if (recovery !== undefined) void this.#killWhenDamaged(recovery, run, over.signal);
     try {
       return await ended;
     } finally {
@@ -142,13 +178,13 @@ export class Supervised {
     }
   }
 
-  #exited(code: number | null, signal: NodeJS.Signals | null): Asked {
+  #exited(code: number | null, signal: NodeJS.Signals | null): Outcome {
     const asked = code !== null && (this.spec.restartCodes ?? []).includes(code);
     if (this.#state !== 'stopped') {
       const how = signal === null ? `with exit code ${code ?? 0}` : `by ${signal}`;
       this.#listener.onEvent(asked ? 'asked to be started again' : `ended ${how}`);
     }
-    return asked ? 'restart' : 'nothing';
+    return { asked: asked ? 'restart' : 'nothing', wasKilled: signal === 'SIGKILL' };
   }
 
   #watch(run: Run, signal: AbortSignal): Promise<void> {

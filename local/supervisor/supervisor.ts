@@ -32,6 +32,8 @@ export interface ProcessStatus {
   /** When the current run began, ISO 8601. */
   readonly startedAt: string | null;
   readonly health: 'ok' | 'silent' | 'unknown';
+  /** Why it fails and what to do, to follow its name. */
+  readonly problem?: string;
 }
 
 /** What a supervisor needs. */
@@ -98,6 +100,7 @@ export class Supervisor {
       restarts,
       startedAt: run === undefined ? null : new Date(run.startedAt).toISOString(),
       health: run?.health ?? 'unknown',
+      ...(spec.recovery?.problem === undefined ? {} : { problem: spec.recovery.problem }),
     }));
   }
 
