@@ -136,10 +136,22 @@ async function backupStatus(
   return await asked.then((text) => JSON.parse(text) as BackupView, () => null);
 }
 
+/** Why a member's mysqld fails, by the name of its pod: see charts-ts/scripts/mysql.sh. */
+async function memberProblems(
+  kubectl: Kubectl, pods: Promise<readonly Pod[]>,
+): Promise<ReadonlyMap<string, string>> {
+  const members = (await pods).filter((pod) => componentOf(pod) === WORKLOADS.mysql);
+  return new Map(await Promise.all(members.map(async ({ metadata: { name } }) => {
+    const where = { pod: name, container: WORKLOADS.mysql };
+    const read = kubectl.exec(where, 'cat /run/mysqld/problem', { limitMs: 5000 });
+    return [name, await read.catch(() => '')] as const;
+  })));
+}
+
 async function status(kubectl: Kubectl): Promise<StatusView> {
   const found = podsIn(kubectl);
-  const [pods, backup, operator, leader] = await Promise.all([
-    found, backupStatus(kubectl, found),
+  const [pods, problems, backup, operator, leader] = await Promise.all([
+    found, memberProblems(kubectl, found), backupStatus(kubectl, found),
     ask<OperatorView>(kubectl, { path: '/status', ...STATUS_LIMIT }).catch(() => null),
     leaderIn(kubectl),
   ]);
@@ -147,7 +159,10 @@ async function status(kubectl: Kubectl): Promise<StatusView> {
   return {
     namespace: kubectl.namespace,
     startedAt: started[0] ?? new Date().toISOString(),
-    processes: pods.flatMap((pod) => rowOf(pod, operator, leader)),
+    processes: pods.flatMap((pod) => rowOf(pod, operator, leader)).map((row) => {
+      const problem = problems.get(row.name) ?? '';
+      return problem === '' ? row : { ...row, problem };
+    }),
     operator,
     ...(backup === undefined ? {} : { backup }),
     events: operator?.events ?? [],

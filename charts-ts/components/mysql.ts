@@ -73,6 +73,7 @@ export const mysqlFiles = (settings: Settings): Record<string, string> => ({
   'accounts.sh': accountsScript(),
   'my.cnf': myCnf(settings),
   'mysql-client.sh': script('mysql-client.sh'),
+  'mysql-damage.sh': readFileSync(join(import.meta.dirname, '../../local/mysql/damage.sh'), 'utf8'),
   'mysql-files.sh': readFileSync(join(import.meta.dirname, '../../local/mysql/files.sh'), 'utf8'),
   'mysql-prestop.sh': script('mysql-prestop.sh'),
   'mysql-ready.sh': script('mysql-ready.sh'),

@@ -29,11 +29,16 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
   const events = shown.events === 0 ? [] : status.events.slice(-shown.events).map(eventLine);
   const paragraphs = [
     [headLine(status), ...decisionLines(operator), ...backupLines(status)],
+    problemsOf(processes).map((line) => styleText('red', line)),
     processLines(processes, operator), members, events.map((line) => styleText('dim', line)),
   ];
   return paragraphs.flatMap((lines, index) =>
     index === 0 || lines.length === 0 ? lines : ['', ...lines]);
 }
+
+/** Why processes fail, each with its remedy. */
+const problemsOf = (processes: readonly TableRow[]): readonly string[] =>
+  processes.flatMap(({ name, problem }) => (problem === undefined ? [] : [`${name} ${problem}`]));
 
 function headLine(status: StatusView): string {
   const { url, namespace = '', startedAt, stopping, readySeconds, operator } = status;
@@ -126,6 +131,8 @@ const listed = (set: GtidSet): string => formatGtidSet(set).replaceAll(',', ', '
 
 /** What a starting stack waits for. */
 export function waitsFor({ processes, operator }: StackStatus): string {
+  const [problem] = problemsOf(processes);
+  if (problem !== undefined) return problem;
   const missing = processes.filter(({ state }) => state !== 'running');
   // A member that gets a copy of another's data starts anew as well, but without a pause.
   const failing = missing
