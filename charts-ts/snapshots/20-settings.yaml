@@ -157,6 +157,7 @@ data:
     loose_performance_schema_max_program_instances = 0
     loose_performance_schema_session_connect_attrs_size = 0
   mysql-client.sh: (charts-ts/scripts)
+  mysql-damage.sh: (charts-ts/scripts)
   mysql-files.sh: (charts-ts/scripts)
   mysql-prestop.sh: (charts-ts/scripts)
   mysql-ready.sh: (charts-ts/scripts)
