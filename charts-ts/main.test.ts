@@ -52,6 +52,14 @@ test('paths and holdfast.yaml are those of the folder where the person is', asyn
   assert.match(await print(), /the namespace usual, with the settings in holdfast\.yaml/);
 });
 
+test('warns about pruning when the earlier manifests had the Secret', async () => {
+  const print = async (): Promise<string> =>
+    (await runCli(['synth', '--out', join(folder, 'upgraded')])).stdout;
+  assert.doesNotMatch(await print(), /prun/);
+  writeFileSync(join(folder, 'upgraded/20-settings.yaml'), 'kind: Secret\n');
+  assert.match(await print(), /holdfast-passwords in holdfast is no longer in the manifests/);
+});
+
 test('single settings override those of a file', async () => {
   const settings = join(folder, 'settings.yaml');
   writeFileSync(settings, 'edge:\n  cacheSeconds: -5\n');

@@ -4,6 +4,7 @@ import type { V1StatefulSet } from '@kubernetes/client-node';
 import { parse, parseAllDocuments } from 'yaml';
 import { EXIT, pathFrom, print } from '../common/command.ts';
 import { ConfigError } from '../common/config.ts';
+import { SECRET } from '../common/kubernetes.ts';
 import { diskProblem } from '../local/programs/problem.ts';
 import { settingsFrom, treeOf } from './settings.ts';
 import { FIRST_FILE, manifestsOf, writeManifests } from './synth.ts';
@@ -26,9 +27,11 @@ export async function synth({ settings, set, out: folder }: SynthOptions): Promi
   const file = settings ?? (existsSync(usual) ? usual : undefined);
   const layers = [...(file === undefined ? [] : [readSettings(file)]), ...set.map(readAssignment)];
   const all = settingsFrom(layers);
+  let previous: readonly unknown[];
   try {
     mkdirSync(folder, { recursive: true });
-    const forbidden = forbiddenChanges(manifestsIn(folder), Object.values(manifestsOf(all)).flat());
+    previous = manifestsIn(folder);
+    const forbidden = forbiddenChanges(previous, Object.values(manifestsOf(all)).flat());
     if (forbidden.length > 0) {
       const remedy = `${folder} was written with other values: use those again. If it was never `
         + 'applied, or its installation was removed, delete the folder';
@@ -44,8 +47,18 @@ export async function synth({ settings, set, out: folder }: SynthOptions): Promi
   const next = `kubectl apply -f ${relative(pathFrom('.'), folder) || '.'}/`;
   const by = file === undefined ? '' : `, with the settings in ${relative(pathFrom('.'), file)}`;
   print(`${folder}: ${count} files for the namespace ${all.namespace}${by}. Next: ${next}`);
+  if (previous.some(isSecret)) print(pruneWarning(all.namespace));
   return EXIT.ok;
 }
+
+const isSecret = (manifest: unknown): boolean =>
+  (manifest as { readonly kind?: string } | null)?.kind === 'Secret';
+
+/** For an upgrade from manifests that contained the Secret with the passwords. */
+const pruneWarning = (namespace: string): string =>
+  `The Secret ${SECRET.name} in ${namespace} is no longer in the manifests, and must not be `
+  + 'deleted. If you apply with pruning (kubectl --prune, Flux, Argo CD), protect it first: see '
+  + '"Upgrading from 0.2.0" in docs/kubernetes.md.';
 
 function readSettings(path: string): unknown {
   try {

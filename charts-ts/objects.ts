@@ -43,6 +43,13 @@ export const service = (
   spec: { ...spec, selector: { ...selectorOf(workload), ...selector }, ports },
 } satisfies V1Service);
 
+/** A ClusterIP for one pod of a StatefulSet, ready or not. It outlives the pod and its IP. */
+export const podService = (workload: Workload, pod: string, ports: V1ServicePort[]): Manifest =>
+  service(workload, ports, {
+    name: pod, selector: { 'statefulset.kubernetes.io/pod-name': pod },
+    publishNotReadyAddresses: true,
+  });
+
 /** Of a headless Service: each pod gets a DNS name, also while it is not ready. */
 export const HEADLESS = { clusterIP: 'None', publishNotReadyAddresses: true } as const;
 

@@ -32,8 +32,8 @@ const LOOKUPS = [
 ];
 
 /**
- * Node looks names up in half of these threads, 4 by default. Slow names, as of pods that are
- * away, must not delay that of the primary.
+ * Node looks names up in half of these threads, 4 by default. Slow lookups, as of Redis
+ * while DNS is down, must not delay that of the primary.
  */
 export const LOOKUP_THREADS = variable('UV_THREADPOOL_SIZE', 16);
 

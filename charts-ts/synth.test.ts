@@ -97,6 +97,21 @@ test('an apply does not change the scale that a person chose', () => {
   assert.deepEqual([web, edge], [undefined, undefined]);
 });
 
+test('no manifest names an object that the operator writes', () => {
+  const owned = ['holdfast-passwords', 'holdfast-tls', 'holdfast-state', 'holdfast-operator'];
+  assert.deepEqual(all().filter(({ metadata }) => owned.includes(metadata.name)), []);
+});
+
+test('every pod that connects to MySQL has the members in its hosts file', () => {
+  const connecting = pods.flatMap((pod) => pod.containers).filter(({ env = [] }) =>
+    env.some(({ name }) => name === 'MYSQL_MEMBERS' || name === 'MEMBERS'));
+  assert.deepEqual(
+    connecting.filter(({ volumeMounts = [] }) =>
+      volumeMounts.some(({ mountPath }) => mountPath === '/etc/hosts')).map(({ name }) => name),
+    ['operator', 'migrations', 'mysql', 'backup', 'web']);
+  assert.equal(connecting.length, 5);
+});
+
 test('settings have commands instead of passwords', () => {
   const passwords = [...JSON.stringify(all()).matchAll(/IDENTIFIED BY '(.*?)'/g)];
   assert.equal(passwords.length, 6);

@@ -1,12 +1,13 @@
-import type { V1Namespace, V1PriorityClass, V1Secret } from '@kubernetes/client-node';
+import type { V1Namespace, V1PriorityClass } from '@kubernetes/client-node';
 import { ApiObject, App, Chart, YamlOutputType } from 'cdk8s';
-import { APP, LABELS, SECRET } from '../common/kubernetes.ts';
+import { APP, LABELS } from '../common/kubernetes.ts';
 import { backup } from './components/backup.ts';
 import { edge, edgeFiles } from './components/edge.ts';
 import { mysql, mysqlFiles } from './components/mysql.ts';
 import { operator, operatorAccount } from './components/operator.ts';
 import { redis, redisFiles } from './components/redis.ts';
 import { web } from './components/web.ts';
+import { memberHostsConfig, memberServices } from './member-hosts.ts';
 import { connectionsFor, policiesFor } from './network.ts';
 import { configMap, type Manifest } from './objects.ts';
 import { priorityOf } from './pods.ts';
@@ -20,11 +21,13 @@ const filesOf = (settings: Settings): Readonly<Record<string, readonly Manifest[
   '00-namespace': [namespace(settings), ...priorities(settings)],
   '10-accounts': operatorAccount(settings),
   '20-settings': [
-    PASSWORDS, configMap('mysql', mysqlFiles(settings)), configMap('redis', redisFiles(settings)),
-    configMap('edge', edgeFiles(settings)),
+    configMap('mysql', mysqlFiles(settings)), configMap('redis', redisFiles(settings)),
+    configMap('edge', edgeFiles(settings)), memberHostsConfig(settings),
   ],
-  '30-network': policiesFor(connectionsFor(settings)),
-  // Before the others: it makes the passwords that they wait for.
+  // Before any pod looks the members up: DNS also caches that a name does not exist.
+  '30-network': [...policiesFor(connectionsFor(settings)), ...memberServices()],
+  // Before the others: it creates the Secrets that they wait for. No manifest names those, so
+  // that no apply can change them.
   '40-operator': operator(settings),
   '50-mysql': [...mysql(settings), ...backup(settings)],
   '60-redis': redis(settings),
@@ -78,10 +81,3 @@ const priorities = (settings: Settings): readonly Manifest[] => [
   },
 ].map((one) => (
   { apiVersion: 'scheduling.k8s.io/v1', kind: 'PriorityClass', ...one } satisfies V1PriorityClass));
-
-/**
- * Empty, so that no file has a password: the operator fills it. Another apply does not change it.
- */
-const PASSWORDS: Manifest = {
-  apiVersion: 'v1', kind: 'Secret', metadata: { name: SECRET.name }, type: 'Opaque',
-} satisfies V1Secret;

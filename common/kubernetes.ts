@@ -49,8 +49,23 @@ export const ANNOTATIONS = {
   checksum: 'holdfast/configuration',
 } as const;
 
+/**
+ * kubectl's copy of an applied object, with all values of a Secret. `kubectl apply --prune` deletes
+ * only objects that have this annotation.
+ */
+export const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration';
+
 /** Services for all clients of MySQL, which select by {@link LABELS.role}. */
 export const ROLE_SERVICES = { primary: 'mysql-primary', replicas: 'mysql-replicas' } as const;
+
+/** The ClusterIP Service of the Koa pods that are ready. */
+export const WEB_READY_SERVICE = 'web-ready';
+
+/**
+ * The field manager of what the operator and the CLI write. Flux reverts fields whose manager is
+ * kubectl.
+ */
+export const FIELD_MANAGER = 'holdfast';
 
 /**
  * The Secret with all passwords, which the operator makes. Its keys are these and the values of
@@ -126,7 +141,7 @@ export const podNames = (workload: 'mysql' | 'redis'): readonly string[] =>
 export const serviceHost = (service: string, namespace: string): string =>
   `${service}.${namespace}.svc.${CLUSTER_DOMAIN}`;
 
-/** A MySQL pod's name in full; it resolves while the pod has an address. */
+/** A member's host name. Our own pods resolve it to a ClusterIP: see charts-ts/member-hosts.ts. */
 export const memberHost = (pod: string, namespace: string): string =>
   `${pod}.${serviceHost(WORKLOADS.mysql, namespace)}`;
 

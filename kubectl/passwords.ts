@@ -1,5 +1,5 @@
 import {
-  LABELS, PASSWORDS_PATH, PORTS, REDIS_CLI, SECRET, WORKLOADS,
+  FIELD_MANAGER, LABELS, LAST_APPLIED, PASSWORDS_PATH, PORTS, REDIS_CLI, SECRET, WORKLOADS,
 } from '../common/kubernetes.ts';
 import { until } from '../common/wait.ts';
 import type { PasswordHome, Stored } from '../local/passwords/change.ts';
@@ -14,6 +14,8 @@ const [ROLLOUT_MS, RENEWED_MS] = [600_000, 180_000];
 
 /** A changed annotation lets kubelet look at a pod's Secrets at once, not within a minute. */
 const CHANGED_AT = 'holdfast/passwords-changed-at';
+
+const AS_HOLDFAST = `--field-manager=${FIELD_MANAGER}`;
 
 // Passwords come by standard input: others can read arguments.
 const AS_ROOT = `MYSQL_PWD=$(cat ${PASSWORDS_PATH}/${SECRET.root}) \
@@ -59,11 +61,12 @@ async function restartClients(kubectl: Kubectl): Promise<void> {
   const clients = [
     `deployment/${WORKLOADS.web}`, `deployment/${WORKLOADS.operator}`, backup.trim(),
   ].filter((name) => name !== '');
-  await kubectl.run(['rollout', 'restart', ...clients]);
+  await kubectl.run(['rollout', 'restart', AS_HOLDFAST, ...clients]);
   for (const one of clients) await kubectl.run(['rollout', 'status', one], { limitMs: ROLLOUT_MS });
 }
 
 interface Secret {
+  readonly metadata: { readonly annotations?: Stored };
   readonly data?: Stored;
 }
 
@@ -74,8 +77,11 @@ const getSecret = async (kubectl: Kubectl): Promise<Secret> =>
 async function writeSecret(kubectl: Kubectl, secrets: Stored): Promise<void> {
   const data = Object.fromEntries(Object.entries(secrets).map(([key, value]) =>
     [key, Buffer.from(value).toString('base64')]));
-  const input = JSON.stringify({ ...await getSecret(kubectl), data });
-  await kubectl.run(['replace', '-f', '-'], { input });
+  const { metadata, ...secret } = await getSecret(kubectl);
+  // Where this annotation exists, kubectl copies the whole Secret into it.
+  const { [LAST_APPLIED]: _, ...annotations } = metadata.annotations ?? {};
+  const input = JSON.stringify({ ...secret, metadata: { ...metadata, annotations }, data });
+  await kubectl.run(['replace', AS_HOLDFAST, '-f', '-'], { input });
 }
 
 interface RedisPod {

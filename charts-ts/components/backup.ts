@@ -6,6 +6,7 @@ import {
 } from '../../common/kubernetes.ts';
 import { membersText } from '../../common/members.ts';
 import { USERS } from '../../common/names.ts';
+import { withMemberHosts } from '../member-hosts.ts';
 import {
   HEADLESS, metaOf, selectorOf, service, servicePort, type Manifest,
 } from '../objects.ts';
@@ -103,7 +104,9 @@ export function backup(settings: Settings): readonly Manifest[] {
       replicas: 1,
       serviceName: 'backup',
       selector: { matchLabels: selectorOf('backup') },
-      template: { metadata: { labels: selectorOf('backup') }, spec: podOf(settings) },
+      template: {
+        metadata: { labels: selectorOf('backup') }, spec: withMemberHosts(podOf(settings)),
+      },
       volumeClaimTemplates: [claim('archive', 'backup', settings.backup.storage)],
     },
   } satisfies V1StatefulSet;

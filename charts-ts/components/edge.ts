@@ -1,6 +1,6 @@
 import type { V1Container, V1PodSpec, V1ServicePort } from '@kubernetes/client-node';
 import {
-  EDGE_NODE_LABEL, LABELS, PORTS, WORKLOADS, serviceHost,
+  EDGE_NODE_LABEL, LABELS, PORTS, WEB_READY_SERVICE, WORKLOADS, serviceHost,
 } from '../../common/kubernetes.ts';
 import { LEAVING, nginxConf } from '../../local/nginx/conf.ts';
 import {
@@ -31,7 +31,8 @@ const conf = ({ namespace, edge }: Settings): string =>
     webPorts: [],
     cacheSeconds: edge.cacheSeconds,
     cluster: {
-      webHost: serviceHost(WORKLOADS.web, namespace), webPort: PORTS.web,
+      webHost: serviceHost(WEB_READY_SERVICE, namespace),
+      webPodsHost: serviceHost(WORKLOADS.web, namespace), webPort: PORTS.web,
       include: `${RUN}/here.conf`,
     },
   });

@@ -9,6 +9,7 @@ import {
 import { USERS } from '../../common/names.ts';
 import { accountStatements, NO_ACCOUNTS, type Account } from '../../local/mysql/accounts.ts';
 import { sharedSettings } from '../../local/mysql/settings.ts';
+import { withMemberHosts } from '../member-hosts.ts';
 import {
   HEADLESS, checksum, disruptionBudget, metaOf, selectorOf, service, servicePort, type Manifest,
 } from '../objects.ts';
@@ -148,7 +149,7 @@ const statefulSet = (settings: Settings): Manifest => ({
         labels: { ...selectorOf('mysql'), [LABELS.inService]: 'yes' },
         annotations: checksum(mysqlFiles(settings)),
       },
-      spec: podOf(settings),
+      spec: withMemberHosts(podOf(settings)),
     },
     persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Retain', whenScaled: 'Retain' },
     volumeClaimTemplates: [claim('data', 'mysql', settings.mysql.storage)],

@@ -7,6 +7,7 @@ import {
 } from '../../common/kubernetes.ts';
 import { membersText } from '../../common/members.ts';
 import { USERS } from '../../common/names.ts';
+import { withMemberHosts } from '../member-hosts.ts';
 import {
   HEADLESS, disruptionBudget, metaOf, selectorOf, service, servicePort, type Manifest,
 } from '../objects.ts';
@@ -141,7 +142,9 @@ export const operator = (settings: Settings): readonly Manifest[] => [
       replicas: settings.operator.replicas,
       selector: { matchLabels: selectorOf('operator') },
       strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } },
-      template: { metadata: { labels: selectorOf('operator') }, spec: podOf(settings) },
+      template: {
+        metadata: { labels: selectorOf('operator') }, spec: withMemberHosts(podOf(settings)),
+      },
     },
   } satisfies V1Deployment,
 ];

@@ -7,7 +7,8 @@ import {
   listening, redisAccess, sentinelAccess, sharedRedis, sharedSentinel,
 } from '../../local/redis/settings.ts';
 import {
-  HEADLESS, checksum, disruptionBudget, metaOf, selectorOf, service, servicePort, type Manifest,
+  HEADLESS, checksum, disruptionBudget, metaOf, podService, selectorOf, service, servicePort,
+  type Manifest,
 } from '../objects.ts';
 import {
   CERTIFICATE_MOUNT, PASSWORDS_MOUNT, SETTINGS_MOUNT, SETTINGS_PATH, certificateVolume, claim,
@@ -154,9 +155,7 @@ const statefulSet = (settings: Settings): Manifest => ({
  */
 export function redis(settings: Settings): readonly Manifest[] {
   const ports = [servicePort('redis', PORTS.redis), servicePort('sentinel', PORTS.sentinel)];
-  const ofPod = (name: string): Manifest => service('redis', ports, {
-    name, selector: { 'statefulset.kubernetes.io/pod-name': name }, publishNotReadyAddresses: true,
-  });
+  const ofPod = (pod: string): Manifest => podService('redis', pod, ports);
   return [
     service('redis', ports, HEADLESS), ...podNames('redis').map(ofPod), disruptionBudget('redis'),
     statefulSet(settings),

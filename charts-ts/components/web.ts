@@ -1,7 +1,10 @@
 import type { V1Container, V1EnvVar, V1PodSpec } from '@kubernetes/client-node';
-import { LABELS, PORTS, SECRET, membersIn, redisEndpoints } from '../../common/kubernetes.ts';
+import {
+  LABELS, PORTS, SECRET, WEB_READY_SERVICE, membersIn, redisEndpoints,
+} from '../../common/kubernetes.ts';
 import { type Endpoint, membersText } from '../../common/members.ts';
 import { API_PATH, CACHE_LAYERS, USERS } from '../../common/names.ts';
+import { withMemberHosts } from '../member-hosts.ts';
 import {
   HEADLESS, disruptionBudget, scaledDeployment, service, servicePort, type Manifest,
 } from '../objects.ts';
@@ -34,9 +37,7 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
   variable('HOST', '0.0.0.0'),
   variable('PORT', PORTS.web),
   variable('METRICS_PORT', PORTS.webMetrics),
-  // With a dot at its end a missing name, as of a pod that is away, is looked up only once.
-  variable('MYSQL_MEMBERS', membersText(membersIn(settings.namespace).map(
-    (member) => ({ ...member, host: `${member.host}.` })))),
+  variable('MYSQL_MEMBERS', membersText(membersIn(settings.namespace))),
   ...cacheOf(settings),
   caVariable('mysql', settings),
   caVariable('redis', settings),
@@ -54,7 +55,7 @@ const containerOf = (settings: Settings): V1Container => ({
     { name: 'web', containerPort: PORTS.web },
     { name: 'metrics', containerPort: PORTS.webMetrics },
   ],
-  // Ready once it has answered from the database: a rollout waits for that. Edges do not.
+  // Ready once it has answered from the database: a rollout waits for that.
   startupProbe: httpProbe(`${API_PATH}?limit=1`, 'web', {
     periodSeconds: 1, timeoutSeconds: 3, failureThreshold: WAIT_FOR_DATA_S,
   }),
@@ -62,7 +63,7 @@ const containerOf = (settings: Settings): V1Container => ({
     periodSeconds: 1, timeoutSeconds: 2, failureThreshold: 3,
   }),
   livenessProbe: liveness('web'),
-  // It serves until the edges have forgotten its address, which they look up every second.
+  // It serves until kube-proxy on every node has removed it from its Service.
   lifecycle: { preStop: { exec: { command: ['sleep', '3'] } } },
   volumeMounts: [{ name: 'tmp', mountPath: '/tmp' }],
 });
@@ -78,13 +79,19 @@ const podOf = (settings: Settings): V1PodSpec => ({
   volumes: [scratch('tmp', '64Mi')],
 });
 
-/** The Koa processes. Their Service also names those that are not ready: edges try them, too. */
+/**
+ * The Koa processes. Edges use the ClusterIP of the ready ones. When that fails they try each pod
+ * that the headless Service lists, ready or not.
+ */
 export const web = (settings: Settings): readonly Manifest[] => [
   service('web', [servicePort('web', PORTS.web)], {
     selector: { [LABELS.inService]: 'yes' }, ...HEADLESS,
   }),
+  service('web', [servicePort('web', PORTS.web)], {
+    name: WEB_READY_SERVICE, selector: { [LABELS.inService]: 'yes' },
+  }),
   disruptionBudget('web'),
   scaledDeployment('web', {
-    replicas: settings.web.replicas, maxSurge: 1, pod: podOf(settings),
+    replicas: settings.web.replicas, maxSurge: 1, pod: withMemberHosts(podOf(settings)),
   }),
 ];

@@ -1,13 +1,4 @@
 apiVersion: v1
-kind: Secret
-metadata:
-  labels:
-    app.kubernetes.io/name: holdfast
-  name: holdfast-passwords
-  namespace: holdfast
-type: Opaque
----
-apiVersion: v1
 data:
   accounts.sh: (charts-ts/scripts)
   my.cnf: |
@@ -406,12 +397,26 @@ data:
       upstream web {
         least_conn;
         zone web 256k;
-        server web.holdfast.svc.cluster.local:8080 resolve max_fails=0;
+        server web-ready.holdfast.svc.cluster.local:8080 resolve max_fails=0;
+        server web-ready.holdfast.svc.cluster.local:8080 resolve max_fails=0;
+        server web-ready.holdfast.svc.cluster.local:8080 resolve max_fails=0;
+        server web.holdfast.svc.cluster.local:8080 resolve max_fails=0 backup;
+        # A connection stays with its pod. New pods get their share as connections are replaced.
+        keepalive_time 5s;
         # With more requests than this at a time, connections are closed after their answers.
         keepalive 4096;
         # A Koa that stops closes idle connections after 5 s. None must be used at that moment.
         keepalive_timeout 4s;
         keepalive_requests 100000;
+      }
+      upstream web_unpooled {
+        zone web_unpooled 256k;
+        server web-ready.holdfast.svc.cluster.local:8080 resolve max_fails=0;
+        server web-ready.holdfast.svc.cluster.local:8080 resolve max_fails=0;
+        server web-ready.holdfast.svc.cluster.local:8080 resolve max_fails=0;
+        server web.holdfast.svc.cluster.local:8080 resolve max_fails=0 backup;
+        keepalive 1;
+        keepalive_requests 1;
       }
       server {
         # Every nginx of the stack listens on this port. The kernel distributes the connections.
@@ -471,7 +476,7 @@ data:
         }
         # For a request that a Koa hands back: the same method, body and id, up to ten times.
         location @again {
-          proxy_pass http://web;
+          proxy_pass http://web_unpooled;
         }
         recursive_error_pages on;
         location @second {
@@ -521,4 +526,15 @@ metadata:
     app.kubernetes.io/component: edge
     app.kubernetes.io/name: holdfast
   name: edge
+  namespace: holdfast
+---
+apiVersion: v1
+data:
+  hosts.sh: (charts-ts/scripts)
+kind: ConfigMap
+metadata:
+  labels:
+    app.kubernetes.io/component: mysql
+    app.kubernetes.io/name: holdfast
+  name: member-hosts
   namespace: holdfast

@@ -308,3 +308,75 @@ spec:
   policyTypes:
     - Ingress
     - Egress
+---
+apiVersion: v1
+kind: Service
+metadata:
+  labels:
+    app.kubernetes.io/component: mysql
+    app.kubernetes.io/name: holdfast
+  name: mysql-0
+  namespace: holdfast
+spec:
+  ports:
+    - name: mysql
+      port: 3306
+      protocol: TCP
+      targetPort: mysql
+    - name: mysql-admin
+      port: 33062
+      protocol: TCP
+      targetPort: mysql-admin
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/component: mysql
+    app.kubernetes.io/name: holdfast
+    statefulset.kubernetes.io/pod-name: mysql-0
+---
+apiVersion: v1
+kind: Service
+metadata:
+  labels:
+    app.kubernetes.io/component: mysql
+    app.kubernetes.io/name: holdfast
+  name: mysql-1
+  namespace: holdfast
+spec:
+  ports:
+    - name: mysql
+      port: 3306
+      protocol: TCP
+      targetPort: mysql
+    - name: mysql-admin
+      port: 33062
+      protocol: TCP
+      targetPort: mysql-admin
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/component: mysql
+    app.kubernetes.io/name: holdfast
+    statefulset.kubernetes.io/pod-name: mysql-1
+---
+apiVersion: v1
+kind: Service
+metadata:
+  labels:
+    app.kubernetes.io/component: mysql
+    app.kubernetes.io/name: holdfast
+  name: mysql-2
+  namespace: holdfast
+spec:
+  ports:
+    - name: mysql
+      port: 3306
+      protocol: TCP
+      targetPort: mysql
+    - name: mysql-admin
+      port: 33062
+      protocol: TCP
+      targetPort: mysql-admin
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/component: mysql
+    app.kubernetes.io/name: holdfast
+    statefulset.kubernetes.io/pod-name: mysql-2

@@ -62,6 +62,10 @@ spec:
       automountServiceAccountToken: true
       containers:
         - command:
+            - sh
+            - -c
+            - bash /etc/holdfast-hosts/hosts.sh watch /etc/hosts & exec "$@"
+            - sh
             - node
             - --max-semi-space-size=1
             - --optimize-for-size
@@ -150,6 +154,12 @@ spec:
           volumeMounts:
             - mountPath: /tmp
               name: tmp
+            - mountPath: /etc/holdfast-hosts
+              name: member-hosts
+              readOnly: true
+            - mountPath: /etc/hosts
+              name: hosts
+              subPath: hosts
         - command:
             - sh
             - -c
@@ -187,6 +197,11 @@ spec:
               drop:
                 - ALL
             readOnlyRootFilesystem: true
+          volumeMounts:
+            - mountPath: /etc/hosts
+              name: hosts
+              readOnly: true
+              subPath: hosts
       dnsConfig:
         options:
           - name: ndots
@@ -196,6 +211,33 @@ spec:
           - name: attempts
             value: "3"
       enableServiceLinks: false
+      initContainers:
+        - command:
+            - bash
+            - /etc/holdfast-hosts/hosts.sh
+            - create
+            - /hosts/hosts
+          image: holdfast:dev
+          imagePullPolicy: IfNotPresent
+          name: hosts
+          resources:
+            limits:
+              memory: 256Mi
+            requests:
+              cpu: 100m
+              memory: 256Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - mountPath: /etc/holdfast-hosts
+              name: member-hosts
+              readOnly: true
+            - mountPath: /hosts
+              name: hosts
       priorityClassName: holdfast-data
       securityContext:
         fsGroup: 1000
@@ -232,3 +274,9 @@ spec:
         - emptyDir:
             sizeLimit: 64Mi
           name: tmp
+        - configMap:
+            name: member-hosts
+          name: member-hosts
+        - emptyDir:
+            sizeLimit: 1Mi
+          name: hosts

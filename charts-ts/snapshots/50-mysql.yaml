@@ -111,6 +111,10 @@ spec:
       containers:
         - command:
             - sh
+            - -c
+            - bash /etc/holdfast-hosts/hosts.sh watch /etc/hosts & exec "$@"
+            - sh
+            - sh
             - /etc/holdfast/mysql.sh
           env:
             - name: POD_NAME
@@ -186,6 +190,12 @@ spec:
             - mountPath: /etc/holdfast-tls
               name: certificate
               readOnly: true
+            - mountPath: /etc/holdfast-hosts
+              name: member-hosts
+              readOnly: true
+            - mountPath: /etc/hosts
+              name: hosts
+              subPath: hosts
       dnsConfig:
         options:
           - name: ndots
@@ -195,6 +205,33 @@ spec:
           - name: attempts
             value: "3"
       enableServiceLinks: false
+      initContainers:
+        - command:
+            - bash
+            - /etc/holdfast-hosts/hosts.sh
+            - create
+            - /hosts/hosts
+          image: mysql:9.7
+          imagePullPolicy: IfNotPresent
+          name: hosts
+          resources:
+            limits:
+              memory: 4096Mi
+            requests:
+              cpu: 400m
+              memory: 768Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - mountPath: /etc/holdfast-hosts
+              name: member-hosts
+              readOnly: true
+            - mountPath: /hosts
+              name: hosts
       priorityClassName: holdfast-data
       securityContext:
         fsGroup: 999
@@ -253,6 +290,12 @@ spec:
         - emptyDir:
             sizeLimit: 1Gi
           name: tmp
+        - configMap:
+            name: member-hosts
+          name: member-hosts
+        - emptyDir:
+            sizeLimit: 1Mi
+          name: hosts
   updateStrategy:
     type: RollingUpdate
   volumeClaimTemplates:

@@ -19,6 +19,25 @@ spec:
     app.kubernetes.io/name: holdfast
     holdfast/in-service: yes
 ---
+apiVersion: v1
+kind: Service
+metadata:
+  labels:
+    app.kubernetes.io/component: web
+    app.kubernetes.io/name: holdfast
+  name: web-ready
+  namespace: holdfast
+spec:
+  ports:
+    - name: web
+      port: 8080
+      protocol: TCP
+      targetPort: web
+  selector:
+    app.kubernetes.io/component: web
+    app.kubernetes.io/name: holdfast
+    holdfast/in-service: yes
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -66,6 +85,10 @@ spec:
       automountServiceAccountToken: false
       containers:
         - command:
+            - sh
+            - -c
+            - bash /etc/holdfast-hosts/hosts.sh watch /etc/hosts & exec "$@"
+            - sh
             - node
             - service/main.ts
           env:
@@ -82,7 +105,7 @@ spec:
             - name: METRICS_PORT
               value: "9090"
             - name: MYSQL_MEMBERS
-              value: mysql-0=mysql-0.mysql.holdfast.svc.cluster.local.:3306/33062,mysql-1=mysql-1.mysql.holdfast.svc.cluster.local.:3306/33062,mysql-2=mysql-2.mysql.holdfast.svc.cluster.local.:3306/33062
+              value: mysql-0=mysql-0.mysql.holdfast.svc.cluster.local:3306/33062,mysql-1=mysql-1.mysql.holdfast.svc.cluster.local:3306/33062,mysql-2=mysql-2.mysql.holdfast.svc.cluster.local:3306/33062
             - name: REDIS_SENTINELS
               value: redis-0.holdfast.svc.cluster.local:26379,redis-1.holdfast.svc.cluster.local:26379,redis-2.holdfast.svc.cluster.local:26379
             - name: MYSQL_CA
@@ -160,6 +183,12 @@ spec:
           volumeMounts:
             - mountPath: /tmp
               name: tmp
+            - mountPath: /etc/holdfast-hosts
+              name: member-hosts
+              readOnly: true
+            - mountPath: /etc/hosts
+              name: hosts
+              subPath: hosts
       dnsConfig:
         options:
           - name: ndots
@@ -169,6 +198,33 @@ spec:
           - name: attempts
             value: "3"
       enableServiceLinks: false
+      initContainers:
+        - command:
+            - bash
+            - /etc/holdfast-hosts/hosts.sh
+            - create
+            - /hosts/hosts
+          image: holdfast:dev
+          imagePullPolicy: IfNotPresent
+          name: hosts
+          resources:
+            limits:
+              memory: 320Mi
+            requests:
+              cpu: 100m
+              memory: 320Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - mountPath: /etc/holdfast-hosts
+              name: member-hosts
+              readOnly: true
+            - mountPath: /hosts
+              name: hosts
       priorityClassName: holdfast-service
       securityContext:
         fsGroup: 1000
@@ -204,3 +260,9 @@ spec:
         - emptyDir:
             sizeLimit: 64Mi
           name: tmp
+        - configMap:
+            name: member-hosts
+          name: member-hosts
+        - emptyDir:
+            sizeLimit: 1Mi
+          name: hosts

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { CERTIFICATE_SECRET, certifiedNames } from '../../common/kubernetes.ts';
+import { CERTIFICATE_SECRET, SECRET, certifiedNames } from '../../common/kubernetes.ts';
 import { newSecret, SECRET_KEYS } from '../../common/secrets.ts';
 import { planCertificates } from '../../operator/kubernetes/certificate.ts';
 import { waitFor } from '../../local/testing/wait.ts';
@@ -24,7 +24,10 @@ export class TestNamespace {
    * @param change what is other than in the manifests
    */
   install(file: string, change: (manifest: object) => object = (manifest) => manifest): void {
-    const passwords = Object.fromEntries(SECRET_KEYS.map((key) => [key, newSecret()]));
+    const passwords = {
+      apiVersion: 'v1', kind: 'Secret', metadata: { name: SECRET.name, namespace: this.name },
+      stringData: Object.fromEntries(SECRET_KEYS.map((key) => [key, newSecret()])),
+    };
     const certificate = {
       apiVersion: 'v1', kind: 'Secret',
       metadata: { name: CERTIFICATE_SECRET.name, namespace: this.name },
@@ -33,13 +36,10 @@ export class TestNamespace {
     this.kubectl(
       ['apply', '-f', '-'],
       [
-        ...this.#of('00-namespace.yaml'), ...this.#of('20-settings.yaml'), certificate,
+        ...this.#of('00-namespace.yaml'), ...this.#of('20-settings.yaml'), passwords, certificate,
         ...this.#of(file).map(change),
       ],
     );
-    this.kubectl([
-      'patch', 'secret', 'holdfast-passwords', '-p', JSON.stringify({ stringData: passwords }),
-    ]);
   }
 
   /** Removes everything; does not wait for it. */

@@ -1,5 +1,8 @@
 import { HTTP } from '../../common/names.ts';
 import { MAPS, PROBLEM_CODES, PROBLEM_PATH } from './problems.ts';
+import { upstreams } from './upstreams.ts';
+
+export { KEPT_UPSTREAM } from './upstreams.ts';
 
 /** The settings of one nginx. */
 export interface NginxSettings {
@@ -23,8 +26,10 @@ export interface NginxSettings {
 
 /** What an nginx on Kubernetes needs beside {@link NginxSettings}. */
 export interface ClusterEdge {
-  /** A name with one address for each Koa process, looked up every second. */
+  /** The name of a ClusterIP, which leads each new connection to one of the Koa processes. */
   readonly webHost: string;
+  /** A name with one address for each Koa process. DNS may cache it, so it is only a fallback. */
+  readonly webPodsHost: string;
   readonly webPort: number;
   /** A file with settings that are known only in the pod, such as the `resolver`. */
   readonly include: string;
@@ -106,26 +111,6 @@ const answering = `
     add_header X-Cache $upstream_cache_status always;
     add_header X-Freshness $freshness always;`;
 
-const servers = ({ webPorts, cluster }: NginxSettings): string =>
-  cluster === undefined
-    ? webPorts.map((port) => `    server 127.0.0.1:${port} max_fails=0;`).join('\n')
-    : `    zone web 256k;\n    server ${cluster.webHost}:${cluster.webPort} resolve max_fails=0;`;
-
-/**
- * Open connections to Koa without a request. Each takes some kilobytes there, for four seconds.
- */
-export const KEPT_UPSTREAM = 4096;
-
-const upstream = (settings: NginxSettings): string => `  upstream web {
-    least_conn;
-${servers(settings)}
-    # With more requests than this at a time, connections are closed after their answers.
-    keepalive ${KEPT_UPSTREAM};
-    # A Koa that stops closes idle connections after 5 s. None must be used at that moment.
-    keepalive_timeout 4s;
-    keepalive_requests 100000;
-  }`;
-
 const addressOf = ({ cluster }: NginxSettings): string =>
   cluster === undefined ? '127.0.0.1' : '0.0.0.0';
 
@@ -182,7 +167,7 @@ ${retryIn(RETRIES[0])}
     }
     # For a request that a Koa hands back: the same method, body and id, up to ten times.
     location ${HTTP.againLocation} {
-      proxy_pass http://web;
+      proxy_pass http://${settings.cluster === undefined ? 'web' : 'web_unpooled'};
     }${retries}
     # Not a named location: a request without a path, as when it is not HTTP, cannot get there.
     location = ${PROBLEM_PATH} {
@@ -278,7 +263,7 @@ ${cachePath(settings)}
   log_format trouble escape=json '${LOG_FORMAT}';
   access_log /dev/stdout trouble if=$trouble;
 ${maps(settings)}
-${upstream(settings)}
+${upstreams(settings)}
 ${edge(settings)}
 ${health(settings)}
 }

@@ -4,6 +4,7 @@ import type { Server } from 'node:http';
 import { once } from 'node:events';
 import { after, before, test } from 'node:test';
 import { pino } from 'pino';
+import { kubectl } from '../../charts-ts/testing/namespace.ts';
 import { operatorConfig } from '../config.ts';
 import type { Host } from '../operator.ts';
 import { CLOCK, startOperator } from '../operator.ts';
@@ -73,6 +74,20 @@ test('two operators fill an empty Secret with the same passwords', LIMIT, async 
     Buffer.from(data['holdfast_operator'] ?? '', 'base64').toString(), first.passwords.operator,
   );
   assert.equal(first.passwords.operator.length, 32);
+});
+
+test('a Secret that kubectl applied exposes no password, and survives pruning', LIMIT, async () => {
+  const [data, { name }] = [await readData(secretPath()), namespace];
+  const metadata = { name: 'holdfast-passwords', labels: { applied: 'yes' } };
+  kubectl(['-n', name, 'apply', '-f', '-'], [{ apiVersion: 'v1', kind: 'Secret', metadata, data }]);
+  const annotations = (): string => kubectl(
+    ['-n', name, 'get', 'secret', metadata.name, '-o', 'jsonpath={.metadata.annotations}']).out;
+  assert.ok(annotations().includes(data['root'] ?? 'no password'));
+  await hostNamed('operator-a');
+  assert.deepEqual(Object.values(data).filter((value) => annotations().includes(value)), []);
+  const other = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { ...metadata, name: 'other' } };
+  kubectl(['-n', name, 'apply', '--prune', '-l', 'applied=yes', '-f', '-'], [other]);
+  assert.deepEqual(await readData(secretPath()), data);
 });
 
 test('a deleted Secret is put back where there is data, and never made anew', LIMIT, async () => {

@@ -4,6 +4,7 @@ import { Agent, request } from 'node:https';
 import type { RequestOptions } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { KubeConfig } from '@kubernetes/client-node';
+import { FIELD_MANAGER } from '../../common/kubernetes.ts';
 
 /** How long an answer may take, ms. */
 const DEADLINE_MS = 2000;
@@ -122,6 +123,8 @@ export class Api {
     const content = body && JSON.stringify(body);
     const headers = {
       ...(options.headers as OutgoingHttpHeaders | undefined), 'accept': 'application/json',
+      // The API server records it as the manager of the fields that a request writes.
+      'user-agent': FIELD_MANAGER,
       'content-type': verb === 'patch' ? 'application/merge-patch+json' : 'application/json',
       // For a DELETE Node would send the body without its length.
       ...(content !== undefined && { 'content-length': Buffer.byteLength(content) }),

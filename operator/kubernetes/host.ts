@@ -14,6 +14,7 @@ import { CertificateKeeper } from './certificate.ts';
 import { sendEvent } from './events.ts';
 import type { Subject } from './events.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
+import { ownSecrets } from './ownership.ts';
 import { Pods } from './pods.ts';
 import { Publisher } from './publisher.ts';
 import { ensureSecret } from './secret.ts';
@@ -162,6 +163,7 @@ async function readAll(
       if (filled) log.info('the Secret was filled with new passwords');
       await state.load();
       const { ca: own } = await certificates.keep();
+      await ownSecrets(api, paths);
       return { passwords, ca: certificatesBy === 'operator' ? own : ca };
     } catch (error) {
       say((error as Error).message);

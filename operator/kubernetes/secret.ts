@@ -48,6 +48,8 @@ export type Values = Readonly<Record<string, string>>;
 export interface FoundSecret {
   readonly resourceVersion: string;
   readonly values: Values;
+  readonly annotations: Values;
+  readonly labels: Values;
 }
 
 /** What {@link ensureSecret} needs. */
@@ -96,11 +98,11 @@ const isComplete = (stored: Passwords): boolean =>
  */
 export async function readSecret(api: Api, path: string): Promise<FoundSecret | undefined> {
   try {
-    const { metadata: { resourceVersion }, data = {} } =
+    const { metadata: { resourceVersion, annotations = {}, labels = {} }, data = {} } =
       await api.call<{ readonly metadata: Meta; readonly data?: Values }>({ verb: 'get', path });
     const values = Object.fromEntries(Object.entries(data).map(([key, value]) =>
       [key, Buffer.from(value, 'base64').toString()]));
-    return { resourceVersion, values };
+    return { resourceVersion, values, annotations, labels };
   } catch (error) {
     if (hasStatus(error, NOT_FOUND)) return undefined;
     throw error;

@@ -4,6 +4,7 @@ import type { Clock } from '../ports.ts';
 import { hasStatus } from './api.ts';
 import type { Api, Meta, Paths, Pod } from './api.ts';
 import type { CertificateKeeper } from './certificate.ts';
+import { ownSecrets } from './ownership.ts';
 import type { Pods } from './pods.ts';
 import { isReady } from './prober.ts';
 import { hasLostNode, replacePod, whyNotReplace } from './replace.ts';
@@ -66,10 +67,11 @@ export class Upkeep {
 
   /** Does each task, even if an earlier one fails. */
   async #work(): Promise<void> {
-    const { pods, trouble } = this.#options;
+    const { api, paths, pods, trouble } = this.#options;
     this.#rounds += 1;
     const replacements = pods.all().filter(hasLostNode).map((pod) => () => this.#replace(pod));
-    const checks = this.#rounds % SELDOM === 1 ? [() => this.#restore(), () => this.#renew()] : [];
+    const checks = this.#rounds % SELDOM === 1
+      ? [() => this.#restore(), () => this.#renew(), () => ownSecrets(api, paths)] : [];
     const tasks =
       [() => scaleOnce(this.#options), () => this.#readRevision(), ...replacements, ...checks];
     let problem: string | undefined;

@@ -1,12 +1,14 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { componentOf, type Pod } from '../../../kubectl/objects.ts';
 import type { EdgeFault } from '../../../page/server/proof.ts';
 import { inSteps, type Steps } from '../faults/steps.ts';
 import type { ClusterFault, ClusterStage } from './cluster.ts';
 import { killScript } from '../../../kubectl/processes.ts';
 import {
-  containerRestarted, leaderMoved, podReplaced, primaryMoved, redisMasterFollowed,
+  containerRestarted, leaderMoved, memberRestarted, podReplaced, primaryMoved,
+  redisMasterFollowed,
 } from './proofs.ts';
-import { pidsOf, type Role } from './roles.ts';
+import { pidsOf, role as roleNamed, type Role } from './roles.ts';
 
 /** Options of `kubectl delete pod`. */
 const DELETION = {
@@ -27,6 +29,26 @@ export const podDelete = (
   steps.saw(await roleMoved(stage, role, victim));
   steps.saw(await podReplaced(stage, victim, before));
   return brokenWith(victim, stage, steps);
+});
+
+/** Less than the 30 s for which many clusters cache DNS responses. */
+const [DELETIONS, BETWEEN_DELETIONS_MS] = [5, 15_000];
+
+/** Deletes the pod of whichever member is the primary, again and again. */
+export const primaryDeletedRepeatedly: ClusterFault = inSteps(async (stage, steps) => {
+  const { stack, signal, now } = stage;
+  let dueMs = now();
+  for (let count = 1; count <= DELETIONS; count += 1) {
+    await sleep(Math.max(0, dueMs - now()), undefined, { signal });
+    const victim = await roleNamed('mysql-primary').choose(stage);
+    const { name } = victim.metadata;
+    dueMs = now() + BETWEEN_DELETIONS_MS;
+    steps.did(`kubectl delete pod ${name} (${count} of ${DELETIONS})`);
+    await stack.kubectl.run(['delete', 'pod', name, ...DELETION['in order']], { signal });
+    steps.saw(await primaryMoved(stage, name));
+    // On a slow machine the next deletion would otherwise leave one member: a double fault.
+    await memberRestarted(stage, victim);
+  }
 });
 
 /** Sends SIGKILL to the server that has a role, inside its container. */

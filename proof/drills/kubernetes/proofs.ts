@@ -41,6 +41,17 @@ export async function podReplaced(
   });
 }
 
+/**
+ * mysqld responds in the pod that replaces a member's old one. Unlike readiness, that does not
+ * depend on whether the operator and the other members have found the new pod.
+ */
+export async function memberRestarted({ stack, signal }: ClusterStage, old: Pod): Promise<void> {
+  const { name, uid } = old.metadata;
+  const script = '[ "$POD_UID" != "$1" ] && . /etc/holdfast/mysql-client.sh && query "DO 1"';
+  await until({ ...WAIT, everyMs: 1000, what: `mysqld in a new pod ${name}`, signal }, () =>
+    stack.kubectl.exec({ pod: name, container: 'mysql' }, script, { signal, args: [uid] }));
+}
+
 export async function containerRestarted(
   { stack, signal }: ClusterStage, old: Pod, container: string,
 ): Promise<string> {

@@ -6,7 +6,7 @@ import type { ClusterStage } from './cluster.ts';
 import {
   allNodesFail, nodeFails, primaryBesideLeader, primaryBesideNginx, type NodeFault,
 } from './nodes.ts';
-import { containerKill, podDelete } from './pods.ts';
+import { containerKill, podDelete, primaryDeletedRepeatedly } from './pods.ts';
 import { ANY_REDIS, ROLES, type Role } from './roles.ts';
 import {
   allPods, apiAway, drainEachNode, operatorAndPrimary, replicasWiped, rolloutEachWorkload, scaleWeb,
@@ -63,6 +63,11 @@ const WHOLE: readonly Written<ClusterStage>[] = [
     name: 'container-kill-redis',
     says: 'kill -9 of one Redis server; also for redis.layer=double and sharded',
     fault: containerKill(ANY_REDIS),
+  },
+  {
+    name: 'primary-deleted-five-times',
+    says: 'kubectl delete pod of the primary, five times, 15 s apart: faster than DNS caches expire',
+    fault: primaryDeletedRepeatedly, bounds: { longestWriteGapMs: 2000 },
   },
   {
     name: 'drain-each-node', says: 'kubectl drain and uncordon, node by node',

@@ -1,0 +1,69 @@
+import type { V1ConfigMap, V1Container, V1PodSpec, V1VolumeMount } from '@kubernetes/client-node';
+import { PORTS, podNames } from '../common/kubernetes.ts';
+import { metaOf, podService, servicePort, type Manifest } from './objects.ts';
+import { domainOf, scratch, script } from './pods.ts';
+import type { Settings } from './settings.ts';
+
+/*
+ * Stable addresses for the MySQL members. Each member has a ClusterIP Service, and the hosts file
+ * of every pod that connects to MySQL maps the member's host name to that ClusterIP. The names are
+ * in certificates and in replication metadata, so they stay those of the StatefulSet.
+ */
+
+/** The client's types are classes, but our objects are plain. */
+type Plain<T> = Pick<T, keyof T>;
+
+const NAME = 'member-hosts';
+const SCRIPT_MOUNT: V1VolumeMount = { name: NAME, mountPath: '/etc/holdfast-hosts', readOnly: true };
+const SCRIPT = `${SCRIPT_MOUNT.mountPath}/hosts.sh`;
+
+/** `hosts.sh` for a namespace. */
+export const hostsScript = (namespace: string): string =>
+  `members='${podNames('mysql').join(' ')}'\ndomain=${domainOf(namespace)}\n${script('hosts.sh')}`;
+
+/** The ConfigMap that {@link withMemberHosts} mounts. */
+export const memberHostsConfig = ({ namespace }: Settings): Manifest => ({
+  apiVersion: 'v1', kind: 'ConfigMap', metadata: metaOf('mysql', NAME),
+  data: { 'hosts.sh': hostsScript(namespace) },
+} satisfies V1ConfigMap);
+
+/** One Service for each member. */
+export function memberServices(): readonly Manifest[] {
+  const ports = [servicePort('mysql', PORTS.mysql), servicePort('mysql-admin', PORTS.mysqlAdmin)];
+  return podNames('mysql').map((pod) => podService('mysql', pod, ports));
+}
+
+/**
+ * Gives a pod that hosts file. An init container creates it, and a background process of the first
+ * container keeps it up to date.
+ */
+export function withMemberHosts(pod: Plain<V1PodSpec>): V1PodSpec {
+  const { initContainers = [], containers: [first, ...others], volumes = [] } = pod;
+  if (first?.command === undefined) throw new Error('The first container needs a command.');
+  // kubelet mounts its own file, which only root may write, unless the pod mounts another one.
+  const hosts = { name: 'hosts', mountPath: '/etc/hosts', subPath: 'hosts' };
+  const main: Plain<V1Container> = first;
+  const { image, imagePullPolicy, resources, securityContext } = main;
+  const create = {
+    name: 'hosts', image, imagePullPolicy, resources, securityContext,
+    command: ['bash', SCRIPT, 'create', '/hosts/hosts'],
+    volumeMounts: [SCRIPT_MOUNT, { name: 'hosts', mountPath: '/hosts' }],
+  } as V1Container;
+  const watching = {
+    ...main,
+    command: ['sh', '-c', `bash ${SCRIPT} watch /etc/hosts & exec "$@"`, 'sh', ...first.command],
+  };
+  return {
+    ...pod,
+    initContainers: [create, ...initContainers],
+    containers: [
+      withMounts(watching, SCRIPT_MOUNT, hosts),
+      ...others.map((other) => withMounts(other, { ...hosts, readOnly: true })),
+    ],
+    volumes: [...volumes, { name: NAME, configMap: { name: NAME } }, scratch('hosts', '1Mi')],
+  };
+}
+
+const withMounts = (
+  container: Plain<V1Container>, ...mounts: readonly V1VolumeMount[]
+): V1Container => ({ ...container, volumeMounts: [...container.volumeMounts ?? [], ...mounts] });

@@ -1,0 +1,43 @@
+import type { ClusterEdge, NginxSettings } from './conf.ts';
+
+/** nginx tries each server once. Every attempt at the ClusterIP may reach another pod. */
+const CLUSTER_IP_ATTEMPTS = 3;
+
+const clusterServers = (zone: string, { webHost, webPodsHost, webPort }: ClusterEdge): string => `\
+    zone ${zone} 256k;
+${`    server ${webHost}:${webPort} resolve max_fails=0;\n`.repeat(CLUSTER_IP_ATTEMPTS)}\
+    server ${webPodsHost}:${webPort} resolve max_fails=0 backup;`;
+
+const servers = ({ webPorts, cluster }: NginxSettings): string =>
+  cluster === undefined
+    ? webPorts.map((port) => `    server 127.0.0.1:${port} max_fails=0;`).join('\n')
+    : `${clusterServers('web', cluster)}
+    # A connection stays with its pod. New pods get their share as connections are replaced.
+    keepalive_time 5s;`;
+
+/**
+ * Open connections to Koa without a request. Each takes some kilobytes there, for four seconds.
+ */
+export const KEPT_UPSTREAM = 4096;
+
+const upstream = (settings: NginxSettings): string => `  upstream web {
+    least_conn;
+${servers(settings)}
+    # With more requests than this at a time, connections are closed after their answers.
+    keepalive ${KEPT_UPSTREAM};
+    # A Koa that stops closes idle connections after 5 s. None must be used at that moment.
+    keepalive_timeout 4s;
+    keepalive_requests 100000;
+  }`;
+
+/** On a kept connection to the ClusterIP, a request would return to the Koa that handed it back. */
+const unpooledUpstream = ({ cluster }: NginxSettings): string => (cluster === undefined ? '' : `
+  upstream web_unpooled {
+${clusterServers('web_unpooled', cluster)}
+    keepalive 1;
+    keepalive_requests 1;
+  }`);
+
+/** The `upstream` blocks: how nginx reaches the Koa processes. */
+export const upstreams = (settings: NginxSettings): string =>
+  upstream(settings) + unpooledUpstream(settings);

@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { planOwnership } from './ownership.ts';
+
+const values = { root: 'correct-horse-battery', short: 'a' };
+const PROTECTED = {
+  'kustomize.toolkit.fluxcd.io/prune': 'disabled',
+  'argocd.argoproj.io/sync-options': 'Prune=false',
+  'argocd.argoproj.io/compare-options': 'IgnoreExtraneous',
+};
+
+test('protects a Secret from pruning, once', () => {
+  const labels = { 'applyset.kubernetes.io/part-of': 'applyset-1' };
+  assert.deepEqual(planOwnership({ values, annotations: {}, labels }), {
+    metadata: { annotations: PROTECTED, labels: { 'applyset.kubernetes.io/part-of': null } },
+  });
+  assert.equal(planOwnership({ values, annotations: PROTECTED, labels: {} }), undefined);
+});
+
+test('removes the last applied configuration and every annotation that contains a secret', () => {
+  const annotations = {
+    ...PROTECTED,
+    'kubectl.kubernetes.io/last-applied-configuration': '{"data":{"root":"b2xk"}}',
+    'example.org/original': '{"data":{"root":"Y29ycmVjdC1ob3JzZS1iYXR0ZXJ5"}}',
+    'example.org/note': 'root has correct-horse-battery',
+    'example.org/team': 'databases',
+  };
+  assert.deepEqual(planOwnership({ values, annotations, labels: {} }), {
+    metadata: {
+      annotations: {
+        'kubectl.kubernetes.io/last-applied-configuration': null,
+        'example.org/original': null,
+        'example.org/note': null,
+      },
+    },
+  });
+});
