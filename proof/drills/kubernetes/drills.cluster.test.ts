@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { after, before, test, type TestContext } from 'node:test';
+import { after, before, test } from 'node:test';
 import { CERTIFICATE_SECRET, CERTIFIED, PORTS, podNames } from '../../../common/kubernetes.ts';
 import { Forwards } from '../../../kubectl/access.ts';
 import { Kubectl, runProgram } from '../../../kubectl/kubectl.ts';
@@ -12,8 +12,9 @@ import type { News, Part } from '../../../page/protocol.ts';
 import { Visitor } from '../../../page/visitor.ts';
 import { startLoad } from '../../../service/testing/load.ts';
 import { COMMANDS, type CommandName } from './commands.ts';
-import type { Outcome } from '../results.ts';
-import { Installation } from './testing/installation.ts';
+import { drill, NAMESPACE } from './testing/drill.ts';
+import { IMAGE, Installation, URLS } from './testing/installation.ts';
+import { slowTest } from './testing/tiers.ts';
 
 /**
  * One drill of each class of fault, on a stack that is installed for them in a namespace of its
@@ -23,21 +24,16 @@ import { Installation } from './testing/installation.ts';
  */
 
 const HOLDFAST = join(import.meta.dirname, '../../../cli/main.ts');
-const NAMESPACE = 'holdfast-test';
-const IMAGE = process.env['HOLDFAST_IMAGE'] ?? 'holdfast:dev';
-const URLS = process.env['HOLDFAST_URLS'] ?? 'http://127.0.0.1:8000,http://127.0.0.1:8001';
-
-/**
- * What is shown here is that nothing is lost and nothing fails; how fast that is, is measured on a
- * machine without other work.
- */
-const SLACK = '8';
 
 type Shown = Extract<News, { kind: 'verdict' }>;
 const isPrimary = ({ role, state }: Part): boolean => role === 'primary' && state === 'up';
 
 const SETUP = { timeout: 600_000 };
 const DRILL = { timeout: 900_000 };
+
+const holdfast = (...args: readonly string[]): Promise<string> => runProgram(
+  [process.execPath, HOLDFAST, '--target', 'kubernetes', '--namespace', NAMESPACE, ...args],
+  { limitMs: 90_000 });
 
 let installation: Installation | undefined;
 
@@ -52,7 +48,7 @@ test('one kubectl apply is enough, and no container restarts', SETUP, async (t) 
   assert.ok(installation !== undefined);
   const startMs = performance.now();
   await installation.apply(t.signal);
-  for (const url of URLS.split(',')) {
+  for (const url of URLS) {
     await installation.firstWrite(url, t.signal);
     t.diagnostic(
       `first 201 of ${url} ${Math.round(performance.now() - startMs)} ms after apply began`);
@@ -62,11 +58,7 @@ test('one kubectl apply is enough, and no container restarts', SETUP, async (t) 
   assert.deepEqual(await installation.restarts(t.signal), []);
 });
 
-test('holdfast operates it', DRILL, async ({ signal }) => {
-  const holdfast = (...args: readonly string[]): Promise<string> =>
-    runProgram(
-      [process.execPath, HOLDFAST, '--target', 'kubernetes', '--namespace', NAMESPACE, ...args],
-      { signal, limitMs: 90_000 });
+test('holdfast operates it', DRILL, async () => {
   const operator = async (): Promise<OperatorView | null> => {
     const status: unknown = JSON.parse(await holdfast('status', '--json'));
     return (status as { readonly operator: OperatorView | null }).operator;
@@ -90,7 +82,7 @@ test('holdfast operates it', DRILL, async ({ signal }) => {
   assert.ok((await holdfast('logs', to)).startsWith(`[pod/${to}/mysql] `));
 });
 
-test('the live page shows it, and kills its primary with the rights of this kubectl', DRILL, async (t) => {
+slowTest('the live page shows it, and kills its primary with the rights of this kubectl', DRILL, async (t) => {
   const { child, output, ended } =
     startCli(['--target', 'kubernetes', '--namespace', NAMESPACE, 'page']);
   t.after(() => child.kill('SIGKILL'));
@@ -133,7 +125,7 @@ const SOURCE = `SELECT ssl_allowed, ssl_verify_server_certificate
 const MADE_AT = `SELECT value FROM performance_schema.tls_channel_status
   WHERE channel = 'mysql_main' AND property = 'Ssl_server_not_before'`;
 
-test('MySQL is reached with TLS only, and new certificates fail no request', DRILL, async (t) => {
+slowTest('MySQL is reached with TLS only, and new certificates fail no request', DRILL, async (t) => {
   const { signal } = t;
   const kubectl = new Kubectl(NAMESPACE);
   const forwards = new Forwards(kubectl);
@@ -146,7 +138,7 @@ test('MySQL is reached with TLS only, and new certificates fail no request', DRI
     ...await Promise.all(podNames('redis').flatMap((pod) => [PORTS.redis, PORTS.sentinel].map(
       (port) => servedCertificate({ kubectl, forwards }, { pod, port })))),
   ];
-  const end = startLoad(URLS.split(','), { writers: 2, readers: 2 });
+  const end = startLoad(URLS, { writers: 2, readers: 2 });
   try {
     assert.deepEqual(await ask(PLAIN), ['', '', '']);
     assert.deepEqual((await ask(SOURCE)).toSorted(), ['', 'YES\tYES', 'YES\tYES']);
@@ -165,9 +157,7 @@ test('MySQL is reached with TLS only, and new certificates fail no request', DRI
     await waitFor('all servers to use them', async () =>
       (await inUse()).every((one, index) => one !== before[index]), 180_000, 1000);
     // Closes all clients of the primary, which come back.
-    await runProgram([
-      process.execPath, HOLDFAST, '--target', 'kubernetes', '--namespace', NAMESPACE, 'switchover',
-    ], { signal, limitMs: 90_000 });
+    await holdfast('switchover');
     assert.deepEqual(await ask(PLAIN), ['', '', '']);
   } finally {
     const { failures, acknowledged } = await end();
@@ -177,7 +167,7 @@ test('MySQL is reached with TLS only, and new certificates fail no request', DRI
 });
 
 test('every password changes under load', SETUP, async ({ signal }) => {
-  const end = startLoad(URLS.split(','), { writers: 2, readers: 2 });
+  const end = startLoad(URLS, { writers: 2, readers: 2 });
   const command = ['--target', 'kubernetes', '--namespace', NAMESPACE, 'passwords', 'change'];
   const changed = runProgram(
     [process.execPath, HOLDFAST, ...command], { signal, limitMs: SETUP.timeout });
@@ -189,49 +179,56 @@ test('every password changes under load', SETUP, async ({ signal }) => {
   assert.ok(acknowledged.length > 0);
 });
 
-/** A request that waited for as long as it may, and got no answer. */
-const LATE = /^A request failed after \d{4,} ms .* answered 50[34] /;
+/** What the operator, the CLI and `kubectl scale` write. */
+const WRITTEN = [
+  ['secret/holdfast-passwords', 'secret/holdfast-tls', '{.metadata.uid} {.metadata.resourceVersion}'],
+  ['configmap/holdfast-state', 'lease/holdfast-operator', '{.metadata.annotations} {.data}'],
+  ['deployment/web', 'deployment/edge', '{.metadata.uid} {.spec.replicas} {.spec.template}'],
+  ['persistentvolumeclaims', '{.metadata.uid} {.metadata.annotations}'],
+  ['pods', '--selector=app.kubernetes.io/component=mysql', '{.metadata.uid} {.metadata.labels}'],
+] as const;
 
-/**
- * Runs a drill as a person does, and passes when it does. Where a cluster shares two cores with
- * everything else, a request may run out of its ten seconds. A second run then has to show that
- * nothing else was the reason. Anything but late answers fails at once.
- */
-async function drill(t: TestContext, name: string): Promise<void> {
-  const first = await runDrill(t, name);
-  if (first.complaints.length === 0) return;
-  const isOnlyLate = first.complaints.every((text) => LATE.test(text) || text.startsWith('… and'));
-  if (!isOnlyLate) assert.fail(first.printed);
-  t.diagnostic('Answers came too late on a busy machine: once more.');
-  const { complaints, printed } = await runDrill(t, name);
-  assert.deepEqual(complaints, [], printed);
-}
+const PRUNE = ['--prune', '--selector=app.kubernetes.io/name=holdfast'];
 
-async function runDrill(
-  t: TestContext, name: string,
-): Promise<{ readonly complaints: readonly string[]; readonly printed: string }> {
-  const args = [
-    'drill', '--target', 'kubernetes', '--namespace', NAMESPACE, '--url', URLS,
-    '--slack', SLACK, '--json', name,
-  ];
-  const { child, ended } = startCli(args);
-  t.signal.addEventListener('abort', () => child.kill('SIGTERM'));
-  const { code, stdout: json, stderr: printed } = await ended;
-  for (const line of printed.trimEnd().split('\n')) t.diagnostic(line);
-  assert.notEqual(json, '', printed);
-  const { outcomes } = JSON.parse(json) as { readonly outcomes: readonly Outcome[] };
-  const complaints = outcomes.flatMap((outcome) =>
-    outcome.kind === 'judged' ? outcome.verdict.complaints : [outcome.reason]);
-  assert.equal(code, complaints.length === 0 ? 0 : 1, printed);
-  return { complaints, printed };
-}
+test('no kind of apply undoes what the operator or the CLI wrote', SETUP, async (t) => {
+  assert.ok(installation !== undefined);
+  const { signal } = t;
+  const kubectl = new Kubectl(NAMESPACE);
+  const written = (): Promise<readonly string[]> => Promise.all(WRITTEN.map((row) => kubectl.run(
+    ['get', ...row.slice(0, -1), '-o', `jsonpath={range .items[*]}${row.at(-1)}{end}`], { signal })));
+  const operators = '--selector=app.kubernetes.io/component=operator';
+  await holdfast('pause');
+  try {
+    await kubectl.run(['scale', 'deployment/operator', '--replicas=0'], { signal });
+    await waitFor('the end of the operators', async () =>
+      await kubectl.run(['get', 'pods', operators, '-o', 'name'], { signal }) === '', 90_000, 500);
+    installation.leaveOutOperators();
+    const before = await written();
+    assert.match(before[1] ?? '', /"holdfast\/paused":"yes"/);
+    for (const options of [[], PRUNE, ['--server-side'], ['--server-side', '--force-conflicts'], []]) {
+      assert.doesNotMatch(await installation.apply(signal, ...options), /pruned/);
+      assert.deepEqual(await written(), before, `kubectl apply ${options.join(' ')}`);
+      assert.deepEqual(await installation.exposing(signal), []);
+    }
+    assert.equal(await kubectl.run(['get', 'pods', operators, '-o', 'name'], { signal }), '');
+  } finally {
+    // The drills that follow need the operators.
+    await installation.synth([], signal);
+    await installation.apply(signal);
+    await kubectl.run(['rollout', 'status', 'deployment/operator'], { signal, limitMs: 300_000 });
+    await waitFor('the operators to resume', async () => await holdfast('resume') !== '', 60_000);
+  }
+});
+
+for (const name of ['primary-deleted-five-times', 'rollout-each-workload']) test(
+  `the drill ${name} keeps its limits`, DRILL, async (t) => { await drill(t, name); });
 
 const SERVING = [
-  'pod-delete-mysql-primary', 'pod-force-delete-mysql-primary', 'container-kill-mysql-primary',
+  'pod-force-delete-mysql-primary', 'container-kill-mysql-primary',
   'container-kill-redis-master', 'pod-delete-edge', 'operator-and-primary-together',
 ];
 
-for (const name of SERVING) test(
+for (const name of SERVING) slowTest(
   `the drill ${name} keeps its limits`, DRILL, async (t) => { await drill(t, name); });
 
 const COMMANDED: readonly (readonly [string, readonly CommandName[]])[] = [
@@ -246,18 +243,37 @@ for (const [name, commands] of COMMANDED) {
     (setting) => (process.env[setting] ?? '') === '');
   const skip = missing.length === 0
     ? false : `needs the setting${missing.length === 1 ? '' : 's'} ${missing.join(' and ')}`;
-  test(`the drill ${name} keeps its limits`, { ...DRILL, skip }, (t) => drill(t, name));
+  const [title, options] = [`the drill ${name} keeps its limits`, { ...DRILL, skip }];
+  if (name === 'node-kill') test(title, options, (t) => drill(t, name));
+  else slowTest(title, options, (t) => drill(t, name));
 }
 
-const WHOLE = ['drain-each-node', 'rollout-each-workload', 'all-pods'];
+const WHOLE = ['drain-each-node', 'scale-web', 'all-pods'];
 
-for (const name of WHOLE) test(
+for (const name of WHOLE) slowTest(
   `the drill ${name} keeps its limits`, DRILL, async (t) => { await drill(t, name); });
+
+slowTest('pods follow a member whose Service is recreated', DRILL, async ({ signal }) => {
+  assert.ok(installation !== undefined);
+  const kubectl = new Kubectl(NAMESPACE);
+  await kubectl.run(['delete', 'service', 'mysql-1'], { signal });
+  await installation.apply(signal);
+  const address = await kubectl.run(
+    ['get', 'service', 'mysql-1', '-o', 'jsonpath={.spec.clusterIP}'], { signal });
+  const entry = `\n${address} mysql-1.mysql.holdfast-test.svc.cluster.local `;
+  for (const [pod, container] of [
+    ['mysql-0', 'mysql'], ['deployment/web', 'web'], ['deployment/operator', 'migrations'],
+  ] as const) {
+    await waitFor(`the new ClusterIP in ${pod}`, async () =>
+      (await kubectl.exec({ pod, container }, 'cat /etc/hosts', { signal })).includes(entry),
+    90_000, 1000);
+  }
+});
 
 const REDIS_INFO = '. /etc/holdfast/access.sh; redis_cli INFO replication keyspace';
 
 for (const [layer, servers] of [['sharded', 3], ['double', 2]] as const) {
-  test(`the cache changes to ${layer}, and survives the loss of a server`, DRILL, async (t) => {
+  slowTest(`the cache changes to ${layer}, and survives the loss of a server`, DRILL, async (t) => {
     assert.ok(installation !== undefined);
     const { signal } = t;
     const kubectl = new Kubectl(NAMESPACE);
@@ -272,7 +288,7 @@ for (const [layer, servers] of [['sharded', 3], ['double', 2]] as const) {
         kubectl.exec({ pod, container: 'redis' }, REDIS_INFO, { signal });
       assert.match(await info(), /^role:master/m, `${pod} must follow no other server`);
       await waitFor(`pages in ${pod}`, async () => {
-        await fetch(`${URLS.split(',')[0]}/api/property?start=${(start += 1)}`, { method: 'HEAD' });
+        await fetch(`${URLS[0]}/api/property?start=${(start += 1)}`, { method: 'HEAD' });
         return /^db0:keys=/m.test(await info());
       }, 60_000);
     }

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { API_PATH } from '../../../../common/names.ts';
@@ -6,7 +6,7 @@ import { APP, LABELS } from '../../../../common/kubernetes.ts';
 import { Problem } from '../../../../local/programs/problem.ts';
 import { until } from '../../../../common/wait.ts';
 import { Kubectl, runProgram } from '../../../../kubectl/kubectl.ts';
-import type { Pod } from '../../../../kubectl/objects.ts';
+import { secretValues, type Pod } from '../../../../kubectl/objects.ts';
 
 const ROOT = join(import.meta.dirname, '../../../..');
 /** What a person waits for after `kubectl apply`, three times over. */
@@ -16,6 +16,18 @@ const REMOVED_MS = 300_000;
 const NO_IMAGE = new Set([
   'ErrImagePull', 'ImagePullBackOff', 'ErrImageNeverPull', 'InvalidImageName'
 ]);
+
+/** The image of service and operator. */
+export const IMAGE = process.env['HOLDFAST_IMAGE'] ?? 'holdfast:dev';
+/** The addresses of the edges. By default those of kind-config.yaml. */
+export const URLS: readonly string[] =
+  (process.env['HOLDFAST_URLS'] ?? 'http://127.0.0.1:8000,http://127.0.0.1:8001').split(',');
+
+interface Stored {
+  readonly kind: string;
+  readonly metadata: { readonly name: string; readonly annotations?: Record<string, string> };
+  readonly data?: Record<string, string>;
+}
 
 /** A stack that a test has installed in a namespace of its own. */
 export class Installation {
@@ -44,16 +56,46 @@ export class Installation {
     return installation;
   }
 
-  /** Writes the manifests anew. @param settings such as `redis.layer=double` */
-  async synth(settings: readonly string[], signal: AbortSignal): Promise<void> {
+  /**
+   * Rewrites the manifests.
+   * @param settings such as `redis.layer=double`
+   * @param root the checkout whose manifests they are
+   */
+  async synth(settings: readonly string[], signal: AbortSignal, root = ROOT): Promise<void> {
     const all = [`namespace=${this.namespace}`, `images.holdfast=${this.#image}`, ...settings];
     const options = [...all.flatMap((setting) => ['--set', setting]), '--out', this.#manifests];
-    await runProgram([process.execPath, join(ROOT, 'cli/main.ts'), 'synth', ...options], { signal });
+    await runProgram([process.execPath, join(root, 'cli/main.ts'), 'synth', ...options], { signal });
   }
 
-  /** `kubectl apply`. */
-  async apply(signal: AbortSignal): Promise<void> {
-    await this.#kubectl.run(['apply', '-f', this.#manifests], { signal, limitMs: 60_000 });
+  /** Sets the operator's replicas to 0 in the manifests, which no setting allows. */
+  leaveOutOperators(): void {
+    const file = join(this.#manifests, '40-operator.yaml');
+    writeFileSync(file, readFileSync(file, 'utf8').replace(/^ {2}replicas: \d+$/m, '  replicas: 0'));
+  }
+
+  /** `kubectl apply`. @returns what it printed */
+  apply(signal: AbortSignal, ...options: readonly string[]): Promise<string> {
+    return this.#kubectl.run(
+      ['apply', '-f', this.#manifests, ...options], { signal, limitMs: 60_000 });
+  }
+
+  /** Applies the manifests, and waits until every edge serves and every pod is ready. */
+  async install(signal: AbortSignal): Promise<void> {
+    await this.apply(signal);
+    for (const url of URLS) await this.firstWrite(url, signal);
+    await this.ready(signal);
+  }
+
+  /** The objects that have a value of any Secret in an annotation, as KIND/NAME. */
+  async exposing(signal: AbortSignal): Promise<readonly string[]> {
+    const kinds = 'all,secrets,configmaps,leases,persistentvolumeclaims,controllerrevisions';
+    const { items } = JSON.parse(await this.#kubectl.run(['get', kinds, '-o', 'json'], { signal })) as
+      { readonly items: readonly Stored[] };
+    const secrets = items.filter(({ kind }) => kind === 'Secret').flatMap(({ data = {} }) =>
+      [...Object.values(data), ...Object.values(secretValues(data))]);
+    return items.filter(({ metadata }) => Object.values(metadata.annotations ?? {})
+      .some((text) => secrets.some((secret) => text.includes(secret))))
+      .map(({ kind, metadata }) => `${kind}/${metadata.name}`);
   }
 
   /**
