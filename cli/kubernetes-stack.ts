@@ -1,6 +1,8 @@
 import { UsageError } from '../common/command.ts';
-import { APP, LABELS, LEASE, PASSWORDS_PATH, SECRET, WORKLOADS } from '../common/kubernetes.ts';
-import { DATABASE } from '../common/names.ts';
+import {
+  APP, LABELS, LEASE, PASSWORDS_PATH, PORTS, SECRET, WORKLOADS,
+} from '../common/kubernetes.ts';
+import { DATABASE, USERS } from '../common/names.ts';
 import type { OperatorAnswer, Order } from '../common/operator-api.ts';
 import { NotRunningError } from '../local/commands/running.ts';
 import { Problem } from '../local/programs/problem.ts';
@@ -36,6 +38,8 @@ export function kubernetesStack(namespace: string): RunningStack {
     tellOperator: (order) => tellOperator(kubectl, order),
     logs: (name, { follow = false }) => logs(kubectl, name, follow ? ['--follow'] : []),
     mysql: (options) => mysql(kubectl, options),
+    cluster: async () =>
+      (await import('../import/kubernetes.ts')).kubernetesCluster(kubectl, () => podsIn(kubectl)),
   };
 }
 
@@ -56,9 +60,20 @@ async function logs(
   return await attached(['kubectl', '-n', kubectl.namespace, 'logs', name, ...shown]);
 }
 
-/** Runs the pod's own client, as root by the socket. */
-const CLIENT = `MYSQL_PWD=$(cat ${PASSWORDS_PATH}/${SECRET.root}) \
-  exec mysql -uroot -S /run/mysqld/mysqld.sock -D ${DATABASE} "$@"`;
+/**
+ * Runs the pod's own client as root over the socket. At max_connections MySQL has one spare
+ * connection for all administrators. If that is taken, the migration account uses the admin port,
+ * which has no limit but cannot be reached as root@localhost.
+ */
+const CLIENT = `export MYSQL_PWD="$(cat ${PASSWORDS_PATH}/${SECRET.root})"
+  root='mysql -uroot -S /run/mysqld/mysqld.sock -D ${DATABASE}'
+  case $($root -e 'DO 1' 2>&1 </dev/null) in
+    *'ERROR 1040'*) ;;
+    *) exec $root "$@" ;;
+  esac
+  echo 'max_connections is reached: connecting as ${USERS.migration} to the admin port.' >&2
+  MYSQL_PWD=$(cat ${PASSWORDS_PATH}/${USERS.migration})
+  exec mysql -u${USERS.migration} -h "$POD_IP" -P ${PORTS.mysqlAdmin} -D ${DATABASE} "$@"`;
 
 async function mysql(kubectl: Kubectl, options: readonly string[]): Promise<number> {
   const isPrimary = ({ metadata }: Pod): boolean => metadata.labels?.[LABELS.role] === 'primary';

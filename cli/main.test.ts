@@ -49,7 +49,7 @@ test('without a command, and with --help, all commands are shown on one screen',
   const [code, help] = await cli(['--help']);
   assert.equal(code, 0);
   const lines = help.split('\n');
-  assert.ok(lines.length <= 48 && lines.every((line) => line.length <= 100), help);
+  assert.ok(lines.length <= 50 && lines.every((line) => line.length <= 100), help);
   for (const word of [
     'start', 'stop', 'status', 'logs [NAME]', 'switchover [MEMBER]', 'drill [NAMES…]',
     'completion SHELL', '--data <dir>',

@@ -15,7 +15,7 @@ import { decimal, does, oneMore, path, time, whole } from './arguments.ts';
 
 /** Commands that know a stack on Kubernetes. */
 const ON_KUBERNETES = new Set([
-  'status', 'logs', 'mysql', 'switchover', 'pause', 'resume', 'failover', 'kill',
+  'status', 'logs', 'mysql', 'import', 'switchover', 'pause', 'resume', 'failover', 'kill',
   'passwords change', 'backup', 'backup list', 'backup changes',
   'drill', 'chaos', 'measure', 'completion', 'page',
 ]);
@@ -81,6 +81,15 @@ function addOperator(program: Command): void {
     .addArgument(new Argument('<member>', 'where it is').choices(podNames('mysql')))
     .argument('<session>', 'its connection ID', whole(1, Number.MAX_SAFE_INTEGER))
     .action(does(async () => (await import('./operate.ts')).kill));
+}
+
+function addImport(program: Command): void {
+  program.command('import').description('import a dump of mysqldump or phpMyAdmin, all or nothing')
+    .argument('<file>', 'SQL, plain or gzip; - for standard input')
+    .option('--database <name>', 'import into this database instead of the one that the dump names')
+    .option('--replace', 'overwrite tables that have rows, and stored objects of the same name')
+    .option('--check', 'only check the file, without a cluster')
+    .action(does(async () => (await import('./import.ts')).importDump));
 }
 
 const DATA = join(import.meta.dirname, '../.data');
@@ -215,8 +224,8 @@ function prepare({ target }: { readonly target: string }, command: Command): voi
   if (script === name && taken !== undefined) {
     throw new UsageError(`npm has taken --data for itself: npx holdfast ${name} --data DIR`);
   }
-  // A stack goes on when nobody reads what it says.
-  if (name !== 'start') endWithReader();
+  // A stack and an import continue when nobody reads their output.
+  if (name !== 'start' && name !== 'import') endWithReader();
 }
 
 /**
@@ -236,6 +245,7 @@ export function createProgram(): Command {
     .option('-n, --namespace <name>', 'where it is installed on Kubernetes', DEFAULT_NAMESPACE)
     .hook('preAction', (_program, command) => prepare(command.optsWithGlobals(), command));
   addStack(program);
+  addImport(program);
   addOperator(program);
   addBackups(program);
   addDrills(program);

@@ -1,4 +1,5 @@
 import type { OperatorAnswer, Order } from '../common/operator-api.ts';
+import type { Cluster } from '../import/cluster.ts';
 import { logs } from '../local/commands/logs.ts';
 import { requireStatus, tellOperator } from '../local/commands/running.ts';
 import type { StatusView } from '../local/view/status-lines.ts';
@@ -22,6 +23,8 @@ export interface RunningStack {
   ) => Promise<number>;
   /** Runs a MySQL client on the primary, on this terminal. @returns the exit code */
   readonly mysql: (options: readonly string[]) => Promise<number>;
+  /** The members, for an import. The caller closes it. */
+  readonly cluster: () => Promise<Cluster>;
 }
 
 /** Which stack is meant: options of every command. */
@@ -41,5 +44,6 @@ export async function stackAt({ target, namespace, data }: Where): Promise<Runni
     tellOperator: (order) => tellOperator(data, order),
     logs: (name, options) => logs(data, name, options),
     mysql: async (options) => (await import('../local/commands/mysql.ts')).mysql(data, options),
+    cluster: async () => (await import('../import/local.ts')).localCluster(data),
   };
 }

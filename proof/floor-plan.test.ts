@@ -7,8 +7,8 @@ const ROOT = join(import.meta.dirname, '..');
 
 /** The folders from the ground up. A file imports only from its own folder and those before. */
 const FLOORS = [
-  'common', 'mysql-client', 'service', 'operator', 'local', 'backup', 'charts-ts', 'kubectl', 'page',
-  'cli', 'proof',
+  'common', 'mysql-client', 'service', 'operator', 'local', 'backup', 'charts-ts', 'kubectl',
+  'import', 'page', 'cli', 'proof',
 ];
 
 /** Tests, and what only they use, may look anywhere. */

@@ -21,7 +21,8 @@ export async function mysql(dataDir: string, args: readonly string[]): Promise<n
   const { mysql: client } = await findMysql({ cacheDir: CACHE_DIR, report: () => {} });
   const options = [
     `--defaults-file=${writeOptions(dataDir, password)}`, `--host=${primary.host}`,
-    `--port=${primary.port}`,
+    // The admin port accepts connections when max_connections is reached.
+    `--port=${primary.adminPort}`,
     '--protocol=TCP', '--get-server-public-key', `--database=${DATABASE}`,
   ];
   return attached(argvOf(client, [...options, ...args]), client.env);

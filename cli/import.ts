@@ -1,0 +1,75 @@
+import { EXIT, pathFrom, print } from '../common/command.ts';
+import { DumpFile } from '../import/dump/file.ts';
+import { printable, Refusal } from '../import/errors.ts';
+import { Import } from '../import/import.ts';
+import { check, type Plan } from '../import/plan.ts';
+import { Problem } from '../local/programs/problem.ts';
+import { plainProgress, type Progress } from '../local/view/progress.ts';
+import { stackAt, type Where } from './running-stack.ts';
+
+interface ImportOptions extends Where {
+  readonly database?: string;
+  readonly replace?: boolean;
+  readonly check?: boolean;
+}
+
+const counted = (count: number, noun: string): string =>
+  `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`;
+
+/** Such as `3 tables, 1 view into shop`. */
+function contents(plan: Plan): string {
+  const databases = [...plan.databases.values()];
+  const objects = [...Map.groupBy(plan.objects, ({ type }) => type.toLowerCase())];
+  const counts = [
+    counted(databases.reduce((sum, { tables }) => sum + tables.size, 0), 'table'),
+    ...objects.map(([type, { length }]) => counted(length, type)),
+  ];
+  return printable(`${counts.join(', ')} into ${databases.map(({ target }) => target).join(', ')}`);
+}
+
+async function checked(file: DumpFile, options: ImportOptions, progress: Progress): Promise<Plan> {
+  const onProgress = (): void => progress.busy('Checking', file.progress);
+  try {
+    const plan = await check(file, { database: options.database, onProgress });
+    progress.done('Checking', `the dump would import ${contents(plan)}`);
+    return plan;
+  } catch (cause) {
+    if (!(cause instanceof Refusal)) throw cause;
+    throw new Problem(`${cause.message}\nNothing was imported.`, { cause });
+  }
+}
+
+/** `holdfast import`. @param path `-` for standard input */
+export async function importDump(options: ImportOptions, path: string): Promise<number> {
+  const started = performance.now();
+  // The import continues when the reader of its progress ends.
+  process.stdout.on('error', () => undefined);
+  const progress = plainProgress(print);
+  const cluster = options.check === true ? undefined : await (await stackAt(options)).cluster();
+  try {
+    // Reports a stack that is not running before a large file is read.
+    await cluster?.primary();
+    await using file = await DumpFile.open(path === '-' ? path : pathFrom(path));
+    const plan = await checked(file, options, progress);
+    if (cluster === undefined) {
+      for (const line of plan.notes.lines()) print(line);
+      return EXIT.ok;
+    }
+    const replace = options.replace === true;
+    const running = new Import({ file, plan, cluster, replace, progress, signal: interruption() });
+    await running.run();
+    for (const line of plan.notes.lines()) print(line);
+    const seconds = ((performance.now() - started) / 1000).toFixed(1);
+    print(`Imported ${contents(plan)}: ${counted(running.rows, 'row')} in ${seconds} s.`);
+    return EXIT.ok;
+  } finally {
+    cluster?.close();
+  }
+}
+
+/** The first signal lets the import clean up. A second one ends the process. */
+function interruption(): AbortSignal {
+  const controller = new AbortController();
+  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => controller.abort());
+  return controller.signal;
+}

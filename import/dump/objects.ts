@@ -1,0 +1,68 @@
+import { bytesOf, quoted } from '../names.ts';
+import { Cursor, type Named } from './cursor.ts';
+import type { Settings } from './settings.ts';
+import type { ObjectStep, ObjectType } from './steps.ts';
+import { edited, findWords, removal, type Token } from './tokens.ts';
+
+/** A view, routine, trigger or event. These are created after all rows are loaded. */
+export interface StoredObject extends Named {
+  readonly type: ObjectType;
+  /** Its CREATE statement, without a DEFINER. One character for each byte. */
+  readonly sql: string;
+  readonly settings: Settings;
+  readonly line: number;
+  /** The table of a trigger. */
+  readonly table: string | undefined;
+}
+
+export function readObject({ type, database, name, cursor }: ObjectStep): StoredObject {
+  const { statement: { sql, line }, settings } = cursor;
+  const tokens = cursor.rest();
+  const on = findWords(tokens, 'ON');
+  const tableAt = tokens[on + 2]?.word === '.' ? on + 3 : on + 1;
+  const table = type === 'TRIGGER' ? tokens[tableAt] : undefined;
+  // mysqldump keeps the semicolon that ended a trigger's body, which MySQL then rejects.
+  const semicolon = tokens.slice(-1).filter(({ word }) => word === ';');
+  const text = edited(sql, [...cursor.edits, ...removal(semicolon)]);
+  // A copy: a substring would keep a chunk of the file in memory.
+  return {
+    type, database, name, settings, line, sql: structuredClone(text),
+    table: table && cursor.nameOf(table),
+  };
+}
+
+/** A name of the form `first`.`second` in a definition. The first part may be a database. */
+export interface QualifiedName extends Named {
+  readonly qualifier: Token;
+  /** False if it could also be a table and its column. */
+  readonly isCertain: boolean;
+}
+
+const BEFORE_TABLE = /^(?:FROM|JOIN|STRAIGHT_JOIN|INTO|UPDATE|TABLE|CALL)$/;
+
+/** All names in a definition, and those of them that are qualified. */
+export function namesIn(object: StoredObject): {
+  readonly all: ReadonlySet<string>; readonly qualified: readonly QualifiedName[];
+} {
+  const cursor = new Cursor(object, object.settings);
+  const tokens = cursor.rest();
+  let before = '';
+  const qualified = tokens.flatMap((qualifier, at) => {
+    const [previous, name] = [before, tokens[at + 2]];
+    if (qualifier.word !== '(') before = qualifier.word;
+    if (previous === '.' || tokens[at + 1]?.word !== '.' || name === undefined) return [];
+    const isCertain = BEFORE_TABLE.test(previous) || /^[.(]$/.test(tokens[at + 3]?.word ?? '');
+    const database = cursor.nameOf(qualifier);
+    return [{ database, name: cursor.nameOf(name), qualifier, isCertain }];
+  });
+  return { all: new Set(tokens.map((token) => cursor.nameOf(token))), qualified };
+}
+
+/** @param databaseFor the database that a name should refer to; undefined leaves it as it is */
+export const requalified = (
+  object: StoredObject, databaseFor: (name: QualifiedName) => string | undefined,
+): string => edited(object.sql, namesIn(object).qualified.flatMap((name) => {
+  const database = databaseFor(name);
+  if (database === undefined || database === name.database) return [];
+  return [{ ...name.qualifier, text: bytesOf(quoted(database)) }];
+}));

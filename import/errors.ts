@@ -1,0 +1,54 @@
+import { Problem } from '../local/programs/problem.ts';
+
+/** Text from a dump or a server, with its control characters escaped for a terminal. */
+export const printable = (text: string): string =>
+  text.replaceAll(/[\p{Cc}\p{Bidi_Control}]/gu, (character) =>
+    `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+
+const EXCERPT_LENGTH = 70;
+
+/** The beginning of a statement, on one line. @param bytes one character for each byte */
+export function excerpt(bytes: string): string {
+  const text = Buffer.from(bytes.slice(0, 400), 'latin1').toString().replaceAll(/\s+/g, ' ').trim();
+  return text.length > EXCERPT_LENGTH ? `${text.slice(0, EXCERPT_LENGTH)}…` : text;
+}
+
+/** The dump cannot be imported as it is. A retry would fail in the same way. */
+export class Refusal extends Problem {
+  override name = 'Refusal';
+  constructor(message: string, options?: ErrorOptions) {
+    super(printable(message), options);
+  }
+}
+
+/** The member died, or is no longer the primary. The import can continue on the next primary. */
+export class PrimaryLost extends Problem {
+  override name = 'PrimaryLost';
+}
+
+/** MySQL rejected a statement. */
+export class SqlError extends Problem {
+  override name = 'SqlError';
+  readonly errno: number;
+  constructor(errno: number, message: string, options?: ErrorOptions) {
+    super(printable(`${message.replace(/\.$/, '')} (MySQL error ${errno}).`), options);
+    this.errno = errno;
+  }
+}
+
+const DEMOTED = new Set([
+  1053, // ER_SERVER_SHUTDOWN
+  1290, // ER_OPTION_PREVENTS_STATEMENT: super_read_only
+  1317, // ER_QUERY_INTERRUPTED
+  1836, // ER_READ_ONLY_MODE
+  3032, // ER_SERVER_OFFLINE_MODE
+  3169, // ER_SESSION_WAS_KILLED
+]);
+
+/** @param errno undefined when the server did not respond */
+export function failure(errno: number | undefined, message: string, cause: unknown): Problem {
+  const isOfClient = errno === undefined || errno < 1000 || (errno >= 2000 && errno < 3000);
+  return isOfClient || DEMOTED.has(errno)
+    ? new PrimaryLost(printable(message), { cause })
+    : new SqlError(errno, message, { cause });
+}

@@ -1,0 +1,139 @@
+import { DATABASE, TABLES } from '../common/names.ts';
+import type { Root } from './cluster.ts';
+import { Refusal } from './errors.ts';
+import { literal, literals, qualified } from './names.ts';
+import { Notes } from './notes.ts';
+import type { DatabasePlan, Plan } from './plan.ts';
+
+/** Something that is in the cluster already. `detail` is a trigger's table, or a collation. */
+export type Entry = readonly [type: string, database: string, name: string, detail: string];
+
+/**
+ * The service's bookkeeping. It has rows in a new installation, and belongs with the dump's data.
+ */
+const BOOKKEEPING: ReadonlySet<string> = new Set(['migration', TABLES.change]);
+
+const SERVICE_PROCEDURE = /^(?:commit_once|list_triggers)_v\d+$/;
+
+/** Whether a table may be replaced without `--replace` although it has rows. */
+export const isBookkeeping = (database: string, table: string): boolean =>
+  database === DATABASE && BOOKKEEPING.has(table);
+
+const catalog = (databases: string): readonly string[] => [
+  `SELECT JSON_ARRAY('DATABASE', schema_name, '', default_collation_name)
+    FROM information_schema.schemata`,
+  `SELECT JSON_ARRAY(IF(table_type = 'VIEW', 'VIEW', 'TABLE'), table_schema, table_name, '')
+    FROM information_schema.tables WHERE table_schema IN ${databases}`,
+  `SELECT JSON_ARRAY(routine_type, routine_schema, routine_name, '')
+    FROM information_schema.routines WHERE routine_schema IN ${databases}`,
+  `SELECT JSON_ARRAY('TRIGGER', trigger_schema, trigger_name, event_object_table)
+    FROM information_schema.triggers WHERE trigger_schema IN ${databases} ORDER BY action_order`,
+  `SELECT JSON_ARRAY('EVENT', event_schema, event_name, '')
+    FROM information_schema.events WHERE event_schema IN ${databases}`,
+];
+
+/** All databases of the cluster, and the contents of those that the dump is imported into. */
+export class Existing {
+  readonly #entries: ReadonlyMap<string, Entry>;
+
+  private constructor(entries: readonly Entry[]) {
+    this.#entries = new Map(entries.map((entry) => [keyOf(entry[0], entry[1], entry[2]), entry]));
+  }
+
+  static async read(root: Root, plan: Plan): Promise<Existing> {
+    return new Existing(await root<Entry>(...catalog(targetsOf(plan))));
+  }
+
+  find(type: string, database: string, name = ''): Entry | undefined {
+    return this.#entries.get(keyOf(type, database, name));
+  }
+
+  in(database: string): readonly Entry[] {
+    return [...this.#entries.values()].filter((entry) => entry[1] === database);
+  }
+}
+
+/** The names of routines and events are case-insensitive. */
+const keyOf = (type: string, database: string, name: string): string =>
+  JSON.stringify([type, database, /^[FPE]/.test(type) ? name.toLowerCase() : name]);
+
+const targetsOf = (plan: Plan): string =>
+  literals([...plan.databases.values()].map(({ target }) => target));
+
+/**
+ * Compares the dump with the cluster. It changes nothing.
+ * @returns what the import replaces
+ * @throws Refusal for a name collision
+ */
+export async function checkCollisions(
+  root: Root, plan: Plan, { existing, replace }: { existing: Existing; replace: boolean },
+): Promise<readonly string[]> {
+  const databases = [...plan.databases.values()];
+  for (const database of databases) checkTypes(database, existing);
+  const tables = databases.flatMap(({ target, tables: names }) => [...names.keys()]
+    .filter((name) => existing.find('TABLE', target, name)).map((name) => [target, name] as const));
+  const objects = databases.flatMap((database) => collidingObjects(database, existing));
+  const withRows = await root<string>(...tables.filter((table) => !isBookkeeping(...table))
+    .map(([database, name]) => `SELECT JSON_QUOTE(${literal(`table ${database}.${name}`)})
+      FROM ${qualified(database, name)} LIMIT 1`));
+  if (!replace) refuseCollisions([...withRows, ...objects]);
+  await checkChildren(root, plan);
+  return [...tables.map(([database, name]) => `table ${database}.${name}`), ...objects];
+}
+
+function collidingObjects(
+  { target, tables, objects }: DatabasePlan, existing: Existing,
+): readonly string[] {
+  // Every installation has the service's procedures, and a trigger is replaced with its table.
+  const isServiceDump = target === DATABASE && tables.has('migration');
+  return [...objects.values()]
+    .filter(({ type, name }) => existing.find(type, target, name))
+    .filter(({ name }) => !(isServiceDump && SERVICE_PROCEDURE.test(name)))
+    .filter(({ table }) => table === undefined || !tables.has(table))
+    .map(({ type, name }) => `${type.toLowerCase()} ${target}.${name}`);
+}
+
+/** @throws Refusal unless the list is empty */
+export function refuseCollisions(names: readonly string[]): void {
+  const notes = new Notes();
+  for (const name of names) notes.add('The dump would overwrite', name);
+  for (const line of notes.lines()) {
+    throw new Refusal(`${line}. Add --replace to overwrite them, or import into another database `
+      + 'with --database NAME.');
+  }
+}
+
+function checkTypes({ target, tables, objects }: DatabasePlan, existing: Existing): void {
+  for (const [name, { keys }] of tables) {
+    if (existing.find('VIEW', target, name))
+      throw new Refusal(`${target}.${name} is a table in the dump, but a view here. Drop it.`);
+    if (keys === undefined && !existing.find('TABLE', target, name)) {
+      throw new Refusal(`The dump does not create the table ${target}.${name}, and it does not `
+        + 'exist. Import the schema first, or choose its database with --database NAME.');
+    }
+  }
+  for (const { type, name, table } of objects.values()) {
+    if (type === 'VIEW' && existing.find('TABLE', target, name))
+      throw new Refusal(`${target}.${name} is a view in the dump, but a table here. Drop it.`);
+    const other = existing.find(type, target, name)?.[3];
+    if (type === 'TRIGGER' && other !== undefined && other !== table && !tables.has(other))
+      throw new Refusal(`The trigger ${target}.${name} exists on another table. Drop it first.`);
+  }
+}
+
+/** A foreign key follows its parent through RENAME TABLE, so it would refer to the old table. */
+async function checkChildren(root: Root, plan: Plan): Promise<void> {
+  const keys = await root<readonly [string, string, string, string]>(`SELECT JSON_ARRAY(
+    constraint_schema, table_name, unique_constraint_schema, referenced_table_name)
+    FROM information_schema.referential_constraints
+    WHERE unique_constraint_schema IN ${targetsOf(plan)} AND unique_constraint_name IS NOT NULL
+      AND constraint_schema NOT LIKE 'holdfast\\_import\\_%'`);
+  const isImported = (database: string, table: string): boolean => plan.databases.values()
+    .some(({ target, tables }) => target === database && tables.has(table));
+  for (const [database, child, parentDatabase, parent] of keys) {
+    if (!isImported(parentDatabase, parent) || isImported(database, child)) continue;
+    throw new Refusal(`The table ${parentDatabase}.${parent} cannot be replaced: `
+      + `${database}.${child} has a foreign key to it and is not in the dump. Dump both tables, or `
+      + 'drop the foreign key.');
+  }
+}

@@ -1,0 +1,286 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { type Connection, createConnection } from 'mysql2/promise';
+import { USERS } from '../common/names.ts';
+import type { RunningCli } from '../local/testing/cli.ts';
+import { waitFor } from '../local/testing/wait.ts';
+import { writeLargeDump } from './testing/large-dump.ts';
+import { dumpShop, mysqldump } from './testing/source.ts';
+import { TestStack } from './testing/stack.ts';
+
+const LIMIT = { timeout: 400_000 };
+const directory = mkdtempSync(join(tmpdir(), 'holdfast-import-'));
+const at = (name: string): string => join(directory, name);
+let stack: TestStack;
+
+const PROGRAMS = ['--routines', '--events'];
+const DUMPS = {
+  all: [
+    '--all-databases', ...PROGRAMS, '--single-transaction', '--source-data', '--add-drop-database',
+    '--flush-privileges',
+  ],
+  replica: [
+    '--databases', 'shop', 'crm', ...PROGRAMS, '--hex-blob', '--skip-extended-insert',
+    '--dump-replica', '--apply-replica-statements', '--set-gtid-purged=COMMENTED',
+  ],
+  compact: ['shop', ...PROGRAMS, '--compact', '--set-gtid-purged=OFF'],
+  latin1: ['shop', ...PROGRAMS, '--default-character-set=latin1', '--set-gtid-purged=ON'],
+  schema: ['shop', ...PROGRAMS, '--no-data'],
+  rows: ['shop', '--no-create-info', '--skip-triggers'],
+};
+
+before(async () => {
+  await Promise.all([
+    dumpShop(directory, DUMPS), writeLargeDump(at('large'), 10),
+    TestStack.start(at('data')).then((started) => { stack = started; }),
+  ]);
+}, LIMIT);
+
+after(async () => {
+  await stack.stop();
+  rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
+}, LIMIT);
+
+function fileWith(content: string | Buffer): string {
+  writeFileSync(at('written'), content);
+  return at('written');
+}
+
+async function imported(...args: readonly string[]): Promise<string> {
+  const { code, stdout, stderr } = await stack.holdfast('import', ...args).ended;
+  assert.deepEqual([code, stderr], [0, ''], stdout);
+  assert.doesNotMatch(stdout, /Cleanup failed/);
+  return stdout;
+}
+
+async function refused(...args: readonly string[]): Promise<string> {
+  const { code, stdout, stderr } = await stack.holdfast('import', ...args).ended;
+  assert.equal(code, 1, stdout);
+  assert.match(stderr, /Nothing was imported/);
+  return stderr;
+}
+
+const LEFTOVERS = `SELECT schema_name FROM information_schema.schemata
+  WHERE schema_name LIKE 'holdfast_import%' UNION SELECT user FROM mysql.user
+  WHERE user LIKE 'holdfast_import%' OR user LIKE 'holdfast_definer%' AND account_locked = 'N'`;
+const PROTECTED = `SELECT CONCAT(epoch, member) FROM holdfast_operator.epoch UNION ALL
+  SELECT CONCAT(user, HEX(authentication_string)) FROM mysql.user WHERE user NOT LIKE '%definer%'`;
+
+const primaryKeys = (database: string): string => `SELECT table_name, engine,
+    GROUP_CONCAT(column_name ORDER BY seq_in_index)
+  FROM information_schema.tables JOIN information_schema.statistics USING (table_schema, table_name)
+  WHERE table_schema = '${database}' AND index_name = 'PRIMARY' GROUP BY 1, 2 ORDER BY 1`;
+
+async function assertShop(database: string): Promise<void> {
+  await stack.assertEverywhere(`SELECT id, name, note, HEX(photo), born, seen, size + 0, flags + 0,
+    extra ->> '$.a', ST_ASTEXT(place), initial FROM ${database}.customer`, [
+    '0 Zoë a;\nb\r\n-- c /* d \\ 00275C22FFFE0D0A1A3B5C 0000-00-00 2020-01-02 03:04:05 0 39 é" '
+      + 'POINT(1 2) Z',
+    "2 O'Neil ? \\! true\nDELIMITER //    2    O",
+  ]);
+  assert.deepEqual(await stack.query(primaryKeys(database)), [
+    'bill InnoDB id', 'café `x InnoDB id', 'customer InnoDB id', 'line InnoDB bill,n',
+    'shop InnoDB holdfast_row_id', 'ticket InnoDB n', 'visit InnoDB my_row_id',
+    'yearly InnoDB holdfast_row_id,year',
+  ]);
+  assert.deepEqual(await stack.query(`SELECT * FROM ${database}.big`), ['2 40.00 1']);
+  assert.equal((await stack.query(`CALL ${database}.path()`))[0], 'C:\\');
+  await stack.query(`INSERT INTO ${database}.bill VALUES (3, 2, 1)`);
+  await assert.rejects(stack.query(`INSERT INTO ${database}.bill VALUES (4, 99, 1)`),
+    { errno: 1452 });
+  assert.deepEqual(await stack.query(`SELECT * FROM ${database}.visit`), ['a', 'a', 'billed;']);
+  assert.deepEqual(await stack.query(`SELECT event_name, status FROM information_schema.events
+    WHERE event_schema = '${database}'`), ['nightly ENABLED']);
+}
+
+test('imports --all-databases without changing accounts or the epoch', LIMIT, async () => {
+  const untouched = await stack.query(PROTECTED);
+  const output = await imported(fileWith(gzipSync(readFileSync(at('all')))));
+  assert.match(output, /^Skipped SET: .*gtid_purged/m);
+  assert.match(output, /^Skipped system databases, including the accounts in them: mysql$/m);
+  assert.match(output, /^Converted from MyISAM to InnoDB: shop.line, shop.visit$/m);
+  assert.match(output, /^Imported 9 tables, 3 views, .* into crm, shop: 16 rows in /m);
+  await assertShop('shop');
+  await stack.assertEverywhere(PROTECTED, untouched);
+  await stack.assertEverywhere(LEFTOVERS, []);
+  const { stdout } = await stack.holdfast('mysql', '-N', '-e',
+    'SELECT COUNT(*) FROM crm.names').ended;
+  assert.equal(stdout, '1\n');
+});
+
+test('overwrites rows only with --replace', LIMIT, async () => {
+  await stack.query('CREATE TABLE shop.mine (id INT PRIMARY KEY)');
+  assert.match(await refused(at('replica')), /would overwrite: table shop.bill, .* Add --replace/);
+  assert.match(await refused(at('latin1'), '--replace'), /crm.contact has a foreign key to it/);
+  assert.deepEqual(await stack.query('SELECT COUNT(*) FROM shop.bill'), ['3']);
+  await imported(at('replica'), '--replace');
+  await stack.query('DROP TABLE shop.mine');
+  await assertShop('shop');
+  await assert.rejects(stack.query('INSERT INTO crm.contact VALUES (99)'), { errno: 1452 });
+});
+
+for (const names of [['compact'], ['latin1'], ['schema', 'rows']]) {
+  test(`imports ${names.join(', then ')} into another database`, LIMIT, async () => {
+    for (const name of names) await imported(at(name), '--database', `of_${names[0]}`);
+    await assertShop(`of_${names[0]}`);
+  });
+}
+
+test("imports phpMyAdmin's dump, saved with a BOM and CRLF", LIMIT, async () => {
+  const text = readFileSync(join(import.meta.dirname, 'testing/phpmyadmin.sql'), 'utf8');
+  await imported(fileWith(`\ufeff${text.replaceAll('\n', '\r\n')}`));
+  await stack.assertEverywhere(primaryKeys('blog'),
+    ['author InnoDB id', 'hit InnoDB n', 'post InnoDB id', 'tag InnoDB my_row_id']);
+  await stack.query("INSERT INTO blog.author (name) VALUES ('new')");
+  assert.deepEqual(await stack.query('SELECT id FROM blog.author'), ['0', '5', '9']);
+  assert.deepEqual(await stack.query('SELECT * FROM blog.bylines'), ["Zoë\r\nO'Neil"]);
+  await assert.rejects(stack.query('INSERT INTO blog.post VALUES (2, 99)'), { errno: 1452 });
+});
+
+test('imports a view and a trigger on tables that are not in the dump', LIMIT, async () => {
+  await imported(fileWith(`USE shop;
+    CREATE VIEW both_ AS SELECT gross(bill.total), name FROM bill JOIN big USING (id), blog.bylines;
+    CREATE TRIGGER tagged AFTER INSERT ON ticket FOR EACH ROW INSERT INTO blog.tag VALUES ('t');`));
+  await stack.query('INSERT INTO shop.ticket VALUES (8)');
+  assert.deepEqual(await stack.query('SELECT * FROM blog.tag, shop.both_'),
+    ["t 40.00 Zoë\r\nO'Neil"]);
+});
+
+test('imports a row of 20 MB, and a foreign key that only MySQL 8.0 accepts', LIMIT, async () => {
+  await imported(fileWith(`USE wide;
+    CREATE TABLE t (id INT PRIMARY KEY, k INT, b LONGBLOB, KEY (k));
+    CREATE TABLE u (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES t (k));
+    INSERT INTO t VALUES (1, 1, _binary '${'é'.repeat(10_000_000)}');`));
+  await stack.assertEverywhere('SELECT LENGTH(b) FROM wide.t', ['20000000']);
+});
+
+test('leaves nothing behind when MySQL rejects a statement or changes a value', LIMIT, async () => {
+  const start =
+    'USE bad; CREATE TABLE t (id INT PRIMARY KEY, s TEXT); INSERT INTO t VALUES (1, 0);\n';
+  for (const [rest, message] of [
+    ["INSERT INTO t VALUES (2, 'Zo\xeb');", /^Line 2: .* encoding is not the one that it declares/],
+    ['INSERT INTO t SELECT 2, user FROM mysql.user LIMIT 1;', /^Line 2: .* SELECT command denied/],
+    ['CREATE VIEW v AS SELECT missing FROM t;', /^Line 2: creating the view bad.v .* 'missing'/],
+    ['CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO nonsense;', /^Line 2: creating the event bad.e/],
+  ] as const) assert.match(await refused(fileWith(Buffer.from(start + rest, 'latin1'))), message);
+  await stack.assertEverywhere(`${LEFTOVERS} UNION SELECT schema_name
+    FROM information_schema.schemata WHERE schema_name = 'bad'`, []);
+});
+
+test("a stored object does not get root's privileges", LIMIT, async () => {
+  await imported(fileWith(`USE plain;
+    CREATE DEFINER = root@localhost PROCEDURE p() DELETE FROM holdfast_operator.epoch;`));
+  await assert.rejects(stack.query('CALL plain.p()'), { errno: 1142 });
+});
+
+test('restores a dump of holdfast itself under the running service', LIMIT, async () => {
+  const url = `http://127.0.0.1:${stack.config.httpPort}/api/property`;
+  const post = async (address: string): Promise<number> => (await fetch(url, {
+    method: 'POST', headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ address }),
+  })).status;
+  assert.equal(await post('dumped'), 201);
+  const file = await mysqldump(at('own'), [
+    `--socket=${stack.socketOf(await stack.primary())}`, '--single-transaction', ...PROGRAMS,
+    '--databases', 'holdfast', 'holdfast_operator',
+  ], stack.passwords.root);
+  assert.equal((await stack.holdfast('switchover').ended).code, 0);
+  const untouched = await stack.query(PROTECTED);
+  // As in a new installation.
+  for (const table of ['property', 'idempotency_key'])
+    await stack.query(`TRUNCATE holdfast.${table}`);
+  assert.match(await imported(file), /^Skipped system databases.*: holdfast_operator$/m);
+  assert.equal(await post('new'), 201);
+  await stack.assertEverywhere('SELECT address FROM holdfast.property ORDER BY id', ['dumped',
+    'new']);
+  await stack.assertEverywhere(PROTECTED, untouched);
+});
+
+/** Starts an import of `large`, and holds it at a statement by locking a table that it needs. */
+async function heldImport(args: readonly string[], lock: (held: Connection) => Promise<unknown>) {
+  const primary = await stack.primary();
+  const held = await stack.connect(primary);
+  const cli: RunningCli = stack.holdfast('import', at('large'), ...args);
+  await waitFor('the lock', () => lock(held).then(() => true), 120_000);
+  await waitFor('the import to wait', async () => (await stack.query(`SELECT 1
+    FROM performance_schema.processlist WHERE user REGEXP '^holdfast_(import|definer)'
+      AND state LIKE '%metadata lock'`, primary)).length > 0, 120_000, 100);
+  return { cli, primary, held };
+}
+
+async function lockStagedTable(held: Connection): Promise<void> {
+  const [rows] = await held.query("SHOW DATABASES LIKE 'holdfast_import%new_0'");
+  await held.query(`LOCK TABLES ${(rows as string[][]).join()}.item READ`);
+}
+
+const ITEMS = 'SELECT COUNT(*), SUM(id) FROM large.item';
+
+test('a killed import shows no table, and the retry removes what it left', LIMIT, async () => {
+  const { cli, held } = await heldImport([], lockStagedTable);
+  assert.match(await refused(fileWith('CREATE DATABASE second;')), /^Another import is running/);
+  cli.child.kill('SIGKILL');
+  held.destroy();
+  assert.deepEqual(await stack.query("SHOW DATABASES LIKE 'large'"), []);
+  await imported(at('large'));
+  await stack.assertEverywhere(ITEMS, ['10000 50005000']);
+  await stack.assertEverywhere(LEFTOVERS, []);
+});
+
+test('completes when the primary is killed while rows are loaded', LIMIT, async () => {
+  await stack.query('DELETE FROM large.item WHERE id = 1');
+  const { cli, primary } = await heldImport(['--replace'], lockStagedTable);
+  stack.signal(primary, 'SIGKILL');
+  const { code, stdout, stderr } = await cli.ended;
+  assert.deepEqual([code, stderr], [0, '']);
+  assert.match(stdout, /^Restarting: /m);
+  await stack.assertEverywhere(ITEMS, ['10000 50005000']);
+});
+
+const readItems = async (held: Connection): Promise<unknown> =>
+  await held.query('BEGIN').then(() => held.query('SELECT 1 FROM large.item LIMIT 1'));
+
+test('keeps a row that arrives in an empty table during the import', LIMIT, async () => {
+  await stack.query('TRUNCATE large.item');
+  const { cli, held } = await heldImport([], async (connection) => {
+    await connection.query('BEGIN');
+    await connection.query("INSERT INTO large.item VALUES (-7, 0, '')");
+  });
+  await held.query('COMMIT');
+  held.destroy();
+  assert.match((await cli.ended).stderr, /^The dump would overwrite: table large.item/);
+  await stack.assertEverywhere(ITEMS, ['1 -7']);
+});
+
+test('completes when the primary freezes while the tables are published', LIMIT, async () => {
+  const { cli, primary, held } = await heldImport(['--replace'], readItems);
+  stack.signal(primary, 'SIGSTOP');
+  const { code, stdout, stderr } = await cli.ended;
+  stack.signal(primary, 'SIGCONT');
+  held.destroy();
+  assert.deepEqual([code, stderr], [0, '']);
+  assert.doesNotMatch(stdout, /^Restarting: /m);
+  await stack.assertEverywhere(ITEMS, ['10000 50005000']);
+  await stack.assertEverywhere(LEFTOVERS, []);
+});
+
+test('holdfast mysql gets in when max_connections is reached', LIMIT, async () => {
+  const port = stack.config.basePort + Number((await stack.primary()).slice(-1));
+  const login = { user: USERS.migration, password: stack.passwords.migration };
+  const idle: Connection[] = [];
+  try {
+    await assert.rejects(async () => {
+      while (idle.length < 400) {
+        const options = { host: '127.0.0.1', port, ...login, allowPublicKeyRetrieval: true };
+        idle.push(await createConnection(options));
+      }
+    }, { errno: 1040 });
+    assert.deepEqual(await stack.holdfast('mysql', '-N', '-e', 'SELECT 1').ended,
+      { code: 0, stdout: '1\n', stderr: '' });
+  } finally {
+    for (const connection of idle) connection.destroy();
+  }
+});

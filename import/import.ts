@@ -1,0 +1,162 @@
+import { Problem } from '../local/programs/problem.ts';
+import type { Progress } from '../local/view/progress.ts';
+import { type Cluster, type Member, type Root, rootOn } from './cluster.ts';
+import type { DumpFile } from './dump/file.ts';
+import { PrimaryLost, printable, Refusal } from './errors.ts';
+import { checkCollisions, Existing } from './existing.ts';
+import { inherit } from './inherit.ts';
+import { Loader } from './load.ts';
+import type { Plan } from './plan.ts';
+import { onPrimary } from './primary.ts';
+import { Publisher } from './publish.ts';
+import { rehearse } from './rehearse.ts';
+import { DumpSession } from './session.ts';
+import { Workspace } from './workspace.ts';
+
+/** How often the rows are loaded, if each attempt loses its primary. */
+const MAX_LOADS = 3;
+const CLEANUP_MS = 60_000;
+
+export interface ImportOptions {
+  readonly file: DumpFile;
+  readonly plan: Plan;
+  readonly cluster: Cluster;
+  /** Overwrite tables with rows, and stored objects. */
+  readonly replace: boolean;
+  readonly progress: Progress;
+  /** Cancels the import, unless it is being published already. */
+  readonly signal: AbortSignal;
+}
+
+/** A primary, and the import lock on it. */
+interface Connected {
+  readonly root: Root;
+  /** The loader's session, which holds the lock. */
+  readonly session: DumpSession;
+  readonly openDefiner: () => Promise<DumpSession>;
+}
+
+/** Imports a checked dump: load into staging databases, rehearse, publish, clean up. */
+export class Import {
+  /** How many rows were loaded. */
+  rows = 0;
+  readonly #options: ImportOptions;
+  readonly #workspace: Workspace;
+  #loads = 0;
+  #hasAccounts = false;
+  /** Set once the staging databases are complete, and so survive a failover. */
+  #publisher: Publisher | undefined;
+
+  constructor(options: ImportOptions) {
+    this.#options = options;
+    this.#workspace = new Workspace(options.plan);
+  }
+
+  /** @throws Problem that says what was changed */
+  async run(): Promise<void> {
+    const { cluster, progress } = this.#options;
+    const cancel = new AbortController();
+    this.#options.signal.addEventListener('abort', () => {
+      if (this.#publisher === undefined) cancel.abort(new Problem('The import was interrupted.'));
+    });
+    const onLoss = ({ message }: PrimaryLost): void =>
+      progress.busy('Waiting for a primary', message);
+    try {
+      const following = { cluster, signal: cancel.signal, onLoss };
+      await onPrimary(following, (...args) => this.#attempt(...args));
+    } catch (cause) {
+      if (!(cause instanceof Problem)) throw cause;
+      throw new Problem(`${cause.message}\n${this.#outcome()}`, { cause });
+    } finally {
+      if (this.#hasAccounts) await this.#cleanUp();
+    }
+  }
+
+  async #attempt(member: Member, signal: AbortSignal, working: () => void): Promise<void> {
+    const { plan, replace, progress } = this.#options;
+    const root = rootOn(member, signal);
+    const existing = await Existing.read(root, plan);
+    const replaced =
+      this.#publisher ? [] : await checkCollisions(root, plan, { existing, replace });
+    for (const name of replaced) plan.notes.add('Replaced', name);
+    const connected = await this.#connect(member, signal);
+    using _lock = connected.session;
+    working();
+    this.#publisher ??= await this.#stage(connected, existing);
+    const targets = [...plan.databases.values()].map(({ target }) => target);
+    progress.done('Publishing', printable(targets.join(', ')));
+    using definer = await connected.openDefiner();
+    await this.#publisher.publish(definer);
+    await this.#workspace.grantToAdministrator(root);
+  }
+
+  async #connect(member: Member, signal: AbortSignal): Promise<Connected> {
+    const root = rootOn(member, signal);
+    this.#hasAccounts = true;
+    await this.#workspace.createLoader(root);
+    const endpoint = await member.endpoint().catch((cause: unknown) => {
+      const { message } = cause as Error;
+      throw new (/forbidden/i.test(message) ? Refusal : PrimaryLost)(message, { cause });
+    });
+    const session = await DumpSession.open(endpoint, this.#workspace.loader, signal);
+    const [[isLocked] = []] = await session.query("SELECT GET_LOCK('holdfast.import', 5)");
+    if (isLocked !== '1') {
+      session[Symbol.dispose]();
+      await this.#workspace.dropLoader(root);
+      this.#hasAccounts = false;
+      throw new Refusal('Another import is running. Wait until it has finished.');
+    }
+    const openDefiner = (): Promise<DumpSession> =>
+      DumpSession.open(endpoint, this.#workspace.definer, signal);
+    return { root, session, openDefiner };
+  }
+
+  async #stage({ root, session, openDefiner }: Connected, existing: Existing): Promise<Publisher> {
+    const { file, plan, replace, progress } = this.#options;
+    if (this.#loads === MAX_LOADS)
+      throw new Problem(`The primary was lost ${MAX_LOADS} times. See holdfast status.`);
+    await this.#workspace.clean(root);
+    await this.#workspace.prepare(root, existing);
+    this.#loads += 1;
+    if (this.#loads > 1)
+      progress.done('Restarting', 'the primary was lost, so the rows are loaded again');
+    const loader = new Loader(session, this.#workspace);
+    {
+      using definer = await openDefiner();
+      for (const database of plan.databases.values())
+        await inherit(database, { definer, loader, existing });
+    }
+    await loader.load(file, () => progress.busy('Loading', file.progress));
+    progress.done('Loading', file.progress);
+    this.rows = loader.rows;
+    using definer = await openDefiner();
+    const objects = await rehearse(definer, this.#workspace, existing);
+    return new Publisher(this.#workspace, objects, replace);
+  }
+
+  #outcome(): string {
+    return this.#publisher?.hasBegun === true
+      ? 'The import is incomplete: its tables may be in place, but triggers, views, routines '
+        + 'or events may be missing. Run it again with --replace.'
+      : 'Nothing was imported, and no existing data was changed. A retry is safe.';
+  }
+
+  /** If this fails, the next import removes what is left. */
+  async #cleanUp(): Promise<void> {
+    const { cluster, progress } = this.#options;
+    const patience = new AbortController();
+    const since = performance.now();
+    const onLoss = (error: PrimaryLost): void => {
+      if (performance.now() - since > CLEANUP_MS) patience.abort(error);
+    };
+    await onPrimary({ cluster, signal: patience.signal, onLoss }, async (member, signal) => {
+      const { root, session } = await this.#connect(member, signal);
+      using _lock = session;
+      await this.#workspace.clean(root);
+      await this.#workspace.dropLoader(root);
+    }).catch((error: unknown) => {
+      progress.done('Cleanup failed', `${(error as Error).message} The next import removes the `
+        + `databases and the account named ${this.#workspace.loader.user}*.`);
+    });
+  }
+}

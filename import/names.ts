@@ -1,0 +1,33 @@
+import { OPERATOR_DATABASE } from '../common/names.ts';
+
+/** A name in backticks. */
+export const quoted = (name: string): string => `\`${name.replaceAll('`', '``')}\``;
+
+/** `database`.`table`. */
+export const qualified = (database: string, name: string): string =>
+  `${quoted(database)}.${quoted(name)}`;
+
+/** A string literal that means the same in every `sql_mode`. */
+export const literal = (text: string): string => `_utf8mb4 x'${Buffer.from(text).toString('hex')}'`;
+
+/** A list for `IN`. */
+export const literals = (texts: readonly string[]): string =>
+  `(${texts.length === 0 ? 'NULL' : texts.map(literal).join(', ')})`;
+
+/** Text as UTF-8, with one character for each byte. */
+export const bytesOf = (text: string): string => Buffer.from(text).toString('latin1');
+
+/** The reverse of {@link bytesOf}. */
+export const textOf = (bytes: string): string => Buffer.from(bytes, 'latin1').toString();
+
+/** Matches the databases that an import creates and removes again. */
+export const STAGING_DATABASE = /^holdfast_import_[0-9a-f]{12}_(?:new|old)_\d+$/;
+
+const SYSTEM_DATABASES = new Set([
+  'mysql', 'sys', 'information_schema', 'performance_schema', 'ndbinfo',
+  'mysql_innodb_cluster_metadata', OPERATOR_DATABASE,
+]);
+
+/** Whether a database belongs to the server or to holdfast. An import never writes there. */
+export const isProtected = (database: string): boolean =>
+  SYSTEM_DATABASES.has(database.toLowerCase()) || STAGING_DATABASE.test(database);

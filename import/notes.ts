@@ -1,0 +1,22 @@
+import { printable } from './errors.ts';
+
+const EXAMPLES = 5;
+
+/** What an import skipped or converted, with a few examples of each kind. */
+export class Notes {
+  readonly #subjects = new Map<string, Set<string>>();
+
+  /** @param subject a table, an account or a database that the note applies to */
+  add(text: string, subject?: string): void {
+    const subjects = this.#subjects.get(text) ?? new Set();
+    this.#subjects.set(text, subject === undefined ? subjects : subjects.add(subject));
+  }
+
+  lines(): readonly string[] {
+    return [...this.#subjects].map(([text, subjects]) => {
+      const shown = [...subjects].slice(0, EXAMPLES).join(', ');
+      const more = subjects.size > EXAMPLES ? ` and ${subjects.size - EXAMPLES} more` : '';
+      return printable(subjects.size === 0 ? text : `${text}: ${shown}${more}`);
+    });
+  }
+}

@@ -1,0 +1,62 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { NotRunningError } from '../local/commands/running.ts';
+import { Problem } from '../local/programs/problem.ts';
+import type { Cluster, Member } from './cluster.ts';
+import { PrimaryLost } from './errors.ts';
+
+/** How long an import waits for a primary that accepts writes. */
+const PATIENCE_MS = 300_000;
+const RETRY_MS = 1000;
+const WATCH_MS = 3000;
+
+export interface Following {
+  readonly cluster: Cluster;
+  /** Ends the waiting, and the task's connections. */
+  readonly signal: AbortSignal;
+  /** Told each time that the task loses its primary, or none is found. */
+  readonly onLoss: (error: PrimaryLost) => void;
+}
+
+/** @param working to be called once the member has accepted a write, which restarts the timeout */
+export type Task = (member: Member, signal: AbortSignal, working: () => void) => Promise<void>;
+
+/** Runs a task on the primary, and again on the next one whenever it throws PrimaryLost. */
+export async function onPrimary({ cluster, signal, onLoss }: Following, task: Task): Promise<void> {
+  let deadline: number | undefined;
+  for (let isFirst = true; ; isFirst = false) {
+    try {
+      const member = await cluster.primary().catch((cause: unknown) => {
+        if (isFirst || cause instanceof NotRunningError) throw cause;
+        return undefined;
+      });
+      if (member === undefined) throw new PrimaryLost('There is no primary');
+      using watch = watching(cluster, member);
+      await task(member, AbortSignal.any([signal, watch.signal]), () => { deadline = undefined; });
+      return;
+    } catch (error) {
+      signal.throwIfAborted();
+      if (!(error instanceof PrimaryLost)) throw error;
+      deadline ??= performance.now() + PATIENCE_MS;
+      if (performance.now() > deadline) {
+        throw new Problem(`No primary accepted writes for ${PATIENCE_MS / 1000} s `
+          + `(${error.message}). See holdfast status.`, { cause: error });
+      }
+      onLoss(error);
+      await sleep(RETRY_MS);
+    }
+  }
+}
+
+/** Aborts when another member is the primary: a frozen one never closes its connections. */
+function watching(cluster: Cluster, member: Member): Disposable & { readonly signal: AbortSignal } {
+  const controller = new AbortController();
+  const poll = async (): Promise<void> => {
+    while (!controller.signal.aborted) {
+      await sleep(WATCH_MS, undefined, { signal: controller.signal });
+      const now = await cluster.primary().catch(() => undefined);
+      if (now !== undefined && now.name !== member.name) controller.abort();
+    }
+  };
+  poll().catch(() => undefined);
+  return { signal: controller.signal, [Symbol.dispose]: () => controller.abort() };
+}

@@ -1,0 +1,90 @@
+import { namesIn, type QualifiedName, requalified, type StoredObject } from './dump/objects.ts';
+import { Refusal, SqlError } from './errors.ts';
+import type { Existing } from './existing.ts';
+import { literal, qualified } from './names.ts';
+import type { DatabasePlan, Plan } from './plan.ts';
+import type { DumpSession } from './session.ts';
+import type { Workspace } from './workspace.ts';
+
+const ER_DBACCESS_DENIED = 1044;
+const NO_SUCH_FUNCTION = new Set([1305, 1630]);
+const ORDER = ['FUNCTION', 'PROCEDURE', 'VIEW', 'TRIGGER', 'EVENT'];
+
+/** The database of the dump that a qualified name refers to, if it has something of that name. */
+export function databaseOf(plan: Plan, name: QualifiedName): DatabasePlan | undefined {
+  const database = plan.databases.get(name.database);
+  if (database === undefined) return undefined;
+  const has = (wanted: string): boolean => database.tables.has(wanted)
+    || ['VIEW', 'FUNCTION', 'PROCEDURE'].some((type) => database.objects.has(`${type} ${wanted}`));
+  return name.isCertain || (has(name.name) && !has(name.database)) ? database : undefined;
+}
+
+/**
+ * Creates the stored objects in the staging databases, so that a faulty one is found before
+ * anything is published.
+ * @returns them in an order in which they can be created
+ * @throws Refusal
+ */
+export async function rehearse(
+  session: DumpSession, workspace: Workspace, existing: Existing,
+): Promise<readonly StoredObject[]> {
+  const { plan } = workspace;
+  await createStandIns(session, workspace, existing);
+  const created: StoredObject[] = [];
+  let pending = plan.objects.toSorted((a, b) => ORDER.indexOf(a.type) - ORDER.indexOf(b.type));
+  // A view may select from one that is defined after it.
+  while (pending.length > 0) {
+    const failed = new Map<StoredObject, SqlError>();
+    for (const object of pending) {
+      const error = await tryCreating(session, workspace, object);
+      if (error === undefined) created.push(object);
+      else failed.set(object, error);
+    }
+    for (const [object, cause] of failed.size === pending.length ? failed : []) {
+      const { line, type, database, name } = object;
+      const reason = cause.message.replaceAll(workspace.staging(database), database);
+      const remedy = NO_SUCH_FUNCTION.has(cause.errno)
+        ? 'Dump with --routines' : 'Correct or remove it';
+      throw new Refusal(`Line ${line}: creating the ${type.toLowerCase()} ${database}.${name} `
+        + `failed: ${reason} ${remedy}.`, { cause });
+    }
+    pending = [...failed.keys()];
+  }
+  return created;
+}
+
+async function tryCreating(
+  session: DumpSession, workspace: Workspace, object: StoredObject,
+): Promise<SqlError | undefined> {
+  const sql = requalified(object, (name) =>
+    databaseOf(workspace.plan, name) && workspace.staging(name.database));
+  await session.use(workspace.staging(object.database));
+  try {
+    await session.execute(sql, object.settings);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof SqlError)) throw error;
+    // The server checks the syntax before the EVENT privilege, which is withheld here.
+    return object.type === 'EVENT' && error.errno === ER_DBACCESS_DENIED ? undefined : error;
+  }
+}
+
+/** Stands in for what the stored objects name, and the cluster has but the dump does not. */
+async function createStandIns(
+  session: DumpSession, workspace: Workspace, existing: Existing,
+): Promise<void> {
+  const named = new Set(workspace.plan.objects.flatMap((object) => [...namesIn(object).all]));
+  for (const { source, target, tables, objects } of workspace.plan.databases.values()) {
+    for (const [type, , name] of existing.in(target)) {
+      if (!named.has(name) || tables.has(name) || objects.has(`${type} ${name}`)) continue;
+      const [standIn, real] = [qualified(workspace.staging(source), name), qualified(target, name)];
+      if (type === 'TABLE') await session.query(`CREATE TABLE ${standIn} LIKE ${real}`);
+      if (type === 'VIEW') await session.query(`CREATE VIEW ${standIn} AS SELECT * FROM ${real}`);
+      if (type !== 'FUNCTION') continue;
+      const parameters = await session.query(`SELECT CONCAT('p', ordinal_position, ' TEXT')
+        FROM information_schema.parameters WHERE routine_type = 'FUNCTION' AND ordinal_position > 0
+          AND specific_schema = ${literal(target)} AND specific_name = ${literal(name)}`);
+      await session.query(`CREATE FUNCTION ${standIn}(${parameters.join()}) RETURNS INT RETURN 0`);
+    }
+  }
+}

@@ -1,0 +1,90 @@
+import { connect, type Socket } from 'node:net';
+import { type Connection, createConnection, type ResultSetHeader } from 'mysql2/promise';
+import type { Endpoint } from '../common/members.ts';
+import { DEFAULT_SETTINGS, type Settings, settingsSql } from './dump/settings.ts';
+import { failure } from './errors.ts';
+import { bytesOf, quoted, textOf } from './names.ts';
+
+export interface Login {
+  readonly user: string;
+  readonly password: string;
+}
+
+/** The ID of the `binary` collation. */
+const BINARY = 63;
+const SETUP = `SET character_set_results = utf8mb4, foreign_key_checks = 0, lock_wait_timeout = 30,
+  restrict_fk_on_non_standard_key = OFF, sql_notes = 0`;
+
+function translated(cause: unknown): Error {
+  const { errno, message } = cause as { readonly errno?: number; readonly message: string };
+  return failure(errno, textOf(message), cause);
+}
+
+/**
+ * A connection that sends a dump's bytes unchanged, which the client library's cannot.
+ * The server accepts one statement for each query. Methods throw SqlError or PrimaryLost.
+ */
+export class DumpSession {
+  readonly #connection: Connection;
+  readonly #socket: Socket;
+  #settings: Settings | undefined;
+  #database: string | undefined;
+
+  private constructor(connection: Connection, socket: Socket) {
+    this.#connection = connection.on('error', () => undefined);
+    this.#socket = socket;
+  }
+
+  /** @param signal closes the connection */
+  static async open({ host, port }: Endpoint, login: Login, signal: AbortSignal) {
+    const stream = connect({ host, port, signal, noDelay: true });
+    try {
+      const connection = await createConnection({
+        stream, ...login, allowPublicKeyRetrieval: true, rowsAsArray: true, connectTimeout: 30_000,
+        charset: 'BINARY', flags: ['-LOCAL_FILES', '-IGNORE_SPACE'],
+      });
+      // The driver follows SET character_set_client, and would then encode the dump's bytes again.
+      Object.defineProperty(connection.config, 'charsetNumber', { get: () => BINARY, set() {} });
+      await connection.query(SETUP);
+      return new DumpSession(connection, stream);
+    } catch (error) {
+      stream.destroy();
+      throw translated(error);
+    }
+  }
+
+  /** Runs a statement of the dump. @param bytes one character for each byte */
+  async execute(bytes: string, settings: Settings): Promise<ResultSetHeader> {
+    if (settings !== this.#settings) await this.#send(settingsSql(settings));
+    this.#settings = settings;
+    return await this.#send(bytes) as ResultSetHeader;
+  }
+
+  /** Runs one of holdfast's own statements. @returns its rows, with NULL as an empty string */
+  async query(sql: string): Promise<readonly (readonly string[])[]> {
+    const isAscii = bytesOf(sql) === sql;
+    // An unnecessary SET would clear the warnings of the statement before.
+    const rows = await (isAscii && this.#settings !== undefined
+      ? this.#send(sql) : this.execute(bytesOf(sql), DEFAULT_SETTINGS));
+    const values = Array.isArray(rows) ? rows as (string | number | Buffer | null)[][] : [];
+    return values.map((row) => row.map((value) => String(value ?? '')));
+  }
+
+  async use(database: string): Promise<void> {
+    if (database !== this.#database) await this.query(`USE ${quoted(database)}`);
+    this.#database = database;
+  }
+
+  [Symbol.dispose](): void {
+    this.#connection.destroy();
+    this.#socket.destroy();
+  }
+
+  async #send(bytes: string): Promise<unknown> {
+    try {
+      return (await this.#connection.query(bytes))[0];
+    } catch (error) {
+      throw translated(error);
+    }
+  }
+}

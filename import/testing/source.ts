@@ -1,0 +1,48 @@
+import { spawn } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { argvOf, run } from '../../local/programs/run.ts';
+import { testPrograms } from '../../local/testing/servers.ts';
+import { waitFor } from '../../local/testing/wait.ts';
+
+/** Runs the real `mysqldump`. @returns the path of the dump */
+export async function mysqldump(file: string, options: readonly string[], password = '') {
+  const { mysql } = await testPrograms();
+  const command = [...mysql.command.slice(0, -1), `${mysql.command.at(-1)}dump`];
+  const args = ['--no-defaults', '--user=root', `--result-file=${file}`, ...options];
+  await run(argvOf({ ...mysql, command }, args), { env: { ...mysql.env, MYSQL_PWD: password } });
+  return file;
+}
+
+/**
+ * Starts a MySQL server with default settings and GTIDs, loads shop.sql, and dumps it.
+ * @param dumps the options of mysqldump, by the name of the file in `directory`
+ */
+export async function dumpShop(
+  directory: string, dumps: Readonly<Record<string, readonly string[]>>,
+): Promise<void> {
+  const { mysqld, mysql } = await testPrograms();
+  const socket = `--socket=${join(directory, 'source.sock')}`;
+  const options = [
+    '--no-defaults', `--datadir=${join(directory, 'source')}`, '--innodb-use-native-aio=OFF',
+    '--innodb-flush-method=nosync', '--mysqlx=OFF', '--secure-file-priv=NULL',
+    ...(process.getuid?.() === 0 ? ['--user=root'] : []),
+  ];
+  await run(argvOf(mysqld, [...options, '--initialize-insecure']), { env: mysqld.env });
+  const [program = '', ...args] = argvOf(mysqld, [
+    ...options, socket, '--skip-networking', '--gtid-mode=ON', '--enforce-gtid-consistency',
+  ]);
+  const env = { ...process.env, ...mysqld.env };
+  const server = spawn(program, args, { stdio: 'ignore', env });
+  const client = (input: string): Promise<unknown> =>
+    run(argvOf(mysql, ['--no-defaults', '--user=root', socket]), { env: mysql.env, input });
+  try {
+    await waitFor('the source server', () => client('DO 1').then(() => true), 300_000, 500);
+    await client(readFileSync(join(import.meta.dirname, 'shop.sql'), 'utf8'));
+    await client("CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'source.invalid'");
+    for (const [name, flags] of Object.entries(dumps))
+      await mysqldump(join(directory, name), [socket, ...flags]);
+  } finally {
+    server.kill('SIGKILL');
+  }
+}

@@ -1,0 +1,99 @@
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { type Connection, createConnection } from 'mysql2/promise';
+import { requireRunning, requireStatus } from '../../local/commands/running.ts';
+import type { LocalConfig } from '../../local/stack/config.ts';
+import { readSecrets } from '../../local/stack/data-folder.ts';
+import { pathsIn } from '../../local/stack/layout.ts';
+import { asEnvironment, freeConfig, type RunningCli, startCli } from '../../local/testing/cli.ts';
+import { waitFor } from '../../local/testing/wait.ts';
+
+const WAIT_MS = 180_000;
+const POLL_MS = 200;
+
+/** A stack that is started as a user starts it. */
+export class TestStack {
+  readonly dataDir: string;
+  readonly config: LocalConfig;
+  readonly #cli: RunningCli;
+
+  private constructor(dataDir: string, config: LocalConfig) {
+    this.dataDir = dataDir;
+    this.config = config;
+    this.#cli = startCli(['start', '--data', dataDir], asEnvironment(config));
+  }
+
+  static async start(dataDir: string): Promise<TestStack> {
+    const stack = new TestStack(dataDir, await freeConfig());
+    const cli = stack.#cli;
+    const isOver = (): boolean => /^ready in /m.test(cli.output()) || cli.child.exitCode !== null;
+    await waitFor('the stack', () => Promise.resolve(isOver()), WAIT_MS, POLL_MS);
+    if (cli.child.exitCode !== null) assert.fail((await cli.ended).stderr);
+    return stack;
+  }
+
+  async stop(): Promise<void> {
+    this.#cli.child.kill('SIGTERM');
+    await this.#cli.ended;
+  }
+
+  get passwords() {
+    return readSecrets(pathsIn(this.dataDir).secrets).mysql;
+  }
+
+  holdfast(...args: readonly string[]): RunningCli {
+    return startCli(['--data', this.dataDir, ...args]);
+  }
+
+  /** Waits until the cluster is healthy. @returns the name of its primary */
+  async primary(): Promise<string> {
+    let name = '';
+    await waitFor('a healthy cluster', async () => {
+      const { operator } = await requireStatus(this.dataDir);
+      name = operator?.primary ?? '';
+      return operator?.situation === 'healthy';
+    }, WAIT_MS, POLL_MS);
+    return name;
+  }
+
+  signal(member: string, signal: NodeJS.Signals): void {
+    const found = requireRunning(this.dataDir).processes.find(({ name }) => name === member);
+    process.kill(found?.pid ?? assert.fail(`${member} does not run`), signal);
+  }
+
+  socketOf(member: string): string {
+    return join(this.dataDir, member, 'mysqld.sock');
+  }
+
+  /** A root session; default: on the primary. */
+  async connect(member?: string): Promise<Connection> {
+    const connection = await createConnection({
+      socketPath: this.socketOf(member ?? await this.primary()), user: 'root',
+      password: this.passwords.root, rowsAsArray: true, dateStrings: true,
+    });
+    await connection.on('error', () => undefined).query('SET ROLE ALL');
+    return connection;
+  }
+
+  /** Runs one statement as root. @returns its rows, with the values separated by spaces */
+  async query(sql: string, member?: string): Promise<readonly string[]> {
+    const connection = await this.connect(member);
+    try {
+      const [rows] = await connection.query(sql);
+      // The result of CALL ends with a status that is not a row.
+      const all: readonly unknown[] = Array.isArray(rows) ? rows : [];
+      return all.filter(Array.isArray).map((row) => row.join(' '));
+    } finally {
+      connection.destroy();
+    }
+  }
+
+  /** Asserts the result of a query on every member, once it has applied everything. */
+  async assertEverywhere(sql: string, expected: readonly string[]): Promise<void> {
+    const [executed] = await this.query('SELECT @@global.gtid_executed');
+    for (const member of ['mysql-0', 'mysql-1', 'mysql-2']) {
+      await this.query(`DO WAIT_FOR_EXECUTED_GTID_SET('${executed}', ${WAIT_MS / 1000})`, member);
+      assert.deepEqual(await this.query(sql, member), expected, `${member}: ${sql}`);
+    }
+  }
+}

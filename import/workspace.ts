@@ -1,0 +1,153 @@
+import { hash, randomBytes } from 'node:crypto';
+import { DATABASE, OPERATOR_DATABASE, USERS } from '../common/names.ts';
+import { newSecret } from '../common/secrets.ts';
+import type { Root } from './cluster.ts';
+import type { Existing } from './existing.ts';
+import { quoted, STAGING_DATABASE } from './names.ts';
+import type { DatabasePlan, Plan } from './plan.ts';
+import type { Login } from './session.ts';
+
+const LOADER = /^holdfast_import_[0-9a-f]{12}$/;
+const DEFINER = /^holdfast_definer_[0-9a-f]{12}$/;
+const LOAD_PRIVILEGES = 'SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, ALTER, INDEX, REFERENCES';
+/** Without EVENT: an event in a staging database would run. */
+const REHEARSAL_PRIVILEGES = `${LOAD_PRIVILEGES}, LOCK TABLES, CREATE VIEW, SHOW VIEW,
+  CREATE ROUTINE, ALTER ROUTINE, EXECUTE, TRIGGER`;
+
+const account = (user: string): string => `'${user}'@'%'`;
+
+type Grant = readonly [privileges: string, database: string, user: string];
+
+async function grant(root: Root, grants: readonly Grant[]): Promise<void> {
+  // Without partial revokes, as on a member of an older release, `_` and `%` are wildcards.
+  const [isLiteral] = await root<number>('SELECT @@partial_revokes');
+  await root(...grants.map(([privileges, database, user]) => {
+    const name = isLiteral === 1 ? database : database.replaceAll(/[\\_%]/g, '\\$&');
+    return `GRANT ${privileges} ON ${quoted(name)}.* TO ${account(user)}`;
+  }));
+}
+
+const LEFTOVERS = [
+  "SELECT JSON_ARRAY('database', schema_name) FROM information_schema.schemata",
+  "SELECT JSON_ARRAY('user', user) FROM mysql.user WHERE host = '%'",
+  "SELECT JSON_ARRAY('grant', user, db) FROM mysql.db",
+  ...([['views', 'table'], ['routines', 'routine'], ['triggers', 'trigger'], ['events', 'event']])
+    .map(([table, prefix]) => `
+      SELECT DISTINCT JSON_ARRAY('definer', SUBSTRING_INDEX(definer, '@', 1))
+      FROM information_schema.${table} WHERE ${prefix}_schema NOT LIKE 'holdfast\\_import\\_%'`),
+];
+
+/**
+ * The staging databases and the two accounts of one import.
+ *
+ * The loader runs the dump's table statements, and can write only to the staging databases. The
+ * definer creates the stored objects, and stays as their locked owner. Neither has a global
+ * privilege, so the server itself keeps a dump away from accounts, replication and the epoch row.
+ */
+export class Workspace {
+  readonly plan: Plan;
+  readonly loader: Login;
+  readonly definer: Login;
+
+  constructor(plan: Plan) {
+    this.plan = plan;
+    const targets = this.#databases.map(({ target }) => target).toSorted();
+    const digest = hash('sha256', JSON.stringify(targets)).slice(0, 12);
+    const id = randomBytes(6).toString('hex');
+    this.loader = { user: `holdfast_import_${id}`, password: newSecret() };
+    this.definer = { user: `holdfast_definer_${digest}`, password: newSecret() };
+  }
+
+  get #databases(): readonly DatabasePlan[] {
+    return [...this.plan.databases.values()];
+  }
+
+  /** Where the tables of a database of the dump are loaded. */
+  staging(source: string): string {
+    return `${this.loader.user}_new_${[...this.plan.databases.keys()].indexOf(source)}`;
+  }
+
+  /** Where the tables that they replace are kept until the import is complete. */
+  replaced(source: string): string {
+    return this.staging(source).replace('_new_', '_old_');
+  }
+
+  /** Creates the loader without privileges. Its session then takes the import lock. */
+  async createLoader(root: Root): Promise<void> {
+    const { user, password } = this.loader;
+    await root(`CREATE USER IF NOT EXISTS ${account(user)} IDENTIFIED BY '${password}'`);
+  }
+
+  async dropLoader(root: Root): Promise<void> {
+    await root(`DROP USER IF EXISTS ${account(this.loader.user)}`);
+  }
+
+  /** Creates empty staging databases and grants the privileges. Needs the import lock. */
+  async prepare(root: Root, existing: Existing): Promise<void> {
+    const { user, password } = this.definer;
+    await root(
+      `CREATE USER IF NOT EXISTS ${account(user)} ACCOUNT LOCK`,
+      `ALTER USER ${account(user)} IDENTIFIED BY '${password}' ACCOUNT UNLOCK`,
+      ...this.#databases.flatMap(({ source, target, options }) => {
+        const collation = existing.find('DATABASE', target)?.[3];
+        const inherited = collation === undefined ? '' : `COLLATE ${collation}`;
+        return [
+          `CREATE DATABASE ${this.staging(source)} ${options === '' ? inherited : options}`,
+          `CREATE DATABASE ${this.replaced(source)}`,
+        ];
+      }),
+    );
+    await grant(root, this.#grants(existing));
+  }
+
+  #grants(existing: Existing): readonly Grant[] {
+    const [loader, definer, { plan }] = [this.loader.user, this.definer.user, this];
+    const neighbors = [...plan.qualifiers()].filter((name) => existing.find('DATABASE', name));
+    for (const name of neighbors)
+      plan.notes.add('Stored objects may read and write databases that they name', name);
+    const isService = this.#databases.some((one) => [one.source, one.target].includes(DATABASE));
+    return [
+      ...this.#databases.flatMap(({ source, target }): Grant[] => [
+        [LOAD_PRIVILEGES, this.staging(source), loader],
+        ['REFERENCES', target, loader],
+        [REHEARSAL_PRIVILEGES, this.staging(source), definer],
+        [REHEARSAL_PRIVILEGES, this.replaced(source), definer],
+        ['ALL', target, definer],
+      ]),
+      ...[...plan.referenced].filter((name) => !plan.databases.has(name))
+        .map((name): Grant => ['REFERENCES', name, loader]),
+      ...neighbors.map((name): Grant => ['SELECT, INSERT, UPDATE, DELETE, EXECUTE', name, definer]),
+      // The service's procedures read the epoch row.
+      ...(isService ? [['SELECT', OPERATOR_DATABASE, definer] as const] : []),
+    ];
+  }
+
+  /** Lets `holdfast mysql` use the imported databases. */
+  async grantToAdministrator(root: Root): Promise<void> {
+    await grant(root, this.#databases.filter(({ target }) => target !== DATABASE)
+      .map(({ target }) => ['ALL', target, USERS.migration]));
+  }
+
+  /**
+   * Removes the staging databases and accounts of all imports, except this one's loader, and locks
+   * the definers that own objects. Needs the import lock.
+   */
+  async clean(root: Root): Promise<void> {
+    const rows = await root<readonly [kind: string, name: string, database?: string]>(...LEFTOVERS);
+    const named = (kind: string, pattern: RegExp): readonly string[] =>
+      rows.filter((row) => row[0] === kind && pattern.test(row[1])).map(([, name]) => name);
+    const owners = named('definer', DEFINER);
+    await root(
+      ...named('database', STAGING_DATABASE).map((name) => `DROP DATABASE ${name}`),
+      ...named('user', LOADER).filter((user) => user !== this.loader.user)
+        .map((user) => `DROP USER IF EXISTS ${account(user)}`),
+      ...rows.flatMap(([kind, user, database = '']) => {
+        const isOfStaging = STAGING_DATABASE.test(database.replaceAll('\\', ''));
+        return kind === 'grant' && owners.includes(user) && isOfStaging
+          ? `REVOKE ALL ON ${quoted(database)}.* FROM ${account(user)}` : [];
+      }),
+      ...named('user', DEFINER).map((user) => (owners.includes(user)
+        ? `ALTER USER ${account(user)} ACCOUNT LOCK` : `DROP USER ${account(user)}`)),
+    );
+  }
+}
