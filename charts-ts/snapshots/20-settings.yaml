@@ -117,6 +117,7 @@ data:
     loose_performance_schema_accounts_size = 16
     loose_performance_schema_hosts_size = 16
     loose_performance_schema_users_size = 16
+    performance_schema_consumer_events_stages_current = ON
     performance_schema_instrument = 'wait/io/file/%=OFF'
     performance_schema_instrument = 'wait/io/file/sql/binlog=COUNTED'
     performance_schema_instrument = 'wait/io/file/innodb/innodb_data_file=COUNTED'

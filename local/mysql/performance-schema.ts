@@ -27,6 +27,8 @@ const FILE_INSTRUMENTS = [
 export const PERFORMANCE_SCHEMA = [
   'performance_schema = ON', 'loose_performance_schema_max_statement_stack = 1',
   ...['accounts', 'hosts', 'users'].map((what) => `loose_performance_schema_${what}_size = 16`),
+  // For the progress of ALTER TABLE on a replica: see operator/diagnose/take-sample.ts.
+  'performance_schema_consumer_events_stages_current = ON',
   ...FILE_INSTRUMENTS.map((setting) => `performance_schema_instrument = '${setting}'`),
   ...UNUSED.map((name) => `loose_performance_schema_${name} = 0`),
 ].join('\n');
