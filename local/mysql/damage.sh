@@ -19,8 +19,8 @@ request=$volume/set-aside
 # InnoDB finds a corrupt page only when it reads it, so the error is remembered in $data/corrupt.
 corrupt_page='011904|011906'
 # mysqld runs despite these: an invalid or missing tablespace (12131, 12351), a lost redo log
-# (11971), unusable relay logs (10426).
-known_damage="$corrupt_page|012131|012351|011971|010426"
+# (11971). Unusable relay logs are left to the operator, which sees the applier's error.
+known_damage="$corrupt_page|012131|012351|011971"
 
 # logged IDS: the first error with one of these ids. Anchored, since errors quote users' data.
 logged() { output | grep -a -m 1 -E "^[^ ]+ [0-9]+ \[(ERROR|Warning)\] \[MY-($1)\]" | readable; }
@@ -157,7 +157,10 @@ is_still_blocked() {
 # While mysqld runs. To repair, the caller kills it: the decision is made again when it has ended.
 review_running() {
   begin_review
-  if [ -n "$damage" ] && [ -n "$outside" ]; then
+  if clone_was_interrupted || clone_is_complete; then
+    # The operator is replacing the data already.
+    problem= repair=
+  elif [ -n "$damage" ] && [ -n "$outside" ]; then
     problem="cannot read its data: $damage$outside"
   elif [ -n "$damage" ]; then
     plan_repair "$damage"

@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict';
+import {
+  appendFileSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { RunError, run } from '../programs/run.ts';
+import { CACHE_DIR } from '../stack/layout.ts';
+import { freePorts } from '../testing/ports.ts';
+import { TEST_PASSWORDS, testPrograms } from '../testing/servers.ts';
+import { type MemberFolder, memberFolder } from './files.ts';
+import { MemberRepair } from './repair.ts';
+import { prepareMember } from './start.ts';
+
+/* The diagnosis of a real mysqld that does not start, and has no other members. */
+
+const LIMIT = { timeout: 300_000 };
+const programs = await testPrograms();
+
+/** Breaks a new member, and returns its problem after three failures. Its data must stay. */
+async function diagnose(t: TestContext, harm: (folder: MemberFolder) => void): Promise<string> {
+  const folder = memberFolder(mkdtempSync(join(tmpdir(), 'holdfast-damage-')));
+  t.after(() => rmSync(folder.root, { recursive: true, force: true }));
+  const [port = 0, adminPort = 0, ...peers] = await freePorts(4);
+  const { argv, env } = await prepareMember({
+    mysqld: programs.mysqld, folder, cacheDir: CACHE_DIR, passwords: TEST_PASSWORDS,
+    settings: { host: '127.0.0.1', port, adminPort, serverId: 1, members: 3 },
+    supervisorPid: process.pid,
+  });
+  harm(folder);
+  const logFile = join(folder.root, 'log');
+  const repair = new MemberRepair({
+    folder, logFile, programs, cacheDir: CACHE_DIR, peers, everyMs: 1000,
+    password: () => TEST_PASSWORDS.supervisor,
+  });
+  const { signal } = t;
+  repair.starting();
+  const failure: unknown = await run(argv, { env, signal }).catch((error: unknown) => error);
+  assert.ok(failure instanceof RunError);
+  writeFileSync(logFile, failure.output);
+  for (let failures = 0; failures < 3; failures += 1) {
+    assert.equal(repair.problem, undefined);
+    assert.deepEqual(await repair.failed({ answeredMs: 0, wasKilled: false }, signal), []);
+  }
+  assert.ok(existsSync(join(folder.data, 'mysql.ibd')));
+  assert.deepEqual(readdirSync(folder.root).filter((name) => /damaged|aside/.test(name)), []);
+  return repair.problem ?? '';
+}
+
+test('an invalid option is not damage', LIMIT, async (t) => {
+  assert.match(
+    await diagnose(t, ({ settings }) => appendFileSync(settings, 'no_such_option = 1\n')),
+    /^fails to start: .*unknown variable 'no_such_option=1'.*does not start with empty data either/,
+  );
+});
+
+test('too little memory is not damage', LIMIT, async (t) => {
+  // One chunk that is larger than the address space, so that nothing is really allocated.
+  const pool = 'innodb_buffer_pool_instances = 1\ninnodb_buffer_pool_size = 200T\n'
+    + 'innodb_buffer_pool_chunk_size = 200T\n';
+  assert.match(
+    await diagnose(t, ({ settings }) => appendFileSync(settings, pool)),
+    /^fails to start: \[ERROR\].*Give it more memory/,
+  );
+});
+
+test('ignores a request to set data aside that is older than the problem', LIMIT, async (t) => {
+  const problem = await diagnose(t, ({ root, data }) => {
+    writeFileSync(join(root, 'set-aside'), '');
+    writeFileSync(join(data, 'binlog.index'), './binlog.000007\n');
+  });
+  assert.match(problem, /^has damaged data: \[ERROR\].*last copy of a write.*touch \S+\/set-aside$/);
+});
