@@ -1,5 +1,5 @@
 # Process 1 of a MySQL pod: starts mysqld, and restarts it when it ends, as it does after a CLONE.
-# Needs only the shell, coreutils and the server's own client.
+# Needs only the shell, coreutils, grep and the server's own client.
 set -u
 umask 077
 export LC_ALL=C
@@ -8,11 +8,12 @@ volume=/var/lib/mysql
 run=/run/mysqld
 settings=/etc/holdfast
 
-say() { echo "holdfast: $*" >&2; }
+say() { printf 'holdfast: %s\n' "$*" >&2; }
 
 . "$settings/mysql-client.sh"
 . "$settings/accounts.sh"
 . "$settings/mysql-files.sh"
+. "$settings/mysql-damage.sh"
 
 # --- stopping ---
 
@@ -62,6 +63,7 @@ stop_mysqld() {
   # Recovery after SIGKILL is fast, and the next start may be waited for.
   { sleep 20; kill -KILL "$mysqld_pid"; } 2>/dev/null &
   while kill -0 "$mysqld_pid" 2>/dev/null; do wait "$mysqld_pid"; done
+  wait "$tee_pid"
   say "mysqld has ended"
   exit 0
 }
@@ -71,14 +73,10 @@ pause() { sleep "$1" & wait $!; }
 
 # --- before each start ---
 
-# Makes a data folder without accounts and transactions. It is made beside its place and renamed,
-# so that half of it is never started. It is written to the disk once at the end, which takes half
-# the time.
-initialise() {
-  say "has no data and gets an empty data folder"
-  rm -rf "$volume/partial"
+# Makes a data folder without accounts and transactions. Without syncs it takes half the time.
+make_empty() {
   echo "$no_accounts" >"$run/initialise.sql"
-  mysqld --no-defaults --initialize-insecure --datadir="$volume/partial" \
+  mysqld --no-defaults --initialize-insecure --datadir="$1" \
     --init-file="$run/initialise.sql" --tmpdir=/tmp --auto-generate-certs=OFF --mysqlx=OFF \
     --secure-file-priv=NULL --innodb-redo-log-capacity=64M --innodb-use-native-aio=OFF \
     --innodb-flush-method=nosync \
@@ -87,7 +85,13 @@ initialise() {
   log=$(cat "$run/initialise.log")
   case $log in *'[ERROR]'*) code=1 ;; esac
   if [ "$code" -ne 0 ]; then say "initialising failed: $log"; return 1; fi
-  sync -f "$volume/partial" && mv "$volume/partial" "$data"
+}
+
+# It is made beside its place and renamed, so that half of it is never started.
+initialise() {
+  say "has no data and gets an empty data folder"
+  rm -rf "$volume/partial"
+  make_empty "$volume/partial" && sync -f "$volume/partial" && mv "$volume/partial" "$data"
 }
 
 # MySQL would upgrade data of an older release series with no way back, and not start on newer
@@ -98,7 +102,7 @@ series_fits() {
   series=${version%%.*}
   rest=${version#*.}
   series=$series.${rest%%.*}
-  if [ -e "$data" ] && [ -e "$volume/series" ] && read -r found <"$volume/series" &&
+  if [ -e "$data" ] && found=$(grep -a -x -E '[0-9]+\.[0-9]+' "$volume/series" 2>/dev/null) &&
     [ "$found" != "$series" ]; then
     say "refused: the volume holds data of MySQL $found, and this image has $series." \
       "Set images.mysql to one of $found."
@@ -119,17 +123,70 @@ prepare() {
   prepare_start "$run/first-start.sql"
 }
 
+# --- when mysqld fails: what mysql-damage.sh needs ---
+
+peers=
+for member in $MEMBERS; do [ "$member" = "$POD_NAME" ] || peers="$peers $member"; done
+namespace=${MEMBERS_DOMAIN#*.}
+shell_prefix="kubectl -n ${namespace%%.*} exec $POD_NAME -c mysql -- "
+
+# A copy of the latest run's part of the pod's log.
+run_log=/tmp/mysqld.log
+output() { cat "$run_log"; }
+
+ask() {
+  ASK=$1.$MEMBERS_DOMAIN timeout 5 sh -c '. /etc/holdfast/mysql-client.sh; query "$1"' sh "$2"
+}
+
+# Replaces the shell that calls it.
+exec_mysqld() {
+  exec mysqld --defaults-file="$settings/my.cnf" --server-id=$((${POD_NAME##*-} + 1)) \
+    --report-host="$POD_NAME.$MEMBERS_DOMAIN" --admin-address="$POD_IP" "$@"
+}
+
+mysqld_with() {
+  rm -f "$run/mysqld.sock" "$run/mysqld.sock.lock"
+  (exec_mysqld "$@")
+}
+
+# review FUNCTION ARGS…: keeps the problem in a file, which `holdfast status` reads.
+review() {
+  problem=$(cat "$run/problem" 2>/dev/null)
+  known=$problem
+  "$@"
+  [ "$problem" != "$known" ] || return 0
+  printf '%s' "$problem" >"$run/problem.new" && mv "$run/problem.new" "$run/problem"
+  [ -z "$problem" ] || say "$POD_NAME $problem"
+}
+
+# The interval differs between members, so that two damaged replicas do not stop at the same moment.
+kill_when_damaged() {
+  reviewed=
+  while sleep $((5 + ${POD_NAME##*-})); do
+    size=$(stat -c %s "$run_log")
+    [ "$size" != "$reviewed" ] || [ -s "$run/problem" ] || continue
+    reviewed=$size
+    review review_running
+    [ -z "$repair" ] || { say "mysqld is stopped for a repair"; kill -KILL "$mysqld_pid"; }
+    # kubelet evicts a pod whose /tmp is too large. The messages of the start stay.
+    [ "$size" -lt 50000000 ] || truncate -s 1M "$run_log"
+  done
+}
+
 # --- the loop ---
 
 start_mysqld() {
   touch "$certificate_read"
+  tee -a "$run_log" <"$run/output" >&2 &
+  tee_pid=$!
   (
     export MYSQLD_PARENT_PID=1
-    exec mysqld --defaults-file="$settings/my.cnf" --datadir="$data" \
-      --server-id=$((${POD_NAME##*-} + 1)) --report-host="$POD_NAME.$MEMBERS_DOMAIN" \
-      --admin-address="$POD_IP" $more
-  ) &
+    exec_mysqld --datadir="$data" $more
+  ) >"$run/output" 2>&1 &
   mysqld_pid=$!
+  # Without the pipe of hold_pipe, for which the next pod would wait.
+  kill_when_damaged 9>&- &
+  watcher_pid=$!
 }
 
 # Returns mysqld's exit code. Does not return when the pod is stopped.
@@ -143,10 +200,14 @@ run_mysqld() {
     kill -0 "$mysqld_pid" 2>/dev/null || break
   done
   mysqld_pid=
+  kill -KILL "$watcher_pid"
+  wait "$watcher_pid" "$tee_pid" 2>/dev/null
   return "$code"
 }
 
 write_client_settings || { say "writing $run failed"; exit 1; }
+rm -f "$run/output"
+mkfifo "$run/output" || exit 1
 until hold_pipe; do say "the volume cannot be written: free space on it"; pause 5; done
 wait_for_others
 
@@ -155,18 +216,29 @@ while :; do sleep 3600; drop_old_binlogs 2>/dev/null; done &
 
 # Seconds before the next start: none at first, then doubled after each end that comes soon.
 delay=0
+failures=0
 while [ -z "$stopping" ]; do
-  if prepare; then
+  prepare 2>"$run_log"
+  code=$?
+  output >&2
+  if [ "$code" -eq 0 ]; then
     started=$(date +%s)
     run_mysqld
     code=$?
     lasted=$(($(date +%s) - started))
     say "mysqld ended with $code after $lasted s"
     # 16 asks for a restart, after CLONE and RESTART.
-    if [ "$code" -eq 16 ] || [ "$lasted" -gt 30 ]; then delay=0; fi
+    if [ "$code" -eq 16 ] || [ "$lasted" -gt 30 ]; then delay=0 failures=0; fi
   else
     say "mysqld is not started"
     [ "$delay" -gt 0 ] || delay=1
+  fi
+  if [ "$code" -ne 16 ]; then
+    failures=$((failures + 1))
+    review review_failure "$failures" "$code"
+    [ -z "$repair" ] || delay=0 failures=0
+    # Again after each failure, so that it is among the last lines of the log.
+    [ -z "$problem" ] || [ "$problem" != "$known" ] || say "$POD_NAME $problem"
   fi
   [ "$delay" -eq 0 ] || pause "$delay"
   case $delay in 0) delay=1 ;; 1) delay=2 ;; 2) delay=4 ;; *) delay=8 ;; esac
