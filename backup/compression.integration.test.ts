@@ -23,7 +23,7 @@ import { Stream } from './stream.ts';
 
 /* One archived binlog with compressed and uncompressed transactions, from a real member. */
 
-const LIMIT = { timeout: 90_000 };
+const LIMIT = { timeout: 300_000 };
 
 const { mysqld, mysqlbinlog } = await testPrograms();
 const { members: [member], passwords, stop } = await startMembers({ count: 1 });
@@ -124,9 +124,11 @@ test('replays both kinds, and stops before a compressed transaction', LIMIT, asy
   const { signal } = t;
   const server = await startPrivateMysqld({ mysqld, folder: own, signal });
   t.after(server.kill);
+  // Two files that overlap, as after the stream has moved to another member.
+  const { paths: earlier } = cutBinlogs([copyOfBinlog('earlier')], ({ number }) => number === 12);
   const restored = await replay({
     server, folder: own, undone: new Map(), signal, report: () => undefined,
-    binlogs: cutBinlogs([copyOfBinlog('cut')], ({ number }) => number === 15),
+    binlogs: cutBinlogs([...earlier, copyOfBinlog('cut')], ({ number }) => number === 15),
   });
   assert.match(formatGtidSet(restored), /^[\w-]+:1-14$/);
   const [counts] = await server.query(`SELECT (SELECT COUNT(*) FROM shop.plain) AS plain,

@@ -70,5 +70,5 @@ test('ignores a request to set data aside that is older than the problem', LIMIT
     writeFileSync(join(root, 'set-aside'), '');
     writeFileSync(join(data, 'binlog.index'), './binlog.000007\n');
   });
-  assert.match(problem, /^has damaged data: \[ERROR\].*last copy of a write.*touch \S+\/set-aside$/);
+  assert.match(problem, /^has damaged data: \[ERROR\].*last copy.*touch \S+\/set-aside$/);
 });

@@ -184,7 +184,8 @@ review_failure() {
   elif [ "$1" -lt $failures_needed ]; then
     return 0
   elif [ -n "$outside" ]; then
-    problem="fails to start: $(last_error)$outside"
+    if has_started; then problem='keeps crashing'; else problem='fails to start'; fi
+    problem="$problem: $(last_error)$outside"
   elif has_started && [ -z "$(logged 013183)" ]; then
     # 13183 is an assertion in InnoDB. Any other crash may come from a query.
     problem="keeps crashing: $(last_error)If the cause is in its data, have it re-seeded:"
