@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { after, before, test } from 'node:test';
 import { createConnection } from 'mysql2/promise';
 import { readSecrets } from '../stack/data-folder.ts';
 import { fetchJson } from '../stack/http.ts';
@@ -16,7 +16,7 @@ import { type RunningCli, asEnvironment, freeConfig, runCli, startCli } from '..
 import { value } from '../testing/replication.ts';
 import { waitFor } from '../testing/wait.ts';
 
-/* One stack whose members are damaged from outside. The tests build on each other. */
+/* One stack whose members are damaged from outside. Each test leaves it healthy. */
 
 const LIMIT = { timeout: 400_000 };
 const WAIT_MS = 300_000;
@@ -132,7 +132,7 @@ async function problemOf(name: string, expected: RegExp): Promise<string> {
     ?? assert.fail(stdout);
 }
 
-test('the stack starts with a damaged former primary, and re-seeds it', LIMIT, async () => {
+before(async () => {
   await start();
   await healthy();
   const primary = (await status()).operator?.primary ?? '';
@@ -147,6 +147,10 @@ test('the stack starts with a damaged former primary, and re-seeds it', LIMIT, a
     await sql(name, 'FLUSH LOCAL BINARY LOGS');
     await sql(name, "PURGE BINARY LOGS BEFORE '2037-01-01'");
   }
+}, LIMIT);
+
+test('the stack starts with a damaged former primary, and re-seeds it', LIMIT, async () => {
+  const primary = (await status()).operator?.primary ?? '';
   await stop();
   inData(primary, `${overwrite('ibdata1')}; echo '{' >mysql_upgrade_history`);
   await start();
@@ -182,21 +186,20 @@ test('keeps the data of a member whose port is in use', LIMIT, async () => {
   assert.deepEqual(copiesOf(name), []);
 });
 
-test('with two damaged members, shows the error and waits for the command', LIMIT, async () => {
+test('with two damaged members, shows the error and waits for the commands', LIMIT, async () => {
   const [first, second] = await replicas();
+  const follow = (problem: string): void =>
+    void execFileSync('sh', ['-c', problem.replace(/.*: (?=touch|rm)/, '')]);
   for (const n of [1, 2, 3]) mkdirSync(join(paths.process(second), `data-damaged-${n}`));
   await damage([first, second], 'echo damage >mysqld-auto.cnf');
   const unsafe = await problemOf(first, /Persisted config file is corrupt.*last copy of a write/);
-  assert.deepEqual(copiesOf(first), []);
-  execFileSync('sh', ['-c', unsafe.replace(/.*To set the data aside now: /, '')]);
-  await hasRows(first);
-});
-
-test('a member with three set-aside copies waits until one is deleted', LIMIT, async () => {
-  const [first, second] = await replicas();
   const full = await problemOf(second, /already has 3 set-aside copies/);
-  assert.deepEqual(copiesOf(second), ['data-damaged-1', 'data-damaged-2', 'data-damaged-3']);
-  execFileSync('sh', ['-c', full.replace(/.*delete one: /, '')]);
+  assert.deepEqual([copiesOf(first).length, copiesOf(second).length], [0, 3]);
+  follow(unsafe);
+  follow(full);
+  // The first member is empty now, and no second copy.
+  follow(await problemOf(second, /last copy of a write/));
+  await hasRows(first);
   await hasRows(second);
   await healthy();
   assert.deepEqual([copiesOf(first).length, copiesOf(second).length], [1, 3]);
