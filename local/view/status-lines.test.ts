@@ -221,3 +221,15 @@ test('a starting stack waits for processes, the operator, a primary and a write'
     waiting([failing, ...starting], null), 'web-1 fails to start: look at npx holdfast logs web-1',
   );
 });
+
+test('shows an errant mark, and a blocker with its remedy', () => {
+  const blocker = {
+    kind: 'table-lock', session: 7, waiting: 1, seconds: 12, reason: 'session 7 holds a table lock',
+    remedy: 'End it.',
+  } as const;
+  const operator = operatorView([member('mysql-0', { markedErrant: true, blockers: [blocker] })]);
+  const lines = linesOf({ ...STATUS, operator, processes: [processView('mysql-0')] });
+  assert.match(lines.find((line) => line.includes('running')) ?? '', / 0 +marked +0$/);
+  assert.ok(factsOf(operator, 'mysql-0')?.includes('marked errant'));
+  assert.ok(lines.includes('mysql-0  blocked for 12 s: session 7 holds a table lock. End it.'));
+});

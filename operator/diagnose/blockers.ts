@@ -1,5 +1,5 @@
 import { DATABASE } from '../../common/names.ts';
-import { COMMIT_STATES, WRITE_EXCLUDING } from './sample.ts';
+import { CLUSTER_USERS, COMMIT_STATES, WRITE_EXCLUDING } from './sample.ts';
 import type { MetadataLock, Sample, SessionInfo } from './sample.ts';
 import { command, counted, printable, statementKind } from './text.ts';
 import { objectOf, queueBehind, tablesWrittenBy, waitsIn } from './waits.ts';
@@ -75,7 +75,9 @@ function lockHolder(sample: MemberSample, holding: Holding): Suspect {
   const [kind, held] = heldBy(sample, holding);
   const transaction = sample.transactions.find(({ id, session }) =>
     session === holder && sample.rowLockWaits.some((wait) => wait.holder === id));
-  const blocksApplier = sample.workers.some(({ session }) => queue.has(session));
+  // A worker that waits for another worker is ordinary lag.
+  const workers = sample.workers.map(({ session }) => session);
+  const blocksApplier = !workers.includes(holder) && workers.some((worker) => queue.has(worker));
   // Row locks end with their transaction. A session that runs many short ones blocks nothing.
   const key = kind === 'row-lock' ? rowLockKey(transaction?.id ?? '') : `${kind} ${holder} ${held}`;
   const common = { kind, key, waiting: queue.size, blocksApplier };
@@ -89,7 +91,7 @@ function lockHolder(sample: MemberSample, holding: Holding): Suspect {
   const session = sample.sessions.find(({ id }) => id === holder);
   return {
     ...common, session: holder, reason: `${describe(holder, sample)} holds ${held}`,
-    remedy: session?.command === 'Killed' || session?.user === 'system user'
+    remedy: session?.command === 'Killed' || CLUSTER_USERS.includes(session?.user ?? '')
       ? 'Wait until it has finished or rolled back.'
       : `To end it (KILL ${holder}): ${command(`kill ${sample.member} ${holder}`)}.`,
   };

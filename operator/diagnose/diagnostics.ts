@@ -67,7 +67,8 @@ export class Diagnostics {
     if (isPrimary) this.#recordPrimary(members);
     const fresh = suspects.blockers.find((blocker) =>
       !known.has(blocker.key) && isEvent(blocker) && (isPrimary || blocker.blocksApplier));
-    if (fresh !== undefined && locks.leads) {
+    // A demotion blocks writes on purpose.
+    if (fresh !== undefined && locks.leads && servingPrimary(members) !== undefined) {
       journal.warn(`${isPrimary ? 'Writes are' : 'The applier is'} blocked on ${member}: `
         + fresh.reason);
     }

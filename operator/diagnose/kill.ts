@@ -1,14 +1,11 @@
-import { USERS } from '../../common/names.ts';
 import type { Context } from '../act/context.ts';
 import type { Order } from '../http.ts';
 import { adminSession } from '../mysql/poller.ts';
 import type { Access } from '../mysql/poller.ts';
+import { CLUSTER_USERS } from './sample.ts';
 import { printable } from './text.ts';
 
 const DEADLINE_MS = 5000;
-/** Replication, and the operator's locks. */
-const PROTECTED: readonly string[] =
-  [USERS.operator, USERS.replication, USERS.supervisor, 'system user'];
 
 /**
  * The order behind `holdfast kill`: ends one client session on any member. It is safe at any time,
@@ -31,7 +28,7 @@ export const killOrder = (context: Context, access: Access): Order => async (bod
     const what = `Session ${id} on ${member.name}`;
     if (found === undefined) throw new Error(`${what} does not exist. It may have ended already.`);
     const user = printable(String(found['user']));
-    if (PROTECTED.includes(user)) {
+    if (CLUSTER_USERS.includes(user)) {
       throw new Error(`${what} belongs to the cluster itself (${user}), and was not killed.`);
     }
     await session.query(`KILL ${id}`, DEADLINE_MS);

@@ -1,3 +1,5 @@
+import { USERS } from '../../common/names.ts';
+
 /** A session on a member. Its texts come from users: show them only through `text.ts`. */
 export interface SessionInfo {
   /** The connection ID, as `KILL` takes it. */
@@ -88,3 +90,7 @@ export const COMMIT_STATES: readonly string[] = [
 /** Metadata lock types that exclude writes to a table. */
 export const WRITE_EXCLUDING: readonly string[] =
   ['SHARED_READ_ONLY', 'SHARED_NO_WRITE', 'SHARED_NO_READ_WRITE'];
+
+/** Accounts of the cluster itself. Killing their sessions would stop replication or a repair. */
+export const CLUSTER_USERS: readonly string[] =
+  [USERS.operator, USERS.replication, USERS.supervisor, 'system user'];

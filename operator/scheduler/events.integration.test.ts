@@ -57,7 +57,8 @@ async function run(...events: readonly string[]): Promise<void> {
 }
 
 async function switchover(to = others()[0]): Promise<void> {
-  assert.equal((await client.order('/switchover', { to })).ok, true);
+  const { ok, text } = await client.order('/switchover', { to });
+  assert.ok(ok, `${text}\n${textsOf(operator)}`);
   primary = await wellAgain(operator, PATIENCE_MS);
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { OperatorView } from '../../local/stack/status.ts';
+import type { MemberView, OperatorView } from '../../local/stack/status.ts';
 import type { Part } from '../protocol.ts';
 import { partOf } from './parts.ts';
 import type { Seen } from './place.ts';
@@ -32,4 +32,15 @@ test('what happened to its process comes before what the operator says', () => {
   assert.equal(seenAs({ isCut: true }, view('unreachable', 5000)), 'cut');
   assert.equal(seenAs({}, view('closed')), 'healing');
   assert.equal(seenAs({}, view('replica')), 'up replica');
+});
+
+test('a card says that writes are blocked, or that its member is errant', () => {
+  const alertOf = (member: Omit<MemberView, 'name'>): string | undefined => partOf(SEEN, {
+    operator: { ...view(''), members: [{ name: 'mysql-0', ...member }] }, before: PRIMARY,
+  }).alert;
+  const blockers = [{ kind: 'disk', session: null, waiting: 0, seconds: 1, reason: '', remedy: '' }] as const;
+  assert.equal(alertOf({ role: 'primary', blockers }), 'writes blocked');
+  assert.equal(alertOf({ role: 'replica', blockers }), 'applier blocked');
+  assert.equal(alertOf({ role: 'replica', markedErrant: true }), 'errant');
+  assert.equal(alertOf({ role: 'primary', blockers: [] }), undefined);
 });
