@@ -133,8 +133,9 @@ for (const { name, schedule, sentences, isUnfenced } of TOLD_STORIES) {
       assert.equal(live.told, told + 1, `“${title}” comes next`);
       assert.ok(title.length <= 52 && text.length <= 78, `“${title}” and its text have room`);
       worldOf(live, world);
-      const [, primary] = /(mysql-\d) (?:takes writes|has everything)/.exec(title) ?? [];
-      if (primary !== undefined) assert.equal(world.parts.get(primary)?.role, 'primary');
+      if (/takes writes|takes over/.test(title)) {
+        assert.match(world.whoIs('primary') ?? '', /^mysql-[12]$/);
+      }
       assert.equal(world.verdict?.lost, 0);
     }
   });

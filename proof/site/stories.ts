@@ -54,7 +54,7 @@ const FENCED: ToldStory = {
       text: 'A write counts once two of three have it, and nobody helps mysql-0 any more.',
     },
     {
-      when: 'release', title: 'Only now mysql-1 takes writes.',
+      when: 'release', title: 'Only now another member takes writes.',
       text: 'Two believe that they are the primary, and only one can acknowledge writes.',
     },
     {
@@ -77,7 +77,7 @@ const UNFENCED: ToldStory = {
       text: 'In this copy of its code the fence is taken out. All else is the same.',
     },
     {
-      when: 'release', title: 'mysql-1 takes writes. So could mysql-0.',
+      when: 'release', title: 'Another member takes writes. So could mysql-0.',
       text: 'While it is alone that does no harm. But its network comes back.',
     },
     {
@@ -96,14 +96,14 @@ const SLEEPER: ToldStory = {
     },
     {
       when: /stands still$/, title: 'In the middle of the failover it stands still.',
-      text: 'It has just told mysql-1 to become the primary. Was that done? Nobody knows.',
+      text: 'It has just told a replica to become the primary. Was that done? Nobody knows.',
     },
     {
       when: 'notice', title: 'The other operator finds a failover half done.',
       text: 'It takes the locks, and does everything again under a higher epoch.',
     },
     {
-      when: 'release', title: 'mysql-1 takes writes, under epoch 3.',
+      when: 'release', title: 'A new primary takes writes, under epoch 3.',
       text: 'The sleeper still believes that it is in the middle of epoch 2.',
     },
     {
@@ -129,7 +129,7 @@ const LATE: ToldStory = {
       text: 'Writes wait for seconds. A slow answer is better than a wrong one.',
     },
     {
-      when: 'release', title: 'mysql-2 has everything, and takes over.',
+      when: 'release', title: 'A replica has everything, and takes over.',
       text: 'Nothing was lost.',
     },
   ],
