@@ -158,7 +158,7 @@ async function memberProblems(
   const members = (await pods).filter((pod) => componentOf(pod) === WORKLOADS.mysql);
   return new Map(await Promise.all(members.map(async ({ metadata: { name } }) => {
     const where = { pod: name, container: WORKLOADS.mysql };
-    const read = kubectl.exec(where, 'cat /run/mysqld/problem', { limitMs: 5000 });
+    const read = kubectl.exec(where, 'cat /run/mysqld/problem', STATUS_LIMIT);
     return [name, await read.catch(() => '')] as const;
   })));
 }
