@@ -76,7 +76,7 @@ export class Installation {
   /** `kubectl apply`. @returns what it printed */
   apply(signal: AbortSignal, ...options: readonly string[]): Promise<string> {
     return this.#kubectl.run(
-      ['apply', '-f', this.#manifests, ...options], { signal, limitMs: 60_000 });
+      ['apply', '-f', this.#manifests, ...options], { signal, limitMs: READY_MS });
   }
 
   /** Applies the manifests, and waits until every edge serves and every pod is ready. */
