@@ -19,6 +19,8 @@ const PAUSE_MS = 30_000;
 const PLAN_MS = 15_000;
 /** For the failover: members may have much left to apply. */
 const FAILOVER_MS = 120_000;
+/** For a switchover and the conversion of tables to InnoDB. */
+const DATA_MS = 3_600_000;
 
 /** `holdfast status`. */
 export async function status(where: Where & { readonly json?: boolean }): Promise<number> {
@@ -88,6 +90,26 @@ export async function failover(where: Where & { readonly yes?: boolean }): Promi
   print((await stack.tellOperator(order)).text);
   return EXIT.ok;
 }
+
+/** Shows what a decision about unlogged data would do, then asks. */
+const decideOnData = (path: string) =>
+  async (where: Where & { readonly yes?: boolean }, member?: string): Promise<number> => {
+    const stack = await stackAt(where);
+    print((await stack.tellOperator({ path, body: { member }, limitMs: PAUSE_MS })).text);
+    if (where.yes !== true && !(await isConfirmed('This cannot be undone.'))) {
+      print('Nothing was done.');
+      return EXIT.failed;
+    }
+    const body = { member, confirm: 'yes' };
+    print((await stack.tellOperator({ path, body, limitMs: DATA_MS })).text);
+    return EXIT.ok;
+  };
+
+/** `holdfast data keep`. */
+export const keepData = decideOnData(OPERATOR_API.keepData);
+
+/** `holdfast data discard`. */
+export const discardData = decideOnData(OPERATOR_API.discardData);
 
 /** A person can accept a loss only after reading what would be lost. */
 function offerIn(answer: OperatorAnswer): FailoverOffer {

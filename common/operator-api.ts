@@ -18,6 +18,13 @@ export const OPERATOR_API = {
   failover: '/failover',
   /** Ends a client session: `{ "member": "mysql-0", "session": 42 }`. */
   kill: '/kill',
+  /**
+   * Copies the data of `{ "member": "mysql-1" }` to all members, with what is in no binary log.
+   * Without `"confirm": "yes"`, the response only says what would be done.
+   */
+  keepData: '/data/keep',
+  /** Re-seeds that member, whatever only it has. Takes the same body. */
+  discardData: '/data/discard',
 } as const;
 
 /** Orders for the process that makes backups. */

@@ -1,6 +1,8 @@
 import { count, formatGtidSet } from '../common/gtid.ts';
 import { OPERATOR_API } from '../common/operator-api.ts';
 import type { Context } from './act/context.ts';
+import { checkNotHeld, discard, keep } from './data-orders.ts';
+import type { DataOrder } from './data-orders.ts';
 import { servingPrimary } from './decide/roles.ts';
 import type { Answer, Order } from './http.ts';
 import type { ControlLoop } from './loop.ts';
@@ -15,8 +17,19 @@ export const ordersOf = (
 ): Readonly<Record<string, Order>> => ({
   [OPERATOR_API.pause]: () => pause(context, loop),
   [OPERATOR_API.resume]: () => resume(context, loop),
-  [OPERATOR_API.switchover]: (body) => switchover(context, loop, readText(body, 'to')),
+  [OPERATOR_API.switchover]: (body) => {
+    const to = readText(body, 'to');
+    checkNotHeld(loop, to);
+    return switchover(context, loop, to);
+  },
+  [OPERATOR_API.keepData]: (body) => keep(context, loop, dataOrder(context, loop, body)),
+  [OPERATOR_API.discardData]: (body) => discard(context, loop, dataOrder(context, loop, body)),
   [OPERATOR_API.failover]: (body) => failover(loop, readText(body, 'plan')),
+});
+
+const dataOrder = (context: Context, loop: ControlLoop, body: unknown): DataOrder => ({
+  member: readText(body, 'member'), isConfirmed: readText(body, 'confirm') === 'yes',
+  switchover: (to) => switchover(context, loop, to),
 });
 
 async function pause({ journal, platform }: Context, loop: ControlLoop): Promise<Answer> {

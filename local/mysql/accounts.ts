@@ -20,6 +20,8 @@ const OPERATOR_RIGHTS = [
   'SYSTEM_USER',
   // To verify backups of all databases.
   'SELECT', 'SHOW VIEW', 'SHOW_ROUTINE',
+  // To convert tables to InnoDB.
+  'ALTER', 'CREATE', 'INSERT',
   // To enable scheduled events on a new primary, each under its own definer.
   'EVENT', 'SET_ANY_DEFINER', 'ALLOW_NONEXISTENT_DEFINER',
 ].join(', ');

@@ -7,6 +7,7 @@ import { answering, hasAppliedAll } from '../decide/observation.ts';
 import type { MemberStatus } from '../decide/observation.ts';
 import { whyNotReceive } from '../decide/quorum.ts';
 import { needsDemotion } from '../decide/roles.ts';
+import { mustBeCopied } from '../decide/unlogged.ts';
 import { mayDiscardRelayLog } from '../decide/wipe.ts';
 import { setAcknowledging } from '../mysql/acknowledging.ts';
 import { receiveBacklog } from './backlog.ts';
@@ -98,6 +99,10 @@ async function compareConnected(
     await checkWipe(context, { member, primary });
     return undefined;
   }
+  if (mustBeCopied(status, theirs)) {
+    await checkWipe(context, { member, primary });
+    return undefined;
+  }
   const isGood = comparison.kind === 'contained' && promise?.own === true
     && applier.running && applier.error === '';
   return isGood ? theirs : undefined;
@@ -117,6 +122,7 @@ async function stopAndApply(
   // STOP REPLICA then hangs for a minute, and a re-seed times out.
   if (!hasAppliedAll(stopped)) await control.startApplier(stopped);
   if (await isOnlyLagging(context, task, stopped)) return stopped;
+  if (await isOnlyAwaitingCopy(context, task, stopped)) return stopped;
   try {
     return await waitFor(context, task, async () => {
       const status = await control.status();
@@ -145,6 +151,15 @@ async function isOnlyLagging(
   return !hasAppliedAll(status) && follows(status, source.address) && status.promise?.own === true
     && status.applier.error === '' && compare(status, await source.status()).kind === 'contained';
 }
+
+/**
+ * Whether a member that was given up has nothing to save. After a GTID reset it seems never to
+ * finish applying what it received.
+ */
+const isOnlyAwaitingCopy = async (
+  context: Context, { primary }: Rejoining, status: MemberStatus,
+): Promise<boolean> => status.isGivenUp && status.applier.running
+  && compare(status, await controlOf(context, primary).status()).kind !== 'errant';
 
 /** Whether a member's source is this one, whether or not it is connected. */
 const follows = ({ receiver }: MemberStatus, { host, port }: Endpoint): boolean =>
@@ -176,6 +191,7 @@ async function followPrimary(
     journal.note(`The data of ${member} was about to be replaced, and may be incomplete`);
     return reseedOrFollow(context, task, own);
   }
+  if (mustBeCopied(own, theirs)) return reseedOrFollow(context, task, own);
   if (own.applier.error !== '') return replaceBroken(context, task, own);
   await controlOf(context, member).follow(controlOf(context, primary).address, own);
   await catchUp(context, task, theirs);

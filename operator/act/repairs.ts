@@ -3,6 +3,7 @@ import { commitNothing } from '../mysql/epoch-row.ts';
 import { controlOf, forTask } from './context.ts';
 import type { Context } from './context.ts';
 import { stopWrites } from './demote.ts';
+import { declareGtids, giveUpForGap, holdIfNeeded, releaseHold } from './hold.ts';
 import { rejoin } from './rejoin.ts';
 
 /** Pause after the first failure, ms. It doubles with each further one, up to the longest. */
@@ -70,6 +71,11 @@ export class Repairs {
     this.#running.set(member, { text: `${action}: ${reason}`, abort, ended });
   }
 
+  /** Ends the backoff of all members: an administrator has removed what was in the way. */
+  retryNow(): void {
+    this.#past.clear();
+  }
+
   /** Ends all repairs, each between two of its steps. */
   abort(reason: string): void {
     for (const { abort } of this.#running.values()) abort.abort(new Error(reason));
@@ -99,6 +105,10 @@ export class Repairs {
       case 'rejoin': return rejoin(context, { member, primary, signal, report });
       case 'release commits': return controlOf(context, member).inOwnSession(commitNothing);
       case 'stop writes': return stopWrites(context, member);
+      case 'hold': return holdIfNeeded(context, member).then(() => undefined);
+      case 'release hold': return releaseHold(context, member);
+      case 'give up': return giveUpForGap(context, member);
+      case 'declare GTIDs': return declareGtids(context, { member, primary });
       case 'fix settings': return controlOf(context, member).fixSettings(
         member === primary ? 'primary' : 'replica', context.acknowledgements,
       );

@@ -1,12 +1,14 @@
-import { contains, count, formatGtidSet, sameGtidSet } from '../../common/gtid.ts';
+import { contains, count, formatGtidSet, sameGtidSet, subtract } from '../../common/gtid.ts';
 import type { GtidSet } from '../../common/gtid.ts';
 import { highestPromise } from '../decide/epoch.ts';
 import { answering } from '../decide/observation.ts';
 import type { MemberStatus } from '../decide/observation.ts';
+import { isEquivalent } from '../decide/unlogged.ts';
 import { whyNotWipe } from '../decide/wipe.ts';
 import { clone } from '../mysql/clone.ts';
 import { controlOf } from './context.ts';
 import type { Context } from './context.ts';
+import { whyHold } from './hold.ts';
 import type { Rejoining } from './rejoin.ts';
 
 /** A member that has not started with its new data by then is not waited for, ms. */
@@ -65,24 +67,31 @@ async function giveUpData(context: Context, task: Reseeding): Promise<string | u
   await checkWipe(context, task);
   signal.throwIfAborted();
   // At each start the binlogs are hard-linked to a place outside of the data folder.
-  const isSaved = errant.size === 0
-    || (!before.wroteSinceStart && contains(before.executed, errant));
-  if (!isSaved) {
+  const logged = subtract(errant, before.purged);
+  const isSaved = logged.size === 0 || (!before.wroteSinceStart && !wasWritable(context, member)
+    && contains(before.executed, logged));
+  // After a reset its last commits have GTIDs that the primary has, too, and do not look errant.
+  const hasReusedGtids =
+    before.isGivenUp && before.wroteSinceStart && before.row?.serverUuid === before.serverUuid;
+  if (!isSaved || hasReusedGtids) {
     journal.note(`${member} is restarted first, so that its last binlog is kept`);
     return undefined;
   }
-  const donor = pickDonor(context, {
-    member, primary, primarySet: (await controlOf(context, primary).status()).executed,
-  });
+  const donor =
+    pickDonor(context, { member, primary, theirs: await controlOf(context, primary).status() });
   await copyPromise(context, member);
-  if (errant.size > 0) {
-    const kept = `${count(errant)} transactions of ${member} are kept`;
-    journal.note(`${kept}, in binlogs-kept for a week: ${formatGtidSet(errant)}`);
-    tally.errantSaved(member, count(errant));
+  if (logged.size > 0) {
+    const kept = `${count(logged)} transactions of ${member} are kept`;
+    journal.note(`${kept}, in binlogs-kept for a week: ${formatGtidSet(logged)}`);
+    tally.errantSaved(member, count(logged));
   }
   await controlOf(context, member).giveUp();
   return donor;
 }
+
+/** An administrator can write to a member that the operator has never let write. */
+const wasWritable = ({ watch }: Context, member: string): boolean =>
+  watch.known().find(({ name }) => name === member)?.inspection?.wasWritable === true;
 
 /** A member's data must be replaced, and may not be yet. Nothing was done to it. */
 export class MustWaitError extends Error {
@@ -95,6 +104,8 @@ export class MustWaitError extends Error {
 export async function checkWipe(
   context: Context, { member, primary }: Pick<Rejoining, 'member' | 'primary'>,
 ): Promise<void> {
+  const held = await whyHold(context, { member, primary });
+  if (held !== undefined) throw new MustWaitError(held);
   const primarySet = (await controlOf(context, primary).status()).executed;
   await context.watch.refresh();
   const members = context.watch.known();
@@ -108,12 +119,13 @@ export async function checkWipe(
  */
 function pickDonor(
   { watch }: Context,
-  { member, primary, primarySet }: { member: string; primary: string; primarySet: GtidSet },
+  { member, primary, theirs }: { member: string; primary: string; theirs: MemberStatus },
 ): string {
   const known = watch.known();
   const able =
     answering(known).find(({ name, status }) => name !== member && name !== primary
-      && sameGtidSet(status.executed, primarySet)
+      && sameGtidSet(status.executed, theirs.executed)
+      && isEquivalent(status, theirs)
       && status.promise?.epoch === highestPromise(known));
   return able?.name ?? primary;
 }

@@ -1,6 +1,8 @@
 import { ACCEPT_LOSS } from './decision.ts';
 import type { Decision, Repair } from './decision.ts';
 import { highestRow } from './epoch.ts';
+import { withFindings } from './findings.ts';
+import { planGtidRepair, repairing, withIntegrityRepairs } from './integrity.ts';
 import { planCopy } from './last-copy.ts';
 import { answering, isLastCopy } from './observation.ts';
 import type { AnsweringMember, ClusterObservation, MemberObservation } from './observation.ts';
@@ -35,7 +37,11 @@ export function decide(observation: ClusterObservation): Decision {
   }
   const { name, contact } = primary;
   switch (contact.kind) {
-    case 'answers': return whenAnswering(observation, primary as AnsweringMember);
+    case 'answers': {
+      const there = primary as AnsweringMember;
+      const decision = planGtidRepair(observation, there) ?? whenAnswering(observation, there);
+      return withFindings(decision, members, there);
+    }
     case 'refused': return whenCrashed(observation, name);
     case 'stopping':
       return planFailover(observation, 'stopping', {
@@ -117,10 +123,9 @@ function whenAnswering(observation: ClusterObservation, primary: AnsweringMember
   }
   const switchover = planSwitchover(observation, primary);
   if (switchover?.kind === 'failover') return switchover;
-  if (repairs.length > 0) {
-    const reason = repairs.map((repair) => `${repair.member}: ${repair.reason}`).join('; ');
-    return { kind: 'repair', situation: 'degraded', repairs, reason };
-  }
+  const all = withIntegrityRepairs(repairs, members, primary)
+    .filter(({ member }) => !leaving.includes(member));
+  if (all.length > 0) return repairing(all);
   return switchover ?? whenWorking(members, primary);
 }
 

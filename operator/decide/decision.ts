@@ -41,8 +41,12 @@ export interface Repair {
    * - `fix settings`: set what acknowledgements rely on.
    * - `release commits`: write something, so that a replica acknowledges it and all before it.
    * - `stop writes`: it is the only member with data. It serves reads until another has a copy.
+   * - `hold`, `release hold`: set or clear its mark for unlogged data.
+   * - `give up`: record that its GTID set no longer describes its data.
+   * - `declare GTIDs`: add the GTIDs that were added to the primary's `gtid_purged` manually.
    */
-  readonly action: 'rejoin' | 'fix settings' | 'release commits' | 'stop writes';
+  readonly action: 'rejoin' | 'fix settings' | 'release commits' | 'stop writes'
+    | 'hold' | 'release hold' | 'give up' | 'declare GTIDs';
   readonly reason: string;
 }
 

@@ -122,13 +122,14 @@ function withWholeHistory(contenders: Members): Members {
 
 /**
  * Among equals: first one whose binlogs serve all others, then the preferred one, then
- * one that is half promoted.
+ * one without unlogged data, then one that is half promoted.
  */
 function bestOf(equals: Members, fenced: Members, prefer: string | undefined): Election {
   const servesAll = ({ status }: AnsweringMember): boolean =>
     fenced.every((other) => contains(everything(other), status.purged));
-  const rank = (member: AnsweringMember): number => (servesAll(member) ? 0 : 4)
-    + (member.name === prefer ? 0 : 2) + (member.status.superReadOnly ? 1 : 0);
+  const rank = (member: AnsweringMember): number => (servesAll(member) ? 0 : 8)
+    + (member.name === prefer ? 0 : 4) + (member.status.mark.state === 'none' ? 0 : 2)
+    + (member.status.superReadOnly ? 1 : 0);
   const [first, ...others] = [...equals].sort((a, b) => rank(a) - rank(b));
   if (first === undefined) {
     return {

@@ -3,6 +3,7 @@ import { FENCED_HOST } from '../../common/names.ts';
 import type {
   AnsweringMember, ClusterObservation, Contact, MemberObservation, MemberStatus,
 } from './observation.ts';
+import { NO_MARK } from './unlogged.ts';
 
 /** server_uuid of `mysql-N` in tests. */
 export const uuidOf = (index: number): string => `00000000-0000-0000-0000-00000000000${index}`;
@@ -54,6 +55,7 @@ export function member(index: number, sketch: Sketch = {}): AnsweringMember {
   const status: MemberStatus = {
     serverUuid: uuidOf(index), readOnly: true, superReadOnly: true, offline: false, source: false,
     wroteSinceStart: true, waiting: 0, sending: false, isGivenUp: false, unsafe: [],
+    mark: NO_MARK, gap: undefined,
     executed: gtids(executed), received: gtids(received), purged: gtids(purged),
     hasOldTable: false, isMarkedErrant: false, acknowledges: true, awaitsAcknowledgement: false,
     disk: { binlogBytes: 0, syncs: 0 },

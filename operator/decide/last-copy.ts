@@ -6,6 +6,7 @@ import { answering, everything, isLastCopy } from './observation.ts';
 import type { AnsweringMember, MemberObservation } from './observation.ts';
 import { counts } from './quorum.ts';
 import { isOpen } from './roles.ts';
+import { mustBeCopied } from './unlogged.ts';
 
 /**
  * What to do when only the primary has data. No replica can acknowledge its commits, and MySQL
@@ -47,7 +48,8 @@ function hasNoAcknowledger(
 
 /** Whether the member can follow this primary only with a copy of its data. */
 const needsCopy = (member: AnsweringMember, primary: AnsweringMember): boolean =>
-  member.status.isGivenUp || !contains(everything(member), primary.status.purged);
+  member.status.isGivenUp || !contains(everything(member), primary.status.purged)
+  || (everything(member).size === 0 && mustBeCopied(member.status, primary.status));
 
 /**
  * First the primary stops writes. Then one member gets a copy, if possible one that loses nothing

@@ -1,6 +1,7 @@
 import { contains, EMPTY_GTID_SET, union } from '../../common/gtid.ts';
 import type { GtidSet } from '../../common/gtid.ts';
 import type { Endpoint } from '../../common/members.ts';
+import type { Inspection, UnloggedMark } from './unlogged.ts';
 
 /**
  * The one row of `holdfast_operator.epoch`: the last promotion that this member's history knows.
@@ -97,6 +98,10 @@ export interface MemberStatus {
    * it could send those old transactions to replicas that have newer ones: see `election.ts`.
    */
   readonly isMarkedErrant: boolean;
+  /** Whether it may have data that is in no binary log. */
+  readonly mark: UnloggedMark;
+  /** Why `executed` does not describe its data; undefined when it does. */
+  readonly gap: string | undefined;
   /** Settings that make its acknowledgements worthless. Each is a sentence with the remedy. */
   readonly unsafe: readonly string[];
 }
@@ -121,6 +126,8 @@ export interface MemberObservation {
   readonly contact: Contact;
   /** Its last status, however old; undefined when it never answered. */
   readonly status: MemberStatus | undefined;
+  /** Its last inspection, however old. */
+  readonly inspection?: Inspection | undefined;
   /** For how long its commits have hung, ms; 0 when they do not. See `observe/cluster.ts`. */
   readonly stalledMs: number;
   /** For how long it has had transactions that the primary lacks, ms; 0 when it has none. */

@@ -11,7 +11,7 @@ import type { AnsweringMember, MemberObservation } from './observation.ts';
  * keep what it acknowledges.
  */
 export const counts = ({ status }: AnsweringMember): boolean =>
-  status.promise?.own === true && status.unsafe.length === 0;
+  status.promise?.own === true && status.unsafe.length === 0 && status.gap === undefined;
 
 const canWin = ({ status }: AnsweringMember): boolean =>
   status.applier.error === '' && !status.isMarkedErrant;
@@ -103,6 +103,7 @@ function describeTooFew(members: readonly MemberObservation[], needed: number): 
 
 function whyNot({ name, contact, status }: MemberObservation): string {
   if (contact.kind !== 'answers' || status === undefined) return `${name} does not answer`;
+  if (status.gap !== undefined) return `${name} does not count: ${status.gap}`;
   if (status.unsafe.length > 0) return `${name} is not safe: ${status.unsafe.join(', ')}`;
   return `${name} does not count: it is new or was wiped, and has not caught up yet`;
 }

@@ -35,6 +35,9 @@ export function planSwitchover(
   });
 }
 
+const unmarkedFirst = (a: AnsweringMember, b: AnsweringMember): number =>
+  Number(a.status.mark.state !== 'none') - Number(b.status.mark.state !== 'none');
+
 interface Wish {
   readonly situation: 'switchover' | 'leaving';
   readonly to: string | undefined;
@@ -58,7 +61,7 @@ function handOver(
       && (member.status.applier.applyingMs ?? 0) <= MAY_APPLY_MS
       && hears(member, primary) && whyRejoin(member, primary) === undefined;
   };
-  const ready = answering(members).filter(isReady).map(({ name }) => name);
+  const ready = answering(members).filter(isReady).toSorted(unmarkedFirst).map(({ name }) => name);
   if (ready.length === 0) {
     const waiting = `waiting until ${to ?? 'a replica'} stays, hears ${from}, lacks at most `
       + `${MAY_LACK} transactions and is not applying a large one`;

@@ -45,6 +45,7 @@ export function whyNotWipe(
   const own = there.find(({ name }) => name === victim)?.status;
   const data = everything({ status: own });
   if (own !== undefined && data.size === 0) return undefined;
+  if (isLastCopy(current) && areAllGivenUp(members, primary)) return undefined;
   if (
     own !== undefined && own.receiver.state !== 'on'
       && hasHungCommits(data, primarySet, current.status.serverUuid)
@@ -79,6 +80,11 @@ export function mayDiscardRelayLog({ members, victim, primary, primarySet }: Wip
 /** What a power cut would leave of its transactions. */
 const synced = (member: AnsweringMember): GtidSet =>
   (member.status.acknowledges ? everything(member) : member.status.executed);
+
+/** Then none would ever have a copy if each waited for another. */
+const areAllGivenUp = (members: readonly MemberObservation[], primary: string): boolean =>
+  answering(members).filter((member) => member.name !== primary
+    && (member.status.isGivenUp || everything(member).size === 0)).length === members.length - 1;
 
 const keepsItsData = ({ status }: AnsweringMember): boolean =>
   !status.isGivenUp && status.unsafe.length === 0;

@@ -5,11 +5,13 @@ import {
 } from '../../common/names.ts';
 import { hasAppliedAll } from '../decide/observation.ts';
 import type { MemberStatus } from '../decide/observation.ts';
+import type { UnloggedMark } from '../decide/unlogged.ts';
 import { createEpochTable, moveEpochRow, writeEpochRow } from './epoch-row.ts';
 import type { MemberLock } from './member-lock.ts';
 import { errnoOf, replicationTls } from './session.ts';
 import type { Login, OpenSession, Row, Session } from './session.ts';
 import { askStatus, errantPromiserOf, GIVEN_UP, promiserOf, WROTE } from './status.ts';
+import { markSetting } from './unlogged-mark.ts';
 
 /**
  * How long a statement may take, ms: one that only sets variables, and one that stops
@@ -151,9 +153,15 @@ export class MemberControl {
     await this.#writePromise(`SOURCE_HOST = '${promisedEpochHost(epoch)}'${user}`);
   }
 
-  /** Promises an epoch durably, and records that no other member has data. */
-  async promiseAsLastCopy(epoch: number): Promise<void> {
-    await this.#writePromise(`SOURCE_HOST = '${lastCopyHost(epoch)}'`);
+  /** As {@link promise}, and records that no other member has data. */
+  async promiseAsLastCopy(epoch: number, own?: string): Promise<void> {
+    const user = own === undefined ? '' : `, SOURCE_USER = '${promiserOf(own)}'`;
+    await this.#writePromise(`SOURCE_HOST = '${lastCopyHost(epoch)}'${user}`);
+  }
+
+  /** Sets {@link MemberStatus.mark}. */
+  async writeMark(mark: UnloggedMark): Promise<void> {
+    await this.#writePromise(markSetting(mark));
   }
 
   async #writePromise(settings: string): Promise<void> {

@@ -2,9 +2,11 @@ import { parseGtidSet } from '../../common/gtid.ts';
 import { EPOCH_CHANNEL, EPOCH_TABLE, OLD_EPOCH_TABLE } from '../../common/names.ts';
 import type { EpochPromise, MemberStatus } from '../decide/observation.ts';
 import { isElsewhere } from './epoch-row.ts';
+import { FILTERS, gapIn } from './gap.ts';
 import { DURABLE, unsafeSettings } from './settings.ts';
 import type { DurableSettings } from './settings.ts';
 import type { Row } from './session.ts';
+import { readMark } from './unlogged-mark.ts';
 
 const STATUS = 'performance_schema.replication_connection_status';
 const CONFIGURATION = 'performance_schema.replication_connection_configuration';
@@ -42,7 +44,7 @@ const APPLIER = `(SELECT ${object({
     FROM ${APPLIER_STATUS}_by_worker WHERE CHANNEL_NAME = '')`,
 })} FROM ${APPLIER_STATUS} WHERE CHANNEL_NAME = '')`;
 
-const PROMISE = `(SELECT ${object({ host: 'HOST', user: 'USER' })}
+const PROMISE = `(SELECT ${object({ host: 'HOST', user: 'USER', mark: 'SSL_CA_PATH' })}
   FROM ${CONFIGURATION} WHERE CHANNEL_NAME = '${EPOCH_CHANNEL}')`;
 
 /**
@@ -71,7 +73,7 @@ const statement = (row: string): string => `SELECT ${object({
   readOnly: '@@global.read_only', superReadOnly: '@@global.super_read_only',
   offline: '@@global.offline_mode', source: '@@global.rpl_semi_sync_source_enabled',
   trace: '@@global.rpl_semi_sync_replica_trace_level', sessions: SESSIONS, disk: DISK,
-  receiver: RECEIVER, applier: APPLIER, promise: PROMISE, row,
+  receiver: RECEIVER, applier: APPLIER, promise: PROMISE, row, filters: FILTERS,
   durable: object(Object.fromEntries(DURABLE.map((name) => [name, `@@global.${name}`]))),
 } satisfies Record<keyof RawStatus, string>)} AS status`;
 
@@ -141,7 +143,8 @@ export interface RawStatus {
   readonly applier: {
     readonly running: string; readonly error: string; readonly applying: number | null;
   } | null;
-  readonly promise: { readonly host: string; readonly user: string } | null;
+  readonly promise: { readonly host: string; readonly user: string; readonly mark?: string } | null;
+  readonly filters?: number;
   readonly row: { readonly epoch: number; readonly member: string; readonly serverUuid: string }
     | null;
   readonly durable: DurableSettings;
@@ -178,9 +181,10 @@ function readStatus(raw: RawStatus, members: number): MemberStatus {
   const isGivenUp = raw.promise?.user === GIVEN_UP;
   // After a CLONE that failed the data is gone, but mysqld still lists what its relay logs had.
   const hasNothing = isGivenUp && raw.executed === '';
+  const executed = parseGtidSet(raw.executed);
   return {
     serverUuid: raw.serverUuid,
-    executed: parseGtidSet(raw.executed),
+    executed,
     received: parseGtidSet(hasNothing ? '' : receiver.received),
     purged: parseGtidSet(raw.purged),
     readOnly: raw.readOnly !== 0,
@@ -197,6 +201,8 @@ function readStatus(raw: RawStatus, members: number): MemberStatus {
     promise: readPromise(raw),
     isGivenUp,
     isMarkedErrant: raw.promise?.user === errantPromiserOf(raw.serverUuid),
+    mark: readMark(raw.promise?.mark ?? '', raw.serverUuid),
+    gap: gapIn(raw, executed),
     unsafe: unsafeSettings(raw.durable, members),
   };
 }

@@ -2,11 +2,13 @@ import { highestRow } from '../decide/epoch.ts';
 import { answering } from '../decide/observation.ts';
 import type { ClusterObservation, MemberObservation } from '../decide/observation.ts';
 import { lastPrimary, servingPrimary } from '../decide/roles.ts';
+import type { Inspection } from '../decide/unlogged.ts';
 import type { Login, OpenSession } from '../mysql/session.ts';
 import type { Clock, MemberNotice, Platform } from '../ports.ts';
 import { ErrantTransactions } from './errant.ts';
 import { HungCommits } from './hung-commits.ts';
 import { HungDisk } from './hung-disk.ts';
+import { Inspector } from './inspector.ts';
 import { Standstill } from './standstill.ts';
 import { MemberWatcher } from './watcher.ts';
 
@@ -45,6 +47,7 @@ interface Stall {
 export class ClusterWatch {
   readonly watchers: readonly MemberWatcher[];
   readonly #options: ClusterWatchOptions;
+  readonly #inspectors: ReadonlyMap<string, Inspector>;
   readonly #standstill = new Standstill();
   readonly #errant = new ErrantTransactions();
   readonly #hungCommits = new HungCommits();
@@ -58,6 +61,8 @@ export class ClusterWatch {
     this.#options = options;
     this.watchers = platform.members.map((member) =>
       new MemberWatcher({ ...rest, member, members: platform.members.length }));
+    this.#inspectors =
+      new Map(platform.members.map((member) => [member.name, new Inspector({ ...rest, member })]));
   }
 
   /** Begins to ask all members, round by round. */
@@ -70,6 +75,9 @@ export class ClusterWatch {
     const now = clock.now();
     this.#checkStandstill(now);
     for (const watcher of this.watchers) void watcher.poll();
+    for (const { name, status } of answering(this.known())) {
+      this.#inspectors.get(name)?.poll(status.serverUuid);
+    }
     nudge();
     const delay = this.#isPrimarySilent(now) ? SUSPICIOUS_ROUND_MS : ROUND_MS;
     const next = Math.max(due + delay, now + delay / 2);
@@ -86,6 +94,13 @@ export class ClusterWatch {
   stop(): void {
     this.#cancel?.();
     for (const watcher of this.watchers) watcher.stop();
+    for (const inspector of this.#inspectors.values()) inspector.stop();
+  }
+
+  /** Inspects a member now. @throws Error when that fails */
+  inspect(name: string, serverUuid: string): Promise<Inspection> {
+    return this.#inspectors.get(name)?.inspect(serverUuid)
+      ?? Promise.reject(new Error(`There is no member ${name}`));
   }
 
   /** Asks these members now, or all of them, and waits until each has answered or failed. */
@@ -124,6 +139,7 @@ export class ClusterWatch {
       return {
         name, address: { host, port }, contact: watcher.contact(), status: watcher.status,
         stalledMs: 0, errantMs: 0, work: undefined,
+        inspection: this.#inspectors.get(name)?.inspection,
       };
     });
   }

@@ -28,6 +28,8 @@ export class Checks {
    * clients are told from then on must be safe all the same.
    */
   lossAccepted = false;
+  /** What an administrator has decided about rows that are in no binlog. */
+  unlogged: 'undecided' | 'kept' | 'discarded' = 'undecided';
   readonly #epochs = new Map<number, string>();
   readonly #open = new Set<Member>();
   /** How far each member's binlog has been acknowledged. */
@@ -271,6 +273,9 @@ export class Checks {
   /** The data of a member is about to go. */
   wiped(victim: Member): void {
     const others = this.#world.members.filter((one) => one !== victim);
+    const isOnlyCopy = victim.disk.hasUnlogged && others.every(({ disk }) => !disk.hasUnlogged);
+    if (isOnlyCopy && this.unlogged !== 'discarded')
+      this.broken('no last copy is wiped', `${victim.name} is wiped with rows that are in no binlog`);
     const rare = this.kept.find(
       (one) =>
         this.#copiesWhenAcknowledged({ ...one, holders: one.holders & ~victim.bit }) < COPIES

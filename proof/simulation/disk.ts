@@ -40,7 +40,9 @@ export interface Disk {
   source: Source | undefined;
   /** The applier cannot apply anything more. */
   isBroken: boolean;
-  promise: { readonly host: string; readonly user: string } | undefined;
+  promise: { readonly host: string; readonly user: string; readonly mark?: string } | undefined;
+  /** It has rows that are in no binlog. */
+  hasUnlogged: boolean;
 }
 
 /** As it is made for a member's first start. */
@@ -50,6 +52,7 @@ export function emptyDisk(uuid = ''): Disk {
     executed: new Gtids(), content: new Set(), keys: new Set(), row: undefined, hasTable: false,
     hasLeftovers: false, endsIncomplete: false, unsynced: [],
     relay: [], received: new Gtids(), source: undefined, promise: undefined, isBroken: false,
+    hasUnlogged: false,
   };
 }
 
@@ -63,6 +66,7 @@ export function clonedDisk(donor: Disk): Disk {
     ...emptyDisk(), purged: donor.executed, base: [...content],
     executed: donor.executed, content, keys: new Set(donor.keys), row: donor.row,
     hasTable: donor.hasTable, source: donor.source, promise: donor.promise,
+    hasUnlogged: donor.hasUnlogged,
   };
 }
 

@@ -1,3 +1,5 @@
+import { discard, keep } from '../../operator/data-orders.ts';
+import { declareGtids, resetGtids, writeUnlogged } from './bypass.ts';
 import { emptyDisk } from './disk.ts';
 import type { Member } from './member.ts';
 import type { OperatorHost } from './operators.ts';
@@ -131,6 +133,17 @@ export class Faults {
     ),
     'lease-lost': () => (this.#world.lease.lostUntil = this.#world.timeline.now + LEASE_LOST_MS),
     switchover: () => this.#operators.forEach((one) => one.requestSwitchover()),
+    'unlogged-write': ({ member }) => writeUnlogged(member),
+    'declare-gtids': ({ member }) => declareGtids(member),
+    'reset-gtids': ({ member }) => resetGtids(member),
+    'keep-data': ({ member, operator }) => {
+      this.#world.checks.unlogged = 'kept';
+      operator?.decideOnData(keep, member.name);
+    },
+    'discard-data': ({ member, operator }) => {
+      this.#world.checks.unlogged = 'discarded';
+      operator?.decideOnData(discard, member.name);
+    },
   };
 
   /** From each other member, and from others, to one. */

@@ -367,8 +367,46 @@ const BACKLOGS: readonly Mutant[] = [
   },
 ];
 
+const BYPASSES: readonly Mutant[] = [
+  {
+    name: 'unlogged-wiped', rule: 'A member with unlogged data is not re-seeded.',
+    edits: [act('reseed', 'if (held !== undefined)', "if (held === '')")],
+  },
+  {
+    name: 'unlogged-unrecorded', rule: 'A bypass is recorded before mysqld can forget it.',
+    edits: [
+      decide('integrity', 'return mark === undefined ? []', 'return mark !== null ? []'),
+      { file: 'operator/observe/inspector.ts', find: 'bypass ?? before?.bypass', replace: 'bypass' },
+    ],
+  },
+  {
+    name: 'wipe-without-inspection', rule: 'A member is inspected right before its re-seed.',
+    edits: [
+      act('hold', 'own = await holdIfNeeded(context, member)', 'own = await controlOf(context, member).status()'),
+    ],
+  },
+  {
+    name: 'purged-counts-as-saved', rule: 'Errant transactions that are in no binlog are not saved.',
+    edits: [act('hold', 'unsaved.size > 0', 'unsaved.size < 0')],
+  },
+  {
+    name: 'declared-gtids-stay', rule: "Replicas get the GTIDs that were added to the primary's.",
+    edits: [decide('integrity', 'primary.status).size === 0', 'primary.status).size >= 0')],
+  },
+  {
+    name: 'kept-only-once', rule: 'An empty member gets unlogged data that was kept earlier.',
+    edits: [
+      decide('unlogged', "generation !== '' &&", "primary.mark.state === 'keep' &&"),
+    ],
+  },
+  {
+    name: 'reset-unseen', rule: 'A member whose GTID set was reset gives up its data.',
+    edits: [mysql('gap', 'if (isReset)', 'if (isReset && filters > 0)')],
+  },
+];
+
 /** Each rule's mutant. */
 export const MUTANTS: readonly Mutant[] = [
   ...FENCES, ...EPOCHS, ...LOCKS, ...DEMOTIONS, ...WIPES, ...LAST_COPY, ...TRUST, ...OLD_COMMITS,
-  ...BACKLOGS,
+  ...BACKLOGS, ...BYPASSES,
 ];

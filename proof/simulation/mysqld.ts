@@ -48,6 +48,8 @@ export class Mysqld {
   waitCount = 1;
   trace = 32;
   stopping = false;
+  /** Rows of performance_schema.variables_info for what an administrator has set, newest first. */
+  readonly variablesInfo: Readonly<Record<string, string>>[] = [];
   readonly sessions = new Map<number, ServerSession>();
   lockHolder: ServerSession | undefined;
   /** In the order of the binlog. */

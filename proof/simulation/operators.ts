@@ -1,6 +1,7 @@
 import { USERS } from '../../common/names.ts';
 import type { Context } from '../../operator/act/context.ts';
 import { assemble } from '../../operator/assemble.ts';
+import type { keep } from '../../operator/data-orders.ts';
 import type { ControlLoop } from '../../operator/loop.ts';
 import { NO_NOTICE } from '../../operator/ports.ts';
 import type { Clock, Platform, Tally } from '../../operator/ports.ts';
@@ -117,6 +118,14 @@ export class OperatorHost {
       await loop.acceptLoss(loop.planLoss().id);
     };
     this.#world.timeline.after(0, () => void accept().catch(nothing), process);
+  }
+
+  /** An administrator keeps the primary's unlogged data, or discards a replica's. */
+  decideOnData(order: typeof keep, member: string): void {
+    const { context, loop, process } = this;
+    if (context === undefined || loop === undefined) return;
+    const decision = { member, isConfirmed: true, switchover: () => Promise.resolve() };
+    this.#world.timeline.after(0, () => void order(context, loop, decision).catch(nothing), process);
   }
 
   /** What the API server says, a little later. */

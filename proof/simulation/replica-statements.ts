@@ -109,8 +109,15 @@ function changePromise({ member, world }: Mysqld, sql: string, done: Done): void
     return;
   }
   const host = /SOURCE_HOST = '([^']*)'/.exec(sql)?.[1] ?? before?.host ?? '';
-  member.disk.promise =
-    { host, user: /SOURCE_USER = '([^']*)'/.exec(sql)?.[1] ?? before?.user ?? '' };
+  const unlogged = /SOURCE_SSL_CAPATH = '([^']*)'/.exec(sql)?.[1];
+  member.disk.promise = {
+    host, user: /SOURCE_USER = '([^']*)'/.exec(sql)?.[1] ?? before?.user ?? '',
+    mark: unlogged ?? before?.mark ?? '',
+  };
+  if (unlogged !== undefined) {
+    world.history?.note(member.name, `its mark for unlogged data is ${unlogged.split('|')[0] ?? ''}`);
+    return done(OK);
+  }
   const mark = sql.includes("'errant-") ? 'is marked as errant' : 'counts no more';
   world.history?.note(
     member.name, sql.includes('SOURCE_HOST') ? `promises ${host.split('.')[0] ?? ''}` : mark);

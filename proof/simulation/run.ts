@@ -225,7 +225,9 @@ export class Simulation {
       ({ disk, mysqld }) => mysqld?.offline === false && mysqld.replication.receiver === 'on'
         && mysqld.replication.applier.running && disk.source?.host === host
         && disk.executed.text === primary.disk.executed.text);
-    if (!follow) return false;
+    const isDecided = checks.unlogged === 'undecided'
+      || members.every(({ disk }) => disk.hasUnlogged === (checks.unlogged === 'kept'));
+    if (!follow || !isDecided) return false;
     for (const { name, disk } of members) {
       const late = lateWrite(disk);
       if (late !== undefined)

@@ -41,7 +41,16 @@ export type FaultKind =
   | 'operator-isolate'
   /** Whoever has the lease loses it. */
   | 'lease-lost'
-  | 'switchover';
+  | 'switchover'
+  /** root writes with sql_log_bin = 0. */
+  | 'unlogged-write'
+  /** root adds another server's GTIDs to gtid_purged. */
+  | 'declare-gtids'
+  /** root runs RESET BINARY LOGS AND GTIDS. */
+  | 'reset-gtids'
+  /** `holdfast data keep` and `holdfast data discard`. */
+  | 'keep-data'
+  | 'discard-data';
 
 /** Which member: by what it is when the fault comes, or where the awaited statement runs. */
 export type Target = 'primary' | 'replica' | 'other-replica' | 'there' | 0 | 1 | 2;

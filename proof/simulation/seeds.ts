@@ -2,7 +2,7 @@ import { Random, weighted } from '../random.ts';
 import {
   HEALED_MS, type Fault, type FaultKind, type Schedule, type Target, type Trigger,
 } from './schedule.ts';
-import { STORIES } from './stories.ts';
+import { BYPASSES, STORIES } from './stories.ts';
 
 /** When the first fault may come, and the last, ms. */
 const [FIRST_MS, LAST_MS] = [2500, 20_000];
@@ -37,7 +37,10 @@ const INCOMPLETE = 0.25;
 const NO_RETRIES = 0.3;
 
 /** What stays broken when two disks are lost is no pattern for a schedule that must end well. */
-const PATTERNS = STORIES.filter(({ ends }) => ends !== 'refused').map(({ schedule }) => schedule);
+const PATTERNS = STORIES
+  // These need an administrator at the right moment, which another fault would spoil.
+  .filter((story) => story.ends !== 'refused' && !BYPASSES.includes(story))
+  .map(({ schedule }) => schedule);
 
 /** The schedules of several seeds. */
 export function* seededSchedules(first: number, count: number): Generator<Schedule> {

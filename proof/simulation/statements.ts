@@ -1,7 +1,11 @@
 import { USERS } from '../../common/names.ts';
 import {
+  CATALOG_STATEMENT, SESSIONS_STATEMENT, VARIABLES_STATEMENT,
+} from '../../operator/mysql/inspection.ts';
+import {
   STATUS_STATEMENT, STATUS_STATEMENT_OLD, STATUS_STATEMENT_WITHOUT_ROW,
 } from '../../operator/mysql/status.ts';
+import { addPurged } from './bypass.ts';
 import { clone } from './clone.ts';
 import type { Mysqld } from './mysqld.ts';
 import { changeSource, startReplica, stopReplica } from './replica-statements.ts';
@@ -108,6 +112,10 @@ const QUESTIONS: readonly (readonly [beginning: string, Handler])[] = [
     STATUS_STATEMENT_WITHOUT_ROW,
     status(answer(({ member }) => ({ status: { ...statusOf(member), row: null } }))),
   ],
+  [VARIABLES_STATEMENT, ({ variablesInfo }, _, { done }) => done({ rows: variablesInfo })],
+  // All tables of the model are InnoDB tables with a primary key.
+  [CATALOG_STATEMENT, (_, __, { done }) => done({ rows: [] })],
+  [SESSIONS_STATEMENT, (_, __, { done }) => done({ rows: [] })],
   ['DO 0', (_, __, { done }) => done(OK)],
   ['DO SLEEP(', sleep],
   ['SET SESSION ', setSession],
@@ -154,6 +162,7 @@ const QUESTIONS: readonly (readonly [beginning: string, Handler])[] = [
  * What changes something; the session must hold the member's lock, but where it says otherwise.
  */
 const CHANGES: readonly (readonly [beginning: string, Handler])[] = [
+  ['SET GLOBAL gtid_purged = ?', addPurged],
   ['SET GLOBAL ', setGlobal],
   ['STOP REPLICA ', stopReplica],
   ['START REPLICA ', startReplica],

@@ -555,8 +555,63 @@ const OBSERVERS: readonly Story[] = [
   story('one-way', 'P hears everybody, and nobody hears P.', [fault(5000, 'mute', 0, 7000)]),
 ];
 
+/** What root does beside replication. */
+export const BYPASSES: readonly Story[] = [
+  story(
+    'unlogged-and-errant',
+    'root writes to P without the binlog. P dies with hung commits, and is back as an errant member. '
+      + 'It keeps its data until an administrator discards it.',
+    [
+      fault(3000, 'unlogged-write', 0, 1), fault(5000, 'isolate-from-members', 0, 3000),
+      fault(5300, 'kill', 0, 4000), fault(20_000, 'discard-data', 0, 1),
+    ]),
+  story(
+    'unlogged-a-moment-ago',
+    "root writes to R1 without the binlog just as R1's re-seed begins.",
+    [
+      fault(5000, 'applier-breaks', 1, 1),
+      at(5000, ['before', 'STOP REPLICA IO_THREAD'], ['unlogged-write', 1, 1]),
+      fault(20_000, 'discard-data', 1, 1),
+    ]),
+  story(
+    'dump-kept',
+    'root loads a default dump into P, and an administrator keeps it.',
+    [
+      fault(4000, 'unlogged-write', 0, 1), fault(4000, 'declare-gtids', 0, 1),
+      fault(7000, 'keep-data', 0, 1),
+    ],
+    { gapMs: 2000 }),
+  story(
+    'kept-and-emptied',
+    "An administrator keeps P's unlogged rows. Later R1 loses its disk, and P's binlogs go back to "
+      + 'the first transaction, but lack those rows.',
+    [
+      fault(3000, 'unlogged-write', 0, 1), fault(5000, 'keep-data', 0, 1),
+      fault(24_000, 'lose-disk', 1, 500),
+    ]),
+  story(
+    'declared-on-a-replica',
+    "root adds GTIDs to R1's gtid_purged while no operator runs, and R1 restarts. Only its GTID "
+      + 'sets show that no binlog has its rows.',
+    [
+      fault(4000, 'operator-kill', 0, 3000), fault(4500, 'unlogged-write', 1, 1),
+      fault(4500, 'declare-gtids', 1, 1), fault(5000, 'kill', 1, 500),
+      fault(20_000, 'discard-data', 1, 1),
+    ]),
+  story(
+    'reset-primary', 'root resets the GTIDs of P, which then uses them again.',
+    [fault(5000, 'reset-gtids', 0, 1)], { gapMs: 2500 }),
+  story(
+    'reset-primary-and-killed',
+    'P is reset, and dies when the failover begins. Its recovered commits have old GTIDs.',
+    [fault(5000, 'reset-gtids', 0, 1), at(5000, ['before', 'STOP REPLICA IO'], ['kill', 0, 100])]),
+  story(
+    'reset-replica', 'root resets the GTIDs of R1. Then P dies.',
+    [fault(5000, 'reset-gtids', 1, 1), fault(15_000, 'kill', 0, 3000)]),
+];
+
 /** All of them. */
 export const STORIES: readonly Story[] = [
   ...PRIMARY_DIES, ...GONE, ...RELAY_LOGS, ...HALF_DONE, ...DEMOTED, ...WIPED, ...ONE_COPY_LEFT,
-  ...BROKEN, ...FOLLOWERS, ...OLD_COMMITS, ...BACKLOGS, ...OBSERVERS
+  ...BROKEN, ...FOLLOWERS, ...OLD_COMMITS, ...BACKLOGS, ...OBSERVERS, ...BYPASSES,
 ];

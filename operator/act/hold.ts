@@ -1,0 +1,102 @@
+import { formatGtidSet, intersection } from '../../common/gtid.ts';
+import { compare } from '../decide/compare.ts';
+import { remedyFor } from '../decide/findings.ts';
+import type { MemberStatus } from '../decide/observation.ts';
+import { declaredOnly, isHeld, isProtected, markFor } from '../decide/unlogged.ts';
+import type { UnloggedMark } from '../decide/unlogged.ts';
+import { controlOf } from './context.ts';
+import type { Context } from './context.ts';
+
+/** A commit is visible a moment before its GTID is, so a gap must last this long, ms. */
+const GAP_MS = 200;
+
+interface Pair {
+  readonly member: string;
+  readonly primary: string;
+}
+
+/**
+ * Inspects a member now, and marks it if it may have unlogged data.
+ * @returns its status with that mark
+ */
+export async function holdIfNeeded(context: Context, member: string): Promise<MemberStatus> {
+  const control = controlOf(context, member);
+  await context.locks.of(member).take();
+  const { serverUuid, isGivenUp } = await control.status();
+  const inspection = await context.watch.inspect(member, serverUuid).catch((error: unknown) => {
+    // An interrupted CLONE may have removed the tables that an inspection reads.
+    if (isGivenUp) return undefined;
+    throw error;
+  });
+  const status = await control.status();
+  const mark = markFor(status, inspection);
+  if (mark === undefined) return status;
+  await hold(context, member, mark);
+  if (inspection?.bypass?.variable === 'binlog_format') {
+    await control.run("SET GLOBAL binlog_format = 'ROW'");
+  }
+  return { ...status, mark };
+}
+
+async function hold(context: Context, member: string, mark: UnloggedMark): Promise<void> {
+  const control = controlOf(context, member);
+  await control.writeMark(mark);
+  const remedy = remedyFor(member, await control.status());
+  context.journal.warn(`${member} may have data that is in no binary log: ${mark.cause}. ${remedy}`);
+}
+
+const heldFor = ({ mark, serverUuid }: MemberStatus, cause: string): UnloggedMark =>
+  ({ ...mark, state: 'held', origin: serverUuid, cause });
+
+/**
+ * Checks that a re-seed would destroy nothing but what the primary or a saved binary log has.
+ * @returns why the member must keep its data; undefined when it need not
+ */
+export async function whyHold(
+  context: Context, { member, primary }: Pair,
+): Promise<string | undefined> {
+  let own = await holdIfNeeded(context, member);
+  const theirs = await controlOf(context, primary).status();
+  if (theirs.gap !== undefined || theirs.isGivenUp) return `${primary} has lost its GTID history`;
+  const comparison = compare(own, theirs);
+  const unsaved = comparison.kind === 'errant' && intersection(comparison.errant, own.purged);
+  if (unsaved !== false && unsaved.size > 0 && own.mark.state === 'none' && !own.isGivenUp) {
+    const mark = heldFor(own, `no binary log has its errant transactions ${formatGtidSet(unsaved)}`);
+    await hold(context, member, mark);
+    own = { ...own, mark };
+  }
+  return isProtected(own, theirs) ? `an administrator must decide: ${own.mark.cause}` : undefined;
+}
+
+/** Records durably that a member's GTID set does not describe its data: it no longer counts. */
+export async function giveUpForGap(context: Context, member: string): Promise<void> {
+  await context.clock.sleep(GAP_MS);
+  await context.locks.of(member).take();
+  const { gap } = await controlOf(context, member).status();
+  if (gap === undefined) return;
+  await controlOf(context, member).giveUp();
+  context.journal.warn(`${member} no longer counts, and will be re-seeded: ${gap}`);
+}
+
+/**
+ * Adds the GTIDs to a replica that were only declared on the primary. Otherwise it could never
+ * connect to that primary again. The primary's mark stands for the data behind them.
+ */
+export async function declareGtids(context: Context, { member, primary }: Pair): Promise<void> {
+  const control = controlOf(context, member);
+  await context.locks.of(member).take();
+  const theirs = await holdIfNeeded(context, primary);
+  const declared = declaredOnly(await control.status(), theirs);
+  if (declared.size === 0) return;
+  if (!isHeld(theirs)) await hold(context, primary, heldFor(theirs, 'gtid_purged was set manually'));
+  await control.run('SET GLOBAL gtid_purged = ?', undefined, [`+${formatGtidSet(declared)}`]);
+}
+
+/** Clears the mark of a member whose unlogged data all members have now. */
+export async function releaseHold(context: Context, member: string): Promise<void> {
+  const { mark, serverUuid } = await holdIfNeeded(context, member);
+  if (mark.state !== 'keep') return;
+  await controlOf(context, member).writeMark({ ...mark, state: 'none', origin: serverUuid });
+  if (mark.origin !== serverUuid) return;
+  context.journal.note(`The data of ${member} is on all members. Take a full backup now`);
+}

@@ -1,0 +1,84 @@
+import { formatGtidSet, parseGtidSet, subtract, union } from '../../common/gtid.ts';
+import { epochAfterLoss } from '../decide/epoch.ts';
+import { everything } from '../decide/observation.ts';
+import { needsDemotion } from '../decide/roles.ts';
+import { isHeld } from '../decide/unlogged.ts';
+import { unloggedSessions } from '../mysql/inspection.ts';
+import { controlOf } from './context.ts';
+import type { Context } from './context.ts';
+import { demote } from './demote.ts';
+import { holdIfNeeded } from './hold.ts';
+
+/** Timeout for the conversion of one table, ms. */
+const CONVERT_MS = 3_600_000;
+
+const othersOf = ({ platform }: Context, member: string): readonly string[] =>
+  platform.members.map(({ name }) => name).filter((name) => name !== member);
+
+/** Allows the re-seed of a replica, whatever unlogged data it has. The control loop does it. */
+export async function discardData(context: Context, member: string): Promise<void> {
+  const { mark, serverUuid } = await holdIfNeeded(context, member);
+  await controlOf(context, member).writeMark({ ...mark, state: 'discard', origin: serverUuid });
+}
+
+/** @throws Error while a session could write more unlogged data, which no copy would have */
+export async function checkNoUnloggedSession(context: Context, member: string): Promise<void> {
+  const control = controlOf(context, member);
+  const ids = await unloggedSessions((sql) => control.run(sql));
+  if (ids.length === 0) return;
+  throw new Error(`Session ${ids.join(', ')} on ${member} still has sql_log_bin = 0. Close it or `
+    + 'KILL it, then try again.');
+}
+
+/**
+ * Makes the primary's data the data of all members: converts its tables to InnoDB, and starts a new
+ * generation. The control loop then re-seeds the replicas. May be repeated.
+ */
+export async function keepData(context: Context, primary: string): Promise<void> {
+  const control = controlOf(context, primary);
+  const { serverUuid } = await holdIfNeeded(context, primary);
+  const { foreignTables } = await context.watch.inspect(primary, serverUuid);
+  for (const { name, engine } of foreignTables) {
+    context.journal.note(`Converting ${name} on ${primary} from ${engine} to InnoDB`);
+    // InnoDB has no fixed row format.
+    const convert = `ALTER TABLE ${name} ENGINE = InnoDB, ROW_FORMAT = DYNAMIC`;
+    await control.inOwnSession((session) => session.query(convert, CONVERT_MS))
+      .catch((cause: unknown) => {
+        throw new Error(`Converting ${name} to InnoDB failed: ${(cause as Error).message}. Change `
+          + 'or drop that table, then try again. No member was re-seeded.', { cause });
+      });
+  }
+  const { mark } = await holdIfNeeded(context, primary);
+  const cause = mark.cause === '' ? 'an administrator chose to keep its data' : mark.cause;
+  const generation = crypto.randomUUID();
+  await control.writeMark({ ...mark, cause, state: 'keep', origin: serverUuid, generation });
+  for (const name of othersOf(context, primary)) {
+    const status = await holdIfNeeded(context, name);
+    if (isHeld(status) && status.mark.generation !== generation) await discardData(context, name);
+  }
+}
+
+/**
+ * Goes on with a primary that has lost its GTID history, where no failover is possible. It becomes
+ * the last copy, and the control loop re-seeds the others. It takes over all GTIDs that any member
+ * knows, so that none is used twice.
+ */
+export async function adoptData(context: Context, primary: string): Promise<void> {
+  const control = controlOf(context, primary);
+  const others = othersOf(context, primary);
+  for (const name of others) {
+    await discardData(context, name);
+    await controlOf(context, name).giveUp();
+  }
+  if (needsDemotion(await control.status()) && (await demote(context, primary)) === 'restarted') {
+    throw new Error(`${primary} had to be restarted. Try again when it is back.`);
+  }
+  const sets = await Promise.all([primary, ...others].map(async (name) =>
+    everything({ status: await controlOf(context, name).status() })));
+  const { executed, serverUuid } = await control.status();
+  const missing = subtract(union(parseGtidSet(`${serverUuid}:1`), ...sets), executed);
+  if (missing.size > 0) {
+    await control.run('SET GLOBAL gtid_purged = ?', undefined, [`+${formatGtidSet(missing)}`]);
+  }
+  await control.promiseAsLastCopy(epochAfterLoss(context.watch.known()), serverUuid);
+}

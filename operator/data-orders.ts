@@ -1,0 +1,108 @@
+import type { Context } from './act/context.ts';
+import {
+  adoptData, checkNoUnloggedSession, discardData, keepData,
+} from './act/resolve-hold.ts';
+import { remedyFor } from './decide/findings.ts';
+import { answering } from './decide/observation.ts';
+import type { AnsweringMember } from './decide/observation.ts';
+import { lastPrimary, servingPrimary } from './decide/roles.ts';
+import { isHeld } from './decide/unlogged.ts';
+import type { Answer } from './http.ts';
+import type { ControlLoop } from './loop.ts';
+
+/** An administrator's decision about a member's unlogged data. */
+export interface DataOrder {
+  readonly member: string | undefined;
+  /** False: only say what would be done. */
+  readonly isConfirmed: boolean;
+  /** Makes this member the primary, or any other one. */
+  readonly switchover: (to: string | undefined) => Promise<unknown>;
+}
+
+const PROGRESS = 'Follow the progress with npx holdfast status.';
+
+/** `holdfast data keep`. */
+export async function keep(context: Context, loop: ControlLoop, order: DataOrder): Promise<Answer> {
+  const { name, status } = await memberFor(context, order);
+  const { members } = loop.observe();
+  const others = answering(members).filter((member) => member.name !== name);
+  if (others.length < members.length - 1) {
+    throw new Error('All members must answer, since each gets a copy. Start the missing ones.');
+  }
+  const isHistoryLost = status.isGivenUp && lastPrimary(members)?.name === name;
+  if (status.isMarkedErrant || (status.isGivenUp && !isHistoryLost)) {
+    throw new Error(`${name} cannot become the primary: its history differs from the primary's. `
+      + `${remedyFor(name, { isMarkedErrant: true })}.`);
+  }
+  await checkNoUnloggedSession(context, name);
+  if (!order.isConfirmed) return { text: describeKeep(name, others) };
+  context.journal.warn(`An administrator chose to copy the data of ${name} to all members`);
+  if (isHistoryLost) await adoptData(context, name);
+  else {
+    await order.switchover(name);
+    await keepData(context, name);
+  }
+  await resume(context, loop);
+  return { text: `The data of ${name} is being copied to all members. ${PROGRESS}` };
+}
+
+function describeKeep(name: string, others: readonly AnsweringMember[]): string {
+  const losses = others.filter(({ status }) => isHeld(status)).map((member) =>
+    ` This discards what only ${member.name} has: ${member.status.mark.cause}.`);
+  return `${name} will be the primary, with all its tables converted to InnoDB. `
+    + `${others.map((member) => member.name).join(' and ')} will be re-seeded from it, one at a `
+    + `time.${losses.join('')}`;
+}
+
+/** `holdfast data discard`. */
+export async function discard(
+  context: Context, loop: ControlLoop, order: DataOrder,
+): Promise<Answer> {
+  const { name, status } = await memberFor(context, order);
+  const isPrimary = lastPrimary(loop.observe().members)?.name === name;
+  if (!order.isConfirmed) {
+    const first = isPrimary ? 'Another member will become the primary. ' : '';
+    const cause = isHeld(status) ? `: ${status.mark.cause}` : '';
+    return { text: `${first}${name} will be re-seeded. This discards what only it has${cause}.` };
+  }
+  context.journal.warn(`An administrator chose to discard the data of ${name}`);
+  if (isPrimary) await order.switchover(undefined);
+  await discardData(context, name);
+  await resume(context, loop);
+  return { text: `${name} will be re-seeded as soon as that is safe. ${PROGRESS}` };
+}
+
+/** Repairs that waited for this decision need not wait out their backoff. */
+async function resume({ watch }: Context, loop: ControlLoop): Promise<void> {
+  await watch.refresh();
+  loop.repairs.retryNow();
+  loop.nudge();
+}
+
+async function memberFor(
+  { watch, locks, platform }: Context, { member }: DataOrder,
+): Promise<AnsweringMember> {
+  const names = platform.members.map(({ name }) => name);
+  if (member === undefined || !names.includes(member)) {
+    throw new Error(`"member" must be one of ${names.join(', ')}.`);
+  }
+  if (platform.paused()) throw new Error('The operator is paused: run npx holdfast resume first.');
+  if (!locks.leads) throw new Error('This operator is on standby: ask the one that acts.');
+  await watch.refresh();
+  const found = answering(watch.known()).find(({ name }) => name === member);
+  if (found === undefined) throw new Error(`${member} does not answer. Start it, then try again.`);
+  return found;
+}
+
+/** @throws Error when a switchover would change which unlogged data the clients see */
+export function checkNotHeld(loop: ControlLoop, to: string | undefined): void {
+  const { members } = loop.observe();
+  const from = servingPrimary(members)?.name;
+  const held = answering(members).find(({ name, status }) =>
+    (name === from || name === to) && isHeld(status));
+  if (held === undefined || from === to) return;
+  const { state, cause } = held.status.mark;
+  if (state === 'keep') throw new Error('Data is being copied to all members. Try again afterward.');
+  throw new Error(`${held.name} may have data that the other members lack: ${cause}. `
+    + `${remedyFor(held.name, held.status)}.`);
+}

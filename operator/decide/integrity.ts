@@ -1,0 +1,86 @@
+import type { Decision, Repair } from './decision.ts';
+import { answering } from './observation.ts';
+import type { AnsweringMember, ClusterObservation, MemberObservation } from './observation.ts';
+import { planFailover } from './plan-failover.ts';
+import { isOpen } from './roles.ts';
+import { declaredOnly, markFor, mustBeCopied } from './unlogged.ts';
+
+/**
+ * What to do when a GTID set no longer describes a member's data. It comes before all other
+ * decisions, since they rest on these sets.
+ * @returns undefined when all sets can be trusted
+ */
+export function planGtidRepair(
+  observation: ClusterObservation, primary: AnsweringMember,
+): Decision | undefined {
+  if (primary.status.isGivenUp) return replacePrimary(observation, primary);
+  if (hasGap(primary)) return repairing([giveUp(primary)]);
+  const replicas = answering(observation.members).filter(({ name }) => name !== primary.name);
+  const repairs = replicas.flatMap((member): readonly Repair[] => {
+    if (member.work !== undefined && !member.work.startsWith('declare GTIDs')) return [];
+    if (declaredOnly(member.status, primary.status).size === 0) return [];
+    const reason = `gtid_purged was set manually on ${primary.name}`;
+    return [{ member: member.name, action: 'declare GTIDs', reason }];
+  });
+  return repairs.length === 0 ? undefined : repairing(repairs);
+}
+
+const hasGap = ({ status }: AnsweringMember): boolean =>
+  status.gap !== undefined && !status.isGivenUp;
+
+const giveUp = ({ name, status }: AnsweringMember): Repair =>
+  ({ member: name, action: 'give up', reason: status.gap ?? '' });
+
+/** The decision to do these repairs. */
+export const repairing = (repairs: readonly Repair[]): Decision => ({
+  kind: 'repair', situation: 'degraded', repairs,
+  reason: repairs.map(({ member, reason }) => `${member}: ${reason}`).join('; '),
+});
+
+/** The primary has lost its history: it would reuse GTIDs, which its replicas would skip. */
+function replacePrimary(observation: ClusterObservation, primary: AnsweringMember): Decision {
+  const { name: from } = primary;
+  const reason = `the GTID history of ${from} is lost, as after RESET BINARY LOGS AND GTIDS`;
+  const plan = planFailover(observation, 'no-primary', { from, isOpen: isOpen(primary), reason });
+  if (plan.kind !== 'refuse') return plan;
+  return {
+    ...plan,
+    remedy: 'Start the members that do not answer, even without data. If no failover follows, go '
+      + `on with the data of ${from}: npx holdfast data keep ${from}.`,
+  };
+}
+
+/** Adds to the ordinary repairs. To record a finding comes first: a repair may erase its traces. */
+export function withIntegrityRepairs(
+  repairs: readonly Repair[], members: readonly MemberObservation[], primary: AnsweringMember,
+): readonly Repair[] {
+  const first = answering(members).filter(({ work }) => work === undefined).flatMap(recording);
+  const rest = repairs.filter(({ member }) => first.every((one) => one.member !== member));
+  return first.length + rest.length > 0 ? [...first, ...rest] : decisionRepairs(members, primary);
+}
+
+function recording(member: AnsweringMember): readonly Repair[] {
+  if (hasGap(member)) return [giveUp(member)];
+  const mark = markFor(member.status, member.inspection);
+  return mark === undefined ? [] : [{ member: member.name, action: 'hold', reason: mark.cause }];
+}
+
+/**
+ * The next step of an administrator's decision to keep or discard unlogged data. Members are
+ * re-seeded one at a time, so that another replica acknowledges meanwhile.
+ */
+function decisionRepairs(
+  members: readonly MemberObservation[], primary: AnsweringMember,
+): readonly Repair[] {
+  const there = answering(members);
+  if (there.length < members.length || there.some(({ work }) => work !== undefined)) return [];
+  const next = there.find(({ name, status }) =>
+    name !== primary.name && mustBeCopied(status, primary.status));
+  if (next !== undefined) {
+    return [{ member: next.name, action: 'rejoin', reason: `it needs a copy of ${primary.name}` }];
+  }
+  const { generation } = primary.status.mark;
+  if (there.some(({ status }) => status.mark.generation !== generation)) return [];
+  return there.filter(({ status }) => status.mark.state === 'keep').map(({ name }) =>
+    ({ member: name, action: 'release hold', reason: 'all members have the data that was kept' }));
+}

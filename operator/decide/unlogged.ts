@@ -1,0 +1,117 @@
+import { EMPTY_GTID_SET, ofServer, subtract } from '../../common/gtid.ts';
+import type { GtidSet } from '../../common/gtid.ts';
+import { everything } from './observation.ts';
+import type { MemberStatus } from './observation.ts';
+
+/*
+ * Unlogged data is data that is in no binary log, or that CLONE does not copy. GTID sets cannot
+ * show it, so a member that may have some carries a mark. See docs/replication-limits.md.
+ */
+
+/** A member's durable record of unlogged data. CLONE copies it, as it copies that data. */
+export interface UnloggedMark {
+  /**
+   * - `held`: it may have unlogged data, and is not re-seeded until an administrator decides.
+   * - `keep`: an administrator keeps that data, and not all members have it yet.
+   * - `discard`: an administrator allows the re-seed.
+   * - `none`: nothing is open.
+   */
+  readonly state: 'none' | 'held' | 'keep' | 'discard';
+  /** Completes the sentence "It may have data that the other members lack: …". */
+  readonly cause: string;
+  /** server_uuid of the member on which the data was written. */
+  readonly origin: string;
+  /** {@link Bypass.at} of the last bypass that this mark accounts for. */
+  readonly seen: string;
+  /**
+   * Changes whenever an administrator keeps unlogged data; '' before the first time. Binary logs
+   * cannot bring a member from one generation to another.
+   */
+  readonly generation: string;
+}
+
+/** The mark of a member that never had unlogged data. */
+export const NO_MARK: UnloggedMark =
+  { state: 'none', cause: '', origin: '', seen: '', generation: '' };
+
+/** An account has set a variable that lets writes bypass row-based replication. */
+export interface Bypass {
+  readonly variable: string;
+  readonly account: string;
+  /** `YYYY-MM-DD hh:mm:ss.ffffff`, UTC, by the member's clock. */
+  readonly at: string;
+}
+
+/** A table that CLONE would copy without its rows. */
+export interface ForeignTable {
+  /** Qualified and quoted. */
+  readonly name: string;
+  readonly engine: string;
+  readonly hasRows: boolean;
+}
+
+/** What is too expensive to read with every status. */
+export interface Inspection {
+  readonly serverUuid: string;
+  /** The latest one. */
+  readonly bypass: Bypass | undefined;
+  /** Someone has set `read_only` or `super_read_only` since mysqld started. */
+  readonly wasWritable: boolean;
+  /** Variables that holdfast relies on, and that `SET PERSIST` overrides. */
+  readonly persisted: readonly string[];
+  readonly foreignTables: readonly ForeignTable[];
+  /** Qualified and quoted names. */
+  readonly withoutPrimaryKey: readonly string[];
+  /** Schema patterns in grants. They match nothing, since `partial_revokes` is on. */
+  readonly wildcardGrants: readonly string[];
+}
+
+/** Whether the member may have unlogged data that nobody has given up. */
+export const isHeld = ({ mark }: MemberStatus): boolean =>
+  mark.state === 'held' || mark.state === 'keep';
+
+/** Whether a re-seed could destroy unlogged data. A copy of the primary's has nothing of its own. */
+export const isProtected = (member: MemberStatus, primary: MemberStatus): boolean =>
+  isHeld(member) && member.mark.origin !== primary.serverUuid;
+
+/** Whether only a copy of the primary can give the member the right data. */
+export function mustBeCopied(member: MemberStatus, primary: MemberStatus): boolean {
+  const { generation } = primary.mark;
+  const isOtherGeneration = generation !== '' && member.mark.generation !== generation;
+  return member.mark.state === 'discard' || (isOtherGeneration && !isProtected(member, primary));
+}
+
+/** Whether a replica's data can stand in for the primary's, as far as unlogged data goes. */
+export const isEquivalent = ({ mark, gap, isGivenUp }: MemberStatus, primary: MemberStatus): boolean =>
+  mark.state === 'none' && primary.mark.state === 'none'
+  && mark.generation === primary.mark.generation && gap === undefined && !isGivenUp;
+
+/** The mark that an inspection calls for; undefined when the present one accounts for it. */
+export function markFor(
+  { mark, serverUuid }: MemberStatus, inspection: Inspection | undefined,
+): UnloggedMark | undefined {
+  if (inspection?.serverUuid !== serverUuid) return undefined;
+  const { bypass, foreignTables } = inspection;
+  const held = { ...mark, state: 'held', origin: serverUuid } as const;
+  if (bypass !== undefined && bypass.at > mark.seen) {
+    const { account, variable, at } = bypass;
+    return { ...held, seen: at, cause: `${account} set ${variable} at ${at.slice(0, 19)} UTC` };
+  }
+  const hasRows = foreignTables.some((table) => table.hasRows);
+  return hasRows && mark.state === 'none' ? { ...held, cause: FOREIGN_ROWS } : undefined;
+}
+
+/** The one cause that a copy does not inherit. */
+export const FOREIGN_ROWS = 'rows were found in tables that are not InnoDB';
+
+/**
+ * GTIDs that were added to the primary's `gtid_purged` manually, and that the replica lacks. With
+ * the primary's epoch row it has all earlier transactions, and later ones have the primary's UUID.
+ */
+export function declaredOnly(replica: MemberStatus, primary: MemberStatus): GtidSet {
+  const isCurrent = replica.promise?.own === true && replica.gap === undefined
+    && replica.row?.epoch === primary.row?.epoch && replica.row?.serverUuid === primary.serverUuid;
+  if (!isCurrent || primary.purged.size === 0) return EMPTY_GTID_SET;
+  const missing = subtract(primary.purged, everything({ status: replica }));
+  return subtract(missing, ofServer(missing, primary.serverUuid));
+}

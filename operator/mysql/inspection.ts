@@ -1,0 +1,111 @@
+import { USERS } from '../../common/names.ts';
+import type { Bypass, ForeignTable, Inspection } from '../decide/unlogged.ts';
+import { errnoOf } from './session.ts';
+import type { Row } from './session.ts';
+
+type Run = (sql: string) => Promise<readonly Row[]>;
+
+const quotedList = (names: readonly string[]): string => `('${names.join("', '")}')`;
+
+/** Setting one of these can make a member's data differ from what its replicas get. */
+const BYPASSING = ['sql_log_bin', 'gtid_purged', 'binlog_format'];
+
+/** What the settings file must decide, besides the semisynchronous replication variables. */
+const PROTECTED = [
+  'activate_all_roles_on_login', 'binlog_format', 'disabled_storage_engines',
+  'enforce_gtid_consistency', 'event_scheduler', 'gtid_mode', 'innodb_flush_log_at_trx_commit',
+  'log_replica_updates', 'mandatory_roles', 'offline_mode', 'read_only', 'relay_log_recovery',
+  'replica_exec_mode', 'replica_preserve_commit_order', 'replica_skip_errors',
+  'skip_replica_start', 'sql_generate_invisible_primary_key', 'super_read_only', 'sync_binlog',
+  'sync_relay_log',
+];
+
+/**
+ * `variables_info` shows who last set a variable in any session, also after that session has ended,
+ * and also from a stored program. It needs no instrumentation. The `init_file` has no host.
+ */
+export const VARIABLES_STATEMENT = `SELECT VARIABLE_NAME AS variable, CAST(SET_TIME AS CHAR) AS at,
+    SET_USER AS user, SET_HOST AS host
+  FROM performance_schema.variables_info WHERE SET_HOST IS NOT NULL
+    AND VARIABLE_NAME IN ${quotedList([...BYPASSING, 'read_only', 'super_read_only'])}
+  ORDER BY SET_TIME DESC`;
+
+const SYSTEM_SCHEMAS = ['information_schema', 'performance_schema', 'sys'];
+
+/** The sources have different collations, so each row is a JSON object. */
+const found = (kind: string, db: string, name: string, engine = "''"): string =>
+  `SELECT JSON_OBJECT('kind', '${kind}', 'db', ${db}, 'name', ${name}, 'engine', ${engine}) AS found`;
+
+/** Everything else that an administrator must know of, one row for each. */
+export const CATALOG_STATEMENT = `${found('engine', 'TABLE_SCHEMA', 'TABLE_NAME', 'ENGINE')}
+  FROM information_schema.tables WHERE TABLE_TYPE = 'BASE TABLE' AND ENGINE <> 'InnoDB'
+    AND TABLE_SCHEMA NOT IN ${quotedList(SYSTEM_SCHEMAS)}
+    AND (TABLE_SCHEMA, TABLE_NAME) NOT IN (('mysql', 'general_log'), ('mysql', 'slow_log'))
+  UNION ALL ${found('key', 'TABLE_SCHEMA', 'TABLE_NAME')}
+  FROM information_schema.tables WHERE TABLE_TYPE = 'BASE TABLE'
+    AND TABLE_SCHEMA NOT IN ${quotedList([...SYSTEM_SCHEMAS, 'mysql'])}
+    AND (TABLE_SCHEMA, TABLE_NAME) NOT IN (SELECT TABLE_SCHEMA, TABLE_NAME
+      FROM information_schema.table_constraints WHERE CONSTRAINT_TYPE = 'PRIMARY KEY')
+  UNION ALL ${found('persisted', "''", 'VARIABLE_NAME')} FROM performance_schema.persisted_variables
+    WHERE VARIABLE_NAME IN ${quotedList(PROTECTED)} OR VARIABLE_NAME LIKE 'rpl_semi_sync%'
+  UNION ALL ${found('grant', "''", 'Db')} FROM mysql.db WHERE INSTR(Db, '%') OR INSTR(Db, CHAR(92))`;
+
+const ER_TABLEACCESS_DENIED = 1142;
+
+/** A member that an older version has started does not let the operator look. */
+const ifAllowed = (run: Run, sql: string): Promise<readonly Row[]> =>
+  run(sql).catch((error: unknown) => {
+    if (errnoOf(error) === ER_TABLEACCESS_DENIED) return [];
+    throw error;
+  });
+
+/** The part of an inspection that takes a millisecond or two. */
+export type Variables = Pick<Inspection, 'bypass' | 'wasWritable'>;
+/** The part whose cost grows with the number of tables. */
+export type Catalog = Omit<Inspection, keyof Variables | 'serverUuid'>;
+
+/** Reads which variables were set since mysqld started. */
+export async function readVariables(run: Run): Promise<Variables> {
+  const rows = await ifAllowed(run, VARIABLES_STATEMENT);
+  const isBypassing = ({ variable }: Row): boolean => BYPASSING.includes(String(variable));
+  const [bypass] = rows.filter((row) => isBypassing(row) && row['user'] !== USERS.operator)
+    .map(({ variable, at, user, host }): Bypass => ({
+      variable: String(variable), at: String(at), account: `${String(user)}@${String(host)}`,
+    }));
+  return { bypass, wasWritable: rows.some((row) => !isBypassing(row)) };
+}
+
+/** Reads the tables, grants and persisted variables that need attention. */
+export async function readCatalog(run: Run): Promise<Catalog> {
+  const rows = (await ifAllowed(run, CATALOG_STATEMENT)).map((row) => row['found'] as Row);
+  const of = (kind: string): readonly Row[] => rows.filter((row) => row['kind'] === kind);
+  const qualified = ({ db, name }: Row): string =>
+    [db, name].map((part) => `\`${String(part).replaceAll('`', '``')}\``).join('.');
+  const foreignTables: ForeignTable[] = [];
+  for (const row of of('engine')) {
+    const name = qualified(row);
+    foreignTables.push({ name, engine: String(row['engine']), hasRows: await hasRows(run, name) });
+  }
+  return {
+    foreignTables, withoutPrimaryKey: of('key').map(qualified),
+    wildcardGrants: of('grant').map(({ name }) => String(name)),
+    persisted: of('persisted').map(({ name }) => String(name)),
+  };
+}
+
+/** A table that cannot be read, such as a crashed MyISAM table, may have rows. */
+const hasRows = (run: Run, table: string): Promise<boolean> =>
+  run(`SELECT 1 FROM ${table} LIMIT 1`).then((rows) => rows.length > 0, (error: unknown) => {
+    if ((errnoOf(error) ?? 0) > 0) return true;
+    throw error;
+  });
+
+/** The sessions that have the binary log switched off now. */
+export const SESSIONS_STATEMENT = `SELECT PROCESSLIST_ID AS id
+  FROM performance_schema.variables_by_thread JOIN performance_schema.threads USING (THREAD_ID)
+  WHERE VARIABLE_NAME = 'sql_log_bin' AND VARIABLE_VALUE = 'OFF'
+    AND NAME = 'thread/sql/one_connection'`;
+
+/** The connection IDs of those sessions. */
+export const unloggedSessions = async (run: Run): Promise<readonly number[]> =>
+  (await run(SESSIONS_STATEMENT)).map(({ id }) => Number(id));

@@ -1,0 +1,32 @@
+import { FOREIGN_ROWS, NO_MARK } from '../decide/unlogged.ts';
+import type { UnloggedMark } from '../decide/unlogged.ts';
+
+/*
+ * The mark is kept in SOURCE_SSL_CAPATH of the epoch channel, which never connects. That setting
+ * is durable, is not replicated, can be written under super_read_only, and holds 511 characters.
+ */
+
+const STATES: readonly UnloggedMark['state'][] = ['none', 'held', 'keep', 'discard'];
+const SEPARATOR = '|';
+const CAUSE_LENGTH = 300;
+
+/** The part of CHANGE REPLICATION SOURCE that stores a mark. */
+export function markSetting({ state, origin, seen, generation, cause }: UnloggedMark): string {
+  // An account's name may contain anything.
+  const plain = cause.replaceAll(/[^\w @.,:%()-]/g, '_').slice(0, CAUSE_LENGTH);
+  return `SOURCE_SSL_CAPATH = '${[state, origin, seen, generation, plain].join(SEPARATOR)}'`;
+}
+
+/** Reads what {@link markSetting} stored, on this member or on the donor of its data. */
+export function readMark(text: string, serverUuid: string): UnloggedMark {
+  if (text === '') return NO_MARK;
+  const [stored, origin = '', seen = '', generation = '', cause = ''] = text.split(SEPARATOR);
+  const state = STATES.find((one) => one === stored) ?? 'held';
+  const mark = { state, origin, seen, generation, cause };
+  if (origin === serverUuid) return mark;
+  // The donor's clock is not this member's.
+  const copy = { ...mark, seen: '' };
+  if (state === 'none' || state === 'keep') return copy;
+  // CLONE left those rows out. A permission to discard was for the donor's data only.
+  return { ...copy, state: cause === FOREIGN_ROWS ? 'none' : 'held' };
+}

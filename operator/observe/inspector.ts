@@ -1,0 +1,82 @@
+import type { Inspection } from '../decide/unlogged.ts';
+import { readCatalog, readVariables } from '../mysql/inspection.ts';
+import type { Session } from '../mysql/session.ts';
+import type { WatcherOptions } from './watcher.ts';
+
+/** Between two reads of the variables, and of the catalog, ms. */
+const [VARIABLES_MS, CATALOG_MS] = [1000, 10_000];
+/** Timeouts of the login and of each statement, ms. A catalog may have many thousand tables. */
+const [CONNECT_MS, STATEMENT_MS] = [2000, 20_000];
+
+/**
+ * Looks for unlogged data on one member. It has a connection of its own, so that a slow inspection
+ * never delays the detection of a failure.
+ */
+export class Inspector {
+  readonly #options: Omit<WatcherOptions, 'members'>;
+  #session: Session | undefined;
+  #inspection: Inspection | undefined;
+  #running: Promise<unknown> | undefined;
+  #variablesAt = -Infinity;
+  #catalogAt = -Infinity;
+  #stopped = false;
+
+  constructor(options: Omit<WatcherOptions, 'members'>) {
+    this.#options = options;
+  }
+
+  /** The last result, however old. */
+  get inspection(): Inspection | undefined {
+    return this.#inspection;
+  }
+
+  /** Begins an inspection if one is due. A failed one is repeated when the next is due. */
+  poll(serverUuid: string): void {
+    const now = this.#options.clock.now();
+    if (this.#running !== undefined || now - this.#variablesAt < VARIABLES_MS) return;
+    this.#begin(serverUuid, now - this.#catalogAt >= CATALOG_MS).catch(() => undefined);
+  }
+
+  /**
+   * Inspects everything now.
+   * @throws DeadlineError or SessionError
+   */
+  async inspect(serverUuid: string): Promise<Inspection> {
+    while (this.#running !== undefined) await this.#running;
+    return this.#begin(serverUuid, true);
+  }
+
+  /** Ends its connection for good. */
+  stop(): void {
+    this.#stopped = true;
+    this.#session?.end();
+  }
+
+  #begin(serverUuid: string, withCatalog: boolean): Promise<Inspection> {
+    this.#variablesAt = this.#options.clock.now();
+    const reading = this.#read(serverUuid, withCatalog);
+    this.#running = reading.catch(() => this.#session?.end()).then(() => {
+      this.#running = undefined;
+    });
+    return reading;
+  }
+
+  async #read(serverUuid: string, withCatalog: boolean): Promise<Inspection> {
+    const { open, member, login, clock } = this.#options;
+    if (this.#session?.alive !== true) {
+      this.#session = await open({ member, login, via: 'admin', deadlineMs: CONNECT_MS });
+    }
+    const session = this.#session;
+    if (this.#stopped) session.end();
+    const run = (sql: string): ReturnType<Session['query']> => session.query(sql, STATEMENT_MS);
+    const before = this.#inspection?.serverUuid === serverUuid ? this.#inspection : undefined;
+    const { bypass, wasWritable } = await readVariables(run);
+    // mysqld forgets a bypass when it restarts, maybe before a paused operator has recorded it.
+    const variables = { serverUuid, wasWritable, bypass: bypass ?? before?.bypass };
+    if (before !== undefined) this.#inspection = { ...before, ...variables };
+    if (before !== undefined && !withCatalog) return { ...before, ...variables };
+    this.#catalogAt = clock.now();
+    this.#inspection = { ...(await readCatalog(run)), ...variables };
+    return this.#inspection;
+  }
+}

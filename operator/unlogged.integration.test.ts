@@ -1,0 +1,206 @@
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { after, before, test } from 'node:test';
+import type { TestMember } from '../local/testing/servers.ts';
+import { lastPrimary } from './decide/roles.ts';
+import type { Operator } from './operator.ts';
+import { ordersOf } from './orders.ts';
+import {
+  anotherPrimary, eventually, primaryOf, purgeBinlogs, startCluster, takeDown, textsOf, wellAgain,
+} from './testing/cluster.ts';
+import type { TestCluster } from './testing/cluster.ts';
+import { checkNothingLost, makeTable, sameEverywhere, startLoad } from './testing/load.ts';
+import { asRoot, clientAsRoot, valueOnEach } from './testing/root.ts';
+
+const LIMIT = { timeout: 300_000 };
+const WELL_MS = 120_000;
+const FOREIGN_GTIDS = 'aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1-7';
+let cluster: TestCluster;
+let operator: Operator;
+
+before(async () => {
+  cluster = await startCluster();
+  operator = cluster.operate();
+  await makeTable(cluster.member(await well()));
+  await asRoot(primary(), 'CREATE DATABASE shop; CREATE TABLE shop.item (id INT PRIMARY KEY)');
+}, LIMIT);
+after(() => cluster.stop(), LIMIT);
+
+const well = (): Promise<string> => wellAgain(operator, WELL_MS);
+const primary = (): TestMember =>
+  cluster.member(lastPrimary(operator.loop.observe().members)?.name ?? '');
+const replica = (index = 0): TestMember =>
+  cluster.member(cluster.members.filter((one) => one !== primary())[index]?.name ?? '');
+const order = async (path: string, body: object): Promise<string> =>
+  (await ordersOf(operator.context, operator.loop)[path]?.(body))?.text ?? '';
+const decideOn = (verb: 'keep' | 'discard', { name }: TestMember): Promise<string> =>
+  order(`/data/${verb}`, { member: name, confirm: 'yes' });
+const everywhere = (sql: string): Promise<unknown[]> => valueOnEach(cluster.members, sql);
+const countOf = (id: number): string => `SELECT COUNT(*) FROM shop.item WHERE id = ${id}`;
+
+/** Waits until the status is not healthy, and gives this reason. */
+const reported = (pattern: RegExp): Promise<void> => eventually(
+  `the status to say ${String(pattern)}`,
+  () => operator.loop.decided?.situation !== 'healthy'
+    && pattern.test(`${operator.loop.decided?.reason} ${JSON.stringify(operator.loop.decided)}`),
+  { deadlineMs: 60_000, why: () => `${operator.loop.decided?.reason}\n${textsOf(operator)}` });
+
+const refusedToWipe = ({ name }: TestMember): Promise<void> => eventually(
+  `the re-seed of ${name} to be refused`,
+  () => /an administrator must decide/.test(operator.loop.repairs.problem(name) ?? ''),
+  { deadlineMs: 60_000, why: () => textsOf(operator) });
+
+async function emptied(member: TestMember): Promise<void> {
+  await takeDown(cluster, member);
+  rmSync(member.dataDir, { recursive: true });
+  cluster.down.delete(member.name);
+  await well();
+}
+
+test('dumps piped into mysql as root replicate or fail, and keep the primary', LIMIT, async () => {
+  const dump = async (...flags: string[]): Promise<string> =>
+    (await clientAsRoot('mysqldump', primary(), ['--single-transaction', ...flags])).stdout;
+  const load = async (sql: string, ...flags: string[]): Promise<string> =>
+    (await clientAsRoot('mysql', primary(), flags, sql)).stderr;
+  await asRoot(primary(), 'INSERT INTO shop.item VALUES (1)');
+  const [standard, portable] =
+    [await dump('-B', 'shop'), await dump('-B', 'shop', '--set-gtid-purged=OFF')];
+  const withOtherEpoch = (await dump('-A', '--set-gtid-purged=OFF', '--flush-privileges'))
+    .replace(/(INSERT INTO `epoch` VALUES \(1,)\d+,'mysql-\d'/, "$1999,'mysql-9'");
+  await asRoot(primary(), 'DROP DATABASE shop');
+
+  assert.match(await load(standard), /^ERROR 1227 .* SESSION_VARIABLES_ADMIN/);
+  assert.equal(await load(portable), '');
+  assert.match(await load(withOtherEpoch), /^ERROR 1227 /);
+  assert.match(await load(withOtherEpoch, '--init-command=SET ROLE ALL'), /^ERROR 1044 .* 'mysql'/);
+  assert.match(await load(withOtherEpoch, '--force'), /INSERT command denied .* 'epoch'/);
+  await well();
+  await sameEverywhere(cluster.members);
+  assert.deepEqual(await everywhere(countOf(1)), [1, 1, 1]);
+  assert.deepEqual(await everywhere('SELECT epoch < 999 FROM holdfast_operator.epoch'), [1, 1, 1]);
+});
+
+test('a dump that bypassed the binlog is reported, and can be kept', LIMIT, async () => {
+  const load = startLoad(cluster, 1);
+  const source = primary();
+  await asRoot(source, `SET ROLE ALL; SET sql_log_bin = 0;
+    SET GLOBAL gtid_purged = '+${FOREIGN_GTIDS}'; INSERT INTO shop.item VALUES (2)`);
+  await reported(new RegExp(`root@localhost set gtid_purged .*data keep ${source.name}`));
+  await load.more(10);
+  await assert.rejects(order('/switchover', {}), /may have data that the other members lack/);
+
+  const open = await source.connectAsRoot();
+  await open.query('SET ROLE ALL; SET sql_log_bin = 0');
+  await assert.rejects(decideOn('keep', source), /still has sql_log_bin = 0/);
+  await open.end();
+  await decideOn('keep', source);
+  await well();
+  assert.deepEqual(await everywhere(countOf(2)), [1, 1, 1]);
+  await checkNothingLost(cluster, operator, load);
+});
+
+test('unlogged rows survive a restart, a new operator and a repair', LIMIT, async () => {
+  const victim = replica();
+  await asRoot(victim, `SET ROLE ALL; SET GLOBAL super_read_only = OFF; SET sql_log_bin = 0;
+    INSERT INTO shop.item VALUES (3), (4); SET GLOBAL super_read_only = ON`);
+  await eventually('the mark', () => textsOf(operator).includes(`${victim.name} may have data`));
+  await operator.stop();
+  await victim.kill('SIGKILL');
+  operator = cluster.operate();
+  await reported(new RegExp(`${victim.name} may have data .* set sql_log_bin`));
+  // A duplicate key stops its applier, which otherwise leads to a re-seed.
+  await asRoot(primary(), 'INSERT INTO shop.item VALUES (3)');
+  await refusedToWipe(victim);
+  assert.deepEqual(await valueOnEach([victim], countOf(4)), [1]);
+
+  assert.match(await order('/data/discard', { member: victim.name }), /discards what only it has/);
+  await decideOn('discard', victim);
+  await well();
+  assert.deepEqual(await everywhere(countOf(4)), [0, 0, 0]);
+});
+
+test('an errant transaction whose binlog was purged is not reported as kept', LIMIT, async () => {
+  const victim = replica();
+  await order('/pause', {});
+  await asRoot(victim, `SET ROLE ALL; SET GLOBAL super_read_only = OFF;
+    INSERT INTO shop.item VALUES (5); SET GLOBAL super_read_only = ON`);
+  await purgeBinlogs(victim);
+  await order('/resume', {});
+  await refusedToWipe(victim);
+  assert.deepEqual(await valueOnEach([victim], countOf(5)), [1]);
+  await assert.rejects(decideOn('keep', victim), /mysqldump/);
+  await decideOn('discard', victim);
+  await well();
+  assert.doesNotMatch(textsOf(operator), /are kept/);
+});
+
+test('RESET BINARY LOGS AND GTIDS on the primary leads to a failover', LIMIT, async () => {
+  const load = startLoad(cluster, 2);
+  await load.more(20);
+  const old = primary();
+  await asRoot(old, 'RESET BINARY LOGS AND GTIDS');
+  await anotherPrimary(operator, old.name);
+  await load.more(20);
+  await well();
+  await checkNothingLost(cluster, operator, load);
+});
+
+test('after a reset on all members, the remedy in the status works', LIMIT, async () => {
+  const source = primary();
+  await order('/pause', {});
+  for (const member of cluster.members) await asRoot(member, 'RESET BINARY LOGS AND GTIDS');
+  await order('/resume', {});
+  await reported(new RegExp(`data keep ${source.name}`));
+  await decideOn('keep', source);
+  await well();
+  await asRoot(primary(), 'INSERT INTO shop.item VALUES (6)');
+  await sameEverywhere(cluster.members);
+  assert.deepEqual(await everywhere('SELECT GROUP_CONCAT(id) FROM shop.item WHERE id IN (2, 6)'),
+    ['2,6', '2,6', '2,6']);
+});
+
+test('a replica with a replication filter is re-seeded', LIMIT, async () => {
+  const victim = replica();
+  await order('/pause', {});
+  await asRoot(victim, `STOP REPLICA SQL_THREAD FOR CHANNEL '';
+    CHANGE REPLICATION FILTER REPLICATE_IGNORE_DB = (shop); START REPLICA FOR CHANNEL ''`);
+  await asRoot(primary(), 'INSERT INTO shop.item VALUES (7)');
+  await reported(/it has a replication filter/);
+  await order('/resume', {});
+  await well();
+  assert.deepEqual(await everywhere(countOf(7)), [1, 1, 1]);
+});
+
+test('MyISAM rows reach a replica whose copy is empty', LIMIT, async () => {
+  // As version 0.2.0 allowed it.
+  for (const member of cluster.members) {
+    await asRoot(member, "SET ROLE ALL; SET PERSIST_ONLY disabled_storage_engines = ''");
+  }
+  await reported(/SET PERSIST overrides disabled_storage_engines/);
+  await order('/pause', {});
+  await Promise.all(cluster.members.map((member) => member.kill('SIGKILL')));
+  await order('/resume', {});
+  await eventually('all members to follow', () => primaryOf(operator) !== undefined
+    && operator.loop.decided?.kind === 'nothing' && !/answer/.test(operator.loop.decided.reason),
+  { deadlineMs: WELL_MS });
+  await asRoot(primary(), `CREATE TABLE shop.legacy (id INT PRIMARY KEY) ENGINE = MyISAM
+    ROW_FORMAT = FIXED; INSERT INTO shop.legacy VALUES (1), (2), (3)`);
+  await reported(/`shop`.`legacy` \(MyISAM, rows on/);
+  for (const member of cluster.members) await asRoot(member, 'SET ROLE ALL; RESET PERSIST');
+
+  const victim = replica();
+  await takeDown(cluster, victim);
+  rmSync(victim.dataDir, { recursive: true });
+  cluster.down.delete(victim.name);
+  await eventually('the re-seed', () => operator.loop.observe().members.some(({ name, status }) =>
+    name === victim.name && status?.offline === false && victim.prepared.reseeded),
+  { deadlineMs: WELL_MS, why: () => textsOf(operator) });
+  assert.deepEqual(await valueOnEach([victim], 'SELECT COUNT(*) FROM shop.legacy'), [0]);
+  await assert.rejects(order('/switchover', { to: victim.name }), /not InnoDB/);
+
+  await decideOn('keep', replica(1));
+  await well();
+  assert.deepEqual(await everywhere('SELECT COUNT(*) FROM shop.legacy'), [3, 3, 3]);
+  await emptied(replica());
+  assert.deepEqual(await everywhere('SELECT COUNT(*) FROM shop.legacy'), [3, 3, 3]);
+});
