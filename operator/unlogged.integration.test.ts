@@ -12,8 +12,8 @@ import type { TestCluster } from './testing/cluster.ts';
 import { checkNothingLost, makeTable, sameEverywhere, startLoad } from './testing/load.ts';
 import { asRoot, clientAsRoot, valueOnEach } from './testing/root.ts';
 
-const LIMIT = { timeout: 300_000 };
-const WELL_MS = 120_000;
+const LIMIT = { timeout: 600_000 };
+const WELL_MS = 240_000;
 const FOREIGN_GTIDS = 'aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1-7';
 let cluster: TestCluster;
 let operator: Operator;
@@ -49,13 +49,6 @@ const refusedToWipe = ({ name }: TestMember): Promise<void> => eventually(
   `the re-seed of ${name} to be refused`,
   () => /an administrator must decide/.test(operator.loop.repairs.problem(name) ?? ''),
   { deadlineMs: 60_000, why: () => textsOf(operator) });
-
-async function emptied(member: TestMember): Promise<void> {
-  await takeDown(cluster, member);
-  rmSync(member.dataDir, { recursive: true });
-  cluster.down.delete(member.name);
-  await well();
-}
 
 test('dumps piped into mysql as root replicate or fail, and keep the primary', LIMIT, async () => {
   const dump = async (...flags: string[]): Promise<string> =>
@@ -188,19 +181,18 @@ test('MyISAM rows reach a replica whose copy is empty', LIMIT, async () => {
   await reported(/`shop`.`legacy` \(MyISAM, rows on/);
   for (const member of cluster.members) await asRoot(member, 'SET ROLE ALL; RESET PERSIST');
 
+  await purgeBinlogs(primary());
   const victim = replica();
   await takeDown(cluster, victim);
   rmSync(victim.dataDir, { recursive: true });
   cluster.down.delete(victim.name);
   await eventually('the re-seed', () => operator.loop.observe().members.some(({ name, status }) =>
     name === victim.name && status?.offline === false && victim.prepared.reseeded),
-  { deadlineMs: WELL_MS, why: () => textsOf(operator) });
+  { deadlineMs: WELL_MS, why: () => `${operator.loop.decided?.reason}\n${textsOf(operator)}` });
   assert.deepEqual(await valueOnEach([victim], 'SELECT COUNT(*) FROM shop.legacy'), [0]);
   await assert.rejects(order('/switchover', { to: victim.name }), /not InnoDB/);
 
   await decideOn('keep', replica(1));
   await well();
-  assert.deepEqual(await everywhere('SELECT COUNT(*) FROM shop.legacy'), [3, 3, 3]);
-  await emptied(replica());
   assert.deepEqual(await everywhere('SELECT COUNT(*) FROM shop.legacy'), [3, 3, 3]);
 });

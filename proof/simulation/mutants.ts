@@ -234,7 +234,7 @@ const WIPES: readonly Mutant[] = [
     name: 'wipe-without-restart',
     rule: "Before a wipe the member is restarted, so that its last binlog is kept.",
     edits: [
-      act('reseed', 'const isSaved = errant.size === 0', 'const isSaved = errant.size >= 0'),
+      act('reseed', 'const isSaved = logged.size === 0', 'const isSaved = logged.size >= 0'),
     ],
   },
   {
@@ -249,9 +249,8 @@ const WIPES: readonly Mutant[] = [
     name: 'errant-donor', rule: 'The donor of a copy has nothing that the primary lacks.',
     edits: [
       act(
-        'reseed', 'sameGtidSet(status.executed, primarySet)',
-        'subtract(primarySet, status.executed).size === 0'),
-      act('reseed', 'formatGtidSet, sameGtidSet }', 'formatGtidSet, subtract }'),
+        'reseed', 'sameGtidSet(status.executed, theirs.executed)',
+        'subtract(theirs.executed, status.executed).size === 0'),
     ],
   },
   {
@@ -291,7 +290,7 @@ const TRUST: readonly Mutant[] = [
   {
     name: 'settings-unseen',
     rule: 'A member whose settings keep no acknowledgement is no witness.',
-    edits: [decide('quorum', ' && status.unsafe.length === 0;', ';')]
+    edits: [decide('quorum', ' && status.unsafe.length === 0 &&', ' &&')]
   },
   {
     name: 'mark-unseen',
@@ -382,7 +381,9 @@ const BYPASSES: readonly Mutant[] = [
   {
     name: 'wipe-without-inspection', rule: 'A member is inspected right before its re-seed.',
     edits: [
-      act('hold', 'own = await holdIfNeeded(context, member)', 'own = await controlOf(context, member).status()'),
+      act(
+        'hold', 'own = await holdIfNeeded(context, member)',
+        'own = await controlOf(context, member).status()'),
     ],
   },
   {
