@@ -4,6 +4,7 @@ import { remedyFor } from '../decide/findings.ts';
 import type { MemberStatus } from '../decide/observation.ts';
 import { declaredOnly, isHeld, isProtected, markFor } from '../decide/unlogged.ts';
 import type { UnloggedMark } from '../decide/unlogged.ts';
+import { writeMark } from '../mysql/unlogged-mark.ts';
 import { controlOf } from './context.ts';
 import type { Context } from './context.ts';
 
@@ -40,7 +41,7 @@ export async function holdIfNeeded(context: Context, member: string): Promise<Me
 
 async function hold(context: Context, member: string, mark: UnloggedMark): Promise<void> {
   const control = controlOf(context, member);
-  await control.writeMark(mark);
+  await writeMark(control, mark);
   const remedy = remedyFor(member, await control.status());
   context.journal.warn(`${member} may have data that is in no binary log: ${mark.cause}. ${remedy}`);
 }
@@ -96,7 +97,7 @@ export async function declareGtids(context: Context, { member, primary }: Pair):
 export async function releaseHold(context: Context, member: string): Promise<void> {
   const { mark, serverUuid } = await holdIfNeeded(context, member);
   if (mark.state !== 'keep') return;
-  await controlOf(context, member).writeMark({ ...mark, state: 'none', origin: serverUuid });
+  await writeMark(controlOf(context, member), { ...mark, state: 'none', origin: serverUuid });
   if (mark.origin !== serverUuid) return;
   context.journal.note(`The data of ${member} is on all members. Take a full backup now`);
 }

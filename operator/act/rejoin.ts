@@ -14,7 +14,7 @@ import { receiveBacklog } from './backlog.ts';
 import { controlOf } from './context.ts';
 import type { Context } from './context.ts';
 import { demote } from './demote.ts';
-import { checkWipe, MustWaitError, reseed } from './reseed.ts';
+import { checkWipe, isOnlyAwaitingCopy, MustWaitError, reseed } from './reseed.ts';
 import type { Reseeding } from './reseed.ts';
 
 /** Between two looks at a member that applies or catches up, ms. */
@@ -94,12 +94,8 @@ async function compareConnected(
   if (!isConnected) return undefined;
   const theirs = await controlOf(context, primary).status();
   const comparison = compare(status, theirs);
-  if (comparison.kind === 'errant') {
-    await controlOf(context, member).markErrant(status);
-    await checkWipe(context, { member, primary });
-    return undefined;
-  }
-  if (mustBeCopied(status, theirs)) {
+  if (comparison.kind === 'errant') await controlOf(context, member).markErrant(status);
+  if (comparison.kind === 'errant' || mustBeCopied(status, theirs)) {
     await checkWipe(context, { member, primary });
     return undefined;
   }
@@ -151,15 +147,6 @@ async function isOnlyLagging(
   return !hasAppliedAll(status) && follows(status, source.address) && status.promise?.own === true
     && status.applier.error === '' && compare(status, await source.status()).kind === 'contained';
 }
-
-/**
- * Whether a member that was given up has nothing to save. After a GTID reset it seems never to
- * finish applying what it received.
- */
-const isOnlyAwaitingCopy = async (
-  context: Context, { primary }: Rejoining, status: MemberStatus,
-): Promise<boolean> => status.isGivenUp && status.applier.running
-  && compare(status, await controlOf(context, primary).status()).kind !== 'errant';
 
 /** Whether a member's source is this one, whether or not it is connected. */
 const follows = ({ receiver }: MemberStatus, { host, port }: Endpoint): boolean =>

@@ -1,5 +1,6 @@
 import { contains, count, formatGtidSet, sameGtidSet, subtract } from '../../common/gtid.ts';
 import type { GtidSet } from '../../common/gtid.ts';
+import { compare } from '../decide/compare.ts';
 import { highestPromise } from '../decide/epoch.ts';
 import { answering } from '../decide/observation.ts';
 import type { MemberStatus } from '../decide/observation.ts';
@@ -88,6 +89,15 @@ async function giveUpData(context: Context, task: Reseeding): Promise<string | u
   await controlOf(context, member).giveUp();
   return donor;
 }
+
+/**
+ * Whether a member that was given up has nothing to save. After a GTID reset it seems never to
+ * finish applying what it received.
+ */
+export const isOnlyAwaitingCopy = async (
+  context: Context, { primary }: Rejoining, status: MemberStatus,
+): Promise<boolean> => status.isGivenUp && status.applier.running
+  && compare(status, await controlOf(context, primary).status()).kind !== 'errant';
 
 /** An administrator can write to a member that the operator has never let write. */
 const wasWritable = ({ watch }: Context, member: string): boolean =>

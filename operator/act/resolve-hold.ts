@@ -4,6 +4,7 @@ import { everything } from '../decide/observation.ts';
 import { needsDemotion } from '../decide/roles.ts';
 import { isHeld } from '../decide/unlogged.ts';
 import { unloggedSessions } from '../mysql/inspection.ts';
+import { writeMark } from '../mysql/unlogged-mark.ts';
 import { controlOf } from './context.ts';
 import type { Context } from './context.ts';
 import { demote } from './demote.ts';
@@ -18,7 +19,7 @@ const othersOf = ({ platform }: Context, member: string): readonly string[] =>
 /** Allows the re-seed of a replica, whatever unlogged data it has. The control loop does it. */
 export async function discardData(context: Context, member: string): Promise<void> {
   const { mark, serverUuid } = await holdIfNeeded(context, member);
-  await controlOf(context, member).writeMark({ ...mark, state: 'discard', origin: serverUuid });
+  await writeMark(controlOf(context, member), { ...mark, state: 'discard', origin: serverUuid });
 }
 
 /** @throws Error while a session could write more unlogged data, which no copy would have */
@@ -51,7 +52,7 @@ export async function keepData(context: Context, primary: string): Promise<void>
   const { mark } = await holdIfNeeded(context, primary);
   const cause = mark.cause === '' ? 'an administrator chose to keep its data' : mark.cause;
   const generation = crypto.randomUUID();
-  await control.writeMark({ ...mark, cause, state: 'keep', origin: serverUuid, generation });
+  await writeMark(control, { ...mark, cause, state: 'keep', origin: serverUuid, generation });
   for (const name of othersOf(context, primary)) {
     const status = await holdIfNeeded(context, name);
     if (isHeld(status) && status.mark.generation !== generation) await discardData(context, name);

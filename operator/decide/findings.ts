@@ -27,7 +27,7 @@ export function withFindings(
   return {
     ...decision, situation: problems.length > 0 ? 'degraded' : decision.situation,
     reason: [...(isOnlyProblem ? [] : [decision.reason]), ...problems, ...advice].join('; '),
-  } as Decision;
+  };
 }
 
 const inspectionOf = ({ inspection, status }: AnsweringMember): Inspection | undefined =>

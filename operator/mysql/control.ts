@@ -5,13 +5,11 @@ import {
 } from '../../common/names.ts';
 import { hasAppliedAll } from '../decide/observation.ts';
 import type { MemberStatus } from '../decide/observation.ts';
-import type { UnloggedMark } from '../decide/unlogged.ts';
 import { createEpochTable, moveEpochRow, writeEpochRow } from './epoch-row.ts';
 import type { MemberLock } from './member-lock.ts';
 import { errnoOf, replicationTls } from './session.ts';
 import type { Login, OpenSession, Row, Session } from './session.ts';
 import { askStatus, errantPromiserOf, GIVEN_UP, promiserOf, WROTE } from './status.ts';
-import { markSetting } from './unlogged-mark.ts';
 
 /**
  * How long a statement may take, ms: one that only sets variables, and one that stops
@@ -150,21 +148,17 @@ export class MemberControl {
    */
   async promise(epoch: number, own: string | undefined): Promise<void> {
     const user = own === undefined ? '' : `, SOURCE_USER = '${promiserOf(own)}'`;
-    await this.#writePromise(`SOURCE_HOST = '${promisedEpochHost(epoch)}'${user}`);
+    await this.writePromise(`SOURCE_HOST = '${promisedEpochHost(epoch)}'${user}`);
   }
 
   /** As {@link promise}, and records that no other member has data. */
   async promiseAsLastCopy(epoch: number, own?: string): Promise<void> {
     const user = own === undefined ? '' : `, SOURCE_USER = '${promiserOf(own)}'`;
-    await this.#writePromise(`SOURCE_HOST = '${lastCopyHost(epoch)}'${user}`);
+    await this.writePromise(`SOURCE_HOST = '${lastCopyHost(epoch)}'${user}`);
   }
 
-  /** Sets {@link MemberStatus.mark}. */
-  async writeMark(mark: UnloggedMark): Promise<void> {
-    await this.#writePromise(markSetting(mark));
-  }
-
-  async #writePromise(settings: string): Promise<void> {
+  /** Changes settings of the epoch channel. */
+  async writePromise(settings: string): Promise<void> {
     const change = `CHANGE REPLICATION SOURCE TO ${settings}`;
     try {
       await this.#replicate(`${change}${KEEP_RELAY_LOG}`, EPOCH_CHANNEL);
@@ -176,12 +170,12 @@ export class MemberControl {
 
   /** Records durably that its data may be incomplete from now on, so that it does not count. */
   async giveUp(): Promise<void> {
-    await this.#writePromise(`SOURCE_USER = '${GIVEN_UP}'`);
+    await this.writePromise(`SOURCE_USER = '${GIVEN_UP}'`);
   }
 
   /** Sets {@link MemberStatus.isMarkedErrant}. A member that does not count needs no mark. */
   async markErrant({ promise, serverUuid }: MemberStatus): Promise<void> {
-    if (promise?.own) await this.#writePromise(`SOURCE_USER = '${errantPromiserOf(serverUuid)}'`);
+    if (promise?.own) await this.writePromise(`SOURCE_USER = '${errantPromiserOf(serverUuid)}'`);
   }
 
   /** Lets its commits wait for acknowledgements. The operator may write, clients not yet. */

@@ -1,5 +1,6 @@
 import { FOREIGN_ROWS, NO_MARK } from '../decide/unlogged.ts';
 import type { UnloggedMark } from '../decide/unlogged.ts';
+import type { MemberControl } from './control.ts';
 
 /*
  * The mark is kept in SOURCE_SSL_CAPATH of the epoch channel, which never connects. That setting
@@ -10,14 +11,17 @@ const STATES: readonly UnloggedMark['state'][] = ['none', 'held', 'keep', 'disca
 const SEPARATOR = '|';
 const CAUSE_LENGTH = 300;
 
-/** The part of CHANGE REPLICATION SOURCE that stores a mark. */
-export function markSetting({ state, origin, seen, generation, cause }: UnloggedMark): string {
+/** Stores a member's mark. */
+export async function writeMark(
+  control: MemberControl, { state, origin, seen, generation, cause }: UnloggedMark,
+): Promise<void> {
   // An account's name may contain anything.
   const plain = cause.replaceAll(/[^\w @.,:%()-]/g, '_').slice(0, CAUSE_LENGTH);
-  return `SOURCE_SSL_CAPATH = '${[state, origin, seen, generation, plain].join(SEPARATOR)}'`;
+  const text = [state, origin, seen, generation, plain].join(SEPARATOR);
+  await control.writePromise(`SOURCE_SSL_CAPATH = '${text}'`);
 }
 
-/** Reads what {@link markSetting} stored, on this member or on the donor of its data. */
+/** Reads what {@link writeMark} stored, on this member or on the donor of its data. */
 export function readMark(text: string, serverUuid: string): UnloggedMark {
   if (text === '') return NO_MARK;
   const [stored, origin = '', seen = '', generation = '', cause = ''] = text.split(SEPARATOR);

@@ -2,6 +2,7 @@ import { parseGtidSet } from '../../common/gtid.ts';
 import { Gtids } from './gtids.ts';
 import type { Member } from './member.ts';
 import { OK, type Handler } from './protocol.ts';
+import { Violation } from './violation.ts';
 
 /* What root can do after SET ROLE, as MySQL 9.7.4 behaves. */
 
@@ -18,6 +19,14 @@ export function writeUnlogged(member: Member): void {
   if (member.mysqld === undefined) return;
   member.disk.hasUnlogged = true;
   noteSet(member, 'sql_log_bin');
+}
+
+/** The member's data is about to go. @throws Violation */
+export function checkUnloggedStays(victim: Member): void {
+  const { members, checks } = victim.world;
+  const isOnlyCopy = members.every((one) => one.disk.hasUnlogged === (one === victim));
+  if (!isOnlyCopy || checks.unlogged === 'discarded') return;
+  throw new Violation('no last copy is wiped', `${victim.name} is wiped with its unlogged rows`);
 }
 
 function declare({ disk }: Member, text: string): void {

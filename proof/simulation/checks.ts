@@ -273,9 +273,6 @@ export class Checks {
   /** The data of a member is about to go. */
   wiped(victim: Member): void {
     const others = this.#world.members.filter((one) => one !== victim);
-    const isOnlyCopy = victim.disk.hasUnlogged && others.every(({ disk }) => !disk.hasUnlogged);
-    if (isOnlyCopy && this.unlogged !== 'discarded')
-      this.broken('no last copy is wiped', `${victim.name} is wiped with rows that are in no binlog`);
     const rare = this.kept.find(
       (one) =>
         this.#copiesWhenAcknowledged({ ...one, holders: one.holders & ~victim.bit }) < COPIES

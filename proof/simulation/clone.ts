@@ -1,3 +1,4 @@
+import { checkUnloggedStays } from './bypass.ts';
 import { clonedDisk } from './disk.ts';
 import type { Mysqld } from './mysqld.ts';
 import type { Way } from './network.ts';
@@ -35,6 +36,7 @@ export const clone: Handler = (mysqld, session, { values, done }) => {
     // Checked even if the donor refuses because it is giving another copy. That one may break off,
     // and then the donor would not refuse.
     world.checks.wiped(member);
+    checkUnloggedStays(member);
     if (from.givesCopy !== undefined) return done(donorError(`3634 : ${TOO_MANY}`));
     world.checks.copied(member, donor);
     new Copy(mysqld, from).begin(session, done);

@@ -334,7 +334,7 @@ const OLD_COMMITS: readonly Mutant[] = [
     rule: 'An errant member that waits for its re-seed is marked, and cannot be elected.',
     edits: [
       act('rejoin', 'await control.markErrant(own);', ''),
-      act('rejoin', 'await controlOf(context, member).markErrant(status);', ''),
+      act('rejoin', 'await controlOf(context, member).markErrant(status);', ';'),
     ],
   },
   {
