@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import type { TestMember } from '../local/testing/servers.ts';
 import { lastPrimary } from './decide/roles.ts';
 import type { Operator } from './operator.ts';
 import { ordersOf } from './orders.ts';
 import {
-  anotherPrimary, eventually, primaryOf, purgeBinlogs, startCluster, takeDown, textsOf, wellAgain,
+  anotherPrimary, eventually, primaryOf, purgeBinlogs, startCluster, textsOf, wellAgain,
 } from './testing/cluster.ts';
 import type { TestCluster } from './testing/cluster.ts';
 import { checkNothingLost, makeTable, sameEverywhere, startLoad } from './testing/load.ts';
@@ -181,13 +180,11 @@ test('MyISAM rows reach a replica whose copy is empty', LIMIT, async () => {
   await reported(/`shop`.`legacy` \(MyISAM, rows on/);
   for (const member of cluster.members) await asRoot(member, 'SET ROLE ALL; RESET PERSIST');
 
-  await purgeBinlogs(primary());
   const victim = replica();
-  await takeDown(cluster, victim);
-  rmSync(victim.dataDir, { recursive: true });
-  cluster.down.delete(victim.name);
+  const [oldUuid] = await valueOnEach([victim], 'SELECT @@server_uuid');
+  await decideOn('discard', victim);
   await eventually('the re-seed', () => operator.loop.observe().members.some(({ name, status }) =>
-    name === victim.name && status?.offline === false && victim.prepared.reseeded),
+    name === victim.name && status?.offline === false && status.serverUuid !== oldUuid),
   { deadlineMs: WELL_MS, why: () => `${operator.loop.decided?.reason}\n${textsOf(operator)}` });
   assert.deepEqual(await valueOnEach([victim], 'SELECT COUNT(*) FROM shop.legacy'), [0]);
   await assert.rejects(order('/switchover', { to: victim.name }), /not InnoDB/);
