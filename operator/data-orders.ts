@@ -39,7 +39,7 @@ export async function keep(context: Context, loop: ControlLoop, order: DataOrder
   context.journal.warn(`An administrator chose to copy the data of ${name} to all members`);
   if (isHistoryLost) await adoptData(context, name);
   else {
-    await order.switchover(name);
+    if (lastPrimary(members)?.name !== name) await order.switchover(name);
     await keepData(context, name);
   }
   await resume(context, loop);

@@ -189,7 +189,8 @@ test('MyISAM rows reach a replica whose copy is empty', LIMIT, async () => {
   assert.deepEqual(await valueOnEach([victim], 'SELECT COUNT(*) FROM shop.legacy'), [0]);
   await assert.rejects(order('/switchover', { to: victim.name }), /not InnoDB/);
 
-  await decideOn('keep', replica(1));
+  await eventually('all members to answer the order', () =>
+    decideOn('keep', primary()).then(() => true, () => false), { deadlineMs: WELL_MS });
   await well();
   assert.deepEqual(await everywhere('SELECT COUNT(*) FROM shop.legacy'), [3, 3, 3]);
 });
