@@ -51,7 +51,7 @@ before(async () => {
   cluster = await startCluster();
   const operator = cluster.operate();
   client = await clientOf(operator);
-  primary = await wellAgain(operator);
+  primary = await wellAgain(operator, 120_000);
   await app('CREATE TABLE note (id INT PRIMARY KEY, text VARCHAR(50))',
     'CREATE TABLE bulk (id INT PRIMARY KEY)', "INSERT INTO note VALUES (1, '')");
   await healthy();

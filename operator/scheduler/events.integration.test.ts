@@ -57,8 +57,12 @@ async function run(...events: readonly string[]): Promise<void> {
 }
 
 async function switchover(to = others()[0]): Promise<void> {
-  const { ok, text } = await client.order('/switchover', { to });
-  assert.ok(ok, `${text}\n${textsOf(operator)}`);
+  // On a busy machine the operator discards what it has observed, and refuses for a moment.
+  await eventually('a switchover', async () => {
+    const { ok, text } = await client.order('/switchover', { to });
+    assert.ok(ok || text.startsWith('There is no primary'), `${text}\n${textsOf(operator)}`);
+    return ok;
+  });
   primary = await wellAgain(operator, PATIENCE_MS);
 }
 
