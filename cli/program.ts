@@ -16,7 +16,7 @@ import { decimal, does, oneMore, path, time, whole } from './arguments.ts';
 /** Commands that know a stack on Kubernetes. */
 const ON_KUBERNETES = new Set([
   'status', 'logs', 'mysql', 'import', 'switchover', 'pause', 'resume', 'failover', 'kill',
-  'passwords change', 'backup', 'backup list', 'backup changes',
+  'passwords change', 'backup', 'backup list', 'backup changes', 'data keep', 'data discard',
   'drill', 'chaos', 'measure', 'completion', 'page',
 ]);
 
@@ -77,6 +77,15 @@ function addOperator(program: Command): void {
     .requiredOption('--accept-loss', 'needed: without loss the operator fails over by itself')
     .option('-y, --yes', 'without asking')
     .action(does(async () => (await import('./operate.ts')).failover));
+  const data = program.command('data').description('decide about data that is in no binary log');
+  data.command('keep').description("copy a member's data to all members, as InnoDB tables")
+    .addArgument(new Argument('<member>').choices(podNames('mysql')))
+    .option('-y, --yes', 'without asking')
+    .action(does(async () => (await import('./operate.ts')).keepData));
+  data.command('discard').description("replace a member's data with a copy of the primary's")
+    .addArgument(new Argument('<member>').choices(podNames('mysql')))
+    .option('-y, --yes', 'without asking')
+    .action(does(async () => (await import('./operate.ts')).discardData));
   program.command('kill').description('end a MySQL session that the status names as a blocker')
     .addArgument(new Argument('<member>', 'where it is').choices(podNames('mysql')))
     .argument('<session>', 'its connection ID', whole(1, Number.MAX_SAFE_INTEGER))
