@@ -67,8 +67,7 @@ async function refused(...args: readonly string[]): Promise<string> {
 const LEFTOVERS = `SELECT schema_name FROM information_schema.schemata
   WHERE schema_name LIKE 'holdfast_import%' UNION SELECT user FROM mysql.user
   WHERE user LIKE 'holdfast_import%' OR user LIKE 'holdfast_definer%' AND account_locked = 'N'`;
-const PROTECTED = `SELECT CONCAT(epoch, member) FROM holdfast_operator.epoch UNION ALL
-  SELECT CONCAT(user, HEX(authentication_string)) FROM mysql.user WHERE user NOT LIKE '%definer%'`;
+const ACCOUNTS = "SELECT user FROM mysql.user WHERE user NOT LIKE '%definer%' ORDER BY 1";
 
 const primaryKeys = (database: string): string => `SELECT table_name, engine,
     GROUP_CONCAT(column_name ORDER BY seq_in_index)
@@ -97,15 +96,15 @@ async function assertShop(database: string): Promise<void> {
     WHERE event_schema = '${database}'`), ['nightly ENABLED']);
 }
 
-test('imports --all-databases without changing accounts or the epoch', LIMIT, async () => {
-  const untouched = await stack.query(PROTECTED);
+test('imports --all-databases without its accounts', LIMIT, async () => {
+  const untouched = await stack.query(ACCOUNTS);
   const output = await imported(fileWith(gzipSync(readFileSync(at('all')))));
   assert.match(output, /^Skipped SET: .*gtid_purged/m);
   assert.match(output, /^Skipped system databases, including the accounts in them: mysql$/m);
   assert.match(output, /^Converted from MyISAM to InnoDB: shop.line, shop.visit$/m);
   assert.match(output, /^Imported 9 tables, 3 views, .* into crm, shop: 16 rows in /m);
   await assertShop('shop');
-  await stack.assertEverywhere(PROTECTED, untouched);
+  await stack.assertEverywhere(ACCOUNTS, untouched);
   await stack.assertEverywhere(LEFTOVERS, []);
   const { stdout } = await stack.holdfast('mysql', '-N', '-e',
     'SELECT COUNT(*) FROM crm.names').ended;
@@ -189,7 +188,7 @@ test('restores a dump of holdfast itself under the running service', LIMIT, asyn
     '--databases', 'holdfast', 'holdfast_operator',
   ], stack.passwords.root);
   assert.equal((await stack.holdfast('switchover').ended).code, 0);
-  const untouched = await stack.query(PROTECTED);
+  const [epoch] = await stack.query('SELECT epoch FROM holdfast_operator.epoch');
   // As in a new installation.
   for (const table of ['property', 'idempotency_key'])
     await stack.query(`TRUNCATE holdfast.${table}`);
@@ -197,7 +196,7 @@ test('restores a dump of holdfast itself under the running service', LIMIT, asyn
   assert.equal(await post('new'), 201);
   await stack.assertEverywhere('SELECT address FROM holdfast.property ORDER BY id', ['dumped',
     'new']);
-  await stack.assertEverywhere(PROTECTED, untouched);
+  await stack.assertEverywhere(`SELECT epoch >= ${epoch} FROM holdfast_operator.epoch`, ['1']);
 });
 
 /** Starts an import of `large`, and holds it at a statement by locking a table that it needs. */

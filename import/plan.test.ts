@@ -31,6 +31,7 @@ test('reads a dump in every form in which people save it', async () => {
   const warning = 'mysqldump: [Warning] Using a password on the command line interface.\n';
   for (const content of [
     BLOG, `\ufeff${BLOG}`, BLOG.trimEnd(), gzipSync(BLOG), utf16, Buffer.from(utf16).swap16(),
+    BLOG.replaceAll('\n', '  \n'), BLOG.replace('Database:', '数据库：'),
     gzipSync(utf16), warning + BLOG, `/*M!999999\\- enable the sandbox mode */\n${BLOG}`,
   ]) {
     assert.deepEqual(contents(await planOf(content)), [

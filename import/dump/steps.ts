@@ -64,10 +64,11 @@ const ROCKSDB_PROBE =
 
 /** The database that mysqldump or phpMyAdmin names in its first comments. */
 function databaseInHeader(head: string): string | undefined {
+  // phpMyAdmin translates its comment, and some languages have a full-width colon.
   const [, plain, inBackticks] =
-    /^-- (?:Host: .* Database: ([^\r\n]+)|[^`\n]*: `([^`\n]+)`)\r?$/m.exec(head) ?? [];
+    /^-- (?:Host: .* Database: (.+)|[^`\n]*[:：] *`([^`\n]+)`\s*)$/m.exec(textOf(head)) ?? [];
   const name = (plain ?? inBackticks)?.trim() ?? '';
-  return name === '' ? undefined : textOf(name);
+  return name === '' ? undefined : name;
 }
 
 /** One pass over a dump. Only the statements that it recognizes ever reach the server. */
