@@ -1,0 +1,86 @@
+import assert from 'node:assert/strict';
+import { USERS } from '../../common/names.ts';
+import { anotherPrimary, takeDown } from '../../operator/testing/cluster.ts';
+import { sharedCluster } from './test-bed.ts';
+import type { TestBed } from './test-bed.ts';
+
+const test = sharedCluster();
+
+/** Switches over with an operator whose sessions inherit these global values. */
+async function switchOverWith(
+  bed: TestBed, values: Readonly<Record<string, string>>,
+): Promise<void> {
+  const setAll = async (valueOf: (name: string) => string | undefined): Promise<void> => {
+    const assignments = Object.keys(values).map((name) => `GLOBAL ${name} = ${valueOf(name)}`);
+    for (const member of bed.cluster.members) await bed.run(member, `SET ${assignments.join()}`);
+  };
+  await bed.withoutOperator(() => setAll((name) => values[name]));
+  await bed.healthy();
+  await bed.switchOver();
+  await setAll(() => 'DEFAULT');
+  await bed.acceptsWrites();
+}
+
+// https://github.com/openark/orchestrator/issues/1486
+test('switches over when autocommit is off by default', (bed) =>
+  switchOverWith(bed, { autocommit: 'OFF' }));
+
+// https://github.com/vitessio/vitess/issues/7769
+test('switches over with another default SQL mode and with query limits', (bed) =>
+  switchOverWith(bed, {
+    sql_mode: "'ANSI,NO_BACKSLASH_ESCAPES,PAD_CHAR_TO_FULL_LENGTH'",
+    transaction_isolation: "'SERIALIZABLE'", sql_safe_updates: 'ON', max_join_size: '1000',
+    max_execution_time: '1000', sql_select_limit: '1',
+  }));
+
+// https://github.com/openark/orchestrator/issues/1408
+test('fails over when only a delayed replica has the last write', async (bed) => {
+  const { primary, replicas: [delayed, other] } = bed;
+  await bed.withoutOperator(async () => {
+    await bed.run(delayed, "STOP REPLICA SQL_THREAD FOR CHANNEL ''",
+      "CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 3600 FOR CHANNEL ''",
+      "START REPLICA SQL_THREAD FOR CHANNEL ''");
+    await bed.run(other, "STOP REPLICA IO_THREAD FOR CHANNEL ''");
+    await bed.run(primary, 'CREATE TABLE shop.late (id INT PRIMARY KEY)');
+    await takeDown(bed.cluster, primary);
+  });
+  await anotherPrimary(bed.operator, primary.name);
+  await bed.acceptsWrites();
+  bed.cluster.down.clear();
+  assert.deepEqual(await bed.rows(bed.primary, "SHOW TABLES FROM shop LIKE 'late'"), [['late']]);
+});
+
+// https://github.com/openark/orchestrator/issues/518
+test('a primary restarts closed despite SET PERSIST', async (bed) => {
+  const { primary } = bed;
+  await bed.run(primary, 'SET PERSIST super_read_only = OFF', 'SET PERSIST read_only = OFF',
+    'SET PERSIST offline_mode = OFF', 'SET PERSIST rpl_semi_sync_source_enabled = ON');
+  await bed.withoutOperator(async () => {
+    await bed.restart(primary);
+    assert.deepEqual(await bed.rows(primary,
+      'SELECT @@super_read_only, @@offline_mode, @@rpl_semi_sync_source_enabled'), [[1, 1, 0]]);
+    await bed.run(primary, 'RESET PERSIST');
+  });
+  await bed.acceptsWrites();
+});
+
+// https://github.com/cybozu-go/moco/issues/849
+test("root cannot change or drop the cluster's accounts by accident", async (bed) => {
+  const root = await bed.hold(bed.primary, 'SET ROLE NONE');
+  const denied = { code: 'ER_SPECIFIC_ACCESS_DENIED_ERROR' };
+  for (const user of [USERS.replication, USERS.operator, USERS.supervisor]) {
+    await assert.rejects(root.query("ALTER USER ? IDENTIFIED BY 'rotated'", [user]), denied);
+    await assert.rejects(root.query('DROP USER ?', [user]), denied);
+  }
+  await root.query("CREATE USER shop IDENTIFIED BY 'first'");
+  await root.query("ALTER USER shop IDENTIFIED BY 'second'");
+  await bed.failOver();
+});
+
+// https://github.com/outbrain/orchestrator/pull/187
+test('root cannot by accident allow an outside replica, which might acknowledge', async (bed) => {
+  const root = await bed.hold(bed.primary, 'CREATE USER warehouse', 'SET ROLE NONE');
+  const grant = 'GRANT REPLICATION SLAVE ON *.* TO warehouse';
+  await assert.rejects(root.query(grant), { code: 'ER_ACCESS_DENIED_ERROR' });
+  await bed.run(bed.primary, grant, 'DROP USER warehouse');
+});
