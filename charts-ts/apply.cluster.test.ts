@@ -5,6 +5,11 @@ import { settingsFrom } from './settings.ts';
 import { manifestsOf } from './synth.ts';
 import { kubectl } from './testing/namespace.ts';
 
+interface Workload {
+  readonly kind: string;
+  readonly spec: object;
+}
+
 const LIMIT = { timeout: 60_000 };
 
 /** An installation that nobody else has; the node's port must be free as well. */
@@ -40,4 +45,15 @@ test('a second apply changes nothing', LIMIT, () => {
       .filter((line) => !line.endsWith(' unchanged')),
     [],
   );
+});
+
+test('a server-side apply does not conflict with a client-side one', LIMIT, () => {
+  const workloads = (Object.values(files).flat() as readonly Workload[])
+    .filter(({ kind }) => kind === 'Deployment' || kind === 'StatefulSet')
+    .map(({ spec, ...rest }) => ({ ...rest, spec: { ...spec, replicas: 0 } }));
+  kubectl(['apply', '-f', '-'], workloads);
+  const { out, error } = kubectl(['apply', '--server-side', '-f', '-'], workloads);
+  kubectl(['delete', '-f', '-'], workloads);
+  assert.equal(error, '');
+  assert.equal(out.match(/serverside-applied/g)?.length, 5);
 });

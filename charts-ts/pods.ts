@@ -49,6 +49,9 @@ export const podBasics = (settings: Settings, workload: Workload, user: number) 
   },
 } satisfies Partial<V1PodSpec>);
 
+/** MiB as the API server stores them. Another spelling is a conflict for server-side apply. */
+const quantity = (mib: number): string => (mib % 1024 === 0 ? `${mib / 1024}Gi` : `${mib}Mi`);
+
 /** What every container has. It is locked as the `restricted` standard asks. CPU has no limit. */
 export const containerBasics = (
   { images, imagePullPolicy, mysql }: Settings, image: keyof Settings['images'],
@@ -57,9 +60,9 @@ export const containerBasics = (
   image: images[image],
   imagePullPolicy,
   resources: {
-    requests: { cpu, memory },
+    requests: { cpu, memory: quantity(mebibytes(memory)) },
     // mysqld and mysqlbinlog hold a compressed transaction in memory as a whole.
-    limits: { memory: image === 'mysql' ? `${mebibytes(memory) + mysql.burstMemoryMiB}Mi` : memory },
+    limits: { memory: quantity(mebibytes(memory) + (image === 'mysql' ? mysql.burstMemoryMiB : 0)) },
   },
   securityContext: {
     allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] }, readOnlyRootFilesystem: true,
@@ -106,12 +109,12 @@ export const CERTIFICATE_MOUNT: V1VolumeMount = {
   name: 'certificate', mountPath: dirname(TLS_FILES.ca), readOnly: true,
 };
 
-/** A variable with a field of the pod. */
+/** A variable with a field of the pod. For the explicit default, see {@link claim}. */
 export const podVariable = (
   name: string,
   fieldPath:
     'metadata.name' | 'metadata.namespace' | 'metadata.uid' | 'spec.nodeName' | 'status.podIP',
-): V1EnvVar => ({ name, valueFrom: { fieldRef: { fieldPath } } });
+): V1EnvVar => ({ name, valueFrom: { fieldRef: { apiVersion: 'v1', fieldPath } } });
 
 /** A writable folder that is deleted with the pod. */
 export const scratch = (name: string, sizeLimit: string, medium?: 'Memory'): V1Volume => ({
@@ -199,12 +202,19 @@ export const onNodes = (label: { readonly key: string; readonly value: string })
 export const priorityOf = (settings: Settings, workload: Workload): string =>
   `${settings.namespace}-${workload === 'mysql' || workload === 'operator' ? 'data' : 'service'}`;
 
-/** The claim of a volume for each pod of a StatefulSet. */
+/**
+ * The claim of a volume for each pod of a StatefulSet. It spells out the API server's defaults:
+ * server-side apply compares it as a whole, and would report a conflict with a client-side apply.
+ */
 export const claim = (
   name: string, workload: Workload, { size, class: storageClass }: Settings['mysql']['storage'],
 ): V1PersistentVolumeClaim => ({
+  apiVersion: 'v1',
+  kind: 'PersistentVolumeClaim',
   metadata: { name, labels: selectorOf(workload) },
+  status: { phase: 'Pending' },
   spec: {
+    volumeMode: 'Filesystem',
     accessModes: ['ReadWriteOnce'],
     resources: { requests: { storage: size } },
     ...(storageClass === '' ? {} : { storageClassName: storageClass }),

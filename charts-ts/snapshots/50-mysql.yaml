@@ -120,14 +120,17 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef:
+                  apiVersion: v1
                   fieldPath: metadata.name
             - name: POD_UID
               valueFrom:
                 fieldRef:
+                  apiVersion: v1
                   fieldPath: metadata.uid
             - name: POD_IP
               valueFrom:
                 fieldRef:
+                  apiVersion: v1
                   fieldPath: status.podIP
             - name: MEMBERS
               value: mysql-0 mysql-1 mysql-2
@@ -164,7 +167,7 @@ spec:
             timeoutSeconds: 3
           resources:
             limits:
-              memory: 4096Mi
+              memory: 4Gi
             requests:
               cpu: 400m
               memory: 768Mi
@@ -216,7 +219,7 @@ spec:
           name: hosts
           resources:
             limits:
-              memory: 4096Mi
+              memory: 4Gi
             requests:
               cpu: 400m
               memory: 768Mi
@@ -299,7 +302,9 @@ spec:
   updateStrategy:
     type: RollingUpdate
   volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         labels:
           app.kubernetes.io/component: mysql
           app.kubernetes.io/name: holdfast
@@ -310,3 +315,6 @@ spec:
         resources:
           requests:
             storage: 2Gi
+        volumeMode: Filesystem
+      status:
+        phase: Pending

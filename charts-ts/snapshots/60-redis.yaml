@@ -149,6 +149,7 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef:
+                  apiVersion: v1
                   fieldPath: metadata.name
             - name: SERVERS
               value: redis-0 redis-1 redis-2
@@ -216,6 +217,7 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef:
+                  apiVersion: v1
                   fieldPath: metadata.name
             - name: SERVERS
               value: redis-0 redis-1 redis-2
@@ -320,7 +322,9 @@ spec:
   updateStrategy:
     type: RollingUpdate
   volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         labels:
           app.kubernetes.io/component: redis
           app.kubernetes.io/name: holdfast
@@ -331,3 +335,6 @@ spec:
         resources:
           requests:
             storage: 64Mi
+        volumeMode: Filesystem
+      status:
+        phase: Pending

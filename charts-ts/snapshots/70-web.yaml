@@ -95,6 +95,7 @@ spec:
             - name: NAME
               valueFrom:
                 fieldRef:
+                  apiVersion: v1
                   fieldPath: metadata.name
             - name: UV_THREADPOOL_SIZE
               value: "16"
