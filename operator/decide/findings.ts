@@ -20,6 +20,7 @@ export function withFindings(
   const problems = [
     ...there.flatMap((member) => describeMark(member, primary)),
     ...describeEngines(there), ...there.flatMap(describePersisted),
+    ...there.flatMap(describeOutsideReplicas),
   ];
   const advice = describeAdvice(inspectionOf(primary));
   if (problems.length === 0 && advice.length === 0) return decision;
@@ -78,6 +79,13 @@ function describePersisted(member: AnsweringMember): readonly string[] {
   return (inspectionOf(member)?.persisted ?? []).map((variable) =>
     `SET PERSIST overrides ${variable} on ${member.name}. As root on that member, run `
     + `SET ROLE ${UNSAFE_ROLE}; RESET PERSIST ${variable}; RESTART`);
+}
+
+function describeOutsideReplicas(member: AnsweringMember): readonly string[] {
+  return (inspectionOf(member)?.outsideReplicas ?? []).map((account) =>
+    `a replica of ${member.name} with the account ${account} is no member, but acknowledges `
+    + 'commits, which a failover could then lose. On that replica, set '
+    + 'rpl_semi_sync_replica_enabled = OFF and restart its replication');
 }
 
 /** What endangers no data. */

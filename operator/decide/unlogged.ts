@@ -64,6 +64,8 @@ export interface Inspection {
   readonly withoutPrimaryKey: readonly string[];
   /** Schema patterns in grants. They match nothing, since `partial_revokes` is on. */
   readonly wildcardGrants: readonly string[];
+  /** Accounts of replicas that acknowledge commits, but are no members. MySQL counts them too. */
+  readonly outsideReplicas: readonly string[];
 }
 
 /** Whether the member may have unlogged data that nobody has given up. */

@@ -48,7 +48,10 @@ export const CATALOG_STATEMENT = `${found('engine', 'TABLE_SCHEMA', 'TABLE_NAME'
       FROM information_schema.table_constraints WHERE CONSTRAINT_TYPE = 'PRIMARY KEY')
   UNION ALL ${found('persisted', "''", 'VARIABLE_NAME')} FROM performance_schema.persisted_variables
     WHERE VARIABLE_NAME IN ${quotedList(PROTECTED)} OR VARIABLE_NAME LIKE 'rpl_semi_sync%'
-  UNION ALL ${found('grant', "''", 'Db')} FROM mysql.db WHERE INSTR(Db, '%') OR INSTR(Db, CHAR(92))`;
+  UNION ALL ${found('grant', "''", 'Db')} FROM mysql.db WHERE INSTR(Db, '%') OR INSTR(Db, CHAR(92))
+  UNION ALL ${found('replica', "''", 'PROCESSLIST_USER')}
+  FROM performance_schema.user_variables_by_thread JOIN performance_schema.threads USING (THREAD_ID)
+    WHERE VARIABLE_NAME LIKE 'rpl_semi_sync%' AND PROCESSLIST_USER <> '${USERS.replication}'`;
 
 const ER_TABLEACCESS_DENIED = 1142;
 
@@ -75,7 +78,7 @@ export async function readVariables(run: Run): Promise<Variables> {
   return { bypass, wasWritable: rows.some((row) => !isBypassing(row)) };
 }
 
-/** Reads the tables, grants and persisted variables that need attention. */
+/** Reads the tables, grants, replicas and persisted variables that need attention. */
 export async function readCatalog(run: Run): Promise<Catalog> {
   const rows = (await ifAllowed(run, CATALOG_STATEMENT)).map((row) => row['found'] as Row);
   const of = (kind: string): readonly Row[] => rows.filter((row) => row['kind'] === kind);
@@ -89,6 +92,7 @@ export async function readCatalog(run: Run): Promise<Catalog> {
   return {
     foreignTables, withoutPrimaryKey: of('key').map(qualified),
     wildcardGrants: of('grant').map(({ name }) => String(name)),
+    outsideReplicas: [...new Set(of('replica').map(({ name }) => String(name)))],
     persisted: of('persisted').map(({ name }) => String(name)),
   };
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { USERS } from '../../common/names.ts';
-import { anotherPrimary, takeDown } from '../../operator/testing/cluster.ts';
+import { startMembers } from '../../local/testing/servers.ts';
+import { anotherPrimary, eventually, takeDown } from '../../operator/testing/cluster.ts';
 import { sharedCluster } from './test-bed.ts';
 import type { TestBed } from './test-bed.ts';
 
@@ -83,4 +84,22 @@ test('root cannot by accident allow an outside replica, which might acknowledge'
   const grant = 'GRANT REPLICATION SLAVE ON *.* TO warehouse';
   await assert.rejects(root.query(grant), { code: 'ER_ACCESS_DENIED_ERROR' });
   await bed.run(bed.primary, grant, 'DROP USER warehouse');
+});
+
+test('the status reports an outside replica that acknowledges commits', async (bed) => {
+  await bed.run(
+    bed.primary, "CREATE USER etl IDENTIFIED BY 'secret'", 'GRANT REPLICATION SLAVE ON *.* TO etl');
+  const outside = await startMembers({ count: 1, settings: { serverId: 99, members: 3 } });
+  try {
+    const { host, port } = bed.primary;
+    await bed.run(outside.members[0] ?? assert.fail(), `CHANGE REPLICATION SOURCE TO
+      SOURCE_HOST = '${host}', SOURCE_PORT = ${port}, SOURCE_USER = 'etl', SOURCE_PASSWORD = 'secret',
+      SOURCE_AUTO_POSITION = 1, SOURCE_SSL = 0, GET_SOURCE_PUBLIC_KEY = 1`, 'START REPLICA IO_THREAD');
+    const reason = (): string => bed.operator.loop.decided?.reason ?? '';
+    await eventually('the report', () => reason().includes('the account etl is no member'),
+      { deadlineMs: 40_000, why: reason });
+    assert.equal(bed.operator.loop.decided?.situation, 'degraded');
+  } finally {
+    await outside.stop();
+  }
 });
