@@ -148,7 +148,9 @@ test('recovered-away: acknowledged writes survive kill -9 unapplied', LIMIT, asy
 test('a CLONE gives a new server_uuid, and the old binlogs are kept', LIMIT, async () => {
   const before = await uuid(replica);
   await run(replica, 'STOP REPLICA', 'SET GLOBAL super_read_only = OFF, GLOBAL read_only = OFF');
-  await run(replica, "INSERT INTO holdfast.note VALUES (9, 'an errant transaction')");
+  // Uncompressed, so that the text can be found in the file.
+  await run(replica, 'SET binlog_transaction_compression = OFF',
+    "INSERT INTO holdfast.note VALUES (9, 'an errant transaction')");
   assert.notDeepEqual(relayLogs(replica), []);
   await replica.stop();
   await replica.start();

@@ -175,7 +175,7 @@ test('points to a prepared XA transaction, which has no session', async () => {
 });
 
 test('says that the disk is full', async (t) => {
-  const admin = await root(primary, 'SET sql_log_bin = 0', 'CREATE DATABASE cramped');
+  const admin = await root(primary, 'CREATE DATABASE cramped');
   const directory = join(cluster.member(primary).dataDir, 'cramped');
   const isMounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=256k', 'tmpfs', directory]).status === 0;
   try {
