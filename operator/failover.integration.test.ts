@@ -138,6 +138,7 @@ test('a large transaction that is slow to reach the replicas: no failover', LIMI
   const old = primary();
   const writer = await old.connect('operator', { port: 'normal' });
   await writer.query('CREATE TABLE holdfast.long (text LONGTEXT)');
+  await writer.query('SET SESSION binlog_transaction_compression = OFF');
   const began = performance.now();
   const over = AbortSignal.timeout(5000);
   const slowed = cluster.members.filter((member) => member !== old)
@@ -203,6 +204,8 @@ test('rows of a transaction that was received in part are free again', LIMIT, as
   await eventually('the replicas to have all rows', () =>
     // The table itself may not be there yet.
     allSay('SELECT COUNT(*) = 50000 AS yes FROM holdfast.large').catch(() => false));
+  // MySQL sends a transaction in many events if it is not compressed.
+  await writer.query('SET SESSION binlog_transaction_compression = OFF');
   void writer.query('UPDATE holdfast.large SET n = 1').catch(() => undefined);
   while (!(await allSay(`SELECT QUEUEING_TRANSACTION <> '' AS yes
     FROM performance_schema.replication_connection_status WHERE CHANNEL_NAME = ''`)));

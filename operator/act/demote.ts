@@ -27,7 +27,7 @@ const PROCESSES = 'information_schema.processlist';
 /** Accounts of replication, the operators, what starts mysqld, and mysqld itself. */
 const NO_CLIENTS = [USERS.operator, USERS.replication, USERS.supervisor, 'system user'];
 /** Sessions of clients. A killed session that still waits has no client any more. */
-const CLIENTS = `SELECT ID AS id, COMMAND = 'Connect' AS loggingIn FROM ${PROCESSES}
+const CLIENTS = `SELECT ID AS id FROM ${PROCESSES}
   WHERE COMMAND NOT IN ('Killed', 'Daemon', 'Binlog Dump GTID', 'Binlog Dump')
   AND USER NOT IN ('${NO_CLIENTS.join("', '")}')`;
 
@@ -100,9 +100,9 @@ async function becomeReadOnly(control: MemberControl, waitS: number): Promise<vo
 }
 
 /**
- * Keeps clients out, and waits until none is left. Sessions whose accounts may ignore offline_mode
- * are ended. Logins after the first look are refused by mysqld, and not waited for: clients that
- * look for the primary try many times a second.
+ * Keeps clients out, and ends all sessions that exist, also those of accounts that may ignore
+ * offline_mode. Later sessions are not waited for: mysqld refuses ordinary ones, and a privileged
+ * client that reconnects at once would never be gone.
  */
 export async function closeClients({ clock }: Context, control: MemberControl): Promise<void> {
   await control.run('SET GLOBAL offline_mode = ON, GLOBAL event_scheduler = OFF');
@@ -111,12 +111,11 @@ export async function closeClients({ clock }: Context, control: MemberControl): 
   for (;;) {
     const sessions = await control.run(CLIENTS);
     newest ??= Math.max(0, ...sessions.map(({ id }) => Number(id)));
-    const left = sessions.filter(({ id, loggingIn }) =>
-      Number(loggingIn) === 0 || Number(id) <= (newest ?? 0));
+    const left = sessions.filter(({ id }) => Number(id) <= (newest ?? 0));
     if (left.length === 0) return;
     if (clock.now() > until) {
       throw new Error(`${control.name}: ${left.length} client sessions are still there `
-        + `${CLIENTS_GONE_MS} ms after offline_mode; end them (KILL) or mysqld.`);
+        + `${CLIENTS_GONE_MS} ms after offline_mode; end them (KILL) or mysqld`);
     }
     for (const { id } of left) await endSession(control, Number(id));
     await clock.sleep(CLIENTS_LOOK_MS);

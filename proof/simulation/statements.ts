@@ -75,7 +75,7 @@ const kill: Handler = (mysqld, session, { sql, values, done }) => {
 const clients: Handler = ({ sessions }, _, { done }) => {
   const found = [...sessions.values()].filter(
     ({ user, killed }) => user === USERS.service && !killed);
-  done({ rows: found.map(({ id }) => ({ id, loggingIn: 0 })) });
+  done({ rows: found.map(({ id }) => ({ id })) });
 };
 
 /** As `half-received.ts` asks. A transaction without a row has not reached any worker. */
@@ -126,10 +126,7 @@ const QUESTIONS: readonly (readonly [beginning: string, Handler])[] = [
   ],
   ['SELECT IS_USED_LOCK(?) AS id', holders],
   ['KILL ', kill],
-  [
-    "SELECT ID AS id, COMMAND = 'Connect' AS loggingIn FROM information_schema.processlist",
-    afterDisk(clients),
-  ],
+  ['SELECT ID AS id FROM information_schema.processlist', afterDisk(clients)],
   [
     "SELECT QUEUEING_TRANSACTION <> '' AS half",
     answer(({ member }) => ({ half: Number(member.disk.endsIncomplete) })),
