@@ -11,8 +11,8 @@ import type { TestCluster } from './testing/cluster.ts';
 import { checkNothingLost, makeTable, sameEverywhere, startLoad } from './testing/load.ts';
 import { asRoot, clientAsRoot, valueOnEach } from './testing/root.ts';
 
-const LIMIT = { timeout: 600_000 };
-const WELL_MS = 240_000;
+const LIMIT = { timeout: 170_000 };
+const WELL_MS = 60_000;
 const FOREIGN_GTIDS = 'aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1-7';
 let cluster: TestCluster;
 let operator: Operator;

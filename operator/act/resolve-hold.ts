@@ -1,4 +1,5 @@
 import { formatGtidSet, parseGtidSet, subtract, union } from '../../common/gtid.ts';
+import type { GtidSet } from '../../common/gtid.ts';
 import { epochAfterLoss } from '../decide/epoch.ts';
 import { everything } from '../decide/observation.ts';
 import { needsDemotion } from '../decide/roles.ts';
@@ -74,12 +75,15 @@ export async function adoptData(context: Context, primary: string): Promise<void
   if (needsDemotion(await control.status()) && (await demote(context, primary)) === 'restarted') {
     throw new Error(`${primary} had to be restarted. Try again when it is back.`);
   }
-  const sets = await Promise.all([primary, ...others].map(async (name) =>
-    everything({ status: await controlOf(context, name).status() })));
-  const { executed, serverUuid } = await control.status();
-  const missing = subtract(union(parseGtidSet(`${serverUuid}:1`), ...sets), executed);
-  if (missing.size > 0) {
+  const declare = async (gtids: GtidSet): Promise<void> => {
+    const missing = subtract(gtids, (await control.status()).executed);
+    if (missing.size === 0) return;
     await control.run('SET GLOBAL gtid_purged = ?', undefined, [`+${formatGtidSet(missing)}`]);
-  }
+  };
+  const { serverUuid } = await control.status();
+  // First, because its status omits what it received as a replica until it has executed something.
+  await declare(parseGtidSet(`${serverUuid}:1`));
+  await declare(union(...await Promise.all([primary, ...others].map(async (name) =>
+    everything({ status: await controlOf(context, name).status() })))));
   await control.promiseAsLastCopy(epochAfterLoss(context.watch.known()), serverUuid);
 }

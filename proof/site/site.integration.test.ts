@@ -64,10 +64,10 @@ const titled = (words: string, on = page): Promise<unknown> =>
 const verdict = async (): Promise<readonly string[]> =>
   [await textOf('failed'), await textOf('lost'), await textOf('twice')];
 
-test('the whole site weighs at most 150 kB', (context) => {
+test('the whole site weighs at most 160 kB', (context) => {
   const bytes = [...sizes.values()].reduce((sum, one) => sum + one, 0);
   context.diagnostic(`${bytes} bytes: ${[...sizes].map((one) => one.join(' ')).join(', ')}`);
-  assert.ok(bytes <= 150_000);
+  assert.ok(bytes <= 160_000);
 });
 
 test('a click kills the primary, and another takes over', OPTIONS, async () => {

@@ -63,8 +63,13 @@ test('re-seeds a replica on which a read transaction is open', async (bed) => {
   await bed.run(bed.primary, 'CREATE TABLE shop.export (id INT PRIMARY KEY)');
   await bed.replicated();
   // Without a preceding restart, which the operator needs only to save errant transactions.
-  await bed.run(replica, 'SET GLOBAL super_read_only = OFF', 'SET sql_log_bin = 0',
-    'INSERT INTO shop.export VALUES (1)', 'SET GLOBAL super_read_only = ON');
+  // With the operator's account, since the same statements by root would put the member on hold.
+  const session = await replica.connect('operator');
+  for (const statement of [
+    'SET GLOBAL super_read_only = OFF', 'SET sql_log_bin = 0', 'INSERT INTO shop.export VALUES (1)',
+    'SET GLOBAL super_read_only = ON',
+  ]) await session.query(statement);
+  await session.end();
   await bed.hold(replica, 'BEGIN', 'SELECT * FROM holdfast.probe');
   await bed.reseeds(replica, () => bed.run(bed.primary, 'INSERT INTO shop.export VALUES (1)'));
 });
