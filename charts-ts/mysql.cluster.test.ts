@@ -63,7 +63,7 @@ test('mysqld is restarted within the container', LIMIT, async () => {
   assert.notEqual(sh('ls /var/lib/mysql/binlogs-kept/*/'), '');
 });
 
-/** Whom nobody else may end, and an ordinary client. */
+/** One who can reconnect in offline_mode, and an ordinary client. */
 const CLIENTS = {
   root: 'MYSQL_PWD=$(cat /etc/holdfast-passwords/root) exec mysql -vvv -uroot -S /run/mysqld/mysqld.sock -e "$1"',
   service:

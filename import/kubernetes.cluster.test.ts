@@ -49,6 +49,8 @@ before(async () => {
 }, LIMIT);
 
 after(() => {
+  // A namespace keeps its Deployments until its pods are gone, and the drills refuse to run beside one.
+  kubectl(['-n', NAMESPACE, 'delete', 'deployments', '--all', '--wait=false']);
   kubectl(['delete', 'namespace', '--ignore-not-found', '--wait=false', NAMESPACE]);
   const classes = [`${NAMESPACE}-data`, `${NAMESPACE}-service`];
   kubectl(['delete', 'priorityclass', '--ignore-not-found', ...classes]);

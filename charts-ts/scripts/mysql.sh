@@ -24,7 +24,12 @@ close_clients() {
   timeout -s KILL 1 sh -c '
     . /etc/holdfast/mysql-client.sh
     query "SET GLOBAL offline_mode = ON" || exit 1
-    # Administrators stay connected in offline_mode. The replicas must: they receive the last
+    # An administrator may log in despite offline_mode, so could reconnect and commit again.
+    administrators=$(query "SELECT COUNT(*) FROM information_schema.processlist
+      WHERE command NOT IN (\"Daemon\", \"Killed\", \"Connect\")
+        AND user NOT LIKE \"holdfast_%\" AND user <> \"system user\"") || exit 1
+    [ "$administrators" -eq 0 ] || { echo "an administrator is connected"; exit 1; }
+    # The operators stay connected in offline_mode. The replicas must: they receive the last
     # commits.
     kills=$(query "SELECT CONCAT(\"KILL \", id, \";\") FROM information_schema.processlist
       WHERE id <> CONNECTION_ID() AND command <> \"Daemon\"
@@ -73,7 +78,7 @@ pause() { sleep "$1" & wait $!; }
 
 # --- before each start ---
 
-# Makes a data folder without accounts and transactions. Without syncs it takes half the time.
+# Makes a data directory without accounts and transactions. Without syncs it takes half the time.
 make_empty() {
   echo "$no_accounts" >"$run/initialise.sql"
   mysqld --no-defaults --initialize-insecure --datadir="$1" \

@@ -60,7 +60,7 @@ export async function initialiseMember(member: Initialisation): Promise<readonly
   return [...events, 'had no data and got an empty data folder'];
 }
 
-/** Path of the empty data folder that new members get a copy of. */
+/** Path of the empty data directory that new members get a copy of. */
 export const emptyDataIn = (cacheDir: string, { version }: Program): string =>
   join(cacheDir, `first-data-${version}`);
 

@@ -35,7 +35,10 @@ async function closeClients(access: SupervisorAccess, signal: AbortSignal): Prom
   signal.addEventListener('abort', () => connection.destroy(), { once: true });
   try {
     await connection.query('SET GLOBAL offline_mode = ON');
-    for (const id of await administrators(connection)) {
+    const sessions = await remainingSessions(connection);
+    // An administrator may log in despite offline_mode, so could reconnect and commit again.
+    if (sessions.some(isAdministrator)) throw new Error('an administrator is connected');
+    for (const { id } of sessions) {
       await connection.query('KILL ?', [id]).catch(ignoreGone);
     }
   } finally {
@@ -43,14 +46,22 @@ async function closeClients(access: SupervisorAccess, signal: AbortSignal): Prom
   }
 }
 
+interface Session {
+  readonly id: number;
+  readonly user: string;
+  readonly command: string;
+}
+
+const isAdministrator = ({ user, command }: Session): boolean =>
+  !user.startsWith('holdfast_') && command !== 'Killed' && command !== 'Connect';
+
 /** Sessions that may stay in offline_mode, without those of replicas and of mysqld itself. */
-async function administrators(connection: Connection): Promise<readonly number[]> {
-  const sql = `SELECT id FROM information_schema.processlist
+async function remainingSessions(connection: Connection): Promise<readonly Session[]> {
+  const sql = `SELECT id AS id, user AS user, command AS command FROM information_schema.processlist
     WHERE id <> CONNECTION_ID() AND command <> 'Daemon'
       AND user NOT IN (?, 'system user', 'event_scheduler')`;
-  type Rows = ({ readonly id: number } & RowDataPacket)[];
-  const [rows] = await connection.query<Rows>(sql, [USERS.replication]);
-  return rows.map(({ id }) => id);
+  const [rows] = await connection.query<(Session & RowDataPacket)[]>(sql, [USERS.replication]);
+  return rows;
 }
 
 const NO_SUCH_THREAD = 1094;
