@@ -84,7 +84,8 @@ const isClose = (status: MemberStatus, primary: MemberStatus): boolean =>
 /** @returns settles when the follower will acknowledge the next commit, or has failed */
 function startFollowing(context: Context, follower: Member, primary: NewPrimary): Promise<void> {
   const { promise: caughtUp, resolve, reject } = Promise.withResolvers<void>();
-  if (isClose(follower.status, primary.status)) resolve();
+  // An old primary may be about to stop, so it is not relied on before it follows.
+  if (isClose(follower.status, primary.status) && !needsDemotion(follower.status)) resolve();
   const following = follow(context, follower, { ...primary, caughtUp: resolve });
   context.followings.set(follower.name, following);
   void following.then(reject);
@@ -118,8 +119,8 @@ async function follow(
     journal.note(`${name} follows ${primary.name}`);
     if (!isClose(status, primary.status)) {
       await receiveBacklog(context, { member: name, primary: primary.name });
-      primary.caughtUp();
     }
+    primary.caughtUp();
     if (mustHide && (await primary.isOpen)) await control.openAsReplica();
   } catch (error) {
     journal.warn(`${name} could not follow ${primary.name}: ${(error as Error).message}`);

@@ -1,6 +1,8 @@
 import { count } from '../../common/gtid.ts';
 import { isReceiving } from '../decide/backlog.ts';
+import { hasHungCommits } from '../decide/compare.ts';
 import { answering } from '../decide/observation.ts';
+import type { MemberStatus } from '../decide/observation.ts';
 import { commitNothing, writeEpochRow } from '../mysql/epoch-row.ts';
 import { controlOf } from './context.ts';
 import type { Context } from './context.ts';
@@ -28,18 +30,25 @@ export async function recordEpoch(context: Context, promotion: Promotion): Promi
     };
     const written = new AbortController();
     try {
-      await Promise.race([write(), failWithoutProgress(context, promotion, written.signal)]);
+      await Promise.race([write(), watchFollowers(context, promotion, written.signal)]);
     } finally {
       written.abort();
     }
   });
 }
 
-async function failWithoutProgress(
-  context: Context, { name, followers }: Promotion, signal: AbortSignal,
+/** Whether a follower that could acknowledge the row has it already, and so never will. */
+const hasMissedRow = (follower: MemberStatus, { executed, serverUuid }: MemberStatus): boolean =>
+  follower.acknowledges && follower.receiver.state === 'on'
+  && hasHungCommits(follower.received, executed, serverUuid);
+
+/** Requests a missed acknowledgement again, and fails once no follower makes progress. */
+async function watchFollowers(
+  context: Context, { name, followers, status: primary }: Promotion, signal: AbortSignal,
 ): Promise<never> {
   const { clock, watch } = context;
   let received = 0;
+  let isReleased = false;
   let progressAt = clock.now();
   while (clock.now() - progressAt < NO_PROGRESS_MS) {
     await clock.sleep(POLL_MS, signal);
@@ -49,6 +58,10 @@ async function failWithoutProgress(
     const total = statuses.reduce((sum, status) => sum + count(status.received), 0);
     if (total > received || statuses.some(isReceiving)) progressAt = clock.now();
     received = Math.max(received, total);
+    if (!isReleased && statuses.some((status) => hasMissedRow(status, primary))) {
+      isReleased = true;
+      void controlOf(context, name).inOwnSession(commitNothing).catch(() => undefined);
+    }
   }
   throw new Error(`no replica has acknowledged the epoch row of ${name}, and none has received `
     + `anything for ${NO_PROGRESS_MS / 1000} s`);

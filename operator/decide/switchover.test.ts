@@ -18,6 +18,12 @@ test('a switchover waits until the remaining replica is close', () => {
   assert.equal(withThird('0:1-899').kind, 'failover');
 });
 
+test('a switchover does not interrupt the transfer of a backlog', () => {
+  const ahead = { executed: '0:1-250' };
+  const members = [primary(0, ahead), member(1, ahead), member(2, { work: 'rejoin' })];
+  assert.equal(decide(cluster(members, TO_1)).kind, 'wait');
+});
+
 test('a primary that is being deleted waits for a replica that is not back yet', () => {
   const members = [primary(0), member(1), gone(2, { row: null })];
   assert.equal(decide(cluster(members, { leaving: ['mysql-0'] })).kind, 'wait');

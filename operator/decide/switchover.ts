@@ -1,5 +1,5 @@
 import { count, subtract } from '../../common/gtid.ts';
-import { backlogOf } from './backlog.ts';
+import { backlogOf, SMALL_BACKLOG } from './backlog.ts';
 import type { Decision } from './decision.ts';
 import { answering } from './observation.ts';
 import type { AnsweringMember, ClusterObservation } from './observation.ts';
@@ -85,8 +85,12 @@ function lateFollowers(
 ): readonly string[] {
   const remaining =
     members.filter(({ name }) => name !== primary.name && name !== next && !leaving.includes(name));
+  // A switchover would interrupt the repair that transfers its backlog.
+  const mayLack = ({ work }: AnsweringMember): number =>
+    (work === undefined ? MAY_LACK : SMALL_BACKLOG);
   const isClose = (member: AnsweringMember): boolean => hears(member, primary)
-    && member.status.acknowledges && backlogOf(member.status, primary.status) <= MAY_LACK;
+    && member.status.acknowledges
+    && backlogOf(member.status, primary.status) <= mayLack(member);
   if (answering(remaining).some(isClose)) return [];
   const awaited = leaving.includes(primary.name)
     ? remaining

@@ -220,10 +220,12 @@ test('no kind of apply undoes what the operator or the CLI wrote', SETUP, async 
   }
 });
 
-for (const name of ['primary-deleted-five-times', 'rollout-each-workload']) test(
-  `the drill ${name} keeps its limits`, DRILL, async (t) => { await drill(t, name); });
+test('the drill pod-delete-mysql-primary keeps its limits', DRILL, async (t) => {
+  await drill(t, 'pod-delete-mysql-primary');
+});
 
 const SERVING = [
+  'primary-deleted-five-times', 'rollout-each-workload',
   'pod-force-delete-mysql-primary', 'container-kill-mysql-primary',
   'container-kill-redis-master', 'pod-delete-edge', 'operator-and-primary-together',
 ];
