@@ -42,6 +42,7 @@ async function cutPower(
     await disks.powerOff();
     steps.did('The disks lost what was not synced.');
     for (const { name } of replicas) await disks.powerOn(name);
+    await disks.replace(old.name);
     steps.did(`The power is back. The disk of ${old.name} is empty.`);
   } finally {
     signalProcess(supervisor, 'SIGCONT');

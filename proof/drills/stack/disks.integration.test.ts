@@ -63,3 +63,20 @@ test('after a power cut only what was synced is there', { timeout: 60_000 }, asy
   await disks.powerOn('mysql-0');
   assert.equal(readFileSync(join(folder, 'mysql-0', 'file'), 'utf8'), 'synced');
 });
+
+test('injects no fault into the file system below a disk that is not mounted', LIMIT, async (t) => {
+  const { disks: outer, folder } = (await made(t)) ?? {};
+  if (outer === undefined || folder === undefined) return;
+  // Inside another disk, so that a missing check could harm only that one.
+  const disks = await Disks.open(join(folder, 'mysql-0'), ['inner']);
+  try {
+    await disks.powerOff();
+    await assert.rejects(disks.powerOff(), /inner is not mounted/);
+    await assert.rejects(disks.fill('inner'), /inner is not mounted/);
+    await assert.rejects(disks.freeze('inner'), /inner is not mounted/);
+    await disks.replace('inner');
+    await disks.powerOff();
+  } finally {
+    disks.close();
+  }
+});

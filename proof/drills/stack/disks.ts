@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync, rmSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { Problem } from '../../../local/programs/problem.ts';
 import { run as runProgram } from '../../../local/programs/run.ts';
 
@@ -50,12 +50,7 @@ export class Disks {
     const disks = new Disks(
       names.map((name) => ({ name, folder: join(dataDir, name), isFrozen: false })));
     try {
-      for (const { folder } of disks.#disks) {
-        mkdirSync(folder, { recursive: true, mode: 0o700 });
-        await run('truncate', '--size', SIZE, `${folder}.disk`);
-        await run('mkfs.ext4', '-q', '-F', '-m', '0', `${folder}.disk`);
-        await run('mount', '-o', 'loop', `${folder}.disk`, folder);
-      }
+      for (const name of names) await disks.replace(name);
       return disks;
     } catch (cause) {
       disks.close();
@@ -65,9 +60,19 @@ export class Disks {
     }
   }
 
+  /** Mounts a new, empty disk in place of one that is powered off or does not exist yet. */
+  async replace(name: string): Promise<void> {
+    const { folder } = this.#named(name);
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    rmSync(`${folder}.disk`, { force: true });
+    await run('truncate', '--size', SIZE, `${folder}.disk`);
+    await run('mkfs.ext4', '-q', '-F', '-m', '0', `${folder}.disk`);
+    await this.powerOn(name);
+  }
+
   /** From now on writes hang. Reads go on. */
   async freeze(name: string): Promise<void> {
-    const disk = this.#named(name);
+    const disk = this.#mounted(name);
     disk.isFrozen = true;
     await run('fsfreeze', '--freeze', disk.folder);
   }
@@ -81,7 +86,7 @@ export class Disks {
 
   /** Leaves no free space. @returns the bytes that were free */
   async fill(name: string): Promise<number> {
-    const { folder } = this.#named(name);
+    const { folder } = this.#mounted(name);
     const { bavail, bsize } = await statfs(folder);
     // The member writes meanwhile, so a large file may not fit: smaller and smaller ones follow.
     for (let bytes = bavail * bsize, at = 0; bytes >= bsize && at < MOST_FILLERS; at += 1) {
@@ -105,7 +110,7 @@ export class Disks {
    * processes on them first. The folders are empty until {@link powerOn}.
    */
   async powerOff(): Promise<void> {
-    const folders = this.#disks.map(({ folder }) => folder);
+    const folders = this.#disks.map(({ name }) => this.#mounted(name).folder);
     await run('perl', '-e', SHUT_DOWN, ...folders);
     for (const folder of folders) await run('timeout', '10', 'sh', '-c', UNMOUNT, 'sh', folder);
   }
@@ -122,6 +127,13 @@ export class Disks {
       this.thaw(name);
       spawnSync('umount', ['--lazy', folder], { timeout: COMMAND_MS });
     }
+  }
+
+  /** On a plain directory, a fault would hit the file system of this machine. */
+  #mounted(name: string): Disk {
+    const disk = this.#named(name);
+    if (statSync(disk.folder).dev !== statSync(dirname(disk.folder)).dev) return disk;
+    throw new Error(`The disk of ${name} is not mounted, so no fault is injected there.`);
   }
 
   #named(name: string): Disk {
