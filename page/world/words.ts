@@ -91,7 +91,9 @@ function aftermath(world: World): Headline {
   const failed = verdict?.failed ?? 0;
   const outcome = verdict === null ? ''
     : ` ${failed === 0 ? 'No request' : `${number(failed)} requests`} failed.`;
-  if (run !== null && run.to !== null && (fault === null || fault.at <= run.beganAt)) {
+  // Faults that are injected together are reported in any order.
+  const endedAt = (run?.beganAt ?? 0) + (run?.tookMs ?? 0);
+  if (run !== null && run.to !== null && (fault === null || fault.at <= endedAt)) {
     const waited = run.waited === 0 ? 'No write was under way.'
       : `${number(run.waited)} writes waited for it and were answered.`;
     const old = world.parts.get(run.from);
