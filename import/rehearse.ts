@@ -69,7 +69,7 @@ async function tryCreating(
   }
 }
 
-/** Stands in for what the stored objects name, and the cluster has but the dump does not. */
+/** Creates placeholders for tables, views and functions that the dump uses but does not contain. */
 async function createStandIns(
   session: DumpSession, workspace: Workspace, existing: Existing,
 ): Promise<void> {

@@ -171,7 +171,12 @@ export const promiserOf = (serverUuid: string): string =>
 
 /** SOURCE_USER of a member that is marked as errant. Seven digits go, to stay at 32 characters. */
 export const errantPromiserOf = (serverUuid: string): string =>
-  promiserOf(serverUuid).replace(/^(.{8}).{7}/, 'errant-$1');
+  promiserOf(serverUuid).replace(/^(.{8}).{7}/, `${ERRANT}$1`);
+
+const ERRANT = 'errant-';
+
+const isMarkedErrant = ({ promise, serverUuid }: RawStatus): boolean =>
+  promise?.user.startsWith(ERRANT) === true && promise.user === errantPromiserOf(serverUuid);
 
 /** SOURCE_USER of the epoch's channel once the data may be incomplete. */
 export const GIVEN_UP = 'wiped';
@@ -200,7 +205,7 @@ function readStatus(raw: RawStatus, members: number): MemberStatus {
     hasOldTable: false,
     promise: readPromise(raw),
     isGivenUp,
-    isMarkedErrant: raw.promise?.user === errantPromiserOf(raw.serverUuid),
+    isMarkedErrant: isMarkedErrant(raw),
     mark: readMark(raw.promise?.mark ?? '', raw.serverUuid),
     gap: gapIn(raw, executed),
     unsafe: unsafeSettings(raw.durable, members),
@@ -224,10 +229,11 @@ const readApplier = ({ applier }: RawStatus): MemberStatus['applier'] => ({
   applyingMs: toMs(applier?.applying ?? null),
 });
 
-function readPromise({ promise, serverUuid }: RawStatus): EpochPromise | undefined {
+function readPromise(raw: RawStatus): EpochPromise | undefined {
+  const { promise, serverUuid } = raw;
   const [, epoch, lastCopy] = PROMISED.exec(promise?.host ?? '') ?? [];
   if (epoch === undefined) return undefined;
-  const own = [promiserOf(serverUuid), errantPromiserOf(serverUuid)].includes(promise?.user ?? '');
+  const own = promise?.user === promiserOf(serverUuid) || isMarkedErrant(raw);
   return { epoch: Number(epoch), own, isLastCopy: own && lastCopy !== undefined };
 }
 
