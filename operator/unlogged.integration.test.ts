@@ -137,6 +137,19 @@ test('RESET BINARY LOGS AND GTIDS on the primary leads to a failover', LIMIT, as
   await checkNothingLost(cluster, operator, load);
 });
 
+test('so does a reset while no client writes, and it marks no replica as errant', LIMIT, async () => {
+  // A new operator has no events of earlier tests.
+  await operator.stop();
+  operator = cluster.operate();
+  const old = cluster.member(await well());
+  await asRoot(old, 'INSERT INTO shop.item VALUES (20)');
+  await asRoot(old, 'RESET BINARY LOGS AND GTIDS');
+  await anotherPrimary(operator, old.name);
+  await well();
+  assert.doesNotMatch(textsOf(operator), new RegExp(`that ${old.name} never had`));
+  assert.deepEqual(await everywhere(countOf(20)), [1, 1, 1]);
+});
+
 test('after a reset on all members, the remedy in the status works', LIMIT, async () => {
   const source = primary();
   await order('/pause', {});
