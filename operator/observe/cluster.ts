@@ -74,7 +74,10 @@ export class ClusterWatch {
     const { clock, nudge } = this.#options;
     const now = clock.now();
     this.#checkStandstill(now);
-    for (const watcher of this.watchers) void watcher.poll();
+    for (const watcher of this.watchers) {
+      void watcher.poll();
+      this.#inspectors.get(watcher.member.name)?.closeIfOpenedBefore(watcher.openedAt ?? -Infinity);
+    }
     for (const { name, status } of answering(this.known())) {
       this.#inspectors.get(name)?.poll(status.serverUuid);
     }

@@ -15,6 +15,7 @@ const [CONNECT_MS, STATEMENT_MS] = [2000, 20_000];
 export class Inspector {
   readonly #options: Omit<WatcherOptions, 'members'>;
   #session: Session | undefined;
+  #connectedAt = -Infinity;
   #inspection: Inspection | undefined;
   #running: Promise<unknown> | undefined;
   #variablesAt = -Infinity;
@@ -46,6 +47,14 @@ export class Inspector {
     return this.#begin(serverUuid, true);
   }
 
+  /**
+   * Closes a connection that was opened before this time. After a host has lost power it may be
+   * half-open, and a re-seed would wait for the long statement timeout.
+   */
+  closeIfOpenedBefore(time: number): void {
+    if (this.#connectedAt < time) this.#session?.end();
+  }
+
   /** Ends its connection for good. */
   stop(): void {
     this.#stopped = true;
@@ -65,6 +74,7 @@ export class Inspector {
     const { open, member, login, clock } = this.#options;
     if (this.#session?.alive !== true) {
       this.#session = await open({ member, login, via: 'admin', deadlineMs: CONNECT_MS });
+      this.#connectedAt = clock.now();
     }
     const session = this.#session;
     if (this.#stopped) session.end();

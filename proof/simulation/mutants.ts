@@ -224,10 +224,8 @@ const WIPES: readonly Mutant[] = [
   {
     name: 'wipe-while-receiving', rule: 'Nothing is received between the verdict and the wipe.',
     edits: [
-      act('rejoin', '  await control.stopReceiver();\n  const isItsSource', '  const isItsSource'),
       act(
-        'rejoin', 'await meanwhile();\n    throw error;',
-        'await meanwhile();\n    await reseed(context, task);')
+        'rejoin', 'stopReceiver();\n  const isItsSource', 'startReceiver();\n  const isItsSource'),
     ]
   },
   {
@@ -336,6 +334,13 @@ const OLD_COMMITS: readonly Mutant[] = [
       act('rejoin', 'await control.markErrant(own);', ''),
       act('rejoin', 'await controlOf(context, member).markErrant(status);', ';'),
     ],
+  },
+  {
+    name: 'inspects-half-open',
+    rule: 'An inspection does not wait for a connection from before a power cut.',
+    edits: [{
+      file: 'operator/observe/inspector.ts', find: 'this.#connectedAt < time', replace: 'false',
+    }],
   },
   {
     name: 'hung-row-stays-hidden',

@@ -342,9 +342,13 @@ const ONE_COPY_LEFT: readonly Story[] = [
 const BROKEN: readonly Story[] = [
   story(
     'acknowledges-between-verdict-and-wipe',
-    'R2 cannot apply and waits for its re-seed; P has a commit that hangs: as R2 goes on '
-      + 'receiving it acknowledges that one, which R1 lacks.',
-    [fault(4388, 'applier-breaks', 2, 1), fault(4637, 'isolate', 1, 1742)],
+    'R2 cannot apply, and may be re-seeded. Then the disk of R1 hangs while the operator is slow: '
+      + 'if R2 still received, it would acknowledge commits that R1 lacks.',
+    [
+      fault(4400, 'applier-breaks', 2, 1),
+      at(3000, ['before', "'wiped'"], ['disk-hangs', 1, 1500]),
+      at(3000, ['before', "'wiped'"], ['operator-pause', 'there', 400]),
+    ],
     { load: { writers: 2, pauseMs: 82 } }),
   story(
     'broken-applier-alone-knows',
@@ -499,6 +503,15 @@ const OLD_COMMITS: readonly Story[] = [
       fault(8500, 'kill', 'other-replica', 7000), fault(14_000, 'kill', 'primary', 8000),
     ],
     { load: { writers: 2, pauseMs: 150, retries: false } }),
+  story(
+    'half-open-inspection',
+    'P loses power with hung commits; R1 takes over, and R2 dies. P is back, errant, and the only '
+      + 'member that can acknowledge: its repair must not wait for a connection from before.',
+    [
+      fault(5000, 'isolate-from-members', 0, 500), fault(5400, 'power', 0, 4000),
+      fault(8500, 'kill', 'other-replica', 15_000),
+    ],
+    { gapMs: 6000 }),
 ];
 
 /** Enough writes for a backlog that is received without syncs. */
