@@ -111,14 +111,10 @@ export function formatGtidSet(set: GtidSet): string {
 }
 
 /** Every transaction that is in one of the sets. */
-export const union = (...sets: readonly GtidSet[]): GtidSet =>
-  sets.reduce((sum, set) => unionOfTwo(sum, set), EMPTY_GTID_SET);
-
-function unionOfTwo(a: GtidSet, b: GtidSet): GtidSet {
-  if (contains(a, b)) return a;
-  if (contains(b, a)) return b;
-  const all = new Map(a);
-  for (const [key, intervals] of b) all.set(key, [...(a.get(key) ?? []), ...intervals]);
+export function union(...sets: readonly GtidSet[]): GtidSet {
+  const all = new Map<string, Interval[]>();
+  for (const [key, intervals] of sets.flatMap((set) => [...set]))
+    all.set(key, [...(all.get(key) ?? []), ...intervals]);
   return normalised(all);
 }
 
@@ -157,16 +153,13 @@ function cut(interval: Interval, holes: readonly Interval[]): readonly Interval[
 }
 
 /** Whether every transaction of `inner` is in `outer`. */
-export function contains(outer: GtidSet, inner: GtidSet): boolean {
-  if (inner === outer) return true;
-  for (const [key, intervals] of inner) {
+export const contains = (outer: GtidSet, inner: GtidSet): boolean =>
+  inner === outer || inner.entries().every(([key, intervals]) => {
     const holders = outer.get(key) ?? [];
-    const isHeld = ({ first, last }: Interval): boolean =>
-      holders.some((holder) => holder.first <= first && last <= holder.last);
-    if (!intervals.every(isHeld)) return false;
-  }
-  return true;
-}
+    return intervals.every(({ first, last }) =>
+      holders.some((holder) => holder.first <= first && last <= holder.last),
+    );
+  });
 
 /** Whether both hold the same transactions. */
 export const sameGtidSet = (a: GtidSet, b: GtidSet): boolean => contains(a, b) && contains(b, a);
