@@ -49,7 +49,8 @@ for (const fault of ['freeze', 'cut'] as const) {
       const state = { freeze: 'frozen', cut: 'cut' }[fault];
       assert.equal(worldOf(live).parts.get(part)?.state, state);
       await live.obey({ do: 'back', part });
-      await live.go(25_000);
+      // A re-seed restarts mysqld twice, and each modelled shutdown may take seconds.
+      await live.go(35_000);
       const world = worldOf(live);
       assert.equal(world.parts.get(part)?.state, 'up');
       assert.equal(world.verdict?.lost, 0);
