@@ -43,7 +43,8 @@ function addStack(program: Command): void {
     .option('-f, --follow', 'go on with what is added')
     .action(does(async () => (await import('./operate.ts')).logs));
   program.command('mysql').description('a MySQL client on the current primary')
-    .argument('[options...]', "options of the client, such as -e 'SELECT 1'").allowUnknownOption()
+    .argument('[options...]', "options of the client, such as -u root or -e 'SELECT 1'")
+    .allowUnknownOption()
     .action(does(async () => (await import('./operate.ts')).mysql));
   program.command('seed').description('add plausible, reproducible properties')
     .requiredOption('--rows <n>', 'how many', whole(1, 10_000_000))

@@ -283,3 +283,10 @@ test('holdfast mysql gets in when max_connections is reached', LIMIT, async () =
     for (const connection of idle) connection.destroy();
   }
 });
+
+test('holdfast mysql connects as root to the primary when asked to', LIMIT, async () => {
+  for (const user of [['-u', 'root'], ['-uroot'], ['--user=root']]) {
+    const cli = stack.holdfast('mysql', ...user, '-N', '-e', 'SELECT CURRENT_USER(), @@read_only');
+    assert.deepEqual(await cli.ended, { code: 0, stdout: 'root@localhost\t0\n', stderr: '' });
+  }
+});
