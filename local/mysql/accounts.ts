@@ -14,8 +14,8 @@ const OPERATOR_RIGHTS = [
   'REPLICATION_SLAVE_ADMIN', 'REPLICATION_APPLIER', 'CONNECTION_ADMIN', 'SERVICE_CONNECTION_ADMIN',
   'CLONE_ADMIN', 'BACKUP_ADMIN', 'REPLICATION CLIENT', 'REPLICATION SLAVE', 'SHUTDOWN', 'RELOAD',
   'PROCESS',
-  // To roll back prepared XA transactions before a re-seed.
-  'XA_RECOVER_ADMIN',
+  // To remove what would fail a re-seed: see operator/mysql/before-clone.ts.
+  'XA_RECOVER_ADMIN', 'DROP',
   // To end an administrator's session in a demotion.
   'SYSTEM_USER',
   // To verify backups of all databases.

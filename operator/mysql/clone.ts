@@ -1,6 +1,7 @@
 import type { Endpoint } from '../../common/members.ts';
 import { USERS } from '../../common/names.ts';
 import type { Clock } from '../ports.ts';
+import { dropNamesWithBackticks, rollBackPrepared } from './before-clone.ts';
 import type { MemberControl } from './control.ts';
 import { cloneTls, errnoOf } from './session.ts';
 
@@ -9,7 +10,6 @@ const CLONE_MS = 6 * 3600 * 1000;
 /** Between two looks at its progress, ms. */
 const PROGRESS_MS = 500;
 const QUICK_MS = 2000;
-const ROLLBACK_MS = 60_000;
 const ER_LOCK_WAIT_TIMEOUT = 1205;
 const ER_RESTART_SERVER_FAILED = 3707;
 
@@ -42,6 +42,7 @@ export async function clone(
   const copying = new AbortController();
   void reportProgress(control, reporting, copying.signal);
   try {
+    await dropNamesWithBackticks(control);
     await control.run(
       `CLONE INSTANCE FROM '${USERS.replication}'@?:${port} IDENTIFIED BY ? `
         + cloneTls(control.address, donor),
@@ -56,21 +57,6 @@ export async function clone(
   }
   await control.gone();
 }
-
-/**
- * CLONE first drops the recipient's tables, and prepared XA transactions keep those locked, even
- * across restarts. The next attempt copies the same transactions from the donor.
- */
-const rollBackPrepared = (control: MemberControl): Promise<void> =>
-  control.inOwnSession(async (session) => {
-    await session.query('SET SESSION sql_log_bin = 0', QUICK_MS);
-    for (const row of await session.query('XA RECOVER CONVERT XID', QUICK_MS)) {
-      const hex = String(row['data']).slice('0x'.length);
-      const split = 2 * Number(row['gtrid_length']);
-      const xid = `X'${hex.slice(0, split)}', X'${hex.slice(split)}', ${Number(row['formatID'])}`;
-      await session.query(`XA ROLLBACK ${xid}`, ROLLBACK_MS);
-    }
-  });
 
 const isEndOfServer = (error: unknown): boolean =>
   error instanceof Error && (/Connection lost|ECONNRESET|EPIPE/.test(error.message)

@@ -157,7 +157,7 @@ function wrap(connection: Connection, name: string, loss: Loss): Session {
     get alive() { return !loss.happened; },
     end: () => { cutOff(connection); loss.report(new Error('ended by the operator')); },
     query: async (sql, deadlineMs, values = []) => {
-      const what = `${name}: ${sql.slice(0, 80)}`;
+      const what = `${name}: ${sql.slice(0, 80)}${sql.length > 80 ? '…' : ''}`;
       // The question for the status comes again and again. Prepared, it costs mysqld half as much.
       const isRepeated = sql === last && sql.startsWith('SELECT') && values.length === 0;
       last = sql;

@@ -1,4 +1,5 @@
 import { USERS } from '../../common/names.ts';
+import { BACKTICKS_STATEMENT } from '../../operator/mysql/before-clone.ts';
 import {
   CATALOG_STATEMENT, SESSIONS_STATEMENT, VARIABLES_STATEMENT,
 } from '../../operator/mysql/inspection.ts';
@@ -115,6 +116,7 @@ const QUESTIONS: readonly (readonly [beginning: string, Handler])[] = [
   [VARIABLES_STATEMENT, ({ variablesInfo }, _, { done }) => done({ rows: variablesInfo })],
   // All tables of the model are InnoDB tables with a primary key.
   [CATALOG_STATEMENT, (_, __, { done }) => done({ rows: [] })],
+  [BACKTICKS_STATEMENT, (_, __, { done }) => done({ rows: [] })],
   [SESSIONS_STATEMENT, (_, __, { done }) => done({ rows: [] })],
   ['DO 0', (_, __, { done }) => done(OK)],
   ['DO SLEEP(', sleep],

@@ -1,0 +1,47 @@
+import type { MemberControl } from './control.ts';
+
+/*
+ * CLONE begins by dropping the recipient's tables and databases. These steps remove what would make
+ * that fail on every attempt. They destroy data, and are only for a member that was given up.
+ */
+
+const QUICK_MS = 2000;
+const SLOW_MS = 60_000;
+
+/** Tables first. A row without a table is a database. */
+export const BACKTICKS_STATEMENT = `SELECT TABLE_SCHEMA AS db, TABLE_NAME AS name
+  FROM information_schema.tables
+  WHERE TABLE_TYPE = 'BASE TABLE' AND (INSTR(TABLE_SCHEMA, '\`') OR INSTR(TABLE_NAME, '\`'))
+  UNION ALL SELECT SCHEMA_NAME, NULL FROM information_schema.schemata WHERE INSTR(SCHEMA_NAME, '\`')
+  ORDER BY name IS NULL`;
+
+const quoted = (name: unknown): string => `\`${String(name).replaceAll('`', '``')}\``;
+
+/** CLONE does not escape backticks in the names that it drops (MySQL 9.7.4). */
+export async function dropNamesWithBackticks(control: MemberControl): Promise<void> {
+  const rows = await control.run(BACKTICKS_STATEMENT, SLOW_MS);
+  if (rows.length === 0) return;
+  await control.inOwnSession(async (session) => {
+    await session.query(
+      'SET SESSION sql_log_bin = 0, foreign_key_checks = 0, lock_wait_timeout = 10', QUICK_MS);
+    for (const { db, name } of rows) {
+      const what = name === null ? `DATABASE ${quoted(db)}` : `TABLE ${quoted(db)}.${quoted(name)}`;
+      await session.query(`DROP ${what}`, SLOW_MS);
+    }
+  });
+}
+
+/**
+ * Prepared XA transactions keep tables locked, even across restarts. The next attempt copies the
+ * same transactions from the donor.
+ */
+export const rollBackPrepared = (control: MemberControl): Promise<void> =>
+  control.inOwnSession(async (session) => {
+    await session.query('SET SESSION sql_log_bin = 0', QUICK_MS);
+    for (const row of await session.query('XA RECOVER CONVERT XID', QUICK_MS)) {
+      const hex = String(row['data']).slice('0x'.length);
+      const split = 2 * Number(row['gtrid_length']);
+      const xid = `X'${hex.slice(0, split)}', X'${hex.slice(split)}', ${Number(row['formatID'])}`;
+      await session.query(`XA ROLLBACK ${xid}`, SLOW_MS);
+    }
+  });
