@@ -59,11 +59,17 @@ export async function discard(
   context: Context, loop: ControlLoop, order: DataOrder,
 ): Promise<Answer> {
   const { name, status } = await memberFor(context, order);
-  const isPrimary = lastPrimary(loop.observe().members)?.name === name;
+  const { members } = loop.observe();
+  const isPrimary = lastPrimary(members)?.name === name;
   if (!order.isConfirmed) {
     const first = isPrimary ? 'Another member will become the primary. ' : '';
     const cause = isHeld(status) ? `: ${status.mark.cause}` : '';
-    return { text: `${first}${name} will be re-seeded. This discards what only it has${cause}.` };
+    const isKeeping = isPrimary && answering(members).some((other) =>
+      other.status.mark.generation !== status.mark.generation);
+    const kept = isKeeping ? ' An earlier data keep has not finished: its data may be lost too.' : '';
+    return {
+      text: `${first}${name} will be re-seeded. This discards what only it has${cause}.${kept}`,
+    };
   }
   context.journal.warn(`An administrator chose to discard the data of ${name}`);
   if (isPrimary) await order.switchover(undefined);
@@ -98,6 +104,10 @@ async function memberFor(
 export function checkNotHeld(loop: ControlLoop, to: string | undefined): void {
   const { members } = loop.observe();
   const from = servingPrimary(members)?.name;
+  const target = answering(members).find(({ name }) => name === to && name !== from);
+  if (target?.status.mark.state === 'discard') {
+    throw new Error(`${target.name} waits for its re-seed. Try again afterward.`);
+  }
   const held = answering(members).find(({ name, status }) =>
     (name === from || name === to) && isHeld(status));
   if (held === undefined || from === to) return;

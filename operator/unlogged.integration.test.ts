@@ -5,7 +5,7 @@ import { lastPrimary } from './decide/roles.ts';
 import type { Operator } from './operator.ts';
 import { ordersOf } from './orders.ts';
 import {
-  anotherPrimary, eventually, primaryOf, purgeBinlogs, startCluster, textsOf, wellAgain,
+  anotherPrimary, eventually, primaryOf, purgeBinlogs, startCluster, takeDown, textsOf, wellAgain,
 } from './testing/cluster.ts';
 import type { TestCluster } from './testing/cluster.ts';
 import { checkNothingLost, makeTable, sameEverywhere, startLoad } from './testing/load.ts';
@@ -162,6 +162,31 @@ test('after a reset on all members, the remedy in the status works', LIMIT, asyn
   await sameEverywhere(cluster.members);
   assert.deepEqual(await everywhere('SELECT GROUP_CONCAT(id) FROM shop.item WHERE id IN (2, 6)'),
     ['2,6', '2,6', '2,6']);
+});
+
+test('a member whose names have backticks is re-seeded', LIMIT, async () => {
+  await asRoot(primary(), `CREATE DATABASE \`a\`\`b\`; CREATE TABLE \`a\`\`b\`.plain (id INT PRIMARY KEY);
+    CREATE TABLE shop.\`café \`\`x?\` (id INT PRIMARY KEY); INSERT INTO shop.\`café \`\`x?\` VALUES (1);
+    CREATE TABLE shop.child (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES shop.\`café \`\`x?\` (id))`);
+  await sameEverywhere(cluster.members);
+  const victim = replica();
+  const uuid = async (): Promise<unknown> => (await valueOnEach([victim], 'SELECT @@server_uuid'))[0];
+  const old = await uuid();
+  await decideOn('discard', victim);
+  await eventually('the re-seed', async () => (await uuid().catch(() => old)) !== old,
+    { deadlineMs: WELL_MS, why: () => textsOf(operator) });
+  await well();
+  assert.deepEqual(await everywhere('SELECT COUNT(*) FROM shop.`café ``x?`'), [1, 1, 1]);
+  assert.deepEqual(await everywhere('SELECT COUNT(*) FROM `a``b`.plain'), [0, 0, 0]);
+});
+
+test('a member that waits for its re-seed is no target of a switchover', LIMIT, async () => {
+  const [victim, other] = [replica(0), replica(1)];
+  await takeDown(cluster, other);
+  await decideOn('discard', victim);
+  await assert.rejects(order('/switchover', { to: victim.name }), /waits for its re-seed/);
+  cluster.down.clear();
+  await well();
 });
 
 test('a replica with a replication filter is re-seeded', LIMIT, async () => {

@@ -111,6 +111,7 @@ export function whyRejoin(
   { status, errantMs }: AnsweringMember, primary: AnsweringMember,
 ): string | undefined {
   const { receiver, applier } = status;
+  if (status.isGivenUp) return 'its re-seed is not complete';
   if (!status.superReadOnly || status.source) {
     return `it is open for writes, and ${primary.name} is the primary`;
   }
@@ -127,7 +128,7 @@ export function whyRejoin(
   if (status.promise?.own !== true) return 'it is new or was wiped, and does not count yet';
   if (errantMs >= ERRANT_MS) return `it has transactions that ${primary.name} lacks`;
   if (status.isMarkedErrant) return 'it is marked as errant';
-  return status.offline ? 'it is closed' : whyCatchUp(status, primary);
+  return status.offline ? 'it is in offline_mode' : whyCatchUp(status, primary);
 }
 
 function whyCatchUp(status: MemberStatus, primary: AnsweringMember): string | undefined {

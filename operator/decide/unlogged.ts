@@ -90,11 +90,15 @@ export const isEquivalent = ({ mark, gap, isGivenUp }: MemberStatus, primary: Me
 
 /** The mark that an inspection calls for; undefined when the present one accounts for it. */
 export function markFor(
-  { mark, serverUuid }: MemberStatus, inspection: Inspection | undefined,
+  { mark, serverUuid, readOnly, row }: MemberStatus, inspection: Inspection | undefined,
 ): UnloggedMark | undefined {
+  const held = { ...mark, state: 'held', origin: serverUuid } as const;
+  // Its copies would inherit `discard`, and be re-seeded again and again.
+  if (mark.state === 'discard' && !readOnly && row?.serverUuid === serverUuid) {
+    return { ...held, cause: 'a failover promoted it before its data was discarded' };
+  }
   if (inspection?.serverUuid !== serverUuid) return undefined;
   const { bypass, foreignTables } = inspection;
-  const held = { ...mark, state: 'held', origin: serverUuid } as const;
   if (bypass !== undefined && bypass.at > mark.seen) {
     const { account, variable, at } = bypass;
     return { ...held, seen: at, cause: `${account} set ${variable} at ${at.slice(0, 19)} UTC` };

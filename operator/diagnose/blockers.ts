@@ -93,7 +93,7 @@ function lockHolder(sample: MemberSample, holding: Holding): Suspect {
     ...common, session: holder, reason: `${describe(holder, sample)} holds ${held}`,
     remedy: session?.command === 'Killed' || CLUSTER_USERS.includes(session?.user ?? '')
       ? 'Wait until it has finished or rolled back.'
-      : `To end it (KILL ${holder}): ${command(`kill ${sample.member} ${holder}`)}.`,
+      : `To end session ${holder}: ${command(`kill ${sample.member} ${holder}`)}.`,
   };
 }
 

@@ -1,0 +1,15 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { member, primary, uuidOf } from './fixtures.ts';
+import { markFor, NO_MARK } from './unlogged.ts';
+
+const mark = { ...NO_MARK, state: 'discard', origin: uuidOf(0) } as const;
+
+test('a member that is promoted before its data was discarded is held again', () => {
+  assert.equal(markFor(primary(0, { mark }).status, undefined)?.state, 'held');
+});
+
+test('a replica or a drained primary still waits for its re-seed', () => {
+  assert.equal(markFor(member(1, { mark }).status, undefined), undefined);
+  assert.equal(markFor(primary(0, { mark, readOnly: true }).status, undefined), undefined);
+});
