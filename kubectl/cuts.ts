@@ -10,10 +10,11 @@ const LONGEST_S = 600;
 
 /**
  * Runs with the node's own programs: drops all packets of a pod until it is told to end. Every
- * container of a pod has a file of kubelet's as its /etc/hosts.
+ * container of a pod mounts its termination log from the pod's directory on the node.
  */
 const scriptFor = (uid: string): string => `
-pid=$(grep -ls '${uid}/etc-hosts /etc/hosts ' /proc/[0-9]*/mountinfo | head -n 1 | cut -d / -f 3)
+mount='${uid}/containers/[^ ]* /dev/termination-log '
+pid=$(grep -ls "$mount" /proc/[0-9]*/mountinfo | head -n 1 | cut -d / -f 3)
 [ -n "$pid" ] || { echo 'The pod was not found on its node.' >&2; exit 1; }
 each() {
   nsenter -t "$pid" -n iptables -w "$1" INPUT -i eth0 -j DROP &&
