@@ -43,18 +43,34 @@ const isEligible = ({ status }: AnsweringMember): boolean =>
   !status.isMarkedErrant || status.row?.serverUuid === status.serverUuid;
 
 /**
+ * Treats a member as marked if it has the epoch row of another fenced member, and transactions that
+ * this writer lacks and did not make. It can have received that row through an errant member that
+ * it still followed, before any operator compared it.
+ */
+function withErrantFound(member: AnsweringMember, fenced: Members): AnsweringMember {
+  const { status } = member;
+  const writer = fenced.filter(counts).find((other) =>
+    other.status.serverUuid === status.row?.serverUuid && epochOf(other) === epochOf(member));
+  if (writer === undefined) return member;
+  const extra = subtract(status.executed, everything(writer));
+  const isErrant = subtract(extra, ofServer(extra, writer.status.serverUuid)).size > 0;
+  return isErrant ? { ...member, status: { ...status, isMarkedErrant: true } } : member;
+}
+
+/**
  * Chooses the next primary among members that can receive nothing more.
  * 1. A member that has applied all that any of them has wins at once.
  * 2. Else all apply what they received first: the latest epoch row may still be in a relay log.
  * 3. Then the highest epoch row wins, and among those with it the one with all transactions. To
  *    ask for all transactions alone would fail for ever where an old primary has some of its own,
  *    and to ask for the most might choose that one.
- * @param fenced at least N − A members that count, with their status as read after the fence
+ * @param members at least N − A members that count, with their status as read after the fence
  */
 export function chooseWinner(
-  fenced: Members, { prefer, stuck = [], accept }: ElectionOptions = {},
+  members: Members, { prefer, stuck = [], accept }: ElectionOptions = {},
 ): Election {
-  if (accept !== undefined) return acceptedByPerson(fenced, accept);
+  if (accept !== undefined) return acceptedByPerson(members, accept);
+  const fenced = members.map((member) => withErrantFound(member, members));
   const voters = fenced.filter(counts);
   const complete = voters.filter(isEligible).filter(({ status }) =>
     fenced.every((other) => contains(status.executed, everything(other))));

@@ -336,6 +336,11 @@ const OLD_COMMITS: readonly Mutant[] = [
     ],
   },
   {
+    name: 'unmarked-errant-wins',
+    rule: 'A member with transactions that the writer of its epoch row lacks is not elected.',
+    edits: [{ file: 'operator/decide/election.ts', find: 'return isErrant ?', replace: 'return false ?' }],
+  },
+  {
     name: 'inspects-half-open',
     rule: 'An inspection does not wait for a connection from before a power cut.',
     edits: [{

@@ -12,7 +12,7 @@ const SEEDS = [1, 2, 3, 4, 5];
 
 for (const { name, text, schedule, ends } of STORIES) {
   test(`${name}: ${text}`, { timeout: 60_000 }, () => outside(() => {
-    for (const seed of SEEDS) {
+    for (const seed of new Set([schedule.seed, ...SEEDS])) {
       const outcome = run({ ...schedule, seed });
       assert.equal(
         outcome.violation, undefined, outcome.violation && reportOf({ ...schedule, seed }));

@@ -383,7 +383,24 @@ const FOLLOWERS: readonly Story[] = [
     "R1's epoch row hides on its disk, R2 loses its own, and the promise of that epoch with it: "
       + "P, deposed, gets no acknowledger before R1 is back.",
     [...hiddenRow(1694, 7000), fault(7500, 'lose-disk', 2, 59)],
-    { load: { writers: 1, pauseMs: 400 } }),
+    { seed: 6, load: { writers: 1, pauseMs: 400 } }),
+  story(
+    'errant-through-a-chain',
+    "R1's epoch row hides. P is elected, R2 gets its hung commits, and P is cut off. R1 wins, P "
+      + "follows it, and R2 gets R1's writes through P. R2 has everything, but must not win.",
+    [
+      fault(4777, 'freeze', 0, 1279),
+      at(3000, ['before', 'INSERT INTO'], ['isolate-from-members', 'there', 160]),
+      at(3000, ['after', 'INSERT INTO'], ['power', 'there', 1190]),
+      {
+        ...at(10_000, ['before', 'START REPLICA'], ['isolate', 'primary', 3018]),
+        on: { statement: 'START REPLICA', nth: 2, when: 'before' },
+      },
+    ],
+    {
+      seed: 35_729, operators: 2, lease: true,
+      load: { writers: 2, pauseMs: 434.87331519485105, retries: false },
+    }),
   story(
     'deposed-and-open',
     "R1's epoch row hides while R1 restarts; P, deposed, still has clients, and is fenced and "
@@ -493,7 +510,7 @@ const OLD_COMMITS: readonly Story[] = [
       at(5000, ['after', 'read_only = OFF, GLOBAL offline'], ['kill', 'there', 12_000]),
       at(9000, ['after', 'START REPLICA FOR'], ['mute', 0, 2000]), fault(10_500, 'power', 0, 2000),
     ],
-    { load: { writers: 2, pauseMs: 150, retries: false } }),
+    { seed: 7, load: { writers: 2, pauseMs: 150, retries: false } }),
   story(
     'errant-after-repair',
     'P dies with hung commits; R1 takes over, and R2 dies. P is back and follows, since its re-seed '
