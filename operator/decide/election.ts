@@ -43,17 +43,20 @@ const isEligible = ({ status }: AnsweringMember): boolean =>
   !status.isMarkedErrant || status.row?.serverUuid === status.serverUuid;
 
 /**
- * Treats a member as marked if it has the epoch row of another fenced member, and transactions that
- * this writer lacks and did not make. It can have received that row through an errant member that
- * it still followed, before any operator compared it.
+ * Treats a member as marked if the others show that it is errant. It can have received its epoch row
+ * through an errant member that it still followed, before any operator compared it. The evidence is
+ * a transaction that the row's writer lacks, or else that it has all that a marked member has.
  */
 function withErrantFound(member: AnsweringMember, fenced: Members): AnsweringMember {
   const { status } = member;
-  const writer = fenced.filter(counts).find((other) =>
-    other.status.serverUuid === status.row?.serverUuid && epochOf(other) === epochOf(member));
-  if (writer === undefined) return member;
-  const extra = subtract(status.executed, everything(writer));
-  const isErrant = subtract(extra, ofServer(extra, writer.status.serverUuid)).size > 0;
+  const uuid = status.row?.serverUuid ?? '';
+  const notByWriter = (set: GtidSet): GtidSet => subtract(set, ofServer(set, uuid));
+  const peers = fenced.filter((other) => other !== member && epochOf(other) === epochOf(member));
+  const writer = peers.filter(counts).find((other) => other.status.serverUuid === uuid);
+  const isErrant = writer === undefined
+    ? peers.some((other) =>
+      !isEligible(other) && contains(status.executed, notByWriter(other.status.executed)))
+    : notByWriter(subtract(status.executed, everything(writer))).size > 0;
   return isErrant ? { ...member, status: { ...status, isMarkedErrant: true } } : member;
 }
 

@@ -341,6 +341,11 @@ const OLD_COMMITS: readonly Mutant[] = [
     edits: [{ file: 'operator/decide/election.ts', find: 'return isErrant ?', replace: 'return false ?' }],
   },
   {
+    name: 'copy-of-an-errant-wins',
+    rule: 'A member that has all that a marked one has is not elected.',
+    edits: [{ file: 'operator/decide/election.ts', find: '!isEligible(other) &&', replace: 'false &&' }],
+  },
+  {
     name: 'inspects-half-open',
     rule: 'An inspection does not wait for a connection from before a power cut.',
     edits: [{

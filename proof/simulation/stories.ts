@@ -377,6 +377,20 @@ const hiddenRow = (frozenMs: number, awayMs: number): readonly Fault[] => [
   at(4000, ['after', 'INSERT INTO'], ['power', 'there', awayMs]),
 ];
 
+const CHAIN: readonly Fault[] = [
+  fault(4777, 'freeze', 0, 1279),
+  at(3000, ['before', 'INSERT INTO'], ['isolate-from-members', 'there', 160]),
+  at(3000, ['after', 'INSERT INTO'], ['power', 'there', 1190]),
+  {
+    ...at(10_000, ['before', 'START REPLICA'], ['isolate', 'primary', 3018]),
+    on: { statement: 'START REPLICA', nth: 2, when: 'before' },
+  },
+];
+const CHAIN_TIMES: Partial<Schedule> = {
+  seed: 35_729, operators: 2, lease: true,
+  load: { writers: 2, pauseMs: 434.87331519485105, retries: false },
+};
+
 const FOLLOWERS: readonly Story[] = [
   story(
     'forgotten-promise',
@@ -388,19 +402,10 @@ const FOLLOWERS: readonly Story[] = [
     'errant-through-a-chain',
     "R1's epoch row hides. P is elected, R2 gets its hung commits, and P is cut off. R1 wins, P "
       + "follows it, and R2 gets R1's writes through P. R2 has everything, but must not win.",
-    [
-      fault(4777, 'freeze', 0, 1279),
-      at(3000, ['before', 'INSERT INTO'], ['isolate-from-members', 'there', 160]),
-      at(3000, ['after', 'INSERT INTO'], ['power', 'there', 1190]),
-      {
-        ...at(10_000, ['before', 'START REPLICA'], ['isolate', 'primary', 3018]),
-        on: { statement: 'START REPLICA', nth: 2, when: 'before' },
-      },
-    ],
-    {
-      seed: 35_729, operators: 2, lease: true,
-      load: { writers: 2, pauseMs: 434.87331519485105, retries: false },
-    }),
+    CHAIN, CHAIN_TIMES),
+  story(
+    'chain-without-its-primary', 'The same, and R1 dies: only the mark of P shows that R2 is errant.',
+    [...CHAIN, fault(15_750, 'kill', 1, 9000)], CHAIN_TIMES),
   story(
     'deposed-and-open',
     "R1's epoch row hides while R1 restarts; P, deposed, still has clients, and is fenced and "
