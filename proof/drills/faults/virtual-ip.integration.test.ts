@@ -15,18 +15,18 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CACHE_DIR, programPath } from '../../../common/paths.ts';
 import { signalGroup, stateOf } from '../../../common/processes.ts';
-import { argvOf, run } from '../../../common/run.ts';
+import { argvOf } from '../../../common/run.ts';
 import { until } from '../../../common/wait.ts';
 import { findPrograms, findVrrpPrograms } from '../../../local/programs/programs.ts';
 import { portsFrom } from '../../../local/stack/layout.ts';
 import { asEnvironment, freeConfig, runCli } from '../../../local/testing/cli.ts';
 import { slowTest } from '../../../local/testing/tiers.ts';
-import { setCut } from '../../../local/virtual-ip/cut.ts';
 import { relayFileIn } from '../../../local/virtual-ip/specs.ts';
 import { Stack } from '../stack/stack.ts';
 import { Visitors } from './visitors.ts';
 
 const MAIN = programPath('cli/main.ts');
+const CUT = programPath('local/virtual-ip/cut.ts');
 const NOBODY = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : undefined;
 const LIMIT_MS = 180_000;
 
@@ -168,13 +168,15 @@ slowTest(
     await t.test('the new master answers ARP although its only peer is gone', async () => {
       await cli('reload', '--set', 'edge.virtualIp.priorities=200,150');
       await states('master', 'backup');
-      await setCut(dataDir, 0, true);
+      // Only the user who owns the namespaces has privileges in them.
+      const cut = `(await import(process.argv[1])).setCut(process.argv[2], 0, true)`;
+      assert.ok(succeeds(process.execPath, '-e', cut, CUT, dataDir));
       await states('master', 'master');
       const { ip } = await findVrrpPrograms(fetching);
       const { enterHub } = JSON.parse(readFileSync(relayFileIn(dataDir), 'utf8'));
       const enterNode = ['nsenter', `--target=${await pidOf('keepalived-1')}`, '--user', '--net'];
       for (const enter of [[...enterNode, '--preserve-credentials'], enterHub]) {
-        await run([...enter, ...argvOf(ip, ['neighbor', 'flush', 'dev', 'front'])]);
+        assert.ok(succeeds(...enter, ...argvOf(ip, ['neighbor', 'flush', 'dev', 'front'])));
         await sleep(1000);
       }
       assert.equal((await fetch(`${stack.urls[0]}/api/property`)).status, 200);
