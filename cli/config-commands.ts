@@ -16,7 +16,7 @@ export const withSettings = (command: Command): Command =>
 export function addConfigCommands(program: Command): void {
   program.commandsGroup('Configuration:');
   withSettings(program.command('config'))
-    .description('Print the effective settings and their sources')
+    .description('Print the settings that a start would use, and their sources')
     .option('--json', 'print JSON')
     .action(does(async () => (await import('./config.ts')).config));
   withSettings(program.command('reload'))

@@ -34,6 +34,7 @@ export async function scale(
   print(isJson ? JSON.stringify(counts, undefined, 2) : countsText(counts));
   if (isChange && !isJson) {
     print('\nThese counts apply until their settings change. To record them in holdfast.yaml:\n');
+    if (where.target === 'local') print('  platforms: [local, kubernetes]');
     for (const line of settingLines(wanted)) print(`  ${line}`);
   }
   return EXIT.ok;

@@ -95,9 +95,10 @@ export function* countViolations(settings: Settings, platform: Platform): Genera
   }
 }
 
-/** `holdfast status` calls the edge processes nginx. */
+/** Other names that the status and the documentation use for the tiers. */
 const ALIASES = new Map([
   ['nginx', 'edge'],
+  ['koa', 'web'],
   ['sentinels', 'sentinel'],
 ]);
 
@@ -122,7 +123,9 @@ export function parseCounts(
   for (const word of words) {
     const [, written, digits] = /^\s*([a-z]+)\s*=\s*(\d{1,9})\s*$/i.exec(word) ?? [];
     if (written === undefined)
-      throw new UsageError(`"${printable(word)}" is not TIER=COUNT, such as web=5.`);
+      throw new UsageError(
+        `"${printable(word)}" is not TIER=COUNT with a whole number, such as web=5.`,
+      );
     const [name, count] = [
       ALIASES.get(written.toLowerCase()) ?? written.toLowerCase(),
       Number(digits),

@@ -51,6 +51,8 @@ export async function start({
     stack = await bringUp({ dataDir, config, progress: display.progress, signal });
     await untilReady(stack, display, signal);
     closePage = await stack.openPage(dashboard, links);
+    const { tls } = config.settings.edge;
+    if (tls.certificate !== '') display.say(`HTTPS: https://localhost:${tls.port}${API_PATH}`);
     display.say(`Dashboard: ${stack.pageUrl}`);
     for (const line of stack.warnings) display.say(line);
     await display.watch(stack, signal);

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
-import { createServer, type Server } from 'node:net';
+import { connect, createServer, type Server } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
 import { LOOPBACK } from '../../common/names.ts';
 import { Problem } from '../../common/problem.ts';
 import type { LocalConfig } from './config.ts';
@@ -23,6 +24,20 @@ export async function hold(port: number, setting = 'PORT'): Promise<Server | und
     const text = `Permission denied to listen on port ${port}. Set ${setting} to a port above 1023.`;
     throw new Problem(text, { code: 'INVALID_CONFIG', cause });
   }
+}
+
+const FORWARDED_MS = 2000;
+
+/** Whether a NAT rule, such as Docker's for a published port, sends the port's connections elsewhere. */
+async function isForwarded(server: Server, port: number): Promise<boolean> {
+  let hasArrived = false;
+  server.once('connection', () => (hasArrived = true));
+  const socket = connect(port, LOOPBACK).on('error', () => undefined);
+  socket.setTimeout(FORWARDED_MS, () => socket.destroy());
+  await new Promise((resolve) => socket.end().resume().on('close', resolve));
+  // After a stall of this process, the timeout fires before the connection is accepted.
+  await setImmediate();
+  return !hasArrived;
 }
 
 /**
@@ -61,10 +76,17 @@ export async function claimPorts({
       code: 'PORT_IN_USE',
     });
   const release = (): Promise<void> => service[Symbol.asyncDispose]();
-  await requireFree(allPorts(basePort, counts)).catch(async (error: unknown) => {
+  try {
+    if (await isForwarded(service, httpPort))
+      throw new Problem(
+        `Port ${httpPort} (for the API) is forwarded to another server, such as a container or a kind cluster. Remove the forwarding, or change the port with PORT=NUMBER.`,
+        { code: 'PORT_IN_USE' },
+      );
+    await requireFree(allPorts(basePort, counts));
+  } catch (error) {
     await release();
     throw error;
-  });
+  }
   return release;
 }
 

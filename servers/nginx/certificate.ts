@@ -37,9 +37,10 @@ const readPem = (path: string): string =>
   );
 
 function readChain(path: string): readonly X509Certificate[] {
-  const blocks = readPem(path).match(
-    /-----BEGIN CERTIFICATE-----[^-]*(?:-----END CERTIFICATE-----)?/g,
-  );
+  const text = readPem(path);
+  const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]*(?:-----END CERTIFICATE-----)?/g);
+  if (blocks === null && text.includes('PRIVATE KEY-----'))
+    throw refusal(`${path} is a private key, not a certificate. Swap the two files`);
   if (blocks === null)
     throw refusal(
       `${path} contains no PEM certificate. Convert DER with openssl x509, or PKCS #12 with openssl pkcs12`,
@@ -56,7 +57,8 @@ function readKey(path: string): KeyObject {
     throw refusal(`the key in ${path} is encrypted. Remove its passphrase with openssl pkey`);
   return orRefuse(
     () => createPrivateKey(text),
-    () => `${path} contains no valid PEM private key. Provide the key of the certificate`,
+    () =>
+      `${path} contains no valid PEM private key. Set edge.tls.key, or tls.key in the Secret, to the certificate's key`,
   );
 }
 
