@@ -71,6 +71,7 @@ class Agent {
   #isRelaying = false;
   /** The peers that responded last while this node was the master. */
   #backups: readonly string[] = [];
+  #pollsAsMaster = 0;
 
   constructor(
     options: AgentOptions,
@@ -118,6 +119,7 @@ class Agent {
     this.#reportHealth();
     const isHolder = interfaceWith(this.#node.virtualIp) !== undefined;
     this.#states.observe(this.#node, { isHolder, isHealthy: this.#isHealthy() });
+    this.#pollsAsMaster = isHolder ? this.#pollsAsMaster + 1 : 0;
   }
 
   #isHealthy(): boolean {
@@ -134,17 +136,19 @@ class Agent {
 
   /**
    * A master whose peers all fall silent may itself be cut off. It keeps relaying to them, or on its
-   * return it would reset the connections that they have accepted meanwhile.
+   * return it would reset the connections that they have accepted meanwhile. So does a node that
+   * has only just become the master: after its link was down, VRRP recovers before the probes do.
    */
   #relayPeers(): readonly string[] {
     const recent = this.#respondingPeers(1);
     if (recent.length > 0) this.#backups = this.#states.state === 'master' ? recent : [];
     const responding = this.#respondingPeers();
     if (responding.length > 0) return responding;
+    const isNew = this.#pollsAsMaster <= PEER_GONE_POLLS;
     return this.#node.peers
       .filter(({ healthUrl }) => !this.#probes.isRefused(healthUrl, Infinity))
       .map(({ address }) => address)
-      .filter((address) => this.#backups.includes(address));
+      .filter((address) => isNew || this.#backups.includes(address));
   }
 
   #respondingPeers(polls = PEER_GONE_POLLS): readonly string[] {

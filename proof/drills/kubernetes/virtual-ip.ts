@@ -16,6 +16,7 @@ import {
   virtualIpStatus,
   type VirtualIpOnNodes,
 } from '../../../kubectl/virtual-ip.ts';
+import { CLUSTER_LOAD } from '../../load/load.ts';
 import { NOTICED_MS } from '../../load/requests.ts';
 import { whileProbing } from '../faults/outage-probe.ts';
 import { inSteps, type Steps } from '../faults/steps.ts';
@@ -69,6 +70,18 @@ async function prepareNodeFault(stage: ClusterStage): Promise<void> {
   await prepare(stage);
   const master = await settled(stage);
   await primaryTo(stage, (node) => node !== master.node);
+}
+
+/** kubelet doubles the delay before each restart of a container, up to five minutes. */
+async function prepareKill(stage: ClusterStage): Promise<void> {
+  const { stack, signal } = stage;
+  await prepare(stage);
+  const { name } = await settled(stage);
+  const { containerStatuses = [] } = (await stack.pod(name, signal)).status;
+  if (containerStatuses.every(({ restartCount }) => restartCount < 2)) return;
+  await stack.kubectl.run(['delete', 'pod', name], { signal, limitMs: WAIT.limitMs });
+  await stack.waitForHealth(WAIT.limitMs, signal);
+  await settled(stage);
 }
 
 /** An idle client notices a broken connection only with its next request. */
@@ -229,10 +242,14 @@ const measured =
 
 const takeover = { failures: 'on the broken nginx', medianOutageMs: 500 } as const;
 
+/** On saturated CPUs, the outage would measure the latency of the service instead of the takeover. */
+const LIGHT_LOAD = { ...CLUSTER_LOAD, writers: 2, readers: 4, contenders: 2 };
+
 const DRILLS: readonly Written<ClusterStage>[] = [
   {
     name: 'virtual-ip-kill',
     says: 'kill -9 of the nginx that holds the virtual IP',
+    prepare: prepareKill,
     fault: measured(nginxKilled),
     bounds: takeover,
   },
@@ -270,5 +287,6 @@ const DRILLS: readonly Written<ClusterStage>[] = [
 export const VIRTUAL_IP_DRILLS: readonly Written<ClusterStage>[] = DRILLS.map((drill) => ({
   prepare,
   onlyByName: true,
+  ...(drill.bounds?.medianOutageMs !== undefined && { load: LIGHT_LOAD }),
   ...drill,
 }));
