@@ -12,6 +12,7 @@ const LAYERS = [
   'mysql-client',
   'servers',
   'service',
+  'gateway',
   'operator',
   'backup',
   'import',

@@ -4,6 +4,7 @@ import { mebibytes } from './quantity.ts';
 import { PORT_SPAN, type Settings } from './schema.ts';
 import { apiViolations } from './sections/api.ts';
 import { countViolations } from './sections/counts.ts';
+import { gatewayViolations } from './sections/gateway.ts';
 import { httpsViolations } from './sections/https.ts';
 import { virtualIpViolations } from './sections/virtual-ip.ts';
 import { valueAt } from './tree.ts';
@@ -68,6 +69,7 @@ export const violations = (settings: Settings, platform: Platform): readonly Vio
   ...(platform === 'local' ? onThisMachine(settings) : onKubernetes(settings)),
   ...countViolations(settings, platform),
   ...httpsViolations(settings, platform, PORT_SPAN),
+  ...gatewayViolations(settings, platform, PORT_SPAN),
   ...apiViolations(settings, platform),
   ...virtualIpViolations(settings.edge.virtualIp, platform),
 ];

@@ -6,6 +6,7 @@ import { normalizeMysqlOption } from './mysql-options.ts';
 import { QUANTITY } from './quantity.ts';
 import { api } from './sections/api.ts';
 import { COUNT_SETTINGS } from './sections/counts.ts';
+import { gateway } from './sections/gateway.ts';
 import { https } from './sections/https.ts';
 import { virtualIp } from './sections/virtual-ip.ts';
 
@@ -249,6 +250,7 @@ export const SCHEMA = section({
     },
     'kubernetes',
   ),
+  gateway,
   redis,
   web,
   edge,

@@ -94,7 +94,7 @@ export class ThisMachine implements Platform {
   /** A keepalived is shown on the card of its nginx. The relay represents the network. */
   readonly parts = (): readonly Seen[] =>
     this.#processes
-      .filter(({ kind }) => kind !== 'keepalived' && kind !== 'relay')
+      .filter(({ kind }) => kind !== 'keepalived' && kind !== 'relay' && kind !== 'gateway')
       .map((one) => ({
         name: one.name,
         kind: one.kind,

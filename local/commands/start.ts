@@ -6,6 +6,7 @@ import { API_PATH } from '../../common/names.ts';
 import { Problem } from '../../common/problem.ts';
 import { commandLine, identify, isAlive, parentOf, type Identity } from '../../common/processes.ts';
 import type { Sources } from '../../config/load.ts';
+import { gatewayAddress } from '../gateway.ts';
 import { linkPortFrom } from '../links/cuts.ts';
 import { Links } from '../links/links.ts';
 import { bringUp, refuseSecond } from '../stack/bring-up.ts';
@@ -53,6 +54,11 @@ export async function start({
     closePage = await stack.openPage(dashboard, links);
     const { tls } = config.settings.edge;
     if (tls.certificate !== '') display.say(`HTTPS: https://localhost:${tls.port}${API_PATH}`);
+    const gateway = gatewayAddress(config.settings);
+    if (gateway !== undefined)
+      display.say(
+        `MySQL: ${gateway.host}:${gateway.port}, for reads from replicas :${gateway.readPort}`,
+      );
     display.say(`Dashboard: ${stack.pageUrl}`);
     for (const line of stack.warnings) display.say(line);
     await display.watch(stack, signal);

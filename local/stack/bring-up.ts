@@ -6,6 +6,7 @@ import { initialiseMembers } from '../../servers/mysql/initialise.ts';
 import { validateOptions } from '../../servers/mysql/options.ts';
 import { findInstalled } from '../../servers/programs/installed.ts';
 import { prepareEdge } from '../edge.ts';
+import { checkGateway } from '../gateway.ts';
 import { findPrograms, findRestic, type FetchProgress } from '../programs/programs.ts';
 import { forgetMaster } from '../redis/start.ts';
 import {
@@ -48,6 +49,7 @@ export async function bringUp(options: BringUp): Promise<Stack> {
     openDataFolder(dataDir);
     const secrets = readSecrets(pathsIn(dataDir).secrets);
     await prepareEdge(dataDir, config.settings);
+    await checkGateway(config.settings);
     await stack.open();
     const { programs, network } = await find(options);
     await validateOptions(programs.mysqld, config.settings.mysql.config);

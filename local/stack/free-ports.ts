@@ -91,10 +91,12 @@ export async function claimPorts({
 }
 
 /** @throws Problem that names the ports that are taken */
-export async function requireFree(ports: ReturnType<typeof allPorts>): Promise<void> {
+export async function requireFree(
+  ports: ReturnType<typeof allPorts>,
+  setting = 'HOLDFAST_BASE_PORT=NUMBER',
+): Promise<void> {
   const servers = await Promise.all(ports.map(({ port }) => hold(port)));
   for (const server of servers) await server?.[Symbol.asyncDispose]();
   const taken = ports.filter((_, index) => servers[index] === undefined);
-  if (taken.length > 0)
-    throw new Problem(takenText(taken, 'HOLDFAST_BASE_PORT=NUMBER'), { code: 'PORT_IN_USE' });
+  if (taken.length > 0) throw new Problem(takenText(taken, setting), { code: 'PORT_IN_USE' });
 }

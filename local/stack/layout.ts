@@ -39,9 +39,11 @@ const span = (first: number, last: number): readonly number[] =>
 const WEB_OFFSETS = [...span(40, 49), ...span(3, 9), ...span(13, 19)];
 const WEB_METRICS_OFFSETS = [...span(50, 59), ...span(61, 69), ...span(73, 77)];
 
+const GATEWAY_METRICS_OFFSETS = [29, 39, 78];
+
 function offsetAt(offsets: readonly number[], index: number): number {
   const offset = offsets[index];
-  if (offset === undefined) throw new RangeError(`There is no port for web-${index}.`);
+  if (offset === undefined) throw new RangeError(`There is no port for process ${index}.`);
   return offset;
 }
 
@@ -59,6 +61,7 @@ export const portsFrom = (base: number) =>
     sentinel: (index: number) => base + 30 + index,
     web: (index: number) => base + offsetAt(WEB_OFFSETS, index),
     webMetrics: (index: number) => base + offsetAt(WEB_METRICS_OFFSETS, index),
+    gatewayMetrics: (index: number) => base + offsetAt(GATEWAY_METRICS_OFFSETS, index),
     operator: base + 60,
     supervisor: base + SUPERVISOR_OFFSET,
     page: base + SUPERVISOR_OFFSET + 1,

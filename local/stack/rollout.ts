@@ -19,6 +19,7 @@ const ORDER: readonly ProcessKind[] = [
   'mysql',
   'operator',
   'backup',
+  'gateway',
   'redis',
   'sentinel',
   'web',

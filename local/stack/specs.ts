@@ -1,3 +1,4 @@
+import { gatewayIndexes } from '../gateway.ts';
 import type { ProcessSpec } from '../supervisor/spec.ts';
 import { virtualIpSpecs } from '../virtual-ip/specs.ts';
 import { readSecrets } from './data-folder.ts';
@@ -5,7 +6,7 @@ import { numbered, pathsIn } from './layout.ts';
 import { mysqlSpec } from './specs/mysql.ts';
 import { nginxSpec } from './specs/nginx.ts';
 import type { StackParts } from './specs/parts.ts';
-import { backupSpec, operatorSpec, webSpec } from './specs/programs.ts';
+import { backupSpec, gatewaySpec, operatorSpec, webSpec } from './specs/programs.ts';
 import { endpointsOf, redisSpec, sentinelSpec } from './specs/redis.ts';
 
 /** Passwords may change while the stack runs: each start uses those of that moment. */
@@ -35,6 +36,7 @@ export function stackSpecs(parts: StackParts): readonly ProcessSpec[] {
     ),
     operatorSpec,
     ...(config.backupRepository === undefined ? [] : [backupSpec]),
+    ...gatewayIndexes(config.settings).map((index) => (now: StackParts) => gatewaySpec(now, index)),
     ...servers.map((server) => (now: StackParts) => redisSpec(now, server)),
     ...sentinels.map((sentinel) => (now: StackParts) => sentinelSpec(now, sentinel)),
     ...numbered('web', config.counts).map(

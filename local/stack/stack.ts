@@ -6,6 +6,7 @@ import { identify } from '../../common/processes.ts';
 import type { Counts } from '../../config/sections/counts.ts';
 import { tellOperator } from '../commands/running.ts';
 import { followCertificate } from '../edge.ts';
+import { gatewayAddress } from '../gateway.ts';
 import { Cuts } from '../links/cuts.ts';
 import type { Links } from '../links/links.ts';
 import { publishRedisAddresses } from '../redis/addresses.ts';
@@ -24,7 +25,7 @@ import { hasCounts, scale } from './scale.ts';
 import { storeCounts, validated, withCounts } from './scaled-counts.ts';
 import { stackSpecs } from './specs.ts';
 import type { StackParts } from './specs/parts.ts';
-import { migrationLaunch } from './specs/programs.ts';
+import { gatewayInstallLaunch, migrationLaunch } from './specs/programs.ts';
 import { wholeStatus, type StackStatus } from './status.ts';
 
 /** Longer than the operator's own timeout. */
@@ -122,12 +123,14 @@ export class Stack {
       report: (code, text) => this.say(code, text),
       signal: this.#stopping.signal,
     });
-    void migrate({
-      launch: migrationLaunch(parts),
-      logFile: pathsIn(this.dataDir).log('migrations'),
-      say: (text) => this.say('SCHEMA_MIGRATION', text),
-      signal: this.#stopping.signal,
-    });
+    const hasGateway = gatewayAddress(parts.config.settings) !== undefined;
+    for (const launch of [migrationLaunch, ...(hasGateway ? [gatewayInstallLaunch] : [])])
+      void migrate({
+        launch: launch(parts),
+        logFile: pathsIn(this.dataDir).log('migrations'),
+        say: (text) => this.say('SCHEMA_MIGRATION', text),
+        signal: this.#stopping.signal,
+      });
   }
 
   async #exclusively(change: (running: Running) => Promise<string>): Promise<string> {
@@ -214,8 +217,10 @@ export class Stack {
   }
 
   async #status(): Promise<StackStatus> {
+    const gateway = gatewayAddress(this.config.settings);
     const known = {
       url: this.url,
+      ...(gateway && { gateway }),
       dataDir: this.dataDir,
       basePort: this.config.basePort,
       pid: process.pid,

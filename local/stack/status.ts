@@ -6,6 +6,7 @@ import type { Applying } from '../../operator/diagnose/applying.ts';
 import type { MemberDiagnosis } from '../../operator/diagnose/diagnosis.ts';
 import type { EventDetails } from '../../operator/journal.ts';
 import type { VirtualIpView } from '../../servers/keepalived/status.ts';
+import type { GatewayAddress } from '../gateway.ts';
 import { askRedis, type Question } from '../redis/ask.ts';
 import type { ProcessStatus, SupervisorEvent } from '../supervisor/supervisor.ts';
 import { observeVirtualIp } from '../virtual-ip/status.ts';
@@ -95,6 +96,8 @@ export interface EventView extends EventDetails {
 export interface StackStatus {
   /** The service's address, without a path. */
   readonly url: string;
+  /** Undefined without a gateway. */
+  readonly gateway?: GatewayAddress;
   readonly dataDir: string;
   readonly basePort: number;
   readonly pid: number;
@@ -213,6 +216,7 @@ function roleOf(
     case 'backup':
       return 'archives';
     case 'web':
+    case 'gateway':
       return 'serves';
     case 'nginx':
       return 'edge';

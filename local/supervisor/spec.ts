@@ -7,6 +7,7 @@ export type ProcessKind =
   | 'nginx'
   | 'operator'
   | 'backup'
+  | 'gateway'
   | 'keepalived'
   | 'relay';
 
@@ -16,6 +17,7 @@ export const STOP_ORDER: readonly ProcessKind[] = [
   'keepalived',
   'relay',
   'web',
+  'gateway',
   'backup',
   'operator',
   'mysql',

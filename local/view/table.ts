@@ -38,6 +38,7 @@ const ROLE_NAMES: Readonly<Record<string, string>> = {
 /** In the order in which a request passes them. */
 const SHOWN_ORDER = [
   'relay',
+  'gateway',
   'keepalived',
   'nginx',
   'web',

@@ -41,6 +41,8 @@ const OPERATOR_RIGHTS = [
   'EVENT',
   'SET_ANY_DEFINER',
   'ALLOW_NONEXISTENT_DEFINER',
+  // As the definer of the gateway's procedures.
+  'TRANSACTION_GTID_TAG',
 ].join(', ');
 
 /** The operator may grant these rights to other accounts: see operator/mysql/epoch-row.ts. */

@@ -18,7 +18,7 @@ export interface Certificate {
 }
 
 const refusal = (reason: string, cause?: unknown): Problem =>
-  new Problem(`The HTTPS certificate is not usable: ${reason}.`, { code: 'INVALID_CONFIG', cause });
+  new Problem(`The TLS certificate is not usable: ${reason}.`, { code: 'INVALID_CONFIG', cause });
 
 /** @throws Problem with the reason, when `step` throws */
 function orRefuse<T>(step: () => T, reason: (message: string) => string): T {
@@ -58,7 +58,7 @@ function readKey(path: string): KeyObject {
   return orRefuse(
     () => createPrivateKey(text),
     () =>
-      `${path} contains no valid PEM private key. Set edge.tls.key, or tls.key in the Secret, to the certificate's key`,
+      `${path} contains no valid PEM private key. Set tls.key, in the settings or the Secret, to the certificate's key`,
   );
 }
 

@@ -5,6 +5,7 @@ import { LOOPBACK } from '../../../common/names.ts';
 import { CACHE_DIR, programPath, WORK_DIR } from '../../../common/paths.ts';
 import { Problem } from '../../../common/problem.ts';
 import { accessVariables } from '../../edge.ts';
+import { gatewayCertificate } from '../../gateway.ts';
 import { membersForOperator, membersForWeb, redisSettings } from '../../links/addresses.ts';
 import type { Launch, Patience, ProcessSpec } from '../../supervisor/spec.ts';
 import { inherited, membersFrom, pathsIn, portsFrom } from '../layout.ts';
@@ -121,6 +122,40 @@ export function webSpec({ dataDir, config, secrets }: StackParts, index: number)
   const file = 'service/main.ts';
   return ownSpec(dataDir, { name, kind: 'web', port, file, env, stopLimitMs: 12_000 });
 }
+
+export function gatewaySpec({ dataDir, config, secrets }: StackParts, index: number): ProcessSpec {
+  const { gateway, logLevel } = config.settings;
+  const { certificate, key } = gatewayCertificate(config.settings);
+  const port = portsFrom(config.basePort).gatewayMetrics(index);
+  const env = {
+    GATEWAY_INDEX: String(index),
+    GATEWAY_PORT: String(gateway.port),
+    GATEWAY_READ_PORT: String(gateway.readPort),
+    GATEWAY_HOLD_SECONDS: String(gateway.holdSeconds),
+    GATEWAY_CERTIFICATE: certificate,
+    GATEWAY_KEY: key,
+    METRICS_PORT: String(port),
+    MYSQL_MEMBERS: membersText(membersFrom(config.basePort)),
+    MYSQL_SERVICE_PASSWORD: secrets.mysql.service,
+    LOG_LEVEL: logLevel,
+  };
+  return ownSpec(dataDir, {
+    name: `gateway-${index}`,
+    kind: 'gateway',
+    port,
+    file: 'gateway/main.ts',
+    env,
+    nodeOptions: ['--max-semi-space-size=4'],
+    stopLimitMs: 12_000,
+  });
+}
+
+/** The program that creates the gateway's stored procedures, and ends. */
+export const gatewayInstallLaunch = ({ config, secrets }: StackParts): Launch =>
+  ownLaunch('gateway/install-process.ts', {
+    MYSQL_MEMBERS: membersText(membersFrom(config.basePort)),
+    MYSQL_OPERATOR_PASSWORD: secrets.mysql.operator,
+  });
 
 /** The program that brings the service's schema up to date, and ends. */
 export const migrationLaunch = ({ config, secrets }: StackParts): Launch =>

@@ -1,0 +1,108 @@
+import { publicEncrypt } from 'node:crypto';
+import { connect } from 'node:net';
+import { connect as connectTls } from 'node:tls';
+import type { Member } from '../mysql-client/connections.ts';
+import { ConnectionLost, ProtocolError, ServerError } from './errors.ts';
+import { BASE_CAPABILITIES, CAPABILITY, COM, HEADER } from './protocol/constants.ts';
+import { AUTH, AUTH_PLUGIN, parseGreeting, scramble, xor } from './protocol/handshake.ts';
+import { integer, join, queryPacket } from './protocol/packets.ts';
+import { readResponse, type Response } from './protocol/response.ts';
+import { Wire } from './protocol/wire.ts';
+
+/** How a client logged in. The password stays in memory. */
+export interface Account {
+  readonly user: Buffer;
+  readonly password: Buffer;
+  readonly collation: number;
+  /** Whether the client's own connection is encrypted. */
+  readonly isEncrypted: boolean;
+}
+
+export interface BackendLogin {
+  readonly account: Account;
+  /** The client's choice of capabilities. */
+  readonly choices: number;
+  readonly schema: Buffer;
+  /** CA certificates (PEM). With them, TLS is required. */
+  readonly ca: string;
+}
+
+const MAX_PACKET_BYTES = 2 ** 30;
+
+/** One connection to a member, with a client's account. */
+export class Backend extends Wire {
+  readonly member: Member;
+
+  constructor(member: Member) {
+    super(connect(member.port, member.host));
+    this.member = member;
+  }
+
+  /** @throws ServerError when the member refuses; ConnectionLost; ProtocolError */
+  async logIn({ account, choices, schema, ca }: BackendLogin): Promise<void> {
+    const { user, password, collation } = account;
+    const { nonce, hasTls } = parseGreeting(await this.#readUnlessRefused());
+    const isEncrypted = ca !== '';
+    const capabilities =
+      BASE_CAPABILITIES |
+      choices |
+      CAPABILITY.connectWithDb |
+      CAPABILITY.multiResults |
+      CAPABILITY.sessionTrack |
+      CAPABILITY.deprecateEof |
+      (isEncrypted ? CAPABILITY.ssl : 0);
+    const header = join(
+      integer(capabilities, 4),
+      integer(MAX_PACKET_BYTES, 4),
+      [collation],
+      Buffer.alloc(23),
+    );
+    if (isEncrypted) {
+      if (!hasTls) throw new ConnectionLost(`${this.member.name} does not offer TLS`);
+      this.reply([header]);
+      this.upgrade((socket) => connectTls({ socket, ca, host: this.member.host }));
+    }
+    const proof = scramble(password, nonce);
+    this.reply([join(header, user, [0, proof.length], proof, schema, `\0${AUTH_PLUGIN}\0`)]);
+    let packet = await this.#readUnlessRefused();
+    if (packet[0] === HEADER.moreData && packet[1] === AUTH.fullAuthentication)
+      await this.#sendPassword(join(password, [0]), isEncrypted ? undefined : nonce);
+    if (packet[0] === HEADER.moreData) packet = await this.#readUnlessRefused();
+    if (packet[0] !== HEADER.ok) throw new ProtocolError(`The account does not use ${AUTH_PLUGIN}`);
+  }
+
+  /** Runs a statement of the gateway's own. @throws ServerError, ConnectionLost */
+  query(sql: string): Promise<Response> {
+    this.send([queryPacket(sql)]);
+    return this.succeeded();
+  }
+
+  /** Reads the response to such a statement. @throws ServerError, ConnectionLost */
+  async succeeded(): Promise<Response> {
+    const response = await readResponse(this, { type: COM.query, status: 0 });
+    if (response.error !== undefined) throw response.error;
+    return response;
+  }
+
+  /** Resolves when the member has ended the session, or the connection is lost. */
+  async quit(): Promise<void> {
+    this.onClose = undefined;
+    this.send([Buffer.of(COM.quit)]);
+    await this.read().catch(() => undefined);
+    this.destroy();
+  }
+
+  /** @param nonce for RSA; undefined on TLS */
+  async #sendPassword(password: Buffer, nonce: Buffer | undefined): Promise<void> {
+    if (nonce === undefined) return this.reply([password]);
+    this.reply([Buffer.of(AUTH.requestPublicKey)]);
+    const key = (await this.#readUnlessRefused()).toString('latin1', 1);
+    return this.reply([publicEncrypt(key, xor(password, nonce))]);
+  }
+
+  async #readUnlessRefused(): Promise<Buffer> {
+    const packet = await this.read();
+    if (packet[0] === HEADER.error) throw new ServerError(packet);
+    return packet;
+  }
+}

@@ -1,0 +1,51 @@
+import { MEMBERS_SETTING } from '../common/members.ts';
+import {
+  integer,
+  port,
+  readConfig,
+  text,
+  type Config,
+  type Variables,
+} from '../config/environment.ts';
+
+const SETTINGS = {
+  index: {
+    variable: 'GATEWAY_INDEX',
+    parse: integer({ min: 0, max: 63 }),
+    meaning: 'number of this gateway, which no other running gateway may have',
+  },
+  host: { variable: 'HOST', parse: text, meaning: 'listen address', fallback: '127.0.0.1' },
+  port: { variable: 'GATEWAY_PORT', parse: port, meaning: 'port for reads and writes' },
+  readPort: { variable: 'GATEWAY_READ_PORT', parse: port, meaning: 'port for reads from replicas' },
+  metricsPort: { variable: 'METRICS_PORT', parse: port, meaning: 'port of /metrics and /healthz' },
+  holdSeconds: {
+    variable: 'GATEWAY_HOLD_SECONDS',
+    parse: integer({ min: 1, max: 3600 }),
+    meaning: 'how long a session waits for a primary',
+    fallback: 45,
+  },
+  certificate: {
+    variable: 'GATEWAY_CERTIFICATE',
+    parse: text,
+    meaning: 'path of the PEM certificate for clients',
+    fallback: '',
+  },
+  key: { variable: 'GATEWAY_KEY', parse: text, meaning: 'path of its private key', fallback: '' },
+  members: MEMBERS_SETTING,
+  password: {
+    variable: 'MYSQL_SERVICE_PASSWORD',
+    parse: text,
+    meaning: 'password of the service account',
+    secret: true,
+  },
+  ca: {
+    variable: 'MYSQL_CA',
+    parse: text,
+    meaning: "CA certificate (PEM) for verifying the members' TLS certificates",
+    fallback: '',
+  },
+  logLevel: { variable: 'LOG_LEVEL', parse: text, meaning: 'log level', fallback: 'info' },
+} as const;
+
+/** @throws ConfigError that names every invalid setting */
+export const gatewayConfig = (env: Variables): Config<typeof SETTINGS> => readConfig(SETTINGS, env);

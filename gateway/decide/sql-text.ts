@@ -1,0 +1,47 @@
+/** What begins a quoted string or a comment. */
+const TOKEN = /['"`#]|--[\s]|\/\*/g;
+
+/** MySQL skips a versioned comment for a later version than its own. */
+const VERSIONED = /^\/\*!(\d{5,6})?/;
+const LATER_VERSION = 100_000;
+
+function endOfQuoted(sql: string, start: number, hasEscapes: boolean): number {
+  const quote = sql[start] ?? '';
+  for (let end = sql.indexOf(quote, start + 1); end >= 0; end = sql.indexOf(quote, end + 1)) {
+    let backslashes = 0;
+    while (hasEscapes && sql[end - 1 - backslashes] === '\\') backslashes += 1;
+    if (backslashes % 2 === 0) return end + 1;
+  }
+  return sql.length;
+}
+
+function after(sql: string, end: string, from: number): number {
+  const index = sql.indexOf(end, from);
+  return index < 0 ? sql.length : index + end.length;
+}
+
+/**
+ * A statement in lower case, without its comments, and with `?` for each quoted string or name.
+ * The content of versioned comments is kept. The time is linear in the length.
+ * @param hasEscapes false under `NO_BACKSLASH_ESCAPES`
+ */
+export function keywordsOf(sql: string, hasEscapes: boolean): string {
+  let result = '';
+  let offset = 0;
+  for (;;) {
+    TOKEN.lastIndex = offset;
+    const match = TOKEN.exec(sql);
+    result += sql.slice(offset, match?.index);
+    if (match === null) return result.replaceAll('*/', ' ').toLowerCase().trim();
+    const [token] = match;
+    const start = match.index;
+    const isQuote = `'"\``.includes(token);
+    result += isQuote ? '?' : ' ';
+    if (isQuote) offset = endOfQuoted(sql, start, hasEscapes && token !== '`');
+    else if (token === '/*') {
+      const [opening, version = 0] = VERSIONED.exec(sql.slice(start, start + 9)) ?? [];
+      const isCode = opening !== undefined && Number(version) < LATER_VERSION;
+      offset = isCode ? start + opening.length : after(sql, '*/', start + 2);
+    } else offset = after(sql, '\n', start);
+  }
+}

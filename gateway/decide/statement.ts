@@ -1,0 +1,138 @@
+import { keywordsOf } from './sql-text.ts';
+
+/**
+ * - `read` and `write` commit nothing inside a transaction. `batch` is several of them.
+ * - `set` changes only the session.
+ * - `ddl` commits once, and responds with a plain OK.
+ * - `other` may do anything.
+ */
+export type StatementKind =
+  | 'read'
+  | 'write'
+  | 'batch'
+  | 'begin'
+  | 'commit'
+  | 'rollback'
+  | 'set'
+  | 'ddl'
+  | 'other';
+
+/** What the gateway knows of a statement before it runs. */
+export interface Statement {
+  readonly kind: StatementKind;
+  /** What it leaves in the session that cannot be restored on another member. */
+  readonly pin?: string;
+  /** The user variable to which it only assigns a literal. */
+  readonly literalVariable?: string;
+  /** The collation of `SET NAMES … COLLATE`, which session tracking does not report. */
+  readonly collation?: string;
+  /** Which results of earlier statements it reads. */
+  readonly uses: readonly Use[];
+  /** It may change an existing row instead of inserting one. */
+  readonly isUpsert?: boolean;
+  readonly calculatesFoundRows?: boolean;
+  /** It calls `LAST_INSERT_ID()` with an argument. */
+  readonly setsLastInsertId?: boolean;
+}
+
+export type Use = 'rowCount' | 'warnings' | 'foundRows' | 'lastInsertId' | 'allLocks';
+
+const KINDS: readonly (readonly [StatementKind, RegExp])[] = [
+  ['write', /^(?:insert|update|delete|replace)\b|^with\b[^]*(?<!\bfor\s+)\b(?:update|delete)\b/],
+  ['read', /^[\s(]*(?:select|with|show|table|values|do|desc|describe|savepoint|release)\b/],
+  ['read', /^explain\b(?!\s+analyze)|^rollback\s+(?:work\s+)?to\b/],
+  ['begin', /^(?:begin(?:\s+work)?$|start\s+transaction\b)/],
+  ['commit', /^commit(?:\s+work)?$/],
+  ['rollback', /^rollback(?:\s+work)?$/],
+  ['set', /^use\b|^set\b(?!\s*(?:password|default|role|resource)\b)/],
+  ['ddl', /^(?:create|alter|drop|rename|truncate)\b(?!\s+(?:temporary|prepare)\b)/],
+];
+
+const USER_VARIABLE = /(?<![@\w?$])@(?!@)/;
+
+const PINS: readonly (readonly [string, RegExp])[] = [
+  ['a named lock', /\bget_lock\s*\(/],
+  ['a temporary table', /^create\s+temporary\b/],
+  ['a stored procedure', /^call\b/],
+  ['PREPARE', /^prepare\b/],
+  ['XA', /^xa\b/],
+  ['HANDLER', /^handler\b/],
+  ['a role or resource group', /^set\s+(?:role|resource)\b/],
+  ['a lock on the instance', /^lock\s+instance\b|^flush\b[^]*\b(?:lock|export)$/],
+  ['a variable for the next transaction', /^set\b[^]*@@transaction_/],
+];
+
+const USES: readonly (readonly [Use, RegExp])[] = [
+  ['rowCount', /\brow_count\b/],
+  ['warnings', /^show\b[^]*\b(?:warnings|errors)\b|\b(?:warning|error)_count\b|^get\b/],
+  ['foundRows', /\bfound_rows\s*\(/],
+  ['lastInsertId', /\blast_insert_id\b|@@(?:\w+\.)?identity\b/],
+  ['allLocks', /\brelease_all_locks\s*\(/],
+];
+
+/** Most statements contain nothing that {@link PINS} and {@link USES} look for. */
+const NOTABLE = /@|_count|_rows|_lock|last_insert_id/;
+
+const LITERAL_ASSIGNMENT =
+  /^\s*set\s+@(\w{1,64})\s*:?=\s*(?:-?[\d.]{1,80}|null|'[ -&(-[\]-~]{0,1000}')[\s;]*$/i;
+const COLLATE = /\bnames\s+['"`]?\w+['"`]?\s+collate\s+['"`]?(\w+)/i;
+
+/** The body of a stored program is not run by the statement that defines it. */
+const DEFINITION = /^(?:create|alter)\b[^(]*?\b(?:procedure|function|trigger|event)\b/;
+
+const kindOf = (keywords: string): StatementKind =>
+  KINDS.find(([, pattern]) => pattern.test(keywords))?.[0] ?? 'other';
+
+const pinOf = (keywords: string): string | undefined =>
+  PINS.find(([, pattern]) => pattern.test(keywords))?.[0];
+
+/** Reading a user variable counts too, unless the gateway restores it: a trigger may have set it. */
+const hasUserVariable = (keywords: string, isKnown: (name: string) => boolean): boolean =>
+  USER_VARIABLE.test(keywords) &&
+  (/:=|\binto\s*@|(?:^|;\s*)set\b/.test(keywords) ||
+    [...keywords.matchAll(/(?<![@\w?$])@(?!@)([\w$.]*)/g)].some(([, name = '']) => !isKnown(name)));
+
+export interface Context {
+  /** False under `NO_BACKSLASH_ESCAPES`. */
+  readonly hasEscapes: boolean;
+  /** Whether a user variable, in lower case, was assigned a literal. */
+  readonly isKnown: (name: string) => boolean;
+}
+
+/** Classifies the text of a query, which may have several statements. */
+export function describe(sql: string, { hasEscapes, isKnown }: Context): Statement {
+  const keywords = keywordsOf(sql, hasEscapes);
+  const parts = keywords.includes(';')
+    ? keywords
+        .split(';')
+        .map((part) => part.trim())
+        .filter((part) => part !== '')
+    : [keywords];
+  const [first = ''] = parts;
+  const kinds = parts.map(kindOf);
+  const isBatch = kinds.every((one) => one === 'read' || one === 'write');
+  const kind = parts.length === 1 ? kindOf(first) : isBatch ? 'batch' : 'other';
+  if (kind === 'read' && first.startsWith('select') && !NOTABLE.test(first))
+    return { kind, uses: [] };
+  if (DEFINITION.test(first) && parts.length === 1) return { kind, uses: [] };
+
+  const literalVariable = LITERAL_ASSIGNMENT.exec(sql)?.[1]?.toLowerCase();
+  if (literalVariable !== undefined) return { kind, literalVariable, uses: [] };
+  const pin = hasUserVariable(keywords, isKnown)
+    ? 'a user variable'
+    : parts.map(pinOf).find((one) => one !== undefined);
+  const collation = kinds.includes('set') ? COLLATE.exec(sql)?.[1] : undefined;
+  // In a later statement, these refer to the same query, which the gateway does not interrupt.
+  const uses = USES.filter(([use, pattern]) =>
+    pattern.test(use === 'rowCount' || use === 'warnings' ? first : keywords),
+  ).map(([use]) => use);
+  return {
+    kind,
+    uses,
+    ...(pin !== undefined && { pin }),
+    ...(collation !== undefined && { collation }),
+    isUpsert: /^replace\b|\bon\s+duplicate\b/.test(first),
+    setsLastInsertId: /\blast_insert_id\s*\(\s*[^\s)]/.test(keywords),
+    calculatesFoundRows: kind === 'read' && keywords.includes('sql_calc_found_rows'),
+  };
+}

@@ -1,0 +1,27 @@
+/** The connection has ended, or the member is shutting down. */
+export class ConnectionLost extends Error {
+  override name = 'ConnectionLost';
+}
+
+/** The peer sent something that the protocol does not allow. The message quotes none of it. */
+export class ProtocolError extends Error {
+  override name = 'ProtocolError';
+}
+
+/** The session cannot continue exactly, so its connection is closed. The message is the reason. */
+export class SessionEnded extends Error {
+  override name = 'SessionEnded';
+}
+
+/** An error packet, from a member or for a client. */
+export class ServerError extends Error {
+  override name = 'ServerError';
+  readonly errno: number;
+  readonly packet: Buffer;
+
+  constructor(packet: Buffer) {
+    super(packet.toString('utf8', packet[3] === 0x23 ? 9 : 3));
+    this.errno = packet.length < 3 ? 0 : packet.readUInt16LE(1);
+    this.packet = packet;
+  }
+}

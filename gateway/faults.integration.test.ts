@@ -1,0 +1,151 @@
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { slowTest } from '../local/testing/tiers.ts';
+import { waitFor } from '../local/testing/wait.ts';
+import { anotherPrimary } from '../operator/testing/cluster.ts';
+import { GatewayBed } from './testing/bed.ts';
+import { startWriters } from './testing/writers.ts';
+
+const OPTIONS = { timeout: 600_000 };
+
+async function start(t: TestContext, program?: string) {
+  const bed = await GatewayBed.start();
+  t.after(() => bed.stop());
+  await Promise.all([bed.startGateway(0, {}, program), bed.startGateway(1, {}, program)]);
+  return bed;
+}
+
+/** Kills the primary while a replica has a commit that the client has not been told of. */
+async function killDuringCommit(bed: GatewayBed, send: () => void) {
+  const primary = await bed.primary();
+  const replicas = bed.cluster.members.filter((one) => one !== primary);
+  const admin = await primary.connect('operator');
+  await Promise.all(replicas.map((one) => one.freeze()));
+  send();
+  await waitFor('a waiting commit', async () =>
+    JSON.stringify((await admin.query('SHOW PROCESSLIST'))[0]).includes('semi-sync ACK'),
+  );
+  await sleep(100);
+  await primary.kill('SIGKILL');
+  await Promise.all(replicas.map((one) => one.thaw()));
+  await anotherPrimary(bed.operator, primary.name);
+}
+
+slowTest('clients see no error in kills, switchovers, a freeze and SIGTERM', OPTIONS, async (t) => {
+  const bed = await start(t);
+  const stop = await startWriters(bed, 'entry');
+  const bank = await bed.connect({ multipleStatements: true });
+  await bank.query(`CREATE TABLE account (id INT PRIMARY KEY, balance INT);
+    INSERT INTO account VALUES (0, 100), (1, 100), (2, 100)`);
+  const done = new AbortController();
+  const errnos = new Set<number>();
+  const transfers = [0, 1, 2, 3].map(async (client) => {
+    const connection = await bed.connect();
+    for (let turn = client; !done.signal.aborted; turn += 1) {
+      try {
+        await connection.query('BEGIN');
+        for (const [id, amount] of [
+          [turn % 3, -7],
+          [(turn + 1) % 3, 7],
+        ] as const) {
+          const sql = 'SELECT balance FROM account WHERE id = ? FOR UPDATE';
+          const [{ balance }] = (await connection.query(sql, [id]))[0] as [{ balance: number }];
+          await connection.query('UPDATE account SET balance = ? WHERE id = ?', [
+            balance + amount,
+            id,
+          ]);
+        }
+        await connection.query('COMMIT');
+      } catch (error) {
+        const { errno = 0 } = error as { errno?: number };
+        errnos.add(errno);
+        if (errno !== 1213) return;
+      }
+      await sleep(20);
+    }
+  });
+
+  for (let count = 0; count < 10; count += 1) await bed.fail('SIGKILL');
+  for (let count = 0; count < 5; count += 1) await bed.switchover();
+  await bed.fail('SIGSTOP');
+  await bed.fail('SIGTERM');
+
+  done.abort();
+  await Promise.all(transfers);
+  const { acknowledged, ...problems } = await stop();
+  t.diagnostic(`${acknowledged} writes`);
+  for (const index of [0, 1])
+    t.diagnostic(String((await bed.metrics(index)).match(/outcome.*\d$/gm)));
+  assert.ok(acknowledged > 100);
+  assert.deepEqual(problems, { errors: [], lost: 0, duplicated: 0, wrongIds: 0 });
+  assert.deepEqual(
+    [...errnos].filter((errno) => errno !== 1213),
+    [],
+  );
+  assert.deepEqual(await bed.asRoot('SELECT SUM(balance) AS total FROM shop.account'), [
+    { total: '300' },
+  ]);
+});
+
+for (const [title, program, rows] of [
+  ['a commit in flight is applied once', undefined, 1],
+  [
+    'without commit resolution it is applied twice',
+    join(import.meta.dirname, 'testing/without-resolution.ts'),
+    2,
+  ],
+] as const)
+  slowTest(title, OPTIONS, async (t) => {
+    const bed = await start(t, program);
+    const connection = await bed.connect();
+    await connection.query('CREATE TABLE one (id INT PRIMARY KEY AUTO_INCREMENT)');
+    let sent: Promise<unknown> | undefined;
+    await killDuringCommit(bed, () => void (sent = connection.query('INSERT INTO one VALUES ()')));
+    await sent;
+    const [found] = await connection.query('SELECT COUNT(*) AS n, LAST_INSERT_ID() AS id FROM one');
+    assert.deepEqual(found, [{ n: rows, id: rows }]);
+  });
+
+slowTest('commits of failed statements and of functions are counted', OPTIONS, async (t) => {
+  const bed = await start(t);
+  const connection = await bed.connect();
+  await connection.query('CREATE TABLE one (id INT PRIMARY KEY AUTO_INCREMENT)');
+  await connection.query(
+    'CREATE FUNCTION more() RETURNS INT BEGIN INSERT INTO one VALUES (); RETURN 1; END',
+  );
+  const [selecting, failing] = [await bed.connect(), await bed.connect()];
+  await selecting.query('SELECT more()');
+  await failing.query('BEGIN');
+  await failing.query('INSERT INTO one VALUES ()');
+  await assert.rejects(failing.query('CREATE TABLE one (id INT)'), { errno: 1050 });
+  await bed.fail('SIGKILL');
+  // An uncounted commit would close these connections.
+  for (const one of [selecting, failing])
+    assert.deepEqual((await one.query('SELECT COUNT(*) AS n FROM one'))[0], [{ n: 2 }]);
+});
+
+slowTest('the OK of a primary that is shutting down is not passed on', OPTIONS, async (t) => {
+  const bed = await start(t);
+  const connection = await bed.connect();
+  await connection.query('CREATE TABLE one (id INT PRIMARY KEY)');
+  const primary = await bed.primary();
+  await bed.operator.context.platform.recordPause(true);
+  await bed.operator.stop();
+  for (const replica of bed.cluster.members.filter((one) => one !== primary)) {
+    const admin = await replica.connect('operator');
+    await admin.query("STOP REPLICA IO_THREAD FOR CHANNEL ''");
+  }
+  const admin = await primary.connect('operator');
+  const sent = connection.query('INSERT INTO one VALUES (1)');
+  await waitFor('a waiting commit', async () =>
+    JSON.stringify((await admin.query('SHOW PROCESSLIST'))[0]).includes('semi-sync ACK'),
+  );
+  bed.cluster.down.add(primary.name);
+  await primary.kill('SIGTERM');
+  await bed.operator.context.platform.recordPause(false);
+  await anotherPrimary(bed.cluster.operate('second'), primary.name);
+  await sent;
+  assert.deepEqual((await connection.query('SELECT id FROM one'))[0], [{ id: 1 }]);
+});

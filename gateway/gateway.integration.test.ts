@@ -1,0 +1,273 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import type { Connection } from 'mysql2/promise';
+import { makeAuthority, makeCertificate } from '../common/certificate.ts';
+import { TEST_PASSWORDS } from '../local/testing/servers.ts';
+import { waitFor } from '../local/testing/wait.ts';
+import { GatewayBed } from './testing/bed.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'holdfast-gateway-'));
+const authority = makeAuthority();
+let bed: GatewayBed;
+
+const rows = async (connection: Connection, sql: string) =>
+  (await connection.query({ sql, rowsAsArray: true }))[0] as unknown[][];
+const value = async (connection: Connection, sql: string) => (await rows(connection, sql))[0]?.[0];
+const isClosed = (error: { errno?: number; fatal?: boolean; message: string }) =>
+  error.fatal === true || /closed state/.test(error.message);
+const run = async (connection: Connection, ...statements: string[]) => {
+  for (const sql of statements) await connection.query(sql);
+  return connection;
+};
+const session = async (...statements: string[]) => run(await bed.connect(), ...statements);
+
+before(async () => {
+  bed = await GatewayBed.start();
+  const { certificate, key } = makeCertificate(authority, { names: ['localhost'], days: 1 });
+  writeFileSync(join(directory, 'both.pem'), certificate + key);
+  const env = { GATEWAY_CERTIFICATE: join(directory, 'both.pem') };
+  await Promise.all([bed.startGateway(0, env), bed.startGateway(1, env)]);
+  await session(
+    'CREATE TABLE item (id INT PRIMARY KEY AUTO_INCREMENT, name VARCHAR(20) UNIQUE, data LONGBLOB)',
+    'CREATE TABLE line (id INT PRIMARY KEY AUTO_INCREMENT, name VARCHAR(20))',
+    'CREATE TABLE note (id INT PRIMARY KEY AUTO_INCREMENT, name VARCHAR(20))',
+  );
+});
+
+after(async () => {
+  await bed.stop();
+  rmSync(directory, { recursive: true });
+});
+
+test('statements have the same results as on a direct connection', async () => {
+  const statements = [
+    'CREATE TABLE same (id INT PRIMARY KEY AUTO_INCREMENT, n TINYINT UNIQUE)',
+    'INSERT INTO same (n) VALUES (1), (2)',
+    'SELECT ROW_COUNT()',
+    'INSERT INTO same VALUES (50, 3)',
+    'SELECT LAST_INSERT_ID()',
+    'INSERT IGNORE INTO same (n) VALUES (1000)',
+    'SHOW WARNINGS',
+    'INSERT INTO same (n) VALUES (1)',
+    'SHOW WARNINGS',
+    'SELECT SQL_CALC_FOUND_ROWS n FROM same ORDER BY id LIMIT 1',
+    'UPDATE same SET n = n + 10 WHERE id < 3',
+    'SELECT ROW_COUNT() AS changed',
+    'DELETE FROM same WHERE id = 50; SELECT ROW_COUNT(), NULL',
+    'SELECT nonsense',
+    'CREATE PROCEDURE two() BEGIN SELECT 1; INSERT INTO same (n) VALUES (7); SELECT 2; END',
+    'CALL two()',
+    'DROP PROCEDURE two',
+    'DROP TABLE same',
+  ];
+  const through = async (port: number) => {
+    const connection = await bed.connect({ port, multipleStatements: true });
+    const results = [];
+    for (const sql of statements) {
+      const result = await connection.query(sql).then(
+        ([first]) => first,
+        ({ errno, message }) => ({ errno, message }),
+      );
+      const shown = JSON.stringify(result, (name, one) => {
+        // Without session tracking, mysql2 takes the length of `info` for its first character.
+        if (name === 'info') return /R.*/.exec(one)?.[0];
+        return name === 'serverStatus' ? one & 0b1011 : name === 'stateChanges' ? undefined : one;
+      });
+      results.push([sql, shown]);
+    }
+    return results;
+  };
+  assert.deepEqual(await through(bed.port), await through((await bed.primary()).port));
+});
+
+test('packets over 16 MiB pass in both directions', async () => {
+  const connection = await bed.connect();
+  for (const length of [0xff_ff_ff - 4, 0xff_ff_ff + 5]) {
+    const data = Buffer.alloc(length, 0xfe);
+    const [result] = await connection.execute(
+      { sql: 'SELECT CAST(? AS BINARY)', rowsAsArray: true },
+      [data],
+    );
+    assert.ok(data.equals((result as Buffer[][])[0]?.[0] ?? Buffer.of()));
+  }
+});
+
+test('COM_RESET_CONNECTION and COM_CHANGE_USER clear the session', async () => {
+  await bed.asRoot("CREATE USER other IDENTIFIED BY 'other-password'");
+  const connection = await session(
+    'SET @a = 1',
+    'BEGIN',
+    "INSERT INTO item (name) VALUES ('reset')",
+  );
+  await connection.reset();
+  assert.deepEqual(
+    await rows(connection, "SELECT @a, DATABASE(), COUNT(*) FROM item WHERE name = 'reset'"),
+    [[null, 'shop', 0]],
+  );
+  await connection.changeUser({
+    user: 'other',
+    password: 'other-password',
+    database: 'information_schema',
+  });
+  assert.equal(await value(connection, 'SELECT CURRENT_USER()'), 'other@%');
+  await assert.rejects(connection.changeUser({ user: 'shop', password: 'wrong' }), { errno: 1045 });
+});
+
+test('KILL takes the ID from the greeting, and is not undone', async () => {
+  const [victim, killer] = [await bed.connect(), await bed.connect()];
+  const sleeping = value(victim, 'SELECT SLEEP(100)');
+  await waitFor('the query', async () =>
+    (await rows(killer, 'SHOW PROCESSLIST')).some((row) => row.includes('SELECT SLEEP(100)')),
+  );
+  await killer.query(`KILL QUERY ${victim.threadId}`);
+  assert.equal(await sleeping, 1);
+  await killer.query(`KILL ${victim.threadId}`);
+  await assert.rejects(victim.query('SELECT 1'), isClosed);
+});
+
+test('logins are refused for wrong passwords, internal accounts and host restrictions', async () => {
+  await bed.asRoot(`CREATE USER near@'127.0.0.1' IDENTIFIED BY 'p', twice IDENTIFIED BY 'p',
+    twice@'10.0.0.1' IDENTIFIED BY 'q', revoked IDENTIFIED BY 'p'`);
+  const logIn = (user: string, password: string) => bed.connect({ user, password, database: '' });
+  for (let count = 0; count < 6; count += 1) await logIn('revoked', 'p');
+  await bed.asRoot("ALTER USER revoked IDENTIFIED BY 'new'");
+  for (const [user, password] of [
+    ['shop', 'wrong'],
+    ['shop', ''],
+    ['revoked', 'p'],
+    ['near', 'p'],
+    ['twice', 'p'],
+    ['holdfast_operator', TEST_PASSWORDS.operator],
+    ["'holdfast_operator'", TEST_PASSWORDS.operator],
+  ] as const)
+    await assert.rejects(logIn(user, password), { errno: 1045 }, user);
+  await assert.rejects(bed.connect({ database: 'mysql' }), { errno: 1044 });
+});
+
+test('clients can use TLS', async () => {
+  const ssl = { ca: authority.certificate, verifyIdentity: false };
+  assert.equal(await value(await bed.connect({ ssl }), 'SELECT 7'), 7);
+});
+
+test('an oversized login is refused before its payload arrives', async () => {
+  const socket = connect(bed.port, '127.0.0.1').resume();
+  socket.write(Buffer.of(0xff, 0xff, 0xff, 1));
+  const received: Buffer[] = [];
+  await once(
+    socket.on('data', (chunk: Buffer) => received.push(chunk)),
+    'close',
+  );
+  assert.match(Buffer.concat(received).toString(), /exceeds its size limit/);
+});
+
+test('the read port moves to a replica, leaves one that lags, and refuses writes', async () => {
+  const reader = await bed.connect({ port: bed.readPort });
+  await waitFor('a replica', async () => (await value(reader, 'SELECT @@read_only')) === 1);
+  await assert.rejects(reader.query('DELETE FROM item'), { errno: 1290 });
+  const port = await value(reader, 'SELECT @@port');
+  const root = await bed.cluster.members.find((one) => one.port === port)!.connectAsRoot();
+  await root.query('LOCK TABLES shop.note READ');
+  await session("INSERT INTO note (name) VALUES ('late')");
+  await waitFor('the row', async () => (await value(reader, 'SELECT COUNT(*) FROM note')) === 1);
+  root.destroy();
+});
+
+test('sessions continue exactly after kill -9 of the primary, or fail', async (t) => {
+  const settings = await session(
+    "SET NAMES latin1 COLLATE latin1_german1_ci, time_zone = '+03:00', sql_mode = 'ANSI_QUOTES'",
+    'SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED',
+    "SET @name = 'it'",
+    'INSERT INTO item (id, name) VALUES (100, 1)',
+    "INSERT INTO item (name) VALUES ('generated')",
+    'INSERT INTO item (id, name) VALUES (90, 2)',
+  );
+  const prepared = await bed.connect();
+  await prepared.execute('SELECT ? + 1', [1]);
+  prepared.unprepare('SELECT ? + 1');
+  await prepared.execute('SELECT ? + 2 AS n', [1]);
+  await session('BEGIN', "INSERT INTO line (name) VALUES ('gap'), ('gap')", 'ROLLBACK');
+  const open = await session('SET TRANSACTION ISOLATION LEVEL SERIALIZABLE', 'BEGIN');
+  await open.execute('INSERT INTO line (name) VALUES (?)', ['first']);
+  await open.query("INSERT INTO line VALUES (70, 'explicit')");
+  const implicit = await session('SET autocommit = 0', "UPDATE note SET name = 'changed'");
+  const random = await session(
+    'BEGIN',
+    "INSERT INTO item (name) VALUES ('random')",
+    'SELECT UUID()',
+  );
+  const large = await session('BEGIN', `DO LENGTH('${'x'.repeat(5_000_000)}')`);
+  const counted = await session('SELECT SQL_CALC_FOUND_ROWS id FROM item ORDER BY id LIMIT 1');
+  const pinned = await Promise.all(
+    [
+      "DO GET_LOCK('mine', 0)",
+      'CREATE TEMPORARY TABLE scratch (id INT)',
+      'SET @n = 1 + 1',
+      'SELECT 1 INTO @n',
+      "PREPARE one FROM 'SELECT 1'",
+      'SET timestamp = 1000',
+    ].map((sql) => session(sql)),
+  );
+
+  await bed.fail('SIGKILL');
+
+  await t.test('variables and LAST_INSERT_ID() are restored', async () => {
+    const sql = `SELECT @@collation_connection, @@time_zone, @@sql_mode, @@transaction_isolation,
+      @name, LAST_INSERT_ID(), DATABASE()`;
+    assert.deepEqual(await rows(settings, sql), [
+      ['latin1_german1_ci', '+03:00', 'ANSI_QUOTES', 'READ-COMMITTED', 'it', 101, 'shop'],
+    ]);
+  });
+  await t.test('prepared statements are restored', async () => {
+    assert.deepEqual((await prepared.execute('SELECT ? + 2 AS n', [5]))[0], [{ n: 7 }]);
+  });
+  await t.test('a transaction keeps its IDs and its isolation level', async () => {
+    await open.query('SELECT * FROM line');
+    const [level] = (await bed.asRoot(`SELECT COUNT(*) AS n FROM information_schema.innodb_trx
+      WHERE trx_isolation_level = 'SERIALIZABLE'`)) as unknown[];
+    assert.deepEqual(level, { n: 1 });
+    await run(open, "INSERT INTO line (name) VALUES ('last')", 'COMMIT');
+    assert.deepEqual(await rows(open, 'SELECT * FROM line ORDER BY id'), [
+      [3, 'first'],
+      [70, 'explicit'],
+      [71, 'last'],
+    ]);
+    await implicit.query('COMMIT');
+    assert.equal(await value(open, 'SELECT name FROM note'), 'changed');
+  });
+  await t.test('one that cannot be replayed gets 1213, and the connection stays', async () => {
+    await assert.rejects(random.query('COMMIT'), { errno: 1213 });
+    await assert.rejects(large.query('SELECT 1'), { errno: 1213 });
+    assert.equal(await value(random, "SELECT COUNT(*) FROM item WHERE name = 'random'"), 0);
+  });
+  await t.test('FOUND_ROWS() is calculated again', async () => {
+    assert.equal(await value(counted, 'SELECT FOUND_ROWS()'), 3);
+  });
+  await t.test('state that cannot be restored ends the connection', async () => {
+    for (const connection of pinned) await assert.rejects(connection.query('SELECT 1'), isClosed);
+  });
+});
+
+test('a stopping gateway lets an open transaction finish', async () => {
+  const connection = await session('BEGIN', "INSERT INTO note (name) VALUES ('drained')");
+  const exits = bed.gateways.map((gateway) => once(gateway, 'exit'));
+  for (const gateway of bed.gateways) gateway.kill('SIGTERM');
+  await waitFor('the port to close', () =>
+    bed.connect().then(
+      () => false,
+      () => true,
+    ),
+  );
+  await connection.query('COMMIT');
+  assert.deepEqual(await Promise.all(exits), [
+    [0, null],
+    [0, null],
+  ]);
+  assert.deepEqual(await bed.asRoot("SELECT name FROM shop.note WHERE name = 'drained'"), [
+    { name: 'drained' },
+  ]);
+});

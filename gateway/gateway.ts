@@ -1,0 +1,110 @@
+import { randomInt } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, type Server, type Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { SecureContext } from 'node:tls';
+import type { Log } from '../mysql-client/log.ts';
+import type { Topology } from '../mysql-client/topology.ts';
+import { Authenticator } from './login/authenticator.ts';
+import type { GatewayMetrics } from './metrics.ts';
+import { Wire } from './protocol/wire.ts';
+import { Replays } from './replays.ts';
+import { FreshReplicas } from './replicas.ts';
+import { FIRST_CONNECTION_ID } from './session/commands.ts';
+import type { Context } from './session/context.ts';
+import { Session } from './session/session.ts';
+import { Slots } from './slots.ts';
+
+/** Each gateway has so many connection IDs. */
+const IDS = 2 ** 24;
+/** On each port, including those that have not logged in. */
+const MAX_CONNECTIONS = 10_000;
+const POLL_MS = 50;
+
+export interface GatewayOptions extends Pick<Context, 'index' | 'ca' | 'holdMs'> {
+  readonly topology: Topology;
+  /** For clients. */
+  readonly tls: SecureContext | undefined;
+  readonly metrics: GatewayMetrics;
+  readonly log: Log;
+}
+
+/** Accepts MySQL clients, and tells their sessions of each failover. */
+export class Gateway {
+  readonly #context: Context;
+  readonly #sessions = new Map<number, Session>();
+  readonly #servers: Server[] = [];
+  #version: string | undefined;
+  #lastId = randomInt(IDS);
+
+  constructor({ tls, ...options }: GatewayOptions) {
+    const { topology } = options;
+    this.#context = {
+      ...options,
+      authenticator: new Authenticator(tls),
+      replicas: new FreshReplicas(topology),
+      replays: new Replays(),
+      slots: new Slots(),
+    };
+    topology.onChange(() => {
+      const epoch = topology.primary()?.epoch ?? 0;
+      for (const session of this.#sessions.values()) session.leaveBefore(epoch);
+    });
+  }
+
+  /** Gateways on one machine share their ports. */
+  async listen(host: string, port: number, isReadOnly: boolean): Promise<void> {
+    const server = createServer((socket) => void this.#serve(socket, isReadOnly));
+    server.maxConnections = MAX_CONNECTIONS;
+    this.#servers.push(server);
+    await once(server.listen({ host, port, reusePort: true }), 'listening');
+  }
+
+  /** Stops accepting clients, and closes each connection at the end of its transaction. */
+  async drain(limitMs: number): Promise<void> {
+    for (const server of this.#servers) server.close();
+    const endsAt = performance.now() + limitMs;
+    while (this.#sessions.size > 0 && performance.now() < endsAt) {
+      for (const session of this.#sessions.values()) session.drain();
+      await sleep(POLL_MS);
+    }
+  }
+
+  async #serve(socket: Socket, isReadOnly: boolean): Promise<void> {
+    const { connections } = this.#context.metrics;
+    const client = new Wire(socket);
+    const version = this.#version ?? (await this.#readVersion(client));
+    if (version === undefined) return client.destroy();
+    const id = this.#nextId();
+    const session = new Session(this.#context, { client, id, isReadOnly, version });
+    this.#sessions.set(id, session);
+    connections.inc();
+    await session.run();
+    connections.dec();
+    return void this.#sessions.delete(id);
+  }
+
+  #nextId(): number {
+    for (;;) {
+      this.#lastId = (this.#lastId + 1) % IDS;
+      const id = FIRST_CONNECTION_ID + this.#context.index * IDS + this.#lastId;
+      if (!this.#sessions.has(id)) return id;
+    }
+  }
+
+  /** Drivers choose their SQL by the version in the greeting. */
+  async #readVersion(client: Wire): Promise<string | undefined> {
+    const { topology, holdMs } = this.#context;
+    const signal = AbortSignal.timeout(holdMs);
+    while (this.#version === undefined && !signal.aborted && !client.isClosed) {
+      try {
+        const { pool } = await topology.waitForPrimary(signal);
+        const { sets } = await pool.run('SELECT @@version AS version', [], { deadlineMs: 2000 });
+        this.#version = String(sets[0]?.[0]?.['version']);
+      } catch {
+        await sleep(POLL_MS);
+      }
+    }
+    return this.#version;
+  }
+}

@@ -1,0 +1,138 @@
+import {
+  generateKeyPair,
+  privateDecrypt,
+  randomBytes,
+  timingSafeEqual,
+  type KeyObject,
+} from 'node:crypto';
+import { TLSSocket, type SecureContext } from 'node:tls';
+import { promisify } from 'node:util';
+import { USERS } from '../../common/names.ts';
+import type { Account } from '../backend.ts';
+import { ProtocolError, ServerError } from '../errors.ts';
+import { CAPABILITY, ERRNO, HEADER } from '../protocol/constants.ts';
+import {
+  AUTH,
+  AUTH_PLUGIN,
+  greetingPacket,
+  parseLogin,
+  scramble,
+  SSL_REQUEST_BYTES,
+  xor,
+  type LoginRequest,
+} from '../protocol/handshake.ts';
+import { errorPacket, join } from '../protocol/packets.ts';
+import type { Wire } from '../protocol/wire.ts';
+
+/** For each packet before a client has logged in. */
+const LOGIN_PACKET_BYTES = 16 * 1024;
+/** MySQL's own limit. */
+const PASSWORD_BYTES = 256;
+/** More than one, since an account has two during a rotation. */
+const PASSWORDS_KEPT = 2;
+
+const INTERNAL_USERS: readonly string[] = ['root', ...Object.values(USERS)];
+
+/** The same for every cause, as MySQL's. The gateway's log has the cause. */
+export const accessDenied = (user: Buffer): ServerError =>
+  new ServerError(
+    errorPacket(ERRNO.accessDenied, '28000', `Access denied for user '${user.toString()}'`),
+  );
+
+/** A client in the connection phase. */
+export interface Handshake {
+  readonly request: LoginRequest;
+  readonly nonce: Buffer;
+  readonly isEncrypted: boolean;
+}
+
+/** A password that no member has verified yet. */
+export interface Claim {
+  readonly account: Account;
+  /** Call it when a member has. @returns the packets that precede the OK */
+  readonly accept: () => readonly Buffer[];
+}
+
+const isEqual = (a: Buffer, b: Buffer): boolean => a.length === b.length && timingSafeEqual(a, b);
+
+/**
+ * Learns clients' passwords, which it needs to log in on the next primary. It decides nothing: a
+ * member verifies every login. Passwords are cached in memory only to offer fast authentication.
+ */
+export class Authenticator {
+  readonly #tls: SecureContext | undefined;
+  readonly #passwords = new Map<string, readonly Buffer[]>();
+  #keys: Promise<{ publicKey: KeyObject; privateKey: KeyObject }> | undefined;
+
+  /** @param tls undefined: clients cannot use TLS */
+  constructor(tls: SecureContext | undefined) {
+    this.#tls = tls;
+  }
+
+  /** Greets a client, and reads its handshake response. @throws ProtocolError, ConnectionLost */
+  async greet(client: Wire, version: string, connectionId: number): Promise<Handshake> {
+    const secureContext = this.#tls;
+    const nonce = Buffer.from(randomBytes(15).toString('base64'));
+    const hasTls = secureContext !== undefined;
+    client.reply([greetingPacket({ version, connectionId, nonce, hasTls })]);
+    let packet = await client.read(LOGIN_PACKET_BYTES);
+    const isEncrypted =
+      packet.length === SSL_REQUEST_BYTES && (packet.readUInt32LE() & CAPABILITY.ssl) !== 0;
+    if (isEncrypted) {
+      if (!hasTls) throw new ProtocolError('The gateway has no TLS certificate');
+      client.upgrade((socket) => new TLSSocket(socket, { isServer: true, secureContext }));
+      packet = await client.read(LOGIN_PACKET_BYTES);
+    }
+    return { request: parseLogin(packet), nonce, isEncrypted };
+  }
+
+  /** @throws ServerError for an internal account; ProtocolError; ConnectionLost */
+  async claim(client: Wire, handshake: Handshake): Promise<Claim> {
+    const { request, nonce, isEncrypted } = handshake;
+    const { user, collation } = request;
+    // MySQL also strips quotes from the name, and truncates it to 32 characters.
+    const name = user.toString('latin1');
+    if (name === '' || /^'|\s$/.test(name) || INTERNAL_USERS.includes(name))
+      throw accessDenied(user);
+    let { proof } = request;
+    if (request.plugin !== AUTH_PLUGIN) {
+      client.reply([join([HEADER.eof], `${AUTH_PLUGIN}\0`, nonce, [0])]);
+      proof = await client.read(LOGIN_PACKET_BYTES);
+    }
+    if (proof.length <= 1)
+      return {
+        account: { user, password: Buffer.alloc(0), collation, isEncrypted },
+        accept: () => [],
+      };
+    const cached = this.#passwords.get(name)?.find((one) => isEqual(scramble(one, nonce), proof));
+    const password = cached ?? (await this.#readPassword(client, handshake));
+    const accept = (): readonly Buffer[] => {
+      if (cached !== undefined) return [Buffer.of(HEADER.moreData, AUTH.fastSuccess)];
+      const others = (this.#passwords.get(name) ?? []).filter((one) => !one.equals(password));
+      this.#passwords.set(name, [password, ...others].slice(0, PASSWORDS_KEPT));
+      return [];
+    };
+    return { account: { user, password, collation, isEncrypted }, accept };
+  }
+
+  /** Full authentication. */
+  async #readPassword(client: Wire, { request, nonce, isEncrypted }: Handshake): Promise<Buffer> {
+    client.reply([Buffer.of(HEADER.moreData, AUTH.fullAuthentication)]);
+    let packet = await client.read(LOGIN_PACKET_BYTES);
+    if (!isEncrypted) {
+      this.#keys ??= promisify(generateKeyPair)('rsa', { modulusLength: 2048 });
+      const { publicKey, privateKey } = await this.#keys;
+      if (packet.length === 1 && packet[0] === AUTH.requestPublicKey) {
+        client.reply([join([HEADER.moreData], publicKey.export({ type: 'spki', format: 'pem' }))]);
+        packet = await client.read(LOGIN_PACKET_BYTES);
+      }
+      try {
+        packet = xor(privateDecrypt(privateKey, packet), nonce);
+      } catch {
+        throw accessDenied(request.user);
+      }
+    }
+    if (packet.at(-1) !== 0 || packet.length > PASSWORD_BYTES + 1) throw accessDenied(request.user);
+    return Buffer.from(packet.subarray(0, -1));
+  }
+}

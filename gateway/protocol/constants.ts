@@ -1,0 +1,100 @@
+/* Numbers of the MySQL client/server protocol. */
+
+/** A payload of this length is continued in the next packet. */
+export const MAX_PAYLOAD = 0xff_ff_ff;
+
+export const HEADER = { ok: 0x00, moreData: 0x01, eof: 0xfe, error: 0xff } as const;
+
+export const COM = {
+  quit: 1,
+  initDb: 2,
+  query: 3,
+  fieldList: 4,
+  statistics: 9,
+  ping: 14,
+  changeUser: 17,
+  prepare: 22,
+  execute: 23,
+  sendLongData: 24,
+  closeStatement: 25,
+  resetStatement: 26,
+  setOption: 27,
+  resetConnection: 31,
+} as const;
+
+export const CAPABILITY = {
+  longPassword: 1,
+  foundRows: 1 << 1,
+  longFlag: 1 << 2,
+  connectWithDb: 1 << 3,
+  ignoreSpace: 1 << 8,
+  protocol41: 1 << 9,
+  interactive: 1 << 10,
+  ssl: 1 << 11,
+  transactions: 1 << 13,
+  secureConnection: 1 << 15,
+  multiStatements: 1 << 16,
+  multiResults: 1 << 17,
+  preparedMultiResults: 1 << 18,
+  pluginAuth: 1 << 19,
+  sessionTrack: 1 << 23,
+  deprecateEof: 1 << 24,
+} as const;
+
+/** What both sides of the gateway always use. */
+export const BASE_CAPABILITIES =
+  CAPABILITY.longPassword |
+  CAPABILITY.longFlag |
+  CAPABILITY.protocol41 |
+  CAPABILITY.transactions |
+  CAPABILITY.secureConnection |
+  CAPABILITY.pluginAuth;
+
+/** What a client may choose. The member is told. */
+export const CLIENT_CHOICES =
+  CAPABILITY.foundRows |
+  CAPABILITY.ignoreSpace |
+  CAPABILITY.interactive |
+  CAPABILITY.multiStatements |
+  CAPABILITY.multiResults |
+  CAPABILITY.preparedMultiResults;
+
+export const STATUS = {
+  inTransaction: 1,
+  autocommit: 1 << 1,
+  moreResults: 1 << 3,
+  noBackslashEscapes: 1 << 9,
+  outParameters: 1 << 12,
+  inReadOnlyTransaction: 1 << 13,
+  sessionStateChanged: 1 << 14,
+} as const;
+
+/** The flags that outlast a transaction. */
+export const SESSION_STATUS = STATUS.autocommit | STATUS.noBackslashEscapes;
+
+/** The flags that clients get. The others depend on the query plan, which a replay may change. */
+export const CLIENT_STATUS =
+  SESSION_STATUS |
+  STATUS.inTransaction |
+  STATUS.moreResults |
+  STATUS.outParameters |
+  STATUS.inReadOnlyTransaction;
+
+export const ERRNO = {
+  handshake: 1043,
+  accessDenied: 1045,
+  unknownCommand: 1047,
+  serverShutdown: 1053,
+  lockWaitTimeout: 1205,
+  deadlock: 1213,
+  notSupported: 1235,
+  unknownStatement: 1243,
+  readOnly: 1290,
+  noSuchProcedure: 1305,
+  interrupted: 1317,
+  procedureAccessDenied: 1370,
+  noSuchAccountToGrant: 1410,
+  executionTimeout: 3024,
+  offlineMode: 3032,
+  unknown: 1105,
+} as const;

@@ -1,0 +1,93 @@
+import { hash } from 'node:crypto';
+import { ProtocolError } from '../errors.ts';
+import { BASE_CAPABILITIES, CAPABILITY, CLIENT_CHOICES, STATUS } from './constants.ts';
+import { Fields, integer, join } from './packets.ts';
+
+export const AUTH_PLUGIN = 'caching_sha2_password';
+
+/** The bytes of caching_sha2_password. */
+export const AUTH = { requestPublicKey: 2, fastSuccess: 3, fullAuthentication: 4 } as const;
+
+/** utf8mb4_0900_ai_ci. */
+export const DEFAULT_COLLATION = 255;
+
+const PROTOCOL_VERSION = 10;
+
+export const xor = (bytes: Buffer, mask: Buffer): Buffer =>
+  Buffer.from(bytes.map((byte, index) => byte ^ (mask[index % mask.length] ?? 0)));
+
+const sha256 = (...parts: readonly Buffer[]): Buffer => hash('sha256', join(...parts), 'buffer');
+
+/** The proof of a password in fast authentication. */
+export const scramble = (password: Buffer, nonce: Buffer): Buffer =>
+  password.length === 0 ? password : xor(sha256(password), sha256(sha256(sha256(password)), nonce));
+
+export interface Greeting {
+  readonly version: string;
+  readonly connectionId: number;
+  /** 20 bytes, none of them NUL. */
+  readonly nonce: Buffer;
+  readonly hasTls: boolean;
+}
+
+export function greetingPacket({ version, connectionId, nonce, hasTls }: Greeting): Buffer {
+  const capabilities = integer(
+    BASE_CAPABILITIES | CLIENT_CHOICES | CAPABILITY.connectWithDb | (hasTls ? CAPABILITY.ssl : 0),
+    4,
+  );
+  return join(
+    join([PROTOCOL_VERSION], `${version}\0`, integer(connectionId, 4), nonce.subarray(0, 8), [0]),
+    join(capabilities.subarray(0, 2), [DEFAULT_COLLATION], integer(STATUS.autocommit, 2)),
+    join(capabilities.subarray(2), [nonce.length + 1], Buffer.alloc(10)),
+    join(nonce.subarray(8), `\0${AUTH_PLUGIN}\0`),
+  );
+}
+
+/** @throws ProtocolError */
+export function parseGreeting(packet: Buffer): Greeting {
+  const fields = new Fields(packet, 1);
+  const version = fields.terminated().toString();
+  const connectionId = fields.integer(4);
+  const start = fields.bytes(9).subarray(0, 8);
+  const hasTls = (fields.integer(2) & CAPABILITY.ssl) !== 0;
+  fields.bytes(16);
+  return { version, connectionId, nonce: join(start, fields.bytes(12)), hasTls };
+}
+
+/** A handshake response, or COM_CHANGE_USER. Names are in the client's character set. */
+export interface LoginRequest {
+  readonly capabilities: number;
+  readonly collation: number;
+  readonly user: Buffer;
+  readonly proof: Buffer;
+  readonly schema: Buffer;
+  readonly plugin: string;
+}
+
+/** The length of the fixed part of a handshake response. Alone, it asks for TLS. */
+export const SSL_REQUEST_BYTES = 32;
+
+/** @throws ProtocolError */
+export function parseLogin(packet: Buffer): LoginRequest {
+  const fields = new Fields(packet);
+  const capabilities = fields.integer(4);
+  if (!(capabilities & CAPABILITY.protocol41) || !(capabilities & CAPABILITY.pluginAuth))
+    throw new ProtocolError(`The client does not support ${AUTH_PLUGIN}`);
+  const collation = fields.bytes(SSL_REQUEST_BYTES - 4)[4] ?? 0;
+  const user = fields.terminated();
+  const proof = fields.bytes(fields.integer(1));
+  const schema = capabilities & CAPABILITY.connectWithDb ? fields.terminated() : Buffer.alloc(0);
+  return { capabilities, collation, user, proof, schema, plugin: fields.terminated().toString() };
+}
+
+/** @throws ProtocolError */
+export function parseChangeUser(packet: Buffer, capabilities: number): LoginRequest {
+  const fields = new Fields(packet, 1);
+  const user = fields.terminated();
+  const proof = fields.bytes(fields.integer(1));
+  const schema = fields.terminated();
+  const collation = fields.isAtEnd ? DEFAULT_COLLATION : fields.integer(2);
+  if (collation > 0xff) throw new ProtocolError('Collation IDs above 255 need SET NAMES');
+  // Clients differ in which nonce the proof is for, so the gateway always asks again.
+  return { capabilities, collation, user, proof, schema, plugin: '' };
+}

@@ -1,0 +1,24 @@
+import type { Log } from '../../mysql-client/log.ts';
+import type { Topology } from '../../mysql-client/topology.ts';
+import type { Authenticator } from '../login/authenticator.ts';
+import type { GatewayMetrics } from '../metrics.ts';
+import type { Replays } from '../replays.ts';
+import type { FreshReplicas } from '../replicas.ts';
+import type { Slots } from '../slots.ts';
+
+/** What the sessions of one gateway share. */
+export interface Context {
+  /** Unique among the gateways of an installation. */
+  readonly index: number;
+  /** CA certificates (PEM) of the members; empty: no TLS. */
+  readonly ca: string;
+  /** How long a session waits for a member. */
+  readonly holdMs: number;
+  readonly topology: Topology;
+  readonly replicas: FreshReplicas;
+  readonly authenticator: Authenticator;
+  readonly slots: Slots;
+  readonly replays: Replays;
+  readonly metrics: GatewayMetrics;
+  readonly log: Log;
+}

@@ -1,0 +1,116 @@
+import type { Primary } from '../../mysql-client/topology.ts';
+import type { Backend } from '../backend.ts';
+import { ConnectionLost } from '../errors.ts';
+import { COM, ERRNO } from '../protocol/constants.ts';
+import { firstRow, readResponse, type Response, type Sink } from '../protocol/response.ts';
+import type { Command } from './command.ts';
+import type { SessionState } from './state.ts';
+
+const PING = Buffer.of(COM.ping);
+
+/** The GTIDs of a session on one member, without their numbers. */
+export interface Source {
+  readonly serverUuid: string;
+  /** Empty on the read port. */
+  readonly tag: string;
+}
+
+/** The member's own account of a new connection. */
+export interface Entry extends Source {
+  readonly epoch: number;
+  readonly maxPacketBytes: number;
+}
+
+/**
+ * How many transactions of a source a member has. MySQL numbers them without gaps.
+ * @throws ServerError, ConnectionLost
+ */
+export async function countCommits(backend: Backend, { serverUuid, tag }: Source): Promise<number> {
+  if (tag === '') return 0;
+  const all = `${serverUuid}:${tag}:1-${Number.MAX_SAFE_INTEGER}`;
+  const [missing = ''] = firstRow(
+    await backend.query(`SELECT GTID_SUBTRACT('${all}', @@global.gtid_executed) LIMIT 1`),
+  );
+  return Number(/:(\d+)-\d+$/.exec(missing)?.[1]) - 1;
+}
+
+export interface Exchange {
+  /** Statements of the gateway's own, sent first in the same write. */
+  readonly before?: readonly Buffer[];
+  /** Gets the response to each of them. */
+  readonly onBefore?: (response: Response) => void;
+  /** The command is expected to commit, so its confirmation is sent along with it. */
+  readonly commits?: boolean;
+  readonly sink?: Sink;
+}
+
+/** A session's connection to one member, and the number of its confirmed commits there. */
+export class Link {
+  readonly backend: Backend;
+  readonly entry: Entry;
+  /** The primary when the connection was made. */
+  readonly primary: Primary;
+  commits: number;
+  /** Whether the last exchange ended with a ping, which resets `ROW_COUNT()`. */
+  hasPinged = false;
+
+  constructor(backend: Backend, entry: Entry, primary: Primary, commits: number) {
+    [this.backend, this.entry, this.primary, this.commits] = [backend, entry, primary, commits];
+  }
+
+  /**
+   * Sends a command and reads its response.
+   *
+   * A member that is shutting down responds with OK to a commit that no replica has, but to nothing
+   * after it. So a commit counts only when a ping has followed it. A ping also follows an error,
+   * which has no status flags and no session tracking.
+   * @throws ConnectionLost, SessionEnded
+   */
+  async exchange(command: Command, state: SessionState, options: Exchange = {}): Promise<Response> {
+    const { backend } = this;
+    const { packet, prepared, longData = [] } = command;
+    const { before = [], commits = false, sink } = options;
+    if (prepared !== undefined) {
+      const id = await prepared.idOn(backend, state.parsing);
+      for (const one of [...longData, packet]) one.writeUInt32LE(id, 1);
+    }
+    backend.send([...before, ...longData, packet, ...(commits ? [PING] : [])]);
+    for (const _ of before) {
+      const own = await this.#read(COM.query, state.status);
+      // The command has been sent, and would run under other conditions than intended.
+      if (own.error !== undefined) this.#fail();
+      options.onBefore?.(own);
+    }
+    const response = await this.#read(packet[0] ?? 0, state.status, sink);
+    this.hasPinged = commits || response.error !== undefined || response.tracked.gtid !== undefined;
+    if (!this.hasPinged) return response;
+    if (!commits) backend.send([PING]);
+    const { status, tracked, error } = await this.#read(COM.ping, state.status);
+    if (error !== undefined) this.#fail();
+    const { variables, ...others } = tracked;
+    response.status = status;
+    response.tracked.variables.push(...variables);
+    Object.assign(response.tracked, others);
+    this.#count(response.tracked.gtid, state);
+    return response;
+  }
+
+  async #read(type: number, status: number, sink?: Sink): Promise<Response> {
+    const response = await readResponse(this.backend, { type, status, sink });
+    if (response.error?.errno === ERRNO.serverShutdown) this.#fail();
+    return response;
+  }
+
+  #fail(): never {
+    this.backend.destroy();
+    throw new ConnectionLost();
+  }
+
+  #count(gtid: string | undefined, state: SessionState): void {
+    if (gtid === undefined) return;
+    const [serverUuid, tag, number] = gtid.split(':');
+    if (serverUuid === this.entry.serverUuid && tag === this.entry.tag)
+      this.commits = Number(number);
+    else state.pinTo('commits that the gateway cannot count');
+  }
+}

@@ -1,0 +1,97 @@
+import type { Backend } from '../backend.ts';
+import type { Statement } from '../decide/statement.ts';
+import { ProtocolError, SessionEnded } from '../errors.ts';
+import { COM } from '../protocol/constants.ts';
+import { Fields, integer, join } from '../protocol/packets.ts';
+import { readResponse } from '../protocol/response.ts';
+import type { Command } from './command.ts';
+
+const FLAGS_OFFSET = 5;
+const NULL_BITMAP_OFFSET = 10;
+
+/** What COM_STMT_PREPARE was sent, and where. */
+export interface Preparation {
+  readonly packet: Buffer;
+  readonly statement: Statement;
+  /** The session settings on which its meaning depends. */
+  readonly parsing: string;
+  readonly backend: Backend;
+  /** The first packet of the response. */
+  readonly header: Buffer;
+}
+
+/** A prepared statement. Its ID changes with the member; the client's does not. */
+export class Prepared {
+  isClosed = false;
+  readonly #packet: Buffer;
+  readonly #statement: Statement;
+  readonly #parsing: string;
+  readonly #parameters: number;
+  #backend: Backend | undefined;
+  #id: number;
+  #types: Buffer | undefined;
+  #longData: Buffer[] = [];
+  #longDataBytes = 0;
+
+  constructor({ packet, statement, parsing, backend, header }: Preparation) {
+    [this.#packet, this.#statement, this.#parsing] = [packet, statement, parsing];
+    this.#backend = backend;
+    this.#id = header.readUInt32LE(1);
+    this.#parameters = header.readUInt16LE(7);
+  }
+
+  get bytes(): number {
+    return this.#packet.length;
+  }
+
+  /** Keeps it for the next execution. @throws ProtocolError beyond the limit */
+  addLongData(packet: Buffer, limit: number): void {
+    this.#longDataBytes += packet.length;
+    if (this.#longDataBytes > limit) throw new ProtocolError('Parameters exceed their size limit');
+    this.#longData.push(packet);
+  }
+
+  takeLongData(): readonly Buffer[] {
+    this.#longDataBytes = 0;
+    return this.#longData.splice(0);
+  }
+
+  /** @param sent COM_STMT_EXECUTE. @throws ProtocolError */
+  execution(sent: Buffer): Command {
+    const fields = new Fields(sent);
+    fields.bytes(NULL_BITMAP_OFFSET);
+    // A cursor could not be restored. Clients accept a result that is sent without one.
+    sent[FLAGS_OFFSET] = 0;
+    let packet = sent;
+    if (this.#parameters > 0) {
+      // Clients send the types only when they change, and a new member has never seen them.
+      fields.bytes(Math.ceil(this.#parameters / 8));
+      const { offset } = fields;
+      if (fields.integer(1) === 1) this.#types = Buffer.from(fields.bytes(2 * this.#parameters));
+      else if (this.#types !== undefined)
+        packet = join(sent.subarray(0, offset), [1], this.#types, sent.subarray(offset + 1));
+    }
+    return { packet, statement: this.#statement, prepared: this, longData: this.takeLongData() };
+  }
+
+  /** Its ID on a member, where it is prepared first if necessary. @throws SessionEnded */
+  async idOn(backend: Backend, parsing: string): Promise<number> {
+    if (backend === this.#backend) return this.#id;
+    if (parsing !== this.#parsing)
+      throw new SessionEnded(
+        'a statement was prepared with another schema, sql_mode or character set',
+      );
+    backend.send([this.#packet]);
+    const { error, packets } = await readResponse(backend, { type: COM.prepare, status: 0 });
+    if (error !== undefined) throw new SessionEnded('a statement cannot be prepared again');
+    [this.#backend, this.#id] = [backend, new Fields(packets[0] ?? Buffer.of(), 1).integer(4)];
+    return this.#id;
+  }
+
+  /** Frees it on its member. A replay can still prepare it again. */
+  close(): void {
+    this.isClosed = true;
+    this.#backend?.send([join([COM.closeStatement], integer(this.#id, 4))]);
+    this.#backend = undefined;
+  }
+}

@@ -1,0 +1,191 @@
+import { decideRecovery, type Recovery } from '../decide/recovery.ts';
+import { ConnectionLost, SessionEnded } from '../errors.ts';
+import { ERRNO, SESSION_STATUS } from '../protocol/constants.ts';
+import { errorPacket, okPacket } from '../protocol/packets.ts';
+import type { Command } from './command.ts';
+import type { Connector } from './connector.ts';
+import type { Context } from './context.ts';
+import { countCommits, type Link } from './link.ts';
+import { replay, restore } from './replay.ts';
+import type { Runner } from './runner.ts';
+
+const ROLLED_BACK = errorPacket(
+  ERRNO.deadlock,
+  '40001',
+  'The transaction was rolled back by a failover; try restarting transaction',
+);
+
+/** Keeps a session on a live member: it runs commands, and continues after a failover. */
+export class Recoverer {
+  readonly runner: Runner;
+  readonly connector: Connector;
+  /** Called when the session has ended while no command was running. */
+  onEnd: (error: unknown) => void = () => undefined;
+  readonly #context: Context;
+  #link: Link;
+  #recovery: Promise<void> | undefined;
+  #isBusy = false;
+  #isClosed = false;
+  /** The response to the commit that was in flight. */
+  #committed: readonly Buffer[] | undefined;
+  /** The client has not been told yet that its transaction is gone. */
+  #isAborted = false;
+
+  constructor(context: Context, connector: Connector, runner: Runner, link: Link) {
+    [this.#context, this.connector, this.runner, this.#link] = [context, connector, runner, link];
+    this.#watch();
+  }
+
+  get link(): Link {
+    return this.#link;
+  }
+
+  /** Whether the client believes that it has no open transaction. */
+  get isBetweenTransactions(): boolean {
+    return !this.runner.state.isInTransaction && !this.#isAborted && !this.#recovery;
+  }
+
+  /** @returns the rest of the client's response. @throws SessionEnded, ServerError */
+  async serve(command: Command): Promise<readonly Buffer[]> {
+    const { replays } = this.#context;
+    this.#isBusy = true;
+    try {
+      for (;;) {
+        if (this.#recovery !== undefined || this.#mustMove()) await this.#recover();
+        const verdict = this.#takeVerdict(command);
+        if (verdict !== undefined) return verdict;
+        if (replays.pending > 0) await replays.finished();
+        if (this.#link.backend.isClosed) continue;
+        try {
+          return await this.runner.run(this.#link, command);
+        } catch (error) {
+          if (!(error instanceof ConnectionLost)) throw error;
+          this.#link.backend.destroy();
+        }
+      }
+    } finally {
+      this.#isBusy = false;
+      if (this.#link.backend.isClosed) this.#recoverWhileIdle();
+    }
+  }
+
+  /** A frozen or isolated primary closes no connection. */
+  leaveBefore(epoch: number): void {
+    if (this.#link.entry.epoch < epoch) this.#link.backend.destroy();
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#recovery?.catch(() => undefined);
+    await this.#link.backend.quit();
+    this.runner.log.clear();
+    this.connector.release();
+  }
+
+  #watch(): void {
+    this.#link.backend.onClose = () => this.#recoverWhileIdle();
+  }
+
+  /** An open transaction must be replayed before others take its rows. */
+  #recoverWhileIdle(): void {
+    if (!this.#isBusy && !this.#isClosed) this.#recover().catch((error) => this.onEnd(error));
+  }
+
+  #mustMove(): boolean {
+    const { backend, primary } = this.#link;
+    // A member speaks unasked only to announce that it closes the connection.
+    if (backend.isClosed || backend.hasUnread) return true;
+    if (!this.connector.identity.isReadOnly || !this.isBetweenTransactions) return false;
+    const isOnPrimary = backend.member.name === primary.pool.member.name;
+    const { replicas } = this.#context;
+    if (!isOnPrimary) return !replicas.has(backend.member);
+    return this.runner.state.pin === undefined && replicas.next() !== undefined;
+  }
+
+  #takeVerdict({ statement }: Command): readonly Buffer[] | undefined {
+    const committed = this.#committed;
+    this.#committed = undefined;
+    if (committed !== undefined || !this.#isAborted || statement === undefined) return committed;
+    this.#isAborted = false;
+    return [statement.kind === 'rollback' ? okPacket(this.runner.state.status) : ROLLED_BACK];
+  }
+
+  /** After a failure the promise is kept, so that no later command runs. */
+  #recover(): Promise<void> {
+    const { recoveries } = this.#context.metrics;
+    return (this.#recovery ??= this.#move().then(
+      (outcome) => {
+        recoveries.inc({ outcome });
+        this.#recovery = undefined;
+        this.#watch();
+        if (this.#link.backend.isClosed) this.#recoverWhileIdle();
+      },
+      (error: unknown) => {
+        recoveries.inc({ outcome: 'close' });
+        throw error;
+      },
+    ));
+  }
+
+  async #move(): Promise<Recovery['kind']> {
+    const { state, log } = this.runner;
+    using _ = log.state === 'replayable' ? this.#context.replays.announce() : undefined;
+    for (;;) {
+      const recovery = await this.#reconnect();
+      try {
+        await restore(this.#link, state);
+        if (recovery === 'replay' && !(await replay(this.#link, state, log.entries))) {
+          this.#abort();
+          return 'abort';
+        }
+        return recovery;
+      } catch (error) {
+        if (!(error instanceof ConnectionLost)) throw error;
+      }
+    }
+  }
+
+  /** Connects to a member, and settles what was in flight on the previous one. */
+  async #reconnect(): Promise<Recovery['kind']> {
+    const { runner, connector } = this;
+    const old = this.#link;
+    old.backend.onClose = undefined;
+    old.backend.destroy();
+    const decide = (extraCommits: number): Recovery['kind'] => {
+      const { state, inFlight, log } = runner;
+      const recovery = decideRecovery({
+        pin: state.pin,
+        extraCommits,
+        inFlight,
+        transaction: log.state,
+      });
+      if (recovery.kind === 'close') throw new SessionEnded(recovery.reason);
+      return recovery.kind;
+    };
+    // Fails at once where the commits do not matter.
+    decide(0);
+    const { isReadOnly } = connector.identity;
+    if (!isReadOnly) this.#context.topology.suspect(old.primary, 'slow');
+    const recovery = await connector.open(runner.state.schema, async (link) => {
+      // Continuing would undo a KILL, and the statement in flight could still commit.
+      if (!isReadOnly && link.entry.epoch <= old.entry.epoch)
+        throw new SessionEnded('the primary has closed the connection');
+      const kind = decide((await countCommits(link.backend, old.entry)) - old.commits);
+      this.#link = link;
+      return kind;
+    });
+    if (recovery === 'abort') this.#abort();
+    if (recovery === 'committed') {
+      this.#committed = runner.responseIfCommitted?.packets;
+      runner.endTransaction(runner.state.status & SESSION_STATUS);
+    }
+    runner.inFlight = 'nothing';
+    runner.previous.moved(runner.state.lastInsertId !== undefined);
+    return recovery;
+  }
+
+  #abort(): void {
+    this.#isAborted = true;
+    this.runner.endTransaction(this.runner.state.status & SESSION_STATUS);
+  }
+}

@@ -1,0 +1,131 @@
+import type { Statement } from '../decide/statement.ts';
+import { STATUS } from '../protocol/constants.ts';
+import type { Response } from '../protocol/response.ts';
+import type { Command } from './command.ts';
+
+/** Variables that apply once, or on which the gateway's own statements and tracking depend. */
+const UNRESTORABLE =
+  /^(?:session_track_|gtid_|pseudo_|rand_seed|rbr_)|^(?:timestamp|insert_id|identity|last_insert_id|sql_log_bin|completion_type|resultset_metadata|sql_auto_is_null)$/;
+
+/** Drivers set these to their defaults. */
+const HARMLESS = /^(?:sql_auto_is_null=OFF|completion_type=NO_CHAIN|resultset_metadata=FULL)$/;
+
+/** A byte of their characters can look like a backslash, so statements cannot be classified. */
+const UNSAFE_CHARACTER_SET = /^(?:big5|cp932|gb18030|gbk|sjis)$/;
+const UNSAFE_COLLATIONS = new Set([1, 13, 28, 84, 87, 88, 95, 96, 248, 249, 250]);
+
+const PARSING = ['sql_mode', 'character_set_client', 'collation_connection'];
+const MAX_LITERALS = 256;
+
+function literalOf(name: string, value: Buffer): string {
+  const text = value.toString('latin1');
+  if (/^-?\d+(?:\.\d+)?$/.test(text)) return text;
+  if (text === '' && name === 'character_set_results') return 'NULL';
+  return `_utf8mb4 X'${value.toString('hex')}'`;
+}
+
+/** The part of a session that outlasts its transactions. */
+export class SessionState {
+  /** The server status flags. */
+  status: number = STATUS.autocommit;
+  schema: Buffer;
+  /** Undefined: a statement may have changed it since the gateway last read it. */
+  lastInsertId: string | undefined = '0';
+  /** The settings on which the meaning of a statement's text depends. */
+  parsing: string;
+  #pin: string | undefined;
+  #hasLockedTables = false;
+  /** In the order of their last change: one can reset another. */
+  readonly #variables = new Map<string, string>();
+  readonly #literals = new Map<string, string>();
+  #nextTransaction = '';
+
+  constructor(schema: Buffer, collation: number) {
+    this.schema = schema;
+    this.parsing = this.#parsing();
+    if (UNSAFE_COLLATIONS.has(collation)) this.pinTo('its character set');
+  }
+
+  get isInTransaction(): boolean {
+    return (this.status & STATUS.inTransaction) !== 0;
+  }
+
+  /** What keeps the session from moving to another member. */
+  get pin(): string | undefined {
+    return this.#pin ?? (this.#hasLockedTables ? 'LOCK TABLES' : undefined);
+  }
+
+  pinTo(reason: string): void {
+    this.#pin ??= reason;
+  }
+
+  readonly isKnown = (name: string): boolean => this.#literals.has(name);
+
+  /** Records the effects of a command. @returns whether it changed a setting */
+  observe({ packet, statement }: Command, { status, tracked, error }: Response): boolean {
+    const { variables, schema, hasChanged, characteristics, hasLockedTables } = tracked;
+    this.status = status;
+    this.#hasLockedTables = hasLockedTables ?? this.#hasLockedTables;
+    if (!this.isInTransaction) this.#nextTransaction = characteristics ?? this.#nextTransaction;
+    if (statement?.pin !== undefined) this.pinTo(statement.pin);
+    if (hasChanged !== true && variables.length === 0 && schema === undefined) return false;
+
+    const before = this.parsing;
+    this.schema = schema ?? this.schema;
+    for (const [name, value] of variables) this.#set(name, value);
+    if (statement?.collation !== undefined && error === undefined)
+      this.#set('collation_connection', Buffer.from(statement.collation));
+    this.parsing = this.#parsing();
+    // A literal has the collation that the connection had when it was assigned.
+    if (this.parsing !== before && schema === undefined && this.#literals.size > 0)
+      this.pinTo('a user variable');
+    if (statement?.literalVariable !== undefined) this.#assign(statement.literalVariable, packet);
+    else if (hasChanged === true && !isExplained(statement))
+      this.pinTo('a user variable or a temporary table');
+    return true;
+  }
+
+  /** The characteristics of `SET TRANSACTION` end with their transaction. */
+  endTransaction(status: number): void {
+    this.status = status;
+    this.#nextTransaction = '';
+  }
+
+  /** The statements that restore it on a new connection, which has the schema already. */
+  restoration(): readonly string[] {
+    return [
+      ...[...this.#variables].map(([name, value]) => `SET SESSION ${name} = ${value}`),
+      ...this.#literals.values(),
+      `SET last_insert_id = ${this.lastInsertId ?? 0}`,
+      ...this.#nextTransaction.split(';').filter((sql) => sql.trim() !== ''),
+    ];
+  }
+
+  #set(name: string, value: Buffer): void {
+    const text = value.toString('latin1');
+    if (UNRESTORABLE.test(name) && !HARMLESS.test(`${name}=${text}`))
+      this.pinTo(`the variable ${name}`);
+    if (name === 'character_set_client' && UNSAFE_CHARACTER_SET.test(text))
+      this.pinTo('its character set');
+    // USE reports these two, and they follow from the schema.
+    if (name === 'character_set_database' || name === 'collation_database') return;
+    this.#variables.delete(name);
+    this.#variables.set(name, literalOf(name, value));
+  }
+
+  #assign(name: string, packet: Buffer): void {
+    if (this.#literals.size >= MAX_LITERALS) this.pinTo('too many user variables');
+    else this.#literals.set(name, packet.toString('latin1', 1));
+  }
+
+  #parsing(): string {
+    return [
+      this.schema.toString('hex'),
+      ...PARSING.map((name) => this.#variables.get(name)),
+    ].join();
+  }
+}
+
+/** Whether the other trackers report all that a statement has changed. */
+const isExplained = (statement: Statement | undefined): boolean =>
+  statement === undefined || statement.kind === 'set' || statement.kind === 'begin';

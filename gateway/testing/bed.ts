@@ -1,0 +1,132 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { createConnection, type Connection, type ConnectionOptions } from 'mysql2/promise';
+import { membersText } from '../../common/members.ts';
+import { OPERATOR_API } from '../../common/operator-api.ts';
+import { programPath } from '../../common/paths.ts';
+import { freePorts } from '../../local/testing/ports.ts';
+import { TEST_PASSWORDS, type TestMember } from '../../local/testing/servers.ts';
+import { waitFor } from '../../local/testing/wait.ts';
+import type { Operator } from '../../operator/operator.ts';
+import { ordersOf } from '../../operator/orders.ts';
+import {
+  anotherPrimary,
+  startCluster,
+  wellAgain,
+  type TestCluster,
+} from '../../operator/testing/cluster.ts';
+
+export const SHOP = {
+  host: '127.0.0.1',
+  user: 'shop',
+  password: 'shop-password',
+  database: 'shop',
+};
+
+/** Three members, an operator, and gateway processes on one pair of ports. */
+export class GatewayBed {
+  readonly cluster: TestCluster;
+  readonly operator: Operator;
+  readonly port: number;
+  readonly readPort: number;
+  readonly gateways: ChildProcess[] = [];
+  readonly #metricsPorts: readonly number[];
+  readonly #connections: Connection[] = [];
+
+  private constructor(
+    cluster: TestCluster,
+    [port = 0, readPort = 0, ...others]: readonly number[],
+  ) {
+    this.cluster = cluster;
+    this.operator = cluster.operate();
+    [this.port, this.readPort, this.#metricsPorts] = [port, readPort, others];
+  }
+
+  /** With the database and the account {@link SHOP}, and no gateway yet. */
+  static async start(): Promise<GatewayBed> {
+    const bed = new GatewayBed(await startCluster(), await freePorts(4));
+    await bed.asRoot(`CREATE DATABASE shop; CREATE USER shop IDENTIFIED BY '${SHOP.password}';
+      GRANT ALL ON shop.* TO shop`);
+    const env = { MYSQL_OPERATOR_PASSWORD: TEST_PASSWORDS.operator };
+    const [code] = await once(bed.#spawn(programPath('gateway/install-process.ts'), env), 'exit');
+    if (code !== 0) throw new Error('Installing the procedures failed');
+    return bed;
+  }
+
+  async startGateway(
+    index: number,
+    env: Readonly<Record<string, string>> = {},
+    program = programPath('gateway/main.ts'),
+  ): Promise<void> {
+    this.gateways[index] = this.#spawn(program, {
+      GATEWAY_INDEX: String(index),
+      GATEWAY_PORT: String(this.port),
+      GATEWAY_READ_PORT: String(this.readPort),
+      METRICS_PORT: String(this.#metricsPorts[index]),
+      MYSQL_SERVICE_PASSWORD: TEST_PASSWORDS.service,
+      LOG_LEVEL: process.env['GATEWAY_TEST_LOG'] ?? 'error',
+      ...env,
+    });
+    await waitFor('the gateway to listen', async () => (await this.metrics(index)) !== '');
+  }
+
+  async metrics(index: number): Promise<string> {
+    return (await fetch(`http://127.0.0.1:${this.#metricsPorts[index]}/metrics`)).text();
+  }
+
+  /** Through a gateway, unless the options name another port. */
+  async connect(options: ConnectionOptions = {}): Promise<Connection> {
+    const connection = await createConnection({
+      ...SHOP,
+      port: this.port,
+      allowPublicKeyRetrieval: true,
+      connectTimeout: 60_000,
+      ...options,
+    });
+    connection.on('error', () => undefined);
+    this.#connections.push(connection);
+    return connection;
+  }
+
+  /** Waits until the cluster is healthy. */
+  async primary(): Promise<TestMember> {
+    return this.cluster.member(await wellAgain(this.operator, 90_000));
+  }
+
+  async asRoot(sql: string): Promise<unknown> {
+    const root = await (await this.primary()).connectAsRoot();
+    try {
+      return (await root.query(sql))[0];
+    } finally {
+      root.destroy();
+    }
+  }
+
+  /** Sends a signal to the primary, and waits until another member has replaced it. */
+  async fail(signal: 'SIGKILL' | 'SIGTERM' | 'SIGSTOP'): Promise<void> {
+    const primary = await this.primary();
+    void primary.kill(signal);
+    await anotherPrimary(this.operator, primary.name);
+    if (signal === 'SIGSTOP') await primary.thaw();
+  }
+
+  async switchover(): Promise<void> {
+    await this.primary();
+    await ordersOf(this.operator.context, this.operator.loop)[OPERATOR_API.switchover]?.({});
+  }
+
+  async stop(): Promise<void> {
+    for (const connection of this.#connections) connection.destroy();
+    for (const gateway of this.gateways) gateway.kill('SIGKILL');
+    await this.cluster.stop();
+  }
+
+  #spawn(program: string, env: Readonly<Record<string, string>>): ChildProcess {
+    const child = spawn(process.execPath, [program], {
+      env: { ...process.env, MYSQL_MEMBERS: membersText(this.cluster.members), ...env },
+      stdio: ['ignore', 2, 2],
+    });
+    process.once('exit', () => child.kill('SIGKILL'));
+    return child;
+  }
+}

@@ -1,0 +1,70 @@
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Connection, ResultSetHeader } from 'mysql2/promise';
+import type { GatewayBed } from './bed.ts';
+
+export interface Tally {
+  readonly acknowledged: number;
+  readonly errors: readonly string[];
+  readonly lost: number;
+  readonly duplicated: number;
+  /** Rows whose ID is not the one that the client was told. */
+  readonly wrongIds: number;
+}
+
+type Write = (connection: Connection, table: string, token: string) => Promise<number>;
+
+const insert: Write = async (connection, table, token) =>
+  (await connection.execute<ResultSetHeader>(`INSERT INTO ${table} (token) VALUES (?)`, [token]))[0]
+    .insertId;
+
+const inTransaction: Write = async (connection, table, token) => {
+  await connection.query('BEGIN');
+  const id = await insert(connection, table, 'unfinished');
+  await sleep(2);
+  await connection.query(`UPDATE ${table} SET token = ? WHERE id = ?`, [token, id]);
+  await connection.query('COMMIT');
+  return id;
+};
+
+/**
+ * Starts clients that never reconnect and never retry, each with a table of its own.
+ * @returns stops them, and compares what they were told with the primary's rows
+ */
+export async function startWriters(bed: GatewayBed, prefix: string): Promise<() => Promise<Tally>> {
+  const told = new Map<string, number>();
+  const errors: string[] = [];
+  const stopping = new AbortController();
+  const writes = [insert, insert, insert, insert, inTransaction, inTransaction];
+  const tables = writes.map((_, index) => `${prefix}${index}`);
+  const running: Promise<unknown>[] = [];
+  for (const [index, write] of writes.entries()) {
+    const table = `${prefix}${index}`;
+    const connection = await bed.connect();
+    await connection.query(
+      `CREATE TABLE ${table} (id INT PRIMARY KEY AUTO_INCREMENT, token CHAR(36))`,
+    );
+    const loop = async (): Promise<void> => {
+      while (!stopping.signal.aborted) {
+        const token = randomUUID();
+        told.set(token, await write(connection, table, token));
+        await sleep(5);
+      }
+    };
+    running.push(loop().catch((error: Error) => errors.push(error.message)));
+  }
+  return async () => {
+    stopping.abort();
+    await Promise.all(running);
+    const all = tables.map((table) => `SELECT id, token FROM shop.${table}`).join(' UNION ALL ');
+    const rows = (await bed.asRoot(all)) as readonly { id: number; token: string }[];
+    const tokens = new Set(rows.map(({ token }) => token));
+    return {
+      acknowledged: told.size,
+      errors,
+      lost: [...told.keys()].filter((token) => !tokens.has(token)).length,
+      duplicated: rows.length - tokens.size,
+      wrongIds: rows.filter(({ id, token }) => told.get(token) !== id).length,
+    };
+  };
+}
