@@ -7,6 +7,7 @@ import { printableLines } from '../common/terminal/printable.ts';
 import packageJson from '../package.json' with { type: 'json' };
 import { dataPath, does, MAX_SEED, time, whole } from './arguments.ts';
 import { addConfigCommands, withSettings } from './config-commands.ts';
+import { addDatabaseCommands } from './database-commands.ts';
 import { failureOf } from './failure.ts';
 import { addTestingCommands } from './testing-commands.ts';
 
@@ -275,10 +276,12 @@ function prepare({ target }: { readonly target: string }, command: Command): voi
   const isNested = parent !== null && parent.parent !== null;
   const name = isNested ? `${parent.name()} ${command.name()}` : command.name();
   if (target === 'kubernetes' && !ON_KUBERNETES.has(name)) {
-    throw new UsageError(
-      `holdfast ${name} does not support Kubernetes. Omit --target kubernetes.`,
-      { code: 'UNSUPPORTED_PLATFORM' },
-    );
+    const remedy = name.startsWith('database ')
+      ? 'Run the SQL statements with npx holdfast mysql --target kubernetes -u root.'
+      : 'Omit --target kubernetes.';
+    throw new UsageError(`holdfast ${name} does not support Kubernetes. ${remedy}`, {
+      code: 'UNSUPPORTED_PLATFORM',
+    });
   }
   const keepsResults = name === 'bench' && command.opts()['keep'] === true;
   if (!IS_CHECKOUT && (name === 'site' || name === 'measure' || keepsResults)) {
@@ -328,6 +331,7 @@ export function createProgram(): Command {
     .option('-n, --namespace <name>', 'Kubernetes namespace of the installation', DEFAULT_NAMESPACE)
     .hook('preAction', (_program, command) => prepare(command.optsWithGlobals(), command));
   addStack(program);
+  addDatabaseCommands(program);
   addImport(program);
   addConfigCommands(program);
   addOperator(program);

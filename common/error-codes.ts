@@ -95,6 +95,22 @@ export const ERROR_CODES = {
     description: 'A password rotation could not start or did not finish.',
     remedy: 'When all members are healthy, run `holdfast passwords change` again.',
   },
+  ACCOUNT_EXISTS: {
+    description: 'The user name belongs to an account that is not the owner of this database.',
+    remedy: 'Choose another user name with `--user`.',
+  },
+  ACCOUNT_NOT_FOUND: {
+    description: 'No MySQL account has this user name and the host `%`.',
+    remedy: '`holdfast database list` shows the accounts.',
+  },
+  PASSWORD_ROTATION_REFUSED: {
+    description: "An application's account is locked, or already has two passwords.",
+    remedy: 'Unlock it, or finish its [rotation](../guides/databases.md#rotate-a-password).',
+  },
+  DATABASE_COMMAND_FAILED: {
+    description: 'MySQL rejected a statement of `holdfast database`.',
+    remedy: 'Fix the reported cause, then run the command again.',
+  },
   BACKUP_NOT_CONFIGURED: {
     description: 'No backup repository is configured.',
     remedy: 'Set `backup.repository`, as described in [Backups](../guides/backup.md).',

@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { addressOf, urlOf } from '../local/databases/address.ts';
+import { createProgram } from './program.ts';
+
+process.stdout.setMaxListeners(0);
+
+const database = (...args: readonly string[]): Promise<unknown> =>
+  createProgram().parseAsync(['--data', '/nonexistent', 'database', ...args], { from: 'user' });
+
+for (const [args, message] of [
+  [['create', 'MySQL'], /system schema/],
+  [['create', 'holdfast'], /reserved for holdfast's schemas/],
+  [['create', 'holdfast_operator', '--user', 'a'], /reserved for holdfast's schemas/],
+  [['create', 'a`b'], /ASCII letters/],
+  [['create', 'a%'], /ASCII letters/],
+  [['create', 'a\n'], /"a\\u000a"/],
+  [['create', 'a'.repeat(65)], /at most 64/],
+  [['create', 'a'.repeat(33)], /at most 32 characters\. Choose another name with --user/],
+  [['create', 'shop', '--user', 'root'], /administrative account/],
+  [['create', 'shop', '--user', ''], /ASCII letters/],
+  [['rotate', 'holdfast_service'], /reserved for holdfast's accounts/],
+  [['rotate', 'mysql.sys'], /system accounts/],
+  [['list', '--target', 'kubernetes'], /does not support Kubernetes.*holdfast mysql/],
+] as const) {
+  test(`refuses ${JSON.stringify(args)}`, () =>
+    assert.rejects(database(...args), { name: 'UsageError', message }));
+}
+
+test('the URL has the address of the gateway when it runs', () => {
+  const gateway = { host: '0.0.0.0', port: 3306 };
+  const address = addressOf({ basePort: 20_000, operator: { primary: 'mysql-1' }, gateway });
+  assert.equal(address?.followsFailovers, true);
+  assert.equal(urlOf(address, 'app', 'pw', 'shop'), 'mysql://app:pw@127.0.0.1:3306/shop');
+});
