@@ -71,7 +71,7 @@ const storage = (size: string, content: string): TObject<{ size: TString; class:
     'kubernetes',
   );
 
-const GTID = /^[\da-f-]{36}:\d+$/i;
+const GTID = /^[\da-f-]{36}(?::[a-z_]\w{0,31})?:\d+$/i;
 
 function restorePoint(value: unknown): unknown {
   if (typeof value !== 'string' || value === '') return value;

@@ -170,7 +170,9 @@ test('the read port moves to a replica, leaves one that lags, and refuses writes
   await waitFor('a replica', async () => (await value(reader, 'SELECT @@read_only')) === 1);
   await assert.rejects(reader.query('DELETE FROM item'), { errno: 1290 });
   const port = await value(reader, 'SELECT @@port');
-  const root = await bed.cluster.members.find((one) => one.port === port)!.connectAsRoot();
+  const root = await (
+    bed.cluster.members.find((one) => one.port === port) ?? assert.fail()
+  ).connectAsRoot();
   await root.query('LOCK TABLES shop.note READ');
   await session("INSERT INTO note (name) VALUES ('late')");
   await waitFor('the row', async () => (await value(reader, 'SELECT COUNT(*) FROM note')) === 1);

@@ -9,8 +9,8 @@ function endOfQuoted(sql: string, start: number, hasEscapes: boolean): number {
   const quote = sql[start] ?? '';
   for (let end = sql.indexOf(quote, start + 1); end >= 0; end = sql.indexOf(quote, end + 1)) {
     let backslashes = 0;
-    while (hasEscapes && sql[end - 1 - backslashes] === '\\') backslashes += 1;
-    if (backslashes % 2 === 0) return end + 1;
+    while (sql[end - 1 - backslashes] === '\\') backslashes += 1;
+    if (!hasEscapes || backslashes % 2 === 0) return end + 1;
   }
   return sql.length;
 }

@@ -84,6 +84,7 @@ export class Wire {
 
   /** Sends packets that continue the current sequence. */
   reply(payloads: readonly Buffer[]): void {
+    if (payloads.length === 0) return;
     this.#socket.write(frame(payloads, this.sequence + 1));
     this.sequence = (this.sequence + payloads.length) & 0xff;
   }

@@ -37,7 +37,7 @@ export class Commands {
 
   /** @returns the rest of the response, which may be empty. @throws SessionEnded, ProtocolError */
   async serve(packet: Buffer): Promise<readonly Buffer[]> {
-    switch (packet[0]) {
+    switch (packet[0] ?? 0) {
       case COM.query:
         return this.#query(packet);
       case COM.prepare:

@@ -56,12 +56,8 @@ export class Recoverer {
         if (verdict !== undefined) return verdict;
         if (replays.pending > 0) await replays.finished();
         if (this.#link.backend.isClosed) continue;
-        try {
-          return await this.runner.run(this.#link, command);
-        } catch (error) {
-          if (!(error instanceof ConnectionLost)) throw error;
-          this.#link.backend.destroy();
-        }
+        const packets = await this.#attempt(command);
+        if (packets !== undefined) return packets;
       }
     } finally {
       this.#isBusy = false;
@@ -80,6 +76,17 @@ export class Recoverer {
     await this.#link.backend.quit();
     this.runner.log.clear();
     this.connector.release();
+  }
+
+  /** @returns undefined when the member is lost */
+  async #attempt(command: Command): Promise<readonly Buffer[] | undefined> {
+    try {
+      return await this.runner.run(this.#link, command);
+    } catch (error) {
+      if (!(error instanceof ConnectionLost)) throw error;
+      this.#link.backend.destroy();
+      return undefined;
+    }
   }
 
   #watch(): void {

@@ -49,11 +49,8 @@ export class Session {
         else if (packet[0] === COM.changeUser) {
           const request = parseChangeUser(packet, handshake.request.capabilities);
           commands = await this.#logIn({ ...handshake, request });
-        } else {
-          const packets = await commands.serve(packet);
-          if (packets.length > 0) client.reply(packets);
-          if (client.isCongested) await client.drained();
-        }
+        } else client.reply(await commands.serve(packet));
+        if (client.isCongested) await client.drained();
       }
     } catch (error) {
       this.#fail(error);

@@ -18,7 +18,7 @@ const STATEMENT_MS = 10_000;
 /** For a process to be there again, ms. */
 const RESTART_MS = 60_000;
 /** The processes that know a password from their start. They are restarted in this order. */
-const KEEPERS: readonly ProcessKind[] = ['web', 'operator', 'backup'];
+const KEEPERS: readonly ProcessKind[] = ['web', 'gateway', 'operator', 'backup'];
 
 /** The stack that runs on a data folder of this machine. */
 export function localPasswords(dataDir: string): PasswordHome {

@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { decideRecovery } from './recovery.ts';
+
+for (const [inFlight, transaction, extraCommits, pin, expected] of [
+  ['nothing', 'none', 0, undefined, 'resume'],
+  ['nothing', 'none', -1, undefined, 'close'],
+  ['nothing', 'none', 1, undefined, 'close'],
+  ['nothing', 'none', 0, 'a named lock', 'close'],
+  ['nothing', 'replayable', 0, undefined, 'replay'],
+  ['nothing', 'unreplayable', 0, undefined, 'abort'],
+  ['statement', 'none', 0, undefined, 'resume'],
+  ['statement', 'none', 1, undefined, 'close'],
+  ['statement', 'replayable', 0, undefined, 'replay'],
+  ['statement', 'replayable', 1, undefined, 'close'],
+  ['commit', 'none', 0, undefined, 'resume'],
+  ['commit', 'none', 1, undefined, 'committed'],
+  ['commit', 'none', 2, undefined, 'close'],
+  ['commit', 'replayable', 0, undefined, 'replay'],
+  ['commit', 'replayable', 1, undefined, 'committed'],
+  ['commit', 'replayable', 1, 'XA', 'close'],
+  ['commit', 'unreplayable', 0, undefined, 'abort'],
+  ['commit', 'unreplayable', 1, undefined, 'committed'],
+  ['streaming', 'none', 0, undefined, 'close'],
+  ['streaming', 'replayable', 0, undefined, 'close'],
+] as const)
+  test(`${inFlight} in flight, transaction ${transaction}, ${extraCommits} extra commits, pin ${pin}: ${expected}`, () => {
+    assert.equal(decideRecovery({ inFlight, transaction, extraCommits, pin }).kind, expected);
+  });

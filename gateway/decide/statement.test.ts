@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { describe } from './statement.ts';
+
+const described = (sql: string, hasEscapes = true) =>
+  describe(sql, { hasEscapes, isKnown: (name) => name === 'known' });
+
+for (const [sql, kind, pin] of [
+  ['/* app */ (SELECT 1) UNION (SELECT 2);', 'read'],
+  ["SELECT ';', 'it''s', 'a\\'; DELETE', `@x` -- ; DROP", 'read'],
+  ['WITH c AS (SELECT 1) SELECT * FROM t FOR UPDATE', 'read'],
+  ['WITH c AS (SELECT 1) UPDATE t SET a = 1', 'write'],
+  ["# note\nINSERT INTO t VALUES ('a@example.com')", 'write'],
+  ['INSERT INTO t VALUES (); SELECT 1', 'batch'],
+  ['INSERT INTO t VALUES (); COMMIT', 'other'],
+  ['EXPLAIN ANALYZE DELETE t FROM t JOIN u', 'other'],
+  ['COMMIT AND CHAIN', 'other'],
+  ['ROLLBACK TO SAVEPOINT s', 'read'],
+  ['/*!40101 SET NAMES utf8 */', 'set'],
+  ['/*!999999 DELETE */ SELECT 1', 'read'],
+  ["SET PASSWORD = 'x'", 'other'],
+  ["CREATE USER 'a'@'%', b@localhost", 'ddl'],
+  ['SELECT @@version, @known', 'read'],
+  ['SELECT @unknown', 'read', 'a user variable'],
+  ['SELECT @known := 2', 'read', 'a user variable'],
+  ['SELECT a INTO @known FROM t', 'read', 'a user variable'],
+  ['SET @a = NOW()', 'set', 'a user variable'],
+  ["SET @a = 'text'", 'set'],
+  ["select get_lock ('a', 1)", 'read', 'a named lock'],
+  ['DO 1; CREATE TEMPORARY TABLE t (a INT)', 'other', 'a temporary table'],
+  ['CALL p()', 'other', 'a stored procedure'],
+  ['FLUSH TABLES WITH READ LOCK', 'other', 'a lock on the instance'],
+] as const)
+  test(`${JSON.stringify(sql)} is ${kind}${pin === undefined ? '' : `, with ${pin}`}`, () => {
+    const statement = described(sql);
+    assert.deepEqual([statement.kind, statement.pin], [kind, pin]);
+  });
+
+test('a backslash ends no string under NO_BACKSLASH_ESCAPES', () => {
+  const sql = "INSERT INTO t VALUES ('\\'); COMMIT -- ')";
+  assert.deepEqual([described(sql).kind, described(sql, false).kind], ['write', 'other']);
+});
+
+test('ROW_COUNT() depends on an earlier query only in the first statement', () => {
+  assert.deepEqual(described('SELECT ROW_COUNT()').uses, ['rowCount']);
+  assert.deepEqual(described('DELETE FROM t; SELECT ROW_COUNT()').uses, []);
+});

@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import type { Socket } from 'node:net';
+import { PassThrough } from 'node:stream';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { ConnectionLost, ProtocolError } from '../errors.ts';
+import { parseChangeUser, parseGreeting, parseLogin } from './handshake.ts';
+import { frame } from './packets.ts';
+import { readResponse } from './response.ts';
+import { Wire } from './wire.ts';
+
+/** Mostly the bytes that have a meaning in headers and lengths. */
+const byte = fc.oneof(fc.constantFrom(0, 1, 2, 0x40, 0xfb, 0xfc, 0xfe, 0xff), fc.nat(255));
+const payload = fc.array(byte, { maxLength: 80, size: 'max' }).map((bytes) => Buffer.from(bytes));
+
+function wireOf(bytes: Buffer, chunkLength: number) {
+  const stream = new PassThrough();
+  const unchanged = () => stream;
+  const socket = Object.assign(stream, { setNoDelay: unchanged, setKeepAlive: unchanged });
+  for (let offset = 0; offset < bytes.length; offset += chunkLength)
+    stream.write(bytes.subarray(offset, offset + chunkLength));
+  return new Wire(socket.end() as unknown as Socket);
+}
+
+test('packets are read whole, however they are split', () =>
+  fc.assert(
+    fc.asyncProperty(
+      fc.array(payload),
+      fc.integer({ min: 1, max: 200 }),
+      async (payloads, length) => {
+        const wire = wireOf(frame(payloads, 0), length);
+        for (const one of payloads) assert.deepEqual(await wire.read(), one);
+        await assert.rejects(wire.read(), ConnectionLost);
+      },
+    ),
+  ));
+
+test('a malformed login fails only with ProtocolError', () =>
+  fc.assert(
+    fc.property(payload, (bytes) => {
+      for (const parse of [parseLogin, parseGreeting, parseChangeUser]) {
+        try {
+          parse(bytes, 0);
+        } catch (error) {
+          assert.ok(error instanceof ProtocolError, String(error));
+        }
+      }
+    }),
+    { numRuns: 5000 },
+  ));
+
+test('a malformed response fails only with ProtocolError or ConnectionLost', () =>
+  fc.assert(
+    fc.asyncProperty(fc.array(payload), fc.constantFrom(3, 4, 9, 22), async (payloads, type) => {
+      await readResponse(wireOf(frame(payloads, 1), 1000), { type, status: 0 }).catch((error) =>
+        assert.ok(error instanceof ProtocolError || error instanceof ConnectionLost, String(error)),
+      );
+    }),
+    { numRuns: 2000 },
+  ));
