@@ -78,3 +78,35 @@ test('transactions are collected in any order, beside those that are there', () 
     [true, false],
   );
 });
+
+/** Of a real replica. The expected values are those that mysqlbinlog prints. */
+const TAGGED = readFileSync(join(import.meta.dirname, 'testing/tagged-transactions.binlog'));
+const SOURCE = 'e1440a2a-7b76-4fd7-a1a3-b851d64c833e';
+
+test("reads tagged GTIDs among untagged ones, with the primary's commit times", () => {
+  writeFileSync(path, TAGGED);
+  assert.deepEqual(
+    [...new BinlogReader(path).read()].map((one) => [gtidOf(one), one.committedAt]),
+    [
+      [`${SOURCE}:g1a2b3c_0_17:1`, 1798297631861.843],
+      [`${SOURCE}:g1a2b3c_0_17:2`, 1798297631863.708],
+      [`${SOURCE}:6`, 1798297631865.42],
+      [`${SOURCE}:${'z'.repeat(32)}:9007199254740991`, 1798297631866.32],
+      [`${SOURCE}:mixed:1`, 1798297631879.256],
+    ],
+  );
+});
+
+test('keeps the numbers of each tag apart when it cuts a binlog at a time', () => {
+  writeFileSync(path, TAGGED);
+  const { gtids } = cutBinlogs([path], ({ committedAt }) => committedAt > 1798297631866);
+  assert.equal(formatGtidSet(gtids), `${SOURCE}:6:g1a2b3c_0_17:1-2`);
+  assert.equal(statSync(path).size, 908);
+  assert.equal(holds(gtids, { uuid: SOURCE, tag: 'g1a2b3c_0_17', number: 2 }), true);
+  assert.equal(holds(gtids, { uuid: SOURCE, tag: 'g1a2b3c_0_17', number: 6 }), false);
+});
+
+test('reports a corrupt tagged GTID event', () => {
+  writeFileSync(path, Buffer.from(TAGGED).fill(0, 450, 460));
+  assert.throws(() => gtidsIn(new BinlogReader(path)), /binlog is corrupt at offset 418/);
+});

@@ -10,17 +10,20 @@ import {
   isIntact,
   payloadOf,
 } from './binlog-events.ts';
+import { decodeTaggedGtid } from './tagged-gtid-event.ts';
 
 /* Finds the transactions in a binlog, compressed or not, also while it is being written. */
 
-/** Bytes that are read of a statement, and of a GTID event. */
-const [TEXT, GTID] = [4096, 64];
+/** Bytes that are read of a statement, of a GTID event, and of a tagged one. */
+const [TEXT, GTID, TAGGED_GTID] = [4096, 64, 256];
 
 /** One transaction of a binlog. */
 export interface Transaction {
   /** `server_uuid` of the primary that made it, and its number there. */
   readonly uuid: string;
   readonly number: number;
+  /** The tag of its GTID, if any. Each tag has its own sequence of numbers. */
+  readonly tag?: string;
   /** By the primary's clock, milliseconds since 1970. */
   readonly committedAt: number;
   /** Its first byte in the file, and the first one behind it. */
@@ -42,14 +45,19 @@ interface Draft extends Omit<Transaction, 'to' | keyof Ending> {
   hasRows: boolean;
 }
 
-type Named = Pick<Transaction, 'uuid' | 'number'>;
+type Named = Pick<Transaction, 'uuid' | 'tag' | 'number'>;
+
+/** Its key in a {@link GtidSet}. */
+const keyOf = ({ uuid, tag }: Named): string => (tag === undefined ? uuid : `${uuid}:${tag}`);
 
 /** The name of a transaction. */
-export const gtidOf = ({ uuid, number }: Named): string => `${uuid}:${number}`;
+export const gtidOf = (named: Named): string => `${keyOf(named)}:${named.number}`;
 
 /** Whether a set has a transaction. */
-export const holds = (set: GtidSet, { uuid, number }: Named): boolean =>
-  set.get(uuid)?.some(({ first, last }) => first <= number && number <= last) === true;
+export const holds = (set: GtidSet, named: Named): boolean =>
+  set
+    .get(keyOf(named))
+    ?.some(({ first, last }) => first <= named.number && named.number <= last) === true;
 
 /** One binlog, read from its start to its end, and on when it has grown. */
 export class BinlogReader {
@@ -108,10 +116,9 @@ export class BinlogReader {
         this.#draft = draftOf(event);
         return undefined;
       case EVENT.taggedGtid:
-        throw new Error(
-          `The binary log ${this.#path} contains a transaction with a tagged GTID, which ` +
-            'cannot be restored',
-        );
+        if (!isIntact(file, event)) throw this.#damaged();
+        this.#draft = taggedDraftOf(event);
+        return undefined;
       case EVENT.query:
         return draft === undefined ? undefined : endOf(draft, statementOf(event));
       case EVENT.payload:
@@ -131,9 +138,12 @@ export class BinlogReader {
 const millisecondsAt = (bytes: Buffer, at: number): number =>
   (bytes.readUIntLE(at, 6) + ((bytes[at + 6] ?? 0) & 0x7f) * 2 ** 48) / 1000;
 
+const uuidOf = (bytes: Buffer): string =>
+  bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+
 function draftOf({ at, body }: Event): Draft {
   const bytes = body(GTID);
-  const uuid = bytes.toString('hex', 1, 17).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+  const uuid = uuidOf(bytes.subarray(1, 17));
   // A replica's binlog has its own time, and behind it the time of the primary.
   const hasOriginal = ((bytes[48] ?? 0) & 0x80) !== 0;
   return {
@@ -143,6 +153,12 @@ function draftOf({ at, body }: Event): Draft {
     from: at,
     hasRows: false,
   };
+}
+
+function taggedDraftOf({ at, body }: Event): Draft {
+  const { uuid, tag, number, committedAtUs } = decodeTaggedGtid(body(TAGGED_GTID));
+  const committedAt = committedAtUs / 1000;
+  return { uuid: uuidOf(uuid), tag, number, committedAt, from: at, hasRows: false };
 }
 
 interface Query {
@@ -174,20 +190,21 @@ export class GtidTally {
     this.#base = base;
   }
 
-  add({ uuid, number }: Named): void {
-    const intervals = this.#added.get(uuid);
+  add(named: Named): void {
+    const [key, number] = [keyOf(named), named.number];
+    const intervals = this.#added.get(key);
     const last = intervals?.at(-1);
     if (last?.last === number - 1) last.last = number;
     else if (intervals !== undefined) intervals.push({ first: number, last: number });
-    else this.#added.set(uuid, [{ first: number, last: number }]);
+    else this.#added.set(key, [{ first: number, last: number }]);
   }
 
   /** All of them. */
   get set(): GtidSet {
     const copy = new Map<string, readonly Interval[]>();
-    for (const [uuid, intervals] of this.#added) {
+    for (const [key, intervals] of this.#added) {
       copy.set(
-        uuid,
+        key,
         intervals.map((one) => ({ ...one })),
       );
     }

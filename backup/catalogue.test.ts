@@ -80,6 +80,7 @@ test('nothing leads into a gap, before the first copy or behind the end', () => 
 
 test('a transaction is named as it is shown, and nothing else is taken for one', () => {
   assert.deepEqual(stateBefore(`${UUID.toUpperCase()}:7`), { before: `${UUID}:7` });
+  assert.deepEqual(stateBefore(`${UUID}:G1_0:7`), { before: `${UUID}:g1_0:7` });
   for (const text of ['2026-12-17T10:17:10Z', `${UUID}:7-9`, UUID, ''])
     assert.throws(() => stateBefore(text), /^UsageError: Expected a GTID in the form/);
 });

@@ -67,10 +67,10 @@ export type Target = { readonly at: number } | { readonly before: string } | 'ne
  */
 export function stateBefore(text: string): Target {
   const before = text.trim().toLowerCase();
-  if (/^[0-9a-f-]{36}:\d+$/.test(before)) return { before };
+  if (/^[0-9a-f-]{36}(?::[a-z_]\w{0,31})?:\d+$/.test(before)) return { before };
   throw new UsageError(
-    `Expected a GTID in the form UUID:NUMBER, not ${text}. To find one, run npx holdfast ` +
-      'backup changes.',
+    `Expected a GTID in the form UUID:NUMBER or UUID:TAG:NUMBER, not ${text}. To find one, ` +
+      'run npx holdfast backup changes.',
   );
 }
 

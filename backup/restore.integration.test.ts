@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { createConnection } from 'mysql2/promise';
 import { fetchJson } from '../common/http.ts';
 import { DATABASE } from '../common/names.ts';
 import { CACHE_DIR } from '../common/paths.ts';
@@ -108,6 +109,28 @@ async function killPrimary(): Promise<void> {
   );
 }
 
+/** Runs statements on the primary of the old stack, and commits them with tagged GTIDs. */
+async function tagged(tag: string, sql: string): Promise<void> {
+  const secrets = readFileSync(join(old, 'secrets.json'), 'utf8');
+  const primary = (await status()).operator?.primary ?? '';
+  const root = await createConnection({
+    socketPath: memberFolder(pathsIn(old).process(primary)).socket,
+    user: 'root',
+    password: (JSON.parse(secrets) as { readonly root: string }).root,
+    multipleStatements: true,
+  });
+  try {
+    await root.query(`SET ROLE ALL; USE ${DATABASE}; SET gtid_next = 'AUTOMATIC:${tag}'; ${sql}`);
+  } finally {
+    root.destroy();
+  }
+}
+
+const insert = (address: string): string => `INSERT INTO property (address) VALUES ('${address}')`;
+
+const taggedIn = (addresses: ReadonlySet<string>): readonly string[] =>
+  [...addresses].filter((address) => address.startsWith('tagged')).toSorted();
+
 test('a mistake and a fire: what was acknowledged comes back', { timeout: 170_000 }, async (t) => {
   const { port, server } = await startS3();
   t.after(() => server.close().closeAllConnections());
@@ -129,11 +152,13 @@ test('a mistake and a fire: what was acknowledged comes back', { timeout: 170_00
   const { backup: BACKUP_PASSWORD } = JSON.parse(secrets) as { readonly backup: string };
   t.after(burn);
   const early = await writtenWhile(async () => {
+    await tagged('g_0', insert('tagged 1'));
     await hasProvenCopy();
+    await tagged('g_1', insert('tagged 2'));
     await holdfast(['switchover', '--data', old]);
     await killPrimary();
   });
-  await holdfast(['mysql', '--data', old, '-e', 'TRUNCATE TABLE property']);
+  await tagged('g_0', `${insert('tagged 3')}; TRUNCATE TABLE property; ${insert('tagged 4')}`);
   const late = await writtenWhile(() => sleep(1000));
   await writtenWhile(async () => {
     await sleep(LOST_MS);
@@ -143,7 +168,7 @@ test('a mistake and a fire: what was acknowledged comes back', { timeout: 170_00
   assert.ok(early.length > 100 && late.length > 10);
 
   const found = await holdfast(['backup', 'changes', '--from', from], { BACKUP_PASSWORD });
-  const [, mistake = ''] = /(\S+:\d+) {2}TRUNCATE TABLE property/.exec(found) ?? [];
+  const [, mistake = ''] = /(\S+:g_0:\d+) {2}TRUNCATE TABLE property/.exec(found) ?? [];
   const restore = (data: string, ...target: readonly string[]): Promise<string> =>
     holdfast(['restore', '--data', data, '--of', old, ...target], { BACKUP_PASSWORD });
   const sql = `SELECT address FROM ${DATABASE}.property`;
@@ -157,6 +182,7 @@ test('a mistake and a fire: what was acknowledged comes back', { timeout: 170_00
   const rows = await holdfast(['mysql', '--data', before, '-N', '-e', sql]);
   end();
   const there = new Set(rows.trim().split('\n'));
+  assert.deepEqual(taggedIn(there), ['tagged 1', 'tagged 2', 'tagged 3']);
   assert.deepEqual(
     early.filter((address) => !there.has(address)),
     [],
@@ -172,6 +198,7 @@ test('a mistake and a fire: what was acknowledged comes back', { timeout: 170_00
   const alone = await startPrivateMysqld({ mysqld, directory: member, signal: t.signal });
   const last = new Set((await alone.query(sql)).map(({ address }) => String(address)));
   await alone.kill();
+  assert.deepEqual(taggedIn(last), ['tagged 4']);
   assert.deepEqual(
     late.filter((address) => !last.has(address)),
     [],

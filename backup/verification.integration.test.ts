@@ -55,6 +55,7 @@ await replicated(`CREATE DATABASE ${ODD}; USE ${ODD};
   CREATE TABLE ${ODD} (id INT PRIMARY KEY AUTO_INCREMENT, doc JSON, secret INT INVISIBLE);
   INSERT INTO ${ODD} (doc, secret) VALUES ('{"a": 1}', 1);
   BEGIN; INSERT INTO ${ODD} (doc) VALUES (NULL); ROLLBACK;
+  SET gtid_next = 'AUTOMATIC:early';
   CREATE DATABASE shop; USE shop;
   CREATE TABLE orders (total INT); INSERT INTO orders VALUES (1);
   CREATE VIEW totals AS SELECT SUM(total) AS total FROM orders;
@@ -129,10 +130,15 @@ test('verifies a backup of all databases, with changes since the clone', LIMIT, 
   await backUp(t.signal, (text) => {
     if (!text.startsWith('restoring')) return;
     changed = replicated(`INSERT INTO shop.orders VALUES (2); CREATE USER late IDENTIFIED BY 'x';
+      SET gtid_next = 'AUTOMATIC:early'; INSERT INTO shop.orders VALUES (3);
+      SET gtid_next = 'AUTOMATIC:late'; INSERT INTO shop.orders VALUES (4);
       GRANT SELECT ON shop.orders TO late; CREATE TABLE shop.late (name VARCHAR(10));
       CREATE EVENT shop.late ON SCHEDULE EVERY 1 HOUR DO DO 1`);
   });
   await (changed ?? assert.fail('the backup was not restored'));
+  // The stream must not send again what the archive began with.
+  const archived = archive.catalogue.sections.flatMap(({ files }) => files.map((one) => one.gtids));
+  assert.match(archived.join(' '), /:early:13:late:1-4$/);
 });
 
 test('a backup fails when anything differs, and names it', LIMIT, async (t) => {

@@ -1,0 +1,83 @@
+/*
+ * Decodes a Gtid_tagged_log_event. Unlike the untagged event it has no fixed offsets: it is a
+ * message of MySQL's serialization library, in which each field is an ID followed by a value.
+ */
+
+/** The fields of the event that identify and date a transaction. */
+export interface TaggedGtid {
+  /** The 16 bytes of the `server_uuid`. */
+  readonly uuid: Buffer;
+  readonly tag: string;
+  readonly number: number;
+  /** Commit time on the primary, microseconds since 1970. */
+  readonly committedAtUs: number;
+}
+
+const FIELD = {
+  flags: 0,
+  uuid: 1,
+  number: 2,
+  tag: 3,
+  lastCommitted: 4,
+  sequenceNumber: 5,
+  immediateCommitTime: 6,
+  originalCommitTime: 7,
+} as const;
+
+const UUID_BYTES = 16;
+
+/** Reads the values of a message in order. */
+class Message {
+  readonly #bytes: Buffer;
+  #at = 0;
+
+  constructor(bytes: Buffer) {
+    this.#bytes = bytes;
+  }
+
+  /** A little-endian integer. The trailing one bits of its first byte count the further bytes. */
+  unsigned(): bigint {
+    const first = this.#bytes.readUInt8(this.#at);
+    let length = 1;
+    while (((first >> (length - 1)) & 1) === 1) length += 1;
+    let value = 0n;
+    for (let index = length - 1; index >= 0; index -= 1)
+      value = (value << 8n) | BigInt(this.#bytes.readUInt8(this.#at + index));
+    this.#at += length;
+    // The nine-byte form has no zero bit between the length and the value.
+    return value >> BigInt(Math.min(length, 8));
+  }
+
+  text(): string {
+    const length = Number(this.unsigned());
+    this.#at += length;
+    return this.#bytes.toString('latin1', this.#at - length, this.#at);
+  }
+
+  /** Moves to the value of a mandatory field. */
+  field(id: number): this {
+    const found = Number(this.unsigned());
+    if (found !== id)
+      throw new Error(`Decoding a tagged GTID event: expected field ${id}, not ${found}`);
+    return this;
+  }
+}
+
+/** @throws Error when the body does not have the fields of MySQL 8.3 and later */
+export function decodeTaggedGtid(body: Buffer): TaggedGtid {
+  const message = new Message(body);
+  // The format version, the message size, and the last field that a decoder must know.
+  for (let skipped = 0; skipped < 3; skipped += 1) message.unsigned();
+  message.field(FIELD.flags).unsigned();
+  message.field(FIELD.uuid);
+  const uuid = Buffer.from(Array.from({ length: UUID_BYTES }, () => Number(message.unsigned())));
+  // The lowest bit of a signed integer is its sign, and transaction numbers are positive.
+  const number = Number(message.field(FIELD.number).unsigned() >> 1n);
+  const tag = message.field(FIELD.tag).text();
+  message.field(FIELD.lastCommitted).unsigned();
+  message.field(FIELD.sequenceNumber).unsigned();
+  const immediate = message.field(FIELD.immediateCommitTime).unsigned();
+  // Only a replica's binlog has both times.
+  const hasOriginal = Number(message.unsigned()) === FIELD.originalCommitTime;
+  return { uuid, tag, number, committedAtUs: Number(hasOriginal ? message.unsigned() : immediate) };
+}
