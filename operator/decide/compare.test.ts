@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compare } from './compare.ts';
-import { gtids, member as replica, primary as source } from './fixtures.ts';
+import { compare, hasHungCommits } from './compare.ts';
+import { gtids, member as replica, primary as source, uuidOf } from './fixtures.ts';
 
 const compared = (member: string, primary: string, purged = ''): ReturnType<typeof compare> =>
   compare(replica(0, { executed: member }).status, source(1, { executed: primary, purged }).status);
@@ -34,4 +34,20 @@ test('a member that lacks purged transactions cannot follow', () => {
 
 test('errant transactions come first, since they have to be saved', () => {
   assert.equal(compared('0:1-5,2:1', '0:1-10', '0:1-7').kind, 'errant');
+});
+
+test('tagged commits that hang on the primary are not errant', () => {
+  assert.deepEqual(compared('1:1-9:a:1-3:b:1', '1:1-9:a:1-2'), { kind: 'contained' });
+  assert.equal(compared('1:1-9:a:2', '1:1-9:a:1:3').kind, 'errant');
+  assert.equal(compared('0:a:1,1:1-9', '1:1-9').kind, 'errant');
+});
+
+test("detects hung commits under each of the primary's tags", () => {
+  const primary = gtids('1:1-9:a:1-2');
+  assert.deepEqual(
+    ['1:1-9:a:1-3', '1:1-9:b:1', '1:1-9:a:1-2', '0:a:1-3'].map((member) =>
+      hasHungCommits(gtids(member), primary, uuidOf(1)),
+    ),
+    [true, true, false, false],
+  );
 });

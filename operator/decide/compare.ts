@@ -1,4 +1,4 @@
-import { subtract, type GtidSet } from '../../common/gtid.ts';
+import { ofServer, subtract, type GtidSet } from '../../common/gtid.ts';
 import { everything, type MemberStatus } from './observation.ts';
 
 /** A member's data compared with the primary's. */
@@ -19,7 +19,8 @@ export type Comparison =
 /**
  * Compares all that a member has executed or received with the primary. A commit that waits for its
  * acknowledgement can be on a replica before the primary counts it as executed. So a transaction of
- * the primary's own, with a number above all that it has executed, is not errant.
+ * the primary's own, with a number above all that it has executed, is not errant. Each GTID
+ * tag has its own sequence of numbers.
  * @param primary read after the member's status: else commits made in between would look errant
  */
 export function compare(member: MemberStatus, primary: MemberStatus): Comparison {
@@ -37,14 +38,17 @@ export function compare(member: MemberStatus, primary: MemberStatus): Comparison
  * member's acknowledgement.
  */
 export const hasHungCommits = (member: GtidSet, primary: GtidSet, primaryUuid: string): boolean =>
-  lastNumber(member, primaryUuid) > lastNumber(primary, primaryUuid);
+  ofServer(member, primaryUuid)
+    .keys()
+    .some((key) => lastNumber(member, key) > lastNumber(primary, key));
 
-const lastNumber = (set: GtidSet, uuid: string): number => set.get(uuid)?.at(-1)?.last ?? 0;
+const lastNumber = (set: GtidSet, key: string): number => set.get(key)?.at(-1)?.last ?? 0;
 
 /** Whether all of these, which the primary has not executed, are commits that hang there. */
 function areHung(extra: GtidSet, primary: GtidSet, primaryUuid: string): boolean {
-  const last = lastNumber(primary, primaryUuid);
+  const own = ofServer(extra, primaryUuid);
   return [...extra].every(
-    ([key, intervals]) => key === primaryUuid && intervals.every(({ first }) => first > last),
+    ([key, intervals]) =>
+      own.has(key) && intervals.every(({ first }) => first > lastNumber(primary, key)),
   );
 }

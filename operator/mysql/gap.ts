@@ -1,4 +1,4 @@
-import type { GtidSet } from '../../common/gtid.ts';
+import { type GtidSet, ofServer } from '../../common/gtid.ts';
 import type { RawStatus } from './status.ts';
 
 /** The number of replication filters, as part of the status statement. */
@@ -19,7 +19,7 @@ export function gapIn(
   if (row === null) return undefined;
   const writer = row.serverUuid;
   const isReset =
-    executed.get(writer)?.[0]?.first !== 1 && [...executed.keys()].every((uuid) => uuid === writer);
+    executed.get(writer)?.[0]?.first !== 1 && ofServer(executed, writer).size === executed.size;
   if (isReset) return 'its GTID set was reset (RESET BINARY LOGS AND GTIDS)';
   // A filtered transaction is committed without its rows.
   return filters > 0 && writer !== serverUuid ? 'it has a replication filter' : undefined;
