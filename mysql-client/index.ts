@@ -20,7 +20,15 @@ export {
 export type { Log } from './log.ts';
 export type { Migration } from './migrate.ts';
 export type { Written } from './once.ts';
-export { LOWEST, type Position, comparePositions, highestNumber } from './position.ts';
+export {
+  LOWEST,
+  type Position,
+  comparePositions,
+  countTagged,
+  highestNumber,
+  taggedRanges,
+  withTagged,
+} from './position.ts';
 export type { Found, Question, Reader } from './read-routing.ts';
 export type { WriteEvents } from './retry.ts';
 export type { Primary, Topology } from './topology.ts';

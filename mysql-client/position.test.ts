@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { comparePositions, gtidOf, highestNumber } from './position.ts';
+import { comparePositions, countTagged, gtidOf, highestNumber, taggedRanges } from './position.ts';
 
 const A = '3e11fa47-71ca-11e1-9e33-c80aa9429562';
 const B = '4d4e8dc4-71ca-11e1-9e33-c80aa9429562';
@@ -38,4 +38,17 @@ test('the highest number of a server is found in a GTID set as MySQL writes it',
 test('a position names the GTID of its write; before the first there is none', () => {
   assert.equal(gtidOf({ epoch: 7, serverUuid: A, n: 0 }), '');
   assert.equal(gtidOf({ epoch: 7, serverUuid: A, n: 12 }), `${A}:12`);
+});
+
+test('tagged transactions order positions that have the same number', () => {
+  const at = { epoch: 1, serverUuid: A, n: 5 };
+  assert.ok(comparePositions({ ...at, tagged: 1 }, at) > 0);
+  assert.ok(comparePositions({ ...at, tagged: 900 }, { ...at, n: 6 }) < 0);
+});
+
+test('counts the tagged transactions of one server', () => {
+  const set = `${A}:1-50:_a:1:g1a2b3c_0_17:1-10:12:20-21:z9:7,\n${B}:b:1-4`;
+  assert.equal(countTagged(taggedRanges(set, A)), 15);
+  assert.equal(countTagged(taggedRanges(set, B)), 4);
+  assert.equal(countTagged(taggedRanges(`${A}:1-50,\n${B}:b:1-4`, A)), 0);
 });

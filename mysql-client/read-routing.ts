@@ -2,7 +2,15 @@ import { type Clock, systemClock } from './async.ts';
 import type { MemberPool, Row } from './connections.ts';
 import { type DriverError, InvalidInput, Unavailable, isRefusal } from './errors.ts';
 import { SILENT, warnOfMissing } from './log.ts';
-import { type Position, gtidOf, highestNumber } from './position.ts';
+import {
+  type Position,
+  comparePositions,
+  countTagged,
+  gtidOf,
+  highestNumber,
+  taggedRanges,
+  withTagged,
+} from './position.ts';
 import { NOT_A_READ } from './statements.ts';
 import { READ_MS, type Topology } from './topology.ts';
 
@@ -127,16 +135,19 @@ async function ask(
   const limits = { deadlineMs: READ_MS, ...(signal && { signal }) };
   const found = await pool.lend(limits, async (session) => {
     const known = reported.get(session);
-    if (known?.epoch === epoch && known.n >= latest.n) {
+    if (known?.epoch === epoch && comparePositions(known, latest) >= 0) {
       const { sets } = await session.send(sql, values);
       return { rows: sets.at(-1) ?? [], position: known, source };
     }
     const { sets } = await session.send(`${POSITION}; ${sql}`, [gtidOf(position), ...values]);
     const { isLate, executed } = sets[0]?.[0] ?? {};
     const n = Math.max(position.n, highestNumber(String(executed), serverUuid));
-    if (Number(isLate) === 0) reported.set(session, { epoch, serverUuid, n });
+    const tagged = countTagged(taggedRanges(String(executed), serverUuid));
+    const reached = withTagged({ epoch, serverUuid, n }, tagged);
+    // A count names no GTID to wait for, so a member that lacks tagged transactions fails at once.
+    if (Number(isLate) === 0 && tagged >= (position.tagged ?? 0)) reported.set(session, reached);
     else if (isNeeded) return undefined;
-    return { rows: sets.slice(1).at(-1) ?? [], position: { epoch, serverUuid, n }, source };
+    return { rows: sets.slice(1).at(-1) ?? [], position: reached, source };
   });
   // An error inside `lend` would close a good connection.
   if (!found) throw new Error(`${pool.member.name} has not applied ${gtidOf(position)} yet`);

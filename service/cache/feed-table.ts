@@ -4,9 +4,13 @@ import {
   type Primary,
   type Row,
   type Topology,
+  countTagged,
   highestNumber,
+  taggedRanges,
+  withTagged,
 } from '../../mysql-client/index.ts';
 import type { Change } from './changes.ts';
+import { withCommitting } from './committing.ts';
 import { LIST_TRIGGERS } from './coverage.ts';
 import type { Gap } from './numbers.ts';
 
@@ -149,14 +153,14 @@ export async function readFeed(
   const packet = [POSITION, ...selects, LIST_TRIGGERS, COMMITTING, POSITION].join('; ');
   const { sets } = await primary.pool.run(packet, values, { deadlineMs: READ_MS });
   const after = positionOf(primary, sets.at(-1)?.[0]);
-  // Such as `uuid:17#45:18#46`, each with its thread.
-  const committing = String(sets.at(-2)?.[0]?.['owned']).matchAll(/:(\d+)#/g);
+  const owned = String(sets.at(-2)?.[0]?.['owned']);
+  const executed = String(sets.at(-1)?.[0]?.['executed']);
   return {
     changes: sets.slice(1, -3).map((rows) => rows.map(toChange).toReversed()),
     triggers: sets.at(-3) ?? [],
     before: positionOf(primary, sets[0]?.[0]),
     after,
-    latest: { ...after, n: Math.max(after.n, ...[...committing].map(([, n]) => Number(n))) },
+    latest: withCommitting(after, { owned, executed }),
   };
 }
 
@@ -166,7 +170,9 @@ const endsOf = (gaps: readonly Gap[]): readonly number[] =>
 function positionOf({ epoch, serverUuid, pool }: Primary, row: Row | undefined): Position {
   if (row?.['serverUuid'] !== serverUuid || Number(row['barred']) !== 0)
     throw new Error(`${pool.member.name} is no longer the primary`);
-  return { epoch, serverUuid, n: highestNumber(String(row['executed']), serverUuid) };
+  const executed = String(row['executed']);
+  const position = { epoch, serverUuid, n: highestNumber(executed, serverUuid) };
+  return withTagged(position, countTagged(taggedRanges(executed, serverUuid)));
 }
 
 const toChange = (row: Row): NumberedChange => ({

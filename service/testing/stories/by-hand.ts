@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { API_PATH } from '../../../common/names.ts';
+import { createConnection } from 'mysql2/promise';
+import { API_PATH, DATABASE } from '../../../common/names.ts';
 import { waitFor } from '../../../local/testing/wait.ts';
 import { ask } from '../http.ts';
-import { post, primary, webs } from '../shared-stack.ts';
+import { post, primary, stack, webs } from '../shared-stack.ts';
+import { connectTo } from '../stack.ts';
 
 // What a person can do with a MySQL client, and the API cannot.
 
@@ -36,6 +38,29 @@ test('a row that gets another id is gone under the old one', LIMIT, async () => 
   await primary.query('UPDATE property SET id = id + 1 WHERE id = ?', [id]);
   await shown(id, 404);
   await shown(id + 1, 'moved');
+});
+
+test('writes with tagged GTIDs invalidate the cache, also while replicas lag', LIMIT, async (t) => {
+  const { members, passwords } = stack.mysql;
+  const root = await createConnection({
+    socketPath: members[0]?.folder.socket ?? '',
+    user: 'root',
+    password: passwords.root,
+  });
+  const replicas = await Promise.all([1, 2].map((index) => connectTo(stack, index, 'operator')));
+  t.after(() => Promise.all([root, ...replicas].map((connection) => connection.end())));
+  await root.query('SET ROLE ALL');
+  const id = await create('untagged');
+  await shown(id, 'untagged');
+  const update = async (tag: string, address: string): Promise<void> => {
+    await root.query(`SET gtid_next = 'AUTOMATIC:${tag}'`);
+    await root.query(`UPDATE ${DATABASE}.property SET address = ? WHERE id = ?`, [address, id]);
+    await shown(id, address);
+  };
+  await update('g_0', 'tagged');
+  for (const replica of replicas) await replica.query('LOCK TABLES property READ');
+  await update('g_0', 'not applied');
+  await update('g_1', 'another tag');
 });
 
 test('after TRUNCATE the old rows are gone, and new ones are seen', LIMIT, async () => {

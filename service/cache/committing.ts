@@ -1,0 +1,26 @@
+import { type Position, taggedRanges, withTagged } from '../../mysql-client/index.ts';
+
+/** Two system variables of the primary, read in this order. */
+interface GtidState {
+  /** Such as `uuid:17#45:18#46` and `uuid:tag:3#47`: each number is followed by its thread. */
+  readonly owned: string;
+  readonly executed: string;
+}
+
+/**
+ * The position that the primary will have once its commits in flight are complete.
+ * @param position that of `executed`
+ */
+export function withCommitting(position: Position, { owned, executed }: GtidState): Position {
+  const ranges = taggedRanges(executed, position.serverUuid);
+  let { n, tagged = 0 } = position;
+  for (const [, tag, entries = ''] of owned.matchAll(/(?::([a-z_]\w*))?((?::\d+#\d+)+)/gi)) {
+    for (const [, digits] of entries.matchAll(/:(\d+)#/g)) {
+      const number = Number(digits);
+      if (tag === undefined) n = Math.max(n, number);
+      else if (!ranges.get(tag)?.some(([first, last]) => first <= number && number <= last))
+        tagged += 1;
+    }
+  }
+  return withTagged({ ...position, n }, tagged);
+}
