@@ -63,7 +63,7 @@ export class Link {
    *
    * A member that is shutting down responds with OK to a commit that no replica has, but to nothing
    * after it. So a commit counts only when a ping has followed it. A ping also follows an error,
-   * which has no status flags and no session tracking.
+   * which has no status flags.
    * @throws ConnectionLost, SessionEnded
    */
   async exchange(command: Command, state: SessionState, options: Exchange = {}): Promise<Response> {

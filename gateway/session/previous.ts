@@ -40,7 +40,7 @@ export class PreviousResults {
     this.#warnings = undefined;
   }
 
-  /** The gateway's COMMIT or ROLLBACK has cleared the warnings, which it has read before. */
+  /** A statement of the gateway has cleared the warnings, which it has read before. */
   keepWarnings(packets: readonly Buffer[]): void {
     this.#warnings = packets;
   }
@@ -71,7 +71,7 @@ export class PreviousResults {
     if (uses.includes('warnings') && this.#warnings !== undefined) {
       if (this.#warnings === null) throw new SessionEnded('warnings were lost in a failover');
       if (SHOW_WARNINGS.test(sql)) return { respond: this.#warnings };
-      return { respond: unsupported('this after an autocommit write', 'Use SHOW WARNINGS') };
+      return { respond: unsupported('this after the previous statement', 'Use SHOW WARNINGS') };
     }
     if (uses.includes('rowCount') && this.#isRowCountLost) {
       const [, call, alias = ` AS \`${call}\``] = SELECT_ROW_COUNT.exec(sql) ?? [];

@@ -6,7 +6,7 @@ import { emptyResponse, setStatus, type Response, type Sink } from '../protocol/
 import type { Wire } from '../protocol/wire.ts';
 import type { Replays } from '../replays.ts';
 import type { Command } from './command.ts';
-import type { Exchange, Link } from './link.ts';
+import { countCommits, type Exchange, type Link } from './link.ts';
 import { PreviousResults } from './previous.ts';
 import { repeats } from './replay.ts';
 import type { SessionState } from './state.ts';
@@ -91,9 +91,13 @@ export class Runner {
       commits: commitsOnce || (state.pin !== undefined && kind !== 'read' && kind !== undefined),
       sink: this.#sink(mayBeRepeated ? digest : undefined),
     });
+    const mayHaveCommitted = kind !== undefined && kind !== 'read' && kind !== 'write';
+    const warnings =
+      response.error !== undefined && mayHaveCommitted ? await this.#recount(link) : undefined;
     const hasChangedSettings = state.observe(command, response);
     if (command.packet[0] === COM.ping) return response;
     if (statement !== undefined) this.#record(command, response, link.hasPinged);
+    if (warnings !== undefined) this.#keepWarnings(warnings, response.status);
 
     if (!state.isInTransaction) {
       if (wasOpen) this.endTransaction(response.status);
@@ -134,8 +138,7 @@ export class Runner {
       tracked: { ...response.tracked, characteristics: undefined },
     });
     this.#record(command, response, true);
-    if (warnings !== undefined)
-      this.previous.keepWarnings([...warnings.packets.slice(0, -1), eofPacket(status)]);
+    if (warnings !== undefined) this.#keepWarnings(warnings, status);
 
     const commits = response.error === undefined;
     if (commits) {
@@ -148,6 +151,22 @@ export class Runner {
     });
     this.endTransaction(status);
     return end.error === undefined ? response : end;
+  }
+
+  /**
+   * MySQL does not report the commit of a statement that then fails, such as the implicit one before
+   * DDL. Uncounted, it would be mistaken for a later commit in flight.
+   * @returns the warnings, which counting clears
+   */
+  async #recount(link: Link): Promise<Response> {
+    if (this.inFlight === 'commit') this.inFlight = 'statement';
+    const warnings = await link.backend.query('SHOW WARNINGS');
+    link.commits = await countCommits(link.backend, link.entry);
+    return warnings;
+  }
+
+  #keepWarnings({ packets }: Response, status: number): void {
+    this.previous.keepWarnings([...packets.slice(0, -1), eofPacket(status)]);
   }
 
   #commitInFlight(response: Response): void {

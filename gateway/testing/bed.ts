@@ -126,7 +126,9 @@ export class GatewayBed {
       env: { ...process.env, MYSQL_MEMBERS: membersText(this.cluster.members), ...env },
       stdio: ['ignore', 2, 2],
     });
-    process.once('exit', () => child.kill('SIGKILL'));
+    const kill = (): void => void child.kill('SIGKILL');
+    process.once('exit', kill);
+    child.once('exit', () => process.off('exit', kill));
     return child;
   }
 }

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { Registry } from 'prom-client';
 import { backupMetrics } from '../../backup/metrics.ts';
 import { PORTS } from '../../common/kubernetes.ts';
+import { createMetrics as gatewayMetrics } from '../../gateway/metrics.ts';
 import { createMetrics as operatorMetrics } from '../../operator/metrics.ts';
 import { virtualIpMetrics } from '../../servers/keepalived/http.ts';
 import * as service from '../../service/metrics.ts';
@@ -72,6 +73,7 @@ These programs serve Prometheus metrics at \`/metrics\`, without authentication.
 |---|---|---|
 | operator | ${LOCAL.operator} | ${PORTS.operator} |
 | web | ${LOCAL.webMetrics(0)} for web-0, ${LOCAL.webMetrics(1)} for web-1 | ${PORTS.webMetrics} |
+| gateway | ${LOCAL.gatewayMetrics(0)} for gateway-0, ${LOCAL.gatewayMetrics(1)} for gateway-1 | |
 | backup | ${LOCAL.backup} | ${PORTS.backup} |
 | keepalived, with a virtual IP | ${LOCAL.keepalived(0)} for keepalived-0, ${LOCAL.keepalived(1)} for keepalived-1 | \`edge.virtualIp.statusPort\`, on the node |
 
@@ -95,6 +97,13 @@ ${table(web)}
 ## Backup
 
 ${table(backup)}
+
+## Gateway
+
+The outcome of a recovery is \`resume\` (no transaction was open), \`replay\`, \`committed\` (the commit in
+flight had succeeded), \`abort\` (error 1213) or \`close\`.
+
+${table(gatewayMetrics().registry)}
 
 ## Virtual IP
 
