@@ -167,11 +167,14 @@ test('an oversized login is refused before its payload arrives', async () => {
 
 test('the read port moves to a replica, leaves one that lags, and refuses writes', async () => {
   const reader = await bed.connect({ port: bed.readPort });
-  await waitFor('a replica', async () => (await value(reader, 'SELECT @@read_only')) === 1);
+  let port: unknown;
+  await waitFor('a replica', async () => {
+    port = await value(reader, 'SELECT IF(@@read_only, @@port, 0)');
+    return Number(port) !== 0;
+  });
   await assert.rejects(reader.query('DELETE FROM item'), { errno: 1290 });
-  const port = await value(reader, 'SELECT @@port');
   const root = await (
-    bed.cluster.members.find((one) => one.port === port) ?? assert.fail()
+    bed.cluster.members.find((one) => one.port === Number(port)) ?? assert.fail()
   ).connectAsRoot();
   await root.query('LOCK TABLES shop.note READ');
   await session("INSERT INTO note (name) VALUES ('late')");

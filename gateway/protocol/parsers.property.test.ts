@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ConnectionLost, ProtocolError } from '../errors.ts';
 import { parseChangeUser, parseGreeting, parseLogin } from './handshake.ts';
 import { frame } from './packets.ts';

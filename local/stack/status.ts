@@ -216,8 +216,9 @@ function roleOf(
     case 'backup':
       return 'archives';
     case 'web':
-    case 'gateway':
       return 'serves';
+    case 'gateway':
+      return 'proxy';
     case 'nginx':
       return 'edge';
     case 'keepalived':
