@@ -60,6 +60,12 @@ test('statements have the same results as on a direct connection', async () => {
     'SELECT ROW_COUNT() AS changed',
     'DELETE FROM same WHERE id = 50; SELECT ROW_COUNT(), NULL',
     'SELECT nonsense',
+    'SHOW WARNINGS',
+    'BEGIN',
+    'INSERT INTO same (n) VALUES (11)',
+    'SHOW WARNINGS',
+    'CREATE TABLE same (id INT)',
+    'SHOW WARNINGS',
     'CREATE PROCEDURE two() BEGIN SELECT 1; INSERT INTO same (n) VALUES (7); SELECT 2; END',
     'CALL two()',
     'DROP PROCEDURE two',
@@ -206,6 +212,11 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
     'SELECT UUID()',
   );
   const large = await session('BEGIN', `DO LENGTH('${'x'.repeat(5_000_000)}')`);
+  const unseen = await session(
+    'DO LAST_INSERT_ID(41)',
+    'BEGIN',
+    'INSERT INTO line VALUES (1, LAST_INSERT_ID())',
+  );
   const counted = await session('SELECT SQL_CALC_FOUND_ROWS id FROM item ORDER BY id LIMIT 1');
   const pinned = await Promise.all(
     [
@@ -246,6 +257,7 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
   });
   await t.test('one that cannot be replayed gets 1213, and the connection stays', async () => {
     await assert.rejects(random.query('COMMIT'), { errno: 1213 });
+    await assert.rejects(unseen.query('COMMIT'), { errno: 1213 });
     await assert.rejects(large.query('SELECT 1'), { errno: 1213 });
     assert.equal(await value(random, "SELECT COUNT(*) FROM item WHERE name = 'random'"), 0);
   });

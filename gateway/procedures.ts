@@ -29,7 +29,8 @@ BEGIN
   END IF;
   SELECT tag, epoch, @@server_uuid,
     server_uuid = @@server_uuid AND NOT @@read_only AND NOT @@offline_mode,
-    EXISTS (SELECT 1 FROM mysql.user u WHERE u.user IN (account, '') AND u.host <> '%'),
+    account IN ('${Object.values(USERS).join("', '")}')
+      OR EXISTS (SELECT 1 FROM mysql.user u WHERE u.user IN (account, '') AND u.host <> '%'),
     @@require_secure_transport
       OR EXISTS (SELECT 1 FROM mysql.user u WHERE u.user = account AND u.ssl_type <> ''),
     @@max_allowed_packet

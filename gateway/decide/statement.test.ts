@@ -24,6 +24,8 @@ for (const [sql, kind, pin] of [
   ['SELECT @unknown', 'read', 'a user variable'],
   ['SELECT @known := 2', 'read', 'a user variable'],
   ['SELECT a INTO @known FROM t', 'read', 'a user variable'],
+  ['SET@a=NOW()', 'set', 'a user variable'],
+  ["GRANT ALL ON d.* TO 'a'@'%'", 'other'],
   ['SET @a = NOW()', 'set', 'a user variable'],
   ["SET @a = 'text'", 'set'],
   ["select get_lock ('a', 1)", 'read', 'a named lock'],
@@ -44,4 +46,11 @@ test('a backslash ends no string under NO_BACKSLASH_ESCAPES', () => {
 test('ROW_COUNT() depends on an earlier query only in the first statement', () => {
   assert.deepEqual(described('SELECT ROW_COUNT()').uses, ['rowCount']);
   assert.deepEqual(described('DELETE FROM t; SELECT ROW_COUNT()').uses, []);
+});
+
+test('names of columns and tables are not taken for diagnostics', () => {
+  for (const sql of ['UPDATE job SET row_count = 1, error_count = 0', 'SHOW COLUMNS FROM errors'])
+    assert.deepEqual(described(sql).uses, []);
+  for (const sql of ['SHOW COUNT(*) ERRORS', 'SELECT @@session.warning_count'])
+    assert.deepEqual(described(sql).uses, ['warnings']);
 });

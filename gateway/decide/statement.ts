@@ -48,7 +48,10 @@ const KINDS: readonly (readonly [StatementKind, RegExp])[] = [
   ['ddl', /^(?:create|alter|drop|rename|truncate)\b(?!\s+(?:temporary|prepare)\b)/],
 ];
 
-const USER_VARIABLE = /(?<![@\w?$])@(?!@)/;
+const USER_VARIABLE = /(?<!@)@(?!@)/;
+
+/** In these, `@` is part of an account name. */
+const ACCOUNT_STATEMENT = /^(?:grant|revoke|show|set\s+(?:password|default))\b/;
 
 const PINS: readonly (readonly [string, RegExp])[] = [
   ['a named lock', /\bget_lock\s*\(/],
@@ -63,8 +66,11 @@ const PINS: readonly (readonly [string, RegExp])[] = [
 ];
 
 const USES: readonly (readonly [Use, RegExp])[] = [
-  ['rowCount', /\brow_count\b/],
-  ['warnings', /^show\b[^]*\b(?:warnings|errors)\b|\b(?:warning|error)_count\b|^get\b/],
+  ['rowCount', /\brow_count\s*\(|^get\b[^]*\brow_count\b/],
+  [
+    'warnings',
+    /^show[\s(*)]+(?:count[\s(*)]+)?(?:warnings|errors)\b|@@[\w.]*(?:warning|error)_count\b|^get\b/,
+  ],
   ['foundRows', /\bfound_rows\s*\(/],
   ['lastInsertId', /\blast_insert_id\b|@@(?:\w+\.)?identity\b/],
   ['allLocks', /\brelease_all_locks\s*\(/],
@@ -90,7 +96,7 @@ const pinOf = (keywords: string): string | undefined =>
 const hasUserVariable = (keywords: string, isKnown: (name: string) => boolean): boolean =>
   USER_VARIABLE.test(keywords) &&
   (/:=|\binto\s*@|(?:^|;\s*)set\b/.test(keywords) ||
-    [...keywords.matchAll(/(?<![@\w?$])@(?!@)([\w$.]*)/g)].some(([, name = '']) => !isKnown(name)));
+    [...keywords.matchAll(/(?<!@)@(?!@)([\w$.]*)/g)].some(([, name = '']) => !isKnown(name)));
 
 export interface Context {
   /** False under `NO_BACKSLASH_ESCAPES`. */
@@ -118,9 +124,11 @@ export function describe(sql: string, { hasEscapes, isKnown }: Context): Stateme
 
   const literalVariable = LITERAL_ASSIGNMENT.exec(sql)?.[1]?.toLowerCase();
   if (literalVariable !== undefined) return { kind, literalVariable, uses: [] };
-  const pin = hasUserVariable(keywords, isKnown)
-    ? 'a user variable'
-    : parts.map(pinOf).find((one) => one !== undefined);
+  const namesAccounts = kind === 'ddl' || (parts.length === 1 && ACCOUNT_STATEMENT.test(first));
+  const pin =
+    !namesAccounts && hasUserVariable(keywords, isKnown)
+      ? 'a user variable'
+      : parts.map(pinOf).find((one) => one !== undefined);
   const collation = kinds.includes('set') ? COLLATE.exec(sql)?.[1] : undefined;
   // In a later statement, these refer to the same query, which the gateway does not interrupt.
   const uses = USES.filter(([use, pattern]) =>

@@ -134,7 +134,9 @@ export class Connector {
         await backend.query(`CALL ${ENTER}('${name}')`),
       );
       if (hasHosts === '1')
-        this.#refuse("it is restricted by host, and members see only the gateway's address");
+        this.#refuse(
+          "it is internal, or restricted by host: members see only the gateway's address",
+        );
       if (needsTls === '1' && !account.isEncrypted) this.#refuse('it requires TLS');
       if (Number(epoch) < primary.epoch || (!isReadOnly && isPrimary !== '1'))
         throw new ConnectionLost();

@@ -48,8 +48,10 @@ export class Runner {
     if (repeatFirst !== undefined && !(await repeats(link, state, repeatFirst)))
       throw new SessionEnded('FOUND_ROWS() was lost in a failover');
     const isAutocommit = !state.isInTransaction && (state.status & STATUS.autocommit) !== 0;
-    const { kind, pin } = command.statement ?? {};
-    const isWrapped = kind === 'write' && isAutocommit && (state.pin ?? pin) === undefined;
+    const { kind, pin, uses = [] } = command.statement ?? {};
+    // BEGIN would overwrite the other results.
+    const canWrap = uses.every((use) => use === 'lastInsertId') && (state.pin ?? pin) === undefined;
+    const isWrapped = kind === 'write' && isAutocommit && canWrap;
     const { packets } = await (isWrapped
       ? this.#wrapped(link, command)
       : this.#plain(link, command));
@@ -106,6 +108,7 @@ export class Runner {
     // It has ended one transaction, and begun another.
     else if (response.tracked.gtid !== undefined || (wasOpen && kind === 'begin'))
       this.log.abandon();
+    else if (this.#writesLostResult(command)) this.log.abandon();
     else if (statement !== undefined) this.log.add(command, response, digest);
 
     if (
@@ -163,6 +166,13 @@ export class Runner {
     const warnings = await link.backend.query('SHOW WARNINGS');
     link.commits = await countCommits(link.backend, link.entry);
     return warnings;
+  }
+
+  /** A replay could write another value, and the response would not show it. */
+  #writesLostResult({ statement }: Command): boolean {
+    if (statement === undefined || statement.kind === 'read') return false;
+    const isKnown = this.state.lastInsertId !== undefined;
+    return statement.uses.some((use) => use !== 'lastInsertId' || !isKnown);
   }
 
   #keepWarnings({ packets }: Response, status: number): void {
