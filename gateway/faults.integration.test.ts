@@ -43,6 +43,8 @@ slowTest('clients see no error in kills, switchovers, a freeze and SIGTERM', OPT
   const errnos = new Set<number>();
   const transfers = [0, 1, 2, 3].map(async (client) => {
     const connection = await bed.connect();
+    // MySQL's default. With holdfast's 2 s, a slow failover times out the clients that wait for a row.
+    await connection.query('SET SESSION innodb_lock_wait_timeout = 50');
     for (let turn = client; !done.signal.aborted; turn += 1) {
       try {
         await connection.query('BEGIN');
