@@ -79,7 +79,7 @@ test('mysql.config may override only these of the options that holdfast sets', (
     `plugin_load_add binlog_transaction_compression local_infile secure_file_priv mysqlx
     auto_generate_certs tls_version character_set_server collation_server default_time_zone
     log_timestamps log_error_verbosity log_error_suppression_list
-    log_bin_trust_function_creators innodb_lock_wait_timeout binlog_expire_logs_seconds
+    log_bin_trust_function_creators binlog_expire_logs_seconds
     max_binlog_size max_connections thread_cache_size table_open_cache table_definition_cache
     table_open_cache_instances innodb_log_buffer_size innodb_redo_log_capacity
     innodb_use_native_aio innodb_read_io_threads innodb_write_io_threads innodb_page_cleaners

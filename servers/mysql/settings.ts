@@ -102,13 +102,11 @@ log_error_verbosity = 2
 log_error_suppression_list = MY-010069,MY-013595,MY-011810,MY-010190
 # Lets an account without SUPER create procedures.
 log_bin_trust_function_creators = ON
-# Seconds. A write holds its locks for one packet. After a longer wait, something hangs.
-innodb_lock_wait_timeout = 2
 binlog_expire_logs_seconds = 259200
 max_binlog_size = 128M
 replica_net_timeout = 10
-# The applier has the same lock wait timeout. After the default of 10 retries it would stop, and a
-# replica with one slow locking read would be re-seeded.
+# The applier retries after each lock wait timeout. After the default of 10 retries it would stop,
+# and a replica with one forgotten locking read would be re-seeded.
 replica_transaction_retries = 1000000
 # A statement's new ids have no gaps. The service adds the rows of many POSTs in one statement.
 innodb_autoinc_lock_mode = 1`;
