@@ -5,11 +5,30 @@ const PREFIX = 'holdfast_gateway_';
 
 const OUTCOMES: readonly Recovery['kind'][] = ['resume', 'replay', 'committed', 'abort', 'close'];
 
+const ABORT_REASONS = ['replay_differed', 'not_replayable'] as const;
+
+/** `local/view/metrics-reference.test.ts` describes each. */
+const CLOSE_REASONS = [
+  'response_lost',
+  'partial_result',
+  'session_state',
+  'result_lost',
+  'hold_timeout',
+  'member_closed',
+  'other',
+] as const;
+/** Why the gateway closed a client's connection. */
+export type CloseReason = (typeof CLOSE_REASONS)[number];
+
 export interface GatewayMetrics {
   readonly registry: Registry;
   readonly connections: Gauge;
   readonly held: Gauge;
+  /** A hold is often shorter than a scrape interval, so the gauge misses it. */
+  readonly heldStatements: Counter;
   readonly recoveries: Counter<'outcome'>;
+  readonly abortedTransactions: Counter<'reason'>;
+  readonly closedConnections: Counter<'reason'>;
   readonly refusedLogins: Counter;
 }
 
@@ -23,16 +42,38 @@ export function createMetrics(): GatewayMetrics {
     help,
     registers: [registry],
   });
-  const recoveries = new Counter({
-    ...named('recoveries_total', 'Sessions that lost their member, by outcome'),
-    labelNames: ['outcome'],
-  });
-  for (const outcome of OUTCOMES) recoveries.inc({ outcome }, 0);
+  /** Each series starts at 0, so that `increase()` sees its first event. */
+  const labeled = <Label extends string>(
+    options: ReturnType<typeof named>,
+    label: Label,
+    values: readonly string[],
+  ): Counter<Label> => {
+    const counter = new Counter({ ...options, labelNames: [label] });
+    for (const value of values) counter.labels(value).inc(0);
+    return counter;
+  };
   return {
     registry,
-    recoveries,
     connections: new Gauge(named('connections', 'Open client connections')),
     held: new Gauge(named('held_sessions', 'Sessions and logins that wait for a member')),
+    heldStatements: new Counter(
+      named('held_statements_total', 'Statements that had to wait for another member'),
+    ),
+    recoveries: labeled(
+      named('recoveries_total', 'Sessions that lost their member, by outcome'),
+      'outcome',
+      OUTCOMES,
+    ),
+    abortedTransactions: labeled(
+      named('aborted_transactions_total', 'Transactions that a failover ended with error 1213'),
+      'reason',
+      ABORT_REASONS,
+    ),
+    closedConnections: labeled(
+      named('closed_connections_total', 'Connections closed because a session could not continue'),
+      'reason',
+      CLOSE_REASONS,
+    ),
     refusedLogins: new Counter(named('refused_logins_total', 'Logins that were refused')),
   };
 }
