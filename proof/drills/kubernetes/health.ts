@@ -10,6 +10,9 @@ import {
 import type { OperatorView } from '../../../local/stack/status.ts';
 import { problemsOfMembers } from '../stack/health.ts';
 
+/** Workloads that the settings can leave out. */
+const OPTIONAL = new Set(['backup', 'gateway']);
+
 /**
  * Why a stack on Kubernetes is not healthy, a few words each. In a healthy one every node takes
  * pods, every workload has all its pods, no pod is ending, and the members are as the operator
@@ -35,9 +38,7 @@ function problemOfNode(node: Node): string | undefined {
 
 function problemsOfWorkload(name: string, workloads: readonly WorkloadObject[]): readonly string[] {
   const found = workloads.find((one) => one.metadata.name === name);
-  // Backups are made only where somebody wants them.
-  if (found === undefined)
-    return name === WORKLOADS.backup ? [] : [`the workload ${name} does not exist`];
+  if (found === undefined) return OPTIONAL.has(name) ? [] : [`the workload ${name} does not exist`];
   const {
     metadata,
     spec: { replicas: wanted = 1 },
