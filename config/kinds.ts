@@ -77,6 +77,22 @@ function toInteger(value: unknown): unknown {
   return isInteger ? Number(digits.replaceAll('_', '')) : value;
 }
 
+/** True or false, also written as yes, on or 1 and their opposites. */
+export const flag = (value: boolean, options: Annotations): TUnsafe<boolean> =>
+  Type.Unsafe<boolean>({
+    type: 'boolean',
+    default: value,
+    expected: 'true or false',
+    normalize: toBoolean,
+    ...options,
+  });
+
+function toBoolean(value: unknown): unknown {
+  const word = String(value).trim().toLowerCase();
+  if (['true', 'yes', 'on', '1'].includes(word)) return true;
+  return ['false', 'no', 'off', '0'].includes(word) ? false : value;
+}
+
 /** One of several words, in any case. */
 export const choice = <const W extends string>(
   value: NoInfer<W>,

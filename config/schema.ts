@@ -1,7 +1,7 @@
 import { Type, type Static, type TObject, type TString } from '@sinclair/typebox';
 import { DEFAULT_NAMESPACE } from '../common/kubernetes.ts';
 import { parseTime } from '../common/time.ts';
-import { choice, integer, section, text, type Platform } from './kinds.ts';
+import { choice, flag, integer, section, text, type Platform } from './kinds.ts';
 import { normalizeMysqlOption } from './mysql-options.ts';
 import { QUANTITY } from './quantity.ts';
 import { api } from './sections/api.ts';
@@ -107,6 +107,13 @@ const mysql = section({
       'Added to the memory limit of MySQL and backup containers, for large transactions, MiB.',
     ...kubernetes,
   }),
+  slowQueryMs: integer(0, [0, 3_600_000], {
+    description: 'Logs statements that take longer than this, milliseconds; 0 disables the log.',
+  }),
+  performanceSchema: choice('minimal', ['minimal', 'full'], {
+    description:
+      "`minimal`: only the instruments that holdfast reads. `full`: MySQL's default instrumentation, which needs more memory.",
+  }),
   storage: storage('2Gi', "a member's data and binary logs"),
   resources: resources('a MySQL container', '400m', '768Mi'),
 });
@@ -211,6 +218,11 @@ export const SCHEMA = section({
       typeof value === 'string' ? value.trim().split(/[\s,]+/) : value,
     description:
       'The platforms to which this file applies. It cannot be set by a variable or `--set`.',
+  }),
+  databaseOnly: flag(false, {
+    description:
+      'Runs only MySQL, the operator, the gateway and backups: no API, and so no Koa, Redis or nginx.',
+    needsRestart: true,
   }),
   logLevel: choice('info', ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'], {
     description: 'Log level of the service and the operator. `debug` logs every request.',

@@ -1,6 +1,6 @@
 import { isIPv4 } from 'node:net';
 import { Type, type Static } from '@sinclair/typebox';
-import { integer, section, text, type Platform } from '../kinds.ts';
+import { flag, integer, section, text, type Platform } from '../kinds.ts';
 
 /** VRRP reserves 255 for the owner of an address, and a node that is stopping uses 1. */
 const [MIN_PRIORITY, MAX_PRIORITY] = [2, 254];
@@ -10,12 +10,6 @@ const LOCAL_ADDRESS = '198.51.100.200';
 
 /** The first two octets of the addresses that the local namespaces use for themselves. */
 export const LOCAL_NETWORK = '198.18';
-
-function toBoolean(value: unknown): unknown {
-  const word = String(value).trim().toLowerCase();
-  if (['true', 'yes', 'on', '1'].includes(word)) return true;
-  return ['false', 'no', 'off', '0'].includes(word) ? false : value;
-}
 
 function toAddress(value: unknown): unknown {
   if (typeof value !== 'string' || value.trim() === '') return value;
@@ -35,11 +29,7 @@ function toPriorities(value: unknown): unknown {
 
 /** `edge.virtualIp`. */
 export const virtualIp = section({
-  enabled: Type.Unsafe<boolean>({
-    type: 'boolean',
-    default: false,
-    expected: 'true or false',
-    normalize: toBoolean,
+  enabled: flag(false, {
     description: 'Runs keepalived beside each nginx, so that clients need only one address.',
     needsRestart: true,
   }),
