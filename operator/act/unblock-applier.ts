@@ -8,15 +8,18 @@ import { closeClients } from './demote.ts';
 const RECENT = 4;
 const STATEMENT_MS = 5000;
 
+const WORKERS = `SELECT THREAD_ID FROM performance_schema.replication_applier_status_by_worker
+  WHERE THREAD_ID IS NOT NULL`;
+
 /**
- * Whether the applier waits for a metadata lock, or has timed out on a row lock; and the seconds
- * for which it still holds back a transaction because of SOURCE_DELAY.
+ * Whether the applier waits for a metadata lock, or for a row lock that none of its workers holds;
+ * and the seconds for which it still holds back a transaction because of SOURCE_DELAY.
  */
 const IS_BLOCKED = `SELECT (
   EXISTS (SELECT 1 FROM information_schema.processlist
     WHERE USER = 'system user' AND (STATE LIKE 'Waiting for%lock' OR STATE LIKE '%table flush'))
-  OR EXISTS (SELECT 1 FROM performance_schema.replication_applier_status_by_worker
-    WHERE APPLYING_TRANSACTION_RETRIES_COUNT > 0)) AS blocked,
+  OR EXISTS (SELECT 1 FROM performance_schema.data_lock_waits
+    WHERE REQUESTING_THREAD_ID IN (${WORKERS}) AND BLOCKING_THREAD_ID NOT IN (${WORKERS}))) AS blocked,
   (SELECT REMAINING_DELAY FROM performance_schema.replication_applier_status
     WHERE CHANNEL_NAME = '') AS delay`;
 

@@ -11,7 +11,7 @@ const AT_ONCE: readonly Suspect['kind'][] = [
   'read-only',
 ];
 /**
- * Row lock waits time out after two seconds, and the next one may come later. Their holder stays a
+ * Row lock waits may time out within a second, and the next one may come later. Their holder stays a
  * suspect for so long after the last wait, unless its transaction ends, ms.
  */
 const ROW_LOCK_MEMORY_MS = 30_000;

@@ -8,7 +8,7 @@ const ER_READ_ONLY = {
     'The MySQL server is running with the --read-only option so it cannot execute this ' +
     'statement',
 };
-/** innodb_lock_wait_timeout of the members' settings, ms. */
+/** innodb_lock_wait_timeout of the operator's sessions, ms. */
 const ROW_LOCK_MS = 2000;
 /** No client's key. */
 const EPOCH_KEY = ' epoch';
