@@ -1,3 +1,5 @@
+import type { CloseReason } from './metrics.ts';
+
 /** The connection has ended, or the member is shutting down. */
 export class ConnectionLost extends Error {
   override name = 'ConnectionLost';
@@ -11,6 +13,13 @@ export class ProtocolError extends Error {
 /** The session cannot continue exactly, so its connection is closed. The message is the reason. */
 export class SessionEnded extends Error {
   override name = 'SessionEnded';
+  readonly label: CloseReason;
+
+  /** @param label for the metric of closed connections */
+  constructor(message: string, label: CloseReason = 'other') {
+    super(message);
+    this.label = label;
+  }
 }
 
 /** An error packet, from a member or for a client. */

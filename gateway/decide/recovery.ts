@@ -21,20 +21,25 @@ export interface Situation {
  */
 export type Recovery =
   | { readonly kind: 'resume' | 'replay' | 'committed' | 'abort' }
-  | { readonly kind: 'close'; readonly reason: string };
+  | { readonly kind: 'close'; readonly reason: string; readonly label: Label };
 
-const close = (reason: string): Recovery => ({ kind: 'close', reason });
+/** For the metric of closed connections. */
+type Label = 'session_state' | 'partial_result' | 'response_lost' | 'other';
+
+const close = (reason: string, label: Label): Recovery => ({ kind: 'close', reason, label });
 
 /**
  * Decides how a session continues. A transaction that a primary of a later epoch lacks can never
  * appear, because the failover has fenced the member that might have it.
  */
 export function decideRecovery({ pin, extraCommits, inFlight, transaction }: Situation): Recovery {
-  if (pin !== undefined) return close(`the session depends on ${pin}`);
-  if (inFlight === 'streaming') return close('a part of the result has been sent');
-  if (extraCommits < 0) return close('a forced failover has lost commits of the session');
+  if (pin !== undefined) return close(`the session depends on ${pin}`, 'session_state');
+  if (inFlight === 'streaming')
+    return close('a part of the result has been sent', 'partial_result');
+  if (extraCommits < 0) return close('a forced failover has lost commits of the session', 'other');
   if (extraCommits === 1 && inFlight === 'commit') return { kind: 'committed' };
-  if (extraCommits > 0) return close('a statement has committed, and its response is lost');
+  if (extraCommits > 0)
+    return close('a statement has committed, and its response is lost', 'response_lost');
   if (transaction === 'none') return { kind: 'resume' };
   return { kind: transaction === 'replayable' ? 'replay' : 'abort' };
 }

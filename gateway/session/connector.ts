@@ -59,7 +59,7 @@ export class Connector {
     const { topology, holdMs, metrics } = this.#context;
     using hold = new Deadline(
       holdMs,
-      () => new SessionEnded(`no primary within ${holdMs / 1000} s`),
+      () => new SessionEnded(`no primary within ${holdMs / 1000} s`, 'hold_timeout'),
     );
     metrics.held.inc();
     try {

@@ -67,9 +67,10 @@ export class PreviousResults {
     if (uses.includes('allLocks'))
       return { respond: unsupported('RELEASE_ALL_LOCKS()', 'Use RELEASE_LOCK()') };
     if (uses.includes('lastInsertId') && this.#isLastInsertIdLost)
-      throw new SessionEnded('LAST_INSERT_ID() was lost in a failover');
+      throw new SessionEnded('LAST_INSERT_ID() was lost in a failover', 'result_lost');
     if (uses.includes('warnings') && this.#warnings !== undefined) {
-      if (this.#warnings === null) throw new SessionEnded('warnings were lost in a failover');
+      if (this.#warnings === null)
+        throw new SessionEnded('warnings were lost in a failover', 'result_lost');
       if (SHOW_WARNINGS.test(sql)) return { respond: this.#warnings };
       return { respond: unsupported('this after the previous statement', 'Use SHOW WARNINGS') };
     }
@@ -82,7 +83,7 @@ export class PreviousResults {
     }
     if (!uses.includes('foundRows') || !this.#isFoundRowsLost) return { send: command };
     if (this.#foundRowsQuery === undefined)
-      throw new SessionEnded('FOUND_ROWS() was lost in a failover');
+      throw new SessionEnded('FOUND_ROWS() was lost in a failover', 'result_lost');
     return { send: command, repeatFirst: this.#foundRowsQuery };
   }
 }

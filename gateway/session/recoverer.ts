@@ -47,11 +47,16 @@ export class Recoverer {
 
   /** @returns the rest of the client's response. @throws SessionEnded, ServerError */
   async serve(command: Command): Promise<readonly Buffer[]> {
-    const { replays } = this.#context;
+    const { replays, metrics } = this.#context;
     this.#isBusy = true;
+    let wasHeld = false;
     try {
       for (;;) {
-        if (this.#recovery !== undefined || this.#mustMove()) await this.#recover();
+        if (this.#recovery !== undefined || this.#mustMove()) {
+          if (!wasHeld) metrics.heldStatements.inc();
+          wasHeld = true;
+          await this.#recover();
+        }
         const verdict = this.#takeVerdict(command);
         if (verdict !== undefined) return verdict;
         if (replays.pending > 0) await replays.finished();
@@ -142,7 +147,7 @@ export class Recoverer {
       try {
         await restore(this.#link, state);
         if (recovery === 'replay' && !(await replay(this.#link, state, log.entries))) {
-          this.#abort();
+          this.#abort('replay_differed');
           return 'abort';
         }
         return recovery;
@@ -166,7 +171,7 @@ export class Recoverer {
         inFlight,
         transaction: log.state,
       });
-      if (recovery.kind === 'close') throw new SessionEnded(recovery.reason);
+      if (recovery.kind === 'close') throw new SessionEnded(recovery.reason, recovery.label);
       return recovery.kind;
     };
     // Fails at once where the commits do not matter.
@@ -176,12 +181,12 @@ export class Recoverer {
     const recovery = await connector.open(runner.state.schema, async (link) => {
       // Continuing would undo a KILL, and the statement in flight could still commit.
       if (!isReadOnly && link.entry.epoch <= old.entry.epoch)
-        throw new SessionEnded('the primary has closed the connection');
+        throw new SessionEnded('the primary has closed the connection', 'member_closed');
       const kind = decide((await countCommits(link.backend, old.entry)) - old.commits);
       this.#link = link;
       return kind;
     });
-    if (recovery === 'abort') this.#abort();
+    if (recovery === 'abort') this.#abort('not_replayable');
     if (recovery === 'committed') {
       this.#committed = runner.responseIfCommitted?.packets;
       runner.endTransaction(runner.state.status & SESSION_STATUS);
@@ -191,7 +196,8 @@ export class Recoverer {
     return recovery;
   }
 
-  #abort(): void {
+  #abort(reason: 'replay_differed' | 'not_replayable'): void {
+    this.#context.metrics.abortedTransactions.inc({ reason });
     this.#isAborted = true;
     this.runner.endTransaction(this.runner.state.status & SESSION_STATUS);
   }

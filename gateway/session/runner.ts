@@ -46,7 +46,7 @@ export class Runner {
     const { send: command, repeatFirst } = plan;
     this.inFlight = 'statement';
     if (repeatFirst !== undefined && !(await repeats(link, state, repeatFirst)))
-      throw new SessionEnded('FOUND_ROWS() was lost in a failover');
+      throw new SessionEnded('FOUND_ROWS() was lost in a failover', 'result_lost');
     const isAutocommit = !state.isInTransaction && (state.status & STATUS.autocommit) !== 0;
     const { kind, pin, uses = [] } = command.statement ?? {};
     // BEGIN would overwrite the other results.

@@ -143,6 +143,10 @@ export class Session {
       (kind) => error instanceof kind,
     );
     const { message, stack } = error as Error;
+    if (this.#commands !== undefined)
+      metrics.closedConnections.inc({
+        reason: error instanceof SessionEnded ? error.label : 'other',
+      });
     if (!isExpected)
       log.error({ connection, stack }, 'Closed a connection after an internal error');
     else if (this.#commands !== undefined) {

@@ -100,10 +100,24 @@ ${table(backup)}
 
 ## Gateway
 
-The outcome of a recovery is \`resume\` (no transaction was open), \`replay\`, \`committed\` (the commit in
-flight had succeeded), \`abort\` (error 1213) or \`close\`.
-
 ${table(gatewayMetrics().registry)}
+
+The labels follow the [table of what a client sees](../guides/your-own-application.md#what-a-client-sees-at-a-failover):
+
+| \`outcome\` | \`reason\` | meaning |
+|---|---|---|
+| \`resume\` | | no transaction was open; a statement in flight was sent again |
+| \`committed\` | | the commit or DDL in flight had succeeded |
+| \`replay\` | | the open transaction was replayed |
+| \`abort\` | \`replay_differed\` | a result differed in the replay |
+| \`abort\` | \`not_replayable\` | the transaction was too large, or could not be repeated exactly |
+| \`close\` | \`response_lost\` | a statement had committed, and its response is unknown |
+| \`close\` | \`partial_result\` | the client had received a part of a result |
+| \`close\` | \`session_state\` | the session had a lock, a temporary table or similar state |
+| \`close\` | \`hold_timeout\` | there was no primary within \`gateway.holdSeconds\` |
+| \`close\` | \`member_closed\` | the primary closed the connection without a failover, as after \`KILL\` |
+| | \`result_lost\` | a later statement read warnings or a result that the failover had lost |
+| | \`other\` | see the gateway's log |
 
 ## Virtual IP
 
