@@ -1,5 +1,4 @@
 import { publicEncrypt } from 'node:crypto';
-import { connect } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { Member } from '../mysql-client/connections.ts';
 import { ConnectionLost, ProtocolError, ServerError } from './errors.ts';
@@ -34,7 +33,7 @@ export class Backend extends Wire {
   readonly member: Member;
 
   constructor(member: Member) {
-    super(connect(member.port, member.host));
+    super(member);
     this.member = member;
   }
 

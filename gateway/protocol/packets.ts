@@ -24,9 +24,29 @@ export class Fields {
     return this.#bytes.readUIntLE(this.#advance(length), length);
   }
 
+  skip(length: number): void {
+    this.#advance(length);
+  }
+
+  /** Whether these bytes come next. */
+  startsWith(prefix: Buffer): boolean {
+    for (let index = 0; index < prefix.length; index += 1)
+      if (this.#bytes[this.offset + index] !== prefix[index]) return false;
+    return true;
+  }
+
+  /** A length-encoded integer that counts bytes or columns. */
+  length(): number {
+    const first = this.#bytes[this.offset] ?? 0xff;
+    if (first >= 0xfb) return Number(this.bigInteger());
+    this.offset += 1;
+    return first;
+  }
+
   /** A length-encoded integer. */
   bigInteger(): bigint {
     const first = this.integer(1);
+    if (first === 0) return 0n;
     if (first === 0xfe) return this.bytes(8).readBigUInt64LE();
     if (first === 0xfb || first === 0xff) throw new ProtocolError('An integer is malformed');
     return BigInt(first < 0xfb ? first : this.integer(first - 0xfa));
@@ -34,7 +54,7 @@ export class Fields {
 
   /** A length-encoded string. */
   string(): Buffer {
-    return this.bytes(Number(this.bigInteger()));
+    return this.bytes(this.length());
   }
 
   /** A string that ends with NUL, or with the payload. */
@@ -67,8 +87,13 @@ export const queryPacket = (sql: string): Buffer => join([COM.query], sql);
 export const okPacket = (status: number): Buffer =>
   Buffer.of(HEADER.ok, 0, 0, status, status >> 8, 0, 0);
 
-export const eofPacket = (status: number, warnings = 0): Buffer =>
-  Buffer.of(HEADER.eof, warnings, warnings >> 8, status, status >> 8);
+export function eofPacket(status: number, warnings = 0): Buffer {
+  const packet = Buffer.allocUnsafe(5);
+  packet[0] = HEADER.eof;
+  packet.writeUInt16LE(warnings, 1);
+  packet.writeUInt16LE(status, 3);
+  return packet;
+}
 
 export const errorPacket = (errno: number, sqlState: string, message: string): Buffer =>
   join([HEADER.error], integer(errno, 2), `#${sqlState}${message}`);
@@ -95,6 +120,7 @@ export function frame(payloads: readonly Buffer[], sequence: number): Buffer {
 
 /** Frames a command of any length. */
 export function frameCommand(command: Buffer): Buffer {
+  if (command.length < MAX_PAYLOAD) return frame([command], 0);
   const payloads: Buffer[] = [];
   for (let offset = 0; offset <= command.length; offset += MAX_PAYLOAD)
     payloads.push(command.subarray(offset, offset + MAX_PAYLOAD));

@@ -50,15 +50,21 @@ export interface Reading {
 
 const TRACKER = { variable: 0, schema: 1, change: 2, gtids: 3, characteristics: 4, state: 5 };
 
+/** Every response reports this variable, and it cannot be set. */
+const STATEMENT_ID = Buffer.from('\u000Cstatement_id');
+
 function readTrackers(fields: Fields, tracked: Tracked): void {
   while (!fields.isAtEnd) {
     const type = fields.integer(1);
-    const data = new Fields(fields.string());
-    if (type === TRACKER.variable) {
-      const name = data.string().toString('latin1');
-      // Every response reports it, and it cannot be set.
-      if (name !== 'statement_id') tracked.variables.push([name, Buffer.from(data.string())]);
-    } else if (type === TRACKER.schema) tracked.schema = Buffer.from(data.string());
+    const length = fields.length();
+    if (type === TRACKER.variable && fields.startsWith(STATEMENT_ID)) {
+      fields.skip(length);
+      continue;
+    }
+    const data = new Fields(fields.bytes(length));
+    if (type === TRACKER.variable)
+      tracked.variables.push([data.string().toString('latin1'), Buffer.from(data.string())]);
+    else if (type === TRACKER.schema) tracked.schema = Buffer.from(data.string());
     else if (type === TRACKER.change) tracked.hasChanged = true;
     else if (type === TRACKER.characteristics) tracked.characteristics = data.string().toString();
     else if (type === TRACKER.state) tracked.hasLockedTables = data.string().includes('L');
@@ -79,10 +85,12 @@ export function readEnd(packet: Buffer, response: Response): Buffer {
   response.status = status & CLIENT_STATUS;
   response.warnings = fields.integer(2);
   if (insertId !== 0n) response.insertId = insertId;
-  const hasInfo = !fields.isAtEnd && fields.string().length > 0;
-  const end = hasInfo ? fields.offset : statusOffset + 4;
-  if (status & STATUS.sessionStateChanged)
-    readTrackers(new Fields(fields.string()), response.tracked);
+  const infoLength = fields.isAtEnd ? 0 : fields.length();
+  fields.skip(infoLength);
+  const end = infoLength > 0 ? fields.offset : statusOffset + 4;
+  // The trackers fill the rest of the packet.
+  if (status & STATUS.sessionStateChanged && fields.length() > 0)
+    readTrackers(fields, response.tracked);
   const hasRows = packet[0] === HEADER.eof;
   response.affectedRows = hasRows ? -1n : affectedRows;
   if (hasRows) return eofPacket(response.status, response.warnings);
@@ -110,64 +118,105 @@ export const emptyResponse = (status: number): Response => ({
   tracked: { variables: [] },
 });
 
-async function readDefinitions(wire: Wire, count: number, response: Response): Promise<void> {
-  if (count === 0) return;
-  for (let index = 0; index < count; index += 1)
-    response.packets.push(wire.take() ?? (await wire.read()));
-  response.packets.push(eofPacket(response.status));
-}
-
 /** A row can begin with the byte of EOF only if it fills a packet. */
 const isEnd = (packet: Buffer): boolean =>
   packet[0] === HEADER.error || (packet[0] === HEADER.eof && packet.length < MAX_PAYLOAD);
 
-/** @returns the packet after the last row */
-async function readRows(wire: Wire, response: Response, sink: Sink | undefined): Promise<Buffer> {
-  let bytes = 0;
-  for (const packet of response.packets) bytes += packet.length;
-  for (let isContinued = false; ;) {
-    const packet = wire.take() ?? (await wire.read());
-    if (!isContinued && isEnd(packet)) return packet;
-    isContinued = packet.length === MAX_PAYLOAD;
-    response.packets.push(packet);
-    bytes += 4 + packet.length;
-    if (sink === undefined || bytes < BUFFERED_BYTES) continue;
-    await sink(response.packets);
-    [response.packets, bytes] = [[], 0];
+/** Assembles a response from its packets. */
+class Assembly {
+  readonly response: Response;
+  /** Of the packets that the response holds. */
+  bytes = 0;
+  expects: 'result' | 'definitions' | 'rows' | 'nothing';
+  readonly #type: number;
+  /** The number of definitions that are missing in the current group, and in the next. */
+  #definitions = 0;
+  #laterDefinitions = 0;
+  #afterColumns: Buffer | undefined;
+  #isRowContinued = false;
+
+  constructor(type: number, status: number) {
+    this.#type = type;
+    this.response = emptyResponse(status);
+    this.expects = type === COM.fieldList ? 'rows' : 'result';
+  }
+
+  add(packet: Buffer): void {
+    if (this.expects === 'definitions') this.#addDefinition(packet);
+    else if (this.expects === 'result') this.#begin(packet);
+    else if (!this.#isRowContinued && isEnd(packet)) this.#end(packet);
+    else {
+      this.#isRowContinued = packet.length === MAX_PAYLOAD;
+      this.#keep(packet);
+    }
+  }
+
+  #keep(packet: Buffer): void {
+    this.response.packets.push(packet);
+    this.bytes += 4 + packet.length;
+  }
+
+  #begin(packet: Buffer): void {
+    const type = this.#type;
+    const hasOwnFormat = type === COM.prepare || type === COM.statistics;
+    const isOk = packet[0] === HEADER.ok || isEnd(packet);
+    if (packet[0] === HEADER.error || (isOk && !hasOwnFormat)) return this.#end(packet);
+    this.#keep(packet);
+    if (type === COM.statistics) return this.#expect(0);
+    if (type !== COM.prepare) return this.#expect(new Fields(packet).length());
+    const counts = new Fields(packet, 5);
+    const [columns, parameters] = [counts.integer(2), counts.integer(2)];
+    if (parameters > 0) this.#laterDefinitions = columns;
+    return this.#expect(parameters > 0 ? parameters : columns);
+  }
+
+  #expect(definitions: number): void {
+    const hasRows = this.#type !== COM.prepare && this.#type !== COM.statistics;
+    this.#definitions = definitions;
+    this.expects = definitions > 0 ? 'definitions' : hasRows ? 'rows' : 'nothing';
+  }
+
+  #addDefinition(packet: Buffer): void {
+    this.#keep(packet);
+    this.#definitions -= 1;
+    if (this.#definitions > 0) return;
+    this.#afterColumns = eofPacket(this.response.status);
+    this.#keep(this.#afterColumns);
+    this.#expect(this.#laterDefinitions);
+    this.#laterDefinitions = 0;
+  }
+
+  #end(packet: Buffer): void {
+    const { response } = this;
+    if (packet[0] === HEADER.error) {
+      this.#keep(packet);
+      response.error = new ServerError(packet);
+      response.affectedRows = -1n;
+      this.expects = 'nothing';
+      return;
+    }
+    this.#keep(readEnd(packet, response));
+    // Drivers recognize the OUT parameters of a procedure there.
+    this.#afterColumns?.writeUInt16LE(response.status, 3);
+    this.#afterColumns = undefined;
+    this.expects = response.status & STATUS.moreResults ? 'result' : 'nothing';
   }
 }
 
 /** @throws ConnectionLost, ProtocolError, or what the sink throws */
 export async function readResponse(wire: Wire, { type, status, sink }: Reading): Promise<Response> {
-  const response = emptyResponse(status);
-  do {
-    let packet = type === COM.fieldList ? await readRows(wire, response, sink) : await wire.read();
-    let afterColumns: Buffer | undefined;
-    if (packet[0] !== HEADER.error && (type === COM.prepare || type === COM.statistics)) {
-      response.packets.push(packet);
-      if (type === COM.statistics) return response;
-      const counts = new Fields(packet, 5);
-      const [columns, parameters] = [counts.integer(2), counts.integer(2)];
-      await readDefinitions(wire, parameters, response);
-      await readDefinitions(wire, columns, response);
-      return response;
-    }
-    if (packet[0] !== HEADER.ok && !isEnd(packet)) {
-      response.packets.push(packet);
-      await readDefinitions(wire, Number(new Fields(packet).bigInteger()), response);
-      afterColumns = response.packets.at(-1);
-      packet = await readRows(wire, response, sink);
-    }
-    if (packet[0] === HEADER.error) {
-      response.packets.push(packet);
-      response.error = new ServerError(packet);
-      response.affectedRows = -1n;
-      return response;
-    }
-    response.packets.push(readEnd(packet, response));
-    // Drivers recognize the OUT parameters of a procedure there.
-    afterColumns?.writeUInt16LE(response.status, 3);
-  } while (response.status & STATUS.moreResults);
+  const assembly = new Assembly(type, status);
+  const { response } = assembly;
+  while (assembly.expects !== 'nothing') {
+    const packet = wire.take();
+    if (packet === undefined) await wire.arrival();
+    else assembly.add(packet);
+    if (sink === undefined || assembly.bytes < BUFFERED_BYTES || assembly.expects !== 'rows')
+      continue;
+    await sink(response.packets);
+    response.packets = [];
+    assembly.bytes = 0;
+  }
   return response;
 }
 

@@ -1,4 +1,5 @@
-import type { Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
+import type { Endpoint } from '../../common/members.ts';
 import { ConnectionLost, ProtocolError } from '../errors.ts';
 import { MAX_PAYLOAD } from './constants.ts';
 import { frame, frameCommand } from './packets.ts';
@@ -6,6 +7,7 @@ import { frame, frameCommand } from './packets.ts';
 /** The socket is paused while so many bytes wait to be read. */
 const HIGH_WATER_BYTES = 128 * 1024;
 const KEEP_ALIVE_MS = 30_000;
+const READ_BUFFER = Buffer.alloc(64 * 1024);
 const EMPTY = Buffer.alloc(0);
 
 /** The packets of one connection. It has one reader at a time. */
@@ -19,8 +21,11 @@ export class Wire {
   #chunks: Buffer[] = [];
   #unread = 0;
   #wake: (() => void) | undefined;
+  readonly #onWake = (resolve: () => void): void => void (this.#wake = resolve);
 
-  constructor(socket: Socket) {
+  /** @param peer a client's socket, or the address of a server */
+  constructor(peer: Socket | Endpoint) {
+    const socket = 'port' in peer ? this.#connect(peer) : peer;
     this.#socket = socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
     this.#listen();
   }
@@ -55,7 +60,10 @@ export class Wire {
     this.sequence = this.#head[this.#offset + 3] ?? 0;
     this.#offset += 4 + length;
     this.#unread -= 4 + length;
-    if (this.#offset === this.#head.length) [this.#head, this.#offset] = [EMPTY, 0];
+    if (this.#offset === this.#head.length) {
+      this.#head = EMPTY;
+      this.#offset = 0;
+    }
     return payload;
   }
 
@@ -64,15 +72,21 @@ export class Wire {
     for (;;) {
       const payload = this.take(limit);
       if (payload !== undefined) return payload;
-      if (this.isClosed) throw new ConnectionLost();
-      if (this.#socket.isPaused()) this.#socket.resume();
-      await new Promise<void>((resolve) => (this.#wake = resolve));
+      await this.arrival();
     }
+  }
+
+  /** Resolves when {@link take} is worth another try. @throws ConnectionLost */
+  arrival(): Promise<void> {
+    if (this.isClosed) throw new ConnectionLost();
+    if (this.#socket.isPaused()) this.#socket.resume();
+    return new Promise(this.#onWake);
   }
 
   /** Reads a command, which may span several packets. @throws as {@link read} */
   async readCommand(limit: number): Promise<Buffer> {
-    let last = await this.read(limit);
+    let last;
+    while ((last = this.take(limit)) === undefined) await this.arrival();
     if (last.length < MAX_PAYLOAD) return last;
     const parts = [last];
     while (last.length === MAX_PAYLOAD) {
@@ -101,7 +115,7 @@ export class Wire {
 
   /** Resolves when the peer has accepted what was sent, or is gone. */
   async drained(): Promise<void> {
-    while (this.isCongested) await new Promise<void>((resolve) => (this.#wake = resolve));
+    while (this.isCongested) await new Promise(this.#onWake);
   }
 
   /** Closes after what was sent. */
@@ -121,14 +135,27 @@ export class Wire {
       this.#notify();
       if (socket === this.#socket) this.onClose?.();
     });
-    socket.on('data', (chunk: Buffer) => {
-      if (this.#unread === 0) this.#head = chunk;
-      else this.#chunks.push(chunk);
-      this.#unread += chunk.length;
-      // `read` resumes it for as long as a packet is incomplete.
-      if (this.#unread > HIGH_WATER_BYTES) socket.pause();
-      this.#notify();
-    });
+    socket.on('data', (chunk: Buffer) => this.#receive(chunk));
+  }
+
+  /** `onread` spares each read an allocation and the stream's bookkeeping. */
+  #connect({ host, port }: Endpoint): Socket {
+    const callback = (length: number): boolean => {
+      const chunk = Buffer.allocUnsafe(length);
+      READ_BUFFER.copy(chunk, 0, 0, length);
+      this.#receive(chunk);
+      return true;
+    };
+    return connect({ host, port, onread: { buffer: READ_BUFFER, callback } });
+  }
+
+  #receive(chunk: Buffer): void {
+    if (this.#unread === 0) this.#head = chunk;
+    else this.#chunks.push(chunk);
+    this.#unread += chunk.length;
+    // `arrival` resumes it for as long as a packet is incomplete.
+    if (this.#unread > HIGH_WATER_BYTES) this.#socket.pause();
+    this.#notify();
   }
 
   #notify(): void {

@@ -25,6 +25,8 @@ const READ_PORT = [
   ),
 ];
 
+type Reply = readonly Buffer[] | Promise<readonly Buffer[]>;
+
 /** Translates a client's commands. It lasts until the connection is reset. */
 export class Commands {
   readonly recoverer: Recoverer;
@@ -36,7 +38,7 @@ export class Commands {
   }
 
   /** @returns the rest of the response, which may be empty. @throws SessionEnded, ProtocolError */
-  async serve(packet: Buffer): Promise<readonly Buffer[]> {
+  serve(packet: Buffer): Reply {
     switch (packet[0] ?? 0) {
       case COM.query:
         return this.#query(packet);
@@ -69,7 +71,7 @@ export class Commands {
     return this.recoverer.connector.identity.isReadOnly && !READ_PORT_KINDS.has(kind);
   }
 
-  async #query(packet: Buffer): Promise<readonly Buffer[]> {
+  #query(packet: Buffer): Reply {
     const sql = packet.toString('latin1', 1);
     const [, kill, id] = KILL.exec(sql) ?? [];
     if (Number(id) >= FIRST_CONNECTION_ID) {
@@ -99,7 +101,7 @@ export class Commands {
     return packets;
   }
 
-  async #onPrepared(packet: Buffer): Promise<readonly Buffer[]> {
+  #onPrepared(packet: Buffer): Reply {
     const { link, runner } = this.recoverer;
     const id = new Fields(packet, 1).integer(4);
     const prepared = this.#prepared.get(id);

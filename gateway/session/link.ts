@@ -71,33 +71,38 @@ export class Link {
     const { packet, prepared, longData = [] } = command;
     const { before = [], commits = false, sink } = options;
     if (prepared !== undefined) {
-      const id = await prepared.idOn(backend, state.parsing);
-      for (const one of [...longData, packet]) one.writeUInt32LE(id, 1);
+      const id = prepared.knownIdOn(backend) ?? (await prepared.idOn(backend, state.parsing));
+      packet.writeUInt32LE(id, 1);
+      for (const one of longData) one.writeUInt32LE(id, 1);
     }
-    backend.send([...before, ...longData, packet, ...(commits ? [PING] : [])]);
+    const packets = [...before, ...longData, packet];
+    if (commits) packets.push(PING);
+    backend.send(packets);
     for (const _ of before) {
-      const own = await this.#read(COM.query, state.status);
+      const own = await readResponse(backend, { type: COM.query, status: state.status });
       // The command has been sent, and would run under other conditions than intended.
       if (own.error !== undefined) this.#fail();
       options.onBefore?.(own);
     }
-    const response = await this.#read(packet[0] ?? 0, state.status, sink);
+    const response = await readResponse(backend, {
+      type: packet[0] ?? 0,
+      status: state.status,
+      sink,
+    });
+    if (response.error?.errno === ERRNO.serverShutdown) this.#fail();
     this.hasPinged = commits || response.error !== undefined || response.tracked.gtid !== undefined;
     if (!this.hasPinged) return response;
     if (!commits) backend.send([PING]);
-    const { status, tracked, error } = await this.#read(COM.ping, state.status);
+    const { status, tracked, error } = await readResponse(backend, {
+      type: COM.ping,
+      status: state.status,
+    });
     if (error !== undefined) this.#fail();
     const { variables, ...others } = tracked;
     response.status = status;
     response.tracked.variables.push(...variables);
     Object.assign(response.tracked, others);
     this.#count(response.tracked.gtid, state);
-    return response;
-  }
-
-  async #read(type: number, status: number, sink?: Sink): Promise<Response> {
-    const response = await readResponse(this.backend, { type, status, sink });
-    if (response.error?.errno === ERRNO.serverShutdown) this.#fail();
     return response;
   }
 

@@ -59,19 +59,24 @@ export class Prepared {
   /** @param sent COM_STMT_EXECUTE. @throws ProtocolError */
   execution(sent: Buffer): Command {
     const fields = new Fields(sent);
-    fields.bytes(NULL_BITMAP_OFFSET);
+    fields.skip(NULL_BITMAP_OFFSET);
     // A cursor could not be restored. Clients accept a result that is sent without one.
     sent[FLAGS_OFFSET] = 0;
     let packet = sent;
     if (this.#parameters > 0) {
       // Clients send the types only when they change, and a new member has never seen them.
-      fields.bytes(Math.ceil(this.#parameters / 8));
+      fields.skip(Math.ceil(this.#parameters / 8));
       const { offset } = fields;
       if (fields.integer(1) === 1) this.#types = Buffer.from(fields.bytes(2 * this.#parameters));
       else if (this.#types !== undefined)
         packet = join(sent.subarray(0, offset), [1], this.#types, sent.subarray(offset + 1));
     }
     return { packet, statement: this.#statement, prepared: this, longData: this.takeLongData() };
+  }
+
+  /** Its ID on a member, if it is prepared there. */
+  knownIdOn(backend: Backend): number | undefined {
+    return backend === this.#backend ? this.#id : undefined;
   }
 
   /** Its ID on a member, where it is prepared first if necessary. @throws SessionEnded */

@@ -61,8 +61,11 @@ export class Recoverer {
         if (verdict !== undefined) return verdict;
         if (replays.pending > 0) await replays.finished();
         if (this.#link.backend.isClosed) continue;
-        const packets = await this.#attempt(command);
-        if (packets !== undefined) return packets;
+        try {
+          return await this.runner.run(this.#link, command);
+        } catch (error) {
+          this.#lose(error);
+        }
       }
     } finally {
       this.#isBusy = false;
@@ -83,15 +86,10 @@ export class Recoverer {
     this.connector.release();
   }
 
-  /** @returns undefined when the member is lost */
-  async #attempt(command: Command): Promise<readonly Buffer[] | undefined> {
-    try {
-      return await this.runner.run(this.#link, command);
-    } catch (error) {
-      if (!(error instanceof ConnectionLost)) throw error;
-      this.#link.backend.destroy();
-      return undefined;
-    }
+  /** @throws the error, unless it means that the member is lost */
+  #lose(error: unknown): void {
+    if (!(error instanceof ConnectionLost)) throw error;
+    this.#link.backend.destroy();
   }
 
   #watch(): void {

@@ -1,4 +1,4 @@
-import { createHash, type Hash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { Situation } from '../decide/recovery.ts';
 import { ERRNO } from '../protocol/constants.ts';
 import { frame } from '../protocol/packets.ts';
@@ -20,16 +20,16 @@ const TIMEOUTS = new Set<number>([
 
 /** A checksum of all that a client has received for a command. */
 export class Digest {
-  #hash: Hash | undefined;
+  #value = '';
 
   add(packets: readonly Buffer[]): this {
-    this.#hash ??= createHash('sha256');
-    this.#hash.update(frame(packets, 0));
+    const parts = this.#value === '' ? packets : [Buffer.from(this.#value), ...packets];
+    this.#value = hash('sha256', frame(parts, 0), 'base64');
     return this;
   }
 
   value(): string {
-    return this.#hash?.digest('base64') ?? '';
+    return this.#value;
   }
 }
 
