@@ -10,6 +10,8 @@ import type { Command } from './command.ts';
 const LOG_BYTES = 4 * 2 ** 20;
 /** What an entry costs in addition to its packets. */
 const ENTRY_BYTES = 512;
+/** A shorter response is its own checksum: calling the hash function costs more than keeping it. */
+const VERBATIM_BYTES = 256;
 
 /** A replay would wait again, and get another result. */
 const TIMEOUTS = new Set<number>([
@@ -23,8 +25,9 @@ export class Digest {
   #value = '';
 
   add(packets: readonly Buffer[]): this {
-    const parts = this.#value === '' ? packets : [Buffer.from(this.#value), ...packets];
-    this.#value = hash('sha256', frame(parts, 0), 'base64');
+    const bytes = frame(this.#value === '' ? packets : [Buffer.from(this.#value), ...packets], 0);
+    this.#value =
+      bytes.length <= VERBATIM_BYTES ? bytes.toString('latin1') : hash('sha256', bytes, 'base64');
     return this;
   }
 
