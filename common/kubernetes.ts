@@ -14,6 +14,8 @@ export const WORKLOADS = {
   web: 'web',
   edge: 'edge',
   operator: 'operator',
+  /** The MySQL endpoint for applications. */
+  gateway: 'gateway',
   /** Only where the settings name a repository. */
   backup: 'backup',
 } as const;
@@ -100,6 +102,7 @@ export const CERTIFIED = {
   mysql: { certificate: 'tls.crt', key: 'tls.key' },
   redis: { certificate: 'redis.crt', key: 'redis.key' },
   sentinel: { certificate: 'sentinel.crt', key: 'sentinel.key' },
+  gateway: { certificate: 'gateway.crt', key: 'gateway.key' },
 } as const;
 /** One of {@link CERTIFIED}. */
 export type CertifiedServer = keyof typeof CERTIFIED;
@@ -143,6 +146,9 @@ export const LEASE = 'holdfast-operator';
 export const PORTS = {
   mysql: 3306,
   mysqlAdmin: 33_062,
+  gateway: 3306,
+  gatewayRead: 3307,
+  gatewayMetrics: 9090,
   redis: 6379,
   sentinel: 26_379,
   web: 8080,
@@ -235,9 +241,9 @@ export const redisAddresses = (
     .map(({ host, port }) => `${host}:${port}`)
     .join(',');
 
-/** All names by which clients reach MySQL. `*` stands for a pod. */
-const mysqlNames = (namespace: string): readonly string[] =>
-  [`*.${WORKLOADS.mysql}`, ...Object.values(ROLE_SERVICES)].flatMap((name) => [
+/** All names by which clients reach some Services. `*` stands for a pod. */
+const namesOf = (services: readonly string[], namespace: string): readonly string[] =>
+  services.flatMap((name) => [
     name,
     `${name}.${namespace}`,
     `${name}.${namespace}.svc`,
@@ -246,7 +252,8 @@ const mysqlNames = (namespace: string): readonly string[] =>
 
 /** The names by which clients reach each server that has a certificate. */
 export const certifiedNames = (namespace: string): Record<CertifiedServer, readonly string[]> => ({
-  mysql: mysqlNames(namespace),
+  mysql: namesOf([`*.${WORKLOADS.mysql}`, ...Object.values(ROLE_SERVICES)], namespace),
+  gateway: namesOf([WORKLOADS.gateway], namespace),
   redis: redisEndpoints(namespace, 'redis', MAX_REDIS_PODS).map(({ host }) => host),
   sentinel: redisEndpoints(namespace, 'sentinel', MAX_REDIS_PODS).map(({ host }) => host),
 });

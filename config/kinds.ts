@@ -7,6 +7,7 @@ import {
   type TString,
   type TUnsafe,
 } from '@sinclair/typebox';
+import { QUANTITY } from './quantity.ts';
 
 /* The kinds of setting that schema.ts is made of. */
 
@@ -110,3 +111,30 @@ export const choice = <const W extends string>(
       ) ?? given,
     ...options,
   });
+
+export const quantity = (value: string, description: string): TString =>
+  text(value, {
+    description,
+    pattern: QUANTITY,
+    expected: `a Kubernetes quantity such as ${value}`,
+  });
+
+export const objectName = (kind: string, description: string): TString =>
+  text('', { description, pattern: '^([a-z0-9][a-z0-9.-]*)?$', expected: `the name of a ${kind}` });
+
+/**
+ * CPU has no limit, since a throttled operator would lose its Lease. On a busy node, containers get
+ * CPU in proportion to their requests: MySQL most, since writes need it while other pods start.
+ */
+export const resources = (
+  container: string,
+  cpu: string,
+  memory: string,
+): TObject<{ cpu: TString; memory: TString }> =>
+  section(
+    {
+      cpu: quantity(cpu, `CPU request of ${container}.`),
+      memory: quantity(memory, `Memory request and limit of ${container}.`),
+    },
+    'kubernetes',
+  );

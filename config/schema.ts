@@ -1,9 +1,18 @@
 import { Type, type Static, type TObject, type TString } from '@sinclair/typebox';
 import { DEFAULT_NAMESPACE } from '../common/kubernetes.ts';
 import { parseTime } from '../common/time.ts';
-import { choice, flag, integer, section, text, type Platform } from './kinds.ts';
+import {
+  choice,
+  flag,
+  integer,
+  objectName,
+  quantity,
+  resources,
+  section,
+  text,
+  type Platform,
+} from './kinds.ts';
 import { normalizeMysqlOption } from './mysql-options.ts';
-import { QUANTITY } from './quantity.ts';
 import { api } from './sections/api.ts';
 import { COUNT_SETTINGS } from './sections/counts.ts';
 import { gateway } from './sections/gateway.ts';
@@ -28,33 +37,6 @@ const image = (value: string, description: string): TString =>
     expected: 'an image with a tag or digest',
     pattern: '^[a-z0-9][a-z0-9._/:-]*(:[A-Za-z0-9._-]+|@sha256:[0-9a-f]{64})$',
   });
-
-const quantity = (value: string, description: string): TString =>
-  text(value, {
-    description,
-    pattern: QUANTITY,
-    expected: `a Kubernetes quantity such as ${value}`,
-  });
-
-const objectName = (kind: string, description: string): TString =>
-  text('', { description, pattern: '^([a-z0-9][a-z0-9.-]*)?$', expected: `the name of a ${kind}` });
-
-/**
- * CPU has no limit, since a throttled operator would lose its Lease. On a busy node, containers get
- * CPU in proportion to their requests: MySQL most, since writes need it while other pods start.
- */
-const resources = (
-  container: string,
-  cpu: string,
-  memory: string,
-): TObject<{ cpu: TString; memory: TString }> =>
-  section(
-    {
-      cpu: quantity(cpu, `CPU request of ${container}.`),
-      memory: quantity(memory, `Memory request and limit of ${container}.`),
-    },
-    'kubernetes',
-  );
 
 const storage = (size: string, content: string): TObject<{ size: TString; class: TString }> =>
   section(

@@ -31,6 +31,7 @@ const SHOWN = {
   [WORKLOADS.web]: { kind: 'web', role: 'serves' },
   [WORKLOADS.redis]: { kind: 'redis', role: null },
   [WORKLOADS.sentinel]: { kind: 'sentinel', role: 'watches' },
+  [WORKLOADS.gateway]: { kind: 'gateway', role: 'proxy' },
   [WORKLOADS.mysql]: { kind: 'mysql', role: null },
   [WORKLOADS.operator]: { kind: 'operator', role: 'standby' },
   [WORKLOADS.backup]: { kind: 'backup', role: 'archives' },

@@ -1,43 +1,83 @@
-import { integer, section, text, type Platform } from '../kinds.ts';
+import { Type } from '@sinclair/typebox';
+import { integer, objectName, resources, section, text, type Platform } from '../kinds.ts';
 import type { Violation } from '../rules.ts';
 import type { Settings } from '../schema.ts';
 
-/** The port range of a local stack has room for so many. */
-const MAX_GATEWAYS = 3;
+/** Limited by the port range of a local stack, and by the range of connection IDs. */
+const MAX_GATEWAYS = { local: 3, kubernetes: 64 } as const;
 
 const port = (value: number, description: string): ReturnType<typeof integer> =>
-  integer(value, [1, 65_535], { description, needsRestart: true });
+  integer(value, [1, 65_535], { description, needsRestart: true, platform: 'local' });
 
-/** `gateway`: the MySQL endpoint for applications. */
-export const gateway = section(
+const DNS_LABEL = '[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?';
+const LABEL_PART = '[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?';
+
+/** Which pods the network policy lets connect. */
+const clients = section(
   {
-    replicas: integer(0, [0, MAX_GATEWAYS], {
-      description: 'Number of gateway processes, at least 2; 0 disables the gateway.',
-      needsRestart: true,
+    namespaces: Type.Unsafe<string[]>({
+      type: 'array',
+      items: { type: 'string', pattern: `^${DNS_LABEL}$`, expected: 'the name of a namespace' },
+      default: [],
+      expected: 'a list of namespaces',
+      normalize: (value: unknown) =>
+        typeof value === 'string' ? value.split(/[\s,]+/).filter((name) => name !== '') : value,
+      description: 'Namespaces whose pods may connect to the gateway. Empty: all namespaces.',
     }),
-    port: port(13_306, 'Port on 127.0.0.1 for reads and writes.'),
-    readPort: port(13_307, 'Port on 127.0.0.1 for reads from replicas.'),
-    holdSeconds: integer(45, [1, 3600], {
-      description: 'How long a session waits for a primary before it is closed, seconds.',
-    }),
-    tls: section({
-      certificate: text('', {
-        description: 'Path of the PEM certificate that lets clients use TLS. Empty: they cannot.',
-      }),
-      key: text('', { description: 'Path of its private key. Empty: it is in the same file.' }),
+    podLabel: text('', {
+      description: 'A label that those pods must have, as `KEY=VALUE`. Empty: all pods.',
+      pattern: `^((${DNS_LABEL}(\\.${DNS_LABEL})*/)?${LABEL_PART}=${LABEL_PART})?$`,
+      expected: 'one label such as app=shop',
     }),
   },
-  'local',
+  'kubernetes',
 );
+
+/** `gateway`: the MySQL endpoint for applications. */
+export const gateway = section({
+  replicas: integer(0, [0, MAX_GATEWAYS.kubernetes], {
+    description: `Number of gateway processes or pods, at least 2; locally at most ${MAX_GATEWAYS.local}. 0 disables the gateway.`,
+    needsRestart: true,
+  }),
+  port: port(13_306, 'Port on 127.0.0.1 for reads and writes.'),
+  readPort: port(13_307, 'Port on 127.0.0.1 for reads from replicas.'),
+  holdSeconds: integer(45, [1, 3600], {
+    description: 'How long a session waits for a primary before it is closed, seconds.',
+  }),
+  tls: section({
+    certificate: text('', {
+      description: 'Path of the PEM certificate that lets clients use TLS. Empty: they cannot.',
+      platform: 'local',
+    }),
+    key: text('', {
+      description: 'Path of its private key. Empty: it is in the same file.',
+      platform: 'local',
+    }),
+    secret: {
+      ...objectName(
+        'Secret',
+        'A Secret with `tls.crt` and `tls.key` for clients, as cert-manager writes it. Empty: the operator issues a certificate.',
+      ),
+      platform: 'kubernetes',
+    },
+  }),
+  clients,
+  resources: resources('a gateway container', '100m', '384Mi'),
+});
 
 export function* gatewayViolations(
   { gateway: given, local }: Settings,
   platform: Platform,
   portSpan: number,
 ): Generator<Violation> {
-  if (platform !== 'local' || given.replicas === 0) return;
   if (given.replicas === 1)
     yield ['gateway.replicas', '1 is not highly available: MySQL is unreachable while it restarts'];
+  if (platform !== 'local' || given.replicas === 0) return;
+  if (given.replicas > MAX_GATEWAYS.local)
+    yield [
+      'gateway.replicas',
+      `${given.replicas} is too many: the port range of a local stack has room for ${MAX_GATEWAYS.local}`,
+    ];
   if (given.readPort === given.port) yield ['gateway.readPort', 'it must differ from gateway.port'];
   for (const name of ['port', 'readPort'] as const) {
     const offset = given[name] - local.basePort;
