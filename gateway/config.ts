@@ -8,6 +8,17 @@ import {
   type Variables,
 } from '../config/environment.ts';
 
+const SHARED = {
+  members: MEMBERS_SETTING,
+  ca: {
+    variable: 'MYSQL_CA',
+    parse: text,
+    meaning: "CA certificate (PEM) for verifying the members' TLS certificates",
+    fallback: '',
+  },
+  logLevel: { variable: 'LOG_LEVEL', parse: text, meaning: 'log level', fallback: 'info' },
+} as const;
+
 const SETTINGS = {
   index: {
     variable: 'GATEWAY_INDEX',
@@ -24,6 +35,12 @@ const SETTINGS = {
     meaning: 'how long a session waits for a primary',
     fallback: 45,
   },
+  drainSeconds: {
+    variable: 'GATEWAY_DRAIN_SECONDS',
+    parse: integer({ min: 1, max: 7200 }),
+    meaning: 'how long open transactions may continue after SIGTERM',
+    fallback: 10,
+  },
   certificate: {
     variable: 'GATEWAY_CERTIFICATE',
     parse: text,
@@ -31,21 +48,28 @@ const SETTINGS = {
     fallback: '',
   },
   key: { variable: 'GATEWAY_KEY', parse: text, meaning: 'path of its private key', fallback: '' },
-  members: MEMBERS_SETTING,
+  ...SHARED,
   password: {
     variable: 'MYSQL_SERVICE_PASSWORD',
     parse: text,
     meaning: 'password of the service account',
     secret: true,
   },
-  ca: {
-    variable: 'MYSQL_CA',
-    parse: text,
-    meaning: "CA certificate (PEM) for verifying the members' TLS certificates",
-    fallback: '',
-  },
-  logLevel: { variable: 'LOG_LEVEL', parse: text, meaning: 'log level', fallback: 'info' },
 } as const;
 
 /** @throws ConfigError that names every invalid setting */
 export const gatewayConfig = (env: Variables): Config<typeof SETTINGS> => readConfig(SETTINGS, env);
+
+const INSTALLER_SETTINGS = {
+  ...SHARED,
+  password: {
+    variable: 'MYSQL_OPERATOR_PASSWORD',
+    parse: text,
+    meaning: 'password of the operator account',
+    secret: true,
+  },
+} as const;
+
+/** @throws ConfigError that names every invalid setting */
+export const installerConfig = (env: Variables): Config<typeof INSTALLER_SETTINGS> =>
+  readConfig(INSTALLER_SETTINGS, env);

@@ -1,22 +1,60 @@
-import { OPERATOR_DATABASE } from '../common/names.ts';
-import type { Topology } from '../mysql-client/topology.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { OPERATOR_DATABASE, USERS } from '../common/names.ts';
+import type { MemberPool } from '../mysql-client/connections.ts';
+import type { Log } from '../mysql-client/log.ts';
+import type { Primary, Topology } from '../mysql-client/topology.ts';
 import { GRANT_TO_GATEWAY, PROCEDURES } from './procedures.ts';
 
-const STATEMENT_MS = 10_000;
+const LIMITS = { deadlineMs: 10_000 };
+const POLL_MS = 1000;
+const ER_SP_ALREADY_EXISTS = 1304;
 
 const EXISTING = `SELECT CONCAT(routine_schema, '.', routine_name) AS name
   FROM information_schema.routines WHERE routine_schema = '${OPERATOR_DATABASE}'`;
 
+const MAY_TAG = `SELECT 1 FROM information_schema.user_privileges
+  WHERE grantee = ? AND privilege_type = 'TRANSACTION_GTID_TAG'`;
+
+const mayTag = (pool: MemberPool): Promise<boolean> =>
+  pool.run(MAY_TAG, [`'${USERS.operator}'@'%'`], LIMITS).then(
+    ({ sets }) => sets[0]?.length === 1,
+    () => false,
+  );
+
 /**
- * Creates the missing procedures on the primary. It is safe to repeat after any failure.
+ * Each member grants the definer's privileges when it starts. During an upgrade, a session could
+ * neither begin nor continue on a member that an older release has started.
+ */
+async function waitForUpgrade(topology: Topology, log: Log): Promise<Primary> {
+  const { signal } = new AbortController();
+  let logged = '';
+  for (;;) {
+    const primary = await topology.waitForPrimary(signal);
+    const pools = [primary.pool, ...topology.replicas()];
+    const granted = await Promise.all(pools.map(mayTag));
+    const members = pools.filter((_, index) => !granted[index]).map(({ member }) => member.name);
+    if (members.length === 0) return primary;
+    if (members.join() !== logged)
+      log.info({ members }, 'Waiting until these members have restarted with this release');
+    logged = members.join();
+    await sleep(POLL_MS);
+  }
+}
+
+/**
+ * Creates the missing procedures on the primary. It is safe to repeat after any failure, and to run
+ * concurrently.
  * @param topology logged in with the operator's account
  * @throws the driver's error
  */
-export async function installProcedures(topology: Topology, signal: AbortSignal): Promise<void> {
-  const { writes } = await topology.waitForPrimary(signal);
-  const limits = { deadlineMs: STATEMENT_MS, signal };
-  const [rows = []] = (await writes.run(EXISTING, [], limits)).sets;
-  for (const [name, create] of Object.entries(PROCEDURES))
-    if (!rows.some((row) => row['name'] === name)) await writes.run(create, [], limits);
-  await writes.run(GRANT_TO_GATEWAY, [], limits);
+export async function installProcedures(topology: Topology, log: Log): Promise<void> {
+  const { writes } = await waitForUpgrade(topology, log);
+  const [rows = []] = (await writes.run(EXISTING, [], LIMITS)).sets;
+  for (const [name, create] of Object.entries(PROCEDURES)) {
+    if (rows.some((row) => row['name'] === name)) continue;
+    await writes.run(create, [], LIMITS).catch((error: unknown) => {
+      if ((error as { readonly errno?: number }).errno !== ER_SP_ALREADY_EXISTS) throw error;
+    });
+  }
+  await writes.run(GRANT_TO_GATEWAY, [], LIMITS);
 }

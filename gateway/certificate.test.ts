@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { duplexPair } from 'node:stream';
+import { test } from 'node:test';
+import { TLSSocket, connect } from 'node:tls';
+import { makeAuthority, makeCertificate } from '../common/certificate.ts';
+import { SILENT } from '../mysql-client/log.ts';
+import { ServedCertificate } from './certificate.ts';
+
+async function servedName({ context }: ServedCertificate) {
+  const [near, far] = duplexPair();
+  const server = new TLSSocket(far, { isServer: true, secureContext: context });
+  const client = connect({ socket: near, rejectUnauthorized: false });
+  await once(client, 'secureConnect');
+  const name = client.getPeerCertificate().subjectaltname;
+  server.destroy();
+  client.destroy();
+  return name;
+}
+
+test('serves a renewed certificate once its key matches, and warns once before', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'holdfast-gateway-tls-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const files = { certificate: join(directory, 'tls.crt'), key: join(directory, 'tls.key') };
+  const issue = (name: string) => makeCertificate(makeAuthority(), { names: [name], days: 1 });
+  const [first, second] = [issue('first'), issue('second')];
+  const warnings: string[] = [];
+  writeFileSync(files.certificate, first.certificate);
+  writeFileSync(files.key, first.key);
+  const served = new ServedCertificate(files, {
+    ...SILENT,
+    warn: (_, text) => warnings.push(text),
+  });
+
+  writeFileSync(files.certificate, second.certificate);
+  served.refresh();
+  served.refresh();
+  assert.equal(await servedName(served), 'DNS:first');
+  assert.equal(warnings.length, 1);
+  assert.match(warnings[0] ?? '', /does not match .* The previous certificate stays in use\.$/);
+
+  writeFileSync(files.key, second.key);
+  served.refresh();
+  assert.equal(await servedName(served), 'DNS:second');
+});

@@ -1,0 +1,39 @@
+import { createSecureContext, type SecureContext } from 'node:tls';
+import type { Log } from '../mysql-client/log.ts';
+import { readCertificate, type PemFiles } from '../servers/nginx/certificate.ts';
+
+/** The certificate for clients. New connections get a renewed one, without a restart. */
+export class ServedCertificate {
+  readonly #files: PemFiles;
+  readonly #log: Log;
+  #pem: string;
+  #context: SecureContext;
+  #problem = '';
+
+  /** @throws Problem when the files are not usable */
+  constructor(files: PemFiles, log: Log) {
+    [this.#files, this.#log] = [files, log];
+    this.#pem = readCertificate(files).pem;
+    this.#context = createSecureContext({ cert: this.#pem, key: this.#pem });
+  }
+
+  get context(): SecureContext {
+    return this.#context;
+  }
+
+  /** Reads the files again. While they are not usable, the previous certificate stays. */
+  refresh(): void {
+    try {
+      const { pem, summary } = readCertificate(this.#files);
+      this.#problem = '';
+      if (pem === this.#pem) return;
+      [this.#pem, this.#context] = [pem, createSecureContext({ cert: pem, key: pem })];
+      this.#log.info({}, `TLS now uses the certificate for ${summary}`);
+    } catch (error) {
+      const { message } = error as Error;
+      if (message !== this.#problem)
+        this.#log.warn({}, `${message} The previous certificate stays in use.`);
+      this.#problem = message;
+    }
+  }
+}
