@@ -21,6 +21,9 @@ const SCRIPT_MOUNT: V1VolumeMount = {
 };
 const SCRIPT = `${SCRIPT_MOUNT.mountPath}/hosts.sh`;
 
+/** kubelet mounts its own file, which only root may write, unless the pod mounts another one. */
+export const HOSTS_MOUNT = { name: 'hosts', mountPath: '/etc/hosts', subPath: 'hosts' } as const;
+
 /** `hosts.sh` for a namespace. */
 export const hostsScript = (namespace: string): string =>
   `members='${podNames('mysql').join(' ')}'\ndomain=${domainOf(namespace)}\n${script('hosts.sh')}`;
@@ -51,8 +54,6 @@ export function withMemberHosts(pod: Plain<V1PodSpec>): V1PodSpec {
     volumes = [],
   } = pod;
   if (first?.command === undefined) throw new Error('The first container needs a command.');
-  // kubelet mounts its own file, which only root may write, unless the pod mounts another one.
-  const hosts = { name: 'hosts', mountPath: '/etc/hosts', subPath: 'hosts' };
   const main: Plain<V1Container> = first;
   const { image, imagePullPolicy, resources, securityContext } = main;
   const create = {
@@ -72,8 +73,8 @@ export function withMemberHosts(pod: Plain<V1PodSpec>): V1PodSpec {
     ...pod,
     initContainers: [create, ...initContainers],
     containers: [
-      withMounts(watching, SCRIPT_MOUNT, hosts),
-      ...others.map((other) => withMounts(other, { ...hosts, readOnly: true })),
+      withMounts(watching, SCRIPT_MOUNT, HOSTS_MOUNT),
+      ...others.map((other) => withMounts(other, { ...HOSTS_MOUNT, readOnly: true })),
     ],
     volumes: [...volumes, { name: NAME, configMap: { name: NAME } }, scratch('hosts', '1Mi')],
   };

@@ -7,15 +7,20 @@ import { metaOf, selectorOf, type Manifest } from './objects.ts';
  * Clients that are no workload. `anyone`: outside of the cluster. `node`: the pod's own node,
  * which no policy can exclude. `mysql-client` and `metrics-client`: pods whose label {@link
  * CLIENT_LABEL} is `mysql` or `metrics`. For MySQL their namespace needs the same label: whoever
- * makes pods can label those, but not the namespace.
+ * makes pods can label those, but not the namespace. `application`: the pods that `gateway.clients`
+ * names.
  */
-type Client = 'anyone' | 'node' | 'mysql-client' | 'metrics-client';
+type Client = 'anyone' | 'node' | 'mysql-client' | 'metrics-client' | 'application';
 
 /** Servers that are no workload. They may run outside of any pod, so only their port is known. */
 type Server = 'name-server' | 'api-server' | 'repository';
 
 /** The label of pods, and namespaces, that may use MySQL or the metrics. */
 const CLIENT_LABEL = 'holdfast/client';
+
+/** Which pods may use the gateway. */
+type Applications = Settings['gateway']['clients'];
+const ANY_POD: Applications = { namespaces: [], podLabel: '' };
 
 /** An allowed connection. */
 export interface Connection {
@@ -26,7 +31,7 @@ export interface Connection {
   readonly why: string;
 }
 
-const ALL = ['mysql', 'redis', 'sentinel', 'web', 'edge', 'operator'] as const;
+const ALL = ['mysql', 'redis', 'sentinel', 'web', 'edge', 'operator', 'gateway'] as const;
 
 const names = (from: Workload): readonly Connection[] => [
   { from, to: 'name-server', port: 53, protocol: 'UDP', why: 'DNS' },
@@ -54,6 +59,7 @@ export const CONNECTIONS: readonly Connection[] = [
   { from: 'web', to: 'redis', port: PORTS.redis, why: 'cached responses' },
   { from: 'web', to: 'sentinel', port: PORTS.sentinel, why: 'master discovery' },
   { from: 'edge', to: 'web', port: PORTS.web, why: 'requests' },
+  { from: 'gateway', to: 'mysql', port: PORTS.mysql, why: 'sessions of applications' },
   {
     from: 'operator',
     to: 'mysql',
@@ -93,11 +99,15 @@ export const CONNECTIONS: readonly Connection[] = [
     port: PORTS.mysql,
     why: 'other clients, through mysql-primary and mysql-replicas',
   },
+  { from: 'application', to: 'gateway', port: PORTS.gateway, why: 'reads and writes' },
+  { from: 'application', to: 'gateway', port: PORTS.gatewayRead, why: 'reads from replicas' },
+  { from: 'metrics-client', to: 'gateway', port: PORTS.gatewayMetrics, why: 'metrics' },
   { from: 'metrics-client', to: 'web', port: PORTS.webMetrics, why: 'metrics' },
   { from: 'metrics-client', to: 'operator', port: PORTS.operator, why: 'metrics and status' },
   { from: 'node', to: 'web', port: PORTS.web, why: 'probe' },
   { from: 'node', to: 'edge', port: PORTS.edgeHealth, why: 'probe' },
   { from: 'node', to: 'operator', port: PORTS.operator, why: 'probe' },
+  { from: 'node', to: 'gateway', port: PORTS.gatewayMetrics, why: 'probe' },
 ];
 
 /** More of them, with backups. */
@@ -142,7 +152,10 @@ function portIn(repository: string): number {
 }
 
 /** Policies that allow these connections, and no others. */
-export function policiesFor(connections: readonly Connection[]): readonly Manifest[] {
+export function policiesFor(
+  connections: readonly Connection[],
+  applications: Applications = ANY_POD,
+): readonly Manifest[] {
   const header = { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy' };
   const policyTypes = ['Ingress', 'Egress'];
   const policyOf = (workload: Workload): Manifest => ({
@@ -154,10 +167,12 @@ export function policiesFor(connections: readonly Connection[]): readonly Manife
       ingress: rules(
         connections.filter(({ from, to }) => to === workload && from !== 'node'),
         'from',
+        applications,
       ),
       egress: rules(
         connections.filter(({ from }) => from === workload),
         'to',
+        applications,
       ),
     },
   });
@@ -172,11 +187,15 @@ export function policiesFor(connections: readonly Connection[]): readonly Manife
 }
 
 /** One rule for each peer, with all its ports. */
-function rules(connections: readonly Connection[], side: 'from' | 'to'): readonly object[] {
+function rules(
+  connections: readonly Connection[],
+  side: 'from' | 'to',
+  applications: Applications,
+): readonly object[] {
   const parties = [...new Set(connections.map((connection) => connection[side]))];
   return parties.map((party) => {
     const ports = connections.filter((connection) => connection[side] === party).map(portOf);
-    const peer = peerOf(party);
+    const peer = party === 'application' ? applicationPeer(applications) : peerOf(party);
     return { ...(peer === undefined ? {} : { [side]: [peer] }), ports };
   });
 }
@@ -185,6 +204,15 @@ const portOf = ({ port, protocol }: Connection): V1NetworkPolicyPort => ({
   port,
   protocol: protocol ?? 'TCP',
 });
+
+function applicationPeer({ namespaces, podLabel }: Applications): V1NetworkPolicyPeer {
+  const named = { key: 'kubernetes.io/metadata.name', operator: 'In', values: namespaces };
+  const [key = '', value = ''] = podLabel.split('=');
+  return {
+    namespaceSelector: namespaces.length === 0 ? {} : { matchExpressions: [named] },
+    ...(podLabel === '' ? {} : { podSelector: { matchLabels: { [key]: value } } }),
+  };
+}
 
 /** @returns undefined when any address is allowed */
 function peerOf(party: Connection['from'] | Connection['to']): V1NetworkPolicyPeer | undefined {

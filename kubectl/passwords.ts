@@ -66,21 +66,19 @@ async function primaryPod(kubectl: Kubectl): Promise<string> {
   return pod;
 }
 
+/** The objects that `kubectl get` finds, as KIND/NAME. */
+const namesOf = async (kubectl: Kubectl, what: readonly string[]): Promise<readonly string[]> =>
+  (await kubectl.run(['get', ...what, '-o', 'name'])).split('\n').filter((name) => name !== '');
+
 /** What has passwords in its environment. */
 async function restartClients(kubectl: Kubectl): Promise<void> {
-  const backup = await kubectl.run([
-    'get',
-    'statefulset',
-    WORKLOADS.backup,
-    '--ignore-not-found',
-    '-o',
-    'name',
-  ]);
-  const clients = [
+  const wanted = [
     `deployment/${WORKLOADS.web}`,
     `deployment/${WORKLOADS.operator}`,
-    backup.trim(),
-  ].filter((name) => name !== '');
+    `statefulset/${WORKLOADS.gateway}`,
+    `statefulset/${WORKLOADS.backup}`,
+  ];
+  const clients = await namesOf(kubectl, [...wanted, '--ignore-not-found']);
   await kubectl.run(['rollout', 'restart', AS_HOLDFAST, ...clients]);
   for (const one of clients) await kubectl.run(['rollout', 'status', one], { limitMs: ROLLOUT_MS });
 }
@@ -128,27 +126,25 @@ async function renewed(kubectl: Kubectl, wanted: Stored): Promise<void> {
   await Promise.all(
     Object.entries(keys).map(async ([workload, key]) => {
       const selected = ['-l', `${LABELS.component}=${workload}`];
+      const pods = await namesOf(kubectl, ['pods', ...selected]);
+      if (pods.length === 0) return;
       const now = `${CHANGED_AT}=${Date.now()}`;
       await kubectl.run(['annotate', 'pods', ...selected, now, '--overwrite']);
-      const names = await kubectl.run(['get', 'pods', ...selected, '-o', 'name']);
       await Promise.all(
-        names
-          .trim()
-          .split('\n')
-          .map((pod) => {
-            const wait = {
-              what: `Waiting for the new passwords to reach the pod ${pod}`,
-              limitMs: RENEWED_MS,
-              everyMs: 1000,
-              signal,
-            };
-            const script = `cat ${PASSWORDS_PATH}/${key}`;
-            return until(
-              wait,
-              async () =>
-                (await kubectl.exec({ pod, container: workload }, script)) === wanted[key] || null,
-            );
-          }),
+        pods.map((pod) => {
+          const wait = {
+            what: `Waiting for the new passwords to reach the pod ${pod}`,
+            limitMs: RENEWED_MS,
+            everyMs: 1000,
+            signal,
+          };
+          const script = `cat ${PASSWORDS_PATH}/${key}`;
+          return until(
+            wait,
+            async () =>
+              (await kubectl.exec({ pod, container: workload }, script)) === wanted[key] || null,
+          );
+        }),
       );
     }),
   );

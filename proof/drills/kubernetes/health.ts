@@ -11,7 +11,7 @@ import type { OperatorView } from '../../../local/stack/status.ts';
 import { problemsOfMembers } from '../stack/health.ts';
 
 /** Workloads that the settings can leave out. */
-const OPTIONAL = new Set(['backup', 'gateway']);
+const OPTIONAL = new Set<string>([WORKLOADS.backup, WORKLOADS.gateway]);
 
 /**
  * Why a stack on Kubernetes is not healthy, a few words each. In a healthy one every node takes

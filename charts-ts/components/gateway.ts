@@ -1,0 +1,160 @@
+import type {
+  V1Affinity,
+  V1Container,
+  V1EnvVar,
+  V1PodSpec,
+  V1StatefulSet,
+  V1Volume,
+} from '@kubernetes/client-node';
+import { LABELS, PORTS, TLS_FILES, membersIn } from '../../common/kubernetes.ts';
+import { membersText } from '../../common/members.ts';
+import { USERS } from '../../common/names.ts';
+import type { Settings } from '../../config/settings.ts';
+import { HOSTS_MOUNT, withMemberHosts } from '../member-hosts.ts';
+import {
+  disruptionBudget,
+  metaOf,
+  selectorOf,
+  service,
+  servicePort,
+  type Manifest,
+} from '../objects.ts';
+import {
+  CERTIFICATE_MOUNT,
+  caVariable,
+  certificateVolume,
+  containerBasics,
+  httpProbe,
+  liveness,
+  podBasics,
+  podVariable,
+  secretVariable,
+  spread,
+  variable,
+} from '../pods.ts';
+
+/** The image's own user. */
+const USER = 1000;
+
+/**
+ * Seconds in which a terminating pod still serves: kube-proxy removes it from the Service, and
+ * connections that last for one request end by themselves.
+ */
+const PRE_STOP_S = 5;
+
+/** A drained node may also hold the primary, so a transaction may first have to wait for the next. */
+const drainSeconds = ({ gateway }: Settings): number => gateway.holdSeconds + 10;
+
+/** The label with a pod's ordinal needs Kubernetes 1.28. */
+const START =
+  'export GATEWAY_INDEX="${POD_NAME##*-}"; exec node --max-semi-space-size=4 gateway/main.ts';
+
+const membersOf = (settings: Settings): V1EnvVar[] => [
+  variable('MYSQL_MEMBERS', membersText(membersIn(settings.namespace))),
+  caVariable('mysql', settings),
+  variable('LOG_LEVEL', settings.logLevel),
+];
+
+/** Creates the stored procedures. It has ended, with its password, before any client connects. */
+const installerOf = (settings: Settings): V1Container => ({
+  ...containerBasics(settings, 'holdfast', settings.gateway.resources),
+  name: 'procedures',
+  command: ['node', 'gateway/install-process.ts'],
+  env: [...membersOf(settings), secretVariable('MYSQL_OPERATOR_PASSWORD', USERS.operator)],
+  terminationMessagePolicy: 'FallbackToLogsOnError',
+  volumeMounts: [{ ...HOSTS_MOUNT, readOnly: true }],
+});
+
+const containerOf = (settings: Settings): V1Container => ({
+  ...containerBasics(settings, 'holdfast', settings.gateway.resources),
+  name: 'gateway',
+  command: ['sh', '-c', START],
+  env: [
+    podVariable('POD_NAME', 'metadata.name'),
+    variable('HOST', '0.0.0.0'),
+    variable('GATEWAY_PORT', PORTS.gateway),
+    variable('GATEWAY_READ_PORT', PORTS.gatewayRead),
+    variable('METRICS_PORT', PORTS.gatewayMetrics),
+    variable('GATEWAY_HOLD_SECONDS', settings.gateway.holdSeconds),
+    variable('GATEWAY_DRAIN_SECONDS', drainSeconds(settings)),
+    variable('GATEWAY_CERTIFICATE', TLS_FILES.certificate),
+    variable('GATEWAY_KEY', TLS_FILES.key),
+    ...membersOf(settings),
+    secretVariable('MYSQL_SERVICE_PASSWORD', USERS.service),
+  ],
+  ports: [
+    { name: 'mysql', containerPort: PORTS.gateway },
+    { name: 'mysql-read', containerPort: PORTS.gatewayRead },
+    { name: 'metrics', containerPort: PORTS.gatewayMetrics },
+  ],
+  // Independent of MySQL: during a failover, new clients must be held rather than refused.
+  readinessProbe: httpProbe('/healthz', 'metrics', {
+    periodSeconds: 1,
+    timeoutSeconds: 3,
+    failureThreshold: 3,
+  }),
+  livenessProbe: liveness('metrics'),
+  lifecycle: { preStop: { exec: { command: ['sleep', String(PRE_STOP_S)] } } },
+  terminationMessagePolicy: 'FallbackToLogsOnError',
+  volumeMounts: [CERTIFICATE_MOUNT],
+});
+
+function certificateOf(settings: Settings): V1Volume {
+  const { secret: secretName } = settings.gateway.tls;
+  return secretName === ''
+    ? certificateVolume('gateway', settings)
+    : { name: CERTIFICATE_MOUNT.name, secret: { secretName, defaultMode: 0o440 } };
+}
+
+/** A gateway hides the loss of a member's node only from another node. The weights add up. */
+const AWAY_FROM_MEMBERS: V1Affinity = {
+  podAntiAffinity: {
+    preferredDuringSchedulingIgnoredDuringExecution: [
+      selectorOf('mysql'),
+      { ...selectorOf('mysql'), [LABELS.role]: 'primary' },
+    ].map((matchLabels) => ({
+      weight: 100,
+      podAffinityTerm: { topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels } },
+    })),
+  },
+};
+
+const podOf = (settings: Settings): V1PodSpec => ({
+  ...podBasics(settings, 'gateway', USER),
+  topologySpreadConstraints: spread('gateway'),
+  affinity: AWAY_FROM_MEMBERS,
+  shareProcessNamespace: true,
+  terminationGracePeriodSeconds: PRE_STOP_S + drainSeconds(settings) + 5,
+  initContainers: [installerOf(settings)],
+  containers: [containerOf(settings)],
+  volumes: [certificateOf(settings)],
+});
+
+/**
+ * The MySQL endpoint for applications. A StatefulSet, because no two running gateways may have the
+ * same index. It also exists without replicas, so that an apply can turn the gateway off.
+ */
+export const gateway = (settings: Settings): readonly Manifest[] => [
+  service(
+    'gateway',
+    [servicePort('mysql', PORTS.gateway), servicePort('mysql-read', PORTS.gatewayRead)],
+    {},
+  ),
+  disruptionBudget('gateway'),
+  {
+    apiVersion: 'apps/v1',
+    kind: 'StatefulSet',
+    metadata: metaOf('gateway'),
+    spec: {
+      replicas: settings.gateway.replicas,
+      serviceName: 'gateway',
+      podManagementPolicy: 'Parallel',
+      updateStrategy: { type: 'RollingUpdate' },
+      selector: { matchLabels: selectorOf('gateway') },
+      template: {
+        metadata: { labels: selectorOf('gateway') },
+        spec: withMemberHosts(podOf(settings)),
+      },
+    },
+  } satisfies V1StatefulSet,
+];

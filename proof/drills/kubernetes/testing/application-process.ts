@@ -1,0 +1,112 @@
+import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createConnection, createPool, type Connection } from 'mysql2/promise';
+
+/*
+ * An application without retries. It runs in a pod, so it imports nothing of holdfast. Arguments:
+ * `query OPTIONS SQL` prints the rows or the error code. `write OPTIONS PREFIX` inserts unique rows
+ * until its input ends, and prints a Report. OPTIONS are mysql2's, as JSON.
+ */
+
+export interface Failure {
+  readonly client: 'single' | 'pool';
+  /** The index of a single connection's gateway. */
+  readonly gateway?: number;
+  readonly row: string;
+  /** The statement that failed. */
+  readonly sql: string;
+  readonly message: string;
+}
+
+export interface Report {
+  readonly acknowledged: string[];
+  readonly failures: Failure[];
+}
+
+const [command, json = '', argument = ''] = process.argv.slice(2);
+const options = { ...(JSON.parse(json) as object), allowPublicKeyRetrieval: true };
+const report: Report = { acknowledged: [], failures: [] };
+const stopping = new AbortController();
+const PAUSE_MS = 100;
+let count = 0;
+
+/** A connection ID is 2³⁰, plus 2²⁴ for each index, plus a counter. */
+const gatewayOf = ({ threadId }: Connection): number => (threadId - 2 ** 30) >> 24;
+
+/** @returns whether all statements succeeded */
+async function write(
+  target: Pick<Connection, 'query'>,
+  who: Pick<Failure, 'client' | 'gateway'>,
+  statements: readonly string[],
+): Promise<boolean> {
+  const row = `${argument}-${(count += 1)}`;
+  for (const sql of statements) {
+    try {
+      await target.query(sql, [row]);
+    } catch (error) {
+      report.failures.push({ ...who, row, sql, message: (error as Error).message });
+      return false;
+    }
+  }
+  report.acknowledged.push(row);
+  return true;
+}
+
+const INSERT = 'INSERT INTO written (name) VALUES (?)';
+
+async function connect(): Promise<Connection> {
+  const connection = await createConnection(options);
+  // The next statement reports it.
+  connection.on('error', () => undefined);
+  return connection;
+}
+
+async function connectTo(gateway: number): Promise<Connection> {
+  for (;;) {
+    const connection = await connect();
+    if (gatewayOf(connection) === gateway) return connection;
+    await connection.end();
+  }
+}
+
+/** Is almost always inside a transaction. Reconnects after a failure. */
+async function writeAlone(first: Connection): Promise<void> {
+  let connection = first;
+  while (!stopping.signal.aborted) {
+    const who = { client: 'single', gateway: gatewayOf(connection) } as const;
+    if (!(await write(connection, who, ['BEGIN', INSERT, 'DO SLEEP(0.3)', 'COMMIT'])))
+      connection = await connect();
+  }
+  connection.destroy();
+}
+
+async function writeUntilStopped(): Promise<Report> {
+  const pool = createPool({ ...options, connectionLimit: 4 });
+  const writeInPool = async (): Promise<void> => {
+    while (!stopping.signal.aborted) {
+      await write(pool, { client: 'pool' }, [INSERT]);
+      await sleep(PAUSE_MS);
+    }
+  };
+  const singles = await Promise.all([0, 1].map(connectTo));
+  const writers = Promise.all([...singles.map(writeAlone), ...[1, 2, 3, 4].map(writeInPool)]);
+  process.stdout.write('writing\n');
+  await Promise.race([once(process.stdin.resume(), 'end'), writers]);
+  stopping.abort();
+  await writers;
+  await pool.end();
+  return report;
+}
+
+async function query(): Promise<unknown> {
+  try {
+    const connection = await connect();
+    const [rows] = await connection.query({ sql: argument, rowsAsArray: true });
+    await connection.end();
+    return rows;
+  } catch (error) {
+    return (error as { readonly code?: string }).code;
+  }
+}
+
+process.stdout.write(JSON.stringify(await (command === 'write' ? writeUntilStopped() : query())));

@@ -1,0 +1,148 @@
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { Kubectl } from '../../../../kubectl/kubectl.ts';
+import { waitFor } from '../../../../local/testing/wait.ts';
+import type { Failure, Report } from './application-process.ts';
+import { IMAGE } from './installation.ts';
+
+const PROGRAM = 'application-process.ts';
+/** Below the image's node_modules. */
+const DIRECTORY = '/holdfast/application';
+const LIMIT = { limitMs: 120_000 };
+
+const AS_ROOT =
+  'MYSQL_PWD=$(cat /etc/holdfast-passwords/root) exec mysql -uroot -S /run/mysqld/mysqld.sock -N';
+
+const objectsIn = (namespace: string): readonly object[] => [
+  { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } },
+  // A pod is refused until its account exists.
+  { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'shop' } },
+  {
+    apiVersion: 'v1',
+    kind: 'ConfigMap',
+    metadata: { name: 'shop' },
+    data: { [PROGRAM]: readFileSync(join(import.meta.dirname, PROGRAM), 'utf8') },
+  },
+  {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name: 'shop' },
+    spec: {
+      serviceAccountName: 'shop',
+      terminationGracePeriodSeconds: 0,
+      containers: [
+        {
+          name: 'shop',
+          image: IMAGE,
+          imagePullPolicy: 'IfNotPresent',
+          command: ['sleep', 'infinity'],
+          volumeMounts: [{ name: 'shop', mountPath: DIRECTORY }],
+        },
+      ],
+      volumes: [{ name: 'shop', configMap: { name: 'shop' } }],
+    },
+  },
+];
+
+/**
+ * mysql2 clients of the gateway's Service, in a pod of another namespace. The account `shop` may use
+ * plaintext, and `secure` requires TLS.
+ */
+export class Application {
+  readonly kubectl: Kubectl;
+  readonly #stack: Kubectl;
+  readonly #password = randomBytes(12).toString('hex');
+
+  private constructor(namespace: string) {
+    this.#stack = new Kubectl(namespace);
+    this.kubectl = new Kubectl(`${namespace}-shop-${randomBytes(2).toString('hex')}`);
+  }
+
+  /** Once for each installation. The pod ends with the test. */
+  static async start(t: TestContext, namespace: string): Promise<Application> {
+    const application = new Application(namespace);
+    const { kubectl } = application;
+    const items = objectsIn(kubectl.namespace);
+    await kubectl.run(['create', '-f', '-'], {
+      input: JSON.stringify({ apiVersion: 'v1', kind: 'List', items }),
+    });
+    t.after(() => kubectl.run(['delete', 'namespace', kubectl.namespace, '--wait=false']));
+    await application.#asRoot(`CREATE DATABASE shop;
+      CREATE TABLE shop.written (id SERIAL PRIMARY KEY, name VARCHAR(40) NOT NULL);
+      CREATE USER shop IDENTIFIED BY '${application.#password}';
+      CREATE USER secure IDENTIFIED BY '${application.#password}' REQUIRE SSL;
+      GRANT ALL ON shop.* TO shop, secure;`);
+    await kubectl.run(['wait', '--for=condition=Ready', 'pod/shop', '--timeout=110s'], LIMIT);
+    return application;
+  }
+
+  /** @param options mysql2's @returns the rows as arrays, or the error code */
+  async query(sql: string, options: object = {}): Promise<unknown> {
+    return JSON.parse(await this.kubectl.run(this.#command('query', options, sql), LIMIT));
+  }
+
+  /**
+   * Writes through a pool, and through one single connection to each of two gateways. Asserts that
+   * the table then has each acknowledged row once, and no other.
+   * @returns the statements that failed
+   */
+  async writeDuring(t: TestContext, fault: () => Promise<unknown>): Promise<readonly Failure[]> {
+    const prefix = randomBytes(4).toString('hex');
+    const command = ['-n', this.kubectl.namespace, ...this.#command('write', {}, prefix)];
+    const child = spawn('kubectl', command, { signal: t.signal, stdio: 'pipe' });
+    const closed = once(child, 'close');
+    const printed = { out: '', err: '' };
+    child.stdout.on('data', (chunk) => (printed.out += String(chunk)));
+    child.stderr.on('data', (chunk) => (printed.err += String(chunk)));
+    child.stdin.on('error', () => undefined);
+    try {
+      const hasBegun = async (): Promise<boolean> => printed.out !== '' || child.exitCode !== null;
+      await waitFor('the application to connect', hasBegun, LIMIT.limitMs);
+      assert.equal(printed.out, 'writing\n', printed.err);
+      await fault();
+    } finally {
+      child.stdin.end();
+      await closed;
+    }
+    assert.equal(child.exitCode, 0, printed.err);
+    const { acknowledged, failures } = JSON.parse(printed.out.replace('writing\n', '')) as Report;
+    t.diagnostic(`${acknowledged.length} rows acknowledged; failed: ${JSON.stringify(failures)}`);
+    const stored = await this.#asRoot(`SELECT name FROM shop.written WHERE name LIKE '${prefix}%'`);
+    assert.ok(acknowledged.length > 0);
+    assert.deepEqual(stored.trim().split('\n').toSorted(), acknowledged.toSorted());
+    return failures;
+  }
+
+  #command(name: string, options: object, argument: string): readonly string[] {
+    const host = `gateway.${this.#stack.namespace}.svc`;
+    const all = { host, user: 'shop', password: this.#password, database: 'shop', ...options };
+    const program = ['node', `${DIRECTORY}/${PROGRAM}`, name, JSON.stringify(all), argument];
+    return ['exec', '-i', 'shop', '--', ...program];
+  }
+
+  async #asRoot(input: string): Promise<string> {
+    const pod = await primaryPod(this.#stack);
+    return await this.#stack.exec({ pod, container: 'mysql' }, AS_ROOT, { input, ...LIMIT });
+  }
+}
+
+/** The name of the primary's pod. */
+export async function primaryPod(kubectl: Kubectl): Promise<string> {
+  const primaries = [
+    'pods',
+    '-l',
+    'holdfast/role=primary',
+    '-o',
+    'jsonpath={.items[*].metadata.name}',
+  ];
+  let pod = '';
+  const isOne = async (): Promise<boolean> =>
+    /^\S+$/.test((pod = await kubectl.run(['get', ...primaries])));
+  await waitFor('a primary', isOne, LIMIT.limitMs, 500);
+  return pod;
+}
