@@ -46,6 +46,8 @@ const ENTRIES = [
   'backup/main.ts',
   'backup/in-pod.ts',
   'backup/first-data.ts',
+  'gateway/main.ts',
+  'gateway/install-process.ts',
 ];
 
 test('the pods for backups get every folder that their programs load', () => {
@@ -69,7 +71,7 @@ for (const entry of ENTRIES) {
     );
     const elsewhere = [...files].filter(
       (file) =>
-        !/^(common|mysql-client|service|operator|config|servers|backup)\//.test(file) ||
+        !/^(common|mysql-client|service|operator|config|servers|backup|gateway)\//.test(file) ||
         /\/testing\/|\/seed\/|\/seed\.ts$|\.test\.ts$/.test(file),
     );
     assert.deepEqual(elsewhere, []);
@@ -103,7 +105,7 @@ test('the image compiles each program with the options of its container', () => 
   const commands = pods
     .filter(({ image }) => image === DEFAULTS.images.holdfast)
     .map(({ command = [] }) => /node .*?\.ts/.exec(command.join(' '))?.[0] ?? assert.fail());
-  assert.equal(commands.length, 3);
+  assert.equal(commands.length, 4);
   for (const command of commands) assert.ok(read('Dockerfile').includes(`${command} `), command);
 });
 
@@ -123,6 +125,7 @@ test('the image has only the named files, and a user without rights', () => {
       'config',
       'servers',
       'backup',
+      'gateway',
     ],
   );
   assert.match(last, /^USER 1000$/m);

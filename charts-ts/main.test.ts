@@ -48,7 +48,7 @@ test('paths and holdfast.yaml are those of the folder where the person is', asyn
   writeFileSync(join(folder, 'here.yaml'), 'namespace: elsewhere\n');
   assert.equal(
     await print('--settings', 'here.yaml'),
-    `${join(folder, 'near')}: 9 files for the namespace elsewhere, with the settings in here.yaml. ` +
+    `${join(folder, 'near')}: 10 files for the namespace elsewhere, with the settings in here.yaml. ` +
       'Next: kubectl apply -f near/\n',
   );
   writeFileSync(join(folder, 'holdfast.yaml'), 'namespace: usual\n');

@@ -133,9 +133,9 @@ test('every pod that connects to MySQL has the members in its hosts file', () =>
         volumeMounts.some(({ mountPath }) => mountPath === '/etc/hosts'),
       )
       .map(({ name }) => name),
-    ['operator', 'migrations', 'mysql', 'backup', 'web'],
+    ['operator', 'migrations', 'mysql', 'backup', 'gateway', 'web'],
   );
-  assert.equal(connecting.length, 5);
+  assert.equal(connecting.length, 6);
 });
 
 test('settings have commands instead of passwords', () => {
@@ -162,7 +162,7 @@ test('a changed setting rolls out only the pods that use it', () => {
   for (const count of ['web.replicas', 'edge.replicas', 'redis.replicas', 'redis.sentinels'])
     assert.deepEqual(rolled(count, 5), [], count);
   assert.deepEqual(rolled('edge.nodePort', 30_100), []);
-  assert.deepEqual(rolled('images.holdfast', 'holdfast:2'), ['operator', 'web']);
+  assert.deepEqual(rolled('images.holdfast', 'holdfast:2'), ['operator', 'gateway', 'web']);
 });
 
 test('every object is in its namespace, or named after it', () => {

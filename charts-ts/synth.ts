@@ -5,6 +5,7 @@ import { APP, LABELS } from '../common/kubernetes.ts';
 import type { Settings } from '../config/settings.ts';
 import { backup } from './components/backup.ts';
 import { edge, edgeFiles } from './components/edge.ts';
+import { gateway } from './components/gateway.ts';
 import { mysql, mysqlFiles } from './components/mysql.ts';
 import { operator, operatorAccount } from './components/operator.ts';
 import { redis, redisFiles } from './components/redis.ts';
@@ -31,11 +32,15 @@ const filesOf = (settings: Settings): Readonly<Record<string, readonly Manifest[
     memberHostsConfig(settings),
   ],
   // Before any pod looks the members up: DNS also caches that a name does not exist.
-  '30-network': [...policiesFor(connectionsFor(settings)), ...memberServices()],
+  '30-network': [
+    ...policiesFor(connectionsFor(settings), settings.gateway.clients),
+    ...memberServices(),
+  ],
   // Before the others: it creates the Secrets that they wait for. No manifest names those, so
   // that no apply can change them.
   '40-operator': operator(settings),
   '50-mysql': [...mysql(settings), ...backup(settings)],
+  '55-gateway': gateway(settings),
   '60-redis': redis(settings),
   '70-web': web(settings),
   '80-edge': edge(settings),

@@ -2,9 +2,9 @@ import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { SecureContext } from 'node:tls';
 import type { Log } from '../mysql-client/log.ts';
 import type { Topology } from '../mysql-client/topology.ts';
+import type { ServedCertificate } from './certificate.ts';
 import { Authenticator } from './login/authenticator.ts';
 import type { GatewayMetrics } from './metrics.ts';
 import { Wire } from './protocol/wire.ts';
@@ -24,7 +24,7 @@ const POLL_MS = 50;
 export interface GatewayOptions extends Pick<Context, 'index' | 'ca' | 'holdMs'> {
   readonly topology: Topology;
   /** For clients. */
-  readonly tls: SecureContext | undefined;
+  readonly tls: ServedCertificate | undefined;
   readonly metrics: GatewayMetrics;
   readonly log: Log;
 }

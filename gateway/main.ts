@@ -1,22 +1,26 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { createSecureContext, type SecureContext } from 'node:tls';
 import { USERS } from '../common/names.ts';
 import { encryptionBy } from '../mysql-client/encryption.ts';
+import type { Log } from '../mysql-client/log.ts';
 import { WatchedTopology } from '../mysql-client/topology.ts';
-import { readCertificate } from '../servers/nginx/certificate.ts';
+import type { PemFiles } from '../servers/nginx/certificate.ts';
 import { createLog } from '../service/log.ts';
+import { ServedCertificate } from './certificate.ts';
 import { gatewayConfig } from './config.ts';
 import { Gateway } from './gateway.ts';
 import { createMetrics } from './metrics.ts';
 
-/** For open transactions to end, after SIGTERM. */
-const DRAIN_MS = 10_000;
+const CERTIFICATE_POLL_MS = 10_000;
 
-function secureContext(certificate: string, key: string): SecureContext | undefined {
+function followCertificate(
+  { certificate, key }: PemFiles,
+  log: Log,
+): ServedCertificate | undefined {
   if (certificate === '') return undefined;
-  const { pem } = readCertificate({ certificate, key: key === '' ? certificate : key });
-  return createSecureContext({ cert: pem, key: pem });
+  const served = new ServedCertificate({ certificate, key: key === '' ? certificate : key }, log);
+  setInterval(() => served.refresh(), CERTIFICATE_POLL_MS);
+  return served;
 }
 
 async function main(): Promise<void> {
@@ -27,7 +31,7 @@ async function main(): Promise<void> {
   const targets = config.members.map((member) => ({ member, ...login }));
   const topology = new WatchedTopology({ targets, poolSize: 2, log });
   const metrics = createMetrics();
-  const tls = secureContext(config.certificate, config.key);
+  const tls = followCertificate(config, log);
   const holdMs = config.holdSeconds * 1000;
   const gateway = new Gateway({ index, ca, holdMs, topology, tls, metrics, log });
   await gateway.listen(host, config.port, false);
@@ -48,7 +52,7 @@ async function main(): Promise<void> {
 
   await Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')]);
   log.info('The gateway is draining');
-  await gateway.drain(DRAIN_MS);
+  await gateway.drain(config.drainSeconds * 1000);
 }
 
 try {

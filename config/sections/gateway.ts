@@ -35,7 +35,8 @@ const clients = section(
 
 /** `gateway`: the MySQL endpoint for applications. */
 export const gateway = section({
-  replicas: integer(0, [0, MAX_GATEWAYS.kubernetes], {
+  replicas: integer(2, [0, MAX_GATEWAYS.kubernetes], {
+    localDefault: 0,
     description: `Number of gateway processes or pods, at least 2; locally at most ${MAX_GATEWAYS.local}. 0 disables the gateway.`,
     needsRestart: true,
   }),

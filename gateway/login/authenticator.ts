@@ -5,10 +5,11 @@ import {
   timingSafeEqual,
   type KeyObject,
 } from 'node:crypto';
-import { TLSSocket, type SecureContext } from 'node:tls';
+import { TLSSocket } from 'node:tls';
 import { promisify } from 'node:util';
 import { USERS } from '../../common/names.ts';
 import type { Account } from '../backend.ts';
+import type { ServedCertificate } from '../certificate.ts';
 import { ProtocolError, ServerError } from '../errors.ts';
 import { CAPABILITY, ERRNO, HEADER } from '../protocol/constants.ts';
 import {
@@ -60,18 +61,18 @@ const isEqual = (a: Buffer, b: Buffer): boolean => a.length === b.length && timi
  * member verifies every login. Passwords are cached in memory only to offer fast authentication.
  */
 export class Authenticator {
-  readonly #tls: SecureContext | undefined;
+  readonly #tls: ServedCertificate | undefined;
   readonly #passwords = new Map<string, readonly Buffer[]>();
   #keys: Promise<{ publicKey: KeyObject; privateKey: KeyObject }> | undefined;
 
   /** @param tls undefined: clients cannot use TLS */
-  constructor(tls: SecureContext | undefined) {
+  constructor(tls: ServedCertificate | undefined) {
     this.#tls = tls;
   }
 
   /** Greets a client, and reads its handshake response. @throws ProtocolError, ConnectionLost */
   async greet(client: Wire, version: string, connectionId: number): Promise<Handshake> {
-    const secureContext = this.#tls;
+    const secureContext = this.#tls?.context;
     const nonce = Buffer.from(randomBytes(15).toString('base64'));
     const hasTls = secureContext !== undefined;
     client.reply([greetingPacket({ version, connectionId, nonce, hasTls })]);

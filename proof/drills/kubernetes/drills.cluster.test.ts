@@ -13,6 +13,7 @@ import { slowTest } from '../../../local/testing/tiers.ts';
 import { waitFor } from '../../../local/testing/wait.ts';
 import { startLoad } from '../../../service/testing/load.ts';
 import { COMMANDS, type CommandName } from './commands.ts';
+import { Application } from './testing/application.ts';
 import { drill, NAMESPACE } from './testing/drill.ts';
 import { IMAGE, Installation, URLS } from './testing/installation.ts';
 
@@ -297,9 +298,17 @@ test('no kind of apply undoes what the operator or the CLI wrote', SETUP, async 
   }
 });
 
-test('the drill pod-delete-mysql-primary keeps its limits', DRILL, async (t) => {
-  await drill(t, 'pod-delete-mysql-primary');
-});
+test(
+  'the drill pod-delete-mysql-primary keeps its limits, and the gateway hides it',
+  DRILL,
+  async (t) => {
+    const application = await Application.start(t, NAMESPACE);
+    assert.deepEqual(
+      await application.writeDuring(t, () => drill(t, 'pod-delete-mysql-primary')),
+      [],
+    );
+  },
+);
 
 const SERVING = [
   'primary-deleted-five-times',

@@ -4,6 +4,7 @@ import { Kubectl, runProgram } from '../../../kubectl/kubectl.ts';
 import { slowTest } from '../../../local/testing/tiers.ts';
 import { waitFor } from '../../../local/testing/wait.ts';
 import { startLoad } from '../../../service/testing/load.ts';
+import { Application } from './testing/application.ts';
 import { IMAGE, Installation, URLS } from './testing/installation.ts';
 
 /*
@@ -24,6 +25,7 @@ const WORKLOADS = [
   'statefulset/mysql',
   'statefulset/redis',
   'statefulset/sentinel',
+  'statefulset/gateway',
 ];
 
 slowTest(
@@ -84,5 +86,7 @@ slowTest(
     );
     assert.equal(await passwords(), before);
     assert.deepEqual(failures, []);
+    const application = await Application.start(t, NAMESPACE);
+    assert.deepEqual(await application.query('SELECT CURRENT_USER()'), [['shop@%']]);
   },
 );
