@@ -36,6 +36,12 @@ export const UNSAFE_ROLE = 'holdfast_unsafe';
 
 /** The `GET_LOCK` name of the operator that may change a member. */
 export const MEMBER_LOCK = 'holdfast.operator';
+/** The operator takes it on the primary to ask the gateways to drain. */
+export const SWITCHOVER_LOCK = 'holdfast.switchover';
+/** A gateway holds it on the primary until it has drained. */
+export const gatewayLock = (index: number): string => `holdfast.gateway.${index}`;
+/** Limited by the range of connection IDs. */
+export const MAX_GATEWAYS = 64;
 
 /**
  * A replication channel that is never started. Its SOURCE_HOST keeps the promised epoch on disk.

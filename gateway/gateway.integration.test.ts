@@ -5,6 +5,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { makeAuthority, makeCertificate } from '../common/certificate.ts';
 import { TEST_PASSWORDS } from '../local/testing/servers.ts';
@@ -267,6 +268,26 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
   await t.test('state that cannot be restored ends the connection', async () => {
     for (const connection of pinned) await assert.rejects(connection.query('SELECT 1'), isClosed);
   });
+});
+
+test('a switchover holds new transactions, and waits for one that cannot be replayed', async () => {
+  const held = async () => {
+    const pages = await Promise.all([bed.metrics(0), bed.metrics(1)]);
+    return pages.map((page) => /held_statements_total (\d+)/.exec(page)?.[1]).join();
+  };
+  const first = await bed.primary();
+  const [other, open] = [await session(), await session('BEGIN', 'SELECT UUID()')];
+  await open.query("INSERT INTO note (name) VALUES ('finished')");
+  const heldBefore = await held();
+  const switchover = bed.switchover();
+  const moved = (async () => {
+    while ((await value(other, 'SELECT @@port')) === first.port) await sleep(10);
+  })();
+  await waitFor('a held statement', async () => (await held()) !== heldBefore);
+  assert.equal(await value(open, 'SELECT @@port'), first.port);
+  await open.query('COMMIT');
+  await Promise.all([switchover, moved]);
+  assert.equal(await value(other, "SELECT COUNT(*) FROM note WHERE name = 'finished'"), 1);
 });
 
 test('a stopping gateway lets an open transaction finish', async () => {

@@ -1,10 +1,10 @@
 import { randomInt } from 'node:crypto';
-import { once } from 'node:events';
-import { createServer, type Server, type Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Log } from '../mysql-client/log.ts';
 import type { Topology } from '../mysql-client/topology.ts';
 import type { ServedCertificate } from './certificate.ts';
+import { listenTogether } from './listen.ts';
 import { Authenticator } from './login/authenticator.ts';
 import type { GatewayMetrics } from './metrics.ts';
 import { Wire } from './protocol/wire.ts';
@@ -14,6 +14,7 @@ import { FIRST_CONNECTION_ID } from './session/commands.ts';
 import type { Context } from './session/context.ts';
 import { Session } from './session/session.ts';
 import { Slots } from './slots.ts';
+import { SwitchoverDrain } from './switchover.ts';
 
 /** Each gateway has so many connection IDs. */
 const IDS = 2 ** 24;
@@ -33,7 +34,8 @@ export interface GatewayOptions extends Pick<Context, 'index' | 'ca' | 'holdMs'>
 export class Gateway {
   readonly #context: Context;
   readonly #sessions = new Map<number, Session>();
-  readonly #servers: Server[] = [];
+  readonly #writers = new Set<Session>();
+  readonly #stopping = new AbortController();
   #version: string | undefined;
   #lastId = randomInt(IDS);
 
@@ -45,6 +47,10 @@ export class Gateway {
       replicas: new FreshReplicas(topology),
       replays: new Replays(),
       slots: new Slots(),
+      switchover: new SwitchoverDrain(topology, options.index, {
+        exist: () => this.#writers.size > 0,
+        areQuiet: () => this.#writers.values().every((session) => session.isQuiet),
+      }),
     };
     topology.onChange(() => {
       const epoch = topology.primary()?.epoch ?? 0;
@@ -52,17 +58,15 @@ export class Gateway {
     });
   }
 
-  /** Gateways on one machine share their ports. */
   async listen(host: string, port: number, isReadOnly: boolean): Promise<void> {
     const server = createServer((socket) => void this.#serve(socket, isReadOnly));
     server.maxConnections = MAX_CONNECTIONS;
-    this.#servers.push(server);
-    await once(server.listen({ host, port, reusePort: true }), 'listening');
+    await listenTogether(server, { host, port }, this.#stopping.signal);
   }
 
   /** Stops accepting clients, and closes each connection at the end of its transaction. */
   async drain(limitMs: number): Promise<void> {
-    for (const server of this.#servers) server.close();
+    this.#stopping.abort();
     const endsAt = performance.now() + limitMs;
     while (this.#sessions.size > 0 && performance.now() < endsAt) {
       for (const session of this.#sessions.values()) session.drain();
@@ -78,9 +82,12 @@ export class Gateway {
     const id = this.#nextId();
     const session = new Session(this.#context, { client, id, isReadOnly, version });
     this.#sessions.set(id, session);
+    if (!isReadOnly) this.#writers.add(session);
+    void this.#context.switchover.watch();
     connections.inc();
     await session.run();
     connections.dec();
+    this.#writers.delete(session);
     return void this.#sessions.delete(id);
   }
 

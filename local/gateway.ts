@@ -1,6 +1,6 @@
 import { pathFrom } from '../common/command.ts';
 import { LOOPBACK } from '../common/names.ts';
-import { Problem } from '../common/problem.ts';
+import { gatewayPort } from '../config/sections/gateway.ts';
 import type { Settings } from '../config/settings.ts';
 import { readCertificate, type PemFiles } from '../servers/nginx/certificate.ts';
 import { requireFree } from './stack/free-ports.ts';
@@ -16,10 +16,14 @@ export interface GatewayAddress {
 }
 
 /** Undefined: the gateway is off. */
-export const gatewayAddress = ({ gateway }: Settings): GatewayAddress | undefined =>
-  gateway.replicas === 0
+export const gatewayAddress = (settings: Settings): GatewayAddress | undefined =>
+  settings.gateway.replicas === 0
     ? undefined
-    : { host: LOOPBACK, port: gateway.port, readPort: gateway.readPort };
+    : {
+        host: LOOPBACK,
+        port: gatewayPort(settings, 'port'),
+        readPort: gatewayPort(settings, 'readPort'),
+      };
 
 /** The index of each gateway process. */
 export const gatewayIndexes = ({ gateway }: Settings): readonly number[] =>
@@ -41,16 +45,11 @@ export const gatewayCertificate = ({ gateway: { tls } }: Settings): PemFiles =>
 export async function checkGateway(settings: Settings): Promise<void> {
   const { gateway, local } = settings;
   if (gateway.replicas === 0) return;
-  if (process.platform !== 'linux')
-    throw new Problem(
-      'The gateway requires Linux, where its processes can share a port. Set gateway.replicas to 0.',
-      { code: 'UNSUPPORTED_PLATFORM' },
-    );
   const files = gatewayCertificate(settings);
   if (files.certificate !== '') readCertificate(files);
   for (const name of ['port', 'readPort'] as const)
     await requireFree(
-      [{ port: gateway[name], name: 'the gateway' }],
+      [{ port: gatewayPort(settings, name), name: 'the gateway' }],
       `--set gateway.${name}=NUMBER`,
     );
   await requireFree(

@@ -5,6 +5,7 @@ const warning = (description: string) => ({ level: 'warning', description }) as 
 /** All events of the operator. Programs match on these codes: never rename or reuse one. */
 export const EVENT_CODES = {
   PRIMARY_CHANGE_STARTED: info('A failover or switchover has started. The text gives the reason.'),
+  GATEWAYS_DRAINED: info('Before a switchover, the gateways hold new transactions.'),
   PRIMARY_DRAINED: info('The old primary has stopped accepting writes, so that replicas catch up.'),
   MEMBERS_FENCED: info('A quorum has stopped replicating from the old primary.'),
   ELECTION_WAITING: info('The election waits for members to apply their relay logs.'),

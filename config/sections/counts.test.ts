@@ -24,7 +24,7 @@ test('settings are checked against the limits of their platform', () => {
     () => countsWith({ 'redis.replicas': 1 }),
     /redis\.replicas \(test\): 1 is not highly available/,
   );
-  assert.throws(() => countsWith({ 'web.replicas': 25 }), /25 is too many: .* room for 24/);
+  assert.throws(() => countsWith({ 'web.replicas': 25 }), /25 is too many: .* room for 22/);
   assert.equal(countsWith({ 'web.replicas': 25 }, 'kubernetes').web, 25);
 });
 

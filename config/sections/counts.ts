@@ -29,7 +29,7 @@ export const MIN_COUNTS: Counts = { web: 2, edge: 2, redis: 2, sentinel: 3 };
 
 /** The local limits are what fits into the port range of a stack. */
 export const MAX_COUNTS: Readonly<Record<Platform, Counts>> = {
-  local: { web: 24, edge: 5, redis: 9, sentinel: 9 },
+  local: { web: 22, edge: 5, redis: 9, sentinel: 9 },
   kubernetes: { web: 100, edge: 100, redis: 9, sentinel: 9 },
 };
 

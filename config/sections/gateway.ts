@@ -1,13 +1,24 @@
 import { Type } from '@sinclair/typebox';
+import { MAX_GATEWAYS } from '../../common/names.ts';
 import { integer, objectName, resources, section, text, type Platform } from '../kinds.ts';
 import type { Violation } from '../rules.ts';
 import type { Settings } from '../schema.ts';
 
-/** Limited by the port range of a local stack, and by the range of connection IDs. */
-const MAX_GATEWAYS = { local: 3, kubernetes: 64 } as const;
+/** The port range of a local stack has room for so many. */
+const MAX_LOCAL = 3;
+/** Of the default ports, from `local.basePort`. */
+const OFFSETS = { port: 6, readPort: 7 } as const;
 
-const port = (value: number, description: string): ReturnType<typeof integer> =>
-  integer(value, [1, 65_535], { description, needsRestart: true, platform: 'local' });
+const port = (name: keyof typeof OFFSETS, use: string): ReturnType<typeof integer> =>
+  integer(0, [0, 65_535], {
+    description: `Port on 127.0.0.1 for ${use}; 0 means \`local.basePort\` + ${OFFSETS[name]}.`,
+    needsRestart: true,
+    platform: 'local',
+  });
+
+/** On one machine. */
+export const gatewayPort = (settings: Settings, name: keyof typeof OFFSETS): number =>
+  settings.gateway[name] || settings.local.basePort + OFFSETS[name];
 
 const DNS_LABEL = '[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?';
 const LABEL_PART = '[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?';
@@ -35,13 +46,12 @@ const clients = section(
 
 /** `gateway`: the MySQL endpoint for applications. */
 export const gateway = section({
-  replicas: integer(2, [0, MAX_GATEWAYS.kubernetes], {
-    localDefault: 0,
-    description: `Number of gateway processes or pods, at least 2; locally at most ${MAX_GATEWAYS.local}. 0 disables the gateway.`,
+  replicas: integer(2, [0, MAX_GATEWAYS], {
+    description: `Number of gateway processes or pods, at least 2; locally at most ${MAX_LOCAL}. 0 disables the gateway.`,
     needsRestart: true,
   }),
-  port: port(13_306, 'Port on 127.0.0.1 for reads and writes.'),
-  readPort: port(13_307, 'Port on 127.0.0.1 for reads from replicas.'),
+  port: port('port', 'reads and writes'),
+  readPort: port('readPort', 'reads from replicas'),
   holdSeconds: integer(45, [1, 3600], {
     description: 'How long a session waits for a primary before it is closed, seconds.',
   }),
@@ -67,22 +77,25 @@ export const gateway = section({
 });
 
 export function* gatewayViolations(
-  { gateway: given, local }: Settings,
+  settings: Settings,
   platform: Platform,
   portSpan: number,
 ): Generator<Violation> {
+  const { gateway: given, local } = settings;
   if (given.replicas === 1)
     yield ['gateway.replicas', '1 is not highly available: MySQL is unreachable while it restarts'];
   if (platform !== 'local' || given.replicas === 0) return;
-  if (given.replicas > MAX_GATEWAYS.local)
+  if (given.replicas > MAX_LOCAL)
     yield [
       'gateway.replicas',
-      `${given.replicas} is too many: the port range of a local stack has room for ${MAX_GATEWAYS.local}`,
+      `${given.replicas} is too many: the port range of a local stack has room for ${MAX_LOCAL}`,
     ];
-  if (given.readPort === given.port) yield ['gateway.readPort', 'it must differ from gateway.port'];
+  if (gatewayPort(settings, 'readPort') === gatewayPort(settings, 'port'))
+    yield ['gateway.readPort', 'it must differ from gateway.port'];
   for (const name of ['port', 'readPort'] as const) {
     const offset = given[name] - local.basePort;
-    if (given[name] === local.port || (offset >= 0 && offset < portSpan))
+    const isInRange = offset >= 0 && offset < portSpan && offset !== OFFSETS[name];
+    if (given[name] === local.port || isInRange)
       yield [`gateway.${name}`, `${given[name]} is another port of the stack: choose a free one`];
   }
 }

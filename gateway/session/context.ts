@@ -5,6 +5,7 @@ import type { GatewayMetrics } from '../metrics.ts';
 import type { Replays } from '../replays.ts';
 import type { FreshReplicas } from '../replicas.ts';
 import type { Slots } from '../slots.ts';
+import type { SwitchoverDrain } from '../switchover.ts';
 
 /** What the sessions of one gateway share. */
 export interface Context {
@@ -19,6 +20,7 @@ export interface Context {
   readonly authenticator: Authenticator;
   readonly slots: Slots;
   readonly replays: Replays;
+  readonly switchover: SwitchoverDrain;
   readonly metrics: GatewayMetrics;
   readonly log: Log;
 }

@@ -45,17 +45,25 @@ export class Recoverer {
     return !this.runner.state.isInTransaction && !this.#isAborted && !this.#recovery;
   }
 
+  get isQuiet(): boolean {
+    return this.runner.inFlight === 'nothing' && !this.runner.state.isInTransaction;
+  }
+
   /** @returns the rest of the client's response. @throws SessionEnded, ServerError */
   async serve(command: Command): Promise<readonly Buffer[]> {
-    const { replays, metrics } = this.#context;
+    const { replays, metrics, switchover } = this.#context;
     this.#isBusy = true;
     let wasHeld = false;
     try {
       for (;;) {
-        if (this.#recovery !== undefined || this.#mustMove()) {
-          if (!wasHeld) metrics.heldStatements.inc();
-          wasHeld = true;
-          await this.#recover();
+        const mustRecover = this.#recovery !== undefined || this.#mustMove();
+        const mustWait = switchover.hold !== undefined && this.#beginsTransaction(command);
+        if (!wasHeld && (mustRecover || mustWait)) metrics.heldStatements.inc();
+        wasHeld ||= mustRecover || mustWait;
+        if (mustRecover) await this.#recover();
+        else if (mustWait) {
+          await switchover.hold;
+          continue;
         }
         const verdict = this.#takeVerdict(command);
         if (verdict !== undefined) return verdict;
@@ -90,6 +98,11 @@ export class Recoverer {
   #lose(error: unknown): void {
     if (!(error instanceof ConnectionLost)) throw error;
     this.#link.backend.destroy();
+  }
+
+  /** A command without a statement, such as `KILL` or a ping, may be what an open one waits for. */
+  #beginsTransaction({ statement }: Command): boolean {
+    return statement !== undefined && this.isQuiet && !this.connector.identity.isReadOnly;
   }
 
   #watch(): void {

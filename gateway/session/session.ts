@@ -59,6 +59,11 @@ export class Session {
     await this.#leave();
   }
 
+  /** Whether the member can close its connection without interrupting anything. */
+  get isQuiet(): boolean {
+    return this.#commands?.recoverer.isQuiet ?? true;
+  }
+
   leaveBefore(epoch: number): void {
     this.#commands?.recoverer.leaveBefore(epoch);
   }

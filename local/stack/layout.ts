@@ -36,9 +36,10 @@ const span = (first: number, last: number): readonly number[] =>
   Array.from({ length: last - first + 1 }, (_, index) => first + index);
 
 /** After the tenth, Koa processes use the gaps between the other ports, so that none of those moves. */
-const WEB_OFFSETS = [...span(40, 49), ...span(3, 9), ...span(13, 19)];
-const WEB_METRICS_OFFSETS = [...span(50, 59), ...span(61, 69), ...span(73, 77)];
+const WEB_OFFSETS = [...span(40, 49), ...span(3, 5), 8, 9, ...span(13, 19)];
+const WEB_METRICS_OFFSETS = [...span(50, 59), ...span(61, 69), ...span(73, 75)];
 
+/** `config/sections/gateway.ts` has 6 and 7. */
 const GATEWAY_METRICS_OFFSETS = [29, 39, 78];
 
 function offsetAt(offsets: readonly number[], index: number): number {

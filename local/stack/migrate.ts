@@ -9,6 +9,8 @@ import type { Launch } from '../supervisor/spec.ts';
 const PAUSE_MS = 1000;
 
 export interface Migrating {
+  /** The subject of a sentence. */
+  readonly what: string;
   readonly launch: Launch;
   readonly logFile: string;
   /** Told what goes wrong. */
@@ -17,7 +19,7 @@ export interface Migrating {
   readonly signal: AbortSignal;
 }
 
-/** Runs the service's migrations until they have succeeded. Never rejects. */
+/** Runs a migration program until it has succeeded. Never rejects. */
 export async function migrate(migrating: Migrating): Promise<void> {
   const { say, signal } = migrating;
   let told: string | undefined;
@@ -26,7 +28,7 @@ export async function migrate(migrating: Migrating): Promise<void> {
     if (problem === undefined || signal.aborted) return;
     if (problem !== told)
       say(
-        `the schema migrations failed (${problem}) and will be retried; see npx holdfast ` +
+        `${migrating.what} failed (${problem}) and will be retried; see npx holdfast ` +
           'logs migrations',
       );
     told = problem;

@@ -3,6 +3,7 @@ import type { Failover } from '../decide/decision.ts';
 import { everything } from '../decide/observation.ts';
 import { controlOf, type Context } from './context.ts';
 import { closeQuickly, demote } from './demote.ts';
+import { afterGateways } from './drain-gateways.ts';
 
 /** How long the replicas may take to get all that the closed primary has, ms. */
 const CATCH_UP_MS = 3000;
@@ -18,10 +19,14 @@ export async function drain(context: Context, plan: Failover): Promise<void> {
   const { from, fence } = plan;
   if (!plan.drain || from === undefined) return;
   const { clock, journal } = context;
-  const began = clock.now();
+  let began = clock.now();
   // With too few others the old primary is fenced as well, and may have to follow at once.
-  const close = fence.length < context.quorum ? demote : closeQuickly;
-  if ((await close(context, from)) === 'restarted') return;
+  const close = (): ReturnType<typeof demote> => {
+    began = clock.now();
+    return (fence.length < context.quorum ? demote : closeQuickly)(context, from);
+  };
+  const isPlanned = plan.situation === 'switchover' || plan.situation === 'leaving';
+  if ((await (isPlanned ? afterGateways(context, from, close) : close())) === 'restarted') return;
   const { executed } = await controlOf(context, from).status();
   const caughtUp = await waitForReplicas(context, plan, { executed, until: began + CATCH_UP_MS });
   const result = caughtUp

@@ -1,4 +1,5 @@
 import { USERS } from '../../common/names.ts';
+import { BUSY_GATEWAY_STATEMENT } from '../../operator/act/drain-gateways.ts';
 import { BACKTICKS_STATEMENT } from '../../operator/mysql/before-clone.ts';
 import {
   CATALOG_STATEMENT,
@@ -129,6 +130,8 @@ const QUESTIONS: readonly (readonly [beginning: string, Handler])[] = [
   [CATALOG_STATEMENT, (_, __, { done }) => done({ rows: [] })],
   [BACKTICKS_STATEMENT, (_, __, { done }) => done({ rows: [] })],
   [SESSIONS_STATEMENT, (_, __, { done }) => done({ rows: [] })],
+  // The model has no gateways.
+  [BUSY_GATEWAY_STATEMENT, answer(() => ({ busy: 0 }))],
   ['DO 0', (_, __, { done }) => done(OK)],
   ['DO SLEEP(', sleep],
   ['SET SESSION ', setSession],

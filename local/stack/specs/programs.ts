@@ -4,6 +4,7 @@ import { membersText } from '../../../common/members.ts';
 import { LOOPBACK } from '../../../common/names.ts';
 import { CACHE_DIR, programPath, WORK_DIR } from '../../../common/paths.ts';
 import { Problem } from '../../../common/problem.ts';
+import { gatewayPort } from '../../../config/sections/gateway.ts';
 import { accessVariables } from '../../edge.ts';
 import { gatewayCertificate } from '../../gateway.ts';
 import { membersForOperator, membersForWeb, redisSettings } from '../../links/addresses.ts';
@@ -129,8 +130,8 @@ export function gatewaySpec({ dataDir, config, secrets }: StackParts, index: num
   const port = portsFrom(config.basePort).gatewayMetrics(index);
   const env = {
     GATEWAY_INDEX: String(index),
-    GATEWAY_PORT: String(gateway.port),
-    GATEWAY_READ_PORT: String(gateway.readPort),
+    GATEWAY_PORT: String(gatewayPort(config.settings, 'port')),
+    GATEWAY_READ_PORT: String(gatewayPort(config.settings, 'readPort')),
     GATEWAY_HOLD_SECONDS: String(gateway.holdSeconds),
     GATEWAY_CERTIFICATE: certificate,
     GATEWAY_KEY: key,

@@ -1,0 +1,27 @@
+import { once } from 'node:events';
+import type { Server } from 'node:net';
+import type { Endpoint } from '../common/members.ts';
+
+const RETRY_MS = 100;
+
+/**
+ * Listens on a port that the gateways of one machine have in common, until `signal` is aborted.
+ * @param canShare whether the system balances a port among processes. Otherwise one gateway serves,
+ * and the others stand by until the port is free.
+ */
+export async function listenTogether(
+  server: Server,
+  { host, port }: Endpoint,
+  signal: AbortSignal,
+  canShare: boolean = process.platform === 'linux',
+): Promise<void> {
+  if (signal.aborted) return;
+  try {
+    await once(server.listen({ host, port, reusePort: canShare }), 'listening');
+    if (signal.aborted) server.close();
+    else signal.addEventListener('abort', () => server.close());
+  } catch (error) {
+    if (canShare || (error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error;
+    setTimeout(() => void listenTogether(server, { host, port }, signal, false), RETRY_MS);
+  }
+}

@@ -1,0 +1,95 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { gatewayLock, MEMBER_LOCK, SWITCHOVER_LOCK } from '../common/names.ts';
+import type { Session } from '../mysql-client/connections.ts';
+import type { Primary, Topology } from '../mysql-client/topology.ts';
+
+const POLL_MS = 100;
+const DRAINING_POLL_MS = 5;
+/** Longer than the operator waits. It ends a hold whose operator or primary is frozen. */
+const MAX_HOLD_MS = 5000;
+
+/** Any account can take a lock, so it counts only in the session of the active operator. */
+const IS_ANNOUNCED = `SELECT IS_USED_LOCK('${SWITCHOVER_LOCK}') = IS_USED_LOCK('${MEMBER_LOCK}') AS yes`;
+
+/** The sessions on a gateway's write port. */
+export interface Writers {
+  readonly exist: () => boolean;
+  /** None has a statement in flight or an open transaction. */
+  readonly areQuiet: () => boolean;
+}
+
+/**
+ * Drains a gateway before a switchover: new transactions wait, and open ones finish.
+ * `operator/act/drain-gateways.ts` is the other side. Sessions that miss it are recovered as after
+ * a crash, so no guarantee depends on it.
+ */
+export class SwitchoverDrain {
+  /** Defined while new transactions must wait. */
+  hold: Promise<void> | undefined;
+  readonly #topology: Topology;
+  readonly #lock: string;
+  readonly #writers: Writers;
+  #isWatching = false;
+  #release: (() => void) | undefined;
+
+  constructor(topology: Topology, index: number, writers: Writers) {
+    [this.#topology, this.#lock, this.#writers] = [topology, gatewayLock(index), writers];
+  }
+
+  /** Polls the primary for as long as there are sessions. Never rejects. */
+  async watch(): Promise<void> {
+    if (this.#isWatching) return;
+    this.#isWatching = true;
+    while (this.#writers.exist()) {
+      const primary = this.#topology.primary();
+      if (primary !== undefined) await this.#watchPrimary(primary);
+      // Meanwhile the held sessions notice that the primary has closed their connections too.
+      await sleep(this.hold === undefined ? POLL_MS : DRAINING_POLL_MS);
+      this.#release?.();
+    }
+    this.#isWatching = false;
+  }
+
+  async #watchPrimary(primary: Primary): Promise<void> {
+    const replaced = new AbortController();
+    const stopWatching = this.#topology.onChange(() => {
+      if (this.#topology.primary() !== primary) replaced.abort();
+    });
+    // After a failure the pool closes the connection, which frees the lock.
+    await primary.writes
+      .use(replaced.signal, (session) => this.#poll(session))
+      .catch(() => undefined);
+    stopWatching();
+  }
+
+  async #poll(session: Session): Promise<void> {
+    const isAnnounced = async (): Promise<boolean> =>
+      Number((await session.send(IS_ANNOUNCED)).sets[0]?.[0]?.['yes']) === 1;
+    const unlock = `DO RELEASE_LOCK('${this.#lock}')`;
+    await session.send(`DO GET_LOCK('${this.#lock}', 0)`);
+    while (!(await isAnnounced())) {
+      if (!this.#writers.exist()) return void (await session.send(unlock));
+      await sleep(POLL_MS);
+    }
+    this.#beginHold();
+    for (let isLocked = true; await isAnnounced();) {
+      if (isLocked && this.#writers.areQuiet()) {
+        await session.send(unlock);
+        isLocked = false;
+      }
+      await sleep(this.hold === undefined ? POLL_MS : DRAINING_POLL_MS);
+    }
+    return void (await session.send(unlock));
+  }
+
+  #beginHold(): void {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = setTimeout(() => this.#release?.(), MAX_HOLD_MS);
+    this.hold = promise;
+    this.#release = () => {
+      clearTimeout(timer);
+      [this.hold, this.#release] = [undefined, undefined];
+      resolve();
+    };
+  }
+}

@@ -1,0 +1,49 @@
+import { gatewayLock, MAX_GATEWAYS, SWITCHOVER_LOCK } from '../../common/names.ts';
+import { controlOf, type Context } from './context.ts';
+
+/** How long open transactions may take to finish, ms. The gateways replay the others. */
+const FINISH_MS = 2000;
+const LOOK_MS = 10;
+
+/** A gateway holds its lock on the primary while its clients may be in a transaction. */
+export const BUSY_GATEWAY_STATEMENT = `SELECT COALESCE(${Array.from(
+  { length: MAX_GATEWAYS },
+  (_, index) => `IS_USED_LOCK('${gatewayLock(index)}')`,
+).join(', ')}) IS NOT NULL AS busy`;
+
+/**
+ * Closes a primary once its gateways hold new transactions, and their open ones have finished.
+ * `gateway/switchover.ts` is the other side. Other clients continue to write until `close`.
+ */
+export async function afterGateways<T>(
+  context: Context,
+  name: string,
+  close: () => Promise<T>,
+): Promise<T> {
+  const { clock, journal } = context;
+  const control = controlOf(context, name);
+  const isAnyBusy = async (): Promise<boolean> =>
+    Number((await control.run(BUSY_GATEWAY_STATEMENT))[0]?.['busy']) === 1;
+  if (!(await isAnyBusy())) return close();
+
+  const began = clock.now();
+  await control.run(`DO GET_LOCK('${SWITCHOVER_LOCK}', 0)`);
+  try {
+    let isBusy = true;
+    while (isBusy && clock.now() < began + FINISH_MS) {
+      await clock.sleep(LOOK_MS);
+      isBusy = await isAnyBusy();
+    }
+    const result = isBusy ? 'some open ones did not finish in time' : 'open ones have finished';
+    journal.note('GATEWAYS_DRAINED', `The gateways hold new transactions, and ${result}`, {
+      durationMs: clock.now() - began,
+    });
+    return await close();
+  } finally {
+    // Also when the change was abandoned. A session that has ended holds no lock.
+    await context.locks
+      .of(name)
+      .run(`DO RELEASE_LOCK('${SWITCHOVER_LOCK}')`, FINISH_MS)
+      .catch(() => undefined);
+  }
+}
