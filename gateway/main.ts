@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { setFlagsFromString } from 'node:v8';
 import { USERS } from '../common/names.ts';
 import { encryptionBy } from '../mysql-client/encryption.ts';
 import type { Log } from '../mysql-client/log.ts';
@@ -25,6 +26,9 @@ function followCertificate(
 
 async function main(): Promise<void> {
   const config = gatewayConfig(process.env);
+  // V8 frees the buffers of a streamed result only when they reach a multiple of this: 90 MB by
+  // default. On the command line, the flag would be fatal for a version of Node that lacks it.
+  setFlagsFromString('--scavenger-max-new-space-capacity-mb=4');
   const { index, host, ca, password } = config;
   const log = createLog(`gateway-${index}`, config.logLevel);
   const login = { user: USERS.service, password, encryption: encryptionBy(ca) };

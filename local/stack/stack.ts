@@ -124,8 +124,15 @@ export class Stack {
       signal: this.#stopping.signal,
     });
     const hasGateway = gatewayAddress(parts.config.settings) !== undefined;
-    for (const launch of [migrationLaunch, ...(hasGateway ? [gatewayInstallLaunch] : [])])
+    const installs = [
+      ['the schema migrations', migrationLaunch] as const,
+      ...(hasGateway
+        ? [["installing the gateway's procedures", gatewayInstallLaunch] as const]
+        : []),
+    ];
+    for (const [what, launch] of installs)
       void migrate({
+        what,
         launch: launch(parts),
         logFile: pathsIn(this.dataDir).log('migrations'),
         say: (text) => this.say('SCHEMA_MIGRATION', text),

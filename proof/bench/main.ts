@@ -12,6 +12,8 @@ import { publish } from '../report.ts';
 import { backup } from './cases/backup.ts';
 import { besideBaseline } from './cases/baseline.ts';
 import { failover } from './cases/failover.ts';
+import { gatewayMemory } from './cases/gateway-memory.ts';
+import { gatewayReadWrite, gatewaySelect } from './cases/gateway.ts';
 import { connections, pageCached, pageRedis } from './cases/pages.ts';
 import { deep, pageMysql } from './cases/reads.ts';
 import { mixed, post } from './cases/writes.ts';
@@ -31,6 +33,9 @@ export const CASES: readonly Case[] = [
   post(256),
   mixed('on'),
   mixed('off'),
+  gatewaySelect,
+  gatewayReadWrite,
+  gatewayMemory,
   failover,
   deep,
   backup,

@@ -1,6 +1,6 @@
 import { median, medianRatio } from '../../common/median.ts';
 
-export type Unit = 'requests/s' | 'ms' | 's' | 'MB/s';
+export type Unit = 'requests/s' | 'ms' | 's' | 'MB/s' | 'transactions/s' | 'MB';
 
 /** What a ratio must be, such as `['≥', 0.9]`. */
 export type RatioGoal = readonly ['≥' | '≤', number];

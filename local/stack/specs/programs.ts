@@ -23,6 +23,8 @@ interface OwnProgram extends Pick<ProcessSpec, 'name' | 'kind' | 'port' | 'stopL
 /** V8's own limits let garbage pile up: the operator would take 145 MB instead of 62. */
 const SMALL = ['--max-semi-space-size=1', '--optimize-for-size'];
 
+export const GATEWAY_NODE_OPTIONS: readonly string[] = ['--max-semi-space-size=4'];
+
 function ownLaunch(
   file: string,
   env: OwnProgram['env'],
@@ -146,7 +148,7 @@ export function gatewaySpec({ dataDir, config, secrets }: StackParts, index: num
     port,
     file: 'gateway/main.ts',
     env,
-    nodeOptions: ['--max-semi-space-size=4'],
+    nodeOptions: GATEWAY_NODE_OPTIONS,
     stopLimitMs: 12_000,
   });
 }

@@ -65,13 +65,13 @@ export class TestBed implements Found {
     return directory;
   };
 
-  /** Starts a server, and waits until it answers at a URL. */
+  /** Starts a server, and waits until it responds at a URL. @returns its pid */
   async start(
     name: string,
     argv: readonly string[],
     env: Readonly<Record<string, string>>,
     url: string,
-  ): Promise<void> {
+  ): Promise<number> {
     this.signal.throwIfAborted();
     const server = new ServerProcess(this.#guardian, join(this.#guardian.folder, `${name}.log`));
     server.spawn(argv, env);
@@ -82,6 +82,7 @@ export class TestBed implements Found {
       return (await fetch(url, { signal: limit })).ok ? 'ok' : null;
     });
     if (answer === 'ended') throw new Error(`${name} exited during startup.`);
+    return server.pid;
   }
 
   /** The last one that was added is called first. */
