@@ -119,8 +119,13 @@ export const quantity = (value: string, description: string): TString =>
     expected: `a Kubernetes quantity such as ${value}`,
   });
 
-export const objectName = (kind: string, description: string): TString =>
-  text('', { description, pattern: '^([a-z0-9][a-z0-9.-]*)?$', expected: `the name of a ${kind}` });
+export const objectName = (kind: string, description: string, platform?: Platform): TString =>
+  text('', {
+    description,
+    ...(platform && { platform }),
+    pattern: '^([a-z0-9][a-z0-9.-]*)?$',
+    expected: `the name of a ${kind}`,
+  });
 
 /**
  * CPU has no limit, since a throttled operator would lose its Lease. On a busy node, containers get

@@ -64,13 +64,11 @@ export const gateway = section({
       description: 'Path of its private key. Empty: it is in the same file.',
       platform: 'local',
     }),
-    secret: {
-      ...objectName(
-        'Secret',
-        'A Secret with `tls.crt` and `tls.key` for clients, as cert-manager writes it. Empty: the operator issues a certificate.',
-      ),
-      platform: 'kubernetes',
-    },
+    secret: objectName(
+      'Secret',
+      'A Secret with `tls.crt` and `tls.key` for clients, as cert-manager writes it. Empty: the operator issues a certificate.',
+      'kubernetes',
+    ),
   }),
   clients,
   resources: resources('a gateway container', '100m', '384Mi'),

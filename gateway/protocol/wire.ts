@@ -115,7 +115,7 @@ export class Wire {
 
   /** Resolves when the peer has accepted what was sent, or is gone. */
   async drained(): Promise<void> {
-    while (this.isCongested) await new Promise(this.#onWake);
+    while (this.isCongested) await new Promise<void>(this.#onWake);
   }
 
   /** Closes after what was sent. */
