@@ -12,8 +12,18 @@ export function addDatabaseCommands(program: Command): void {
     .description('Create a database and an account for it, and print a connection URL')
     .argument('<name>', 'name of the database')
     .option('--user <user>', 'user name of the account (default: the name of the database)')
+    .option(
+      '--copy-to <namespace>',
+      "on Kubernetes, keep a copy of its Secret in your application's namespace",
+    )
     .option('--json', 'print the result as JSON')
     .action(does(async () => (await import('./database.ts')).create));
+  database
+    .command('url')
+    .description('Print the connection URL of a database, with its password')
+    .argument('<name>', 'name of the database')
+    .option('--json', 'print the result as JSON')
+    .action(does(async () => (await import('./database.ts')).url));
   database
     .command('list')
     .description('List the databases of your applications and their accounts')

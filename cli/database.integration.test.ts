@@ -1,12 +1,22 @@
 import assert from 'node:assert/strict';
-import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { globSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { TestContext } from 'node:test';
 import { createConnection } from 'mysql2/promise';
 import { TestStack } from '../import/testing/stack.ts';
-import { createDatabase, newPasswordRequest, rotatePassword } from '../local/databases/accounts.ts';
-import { onPrimary, type Query } from '../local/databases/primary.ts';
+import { requireStatus } from '../local/commands/running.ts';
+import { localDatabases } from '../local/databases/home.ts';
+import { runCli } from '../local/testing/cli.ts';
 import { slowTest } from '../local/testing/tiers.ts';
+import { waitFor } from '../local/testing/wait.ts';
+import { ensureDatabase } from '../servers/mysql/databases/create.ts';
+import { rotatePassword } from '../servers/mysql/databases/passwords.ts';
+import { onPrimary, type Primary } from '../servers/mysql/databases/primary.ts';
+
+const LIMIT = { timeout: 400_000 };
+const ROWS = [{ id: 7 }];
+const DENIED = { code: 'ER_ACCESS_DENIED_ERROR' };
 
 async function run(uri: string, sql = 'SELECT id FROM item'): Promise<unknown> {
   const connection = await createConnection({ uri, allowPublicKeyRetrieval: true });
@@ -17,82 +27,181 @@ async function run(uri: string, sql = 'SELECT id FROM item'): Promise<unknown> {
   }
 }
 
-slowTest('accounts survive reruns, failovers and rotation', { timeout: 180_000 }, async (t) => {
+async function fill(url: string): Promise<void> {
+  await run(url, 'CREATE TABLE item (id INT PRIMARY KEY)');
+  await run(url, 'INSERT INTO item VALUES (7)');
+}
+
+/** The login of one URL at the address of another. */
+const at = (current: string, url: string) => url.replace(/:\d+\//, `:${new URL(current).port}/`);
+
+/** One stack at a time, in a temporary directory. */
+function testBed(t: TestContext) {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-database-'));
-  const stack = await TestStack.start(join(directory, 'data'));
+  let stack: TestStack | undefined;
   t.after(async () => {
-    await stack.stop();
+    await stack?.stop();
     rmSync(directory, { recursive: true, force: true });
   });
-  const database = async (...args: readonly string[]): Promise<string> => {
-    const { code, stdout, stderr } = await stack.holdfast('database', ...args).ended;
-    assert.equal(code, 0, stderr);
-    return stdout.trimEnd();
+  const ended = (args: readonly string[]) => (stack ?? assert.fail()).holdfast(...args).ended;
+  return {
+    directory,
+    start: async (name: string, ...options: readonly string[]) =>
+      (stack = await TestStack.start(join(directory, name), ...options)),
+    holdfast: async (...args: readonly string[]) => {
+      const { code, stdout, stderr } = await ended(args);
+      assert.equal(code, 0, stderr);
+      return stdout.trimEnd();
+    },
+    refusal: async (...args: readonly string[]) =>
+      /Error code: (\w+)/.exec((await ended(args)).stderr)?.[1],
   };
-  const refusal = async (...args: readonly string[]): Promise<string | undefined> =>
-    /Error code: (\w+)/.exec((await stack.holdfast('database', ...args).ended).stderr)?.[1];
-  const rows = [{ id: 7 }];
-  const denied = { code: 'ER_ACCESS_DENIED_ERROR' };
+}
+
+/** A session that is interrupted before its step number `count`, counting queries and stores. */
+function interruptedAt(count: number, primary: Primary): Primary {
+  let steps = 0;
+  const step = () => (steps++ === count ? Promise.reject(new Error('interrupted')) : undefined);
+  return {
+    ...primary,
+    query: (sql, values) => step() ?? primary.query(sql, values),
+    store: (credentials) => step() ?? primary.store(credentials),
+  };
+}
+
+slowTest('accounts survive interruptions, failovers and rotation', LIMIT, async (t) => {
+  const { start, holdfast, refusal } = testBed(t);
+  const stack = await start('data', '--set', 'gateway.replicas=0');
+  const home = localDatabases(stack.dataDir);
+  const database = (...args: readonly string[]) => holdfast('database', ...args);
 
   const created = await database('create', 'my_shop');
   assert.match(created, /^mysql:\/\/my_shop:[\w-]{32}@127\.0\.0\.1:\d+\/my_shop$/);
-  await run(created, 'CREATE TABLE item (id INT PRIMARY KEY)');
-  await run(created, 'INSERT INTO item VALUES (7)');
+  await fill(created);
   await assert.rejects(run(created, 'CREATE DATABASE myxshop'), { errno: 1044 });
-  assert.equal(await refusal('create', 'other', '--user', 'my_shop'), 'ACCOUNT_EXISTS');
-  assert.equal(await refusal('rotate', 'nobody'), 'ACCOUNT_NOT_FOUND');
+  assert.equal(await refusal('database', 'create', 'other', '--user', 'my_shop'), 'ACCOUNT_EXISTS');
+  assert.equal(await refusal('database', 'url', 'other'), 'PASSWORD_NOT_STORED');
+  assert.equal(await refusal('database', 'rotate', 'nobody'), 'ACCOUNT_NOT_FOUND');
+  // A second account does not replace the stored login.
+  assert.deepEqual(await run(await database('create', 'my_shop', '--user', 'second')), ROWS);
+  assert.deepEqual(await run(await database('rotate', 'second')), ROWS);
+  assert.equal(await database('url', 'my_shop'), created);
 
-  // An interrupted command leaves a locked account, which the next one finishes.
-  const interrupted = onPrimary(stack.dataDir, 'Creating', (query) => {
-    const untilGrant: Query = (sql, values) =>
-      sql.startsWith('GRANT') ? Promise.reject(new Error('interrupted')) : query(sql, values);
-    return createDatabase(untilGrant, 'blog', 'writer', newPasswordRequest());
-  });
-  await assert.rejects(interrupted, /interrupted/);
-  const blog = JSON.parse(await database('create', 'blog', '--user', 'writer', '--json')) as {
-    url: string;
-  };
-  assert.deepEqual(await run(blog.url, 'SELECT DATABASE() AS name'), [{ name: 'blog' }]);
-
-  const lost = await database('rotate', 'my_shop');
-  assert.equal(await refusal('rotate', 'my_shop'), 'PASSWORD_ROTATION_REFUSED');
+  // A rotation that is interrupted before its password is stored must not revoke the stored one.
+  const unstored = onPrimary(home, 'Rotating', (primary) =>
+    rotatePassword(interruptedAt(3, primary), { user: 'my_shop', password: 'never-stored' }, false),
+  );
+  await assert.rejects(unstored, /interrupted/);
+  const lost = created.replace(new URL(created).password, 'never-stored');
+  assert.deepEqual(await run(lost), ROWS);
+  for (const options of [[], ['--discard-old']])
+    assert.equal(
+      await refusal('database', 'rotate', 'my_shop', ...options),
+      'PASSWORD_ROTATION_REFUSED',
+    );
   const rotated = await database('rotate', 'my_shop', '--replace-new');
   assert.equal(
     await database('list'),
-    'DATABASE  ACCOUNTS\nblog      writer@%\nmy_shop   my_shop@% (old password still valid)',
+    'DATABASE  ACCOUNTS\nmy_shop   my_shop@% (old password still valid), second@% (old password still valid)',
   );
 
   await stack.primary();
-  assert.equal((await stack.holdfast('switchover').ended).code, 0);
-  const again = new URL(await database('create', 'my_shop'));
-  assert.equal(again.password, '');
-  assert.notEqual(again.port, new URL(created).port);
-  const moved = (url: string): string => url.replace(/:\d+\//, `:${again.port}/`);
-  assert.deepEqual(await run(moved(created)), rows);
-  assert.deepEqual(await run(moved(rotated)), rows);
-  await assert.rejects(run(moved(lost)), denied);
+  await holdfast('switchover');
+  const again = await database('create', 'my_shop');
+  assert.notEqual(again, rotated);
+  assert.equal(again, at(again, rotated));
+  assert.deepEqual(await run(at(again, created)), ROWS);
+  await assert.rejects(run(at(again, lost)), DENIED);
   assert.equal(await database('rotate', 'my_shop', '--discard-old'), '');
-  await assert.rejects(run(moved(created)), denied);
-  assert.deepEqual(await run(moved(rotated)), rows);
+  await assert.rejects(run(at(again, created)), DENIED);
+  assert.deepEqual(await run(again), ROWS);
+
+  // A creation has eight steps. Whichever one is interrupted, the next attempt finishes it.
+  for (let count = 0; count < 8; count += 1) {
+    const wanted = { database: `blog${count}`, user: `writer${count}`, isDeclared: true };
+    const attempt = onPrimary(home, 'Creating', (primary) =>
+      ensureDatabase(interruptedAt(count, primary), wanted, 'first'),
+    );
+    await assert.rejects(attempt, /interrupted/);
+    await onPrimary(home, 'Creating', (primary) => ensureDatabase(primary, wanted, 'second'));
+    const { password } = (await home.store.read(wanted.database)) ?? assert.fail();
+    await fill(at(again, `mysql://${wanted.user}:${password}@127.0.0.1:1/${wanted.database}`));
+  }
 
   // The primary dies after the commit. The retry must not rotate again, or refuse.
-  const request = newPasswordRequest();
-  const primary = await stack.primary();
+  const [password, victim] = ['set-before-the-failover', await stack.primary()];
   let attempts = 0;
-  const port = await onPrimary(stack.dataDir, 'Rotating', async (query, address) => {
-    await rotatePassword(query, 'my_shop', request, false);
-    if (++attempts === 1) {
-      stack.signal(primary, 'SIGKILL');
-      await query('DO SLEEP(10)');
-    }
-    return address.port;
+  await onPrimary(home, 'Rotating', async (primary) => {
+    await rotatePassword(primary, { user: 'my_shop', password }, false);
+    if (++attempts > 1) return;
+    stack.signal(victim, 'SIGKILL');
+    await primary.query('DO SLEEP(10)');
   });
   assert.equal(attempts, 2);
-  for (const password of [request.password, new URL(rotated).password])
-    assert.deepEqual(await run(`mysql://my_shop:${password}@127.0.0.1:${port}/my_shop`), rows);
+  const newest = await database('url', 'my_shop');
+  assert.equal(new URL(newest).password, password);
+  for (const url of [newest, rotated]) assert.deepEqual(await run(at(newest, url)), ROWS);
 
   const logs = globSync(join(stack.dataDir, '**/{*.log,*bin*.0*}'));
   assert.ok(logs.length > 5);
-  for (const { password } of [new URL(created), new URL(rotated), request])
-    for (const log of logs) assert.ok(!readFileSync(log).includes(password), log);
+  for (const url of [created, rotated, newest])
+    for (const log of logs) assert.ok(!readFileSync(log).includes(new URL(url).password), log);
+});
+
+slowTest('declared databases survive a reload, a re-seed and a restore', LIMIT, async (t) => {
+  const { directory, start, holdfast, refusal } = testBed(t);
+  const file = join(directory, 'holdfast.yaml');
+  const declare = (text: string) =>
+    writeFileSync(file, `\uFEFFgateway: {replicas: 0}\r\ndatabases: ${text} \r\n`);
+  const backups = ['--set', `backup.repository=${join(directory, 'repository')}`];
+  declare('[shop]');
+  const stack = await start('data', '--settings', file, ...backups);
+  const shop = await holdfast('database', 'url', 'shop');
+  await fill(shop);
+  assert.equal(statSync(join(stack.dataDir, 'database-secrets.json')).mode & 0o777, 0o600);
+
+  // The declaration of shop is removed. One that fails does not hold back the next.
+  await stack.query('CREATE USER taken');
+  declare('{wiki: {user: taken}, Blog_1: {user: writer}}');
+  assert.equal(await refusal('reload'), 'DATABASE_COMMAND_FAILED');
+  await fill(await holdfast('database', 'url', 'Blog_1'));
+  assert.deepEqual(await run(shop), ROWS);
+  declare('[shop]');
+  assert.equal(await holdfast('reload'), 'changed: databases\nAll processes are up to date.');
+  assert.equal(await holdfast('database', 'url', 'shop'), shop);
+
+  const written = new Date().toISOString();
+  await waitFor(
+    'a verified backup of all writes',
+    async () => {
+      const { backup } = await requireStatus(stack.dataDir);
+      return typeof backup?.provenAt === 'string' && (backup.restorableUntil ?? '') > written;
+    },
+    180_000,
+    1000,
+  );
+  await stack.stop();
+
+  // The new directory has no stored passwords, and two of its members are seeded by CLONE.
+  const restored = join(directory, 'restored');
+  const { code, stderr } = await runCli(['restore', '--data', restored, '--of', stack.dataDir]);
+  assert.equal(code, 0, stderr);
+  await (await start('restored', '--settings', file)).primary();
+  await holdfast('switchover', 'mysql-2');
+  const current = await holdfast('database', 'url', 'shop');
+  assert.notEqual(new URL(current).password, new URL(shop).password);
+  for (const url of [current, shop]) assert.deepEqual(await run(at(current, url)), ROWS);
+  assert.equal(await refusal('database', 'url', 'Blog_1'), 'PASSWORD_NOT_STORED');
+  const blog = await holdfast('database', 'create', 'Blog_1', '--user', 'writer');
+  assert.deepEqual(await run(blog), ROWS);
+
+  // The passwords of the original directory no longer match, and become valid again.
+  await holdfast('database', 'rotate', 'shop', '--discard-old');
+  await assert.rejects(run(at(current, shop)), DENIED);
+  const stale = readFileSync(join(stack.dataDir, 'database-secrets.json'));
+  writeFileSync(join(restored, 'database-secrets.json'), stale);
+  assert.equal(await refusal('database', 'url', 'shop'), 'PASSWORD_NOT_STORED');
+  await holdfast('reload');
+  assert.equal(await holdfast('database', 'url', 'shop'), at(current, shop));
+  for (const url of [current, shop]) assert.deepEqual(await run(at(current, url)), ROWS);
 });

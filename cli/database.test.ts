@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { addressOf, urlOf } from '../local/databases/address.ts';
+import { addressOf } from '../local/databases/address.ts';
+import { urlOf } from '../servers/mysql/databases/home.ts';
 import { createProgram } from './program.ts';
 
 process.stdout.setMaxListeners(0);
@@ -21,7 +22,8 @@ for (const [args, message] of [
   [['create', 'shop', '--user', ''], /ASCII letters/],
   [['rotate', 'holdfast_service'], /reserved for holdfast's accounts/],
   [['rotate', 'mysql.sys'], /system accounts/],
-  [['list', '--target', 'kubernetes'], /does not support Kubernetes.*holdfast mysql/],
+  [['url', '../a'], /ASCII letters/],
+  [['create', 'shop', '--copy-to', 'app'], /Add --target kubernetes/],
 ] as const) {
   test(`refuses ${JSON.stringify(args)}`, () =>
     assert.rejects(database(...args), { name: 'UsageError', message }));
@@ -31,5 +33,5 @@ test('the URL has the address of the gateway when it runs', () => {
   const gateway = { host: '0.0.0.0', port: 3306 };
   const address = addressOf({ basePort: 20_000, operator: { primary: 'mysql-1' }, gateway });
   assert.equal(address?.followsFailovers, true);
-  assert.equal(urlOf(address, 'app', 'pw', 'shop'), 'mysql://app:pw@127.0.0.1:3306/shop');
+  assert.equal(urlOf(address, 'app', 'p@/w', 'shop'), 'mysql://app:p%40%2Fw@127.0.0.1:3306/shop');
 });

@@ -1,29 +1,62 @@
-import { EXIT, print, type Where } from '../common/command.ts';
+import { EXIT, print, UsageError, type Where } from '../common/command.ts';
+import { checkDatabaseName, checkUserName, secretNameOf } from '../common/database-names.ts';
+import { newSecret } from '../common/secrets.ts';
 import { printable } from '../common/terminal/printable.ts';
+import { checkCopyTarget } from '../kubectl/database-secrets.ts';
+import { kubernetesDatabases } from '../kubectl/databases.ts';
+import { Kubectl } from '../kubectl/kubectl.ts';
+import { localDatabases } from '../local/databases/home.ts';
+import { changeText, createDatabase } from '../servers/mysql/databases/create.ts';
+import { urlOf, type Address, type DatabaseHome } from '../servers/mysql/databases/home.ts';
+import { listDatabases } from '../servers/mysql/databases/observe.ts';
 import {
-  createDatabase,
+  currentCredentials,
   discardOldPassword,
-  newPasswordRequest,
   rotatePassword,
-} from '../local/databases/accounts.ts';
-import { urlOf, type Address } from '../local/databases/address.ts';
-import { checkDatabaseName, checkUserName } from '../local/databases/names.ts';
-import { listDatabases } from '../local/databases/observe.ts';
-import { onPrimary } from '../local/databases/primary.ts';
+} from '../servers/mysql/databases/passwords.ts';
+import { onPrimary } from '../servers/mysql/databases/primary.ts';
 
 interface Options extends Where {
   readonly json?: boolean;
   readonly user?: string;
+  readonly copyTo?: string;
   readonly discardOld?: boolean;
   readonly replaceNew?: boolean;
 }
 
+interface Login {
+  readonly database: string;
+  readonly user: string;
+  readonly password: string | null;
+}
+
 const SHOWN_ONCE = 'Save the password now: it is stored nowhere and cannot be shown again.';
+
+const homeOf = ({ target, data, namespace, copyTo }: Options): DatabaseHome & Disposable =>
+  target === 'kubernetes'
+    ? kubernetesDatabases(new Kubectl(namespace), copyTo)
+    : { ...localDatabases(data), [Symbol.dispose]: () => {} };
+
+const command = ({ target, namespace }: Options): string =>
+  `npx holdfast ${target === 'kubernetes' ? `--target kubernetes -n ${namespace} ` : ''}database`;
 
 /** Standard output has only the result, so that a script can capture it. */
 const hint = (line: string): void => {
   process.stderr.write(`${line}\n`);
 };
+
+function printUrl({ json }: Options, { database, user, password }: Login, address: Address): void {
+  const result = { url: urlOf(address, user, password, database), database, user, password };
+  print(json === true ? JSON.stringify({ ...result, ...address }, null, 2) : result.url);
+}
+
+function whereStored(options: Options, database: string): string {
+  const { target, namespace, copyTo } = options;
+  if (target === 'local') return `${command(options)} url ${database} prints this URL again.`;
+  const namespaces =
+    copyTo === undefined ? `namespace ${namespace}` : `namespaces ${namespace} and ${copyTo}`;
+  return `The Secret ${secretNameOf(database)} in the ${namespaces} has this login.`;
+}
 
 function explain({ followsFailovers }: Address): void {
   if (followsFailovers) return;
@@ -33,42 +66,75 @@ function explain({ followsFailovers }: Address): void {
   );
 }
 
+/** @param isOtherAccount whether the stored login is that of another account */
+async function checkCopy(
+  options: Options,
+  database: string,
+  isOtherAccount: boolean,
+): Promise<void> {
+  const { target, namespace, copyTo } = options;
+  if (copyTo === undefined) return;
+  if (target !== 'kubernetes')
+    throw new UsageError('--copy-to copies a Secret. Add --target kubernetes.');
+  if (copyTo === namespace || !/^[a-z\d](?:[-a-z\d]{0,61}[a-z\d])?$/.test(copyTo))
+    throw new UsageError(
+      `Cannot copy the Secret to "${printable(copyTo)}". Name the namespace of your application.`,
+    );
+  if (isOtherAccount)
+    throw new UsageError(
+      `The Secret ${secretNameOf(database)} belongs to another account. Omit --user or --copy-to.`,
+    );
+  await checkCopyTarget(copyTo, database);
+}
+
 /** `holdfast database create`. */
 export async function create(options: Options, database: string): Promise<number> {
-  const { data, json, user = database } = options;
   checkDatabaseName(database);
+  using home = homeOf(options);
+  const stored = await home.store.read(database);
+  const user = options.user ?? stored?.user ?? database;
   checkUserName(user, 'Choose another name with --user.');
-  const request = newPasswordRequest();
-  const { isNew, address } = await onPrimary(
-    data,
-    `Creating the database ${database}`,
-    async (query, at) => ({
-      isNew: await createDatabase(query, database, user, request),
-      address: at,
+  await checkCopy(options, database, stored !== undefined && stored.user !== user);
+  const wanted = { database, user, isDeclared: false };
+  const created = await createDatabase(home, wanted);
+  const { password, isStored, address } = created;
+  printUrl(options, { database, user, password }, address);
+  hint(changeText(wanted, created) ?? `The database ${database} and its account ${user} exist.`);
+  if (isStored) hint(whereStored(options, database));
+  else if (password !== null) hint(SHOWN_ONCE);
+  else hint(`Its password is not stored. For a new one, run ${command(options)} rotate ${user}.`);
+  explain(address);
+  return EXIT.ok;
+}
+
+/** `holdfast database url`. */
+export async function url(options: Options, database: string): Promise<number> {
+  checkDatabaseName(database);
+  using home = homeOf(options);
+  const { login, address } = await onPrimary(
+    home,
+    `Reading the URL of ${database}`,
+    async (primary) => ({
+      login: await currentCredentials(primary, database),
+      address: primary.address,
     }),
   );
-  const password = isNew ? request.password : null;
-  const url = urlOf(address, user, password, database);
-  const result = { url, database, user, password, ...address };
-  print(json === true ? JSON.stringify(result, null, 2) : url);
-  hint(
-    isNew
-      ? `The account ${user} has all privileges on the database ${database}. ${SHOWN_ONCE}`
-      : `The account ${user} already exists. Its password is unchanged and is not in the URL. ` +
-          `For a new one, run npx holdfast database rotate ${user}.`,
-  );
+  printUrl(options, login, address);
   explain(address);
   return EXIT.ok;
 }
 
 /** `holdfast database list`. */
-export async function list({ data, json }: Options): Promise<number> {
-  const databases = await onPrimary(data, 'Listing the databases', listDatabases);
-  if (json === true) {
+export async function list(options: Options): Promise<number> {
+  using home = homeOf(options);
+  const databases = await onPrimary(home, 'Listing the databases', ({ query }) =>
+    listDatabases(query),
+  );
+  if (options.json === true) {
     // Escapes the control characters that JSON allows in strings.
     print(printable(JSON.stringify(databases)));
   } else if (databases.length === 0) {
-    hint('There are no application databases. Create one with npx holdfast database create NAME.');
+    hint(`There are no application databases. Create one with ${command(options)} create NAME.`);
   } else {
     const rows = databases.map(({ name, accounts }): readonly [string, string] => {
       const users = accounts.map(
@@ -90,23 +156,23 @@ export async function rotate(options: Options, user: string): Promise<number> {
     user,
     "Name an application's account. npx holdfast passwords change rotates holdfast's own.",
   );
+  using home = homeOf(options);
   const operation = `Rotating the password of ${user}`;
   if (options.discardOld === true) {
-    await onPrimary(options.data, operation, (query) => discardOldPassword(query, user));
+    await onPrimary(home, operation, (primary) => discardOldPassword(primary, user));
     hint(`Only the newest password of ${user} is valid now. Open connections are not affected.`);
     return EXIT.ok;
   }
-  const request = newPasswordRequest();
-  const { databases, address } = await onPrimary(options.data, operation, async (query, at) => ({
-    databases: await rotatePassword(query, user, request, options.replaceNew === true),
-    address: at,
+  const password = newSecret();
+  const { database, isStored, address } = await onPrimary(home, operation, async (primary) => ({
+    ...(await rotatePassword(primary, { user, password }, options.replaceNew === true)),
+    address: primary.address,
   }));
-  const [database = null] = databases.length === 1 ? databases : [];
-  print(urlOf(address, user, request.password, database));
-  hint(SHOWN_ONCE);
+  print(urlOf(address, user, password, database));
+  hint(isStored && database !== null ? whereStored(options, database) : SHOWN_ONCE);
   hint(
-    'The old password remains valid. When all clients use the new one, run npx holdfast ' +
-      `database rotate ${user} --discard-old.`,
+    'The old password remains valid. When all clients use the new one, run ' +
+      `${command(options)} rotate ${user} --discard-old.`,
   );
   explain(address);
   return EXIT.ok;

@@ -1,4 +1,4 @@
-import { isReservedDatabase } from './names.ts';
+import { isReservedDatabase } from '../../../common/database-names.ts';
 import type { Query } from './primary.ts';
 
 /** One row of `mysql.user`. */
@@ -8,6 +8,8 @@ export interface Account {
   readonly hasOldPassword: boolean;
   /** The `holdfast` attribute: see accounts.ts. */
   readonly mark: string | null;
+  /** The `holdfast_database` attribute: the database with which its password is stored. */
+  readonly storedWith: string | null;
   /** The databases on which it has all privileges. */
   readonly databases: readonly string[];
 }
@@ -32,20 +34,24 @@ const HAS_ALL = `Select Insert Update Delete Create Drop References Index Alter 
 
 /** The accounts of a user name, one for each host. */
 export async function accountsOf(query: Query, user: string): Promise<readonly Account[]> {
-  const rows = await query<{ host: string; locked: string; old: number; mark: string | null }>(
+  const rows = await query<
+    Pick<Account, 'host' | 'mark' | 'storedWith'> & { locked: string; old: number }
+  >(
     `SELECT Host AS host, account_locked AS locked, ${HAS_OLD} AS old,
-      User_attributes->>'$.metadata.holdfast' AS mark FROM mysql.user WHERE User = ?`,
+      User_attributes->>'$.metadata.holdfast' AS mark,
+      User_attributes->>'$.metadata.holdfast_database' AS storedWith FROM mysql.user WHERE User = ?`,
     [user],
   );
   const grants = await query<{ host: string; db: string }>(
     `SELECT Host AS host, Db AS db FROM mysql.db WHERE User = ? AND ${HAS_ALL} ORDER BY Db`,
     [user],
   );
-  return rows.map(({ host, locked, old, mark }) => ({
+  return rows.map(({ host, locked, old, mark, storedWith }) => ({
     host,
     isLocked: locked === 'Y',
     hasOldPassword: old === 1,
     mark,
+    storedWith,
     databases: grants.filter((grant) => grant.host === host).map(({ db }) => db),
   }));
 }

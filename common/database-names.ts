@@ -1,5 +1,5 @@
-import { UsageError } from '../../common/command.ts';
-import { printable } from '../../common/terminal/printable.ts';
+import { UsageError } from './command.ts';
+import { printable } from './terminal/printable.ts';
 
 /** These characters need no escaping in SQL strings, quoted identifiers or URLs. */
 const VALID = /^\w[\w-]*$/;
@@ -16,13 +16,15 @@ function syntaxReason(name: string, maxLength: number): string | undefined {
   return name.length > maxLength ? `MySQL allows at most ${maxLength} characters` : undefined;
 }
 
-function databaseReason(name: string): string | undefined {
+/** Why an application cannot have a database of this name; undefined when it can. */
+export function databaseReason(name: string): string | undefined {
   if (SYSTEM_SCHEMA.test(name)) return 'it is a MySQL system schema';
   if (OWN_SCHEMA.test(name)) return "holdfast and holdfast_* are reserved for holdfast's schemas";
   return syntaxReason(name, 64);
 }
 
-function userReason(name: string): string | undefined {
+/** Why an application cannot have an account of this name; undefined when it can. */
+export function userReason(name: string): string | undefined {
   if (/^root$/i.test(name)) return 'it is the administrative account';
   if (/^mysql\./i.test(name)) return 'mysql.* is reserved for MySQL system accounts';
   if (/^holdfast_/i.test(name)) return "holdfast_* is reserved for holdfast's accounts";
@@ -44,3 +46,7 @@ export function checkUserName(name: string, remedy: string): void {
   if (reason === undefined) return;
   throw new UsageError(`Cannot use "${printable(name)}" as a user name: ${reason}. ${remedy}`);
 }
+
+/** The Kubernetes Secret of a database. Its name has no capitals and no `_`, and does not end in `-`. */
+export const secretNameOf = (database: string): string =>
+  `database-${database.toLowerCase().replaceAll('_', '-')}`.replace(/-+$/, '');

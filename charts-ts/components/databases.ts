@@ -1,0 +1,42 @@
+import type { V1Container, V1PolicyRule } from '@kubernetes/client-node';
+import { secretNameOf } from '../../common/database-names.ts';
+import { USERS } from '../../common/names.ts';
+import type { Settings } from '../../config/settings.ts';
+import { caVariable, containerBasics, podVariable, secretVariable, variable } from '../pods.ts';
+
+/** The options for which the image has compiled the Kubernetes client. */
+const NODE = 'node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96';
+
+/**
+ * The container of the operator's pods that creates the declared databases and their Secrets, and
+ * then idles. A changed declaration rolls the pods out, and so runs it again.
+ */
+export function databaseContainers(settings: Settings): V1Container[] {
+  const { databases, gateway, operator } = settings;
+  if (databases.length === 0) return [];
+  // It loads the Kubernetes client, as the operator does.
+  const resources = { cpu: operator.migrationResources.cpu, memory: operator.resources.memory };
+  const script = `${NODE} operator/kubernetes/databases-process.ts && exec env -i sleep infinity`;
+  return [
+    {
+      ...containerBasics(settings, 'holdfast', resources),
+      name: 'databases',
+      command: ['sh', '-c', script],
+      env: [
+        podVariable('POD_NAMESPACE', 'metadata.namespace'),
+        variable('DATABASES', JSON.stringify(databases)),
+        variable('HAS_GATEWAY', gateway.replicas > 0 ? 'yes' : 'no'),
+        caVariable('mysql', settings),
+        secretVariable('MYSQL_OPERATOR_PASSWORD', USERS.operator),
+      ],
+    },
+  ];
+}
+
+/** What that container needs in addition to the operator's permission to create Secrets. */
+export function databaseRules({ databases }: Settings): V1PolicyRule[] {
+  const resourceNames = databases.map(({ name }) => secretNameOf(name));
+  // A rule without names would cover all Secrets.
+  if (resourceNames.length === 0) return [];
+  return [{ apiGroups: [''], resources: ['secrets'], resourceNames, verbs: ['get', 'patch'] }];
+}

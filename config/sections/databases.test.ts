@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { loadSettings } from '../load.ts';
+
+const load = (value: string) =>
+  loadSettings('local', { set: [`databases=${value}`], env: {}, directory: import.meta.dirname })
+    .settings.databases;
+
+const SHOP = { name: 'shop', user: 'shop' };
+const BLOG = { name: 'blog', user: 'writer' };
+
+for (const [value, expected] of [
+  ['[]', []],
+  ['{}', []],
+  ['shop', [SHOP]],
+  [' shop, 2024 ', [SHOP, { name: '2024', user: '2024' }]],
+  ['{shop: , blog: {user: writer}}', [SHOP, BLOG]],
+  ['[shop, {blog: {user: writer}}]', [SHOP, BLOG]],
+  ['[{name: shop}, {name: blog, user: writer}]', [SHOP, BLOG]],
+] as const) {
+  test(`accepts ${value}`, () => assert.deepEqual(load(value), expected));
+}
+
+for (const [value, message] of [
+  ['[mysql]', /"mysql" cannot be a database name: it is a MySQL system schema/],
+  ['["a`b"]', /ASCII letters/],
+  ['[root]', /administrative account\. Set another with \{root: \{user: NAME\}\}/],
+  ['[[shop]]', /expected a list of names/],
+  ['{shop: writer}', /after "shop:", expected nothing or \{user: NAME\}/],
+  ['{shop: {usr: a}}', /unknown key "usr"/],
+  ['{shop: {user: [a, b]}}', /must be one name/],
+  ['[shop, shop]', /shop is declared twice/],
+  ['{a: {user: u}, b: {user: u}}', /a and b both have the user u/],
+  ['[My_Shop, my-shop]', /share the Kubernetes Secret database-my-shop/],
+] as const) {
+  test(`refuses ${value}`, () =>
+    assert.throws(() => load(value), { name: 'ConfigError', message }));
+}

@@ -1,0 +1,79 @@
+import { secretNameOf } from '../common/database-names.ts';
+import { FIELD_MANAGER, LAST_APPLIED } from '../common/kubernetes.ts';
+import { Problem } from '../common/problem.ts';
+import type { CredentialStore } from '../servers/mysql/databases/home.ts';
+import { credentialsIn, updatedSecret, type Secret } from '../servers/mysql/databases/secret.ts';
+import { Kubectl } from './kubectl.ts';
+
+/** On a Secret: the namespaces that have a copy, separated by commas. */
+const COPIES = 'holdfast/copies';
+/** On a copy: the namespace of the installation that updates it. */
+const COPY_OF = 'holdfast/copy-of';
+
+async function getSecret(kubectl: Kubectl, database: string): Promise<Secret | undefined> {
+  const name = secretNameOf(database);
+  const json = await kubectl.run(['get', 'secret', name, '--ignore-not-found', '-o', 'json']);
+  return json.trim() === '' ? undefined : (JSON.parse(json) as Secret);
+}
+
+/** The values go through standard input, because other users can read arguments. */
+async function putSecret(
+  kubectl: Kubectl,
+  found: Secret | undefined,
+  secret: Secret | undefined,
+): Promise<void> {
+  if (secret === undefined) return;
+  // Where this annotation exists, kubectl copies the whole Secret into it.
+  const { [LAST_APPLIED]: _, ...annotations } = secret.metadata.annotations ?? {};
+  const input = JSON.stringify({ ...secret, metadata: { ...secret.metadata, annotations } });
+  const verb = found === undefined ? 'create' : 'replace';
+  await kubectl.run([verb, `--field-manager=${FIELD_MANAGER}`, '-f', '-'], { input });
+}
+
+const copiesOf = (secret: Secret | undefined): readonly string[] =>
+  secret?.metadata.annotations?.[COPIES]?.split(',').filter((name) => name !== '') ?? [];
+
+/**
+ * The Secrets of an installation's databases. A write also updates their copies in other namespaces,
+ * except those that were deleted or that another installation has taken over.
+ * @param copyTo a namespace that gets a copy
+ */
+export function secretStore(kubectl: Kubectl, copyTo?: string): CredentialStore {
+  const added = copyTo === undefined || copyTo === kubectl.namespace ? [] : [copyTo];
+  return {
+    read: async (database) => credentialsIn(await getSecret(kubectl, database), database),
+    async write(credentials, address) {
+      const { database } = credentials;
+      const found = await getSecret(kubectl, database);
+      const namespaces = [...new Set([...copiesOf(found), ...added])];
+      // Listed before it exists, so that no rotation can miss a copy.
+      const listed = namespaces.length === 0 ? {} : { [COPIES]: namespaces.join(',') };
+      await putSecret(kubectl, found, updatedSecret(found, credentials, address, listed));
+      for (const namespace of namespaces) {
+        const other = new Kubectl(namespace);
+        const copy = await getSecret(other, database);
+        const isOurs = copy?.metadata.annotations?.[COPY_OF] === kubectl.namespace;
+        if (!isOurs && namespace !== copyTo) continue;
+        const source = { [COPY_OF]: kubectl.namespace };
+        await putSecret(other, copy, updatedSecret(copy, credentials, address, source));
+      }
+    },
+  };
+}
+
+/** @throws Problem when the namespace has a Secret of that name that is not a copy */
+export async function checkCopyTarget(namespace: string, database: string): Promise<void> {
+  const kubectl = new Kubectl(namespace);
+  const found = await getSecret(kubectl, database);
+  if (found === undefined) {
+    // Fails when the namespace is missing, or the user may not create Secrets in it.
+    await kubectl.run(['create', 'secret', 'generic', secretNameOf(database), '--dry-run=server']);
+  } else if (found.metadata.annotations?.[COPY_OF] === undefined) {
+    throw new Problem(
+      `The namespace ${namespace} has a Secret ${found.metadata.name} that is not a copy made by ` +
+        'holdfast. Nothing was changed. Delete that Secret if it is unused.',
+      { code: 'SECRET_EXISTS' },
+    );
+  }
+  credentialsIn(found, database);
+}

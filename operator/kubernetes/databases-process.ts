@@ -1,0 +1,99 @@
+import { connect } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { print } from '../../common/command.ts';
+import { secretNameOf } from '../../common/database-names.ts';
+import { PORTS, ROLE_SERVICES, serviceHost } from '../../common/kubernetes.ts';
+import { USERS } from '../../common/names.ts';
+import { oneOf, readConfig, text } from '../../config/environment.ts';
+import type { Declaration } from '../../config/sections/databases.ts';
+import { driverOptions, encryptionBy } from '../../mysql-client/encryption.ts';
+import { createDeclared } from '../../servers/mysql/databases/declared.ts';
+import type { CredentialStore, DatabaseHome } from '../../servers/mysql/databases/home.ts';
+import {
+  credentialsIn,
+  serviceAddress,
+  updatedSecret,
+  type Secret,
+} from '../../servers/mysql/databases/secret.ts';
+import { Api, defaultKubeConfig, hasStatus, pathsOf } from './api.ts';
+
+/*
+ * Creates the declared databases and their Secrets, and ends. It runs in a container of its own in
+ * each operator pod, so it shares no event loop, memory or MySQL session with a failover.
+ */
+
+const RETRY_MS = 5000;
+const API_MS = 10_000;
+const NOT_FOUND = 404;
+
+const { namespace, declarations, hasGateway, password, ca } = readConfig(
+  {
+    namespace: { variable: 'POD_NAMESPACE', parse: text, meaning: 'namespace of this pod' },
+    declarations: {
+      variable: 'DATABASES',
+      parse: (json: string) => JSON.parse(json) as readonly Declaration[],
+      meaning: 'the declared databases, as JSON',
+    },
+    hasGateway: {
+      variable: 'HAS_GATEWAY',
+      parse: oneOf(['yes', 'no']),
+      meaning: 'whether the gateway runs',
+    },
+    password: {
+      variable: 'MYSQL_OPERATOR_PASSWORD',
+      parse: text,
+      meaning: 'password of the operator account',
+      secret: true,
+    },
+    ca: { variable: 'MYSQL_CA', parse: text, meaning: 'CA certificate of the members' },
+  },
+  process.env,
+);
+
+function secretStore(api: Api): CredentialStore {
+  const { secrets } = pathsOf(namespace);
+  const get = (database: string): Promise<Secret | undefined> =>
+    api
+      .call<Secret>({ verb: 'get', path: secrets(secretNameOf(database)), deadlineMs: API_MS })
+      .catch((error: unknown) => {
+        if (hasStatus(error, NOT_FOUND)) return undefined;
+        throw error;
+      });
+  return {
+    read: async (database) => credentialsIn(await get(database), database),
+    async write(credentials, address) {
+      const found = await get(credentials.database);
+      const secret = updatedSecret(found, credentials, address);
+      if (secret === undefined) return;
+      const call =
+        found === undefined
+          ? ({ verb: 'create', path: secrets() } as const)
+          : ({ verb: 'patch', path: secrets(secret.metadata.name) } as const);
+      await api.call({ ...call, body: { ...secret }, deadlineMs: API_MS });
+    },
+  };
+}
+
+const host = serviceHost(ROLE_SERVICES.primary, namespace);
+const home: DatabaseHome = {
+  store: secretStore(new Api(defaultKubeConfig())),
+  primary: () =>
+    Promise.resolve({
+      address: serviceAddress(namespace, hasGateway === 'yes'),
+      login: { host, user: USERS.operator, password, ...driverOptions(encryptionBy(ca)) },
+      connect: (signal) => connect({ host, port: PORTS.mysql, signal }),
+    }),
+};
+
+const logged = new Set<string>();
+for (let pending = declarations; pending.length > 0;) {
+  const failures = await createDeclared(home, pending, print, new AbortController().signal);
+  for (const failure of failures.values()) {
+    if (!logged.has(failure)) print(`${failure} It is retried automatically.`);
+    logged.add(failure);
+  }
+  pending = pending.filter(({ name }) => failures.has(name));
+  if (pending.length > 0) await sleep(RETRY_MS);
+}
+print('All declared databases are ready.');
+process.exit(0);

@@ -1,0 +1,18 @@
+import { scryptSync } from 'node:crypto';
+
+/*
+ * A statement that sets a password also stores a fingerprint of it in the account's `holdfast`
+ * attribute. The attribute is replicated, cloned and backed up with the password. So a retry knows
+ * whether the statement was committed, and a stored password can be compared with restored data.
+ */
+
+/** A slow hash, because an administrator may have chosen the password. */
+export const fingerprintOf = (user: string, password: string): string =>
+  scryptSync(password, `holdfast ${user}`, 16).toString('base64url');
+
+/**
+ * The clause that sets the attributes. Those that are left out keep their values.
+ * @param storedWith the database with which the password is stored
+ */
+export const marked = (mark: string, storedWith?: string): string =>
+  `ATTRIBUTE '${JSON.stringify({ holdfast: mark, holdfast_database: storedWith })}'`;

@@ -1,0 +1,90 @@
+import { secretNameOf } from '../../../common/database-names.ts';
+import {
+  APP,
+  LABELS,
+  PORTS,
+  ROLE_SERVICES,
+  serviceHost,
+  WORKLOADS,
+} from '../../../common/kubernetes.ts';
+import { Problem } from '../../../common/problem.ts';
+import { urlOf, type Address, type Credentials } from './home.ts';
+
+/* The Secret of a database on Kubernetes, as the operator's pods and the CLI both write it. */
+
+type Strings = Readonly<Record<string, string>>;
+
+/** The parts of a Secret that are read or written. */
+export interface Secret {
+  readonly apiVersion: 'v1';
+  readonly kind: 'Secret';
+  readonly metadata: {
+    readonly name: string;
+    readonly labels?: Strings;
+    readonly annotations?: Strings;
+  };
+  readonly data?: Strings;
+}
+
+/** The Service for applications. */
+export const serviceAddress = (namespace: string, hasGateway: boolean): Address => ({
+  host: serviceHost(hasGateway ? WORKLOADS.gateway : ROLE_SERVICES.primary, namespace),
+  port: hasGateway ? PORTS.gateway : PORTS.mysql,
+  followsFailovers: true,
+});
+
+/**
+ * @returns undefined without a Secret, or when it lacks the user or the password
+ * @throws Problem when the Secret is not that of this database
+ */
+export function credentialsIn(
+  secret: Secret | undefined,
+  database: string,
+): Credentials | undefined {
+  if (secret === undefined) return undefined;
+  const value = (key: string): string => Buffer.from(secret.data?.[key] ?? '', 'base64').toString();
+  if (value('database') !== database) {
+    throw new Problem(
+      `The Secret ${secret.metadata.name} exists, and its key "database" is not ${database}. It ` +
+        'was not changed. Choose another database name, or delete the Secret if it is unused.',
+      { code: 'SECRET_EXISTS' },
+    );
+  }
+  const [user, password] = [value('user'), value('password')];
+  return user === '' || password === '' ? undefined : { database, user, password };
+}
+
+/**
+ * The Secret to write. It has the `resourceVersion` of `found`, so a concurrent write makes it fail.
+ * @returns undefined when `found` is up to date
+ * @throws Problem when `found` is not the Secret of this database
+ */
+export function updatedSecret(
+  found: Secret | undefined,
+  { database, user, password }: Credentials,
+  address: Address,
+  annotations: Strings = {},
+): Secret | undefined {
+  credentialsIn(found, database);
+  const url = urlOf(address, user, password, database);
+  const values = { url, host: address.host, port: String(address.port), database, user, password };
+  const data = Object.fromEntries(
+    Object.entries(values).map(([key, value]) => [key, Buffer.from(value).toString('base64')]),
+  );
+  const contains = (all: Strings | undefined, part: Strings): boolean =>
+    Object.entries(part).every(([key, value]) => all?.[key] === value);
+  if (contains(found?.data, data) && contains(found?.metadata.annotations, annotations))
+    return undefined;
+  return {
+    ...found,
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: {
+      ...found?.metadata,
+      name: secretNameOf(database),
+      labels: { [LABELS.name]: APP, ...found?.metadata.labels },
+      annotations: { ...found?.metadata.annotations, ...annotations },
+    },
+    data: { ...found?.data, ...data },
+  };
+}
