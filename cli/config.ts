@@ -1,12 +1,14 @@
 import { EXIT, print, type Where } from '../common/command.ts';
 import { printable } from '../config/describe.ts';
 import { loadSettings, printWarnings, type Sources } from '../config/load.ts';
+import { isTree } from '../config/tree.ts';
 import { loadLocalConfig } from '../local/stack/config.ts';
 import { withScaledCounts } from '../local/stack/scaled-counts.ts';
 
 const VALUE_WIDTH = 24;
 
 const textOf = (value: unknown): string => {
+  if (Array.isArray(value) && value.some(isTree)) return JSON.stringify(value);
   const text = String(value);
   return /^[^\s\p{C}]+$/u.test(text) ? text : JSON.stringify(text);
 };

@@ -25,6 +25,10 @@ export const ON_KUBERNETES = new Set([
   'logs',
   'mysql',
   'import',
+  'database create',
+  'database url',
+  'database list',
+  'database rotate',
   'switchover',
   'pause',
   'resume',
@@ -276,12 +280,12 @@ function prepare({ target }: { readonly target: string }, command: Command): voi
   const isNested = parent !== null && parent.parent !== null;
   const name = isNested ? `${parent.name()} ${command.name()}` : command.name();
   if (target === 'kubernetes' && !ON_KUBERNETES.has(name)) {
-    const remedy = name.startsWith('database ')
-      ? 'Run the SQL statements with npx holdfast mysql --target kubernetes -u root.'
-      : 'Omit --target kubernetes.';
-    throw new UsageError(`holdfast ${name} does not support Kubernetes. ${remedy}`, {
-      code: 'UNSUPPORTED_PLATFORM',
-    });
+    throw new UsageError(
+      `holdfast ${name} does not support Kubernetes. Omit --target kubernetes.`,
+      {
+        code: 'UNSUPPORTED_PLATFORM',
+      },
+    );
   }
   const keepsResults = name === 'bench' && command.opts()['keep'] === true;
   if (!IS_CHECKOUT && (name === 'site' || name === 'measure' || keepsResults)) {

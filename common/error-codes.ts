@@ -103,12 +103,21 @@ export const ERROR_CODES = {
     description: 'No MySQL account has this user name and the host `%`.',
     remedy: '`holdfast database list` shows the accounts.',
   },
+  PASSWORD_NOT_STORED: {
+    description: 'holdfast has no valid password for this database.',
+    remedy: 'Check the name. `holdfast database create NAME` adds a password and keeps the data.',
+  },
+  SECRET_EXISTS: {
+    description: 'An unrelated Kubernetes Secret has the name that a database needs.',
+    remedy: 'Choose another database name, or delete that Secret if it is unused.',
+  },
   PASSWORD_ROTATION_REFUSED: {
     description: "An application's account is locked, or already has two passwords.",
     remedy: 'Unlock it, or finish its [rotation](../guides/databases.md#rotate-a-password).',
   },
   DATABASE_COMMAND_FAILED: {
-    description: 'MySQL rejected a statement of `holdfast database`.',
+    description:
+      'A statement of `holdfast database`, or the creation of a declared database, failed.',
     remedy: 'Fix the reported cause, then run the command again.',
   },
   BACKUP_NOT_CONFIGURED: {

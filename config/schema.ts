@@ -15,6 +15,7 @@ import {
 import { normalizeMysqlOption } from './mysql-options.ts';
 import { api } from './sections/api.ts';
 import { COUNT_SETTINGS } from './sections/counts.ts';
+import { databases } from './sections/databases.ts';
 import { gateway } from './sections/gateway.ts';
 import { https } from './sections/https.ts';
 import { virtualIp } from './sections/virtual-ip.ts';
@@ -245,6 +246,7 @@ export const SCHEMA = section({
     'kubernetes',
   ),
   gateway,
+  databases,
   redis,
   web,
   edge,

@@ -44,6 +44,7 @@ import {
   spread,
   variable,
 } from '../pods.ts';
+import { databaseContainers, databaseRules } from './databases.ts';
 
 /** The image's own user. */
 const USER = 1000;
@@ -82,7 +83,8 @@ export const OPERATOR_RULES: V1PolicyRule[] = [
 ];
 
 /** The operator's account with its rights. */
-export function operatorAccount({ namespace }: Settings): readonly Manifest[] {
+export function operatorAccount(settings: Settings): readonly Manifest[] {
+  const { namespace } = settings;
   const [metadata, apiGroup] = [metaOf('operator'), 'rbac.authorization.k8s.io'];
   return [
     {
@@ -95,7 +97,7 @@ export function operatorAccount({ namespace }: Settings): readonly Manifest[] {
       apiVersion: `${apiGroup}/v1`,
       kind: 'Role',
       metadata,
-      rules: OPERATOR_RULES,
+      rules: [...OPERATOR_RULES, ...databaseRules(settings)],
     } satisfies V1Role,
     {
       apiVersion: `${apiGroup}/v1`,
@@ -172,7 +174,7 @@ const podOf = (settings: Settings): V1PodSpec => ({
   shareProcessNamespace: true,
   // A switchover that has begun is finished first.
   terminationGracePeriodSeconds: 45,
-  containers: [containerOf(settings), migrationsOf(settings)],
+  containers: [containerOf(settings), migrationsOf(settings), ...databaseContainers(settings)],
   volumes: [scratch('tmp', '64Mi')],
 });
 

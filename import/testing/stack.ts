@@ -17,14 +17,14 @@ export class TestStack {
   readonly config: LocalConfig;
   readonly #cli: RunningCli;
 
-  private constructor(dataDir: string, config: LocalConfig) {
+  private constructor(dataDir: string, config: LocalConfig, options: readonly string[]) {
     this.dataDir = dataDir;
     this.config = config;
-    this.#cli = startCli(['start', '--data', dataDir], asEnvironment(config));
+    this.#cli = startCli(['start', '--data', dataDir, ...options], asEnvironment(config));
   }
 
-  static async start(dataDir: string): Promise<TestStack> {
-    const stack = new TestStack(dataDir, await freeConfig());
+  static async start(dataDir: string, ...options: readonly string[]): Promise<TestStack> {
+    const stack = new TestStack(dataDir, await freeConfig(), options);
     const cli = stack.#cli;
     const isOver = (): boolean => /^ready in /m.test(cli.output()) || cli.child.exitCode !== null;
     await waitFor('the stack', () => Promise.resolve(isOver()), WAIT_MS, POLL_MS);

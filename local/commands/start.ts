@@ -6,6 +6,7 @@ import { API_PATH } from '../../common/names.ts';
 import { Problem } from '../../common/problem.ts';
 import { commandLine, identify, isAlive, parentOf, type Identity } from '../../common/processes.ts';
 import type { Sources } from '../../config/load.ts';
+import { createAtStart } from '../databases/declared.ts';
 import { gatewayAddress } from '../gateway.ts';
 import { linkPortFrom } from '../links/cuts.ts';
 import { Links } from '../links/links.ts';
@@ -91,6 +92,7 @@ async function untilReady(stack: Stack, display: Display, signal: AbortSignal): 
   const watching = watchStart(stack, display.progress, over.signal);
   try {
     await firstWrite(stack, signal);
+    await createAtStart(stack, signal);
     display.ready(`${stack.ready()}: ${stack.url}${API_PATH}`);
   } finally {
     over.abort();

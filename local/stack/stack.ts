@@ -5,6 +5,7 @@ import { Problem } from '../../common/problem.ts';
 import { identify } from '../../common/processes.ts';
 import type { Counts } from '../../config/sections/counts.ts';
 import { tellOperator } from '../commands/running.ts';
+import { createAtReload } from '../databases/declared.ts';
 import { followCertificate } from '../edge.ts';
 import { gatewayAddress } from '../gateway.ts';
 import { Cuts } from '../links/cuts.ts';
@@ -175,6 +176,7 @@ export class Stack {
     });
     storeCounts(parts.config, this.dataDir);
     this.#parts = parts;
+    await createAtReload(this.dataDir, parts.config.settings, tell, this.#stopping.signal);
     if (count > 0) return `Reloaded. Processes updated: ${count}.`;
     return isScaled ? 'Reloaded. The process counts changed.' : 'All processes are up to date.';
   }

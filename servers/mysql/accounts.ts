@@ -45,12 +45,18 @@ const OPERATOR_RIGHTS = [
   'TRANSACTION_GTID_TAG',
 ].join(', ');
 
+/** To create an account with all privileges on one database, where root's socket is out of reach. */
+const PROVISIONING =
+  'CREATE USER, GRANT OPTION, UPDATE, DELETE, REFERENCES, INDEX, CREATE TEMPORARY TABLES, ' +
+  'LOCK TABLES, CREATE VIEW, CREATE ROUTINE, ALTER ROUTINE, EXECUTE, TRIGGER';
+
 /** The operator may grant these rights to other accounts: see operator/mysql/epoch-row.ts. */
 const OWN_DATABASE = [`ALL ON ${OPERATOR_DATABASE}.*`, `GRANT OPTION ON ${OPERATOR_DATABASE}.*`];
 
 const GRANTS: Readonly<Record<keyof typeof USERS, readonly string[]>> = {
   operator: [
     `${OPERATOR_RIGHTS} ON *.*`,
+    `${PROVISIONING} ON *.*`,
     `ALL ON ${DATABASE}.*`,
     'EXECUTE ON sys.*',
     ...OWN_DATABASE,
