@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { builtInToken } from '../common/api-token.ts';
 import { EXIT, pathFrom, print } from '../common/command.ts';
-import { podNames, PORTS, SECRET } from '../common/kubernetes.ts';
+import { podNames, PORTS, SECRET, WORKLOADS } from '../common/kubernetes.ts';
 import { API_PATH, USERS } from '../common/names.ts';
 import { WORK_DIR } from '../common/paths.ts';
 import type { Fault } from '../dashboard/protocol.ts';
@@ -55,13 +55,15 @@ export async function dashboard(options: Options, file?: string): Promise<number
   const cuts = new Cuts();
   const stack = new InstalledStack(await findStack(namespace, hurried.signal));
   try {
-    const opened = await openFor(stack, cuts, port);
+    const deployments = await stack.workloads('deployments', hurried.signal);
+    const hasEdge = deployments.some(({ metadata }) => metadata.name === WORKLOADS.edge);
+    const opened = await openFor(stack, cuts, { port, hasEdge });
     show(`http://127.0.0.1:${opened.port}/`);
-    print(
-      'While the dashboard is open, its test clients write and delete rows. Press Ctrl-C to stop.',
-    );
+    if (hasEdge) print('While the dashboard is open, its test clients write and delete rows.');
+    print('Press Ctrl-C to stop.');
     await interrupted.promise;
-    print('Deleting the rows of the test clients. Press Ctrl-C again to exit immediately.');
+    if (hasEdge)
+      print('Deleting the rows of the test clients. Press Ctrl-C again to exit immediately.');
     await opened.close(AbortSignal.any([hurried.signal, AbortSignal.timeout(CLEAN_UP_MS)]));
   } finally {
     await cuts.close();
@@ -93,18 +95,24 @@ function show(url: string): void {
     .unref();
 }
 
-async function openFor(stack: InstalledStack, cuts: Cuts, port: number): Promise<OpenDashboard> {
+/** @param options.hasEdge false for a database-only installation, which gets no test clients */
+async function openFor(
+  stack: InstalledStack,
+  cuts: Cuts,
+  { port, hasEdge }: { readonly port: number; readonly hasEdge: boolean },
+): Promise<OpenDashboard> {
   const { forwards } = stack;
   let platform: OnKubernetes | undefined;
   const relay = (part: string, to: number): Promise<number> =>
     forwards.relay(() => platform?.podOf(part), to);
   const members = podNames('mysql').map(async (name) => [name, await relay(name, PORTS.mysql)]);
-  const virtualUrl = await virtualUrlOf(stack);
-  const edges = virtualUrl === undefined ? await edgesOf(stack, relay) : new Map<string, string>();
+  const virtualUrl = hasEdge ? await virtualUrlOf(stack) : undefined;
+  const edges =
+    hasEdge && virtualUrl === undefined ? await edgesOf(stack, relay) : new Map<string, string>();
   const load = {
     program: LOAD_WORKER,
     urls: virtualUrl === undefined ? [...edges.values()] : [virtualUrl],
-    token: builtInToken(stack.password(SECRET.cookie)),
+    token: hasEdge ? builtInToken(stack.password(SECRET.cookie)) : '',
     patience: PATIENCE,
     folder: join(WORK_DIR, 'drill-reports'),
     operatorPort: await forwards.relay(() => platform?.leader, PORTS.operator),

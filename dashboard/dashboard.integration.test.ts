@@ -11,8 +11,9 @@ import { freePorts } from '../local/testing/ports.ts';
 import { waitFor } from '../local/testing/wait.ts';
 import { startLoad } from '../service/testing/load.ts';
 import type { Fault, Story } from './protocol.ts';
+import { connectApplication } from './testing/application.ts';
 import { findChromium, NO_BROWSER, openBrowser } from './testing/browser.ts';
-import { startStack, type TestStack } from './testing/stack.ts';
+import { startStack, withGateway, type TestStack } from './testing/stack.ts';
 import { FAULTS } from './world/faults.ts';
 
 const OPTIONS = { timeout: 170_000, skip: findChromium() === undefined ? NO_BROWSER : false };
@@ -24,7 +25,8 @@ let page: Page;
 before(async () => {
   if (OPTIONS.skip !== false) return;
   // With links, parts can be cut off.
-  [stack, browser] = await Promise.all([startStack(['--links']), openBrowser()]);
+  const args = ['--links', ...(await withGateway())];
+  [stack, browser] = await Promise.all([startStack(args), openBrowser()]);
   // Without motion the browser leaves more of the machine to the stack.
   const viewport = { width: 1440, height: 900 };
   page = await browser.newPage({ viewport, reducedMotion: 'reduce' });
@@ -41,8 +43,8 @@ const titled = (words: string, on = page): Promise<unknown> =>
   on.waitForSelector(`#headline:has-text("${words}")`);
 const shown = (part: string, state: string): Promise<unknown> =>
   page.waitForSelector(`#${part}[data-state=${state}]`);
-/** Waits until the last of the 14 parts is up, too. */
-const allUp = (): Promise<unknown> => page.locator('.part[data-state=up]').nth(13).waitFor();
+/** Waits until the last of the 16 parts is up, too. */
+const allUp = (): Promise<unknown> => page.locator('.part[data-state=up]').nth(15).waitFor();
 const pidOf = async (part: string): Promise<number> => (await stack.processNamed(part)).pid ?? 0;
 
 /** No request failed, and no write was lost or done twice. */
@@ -108,6 +110,10 @@ const killAndSee = (primary: string): Promise<number> =>
 test('a click kills the primary, and no client notices', OPTIONS, async (context) => {
   await page.waitForSelector('#twice-of:has-text("all rows verified")');
   const { operator: before } = await stack.status();
+  const [application] = await connectApplication(stack, 1);
+  context.after(() => application?.destroy());
+  await application?.query('BEGIN');
+  await application?.query('INSERT INTO orders VALUES (1)');
   const endLoad = startLoad([stack.url], { writers: 3, readers: 2 });
   const seenMs = await killAndSee(before?.primary ?? '');
   await takeover();
@@ -129,13 +135,15 @@ test('a click kills the primary, and no client notices', OPTIONS, async (context
   const args = ['mysql', '--data', stack.dataDir, '--', '--skip-column-names', '-e', sql];
   const rows = (await runCli(args)).stdout.trim().split('\n');
   assert.deepEqual(rows.sort(), acknowledged.toSorted(), 'each write was done once');
+  await page.waitForSelector('#log small:text("1 transaction replayed.")');
+  assert.equal(await page.textContent('[data-figure=replay]'), '1');
 });
 
 test('every other kind of part is killed by a click, and comes back', OPTIONS, async () => {
   await allUp();
   const redis = await partIn('redis', 'replica');
   const killed = new Map<string, number>();
-  for (const name of ['nginx-0', 'web-0', redis, 'sentinel-0', 'operator']) {
+  for (const name of ['nginx-0', 'web-0', redis, 'sentinel-0', 'gateway-0', 'operator']) {
     const pid = await pidOf(name);
     assert.notEqual(pid, 0);
     killed.set(name, pid);

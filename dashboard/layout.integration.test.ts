@@ -11,9 +11,10 @@ const OPTIONS = { timeout: 170_000, skip: findChromium() === undefined ? NO_BROW
 /** A directory for a screenshot of each layout. */
 const SHOTS = process.env['HOLDFAST_SCREENSHOTS'];
 
-const DEFAULT: Counts = { nginx: 2, web: 2, redis: 3, sentinel: 3 };
-const LARGE: Counts = { nginx: 2, web: 8, redis: 5, sentinel: 3 };
-const LARGER: Counts = { nginx: 3, web: 20, redis: 5, sentinel: 5 };
+const DEFAULT: Counts = { nginx: 2, web: 2, redis: 3, sentinel: 3, gateway: 2 };
+const LARGE: Counts = { nginx: 2, web: 8, redis: 5, sentinel: 3, gateway: 0 };
+const LARGER: Counts = { nginx: 3, web: 20, redis: 5, sentinel: 5, gateway: 3 };
+const DATABASE_ONLY: Counts = { nginx: 0, web: 0, redis: 0, sentinel: 0, gateway: 2 };
 
 let browser: Browser;
 before(async () => {
@@ -43,12 +44,17 @@ async function visit(context: TestContext, width: number): Promise<readonly [Sce
 /** Scales the stack, and waits until exactly its processes are shown, in order. */
 async function scale(scene: Scene, page: Page, counts: Counts): Promise<void> {
   scene.scale(counts);
-  const names = Object.entries({ ...counts, mysql: 3 }).flatMap(([kind, count]) =>
-    Array.from({ length: count }, (_, index) => `${kind}-${index}`),
+  const { gateway, ...others } = counts;
+  const names = Object.entries({ ...others, mysql: 3, operator: 1, gateway }).flatMap(
+    ([kind, count]) =>
+      Array.from({ length: count }, (_, index) =>
+        kind === 'operator' ? kind : `${kind}-${index}`,
+      ),
   );
   await page.waitForFunction(`[...document.querySelectorAll('.part[data-state=up]')]
     .filter((card) => card.checkVisibility())
-    .map((card) => card.querySelector('.name').textContent).join() === '${names.join()},operator'`);
+    .map((card) => card.querySelector('.name').textContent).join() === '${names.join()}'`);
+  if (gateway > 0) await page.waitForSelector(`#gateway-${gateway - 1}:has-text("2,000 clients")`);
 }
 
 /** Checks the system's font, and DejaVu Sans, which is the widest of the common ones. */
@@ -70,8 +76,10 @@ for (const width of [1440, 390, ...(IS_FULL_TIER ? [1200] : [])]) {
       DEFAULT,
       LARGE,
       LARGER,
-      { nginx: 5, web: 24, redis: 9, sentinel: 9 },
-      { nginx: 4, web: 4, redis: 2, sentinel: 0 },
+      { nginx: 5, web: 24, redis: 9, sentinel: 9, gateway: 5 },
+      { nginx: 4, web: 4, redis: 2, sentinel: 0, gateway: 0 },
+      DATABASE_ONLY,
+      { ...DATABASE_ONLY, gateway: 0 },
     ]) {
       await scale(scene, page, counts);
       await assertNoOverlap(page, Object.values(counts).join('-'));
@@ -79,7 +87,7 @@ for (const width of [1440, 390, ...(IS_FULL_TIER ? [1200] : [])]) {
     await scale(scene, page, LARGER);
     scene.tell({ kind: 'virtual-ip', at: Date.now(), virtualIp: virtualIpAt(1, 3) });
     await page.waitForSelector('#nginx-1[data-holds=true]');
-    for (const part of ['web-11', 'redis-3', 'sentinel-4']) {
+    for (const part of ['web-11', 'redis-3', 'sentinel-4', 'gateway-1']) {
       scene.tell({ kind: 'fault', at: Date.now(), part, fault: 'kill' });
     }
     scene.tell({ kind: 'fault', at: Date.now(), part: 'nginx-0', fault: 'pause' });

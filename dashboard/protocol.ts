@@ -50,6 +50,24 @@ export interface VirtualIp {
   readonly isBypassed?: boolean;
 }
 
+/** Statements that the gateway has held, and its recoveries of sessions by outcome. */
+export type GatewayCounts = Readonly<
+  Record<'held' | 'resume' | 'replay' | 'committed' | 'abort' | 'close', number>
+>;
+
+/** The MySQL endpoint for applications. */
+export interface GatewayView {
+  /** HOST:PORT for reads and writes, and for reads from replicas. */
+  readonly address: string;
+  readonly readAddress: string;
+  /** Client connections of each process that responds, by name. */
+  readonly connections: Readonly<Record<string, number>>;
+  /** Sessions and logins that wait for a member now. */
+  readonly waiting: number;
+  /** Of all processes, including what was read from those that have been restarted since. */
+  readonly counts: GatewayCounts;
+}
+
 /**
  * What can be done to a part. `delete`: its pod is stopped in order, and replaced. `pause`: an
  * nginx is frozen together with its keepalived.
@@ -171,6 +189,13 @@ export type News =
     }
   /** null: it is disabled. That is also the state after a `hello`. */
   | { readonly kind: 'virtual-ip'; readonly at: number; readonly virtualIp: VirtualIp | null }
+  /** null: it is off, as after a `hello`. `episode`: the counts of a failover that has just ended. */
+  | {
+      readonly kind: 'gateway';
+      readonly at: number;
+      readonly gateway: GatewayView | null;
+      readonly episode?: GatewayCounts;
+    }
   /** `refusal`: why the dashboard has turned its clients off. */
   | { readonly kind: 'load'; readonly at: number; readonly load: Load; readonly refusal?: string }
   /** Moments that follow each other; the first began at `at`. */

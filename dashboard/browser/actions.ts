@@ -41,7 +41,9 @@ function buttonsFor(world: World, part: string): string {
     world.faults.includes(fault === 'pause' ? 'freeze' : fault) &&
     (fault !== 'pause' || (world.virtualIp !== null && part.startsWith('nginx'))) &&
     (fault !== 'kill' || part !== 'clients') &&
-    (fault !== 'cut' || canBeCut(part));
+    (fault !== 'cut' ||
+      canBeCut(part) ||
+      (world.where === 'kubernetes' && part.startsWith('gateway')));
   return (Object.keys(BUTTONS) as Fault[])
     .filter(isPossible)
     .map((fault) => button({ order: fault, part, ...BUTTONS[fault] }))

@@ -1,5 +1,6 @@
 import type { Part, State, Step, Verdict } from '../protocol.ts';
 import { FAULTS } from '../world/faults.ts';
+import { counted } from '../world/gateway.ts';
 import type { Sample } from '../world/traffic.ts';
 import {
   backupText,
@@ -27,20 +28,32 @@ export interface Now {
 /** The strip at the top. It is always live. */
 export function drawVerdict(world: World, { now, sample, isUnheard }: Now): void {
   const { verdict, load } = world;
-  const layers = world.isSimulated ? ['mysql'] : ['nginx', 'web'];
-  const isReachable = world.virtualIp === null || world.holder !== null;
-  const isServing =
-    isReachable && layers.every((kind) => world.names(kind).some((name) => world.is(name, 'up')));
-  const words = isUnheard ? 'Unknown' : isServing ? 'Serving' : 'Not serving';
-  const isRight = isServing && (verdict === null || hasNoError(verdict));
+  const words = isUnheard ? 'Unknown' : servingOf(world);
+  const isRight = words !== 'Not serving' && (verdict === null || hasNoError(verdict));
   byId('verdict').dataset['serving'] = isUnheard ? 'unknown' : String(isRight);
   write('serving', words);
-  const rate = load === 'off' ? 'test load is off' : rateOf(sample);
+  const rate = world.isDatabaseOnly
+    ? 'database only'
+    : load === 'off'
+      ? 'test load is off'
+      : rateOf(sample);
   write('rate', isUnheard ? 'no connection to holdfast' : rate);
   const failed = verdict === null ? '' : `, ${verdict.failed} failed`;
   const title = `holdfast: ${words.toLowerCase()}${failed}`;
   if (document.title !== title) document.title = title;
   if (verdict !== null) drawFigures(verdict, now);
+}
+
+function servingOf(world: World): 'Serving' | 'Holding' | 'Not serving' {
+  const isUp = (kind: string): boolean => world.names(kind).some((name) => world.is(name, 'up'));
+  if (world.isDatabaseOnly) {
+    if (world.names('gateway').length > 0 && !isUp('gateway')) return 'Not serving';
+    if (world.whoIs('primary') !== null) return 'Serving';
+    return isUp('gateway') ? 'Holding' : 'Not serving';
+  }
+  const layers = world.isSimulated ? ['mysql'] : ['nginx', 'web'];
+  const isReachable = world.virtualIp === null || world.holder !== null;
+  return isReachable && layers.every(isUp) ? 'Serving' : 'Not serving';
 }
 
 const hasNoError = ({ failed, lost, twice, wrongReads }: Verdict): boolean =>
@@ -173,7 +186,13 @@ function drawPart(world: World, card: HTMLElement): void {
   if (factAt === null) return;
   if (name.startsWith('mysql')) fill(factAt, lagOf(part));
   else if (name.startsWith('operator')) fill(factAt, SAYS[state] || dutyOf(world, part));
+  else if (name.startsWith('gateway')) fill(factAt, SAYS[state] || loadOf(world, name));
   else fill(factAt, SAYS[state] || (clients === null ? '' : `${number(clients)} clients`));
+}
+
+function loadOf({ gateway }: World, name: string): string {
+  const connections = gateway?.connections[name];
+  return connections === undefined ? '' : counted(connections, 'client');
 }
 
 /** Only one operator acts. */

@@ -46,7 +46,8 @@ function flowsOf(world: World): readonly Flow[] {
   const orders = members
     .filter((name) => world.is(name, 'fenced', 'promoting'))
     .map((to): Flow => ({ from: 'operator', to, kind: 'order', width: 0, every: 0, shift: 0 }));
-  if (world.load === 'off') return orders;
+  const always = [...orders, ...gatewayFlows(world)];
+  if (world.load === 'off' || world.isDatabaseOnly) return always;
   const dense = world.load === 'heavy' ? 0.6 : 1;
   const reads = { kind: 'reads', width: 10, every: 16 * dense } as const;
   const writes = { kind: 'writes', width: 6, every: 26 * dense } as const;
@@ -59,7 +60,19 @@ function flowsOf(world: World): readonly Flow[] {
     ...join(['clients'], edges, kind),
     ...join(edges, targets, kind),
   ]);
-  return [...toWebs, ...readsOf(world, webs, reads), ...writesOf(world, webs, writes), ...orders];
+  return [...toWebs, ...readsOf(world, webs, reads), ...writesOf(world, webs, writes), ...always];
+}
+
+/** From each gateway that has clients. On a phone, the gateway is not beside the members. */
+function gatewayFlows(world: World): readonly Flow[] {
+  const used = world
+    .names('gateway')
+    .filter((name) => world.is(name, 'up') && (world.gateway?.connections[name] ?? 0) > 0);
+  if (used.length === 0 || isUpright()) return [];
+  const flows = writesOf(world, used, { kind: 'writes', width: 6, every: 26 });
+  // The flows of the test clients include replication.
+  const hasCopies = world.load !== 'off' && !world.isDatabaseOnly;
+  return flows.filter(({ kind }) => kind !== 'copies' || !hasCopies);
 }
 
 /** The nginx processes that receive requests: with a virtual IP, only its holder. */
@@ -187,7 +200,8 @@ function across({ start: a, end: b, side, knot, from, to }: Line): string {
     [a.right, a.y + side],
     [b.left, b.y + side],
   ];
-  if (to.startsWith('nginx')) return `M${start.join()}${bend(start, end)}`;
+  if (to.startsWith('nginx') || from.startsWith('gateway'))
+    return `M${start.join()}${bend(start, end)}`;
   const middle = a.right + (b.left - a.right) * (from.startsWith('web') ? 0.4 : 0.5);
   const [first, last]: readonly [Point, Point] = [
     [middle - 6, knot.y + side],

@@ -86,7 +86,8 @@ addEventListener('click', ({ target }) => {
   if (story !== undefined) void order({ do: 'story', story: story as Story });
   else void order({ do: action as 'kill', part });
   byId('actions').hidePopover();
-  const scene = story === 'edge-pause' || /^(nginx|web)/.test(part) ? '#edges' : '.stores';
+  const isEdge = story === 'edge-pause' || /^(nginx|web)/.test(part);
+  const scene = isEdge ? '#edges' : part.startsWith('gateway') ? '#gateways' : '.stores';
   if (isUpright()) all(scene)[0]?.scrollIntoView({ behavior: 'smooth' });
 });
 for (const input of loadInputs()) {

@@ -5,6 +5,7 @@ import { refreshActions } from './actions.ts';
 import { drawCards, drawHeadline, drawLog, drawVerdict, type Now } from './cards.ts';
 import { all, byId } from './elements.ts';
 import { drawFlows } from './flows.ts';
+import { drawGateway } from './gateway.ts';
 import { arrangeCards } from './layout.ts';
 import { drawTimeline } from './timeline.ts';
 import { drawVirtualIp } from './virtual-ip.ts';
@@ -21,16 +22,15 @@ export interface Look extends Now {
 
 /** Draws the whole page as it is at one moment. */
 export function draw(world: World, look: Look): void {
+  document.body.classList.toggle('database-only', world.isDatabaseOnly);
   drawVerdict(world, { ...look, sample: look.live });
   drawHeadline(look.headline);
   arrangeCards(world);
   drawCards(world, look);
   drawVirtualIp(world);
+  drawGateway(world);
   drawFlows(world);
-  drawTimeline([
-    ...(world.virtualIp === null ? [] : world.names('nginx')),
-    ...world.names('mysql'),
-  ]);
+  drawTimeline(world);
   drawLog(world);
   refreshActions(world);
   const picture = all('.picture')[0];

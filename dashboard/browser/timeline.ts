@@ -22,6 +22,10 @@ export function markNews(news: News): void {
     marks.push({ kind: 'fault', text: `${news.part} ${FAULTS[news.fault].done}` });
   }
   if (news.kind === 'step') marks.push({ kind: 'step', text: news.step });
+  if (news.kind === 'gateway' && news.episode !== undefined) {
+    const { held } = news.episode;
+    marks.push({ kind: 'move', text: held > 0 ? `gateway held ${held}` : 'gateway recovery' });
+  }
   if (news.kind !== 'virtual-ip') return;
   const next = news.virtualIp?.holder ?? holder;
   if (holder !== undefined && next !== holder) marks.push({ kind: 'move', text: `IP → ${next}` });
@@ -48,8 +52,13 @@ export function record(
   if (columns.length > KEPT) columns.shift();
 }
 
-export function drawTimeline(names: readonly string[]): void {
+export function drawTimeline(world: World): void {
+  const { virtualIp, isDatabaseOnly } = world;
+  const gateways = isDatabaseOnly ? world.names('gateway') : [];
+  const edges = virtualIp === null ? [] : world.names('nginx');
+  const names = [...edges, ...gateways, ...world.names('mysql')];
+  const lanes = !isDatabaseOnly ? 'clients' : gateways.length > 0 ? 'gateway' : 'none';
   const svg = byId('timeline');
-  svg.style.height = `${heightFor(names)}px`;
-  svg.innerHTML = timelineSvg(columns, { names, width: svg.clientWidth, tickMs: TICK_MS });
+  svg.style.height = `${heightFor({ names, lanes })}px`;
+  svg.innerHTML = timelineSvg(columns, { names, lanes, width: svg.clientWidth, tickMs: TICK_MS });
 }

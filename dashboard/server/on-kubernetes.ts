@@ -9,7 +9,7 @@ import type { Details, Fault, VirtualIp } from '../protocol.ts';
 import { sharedNow } from './clock.ts';
 import { KeepalivedPods, namedAsParts } from './keepalived-pods.ts';
 import { lastLines, LINES } from './log-lines.ts';
-import type { Happened, Platform, Seen } from './platform.ts';
+import type { Happened, Platform, Seen, SeenGateway } from './platform.ts';
 import { behindVirtualIp, type EdgeFault } from './proof.ts';
 import { containerOf, PodSlots, startOf, type Slot } from './slots.ts';
 
@@ -152,6 +152,8 @@ export class OnKubernetes implements Platform {
     }
     return this.#view;
   };
+
+  readonly gateway = (): Promise<SeenGateway | null> => Promise.resolve(null);
 
   readonly backup = async (): Promise<BackupView | null> => {
     const { stack } = this.#options;

@@ -30,7 +30,17 @@ export async function openDashboard(
   const listeners = new Set<(news: News) => void>();
   const tell = (news: News): void => {
     if (news.kind === 'virtual-ip') proof.followHolder(news.virtualIp?.holder ?? null);
+    if (news.kind === 'parts') followEdge();
     for (const listen of listeners) listen(news);
+  };
+  let [isWatched, isLoaded] = [false, false];
+  /** The test clients use the HTTP API, which a database-only stack does not have. */
+  const followEdge = (): void => {
+    const isWanted = isWatched && stack.hasEdge && load.urls.length > 0;
+    if (isWanted === isLoaded) return;
+    isLoaded = isWanted;
+    if (isWanted) proof.begin();
+    else proof.end();
   };
   const report = (said: LoadReport): void => {
     switch (said.kind) {
@@ -56,11 +66,13 @@ export async function openDashboard(
   const audience = new Audience(
     () => {
       stack.watch();
-      proof.begin();
+      isWatched = true;
+      followEdge();
     },
     () => {
       stack.rest();
-      proof.end();
+      isWatched = false;
+      followEdge();
     },
   );
   const join = (listen: (news: News) => void) => {
@@ -83,6 +95,7 @@ export async function openDashboard(
   };
   const served = await serveDashboard(port, { join, obey, details: (part) => stack.details(part) });
   const close = async (signal: AbortSignal): Promise<void> => {
+    isWatched = false;
     served.close();
     await proof.close(signal);
     stack.rest();

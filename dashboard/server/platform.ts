@@ -1,6 +1,6 @@
 import type { BackupView } from '../../backup/status.ts';
 import type { OperatorView, ProcessView } from '../../local/stack/status.ts';
-import type { Details, Fault, Hello, VirtualIp } from '../protocol.ts';
+import type { Details, Fault, GatewayView, Hello, VirtualIp } from '../protocol.ts';
 import type { Entry } from './event-log.ts';
 
 /** A part as the platform where it runs sees it. */
@@ -17,6 +17,17 @@ export interface Seen {
   readonly role: string | null;
   /** Clients that are connected to an edge; null: it is none, or nobody knows. */
   readonly clients: number | null;
+}
+
+/** The gateway's addresses, and what its processes report. */
+export interface SeenGateway extends Pick<GatewayView, 'address' | 'readAddress'> {
+  readonly processes: readonly {
+    readonly name: string;
+    /** Changes when the process is restarted, which resets its counters. */
+    readonly start: string;
+    /** Its `/metrics`; null: it does not respond. */
+    readonly metrics: string | null;
+  }[];
 }
 
 /** What has happened since an earlier look. Times are milliseconds since 1970. */
@@ -41,6 +52,8 @@ export interface Platform extends Pick<Hello, 'where' | 'faults' | 'hint'> {
   readonly virtualIp: () => VirtualIp | null;
   /** What the acting operator says; null while none answers. */
   readonly operator: () => Promise<OperatorView | null>;
+  /** Polls the gateway processes of the last look; null: the gateway is off. */
+  readonly gateway: () => Promise<SeenGateway | null>;
   /** What the process that makes backups says; null: there is none, or it does not answer. */
   readonly backup: () => Promise<BackupView | null>;
   /**

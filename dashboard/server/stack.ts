@@ -5,6 +5,7 @@ import type { Details, Fault, News, Order, Part, Said, VirtualIp } from '../prot
 import { FAULTS } from '../world/faults.ts';
 import { EventLog } from './event-log.ts';
 import { factsOfMember, factsOfOperator } from './facts.ts';
+import { entryOfEpisode, GatewayWatch } from './gateway-watch.ts';
 import { partOf } from './parts.ts';
 import type { Platform } from './platform.ts';
 import { Roster } from './roster.ts';
@@ -12,11 +13,11 @@ import { stepOf, type FailoverStep } from './steps.ts';
 import { actionsOf } from './stories.ts';
 
 /**
- * Pauses between two questions to the platform and to the operator, in milliseconds: while nothing
- * happens, and for a while after something has.
+ * Pauses between two polls of the platform, the operator and the gateway, in milliseconds: while
+ * nothing happens, and for a while after something has.
  */
-const CALM = { platform: 2000, operator: 1000 } as const;
-const LIVELY = { platform: 250, operator: 40 } as const;
+const CALM = { platform: 2000, operator: 1000, gateway: 1000 } as const;
+const LIVELY = { platform: 250, operator: 40, gateway: 150 } as const;
 const LIVELY_MS = 5000;
 
 /** In a failover the operator's steps say how members are; its look at them is a moment older. */
@@ -29,6 +30,7 @@ export class WatchedStack {
   readonly #eventLog: EventLog;
   readonly #parts = new Map<string, Part>();
   readonly #roster = new Roster();
+  readonly #gateway = new GatewayWatch();
   #virtualIp: VirtualIp | null = null;
   #operator: OperatorView | null = null;
   #operatorTold = '';
@@ -70,7 +72,13 @@ export class WatchedStack {
       this.#operatorNews(),
       this.#backupNews(),
       { kind: 'virtual-ip', at, virtualIp: this.#virtualIp },
+      { kind: 'gateway', at, gateway: this.#gateway.view },
     ];
+  }
+
+  /** Whether an nginx has been seen. A database-only stack has none. */
+  get hasEdge(): boolean {
+    return [...this.#parts.keys()].some((name) => name.startsWith('nginx'));
   }
 
   /** Watches until {@link rest}. */
@@ -79,8 +87,10 @@ export class WatchedStack {
     this.#watching = new AbortController();
     this.#heardUntil = Date.now();
     this.#eventLog.resume();
+    this.#gateway.resume();
     void this.#repeat('platform', () => this.#look());
     void this.#repeat('operator', () => this.#askOperator());
+    void this.#repeat('gateway', () => this.#askGateway());
   }
 
   rest(): void {
@@ -110,9 +120,11 @@ export class WatchedStack {
   async details(name: string): Promise<Details | undefined> {
     const details = await this.#platform.details(name);
     const operator = this.#operator;
-    if (details === undefined || operator === null) return details;
+    if (details === undefined) return undefined;
+    const facts = [...details.facts, ...this.#gateway.factsOf(name)];
+    if (operator === null) return { ...details, facts };
     const more = name === 'operator' ? factsOfOperator(operator) : factsOfMember(operator, name);
-    return { ...details, facts: [...details.facts, ...more] };
+    return { ...details, facts: [...facts, ...more] };
   }
 
   async #strike(name: string, fault: Fault): Promise<void> {
@@ -175,6 +187,13 @@ export class WatchedStack {
     if (JSON.stringify(backup) === JSON.stringify(this.#backup)) return;
     this.#backup = backup;
     this.#tell(this.#backupNews());
+  }
+
+  async #askGateway(): Promise<void> {
+    const news = this.#gateway.update(await this.#platform.gateway(), Date.now());
+    if (news === undefined) return;
+    this.#tell(news);
+    if (news.episode !== undefined) this.#eventLog.say(entryOfEpisode(news.episode, news.at));
   }
 
   async #askOperator(): Promise<void> {

@@ -7,8 +7,9 @@ import type { SupervisorEventCode } from '../../local/supervisor/events.ts';
 import { canBeCut, type Details, type Fault, type VirtualIp } from '../protocol.ts';
 import { sharedNow } from './clock.ts';
 import type { Entry } from './event-log.ts';
+import { metricsAt } from './gateway-metrics.ts';
 import { linesOf } from './log-lines.ts';
-import type { Happened, Platform, Seen } from './platform.ts';
+import type { Happened, Platform, Seen, SeenGateway } from './platform.ts';
 import { behindVirtualIp, type EdgeFault } from './proof.ts';
 
 const TIMEOUT_MS = 1500;
@@ -46,6 +47,7 @@ export class ThisMachine implements Platform {
   #exited: ReadonlySet<number | null> = new Set();
   #backup: BackupView | null = null;
   #virtualIp: VirtualIp | null = null;
+  #gateway: StackStatus['gateway'];
   /** The service's address. */
   #url = '';
   /** Of the clients that each nginx holds; null where the system does not say it. */
@@ -73,6 +75,7 @@ export class ThisMachine implements Platform {
     const pids = new Set(status.processes.map(({ pid }) => pid));
     for (const pid of this.#killed) if (!pids.has(pid)) this.#killed.delete(pid);
     this.#backup = status.backup ?? null;
+    this.#gateway = status.gateway;
     const recent = (wanted: SupervisorEventCode) =>
       status.events
         .filter(({ at, code }) => code === wanted && Date.parse(at) > since)
@@ -94,7 +97,7 @@ export class ThisMachine implements Platform {
   /** A keepalived is shown on the card of its nginx. The relay represents the network. */
   readonly parts = (): readonly Seen[] =>
     this.#processes
-      .filter(({ kind }) => kind !== 'keepalived' && kind !== 'relay' && kind !== 'gateway')
+      .filter(({ kind }) => kind !== 'keepalived' && kind !== 'relay')
       .map((one) => ({
         name: one.name,
         kind: one.kind,
@@ -109,6 +112,20 @@ export class ThisMachine implements Platform {
   readonly operator = async (): Promise<OperatorView | null> => {
     const status = fetchJson(this.#options.operatorPort, '/status', TIMEOUT_MS);
     return (await status.catch(() => null)) as OperatorView | null;
+  };
+
+  readonly gateway = async (): Promise<SeenGateway | null> => {
+    if (this.#gateway === undefined) return null;
+    const { host, port, readPort } = this.#gateway;
+    const polls = this.#processes
+      .filter((one) => one.kind === 'gateway' && this.#processOf(one) === 'runs')
+      .map(async (one) => ({
+        name: one.name,
+        start: String(one.pid),
+        metrics: await metricsAt(one.port).catch(() => null),
+      }));
+    const processes = await Promise.all(polls);
+    return { address: `${host}:${port}`, readAddress: `${host}:${readPort}`, processes };
   };
 
   readonly backup = (): Promise<BackupView | null> => Promise.resolve(this.#backup);

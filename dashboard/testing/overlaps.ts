@@ -3,7 +3,7 @@ import type { Page } from 'playwright-core';
 /** Runs in the browser. It is text because this directory is compiled without the DOM's types. */
 const SCRIPT = `(() => {
   const BOXES = '.part, .clients, .operator, .store, .pool, .stories button, .load label, ' +
-    '.vrrp b, .serving, .proof > div, .teller, .layer, .verdict, .picture, .below';
+    '.vrrp b, .sessions, .serving, .proof > div, .teller, .layer, .verdict, .picture, .below';
   const nameOf = (element) => element.id || element.className || element.textContent.trim();
   const isShown = (element) =>
     element.checkVisibility() && getComputedStyle(element).clipPath === 'none';

@@ -1,8 +1,8 @@
-import type { Moment, News, Order, Part, VirtualIp } from '../protocol.ts';
+import type { GatewayView, Moment, News, Order, Part, VirtualIp } from '../protocol.ts';
 import { Recording } from '../server/recording.ts';
 import { serveDashboard } from '../server/server.ts';
 
-export type Counts = Readonly<Record<'nginx' | 'web' | 'redis' | 'sentinel', number>>;
+export type Counts = Readonly<Record<'nginx' | 'web' | 'redis' | 'sentinel' | 'gateway', number>>;
 
 /** The real dashboard on constructed news, without a stack. */
 export interface Scene {
@@ -41,6 +41,24 @@ export const virtualIpAt = (holder: number, count: number): VirtualIp => ({
     priority: 200 - index * 25,
     state: index === holder ? 'master' : 'backup',
   })),
+});
+
+/** A gateway with a long Kubernetes address and large figures, on so many processes. */
+const busyGateway = (count: number): GatewayView => ({
+  address: 'gateway.holdfast-production.svc:3306',
+  readAddress: 'gateway.holdfast-production.svc:3307',
+  connections: Object.fromEntries(
+    Array.from({ length: count }, (_, index) => [`gateway-${index}`, 2000]),
+  ),
+  waiting: 1234,
+  counts: {
+    held: 123_456,
+    resume: 234_567,
+    replay: 12_345,
+    committed: 1234,
+    abort: 123,
+    close: 12,
+  },
 });
 
 const MOMENT: Moment = { reads: 2, writes: 1, held: 0, slowestRead: 3, slowestWrite: 12 };
@@ -89,6 +107,8 @@ export async function openScene(): Promise<Scene> {
       parts,
       gone: before.filter((one) => !names.includes(one)),
     });
+    const gateway = counts.gateway === 0 ? null : busyGateway(counts.gateway);
+    tell({ kind: 'gateway', at: Date.now(), gateway });
   };
   const close = (): void => {
     clearInterval(traffic);

@@ -1,16 +1,29 @@
 import { join } from 'node:path';
+import type { Connection } from 'mysql2/promise';
+import { connectApplication } from './application.ts';
 import { openBrowser } from './browser.ts';
-import { startStack } from './stack.ts';
+import { startStack, withGateway } from './stack.ts';
 
 /** `npm run screenshot` makes the README's picture of the dashboard, during a failover. */
 const FILE = join(import.meta.dirname, '../../docs/dashboard.png');
 /** The timeline is full after so many milliseconds of traffic. */
 const BEFORE_MS = 22_000;
 
-const [stack, browser] = await Promise.all([startStack(), openBrowser()]);
+/** An application that reads through the gateway, so that there are statements to hold. */
+async function useUntilClosed(connection: Connection): Promise<void> {
+  try {
+    for (;;) await connection.query('SELECT COUNT(*), SLEEP(0.2) FROM orders');
+  } catch {
+    connection.destroy();
+  }
+}
+
+const [stack, browser] = await Promise.all([startStack(await withGateway()), openBrowser()]);
 try {
   const viewport = { width: 1440, height: 900 };
   const page = await browser.newPage({ viewport, colorScheme: 'light' });
+  const connections = await connectApplication(stack, 8);
+  for (const connection of connections) void useUntilClosed(connection);
   await page.goto(stack.dashboardUrl);
   await page.waitForTimeout(BEFORE_MS);
   await page.click('[data-story=primary-kill]');

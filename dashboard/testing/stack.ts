@@ -6,6 +6,7 @@ import { fetchJson } from '../../common/http.ts';
 import { portsFrom } from '../../local/stack/layout.ts';
 import type { ProcessView, StackStatus } from '../../local/stack/status.ts';
 import { asEnvironment, freeConfig, runCli, startCli } from '../../local/testing/cli.ts';
+import { freePorts } from '../../local/testing/ports.ts';
 
 const READY_MS = 120_000;
 
@@ -20,6 +21,15 @@ export interface TestStack {
   readonly processNamed: (name: string) => Promise<ProcessView>;
   /** Ends it in order, and removes its data. */
   readonly stop: () => Promise<void>;
+}
+
+/** Options of `holdfast start` for two gateways on free ports. */
+export async function withGateway(): Promise<readonly string[]> {
+  const [port, readPort] = await freePorts(2);
+  return ['replicas=2', `port=${port}`, `readPort=${readPort}`].flatMap((one) => [
+    '--set',
+    `gateway.${one}`,
+  ]);
 }
 
 /** Starts a stack with a new data folder, and waits for its page. */

@@ -1,3 +1,4 @@
+import { connectionsOf } from './gateway.ts';
 import type { TrafficMemory, Sample } from './traffic.ts';
 import { clock, lasting, number } from './words.ts';
 import type { World } from './world.ts';
@@ -8,10 +9,12 @@ import type { World } from './world.ts';
 const [COLUMN, LETTER] = [3, 7.5];
 /** The height of a member's row, in pixels. */
 const ROW = 16;
+/** The height of everything below those rows, in pixels. */
+const LANES_HEIGHT = { clients: 138, gateway: 106, none: 0 } as const;
 
 /** Something that happened in a column. */
 export interface Mark {
-  /** `move`: the virtual IP has a new holder. */
+  /** `move`: the virtual IP has a new holder, or the gateway has moved its sessions. */
   readonly kind: 'fault' | 'step' | 'move';
   readonly text: string;
 }
@@ -30,6 +33,9 @@ export interface Column extends Sample {
   readonly isBlank: boolean;
   /** Requests that have failed until then. */
   readonly failed: number;
+  /** Of the gateway: its client connections, and the sessions that wait for a member. */
+  readonly connections: number;
+  readonly waiting: number;
 }
 
 const NONE: Sample = { reads: 0, writes: 0, held: 0, slowestRead: 0, slowestWrite: 0 };
@@ -41,11 +47,13 @@ export function columnOf(
   { forMs, ...moment }: Pick<Column, 'at' | 'isSlow' | 'marks'> & { readonly forMs: number },
 ): Column {
   const sample = traffic.sample(moment.at, forMs);
-  const { verdict, failover, load, holder } = world;
+  const { verdict, failover, load, holder, gateway, isDatabaseOnly } = world;
   return {
     ...moment,
     ...(sample ?? NONE),
-    isBlank: sample === null && load !== 'off',
+    isBlank: sample === null && load !== 'off' && !isDatabaseOnly,
+    connections: connectionsOf(gateway),
+    waiting: gateway?.waiting ?? 0,
     beganAt: failover?.beganAt ?? moment.at,
     failed: (verdict?.failed ?? 0) + (verdict?.endedWithEdge ?? 0),
     rails: Object.fromEntries(
@@ -61,6 +69,8 @@ export function columnOf(
 export interface Frame {
   /** The parts that have a line of their own. */
   readonly names: readonly string[];
+  /** Whose figures are drawn: the test clients', or without those the gateway's, if there is one. */
+  readonly lanes: 'clients' | 'gateway' | 'none';
   /** Pixels. */
   readonly width: number;
   /** Milliseconds between two marks on the axis. */
@@ -80,7 +90,8 @@ export function roomIn(width: number): number {
 }
 
 /** The height of a timeline with a line for each of these parts, in pixels. */
-export const heightFor = (names: readonly string[]): number => 184 + names.length * ROW;
+export const heightFor = ({ names, lanes }: Pick<Frame, 'names' | 'lanes'>): number =>
+  46 + LANES_HEIGHT[lanes] + names.length * ROW;
 
 /** Draws the last columns for which there is room. */
 export function timelineSvg(columns: readonly Column[], frame: Frame): string {
@@ -96,7 +107,7 @@ export function timelineSvg(columns: readonly Column[], frame: Frame): string {
     left,
     right,
     top,
-    bottom: top + 138,
+    bottom: top + LANES_HEIGHT[frame.lanes],
     x,
   };
   drawGround(sheet);
@@ -104,7 +115,7 @@ export function timelineSvg(columns: readonly Column[], frame: Frame): string {
   drawRails(sheet);
   drawLanes(sheet);
   drawPauses(sheet);
-  drawSlowest(sheet);
+  if (frame.lanes === 'clients') drawSlowest(sheet);
   drawMarks(sheet);
   return sheet.drawing.html;
 }
@@ -237,18 +248,23 @@ function drawLanes(sheet: Sheet): void {
     lane(sheet, {
       field,
       words,
-      kind: field === 'reads' ? 'reads' : 'writes',
+      kind: field === 'reads' || field === 'connections' ? 'reads' : 'writes',
       top: top + from,
       base: top + to,
-      full: most(field, field === 'held' ? 8 : 50),
+      full: most(field, field === 'reads' || field === 'writes' ? 50 : 8),
     });
+  if (sheet.frame.lanes === 'gateway') {
+    add('connections', 'connections', 0, 44);
+    add('waiting', 'waiting', 54, 98);
+  }
+  if (sheet.frame.lanes !== 'clients') return;
   add('reads', 'reads/s', 0, 32);
   add('writes', 'writes/s', 40, 72);
   add('held', 'writes waiting', 80, 98);
 }
 
 interface Lane {
-  readonly field: 'reads' | 'writes' | 'held';
+  readonly field: 'reads' | 'writes' | 'held' | 'connections' | 'waiting';
   readonly kind: 'reads' | 'writes';
   readonly words: string;
   readonly top: number;

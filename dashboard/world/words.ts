@@ -68,12 +68,17 @@ export function headlineOf(world: World, moment: Moment): Headline {
 function failingOver(world: World, { at, isSlow }: Moment): Headline {
   const { from = '', how = null, beganAt = at } = world.failover ?? {};
   const is = how === null ? 'gone' : FAULTS[how].is;
-  const title = `${from} is ${is}. Writes wait${world.isSimulated ? '' : ', reads continue'}.`;
+  const title = `${from} is ${is}. ${meanwhile(world)}`;
   const since = how === null || how === 'delete' ? 'that' : `it ${FAULTS[how].done}`;
   const text = `${lasting(at - beganAt)} after ${since}.`;
   if (!isSlow) return { title, text };
   const button = { text: 'Back to live', do: 'live' } as const;
   return { title, mark: `${SLOWED}× slow motion`, text, button };
+}
+
+function meanwhile({ isSimulated, isDatabaseOnly, gateway }: World): string {
+  if (isDatabaseOnly && gateway !== null) return 'The gateway holds statements.';
+  return isSimulated || isDatabaseOnly ? 'Writes wait.' : 'Writes wait, reads continue.';
 }
 
 const INVITES = {
@@ -84,7 +89,7 @@ const INVITES = {
   ],
 } as const;
 
-function invitation({ where, faults, hint }: World): Headline {
+function invitation({ where, faults, hint, isDatabaseOnly, gateway }: World): Headline {
   // A drill is shown, and breaks things by itself.
   if (faults.length === 0) return { title: hint, text: '' };
   if (where === 'simulation') {
@@ -95,9 +100,16 @@ function invitation({ where, faults, hint }: World): Headline {
   }
   const actions = faults.includes('cut') ? 'Kill, freeze or isolate' : 'Kill or freeze';
   const [title, more] = INVITES[where];
-  const text = `${actions} any component with a click: no client should notice. ${more}`;
+  const connect = gateway === null ? '' : ' Connect an application to the gateway first.';
+  const text = isDatabaseOnly
+    ? `${actions} any component with a click.${connect}`
+    : `${actions} any component with a click: no client should notice. ${more}`;
   return { title: `${title} Go on, break it.`, text };
 }
+
+const BREAK_MORE = 'Break something else, or two things at once.';
+const GATEWAY_FAULT =
+  'Only its own connections break. Their clients can reconnect to another gateway.';
 
 function aftermath(world: World): Headline {
   const { fault, failover: run, verdict } = world;
@@ -115,12 +127,15 @@ function aftermath(world: World): Headline {
         ? 'No write was in flight.'
         : `${number(run.waited)} writes waited for the failover and then completed.`;
     const old = world.parts.get(run.from);
-    const text = `${waited} ${old === undefined ? '' : fateOf(old)}`;
+    const fate = old === undefined ? '' : fateOf(old);
+    const text = world.isDatabaseOnly ? fate : `${waited} ${fate}`;
     const title = `${run.to} took over after ${lasting(run.tookMs ?? 0)}.${outcome}`;
     return { title, ...(help ?? { text }) };
   }
   if (fault === null) return { title: 'holdfast is running.', text: '' };
   const title = `${fault.part} ${FAULTS[fault.fault].done}.`;
+  if (fault.part.startsWith('gateway')) return { title, ...(help ?? { text: GATEWAY_FAULT }) };
+  if (world.isDatabaseOnly) return { title, ...(help ?? { text: BREAK_MORE }) };
   if (world.virtualIp !== null && fault.part.startsWith('nginx')) {
     const text = 'The healthy nginx with the highest priority holds the address.';
     return {
@@ -130,7 +145,7 @@ function aftermath(world: World): Headline {
   }
   const text =
     world.isSimulated || world.whoIs('master') !== null
-      ? 'Break something else, or two things at once.'
+      ? BREAK_MORE
       : 'Reads go to MySQL until a new Redis master is elected.';
   return { title: `${title} The service is still available.`, ...(help ?? { text }) };
 }
@@ -158,6 +173,7 @@ function fateOf({ name, state }: Part): string {
 const NOBODY_WAITS: Readonly<Record<string, string>> = {
   nginx: 'Requests on its open connections fail. All others go to another nginx.',
   web: 'Other web processes take over, including its in-flight requests.',
+  gateway: GATEWAY_FAULT,
   redis: 'Clients are not affected.',
   sentinel: 'The other Sentinels still form a quorum.',
   mysql: 'Writes continue: one replica is enough to acknowledge them. It rejoins and catches up.',
@@ -182,6 +198,8 @@ export function promiseOf({ where, virtualIp }: World, { name, role, state }: Pa
       ? 'The virtual IP moves to the nginx with the next priority. Requests on open connections fail.'
       : 'It is a backup: new connections go to the nginx that holds the virtual IP.';
   }
+  if (state !== 'up' && name.startsWith('gateway'))
+    return 'Once recovered, it accepts connections again.';
   if (state !== 'up') return 'Once recovered, it rejoins and catches up.';
   if (role === 'primary') {
     return (

@@ -1,5 +1,6 @@
 import type {
   Fault,
+  GatewayView,
   Hello,
   Load,
   News,
@@ -44,6 +45,7 @@ export class World {
   /** Why the dashboard's clients are off; empty: the API accepts them. */
   loadRefusal = '';
   virtualIp: VirtualIp | null = null;
+  gateway: GatewayView | null = null;
   epoch: number | null = null;
   primary: string | null = null;
   /** Why the operator does what it does. */
@@ -74,6 +76,7 @@ export class World {
         this.#followsSteps = false;
         this.#isStale = true;
         this.virtualIp = null;
+        this.gateway = null;
         return;
       case 'parts':
         return this.#update(news);
@@ -89,6 +92,9 @@ export class World {
         return this.#step(news);
       case 'virtual-ip':
         this.virtualIp = news.virtualIp;
+        return;
+      case 'gateway':
+        this.gateway = news.gateway;
         return;
       case 'load':
         this.load = news.load;
@@ -132,6 +138,12 @@ export class World {
 
   get isSimulated(): boolean {
     return this.where === 'simulation';
+  }
+
+  /** The stack has no HTTP service, and so the dashboard has no test clients. */
+  get isDatabaseOnly(): boolean {
+    const hasService = [...this.parts.keys()].some((name) => /^(nginx|web)/.test(name));
+    return !this.isSimulated && this.parts.size > 0 && !hasService;
   }
 
   get isFailingOver(): boolean {

@@ -1,0 +1,41 @@
+import { ask } from '../../common/http.ts';
+import type { GatewayCounts } from '../protocol.ts';
+
+const TIMEOUT_MS = 1500;
+
+/** What one gateway process reports. Counts are since its start. */
+export interface GatewayReading {
+  readonly connections: number;
+  readonly waiting: number;
+  readonly counts: GatewayCounts;
+}
+
+/** Fetches `/metrics` from a port on loopback. @throws Error without a timely response */
+export async function metricsAt(port: number): Promise<string> {
+  const request = { method: 'GET', path: '/metrics' } as const;
+  const { status, body } = await ask(port, request, AbortSignal.timeout(TIMEOUT_MS));
+  if (status !== 200) throw new Error(`GET /metrics on port ${port} returned HTTP ${status}`);
+  return body;
+}
+
+/** Reads a gateway's `/metrics`, in the Prometheus text format. A missing series is 0. */
+export function readGatewayMetrics(page: string): GatewayReading {
+  const series = new Map(
+    [...page.matchAll(/^holdfast_gateway_(\S+) (\d+)$/gm)].map(([, name, count]) => [name, count]),
+  );
+  const value = (name: string): number => Number(series.get(name) ?? 0);
+  const recoveries = (outcome: string): number => value(`recoveries_total{outcome="${outcome}"}`);
+  return {
+    connections: value('connections'),
+    waiting: value('held_sessions'),
+    counts: {
+      held: value('held_statements_total'),
+      resume: recoveries('resume'),
+      replay: recoveries('replay'),
+      committed: recoveries('committed'),
+      abort: recoveries('abort'),
+      // A session that needs a lost result is closed only after it has been resumed.
+      close: recoveries('close') + value('closed_connections_total{reason="result_lost"}'),
+    },
+  };
+}

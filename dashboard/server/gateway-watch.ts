@@ -1,0 +1,126 @@
+import type { GatewayCounts, GatewayView, News } from '../protocol.ts';
+import { connectionsOf, counted, outcomesText } from '../world/gateway.ts';
+import type { Entry } from './event-log.ts';
+import type { Fact } from './facts.ts';
+import { readGatewayMetrics, type GatewayReading } from './gateway-metrics.ts';
+import type { SeenGateway } from './platform.ts';
+
+const NONE: GatewayCounts = { held: 0, resume: 0, replay: 0, committed: 0, abort: 0, close: 0 };
+const KEYS = Object.keys(NONE) as readonly (keyof GatewayCounts)[];
+
+/** Counters that never rest are reported after so many milliseconds. */
+const MAX_EPISODE_MS = 10_000;
+
+const add = (a: GatewayCounts, b: GatewayCounts, factor = 1): GatewayCounts =>
+  KEYS.reduce((sum, key) => ({ ...sum, [key]: a[key] + b[key] * factor }), NONE);
+
+const isNone = (counts: GatewayCounts): boolean => KEYS.every((key) => counts[key] === 0);
+
+/**
+ * Follows the metrics of the gateway processes. A hold can be shorter than the polling interval, so
+ * it is found by the increase of counters. The increases of one failover make one episode.
+ */
+export class GatewayWatch {
+  /** The last reading of each process. */
+  readonly #last = new Map<string, GatewayReading & { readonly start: string }>();
+  /** Processes that were read since {@link resume}. */
+  readonly #followed = new Set<string>();
+  #total = NONE;
+  #episode: { readonly since: number; readonly counts: GatewayCounts } | undefined;
+  #view: GatewayView | null = null;
+
+  get view(): GatewayView | null {
+    return this.#view;
+  }
+
+  /** What happened while nobody watched is added to the totals, but makes no episode. */
+  resume(): void {
+    this.#followed.clear();
+    this.#episode = undefined;
+  }
+
+  /** @returns undefined when nothing has changed */
+  update(seen: SeenGateway | null, at: number): (News & { kind: 'gateway' }) | undefined {
+    const before = JSON.stringify(this.#view);
+    const connections: Record<string, number> = {};
+    let [waiting, increase] = [0, NONE];
+    for (const { name, start, metrics } of seen?.processes ?? []) {
+      if (metrics === null) continue;
+      const reading = readGatewayMetrics(metrics);
+      connections[name] = reading.connections;
+      waiting += reading.waiting;
+      increase = add(increase, this.#take(name, start, reading));
+    }
+    this.#view = seen && {
+      address: seen.address,
+      readAddress: seen.readAddress,
+      connections,
+      waiting,
+      counts: this.#total,
+    };
+    const episode = this.#finishedEpisode(increase, waiting, at);
+    if (episode === undefined && JSON.stringify(this.#view) === before) return undefined;
+    return { kind: 'gateway', at, gateway: this.#view, ...(episode && { episode }) };
+  }
+
+  /** Of one process; none for any other part. */
+  factsOf(name: string): readonly Fact[] {
+    const [view, counts] = [this.#view, this.#last.get(name)?.counts];
+    const connections = view?.connections[name];
+    if (view === null || counts === undefined || connections === undefined) return [];
+    return [
+      ['address', `${view.address}; reads from replicas: ${view.readAddress}`],
+      ['connections', `${connections} of ${connectionsOf(view)}`],
+      ['held', counted(counts.held, 'statement')],
+      ['recoveries', outcomesText(counts) || 'none'],
+    ];
+  }
+
+  /** @returns the increase that belongs to an episode */
+  #take(name: string, start: string, reading: GatewayReading): GatewayCounts {
+    const last = this.#last.get(name);
+    const isSameProcess =
+      last?.start === start && KEYS.every((key) => reading.counts[key] >= last.counts[key]);
+    const increase = isSameProcess ? add(reading.counts, last.counts, -1) : reading.counts;
+    const wasFollowed = this.#followed.has(name);
+    this.#last.set(name, { ...reading, start });
+    this.#followed.add(name);
+    this.#total = add(this.#total, increase);
+    return wasFollowed ? increase : NONE;
+  }
+
+  /** An episode ends when no session waits, and the counters rest. */
+  #finishedEpisode(
+    increase: GatewayCounts,
+    waiting: number,
+    at: number,
+  ): GatewayCounts | undefined {
+    const { since = at, counts: earlier = NONE } = this.#episode ?? {};
+    const counts = add(earlier, increase);
+    // Without an outcome, the held statements are still waiting.
+    const hasOutcome = !isNone({ ...counts, held: 0 });
+    const isOver = (waiting === 0 && isNone(increase)) || at - since >= MAX_EPISODE_MS;
+    const isFinished = hasOutcome && isOver;
+    const isOpen = !isFinished && !isNone(counts);
+    this.#episode = isOpen ? { since: hasOutcome ? since : at, counts } : undefined;
+    return isFinished ? counts : undefined;
+  }
+}
+
+/** The event log's line about an episode. */
+export function entryOfEpisode(counts: GatewayCounts, at: number): Entry {
+  const { held, resume, replay, committed, abort, close } = counts;
+  const recovered = resume + replay + committed + abort;
+  const actions = [
+    held > 0 && `held ${counted(held, 'statement')}`,
+    recovered > 0
+      ? `recovered ${counted(recovered, 'session')}`
+      : `closed ${counted(close, 'connection')}`,
+  ];
+  return {
+    at,
+    sign: abort + close > 0 ? 'cut' : 'yes',
+    text: `The gateway ${actions.filter(Boolean).join(' and ')}`,
+    more: `${outcomesText(counts)}.`,
+  };
+}

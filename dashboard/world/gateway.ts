@@ -1,0 +1,25 @@
+import type { GatewayCounts, GatewayView } from '../protocol.ts';
+import { number } from './words.ts';
+
+/** A number with its noun, such as "1 statement" or "2 statements". */
+export const counted = (count: number, noun: string): string =>
+  `${number(count)} ${noun}${count === 1 ? '' : 's'}`;
+
+/** Of all gateway processes together. */
+export const connectionsOf = (gateway: GatewayView | null): number =>
+  Object.values(gateway?.connections ?? {}).reduce((sum, one) => sum + one, 0);
+
+/** The outcomes that occurred, such as "2 sessions resumed, 1 transaction replayed". */
+export function outcomesText({ resume, replay, committed, abort, close }: GatewayCounts): string {
+  const outcomes = [
+    [resume, 'session', 'resumed'],
+    [replay, 'transaction', 'replayed'],
+    [committed, 'commit', 'confirmed'],
+    [abort, 'transaction', 'aborted (error 1213)'],
+    [close, 'connection', 'closed'],
+  ] as const;
+  return outcomes
+    .filter(([count]) => count > 0)
+    .map(([count, noun, verb]) => `${counted(count, noun)} ${verb}`)
+    .join(', ');
+}
