@@ -21,10 +21,17 @@ export async function metricsAt(port: number): Promise<string> {
 /** Reads a gateway's `/metrics`, in the Prometheus text format. A missing series is 0. */
 export function readGatewayMetrics(page: string): GatewayReading {
   const series = new Map(
-    [...page.matchAll(/^holdfast_gateway_(\S+) (\d+)$/gm)].map(([, name, count]) => [name, count]),
+    [...page.matchAll(/^holdfast_gateway_(\S+) (\d+)$/gm)].map(([, name = '', count]) => [
+      name,
+      count,
+    ]),
   );
   const value = (name: string): number => Number(series.get(name) ?? 0);
   const recoveries = (outcome: string): number => value(`recoveries_total{outcome="${outcome}"}`);
+  // MySQL's own `KILL` and `wait_timeout` are no outcomes of a failover.
+  const closed = [...series.keys()].filter(
+    (name) => name.startsWith('closed_connections_total{') && !name.includes('"member_closed"'),
+  );
   return {
     connections: value('connections'),
     waiting: value('held_sessions'),
@@ -34,8 +41,7 @@ export function readGatewayMetrics(page: string): GatewayReading {
       replay: recoveries('replay'),
       committed: recoveries('committed'),
       abort: recoveries('abort'),
-      // A session that needs a lost result is closed only after it has been resumed.
-      close: recoveries('close') + value('closed_connections_total{reason="result_lost"}'),
+      close: closed.reduce((sum, name) => sum + value(name), 0),
     },
   };
 }

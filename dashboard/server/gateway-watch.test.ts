@@ -49,17 +49,29 @@ test('a hold between two polls is one episode for all gateways', async () => {
 
 test('a long hold is reported when it has an outcome', async () => {
   const { gateways, poll } = watched();
-  const [{ held, heldStatements, recoveries }] = gateways;
+  const [{ held, heldStatements, closedConnections }] = gateways;
   await poll();
   held.set(1);
   heldStatements.inc();
   assert.equal((await poll())?.gateway?.waiting, 1);
   for (let second = 0; second < 45; second += 1) assert.equal(await poll(), undefined);
   held.set(0);
-  recoveries.inc({ outcome: 'close' });
+  closedConnections.inc({ reason: 'hold_timeout' });
   await poll();
   const { sign, text } = entryOfEpisode((await poll())?.episode ?? ZERO, 0);
   assert.deepEqual([sign, text], ['cut', 'The gateway held 1 statement and closed 1 connection']);
+});
+
+test('a KILL is no episode, and does not add to the next one', async () => {
+  const { gateways, poll } = watched();
+  await poll();
+  gateways[0].heldStatements.inc();
+  gateways[0].recoveries.inc({ outcome: 'close' });
+  gateways[0].closedConnections.inc({ reason: 'member_closed' });
+  for (let second = 0; second < 12; second += 1) assert.equal((await poll())?.episode, undefined);
+  gateways[0].recoveries.inc({ outcome: 'resume' });
+  await poll();
+  assert.deepEqual((await poll())?.episode, { ...ZERO, resume: 1 });
 });
 
 test('totals survive a silent gateway and its restart', async () => {

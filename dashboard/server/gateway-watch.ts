@@ -97,13 +97,16 @@ export class GatewayWatch {
   ): GatewayCounts | undefined {
     const { since = at, counts: earlier = NONE } = this.#episode ?? {};
     const counts = add(earlier, increase);
-    // Without an outcome, the held statements are still waiting.
     const hasOutcome = !isNone({ ...counts, held: 0 });
-    const isOver = (waiting === 0 && isNone(increase)) || at - since >= MAX_EPISODE_MS;
-    const isFinished = hasOutcome && isOver;
-    const isOpen = !isFinished && !isNone(counts);
-    this.#episode = isOpen ? { since: hasOutcome ? since : at, counts } : undefined;
-    return isFinished ? counts : undefined;
+    if (!hasOutcome && (waiting > 0 || isNone(counts))) {
+      this.#episode = { since: at, counts };
+      return undefined;
+    }
+    const isAtRest = hasOutcome && waiting === 0 && isNone(increase);
+    const isOver = isAtRest || at - since >= MAX_EPISODE_MS;
+    this.#episode = isOver ? undefined : { since, counts };
+    // A statement that `KILL` has ended is held briefly, and has no outcome.
+    return isOver && hasOutcome ? counts : undefined;
   }
 }
 

@@ -100,14 +100,14 @@ function invitation({ where, faults, hint, isDatabaseOnly, gateway }: World): He
   }
   const actions = faults.includes('cut') ? 'Kill, freeze or isolate' : 'Kill or freeze';
   const [title, more] = INVITES[where];
-  const connect = gateway === null ? '' : ' Connect an application to the gateway first.';
+  const isUnused = gateway !== null && Object.values(gateway.connections).every((one) => one === 0);
+  const connect = isUnused ? ' Connect an application to the gateway first.' : '';
   const text = isDatabaseOnly
     ? `${actions} any component with a click.${connect}`
     : `${actions} any component with a click: no client should notice. ${more}`;
   return { title: `${title} Go on, break it.`, text };
 }
 
-const BREAK_MORE = 'Break something else, or two things at once.';
 const GATEWAY_FAULT =
   'Only its own connections break. Their clients can reconnect to another gateway.';
 
@@ -135,7 +135,6 @@ function aftermath(world: World): Headline {
   if (fault === null) return { title: 'holdfast is running.', text: '' };
   const title = `${fault.part} ${FAULTS[fault.fault].done}.`;
   if (fault.part.startsWith('gateway')) return { title, ...(help ?? { text: GATEWAY_FAULT }) };
-  if (world.isDatabaseOnly) return { title, ...(help ?? { text: BREAK_MORE }) };
   if (world.virtualIp !== null && fault.part.startsWith('nginx')) {
     const text = 'The healthy nginx with the highest priority holds the address.';
     return {
@@ -144,8 +143,8 @@ function aftermath(world: World): Headline {
     };
   }
   const text =
-    world.isSimulated || world.whoIs('master') !== null
-      ? BREAK_MORE
+    world.isSimulated || world.isDatabaseOnly || world.whoIs('master') !== null
+      ? 'Break something else, or two things at once.'
       : 'Reads go to MySQL until a new Redis master is elected.';
   return { title: `${title} The service is still available.`, ...(help ?? { text }) };
 }
