@@ -13,7 +13,7 @@ import { startLoad } from '../service/testing/load.ts';
 import type { Fault, Story } from './protocol.ts';
 import { connectApplication } from './testing/application.ts';
 import { findChromium, NO_BROWSER, openBrowser } from './testing/browser.ts';
-import { startStack, withGateway, type TestStack } from './testing/stack.ts';
+import { startStack, WITH_GATEWAY, type TestStack } from './testing/stack.ts';
 import { FAULTS } from './world/faults.ts';
 
 const OPTIONS = { timeout: 170_000, skip: findChromium() === undefined ? NO_BROWSER : false };
@@ -25,7 +25,7 @@ let page: Page;
 before(async () => {
   if (OPTIONS.skip !== false) return;
   // With links, parts can be cut off.
-  const args = ['--links', ...(await withGateway())];
+  const args = ['--links', ...WITH_GATEWAY];
   [stack, browser] = await Promise.all([startStack(args), openBrowser()]);
   // Without motion the browser leaves more of the machine to the stack.
   const viewport = { width: 1440, height: 900 };

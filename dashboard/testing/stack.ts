@@ -6,7 +6,6 @@ import { fetchJson } from '../../common/http.ts';
 import { portsFrom } from '../../local/stack/layout.ts';
 import type { ProcessView, StackStatus } from '../../local/stack/status.ts';
 import { asEnvironment, freeConfig, runCli, startCli } from '../../local/testing/cli.ts';
-import { freePorts } from '../../local/testing/ports.ts';
 
 const READY_MS = 120_000;
 
@@ -23,21 +22,21 @@ export interface TestStack {
   readonly stop: () => Promise<void>;
 }
 
-/** Options of `holdfast start` for two gateways on free ports. */
-export async function withGateway(): Promise<readonly string[]> {
-  const [port, readPort] = await freePorts(2);
-  return ['replicas=2', `port=${port}`, `readPort=${readPort}`].flatMap((one) => [
-    '--set',
-    `gateway.${one}`,
-  ]);
-}
+/** Options of `holdfast start` for two gateways. */
+export const WITH_GATEWAY = ['--set', 'gateway.replicas=2'] as const;
 
 /** Starts a stack with a new data folder, and waits for its page. */
 export async function startStack(args: readonly string[] = []): Promise<TestStack> {
   const dataDir = mkdtempSync(join(tmpdir(), 'holdfast-page-'));
   const config = await freeConfig();
   const ports = portsFrom(config.basePort);
-  const cli = startCli(['start', '--data', dataDir, ...args], asEnvironment(config));
+  const gatewayPorts = [`port=${config.httpPort + 1}`, `readPort=${config.httpPort + 2}`].flatMap(
+    (one) => ['--set', `gateway.${one}`],
+  );
+  const cli = startCli(
+    ['start', '--data', dataDir, ...gatewayPorts, ...args],
+    asEnvironment(config),
+  );
   const stop = async (): Promise<void> => {
     await runCli(['stop', '--data', dataDir]);
     await cli.ended;
@@ -50,7 +49,7 @@ export async function startStack(args: readonly string[] = []): Promise<TestStac
   ) {
     if (cli.child.exitCode === null && performance.now() - begunMs < READY_MS) continue;
     await stop();
-    throw new Error(`The stack did not start:\n${cli.output()}`);
+    throw new Error(`The stack did not start:\n${cli.output()}${(await cli.ended).stderr}`);
   }
   const status = async (): Promise<StackStatus> =>
     (await fetchJson(ports.supervisor, '/status', 5000)) as StackStatus;
