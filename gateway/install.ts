@@ -41,14 +41,7 @@ async function waitForUpgrade(topology: Topology, log: Log): Promise<Primary> {
   }
 }
 
-/**
- * Creates the missing procedures on the primary. It is safe to repeat after any failure, and to run
- * concurrently.
- * @param topology logged in with the operator's account
- * @throws the driver's error
- */
-export async function installProcedures(topology: Topology, log: Log): Promise<void> {
-  const { writes } = await waitForUpgrade(topology, log);
+async function createMissing({ writes }: Primary): Promise<void> {
   const [rows = []] = (await writes.run(EXISTING, [], LIMITS)).sets;
   for (const [name, create] of Object.entries(PROCEDURES)) {
     if (rows.some((row) => row['name'] === name)) continue;
@@ -57,4 +50,25 @@ export async function installProcedures(topology: Topology, log: Log): Promise<v
     });
   }
   await writes.run(GRANT_TO_GATEWAY, [], LIMITS);
+}
+
+/** A member that is being demoted can report a commit that no replica has. */
+async function isStillPrimary({ writes, epoch, epochTable }: Primary): Promise<boolean> {
+  const sql = `SELECT 1 FROM ${epochTable} WHERE epoch = ? AND NOT @@read_only AND NOT @@offline_mode`;
+  return (await writes.run(sql, [epoch], LIMITS)).sets[0]?.length === 1;
+}
+
+/**
+ * Creates the missing procedures on the primary. It is safe to repeat after any failure, and to run
+ * concurrently.
+ * @param topology logged in with the operator's account
+ * @throws the driver's error
+ */
+export async function installProcedures(topology: Topology, log: Log): Promise<void> {
+  for (;;) {
+    const primary = await waitForUpgrade(topology, log);
+    await createMissing(primary);
+    if (await isStillPrimary(primary)) return;
+    await sleep(POLL_MS);
+  }
 }

@@ -12,6 +12,7 @@ export const SERVERS = {
   sentinel: { container: 'sentinel', process: '*redis*:26379*' },
   web: { container: 'web', process: 'node|*/node' },
   edge: { container: 'edge', process: 'nginx:*' },
+  gateway: { container: 'gateway', process: 'node|*/node' },
   operator: { container: 'operator', process: 'node|*/node' },
 } as const satisfies Readonly<Record<string, Server>>;
 

@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { test } from 'node:test';
+import type { V1NetworkPolicy, V1StatefulSet } from '@kubernetes/client-node';
+import { settingsFrom } from '../../config/settings.ts';
+import { manifestsOf } from '../synth.ts';
+
+const objectOf = (kind: string, gateway: object): unknown =>
+  (Object.values(manifestsOf(settingsFrom([{ gateway }]))).flat() as V1StatefulSet[]).find(
+    (one) => one.kind === kind && one.metadata?.name === 'gateway',
+  );
+const specOf = (gateway = {}) => (objectOf('StatefulSet', gateway) as V1StatefulSet).spec;
+const podOf = (gateway = {}) => specOf(gateway)?.template.spec ?? assert.fail('no pod');
+
+test("the gateway's index is its pod's ordinal", () => {
+  const start = podOf().containers[0]?.command?.at(-1) ?? '';
+  const script = start.replace(/exec node .*/, 'exec printenv GATEWAY_INDEX');
+  const env = { ...process.env, POD_NAME: 'gateway-63' };
+  assert.equal(execFileSync('sh', ['-c', script], { env, encoding: 'utf8' }), '63\n');
+});
+
+test("only the init container has the operator's password", () => {
+  const { initContainers = [], containers, volumes } = podOf();
+  assert.deepEqual(
+    [...initContainers, ...containers]
+      .filter((container) => JSON.stringify(container).includes('holdfast_operator'))
+      .map(({ name }) => name),
+    ['procedures'],
+  );
+  assert.doesNotMatch(JSON.stringify(volumes), /holdfast-passwords|ca\.key/);
+});
+
+test('a terminating pod outlasts the hold time', () => {
+  const pod = podOf({ holdSeconds: 100 });
+  const drain = pod.containers[0]?.env?.find(({ name }) => name === 'GATEWAY_DRAIN_SECONDS');
+  assert.deepEqual([drain?.value, pod.terminationGracePeriodSeconds], ['110', 120]);
+});
+
+test('an apply can scale the gateway to zero, and scaling restarts no pod', () => {
+  assert.equal(specOf({ replicas: 0 })?.replicas, 0);
+  assert.deepEqual(podOf({ replicas: 64 }), podOf({ replicas: 2 }));
+  assert.throws(() => specOf({ replicas: 1 }), /1 is not highly available/);
+});
+
+test("gateway.tls.secret replaces the operator's certificate", () => {
+  const secretOf = (gateway: object) =>
+    podOf(gateway).volumes?.find(({ name }) => name === 'certificate')?.secret?.secretName;
+  assert.deepEqual([secretOf({}), secretOf({ tls: { secret: 'own' } })], ['holdfast-tls', 'own']);
+});
+
+test('any pod may connect, unless gateway.clients names some', () => {
+  const ruleOf = (clients: object) =>
+    (objectOf('NetworkPolicy', { clients }) as V1NetworkPolicy).spec?.ingress?.[0];
+  const ports = [3306, 3307].map((port) => ({ port, protocol: 'TCP' }));
+  assert.deepEqual(ruleOf({}), { from: [{ namespaceSelector: {} }], ports });
+  const named = { key: 'kubernetes.io/metadata.name', operator: 'In', values: ['shop', 'blog'] };
+  assert.deepEqual(ruleOf({ namespaces: 'shop, blog', podLabel: 'example.com/db=yes' }), {
+    from: [
+      {
+        namespaceSelector: { matchExpressions: [named] },
+        podSelector: { matchLabels: { 'example.com/db': 'yes' } },
+      },
+    ],
+    ports,
+  });
+  assert.throws(() => ruleOf({ podLabel: 'app' }), /expected one label such as app=shop/);
+  assert.throws(() => ruleOf({ namespaces: ['*'] }), /gateway\.clients\.namespaces/);
+});
