@@ -13,7 +13,7 @@ import { startLoad } from '../service/testing/load.ts';
 import type { Fault, Story } from './protocol.ts';
 import { connectApplication } from './testing/application.ts';
 import { findChromium, NO_BROWSER, openBrowser } from './testing/browser.ts';
-import { startStack, WITH_GATEWAY, type TestStack } from './testing/stack.ts';
+import { startStack, type TestStack } from './testing/stack.ts';
 import { FAULTS } from './world/faults.ts';
 
 const OPTIONS = { timeout: 170_000, skip: findChromium() === undefined ? NO_BROWSER : false };
@@ -25,8 +25,7 @@ let page: Page;
 before(async () => {
   if (OPTIONS.skip !== false) return;
   // With links, parts can be cut off.
-  const args = ['--links', ...WITH_GATEWAY];
-  [stack, browser] = await Promise.all([startStack(args), openBrowser()]);
+  [stack, browser] = await Promise.all([startStack(['--links']), openBrowser()]);
   // Without motion the browser leaves more of the machine to the stack.
   const viewport = { width: 1440, height: 900 };
   page = await browser.newPage({ viewport, reducedMotion: 'reduce' });
@@ -166,7 +165,7 @@ test('parts are frozen by a click, and come back', OPTIONS, async () => {
     assert.deepEqual([stateOf(pid), await pidOf(name)], ['runs', pid]);
   }
   // The supervisor ends those that serve HTTP after two seconds of silence, and starts them again.
-  for (const name of ['web-1', 'operator', 'nginx-1']) await press(name, 'freeze');
+  for (const name of ['web-1', 'operator', 'nginx-1', 'gateway-1']) await press(name, 'freeze');
   await allUp();
   await allIsRight();
 });

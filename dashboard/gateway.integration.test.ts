@@ -4,13 +4,13 @@ import { slowTest } from '../local/testing/tiers.ts';
 import { connectApplication } from './testing/application.ts';
 import { findChromium, NO_BROWSER, openBrowser } from './testing/browser.ts';
 import { overlapsOn } from './testing/overlaps.ts';
-import { startStack, WITH_GATEWAY } from './testing/stack.ts';
+import { startStack } from './testing/stack.ts';
 
 const OPTIONS = { timeout: 280_000, skip: findChromium() === undefined ? NO_BROWSER : false };
 const SHOTS = process.env['HOLDFAST_SCREENSHOTS'];
 
 slowTest('a database-only stack shows each outcome of a failover', OPTIONS, async (context) => {
-  const stack = await startStack(['--set', 'databaseOnly=true', ...WITH_GATEWAY]);
+  const stack = await startStack(['--set', 'databaseOnly=true']);
   context.after(() => stack.stop());
   const browser = await openBrowser();
   context.after(() => browser.close());

@@ -7,6 +7,7 @@ import { SERVERS, signalScript } from '../../kubectl/processes.ts';
 import { redisRole, type OperatorView } from '../../local/stack/status.ts';
 import type { Details, Fault, VirtualIp } from '../protocol.ts';
 import { sharedNow } from './clock.ts';
+import { pollGatewayPods } from './gateway-pods.ts';
 import { KeepalivedPods, namedAsParts } from './keepalived-pods.ts';
 import { lastLines, LINES } from './log-lines.ts';
 import type { Happened, Platform, Seen, SeenGateway } from './platform.ts';
@@ -153,7 +154,13 @@ export class OnKubernetes implements Platform {
     return this.#view;
   };
 
-  readonly gateway = (): Promise<SeenGateway | null> => Promise.resolve(null);
+  readonly gateway = async (): Promise<SeenGateway | null> => {
+    const slots = this.#slots.filter(({ server }) => server === 'gateway');
+    const isListening = (slot: Slot): boolean =>
+      containerOf(slot)?.ready === true && ['runs', 'ending'].includes(this.#processOf(slot));
+    if (slots.length === 0) return null;
+    return await pollGatewayPods(this.#options.stack, slots.filter(isListening));
+  };
 
   readonly backup = async (): Promise<BackupView | null> => {
     const { stack } = this.#options;

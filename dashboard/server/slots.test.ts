@@ -61,6 +61,14 @@ test('Redis and Sentinel follow their StatefulSets, and a draining pod is still 
   ]);
 });
 
+test('gateways follow their StatefulSet, which has no replicas when they are off', () => {
+  assert.deepEqual(cacheOf([podOf('gateway-1')], { gateway: 2 }), [
+    'gateway-0: -',
+    'gateway-1: gateway-1',
+  ]);
+  assert.deepEqual(cacheOf([], { gateway: 0 }), []);
+});
+
 test('the Sentinel sidecars of 0.2.0 are shown, and no Sentinels where there are none', () => {
   assert.deepEqual(cacheOf([podOf('redis-0', 'redis', 'sentinel')], { redis: 1 }), [
     'redis-0: redis-0',

@@ -88,6 +88,7 @@ export class PodSlots {
       ...numbered('redis', WORKLOADS.redis),
       ...numbered('sentinel', isSidecar ? WORKLOADS.redis : 'sentinel'),
       ...numbered('mysql', WORKLOADS.mysql),
+      ...numbered('gateway', WORKLOADS.gateway),
       ...slotted('operator', (index) => (index === 0 ? 'operator' : `operator-${index}`)),
     ];
   }

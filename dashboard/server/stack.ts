@@ -17,7 +17,7 @@ import { actionsOf } from './stories.ts';
  * nothing happens, and for a while after something has.
  */
 const CALM = { platform: 2000, operator: 1000, gateway: 1000 } as const;
-const LIVELY = { platform: 250, operator: 40, gateway: 150 } as const;
+const LIVELY = { platform: 250, operator: 40, gateway: 250 } as const;
 const LIVELY_MS = 5000;
 
 /** In a failover the operator's steps say how members are; its look at them is a moment older. */

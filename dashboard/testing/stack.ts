@@ -22,21 +22,12 @@ export interface TestStack {
   readonly stop: () => Promise<void>;
 }
 
-/** Options of `holdfast start` for two gateways. */
-export const WITH_GATEWAY = ['--set', 'gateway.replicas=2'] as const;
-
 /** Starts a stack with a new data folder, and waits for its page. */
 export async function startStack(args: readonly string[] = []): Promise<TestStack> {
   const dataDir = mkdtempSync(join(tmpdir(), 'holdfast-page-'));
   const config = await freeConfig();
   const ports = portsFrom(config.basePort);
-  const gatewayPorts = [`port=${config.httpPort + 1}`, `readPort=${config.httpPort + 2}`].flatMap(
-    (one) => ['--set', `gateway.${one}`],
-  );
-  const cli = startCli(
-    ['start', '--data', dataDir, ...gatewayPorts, ...args],
-    asEnvironment(config),
-  );
+  const cli = startCli(['start', '--data', dataDir, ...args], asEnvironment(config));
   const stop = async (): Promise<void> => {
     await runCli(['stop', '--data', dataDir]);
     await cli.ended;

@@ -1,0 +1,35 @@
+import { PORTS, WORKLOADS } from '../../common/kubernetes.ts';
+import type { InstalledStack } from '../../kubectl/installed-stack.ts';
+import type { Pod } from '../../kubectl/objects.ts';
+import { metricsAt } from './gateway-metrics.ts';
+import type { SeenGateway } from './platform.ts';
+import { startOf, type Slot } from './slots.ts';
+
+/**
+ * Polls gateway pods through port forwarding, which the network policies do not restrict.
+ * @param slots those whose gateway is running
+ */
+export async function pollGatewayPods(
+  { forwards, kubectl }: InstalledStack,
+  slots: readonly Slot[],
+): Promise<SeenGateway> {
+  const metricsOf = async (pod: Pod): Promise<string | null> => {
+    try {
+      return await metricsAt(await forwards.to(pod, PORTS.gatewayMetrics));
+    } catch {
+      forwards.drop(pod, PORTS.gatewayMetrics);
+      return null;
+    }
+  };
+  const polls = slots.map(async (slot) => ({
+    name: slot.name,
+    start: startOf(slot),
+    metrics: slot.pod === undefined ? null : await metricsOf(slot.pod),
+  }));
+  const host = `${WORKLOADS.gateway}.${kubectl.namespace}.svc`;
+  return {
+    address: `${host}:${PORTS.gateway}`,
+    readAddress: `${host}:${PORTS.gatewayRead}`,
+    processes: await Promise.all(polls),
+  };
+}
