@@ -11,8 +11,9 @@ import { operator, operatorAccount } from './components/operator.ts';
 import { redis, redisFiles } from './components/redis.ts';
 import { virtualIp } from './components/virtual-ip.ts';
 import { web } from './components/web.ts';
+import { connectionsInUse, isForApi } from './database-only.ts';
 import { memberHostsConfig, memberServices } from './member-hosts.ts';
-import { connectionsFor, policiesFor } from './network.ts';
+import { policiesFor } from './network.ts';
 import { configMap, type Manifest } from './objects.ts';
 import { priorityOf } from './pods.ts';
 
@@ -33,7 +34,7 @@ const filesOf = (settings: Settings): Readonly<Record<string, readonly Manifest[
   ],
   // Before any pod looks the members up: DNS also caches that a name does not exist.
   '30-network': [
-    ...policiesFor(connectionsFor(settings), settings.gateway.clients),
+    ...policiesFor(connectionsInUse(settings), settings.gateway.clients),
     ...memberServices(),
   ],
   // Before the others: it creates the Secrets that they wait for. No manifest names those, so
@@ -44,7 +45,9 @@ const filesOf = (settings: Settings): Readonly<Record<string, readonly Manifest[
   '60-redis': redis(settings),
   '70-web': web(settings),
   '80-edge': edge(settings),
-  ...(settings.edge.virtualIp.enabled ? { '90-virtual-ip': virtualIp(settings) } : {}),
+  ...(settings.edge.virtualIp.enabled && !settings.databaseOnly
+    ? { '90-virtual-ip': virtualIp(settings) }
+    : {}),
 });
 
 /**
@@ -52,7 +55,9 @@ const filesOf = (settings: Settings): Readonly<Record<string, readonly Manifest[
  * @param scopeOf returns the parent for the objects of one file, such as `50-mysql`
  */
 export function addObjects(settings: Settings, scopeOf: (file: string) => Construct): void {
-  for (const [file, manifests] of Object.entries(filesOf(settings))) {
+  for (const [file, all] of Object.entries(filesOf(settings))) {
+    const manifests = all.filter((manifest) => !settings.databaseOnly || !isForApi(manifest));
+    if (manifests.length === 0) continue;
     const scope = scopeOf(file);
     for (const manifest of manifests) {
       const { name, labels } = manifest.metadata ?? {};

@@ -71,6 +71,8 @@ export function whyRefused(option: string, value: unknown): string | undefined {
   if (reason !== undefined) return `this option is protected because ${reason}`;
   if (name === 'innodb_flush_method' && !/^(?:fsync|o_direct|o_dsync)$/i.test(String(value)))
     return 'only fsync, O_DIRECT and O_DSYNC keep acknowledged writes in a power failure';
+  if (name === 'default_time_zone' && !/^(?:system$|[+-])/i.test(String(value)))
+    return "a new or wiped member has no time zone tables yet, and would not start: use an offset such as '+01:00', or SET time_zone in your sessions";
   if (name === 'sql_mode' && /NO_BACKSLASH_ESCAPES|^\d*[1-9]\d*$/i.test(String(value)))
     return "list the modes by name, without NO_BACKSLASH_ESCAPES: holdfast's scripts use backslash escapes";
   return undefined;

@@ -88,6 +88,18 @@ function transactionLimit({ mysql }: Settings): string {
   return largestMiB >= LARGEST_COMPRESSED_MIB ? '' : `max_binlog_cache_size = ${largestMiB}M\n`;
 }
 
+/** mysql.sh copies it to the pod's log, and limits its size. */
+const SLOW_LOG = '/tmp/slow.log';
+
+const sharedOf = ({ mysql, web }: Settings): string =>
+  sharedSettings({
+    ...mysql,
+    members: COUNTS.mysql,
+    webProcesses: web.replicas,
+    slowLog: { file: SLOW_LOG, thresholdMs: mysql.slowQueryMs },
+    tls: TLS_FILES,
+  });
+
 const myCnf = (settings: Settings): string => `[mysqld]
 bind_address = *
 port = ${PORTS.mysql}
@@ -100,7 +112,7 @@ report_port = ${PORTS.mysql}
 # The container may not choose a memory bank.
 loose_innodb_numa_interleave = OFF
 loose_container_aware = ON
-${transactionLimit(settings)}${sharedSettings({ ...settings.mysql, members: COUNTS.mysql, webProcesses: settings.web.replicas, tls: TLS_FILES })}!include /run/mysqld/options.cnf
+${transactionLimit(settings)}${sharedOf(settings)}!include /run/mysqld/options.cnf
 `;
 
 /** A script that the local stack uses too. */

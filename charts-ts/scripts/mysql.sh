@@ -145,6 +145,17 @@ kill_when_damaged() {
   done
 }
 
+# --- the slow query log ---
+
+# mysqld writes it only to a regular file, which my.cnf names. tail copies that to the pod's log.
+slow_log=/tmp/slow.log
+forward_slow_log() {
+  tail -n +1 -F "$slow_log" 2>/dev/null &
+  while sleep 2; do
+    [ ! -s "$slow_log" ] || [ "$(stat -c %s "$slow_log")" -lt 10485760 ] || : >"$slow_log"
+  done
+}
+
 # --- the loop ---
 
 start_mysqld() {
@@ -182,6 +193,9 @@ write_client_settings || { say "writing $run failed"; exit 1; }
 printf '[mysqld]\n%s' "${MYSQL_OPTIONS:-}" >"$run/options.cnf" || exit 1
 rm -f "$run/output"
 mkfifo "$run/output" || exit 1
+: >"$slow_log"
+# Before hold_pipe, whose pipe it must not inherit.
+forward_slow_log &
 until hold_pipe; do say "the volume cannot be written: free space on it"; pause 5; done
 wait_for_others
 

@@ -6,6 +6,7 @@ import { API_PATH } from '../../common/names.ts';
 import { Problem } from '../../common/problem.ts';
 import { commandLine, identify, isAlive, parentOf, type Identity } from '../../common/processes.ts';
 import type { Sources } from '../../config/load.ts';
+import type { Settings } from '../../config/settings.ts';
 import { createAtStart } from '../databases/declared.ts';
 import { gatewayAddress } from '../gateway.ts';
 import { linkPortFrom } from '../links/cuts.ts';
@@ -53,13 +54,7 @@ export async function start({
     stack = await bringUp({ dataDir, config, progress: display.progress, signal });
     await untilReady(stack, display, signal);
     closePage = await stack.openPage(dashboard, links);
-    const { tls } = config.settings.edge;
-    if (tls.certificate !== '') display.say(`HTTPS: https://localhost:${tls.port}${API_PATH}`);
-    const gateway = gatewayAddress(config.settings);
-    if (gateway !== undefined)
-      display.say(
-        `MySQL: ${gateway.host}:${gateway.port}, for reads from replicas :${gateway.readPort}`,
-      );
+    for (const line of addressLines(config.settings)) display.say(line);
     display.say(`Dashboard: ${stack.pageUrl}`);
     for (const line of stack.warnings) display.say(line);
     await display.watch(stack, signal);
@@ -74,6 +69,19 @@ export async function start({
   const failed = failure();
   if (failed !== undefined) throw failed;
   return EXIT.ok;
+}
+
+function addressLines(settings: Settings): readonly string[] {
+  const { databaseOnly, edge } = settings;
+  const gateway = gatewayAddress(settings);
+  const hasHttps = !databaseOnly && edge.tls.certificate !== '';
+  return [
+    hasHttps && `HTTPS: https://localhost:${edge.tls.port}${API_PATH}`,
+    gateway &&
+      `MySQL: ${gateway.host}:${gateway.port}, for reads from replicas :${gateway.readPort}`,
+    databaseOnly && !gateway && 'MySQL has no stable address, because gateway.replicas is 0.',
+    databaseOnly && 'Create a database and its account: npx holdfast database create NAME',
+  ].filter((line) => typeof line === 'string');
 }
 
 /** @throws Problem when the ports of the links are taken */
@@ -91,9 +99,11 @@ async function untilReady(stack: Stack, display: Display, signal: AbortSignal): 
   const over = new AbortController();
   const watching = watchStart(stack, display.progress, over.signal);
   try {
-    await firstWrite(stack, signal);
+    const { databaseOnly } = stack.config.settings;
+    if (!databaseOnly) await firstWrite(stack, signal);
+    while (!stack.servesSql) await sleep(50, undefined, { signal });
     await createAtStart(stack, signal);
-    display.ready(`${stack.ready()}: ${stack.url}${API_PATH}`);
+    display.ready(`${stack.ready()}: ${databaseOnly ? 'database only' : stack.url + API_PATH}`);
   } finally {
     over.abort();
     await watching;

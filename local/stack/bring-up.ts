@@ -7,7 +7,7 @@ import { validateOptions } from '../../servers/mysql/options.ts';
 import { findInstalled } from '../../servers/programs/installed.ts';
 import { prepareEdge } from '../edge.ts';
 import { checkGateway } from '../gateway.ts';
-import { findPrograms, findRestic, type FetchProgress } from '../programs/programs.ts';
+import { findMysql, findPrograms, findRestic, type FetchProgress } from '../programs/programs.ts';
 import { forgetMaster } from '../redis/start.ts';
 import {
   endLeftovers,
@@ -48,7 +48,7 @@ export async function bringUp(options: BringUp): Promise<Stack> {
   try {
     openDataFolder(dataDir);
     const secrets = readSecrets(pathsIn(dataDir).secrets);
-    await prepareEdge(dataDir, config.settings);
+    if (!config.settings.databaseOnly) await prepareEdge(dataDir, config.settings);
     await checkGateway(config.settings);
     await stack.open();
     const { programs, network } = await find(options);
@@ -122,7 +122,8 @@ async function find({
   progress,
   signal,
 }: BringUp): Promise<Pick<StackParts, 'programs' | 'network'>> {
-  progress.busy('programs', 'looking for MySQL, Redis and nginx');
+  const { databaseOnly } = config.settings;
+  progress.busy('programs', `looking for MySQL${databaseOnly ? '' : ', Redis and nginx'}`);
   const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(0);
   const report = ({ text, doneBytes, totalBytes }: FetchProgress): void => {
     const isFetching = doneBytes !== undefined && totalBytes !== undefined;
@@ -130,11 +131,11 @@ async function find({
     progress.busy('programs', `${text}${share}`);
   };
   const options = { cacheDir: CACHE_DIR, report, signal };
-  const network = await openVirtualNetwork(config, options);
-  const found = await findPrograms(options);
+  const network = databaseOnly ? undefined : await openVirtualNetwork(config, options);
+  const all = databaseOnly ? undefined : await findPrograms(options);
+  const found = all ?? (await findMysql(options));
   if (config.backupRepository !== undefined) await findRestic(options);
-  const { mysqld, redisServer, nginx } = found;
-  const versions = `MySQL ${mysqld.version}, Redis ${redisServer.version}, nginx ${nginx.version}`;
-  progress.done('programs', versions);
+  const others = all && `, Redis ${all.redisServer.version}, nginx ${all.nginx.version}`;
+  progress.done('programs', `MySQL ${found.mysqld.version}${others ?? ''}`);
   return { programs: found, network };
 }

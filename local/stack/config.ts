@@ -23,7 +23,10 @@ export interface Topology {
 
 /** The configuration of a local stack. */
 export interface LocalConfig extends Topology, Loaded {
-  /** How many processes there are. In a running stack, `holdfast scale` overrides the settings. */
+  /**
+   * How many processes there are; all 0 with `databaseOnly`. In a running stack, `holdfast scale`
+   * overrides the settings.
+   */
   readonly counts: Counts;
   /** The counts without those overrides. */
   readonly configuredCounts: Counts;
@@ -34,6 +37,8 @@ export interface LocalConfig extends Topology, Loaded {
   /** Undefined: the one in the data directory. */
   readonly backupPassword: string | undefined;
 }
+
+const NO_API: Counts = { web: 0, edge: 0, redis: 0, sentinel: 0 };
 
 /** No shell expands these in a file. */
 const HOME = /^(?:~|\$HOME|\$\{HOME\})(?=\/|$)/;
@@ -77,6 +82,7 @@ export function loadLocalConfig(sources: Sources = {}): LocalConfig {
   const loaded = loadSettings('local', sources);
   const { local, redis, backup } = loaded.settings;
   const warnings = [...loaded.warnings];
+  const counts = loaded.settings.databaseOnly ? NO_API : countsOf(loaded.settings);
   return {
     ...loaded,
     sources,
@@ -84,8 +90,8 @@ export function loadLocalConfig(sources: Sources = {}): LocalConfig {
     httpPort: local.port,
     basePort: local.basePort,
     cacheLayer: redis.layer,
-    counts: countsOf(loaded.settings),
-    configuredCounts: countsOf(loaded.settings),
+    counts,
+    configuredCounts: counts,
     linkPort: local.linkPort === 0 ? undefined : local.linkPort,
     backupRepository: repositoryAt(backup.repository, warnings),
     backupPassword: backup.password === '' ? undefined : backup.password,

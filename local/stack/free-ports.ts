@@ -70,6 +70,10 @@ export async function claimPorts({
 }: Pick<LocalConfig, 'httpPort' | 'basePort'> & Partial<Pick<LocalConfig, 'counts'>>): Promise<
   () => Promise<void>
 > {
+  if (counts?.edge === 0) {
+    await requireFree(allPorts(basePort, counts));
+    return () => Promise.resolve();
+  }
   const service = await hold(httpPort);
   if (service === undefined)
     throw new Problem(takenText([{ port: httpPort, name: 'the API' }], 'PORT=NUMBER'), {

@@ -19,7 +19,7 @@ export interface Migrating {
   readonly signal: AbortSignal;
 }
 
-/** Runs a migration program until it has succeeded. Never rejects. */
+/** Runs a program that prepares the database, until it has succeeded. Never rejects. */
 export async function migrate(migrating: Migrating): Promise<void> {
   const { say, signal } = migrating;
   let told: string | undefined;

@@ -78,7 +78,8 @@ export async function reloadedParts(
   await validateOptions(parts.programs.mysqld, config.settings.mysql.config);
   if (config.backupRepository !== undefined)
     await findRestic({ cacheDir: CACHE_DIR, report: () => {} });
-  await prepareEdge(parts.dataDir, config.settings, parts.config.settings);
+  if (!config.settings.databaseOnly)
+    await prepareEdge(parts.dataDir, config.settings, parts.config.settings);
   if (changed.length > 0) tell({ step: `changed: ${changed.join(', ')}` });
   return {
     ...parts,

@@ -72,7 +72,10 @@ export function withScaledCounts(config: LocalConfig, dataDir: string): LocalCon
  * Stores the counts that differ from their settings, and forgets all others.
  * @throws Problem when the file cannot be written
  */
-export function storeCounts({ counts, configuredCounts }: LocalConfig, dataDir: string): void {
+export function storeCounts(config: LocalConfig, dataDir: string): void {
+  const { counts, configuredCounts, settings } = config;
+  // They apply again when the API is back.
+  if (settings.databaseOnly) return;
   const { scale: path } = pathsIn(dataDir);
   const entries = TIERS.filter((tier) => counts[tier] !== configuredCounts[tier]).map(
     (tier) => [tier, { count: counts[tier], setting: configuredCounts[tier] }] as const,

@@ -1,4 +1,5 @@
 import type { Server } from 'node:http';
+import { needsApi } from '../../common/database-only.ts';
 import { LOOPBACK } from '../../common/names.ts';
 import { OPERATOR_API, operatorToken } from '../../common/operator-api.ts';
 import { Problem } from '../../common/problem.ts';
@@ -26,7 +27,7 @@ import { hasCounts, scale } from './scale.ts';
 import { storeCounts, validated, withCounts } from './scaled-counts.ts';
 import { stackSpecs } from './specs.ts';
 import type { StackParts } from './specs/parts.ts';
-import { gatewayInstallLaunch, migrationLaunch } from './specs/programs.ts';
+import { setupLaunches } from './specs/programs.ts';
 import { wholeStatus, type StackStatus } from './status.ts';
 
 /** Longer than the operator's own timeout. */
@@ -52,6 +53,7 @@ export class Stack {
   /** What the processes were last configured from. */
   #parts: StackParts | undefined;
   #isChanging = false;
+  #isSetUp = false;
   /** The status that is being put together, for all who ask at the same time. */
   #asked: Promise<StackStatus> | undefined;
   #readySeconds: number | null = null;
@@ -62,9 +64,9 @@ export class Stack {
     this.dataDir = dataDir;
   }
 
-  /** The address of the service, without a path. */
+  /** The address of the service, without a path; empty with `databaseOnly`. */
   get url(): string {
-    return `http://${LOOPBACK}:${this.config.httpPort}`;
+    return this.config.settings.databaseOnly ? '' : `http://${LOOPBACK}:${this.config.httpPort}`;
   }
 
   get pageUrl(): string {
@@ -118,27 +120,33 @@ export class Stack {
   start(parts: StackParts): void {
     this.#parts = parts;
     storeCounts(parts.config, this.dataDir);
-    publishRedisAddresses(parts.config, this.dataDir);
+    if (!parts.config.settings.databaseOnly) this.#prepareApi(parts);
     for (const spec of stackSpecs(parts)) this.#supervisor?.start(spec);
+    const setups = Object.entries(setupLaunches(parts)).map(([what, launch]) =>
+      migrate({
+        what,
+        launch,
+        logFile: pathsIn(this.dataDir).log('migrations'),
+        say: (text) => this.say('SCHEMA_MIGRATION', text),
+        signal: this.#stopping.signal,
+      }),
+    );
+    void Promise.all(setups).then(() => (this.#isSetUp = true));
+  }
+
+  #prepareApi(parts: StackParts): void {
+    publishRedisAddresses(parts.config, this.dataDir);
     void followCertificate(this.dataDir, () => (this.#parts ?? parts).config.settings, {
       report: (code, text) => this.say(code, text),
       signal: this.#stopping.signal,
     });
-    const hasGateway = gatewayAddress(parts.config.settings) !== undefined;
-    const installs = [
-      ['the schema migrations', migrationLaunch] as const,
-      ...(hasGateway
-        ? [["installing the gateway's procedures", gatewayInstallLaunch] as const]
-        : []),
-    ];
-    for (const [what, launch] of installs)
-      void migrate({
-        what,
-        launch: launch(parts),
-        logFile: pathsIn(this.dataDir).log('migrations'),
-        say: (text) => this.say('SCHEMA_MIGRATION', text),
-        signal: this.#stopping.signal,
-      });
+  }
+
+  /** Whether the primary has its schema and time zones, and a gateway, if there are any, runs. */
+  get servesSql(): boolean {
+    const gateways = (this.#supervisor?.processes ?? []).filter(({ kind }) => kind === 'gateway');
+    const isReachable = gateways.length === 0 || gateways.some(({ state }) => state === 'running');
+    return this.#isSetUp && isReachable;
   }
 
   async #exclusively(change: (running: Running) => Promise<string>): Promise<string> {
@@ -183,6 +191,7 @@ export class Stack {
 
   async #scale(running: Running, counts: Partial<Counts>, tell: Tell): Promise<string> {
     const { config } = running.parts;
+    if (config.settings.databaseOnly) throw needsApi('holdfast scale');
     if (counts.sentinel !== undefined && config.cacheLayer !== 'sentinel')
       throw new Problem(
         `This stack has no Sentinels, because redis.layer is ${config.cacheLayer}. Omit sentinel=${counts.sentinel}.`,
@@ -226,9 +235,11 @@ export class Stack {
   }
 
   async #status(): Promise<StackStatus> {
+    const { databaseOnly, edge } = (this.#parts ?? this).config.settings;
     const gateway = gatewayAddress(this.config.settings);
     const known = {
       url: this.url,
+      ...(databaseOnly && { databaseOnly }),
       ...(gateway && { gateway }),
       dataDir: this.dataDir,
       basePort: this.config.basePort,
@@ -240,7 +251,7 @@ export class Stack {
       events: this.#supervisor?.events ?? [],
     };
     const { password } = readSecrets(pathsIn(this.dataDir).secrets).redis;
-    return wholeStatus(known, password, (this.#parts ?? this).config.settings.edge.virtualIp);
+    return wholeStatus(known, password, databaseOnly ? undefined : edge.virtualIp);
   }
 
   /** Adds an event of the supervisor's own. */

@@ -94,8 +94,10 @@ export interface EventView extends EventDetails {
 
 /** `GET /status` of the supervisor. */
 export interface StackStatus {
-  /** The service's address, without a path. */
+  /** The service's address, without a path; empty with `databaseOnly`. */
   readonly url: string;
+  /** Undefined when the stack runs the API. */
+  readonly databaseOnly?: true;
   /** Undefined without a gateway. */
   readonly gateway?: GatewayAddress;
   readonly dataDir: string;

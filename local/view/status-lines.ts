@@ -15,7 +15,7 @@ import { virtualIpLine } from './virtual-ip-line.ts';
 export interface StatusView
   extends
     Pick<StackStatus, 'startedAt' | 'operator' | 'backup' | 'virtualIp' | 'events'>,
-    Partial<Pick<StackStatus, 'url' | 'readySeconds' | 'stopping'>> {
+    Partial<Pick<StackStatus, 'url' | 'databaseOnly' | 'gateway' | 'readySeconds' | 'stopping'>> {
   /** On Kubernetes. */
   readonly namespace?: string;
   readonly processes: readonly TableRow[];
@@ -55,16 +55,21 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
 const problemsOf = (processes: readonly TableRow[]): readonly string[] =>
   processes.flatMap(({ name, problem }) => (problem === undefined ? [] : [`${name} ${problem}`]));
 
+function addressOf({ url, namespace = '', databaseOnly, gateway }: StatusView): string {
+  if (url === undefined) return `namespace ${namespace}`;
+  if (databaseOnly !== true) return `${url}/api/property`;
+  return gateway === undefined ? 'database only' : `mysql://${gateway.host}:${gateway.port}`;
+}
+
 function headLine(status: StatusView): string {
-  const { url, namespace = '', startedAt, stopping, readySeconds, operator } = status;
-  const where = url === undefined ? `namespace ${namespace}` : `${url}/api/property`;
+  const { startedAt, stopping, readySeconds, operator } = status;
   const state =
     stopping === true
       ? styleText('red', 'stopping')
       : readySeconds === null
         ? styleText('bold', 'starting')
         : styleText('green', `up ${duration(Date.now() - Date.parse(startedAt))}`);
-  return `${styleText('bold', where)}  ${state}  ${clusterText(operator)}`;
+  return `${styleText('bold', addressOf(status))}  ${state}  ${clusterText(operator)}`;
 }
 
 function clusterText(operator: OperatorView | null): string {

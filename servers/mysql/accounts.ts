@@ -53,6 +53,11 @@ const PROVISIONING =
 /** The operator may grant these rights to other accounts: see operator/mysql/epoch-row.ts. */
 const OWN_DATABASE = [`ALL ON ${OPERATOR_DATABASE}.*`, `GRANT OPTION ON ${OPERATOR_DATABASE}.*`];
 
+/** What time-zones.ts and `mysql_tzinfo_to_sql` fill. */
+const TIME_ZONE_TABLES = ['', '_leap_second', '_name', '_transition', '_transition_type'].map(
+  (suffix) => `mysql.time_zone${suffix}`,
+);
+
 const GRANTS: Readonly<Record<keyof typeof USERS, readonly string[]>> = {
   operator: [
     `${OPERATOR_RIGHTS} ON *.*`,
@@ -82,6 +87,7 @@ const GRANTS: Readonly<Record<keyof typeof USERS, readonly string[]>> = {
   migration: [
     `ALL ON ${DATABASE}.*`,
     `SELECT ON ${OPERATOR_DATABASE}.*`,
+    ...TIME_ZONE_TABLES.map((table) => `SELECT, INSERT ON ${table}`),
     // `holdfast mysql` uses the admin port when max_connections is reached.
     'SERVICE_CONNECTION_ADMIN ON *.*',
   ],
@@ -112,11 +118,6 @@ const UNSAFE_PRIVILEGES = [
 ].join(', ');
 
 const WRITE_PRIVILEGES = 'INSERT, UPDATE, DELETE, CREATE, DROP, ALTER, INDEX, TRIGGER, CREATE VIEW';
-
-/** What `mysql_tzinfo_to_sql` fills. */
-const TIME_ZONE_TABLES = ['', '_leap_second', '_name', '_transition', '_transition_type'].map(
-  (suffix) => `mysql.time_zone${suffix}`,
-);
 
 /**
  * A dump that is piped into `mysql` as root must replicate or fail. So root can bypass the binary

@@ -31,13 +31,20 @@ const FILE_INSTRUMENTS = [
   'wait/io/file/innodb/innodb_log_file=COUNTED',
 ];
 
-/** The options for the tables that holdfast reads: replication, clone, threads, locks and files. */
-export const PERFORMANCE_SCHEMA = [
+const ALWAYS = [
   'performance_schema = ON',
-  'loose_performance_schema_max_statement_stack = 1',
-  ...['accounts', 'hosts', 'users'].map((what) => `loose_performance_schema_${what}_size = 16`),
   // For the progress of ALTER TABLE on a replica: see operator/diagnose/take-sample.ts.
   'performance_schema_consumer_events_stages_current = ON',
+];
+
+/** Only the tables that holdfast reads: replication, clone, threads, locks and files. */
+const MINIMAL = [
+  'loose_performance_schema_max_statement_stack = 1',
+  ...['accounts', 'hosts', 'users'].map((what) => `loose_performance_schema_${what}_size = 16`),
   ...FILE_INSTRUMENTS.map((setting) => `performance_schema_instrument = '${setting}'`),
   ...UNUSED.map((name) => `loose_performance_schema_${name} = 0`),
-].join('\n');
+];
+
+/** The options for `mysql.performanceSchema`. */
+export const performanceSchemaOptions = (level: 'minimal' | 'full'): string =>
+  [...ALWAYS, ...(level === 'full' ? [] : MINIMAL)].join('\n');

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { whyRefused } from '../../config/mysql-options.ts';
+import { settingsFrom } from '../../config/settings.ts';
 import { renderSettings } from './settings.ts';
 
 const SETTINGS = { port: 18_000, adminPort: 18_010, serverId: 1, members: 3, host: '127.0.0.1' };
@@ -74,7 +75,7 @@ test('mysql.config may override only these of the options that holdfast sets', (
   const names = [...values(renderSettings(SETTINGS, 0)).keys()];
   assert.deepEqual(
     names.filter(
-      (name) => whyRefused(name, '') === undefined && !name.includes('performance_schema_'),
+      (name) => whyRefused(name, '+00:00') === undefined && !name.includes('performance_schema_'),
     ),
     `plugin_load_add binlog_transaction_compression local_infile secure_file_priv mysqlx
     auto_generate_certs tls_version character_set_server collation_server default_time_zone
@@ -87,4 +88,28 @@ test('mysql.config may override only these of the options that holdfast sets', (
     innodb_buffer_pool_load_at_startup key_buffer_size temptable_max_ram
     replica_parallel_workers`.split(/\s+/),
   );
+});
+
+test('the slow query log always has its file, and a threshold enables it', () => {
+  const read = (thresholdMs: number): readonly (string | undefined)[] => {
+    const slowLog = { file: '/a #b/slow.log', thresholdMs };
+    const settings = values(renderSettings({ ...SETTINGS, slowLog }, 1000));
+    return ['slow_query_log_file', 'slow_query_log', 'long_query_time'].map((name) =>
+      settings.get(name),
+    );
+  };
+  assert.deepEqual(read(0), ['"/a #b/slow.log"', undefined, undefined]);
+  assert.deepEqual(read(250), ['"/a #b/slow.log"', '"ON"', '"0.25"']);
+});
+
+test('full instrumentation must fit into the memory of a pod', () => {
+  const full = { mysql: { performanceSchema: 'full' } };
+  assert.throws(() => settingsFrom([full]), /mysql.performanceSchema.*at least 878Mi/);
+  const { mysql } = settingsFrom([full, { mysql: { resources: { memory: '878Mi' } } }]);
+  assert.equal(mysql.performanceSchema, 'full');
+});
+
+test('a member must be able to start without time zone tables', () => {
+  assert.match(whyRefused('default_time_zone', 'Europe/Paris') ?? '', /use an offset/);
+  assert.equal(whyRefused('default_time_zone', '-05:00'), undefined);
 });

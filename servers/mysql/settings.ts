@@ -1,7 +1,15 @@
 import type { CertificateFiles } from '../../common/certificate.ts';
 import { acknowledgements } from '../../common/members.ts';
 import { renderOptions, type UserOptions } from './options.ts';
-import { PERFORMANCE_SCHEMA } from './performance-schema.ts';
+import { performanceSchemaOptions } from './performance-schema.ts';
+
+/** The slow query log. Whatever starts mysqld limits the size of the file. */
+export interface SlowLog {
+  /** Absolute path. */
+  readonly file: string;
+  /** 0 disables the log. */
+  readonly thresholdMs: number;
+}
 
 /** Settings that are the same on all members. */
 export interface SharedSettings {
@@ -11,6 +19,9 @@ export interface SharedSettings {
   readonly webProcesses?: number;
   /** InnoDB's cache of pages, MiB. */
   readonly bufferPoolMiB?: number;
+  /** Default: minimal. */
+  readonly performanceSchema?: 'minimal' | 'full';
+  readonly slowLog?: SlowLog;
   /** Connections are encrypted where clients ask for it; without it they cannot be. */
   readonly tls?: CertificateFiles;
 }
@@ -115,7 +126,15 @@ innodb_autoinc_lock_mode = 1`;
  * The Koa processes divide these among themselves. The steps are large, since a change restarts
  * the members.
  */
-const maxConnections = (webProcesses: number): number => 300 * Math.ceil(webProcesses / 40);
+const maxConnections = (webProcesses: number): number =>
+  300 * Math.max(1, Math.ceil(webProcesses / 40));
+
+/** The file is always set, since `SET GLOBAL` can enable the log too. */
+const slowLogOptions = ({ file, thresholdMs }: SlowLog): string =>
+  renderOptions({
+    slow_query_log_file: file,
+    ...(thresholdMs > 0 && { slow_query_log: 'ON', long_query_time: thresholdMs / 1000 }),
+  });
 
 const SMALL = `
 thread_cache_size = 32
@@ -144,6 +163,8 @@ export const sharedSettings = ({
   members,
   webProcesses = 2,
   bufferPoolMiB = 96,
+  performanceSchema = 'minimal',
+  slowLog,
   tls,
 }: SharedSettings): string => `create_admin_listener_thread = ON
 pid_file = mysqld.pid
@@ -159,8 +180,8 @@ ${CLOSED}${tls === undefined ? PLAIN : encrypted(tls)}
 ${SERVICE}
 
 max_connections = ${maxConnections(webProcesses)}${SMALL}
-${PERFORMANCE_SCHEMA}
-`;
+${performanceSchemaOptions(performanceSchema)}
+${slowLog === undefined ? '' : slowLogOptions(slowLog)}`;
 
 /**
  * The settings file of a member on this machine.

@@ -35,6 +35,11 @@ export function mysqlSpec(parts: StackParts, index: number): ProcessSpec {
     members: COUNTS.mysql,
     webProcesses: config.configuredCounts.web,
     bufferPoolMiB: config.settings.mysql.bufferPoolMiB,
+    performanceSchema: config.settings.mysql.performanceSchema,
+    slowLog: {
+      file: pathsIn(dataDir).log(`${name}-slow`),
+      thresholdMs: config.settings.mysql.slowQueryMs,
+    },
     config: config.settings.mysql.config,
   };
   const start = {
@@ -59,6 +64,7 @@ export function mysqlSpec(parts: StackParts, index: number): ProcessSpec {
     revision: renderSettings(settings, undefined),
     version: `MySQL ${mysqld.version}`,
     logFile: pathsIn(dataDir).log(name),
+    otherLogs: [settings.slowLog.file],
     ...mysqlStop(programs.mysql, settings.adminPort, secrets),
     ready: { port: settings.adminPort },
     restartCodes: [RESTART_CODE],

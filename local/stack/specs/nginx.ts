@@ -5,7 +5,7 @@ import { portsOfWeb } from '../../links/addresses.ts';
 import { drainNginx, prepareNginx, reloadNginx, workerUser } from '../../nginx.ts';
 import type { ProcessSpec } from '../../supervisor/spec.ts';
 import { inherited, pathsIn, portsFrom } from '../layout.ts';
-import { PATIENCE, type StackParts } from './parts.ts';
+import { apiPrograms, PATIENCE, type StackParts } from './parts.ts';
 
 /** @param overrides for an nginx that runs in a network namespace */
 export function nginxSpec(
@@ -13,11 +13,8 @@ export function nginxSpec(
   index: number,
   overrides: Partial<NginxSettings> = {},
 ): ProcessSpec {
-  const {
-    dataDir,
-    config,
-    programs: { nginx },
-  } = parts;
+  const { dataDir, config } = parts;
+  const { nginx } = apiPrograms(parts);
   const ports = portsFrom(config.basePort);
   const name = `nginx-${index}`;
   const healthPort = ports.nginxHealth(index);

@@ -1,3 +1,4 @@
+import type { MysqlPrograms } from '../../../servers/programs/installed.ts';
 import type { Programs } from '../../programs/programs.ts';
 import type { Patience } from '../../supervisor/spec.ts';
 import type { VirtualNetwork } from '../../virtual-ip/network.ts';
@@ -12,9 +13,16 @@ export interface StackParts {
   readonly dataDir: string;
   readonly config: LocalConfig;
   readonly secrets: Secrets;
-  readonly programs: Programs;
+  /** Only those of MySQL with `databaseOnly`. */
+  readonly programs: Programs | MysqlPrograms;
   /** Undefined: there is no virtual IP. */
   readonly network?: VirtualNetwork | undefined;
   /** Undefined: there are no backups. */
   readonly backupPassword: string | undefined;
+}
+
+/** The programs for a Redis or nginx process. */
+export function apiPrograms({ programs }: StackParts): Programs {
+  if ('nginx' in programs) return programs;
+  throw new Error('A database-only stack has neither Redis nor nginx.');
 }

@@ -6,7 +6,7 @@ import { CACHE_DIR, programPath, WORK_DIR } from '../../../common/paths.ts';
 import { Problem } from '../../../common/problem.ts';
 import { gatewayPort } from '../../../config/sections/gateway.ts';
 import { accessVariables } from '../../edge.ts';
-import { gatewayCertificate } from '../../gateway.ts';
+import { gatewayAddress, gatewayCertificate } from '../../gateway.ts';
 import { membersForOperator, membersForWeb, redisSettings } from '../../links/addresses.ts';
 import type { Launch, Patience, ProcessSpec } from '../../supervisor/spec.ts';
 import { inherited, membersFrom, pathsIn, portsFrom } from '../layout.ts';
@@ -154,17 +154,30 @@ export function gatewaySpec({ dataDir, config, secrets }: StackParts, index: num
 }
 
 /** The program that creates the gateway's stored procedures, and ends. */
-export const gatewayInstallLaunch = ({ config, secrets }: StackParts): Launch =>
+const gatewayInstallLaunch = ({ config, secrets }: StackParts): Launch =>
   ownLaunch('gateway/install-process.ts', {
     MYSQL_MEMBERS: membersText(membersFrom(config.basePort)),
     MYSQL_OPERATOR_PASSWORD: secrets.mysql.operator,
   });
 
-/** The program that brings the service's schema up to date, and ends. */
-export const migrationLaunch = ({ config, secrets }: StackParts): Launch =>
-  ownLaunch('service/migrate.ts', {
+const migrationLaunch = (file: string, { config, secrets }: StackParts): Launch =>
+  ownLaunch(file, {
     MYSQL_MEMBERS: membersText(membersFrom(config.basePort)),
     MYSQL_SERVICE_PASSWORD: secrets.mysql.service,
     LOG_LEVEL: config.settings.logLevel,
     MYSQL_MIGRATION_PASSWORD: secrets.mysql.migration,
   });
+
+/** The programs that prepare the database at each start and end, by what they do. */
+export function setupLaunches(parts: StackParts): Readonly<Record<string, Launch>> {
+  const { settings } = parts.config;
+  return {
+    ...(!settings.databaseOnly && {
+      'the schema migrations': migrationLaunch('service/migrate.ts', parts),
+    }),
+    ...(gatewayAddress(settings) && {
+      "installing the gateway's procedures": gatewayInstallLaunch(parts),
+    }),
+    'loading the time zones': migrationLaunch('servers/mysql/time-zones-process.ts', parts),
+  };
+}

@@ -5,19 +5,20 @@ import { prepareRedis, prepareSentinel } from '../../redis/start.ts';
 import type { Launch, ProcessSpec } from '../../supervisor/spec.ts';
 import type { LocalConfig } from '../config.ts';
 import { inherited, numbered, pathsIn, portsFrom } from '../layout.ts';
-import { type StackParts } from './parts.ts';
+import { apiPrograms, type StackParts } from './parts.ts';
 
 /** What all Redis servers and Sentinels have in common. */
 function redisBase(
-  { dataDir, programs: { redisServer } }: StackParts,
+  parts: StackParts,
   name: string,
   port: number,
 ): Omit<ProcessSpec, 'kind' | 'launch'> {
+  const { dataDir } = parts;
   return {
     name,
     port,
     cwd: dataDir,
-    version: `Redis ${redisServer.version}`,
+    version: `Redis ${apiPrograms(parts).redisServer.version}`,
     logFile: pathsIn(dataDir).log(name),
     stopLimitMs: 5000,
     ready: { port },
@@ -37,12 +38,8 @@ export const endpointsOf = (
   }));
 
 export function redisSpec(parts: StackParts, self: Named): ProcessSpec {
-  const {
-    dataDir,
-    config,
-    secrets,
-    programs: { redisServer },
-  } = parts;
+  const { dataDir, config, secrets } = parts;
+  const { redisServer } = apiPrograms(parts);
   const [firstMaster = self] = endpointsOf('redis', config);
   // Without Sentinels each server is a master of its own.
   const roles =
@@ -63,12 +60,8 @@ export function redisSpec(parts: StackParts, self: Named): ProcessSpec {
 }
 
 export function sentinelSpec(parts: StackParts, self: Named): ProcessSpec {
-  const {
-    dataDir,
-    config,
-    secrets,
-    programs: { redisServer },
-  } = parts;
+  const { dataDir, config, secrets } = parts;
+  const { redisServer } = apiPrograms(parts);
   const servers = endpointsOf('redis', config);
   const others = endpointsOf('sentinel', config).filter(({ name }) => name !== self.name);
   const folder = pathsIn(dataDir).process(self.name);

@@ -1,0 +1,24 @@
+import { LABELS } from '../common/kubernetes.ts';
+import type { Settings } from '../config/settings.ts';
+import { connectionsFor, type Connection } from './network.ts';
+import type { Manifest } from './objects.ts';
+
+/** The workloads that `databaseOnly` leaves out. */
+const API_WORKLOADS: readonly string[] = ['web', 'edge', 'redis', 'sentinel'];
+
+/** Whether an object belongs to one of those workloads. */
+export const isForApi = (manifest: unknown): boolean =>
+  API_WORKLOADS.includes((manifest as Manifest | null)?.metadata?.labels?.[LABELS.component] ?? '');
+
+/** The connections between the workloads that an installation has. */
+export const connectionsInUse = (settings: Settings): readonly Connection[] =>
+  connectionsFor(settings).filter(
+    ({ from, to }) =>
+      !settings.databaseOnly || ![from, to].some((one) => API_WORKLOADS.includes(one)),
+  );
+
+/** For `holdfast synth`, after `databaseOnly` was turned on. */
+export const apiRemovalHint = (namespace: string): string =>
+  'The API is no longer in the manifests, and kubectl apply does not remove it. Run: ' +
+  `kubectl -n ${namespace} delete deployment,statefulset,service,configmap,pdb,networkpolicy ` +
+  `-l '${LABELS.component} in (${API_WORKLOADS.join(',')})'`;

@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { timeZoneRows } from './time-zone-rows.ts';
+
+const { zones, names, transitions, types } = timeZoneRows();
+const idOf = (name: string) => names.find(([one]) => one === name)?.[1] ?? assert.fail(name);
+
+function offsetAt(name: string, time: string): unknown {
+  const [id, seconds] = [idOf(name), Date.parse(time) / 1000];
+  const type = transitions.findLast(([zone, at]) => zone === id && Number(at) <= seconds)?.[2] ?? 0;
+  return types.find(([zone, one]) => zone === id && one === type)?.[2];
+}
+
+test('offsets change at the second of a transition, and start with that of 1970', () => {
+  assert.deepEqual(
+    [
+      offsetAt('Europe/Paris', '2024-03-31T00:59:59Z'),
+      offsetAt('Europe/Paris', '2024-03-31T01:00:00Z'),
+      offsetAt('America/New_York', '2037-07-01T00:00:00Z'),
+      offsetAt('Africa/Monrovia', '1971-01-01T00:00:00Z'),
+      offsetAt('Asia/Kolkata', '2024-01-01T00:00:00Z'),
+    ],
+    [3600, 7200, -14_400, -2670, 19_800],
+  );
+});
+
+test('aliases share a zone, and every zone has a type', () => {
+  assert.equal(idOf('US/Eastern'), idOf('America/New_York'));
+  assert.equal(idOf('UTC'), idOf('Etc/UTC'));
+  assert.equal(types.filter(([, type]) => type === 0).length, zones.length);
+});

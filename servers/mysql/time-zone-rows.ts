@@ -1,0 +1,45 @@
+import moment from 'moment-timezone';
+
+/** MySQL converts no earlier time. Zoneinfo files end at the same moment. Seconds since 1970. */
+const [FIRST, LAST] = [0, 2 ** 31];
+
+type Row = readonly (string | number)[];
+
+/** The rows of MySQL's time zone tables. */
+export interface TimeZoneRows {
+  /** ID, leap seconds. */
+  readonly zones: Row[];
+  /** Name, ID. */
+  readonly names: Row[];
+  /** ID, seconds since 1970, type. */
+  readonly transitions: Row[];
+  /** ID, type, seconds east of UTC, abbreviation. */
+  readonly types: Row[];
+}
+
+/** The IANA time zone database. Aliases share the rows of their zone. */
+export function timeZoneRows(): TimeZoneRows {
+  const rows: TimeZoneRows = { zones: [], names: [], transitions: [], types: [] };
+  const all = moment.tz.names().flatMap((name) => moment.tz.zone(name) ?? []);
+  for (const aliases of Map.groupBy(all, ({ untils }) => untils).values()) {
+    const id = rows.zones.length + 1;
+    rows.zones.push([id, 'N']);
+    rows.names.push(...aliases.map(({ name }) => [name, id]));
+    if (aliases[0] !== undefined) addPeriods(rows, id, aliases[0]);
+  }
+  return rows;
+}
+
+/** MySQL uses type 0 before the first transition. */
+function addPeriods(rows: TimeZoneRows, id: number, zone: moment.MomentZone): void {
+  const types: string[] = [];
+  for (const [index, untilMs] of zone.untils.entries()) {
+    const from = (zone.untils[index - 1] ?? -Infinity) / 1000;
+    if (untilMs / 1000 <= FIRST || from >= LAST) continue;
+    const offset = Math.round(-60 * (zone.offsets[index] ?? 0));
+    const abbreviation = zone.abbrs[index] ?? '';
+    const key = `${offset} ${abbreviation}`;
+    if (!types.includes(key)) rows.types.push([id, types.push(key) - 1, offset, abbreviation]);
+    if (from > FIRST) rows.transitions.push([id, from, types.indexOf(key)]);
+  }
+}

@@ -1,0 +1,46 @@
+import { MEMBERS_SETTING } from '../../common/members.ts';
+import { USERS } from '../../common/names.ts';
+import { readConfig, text } from '../../config/environment.ts';
+import { encryptionBy } from '../../mysql-client/encryption.ts';
+import { SILENT } from '../../mysql-client/log.ts';
+import { WatchedTopology } from '../../mysql-client/topology.ts';
+import { loadTimeZones } from './time-zones.ts';
+
+/* A program: fills the time zone tables, and ends. Whoever starts it retries after a failure. */
+
+const password = (variable: string, meaning: string) =>
+  ({ variable, parse: text, meaning, secret: true }) as const;
+
+const { members, ca, service, migration } = readConfig(
+  {
+    members: MEMBERS_SETTING,
+    ca: { variable: 'MYSQL_CA', parse: text, fallback: '', meaning: 'CA certificate (PEM)' },
+    service: password('MYSQL_SERVICE_PASSWORD', 'password of the service account'),
+    migration: password('MYSQL_MIGRATION_PASSWORD', 'password of the migration account'),
+  },
+  process.env,
+);
+process.once('disconnect', () => process.exit(1));
+const encryption = encryptionBy(ca);
+const topology = new WatchedTopology({
+  targets: members.map((member) => ({
+    member,
+    user: USERS.service,
+    password: service,
+    encryption,
+  })),
+  poolSize: 1,
+  log: SILENT,
+});
+const { pool } = await topology.waitForPrimary(new AbortController().signal);
+try {
+  // Unlike the operator's account, this one cannot write on a member that is being demoted.
+  const account = { user: USERS.migration, password: migration, encryption };
+  const count = await loadTimeZones({ member: pool.member, ...account });
+  if (count > 0) process.stdout.write(`Loaded ${count} time zones on ${pool.member.name}.\n`);
+  process.exit(0);
+} catch (error) {
+  // During an upgrade, the account lacks the privileges until the primary is updated.
+  process.stderr.write(`Loading the time zones failed, and will be retried: ${String(error)}\n`);
+  process.exit(1);
+}

@@ -1,0 +1,38 @@
+import { unlessAborted } from '../../mysql-client/async.ts';
+import { Session, type Target } from '../../mysql-client/connections.ts';
+
+const LIMIT_MS = 60_000;
+
+const IS_LOADED = `SELECT EXISTS (SELECT 1 FROM mysql.time_zone)
+  OR EXISTS (SELECT 1 FROM mysql.time_zone_name) AS loaded`;
+
+/** The IDs are explicit, so that the second of two concurrent loads fails and adds nothing. */
+const LOAD = `START TRANSACTION;
+  INSERT INTO mysql.time_zone (Time_zone_id, Use_leap_seconds) VALUES ?;
+  INSERT INTO mysql.time_zone_name (Name, Time_zone_id) VALUES ?;
+  INSERT INTO mysql.time_zone_transition (Time_zone_id, Transition_time, Transition_type_id) VALUES ?;
+  INSERT INTO mysql.time_zone_transition_type
+    (Time_zone_id, Transition_type_id, \`Offset\`, Abbreviation) VALUES ?;
+  COMMIT`;
+
+/**
+ * Fills the time zone tables if they are empty. This is one ordinary transaction on the primary, so
+ * all members and backups get the same rows. It is safe to repeat after any failure.
+ * @returns the number of names that were added
+ * @throws the driver's error, or a timeout
+ */
+export async function loadTimeZones(primary: Target): Promise<number> {
+  const signal = AbortSignal.timeout(LIMIT_MS);
+  const session = await Session.open(primary, signal, () => undefined);
+  try {
+    const { sets } = await unlessAborted(session.send(IS_LOADED), signal);
+    if (sets[0]?.[0]?.['loaded'] === 1) return 0;
+    // Most starts need not load this module, which is large.
+    const { timeZoneRows } = await import('./time-zone-rows.ts');
+    const { zones, names, transitions, types } = timeZoneRows();
+    await unlessAborted(session.send(LOAD, [zones, names, transitions, types]), signal);
+    return names.length;
+  } finally {
+    session.destroy();
+  }
+}
