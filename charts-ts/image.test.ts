@@ -42,6 +42,7 @@ test('the image omits the packages that only the CLI loads', () => {
 const ENTRIES = [
   'service/main.ts',
   'service/migrate.ts',
+  'servers/mysql/time-zones-process.ts',
   'operator/main.ts',
   'backup/main.ts',
   'backup/in-pod.ts',

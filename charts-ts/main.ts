@@ -9,6 +9,7 @@ import { virtualIpNamespace } from '../common/virtual-ip-pods.ts';
 import { ConfigError } from '../config/environment.ts';
 import { loadSettings, printWarnings, type Sources } from '../config/load.ts';
 import { exposureWarnings } from '../config/sections/api.ts';
+import { apiRemovalHint, isForApi } from './database-only.ts';
 import { FIRST_FILE, manifestsOf, writeManifests } from './synth.ts';
 
 interface SynthOptions extends Sources {
@@ -19,7 +20,7 @@ interface SynthOptions extends Sources {
 /** `holdfast synth`: writes the manifests for Kubernetes. */
 export async function synth({ settings, set, out: directory }: SynthOptions): Promise<number> {
   const { settings: all, file, warnings } = loadSettings('kubernetes', { settings, set });
-  printWarnings([...warnings, ...exposureWarnings(all)]);
+  printWarnings([...warnings, ...(all.databaseOnly ? [] : exposureWarnings(all))]);
   let previous: readonly unknown[];
   try {
     mkdirSync(directory, { recursive: true });
@@ -41,7 +42,9 @@ export async function synth({ settings, set, out: directory }: SynthOptions): Pr
   const by = file === undefined ? '' : `, with the settings in ${relative(pathFrom('.'), file)}`;
   print(`${directory}: ${count} files for the namespace ${all.namespace}${by}. Next: ${next}`);
   if (previous.some(isSecret)) print(pruneWarning(all.namespace));
-  if (!all.edge.virtualIp.enabled && previous.some(isDaemonSet)) print(removalHint(all.namespace));
+  if (all.databaseOnly && previous.some(isForApi)) print(apiRemovalHint(all.namespace));
+  const hasVirtualIp = all.edge.virtualIp.enabled && !all.databaseOnly;
+  if (!hasVirtualIp && previous.some(isDaemonSet)) print(removalHint(all.namespace));
   return EXIT.ok;
 }
 

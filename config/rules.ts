@@ -14,6 +14,8 @@ export type Violation = readonly [path: string, reason: string];
 
 /** Memory of mysqld in addition to its buffer pool, MiB: 293 when idle, plus 300 connections. */
 const MYSQLD_MIB = 450;
+/** What `mysql.performanceSchema: full` adds to that, MiB. */
+const INSTRUMENTATION_MIB = 300;
 /** Memory of Redis in addition to its data, MiB: buffers, and the fork of a full resynchronization. */
 const REDIS_MIB = 64;
 /** Less than this is a mistake in the unit, such as `512m` for `512Mi`. */
@@ -40,6 +42,11 @@ function* onKubernetes(settings: Settings): Generator<Violation> {
     yield [
       'mysql.bufferPoolMiB',
       `${mysql.bufferPoolMiB} does not fit into mysql.resources.memory (${mysql.resources.memory}): set that to at least ${mysql.bufferPoolMiB + MYSQLD_MIB}Mi`,
+    ];
+  else if (mysql.performanceSchema === 'full' && mysql.bufferPoolMiB + INSTRUMENTATION_MIB > room)
+    yield [
+      'mysql.performanceSchema',
+      `full needs ${INSTRUMENTATION_MIB} MiB, which do not fit into mysql.resources.memory (${mysql.resources.memory}): set that to at least ${mysql.bufferPoolMiB + MYSQLD_MIB + INSTRUMENTATION_MIB}Mi`,
     ];
   if (redis.maxMemoryMiB + REDIS_MIB > mebibytes(redis.resources.memory))
     yield [

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { needsApi } from '../common/database-only.ts';
 import {
   ANNOTATIONS,
   APP,
@@ -58,6 +59,8 @@ async function observe(kubectl: Kubectl): Promise<View> {
         'Install it (see docs/guides/kubernetes.md), or choose another namespace with --namespace.',
     );
   }
+  if (!all.some(({ metadata }) => metadata.name === WORKLOADS.web))
+    throw needsApi('holdfast scale');
   const find = (tier: Tier): WorkloadObject => {
     const found = all.find(
       ({ kind, metadata }) => kind?.toLowerCase() === SCALED[tier] && metadata.name === tier,

@@ -91,7 +91,7 @@ test('a member that does not start with the new options is rolled back', async (
   const primary = (await requireStatus(data)).operator?.primary ?? '';
   const running = await pids();
   // mysqld only resolves this at a real start.
-  write('mysql.config.default_time_zone: Nowhere/Land');
+  write('mysql.config.default_time_zone: "+99:00"');
   const { code, stderr } = await holdfast('reload');
   assert.match(stderr, /mysql-\d exited with the new settings. It was rolled back/);
   assert.equal(code, 1);

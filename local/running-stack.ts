@@ -1,3 +1,4 @@
+import { needsApi } from '../common/database-only.ts';
 import type { OperatorAnswer, Order } from '../common/operator-api.ts';
 import type { Counts } from '../config/sections/counts.ts';
 import type { Cluster } from '../import/cluster.ts';
@@ -42,7 +43,8 @@ export function localStack(data: string): RunningStack {
     tellOperator: (order) => tellOperator(data, order),
     logs: (name, options) => logs(data, name, options),
     counts: async () => {
-      const { processes } = await requireStatus(data);
+      const { processes, databaseOnly } = await requireStatus(data);
+      if (databaseOnly === true) throw needsApi('holdfast scale');
       const count = (kind: string): number =>
         processes.filter((one) => one.kind === kind && one.state !== 'stopping').length;
       return {

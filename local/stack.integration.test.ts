@@ -104,6 +104,12 @@ test('a stack starts, obeys its commands, and keeps its data', LIMIT, async (con
   context.diagnostic(`ready after ${Math.round(first.ms)} ms with a new data folder`);
   const one = await post('1 First Street');
 
+  await context.test('the time zones are loaded when the stack is ready', async () => {
+    const sql = "SELECT CONVERT_TZ('2024-07-01 12:00:00', 'UTC', 'Europe/Paris')";
+    const { stdout, stderr } = await runCli(['--data', dataDir, 'mysql', '-e', sql]);
+    assert.match(stdout, /2024-07-01 14:00:00/, stderr);
+  });
+
   await context.test('the status names every process with its role', async () => {
     // The first write waits neither for Redis nor for the Sentinels.
     await until('all run, and one Redis is the master', async () => {

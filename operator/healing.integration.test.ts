@@ -188,6 +188,23 @@ test('an old primary that comes back can end an election that waits', LIMIT, asy
   await nothingLost(load);
 });
 
+test('an election does not wait for the row locks of readers', LIMIT, async () => {
+  const blockers = await Promise.all(replicas().map((one) => clientOf(one, cluster.passwords)));
+  for (const blocker of blockers) {
+    await blocker.query('BEGIN');
+    await blocker.query('SELECT * FROM holdfast.probe FOR SHARE');
+  }
+  const load = startLoad(cluster);
+  await load.more();
+  const old = primary();
+  await takeDown(cluster, old);
+  await anotherPrimary(operator, old.name);
+  assert.match(texts(), /Disconnecting the clients of mysql-\d: replication is waiting for a lock/);
+  for (const blocker of blockers) blocker.destroy();
+  cluster.down.delete(old.name);
+  await nothingLost(load);
+});
+
 test('a switchover makes the named member the primary', LIMIT, async () => {
   const load = startLoad(cluster);
   await load.more();

@@ -148,15 +148,23 @@ const containerOf = (settings: Settings): V1Container => ({
   volumeMounts: [{ name: 'tmp', mountPath: '/tmp' }],
 });
 
+const migrationScript = ({ databaseOnly }: Settings): string =>
+  [
+    ...(databaseOnly ? [] : ['node service/migrate.ts']),
+    // In an upgrade it fails until the primary is updated, which must not restart the container.
+    'until node servers/mysql/time-zones-process.ts; do sleep 10; done',
+    'exec env -i sleep infinity',
+  ].join(' && ');
+
 /**
- * Brings the service's schema up to date whenever a version starts, and then does nothing: an idle
+ * Updates the schema and the time zones whenever a version starts, and then does nothing: an idle
  * shell command holds no memory and no password. It is here, and not with the service, since no
  * client reaches this pod. A Job would have to be deleted before each change of its image.
  */
 const migrationsOf = (settings: Settings): V1Container => ({
   ...containerBasics(settings, 'holdfast', settings.operator.migrationResources),
   name: 'migrations',
-  command: ['sh', '-c', 'node service/migrate.ts && exec env -i sleep infinity'],
+  command: ['sh', '-c', migrationScript(settings)],
   env: [
     variable('MYSQL_MEMBERS', membersText(membersIn(settings.namespace))),
     caVariable('mysql', settings),

@@ -1,4 +1,5 @@
 import { EXIT, print } from '../../common/command.ts';
+import { needsApi } from '../../common/database-only.ts';
 import { MEMBERS_SETTING, type MemberAddress } from '../../common/members.ts';
 import { DATABASE, USERS } from '../../common/names.ts';
 import { Problem } from '../../common/problem.ts';
@@ -35,7 +36,8 @@ async function destinationOf(dataDir: string): Promise<Destination> {
   const { MYSQL_MEMBERS, MYSQL_SERVICE_PASSWORD: password } = process.env;
   if (MYSQL_MEMBERS !== undefined && password !== undefined)
     return { ...readConfig({ members: MEMBERS_SETTING }, process.env), password };
-  const { basePort } = await requireStatus(dataDir);
+  const { basePort, databaseOnly } = await requireStatus(dataDir);
+  if (databaseOnly === true) throw needsApi('holdfast seed');
   const { mysql } = readSecrets(pathsIn(dataDir).secrets);
   return { members: membersFrom(basePort), password: mysql.service };
 }

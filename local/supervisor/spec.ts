@@ -86,6 +86,8 @@ export interface ProcessSpec {
   readonly version?: string;
   /** Gets all output, in append mode. */
   readonly logFile: string;
+  /** Logs that the process opens itself, in append mode. They are rotated like `logFile`. */
+  readonly otherLogs?: readonly string[];
   /** Prepares each start, restarts too. An error counts as a failed start. */
   readonly launch: (signal: AbortSignal) => Launch | Promise<Launch>;
   /** The settings that `launch` uses, as text. A reload updates the process when it changes. */

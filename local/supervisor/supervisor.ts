@@ -197,8 +197,8 @@ export class Supervisor {
   /** On a full disk, what could not be written is written as soon as there is room. */
   #lookAfterFiles(): void {
     this.#record();
-    for (const path of [...this.#processes.map(({ spec }) => spec.logFile), this.#options.logFile])
-      this.#try(path, () => rotateLog(path));
+    const logs = this.#processes.flatMap(({ spec }) => [spec.logFile, ...(spec.otherLogs ?? [])]);
+    for (const path of [...logs, this.#options.logFile]) this.#try(path, () => rotateLog(path));
   }
 
   #try(path: string, action: () => void): void {

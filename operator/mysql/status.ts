@@ -66,7 +66,8 @@ const SESSIONS = `IF(@@global.rpl_semi_sync_source_enabled, (SELECT ${object({
 /** The activity of a primary's disk. Nearly all miscellaneous operations are syncs. */
 const DISK = `IF(@@global.rpl_semi_sync_source_enabled, (SELECT ${object({
   binlogBytes: "SUM(IF(EVENT_NAME = 'wait/io/file/sql/binlog', SUM_NUMBER_OF_BYTES_WRITE, 0))",
-  syncs: "SUM(IF(EVENT_NAME LIKE 'wait/io/file/innodb/%', COUNT_MISC, 0))",
+  syncs: `SUM(IF(EVENT_NAME IN ('wait/io/file/innodb/innodb_data_file',
+    'wait/io/file/innodb/innodb_log_file'), COUNT_MISC, 0))`,
 })} FROM performance_schema.file_summary_by_event_name), NULL)`;
 
 const rowIn = (table: string): string =>

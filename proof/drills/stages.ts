@@ -1,3 +1,4 @@
+import { needsApi } from '../../common/database-only.ts';
 import { Problem } from '../../common/problem.ts';
 import type { Ground, Scenario, Stage } from './scenario.ts';
 import { OwnStack } from './stack/own.ts';
@@ -25,7 +26,9 @@ export const runningStages = (dataDir: string, common: Common): Stages => ({
     if (needs !== 'any stack' || cache !== undefined) {
       throw new Problem(`${name} requires its own stack: omit --here.`);
     }
-    return { ...common, own: null, stack: await Stack.find(dataDir) };
+    const stack = await Stack.find(dataDir);
+    if ((await stack.status()).databaseOnly === true) throw needsApi(`The drill ${name}`);
+    return { ...common, own: null, stack };
   },
   went: () => undefined,
   end: () => Promise.resolve(),

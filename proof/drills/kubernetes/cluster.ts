@@ -1,5 +1,6 @@
 import type { Connection } from 'mysql2/promise';
-import { podNames, PORTS } from '../../../common/kubernetes.ts';
+import { needsApi } from '../../../common/database-only.ts';
+import { podNames, PORTS, WORKLOADS } from '../../../common/kubernetes.ts';
 import { USERS } from '../../../common/names.ts';
 import { OnKubernetes } from '../../../dashboard/server/on-kubernetes.ts';
 import type { Platform } from '../../../dashboard/server/platform.ts';
@@ -59,7 +60,15 @@ export class Cluster extends InstalledStack implements StackUnderTest {
 
   /** It must be closed. @throws Problem when no stack is installed in the namespace */
   static async find(options: ClusterOptions, signal: AbortSignal): Promise<Cluster> {
-    return new Cluster(options, await findStack(options.namespace, signal));
+    const cluster = new Cluster(options, await findStack(options.namespace, signal));
+    try {
+      const deployments = await cluster.workloads('deployments', signal);
+      if (deployments.some(({ metadata }) => metadata.name === WORKLOADS.web)) return cluster;
+      throw needsApi('This drill');
+    } catch (error) {
+      cluster.close();
+      throw error;
+    }
   }
 
   /** The addresses that lead to the nginx of a node. */

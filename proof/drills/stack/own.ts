@@ -75,6 +75,7 @@ export class OwnStack implements Parts {
       CACHE: cache ?? 'sentinel',
       // Whatever `.env` says.
       BACKUP_REPOSITORY: repository,
+      HOLDFAST_DATABASE_ONLY: 'false',
       ...(needs === 'virtual IP' && { HOLDFAST_EDGE_VIRTUAL_IP_ENABLED: 'true' }),
       ...(linkPort !== undefined && { [LINK_SETTING]: String(linkPort) }),
       ...(clocks !== null && { LD_PRELOAD: clocks.library }),
