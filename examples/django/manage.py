@@ -1,0 +1,9 @@
+"""Runs Django's management commands, such as `migrate`."""
+
+import os
+
+from django.core.management import execute_from_command_line
+
+if __name__ == "__main__":
+    os.environ["DJANGO_SETTINGS_MODULE"] = "guestbook.settings"
+    execute_from_command_line()

@@ -1,0 +1,131 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Connection, RowDataPacket } from 'mysql2/promise';
+import { signalGroup } from '../../../common/processes.ts';
+import { TimeoutError, until } from '../../../common/wait.ts';
+import type { Side } from '../../../local/links/link.ts';
+import type { Traveller } from '../../../local/links/links.ts';
+import { epochOf, promotedAfter } from '../faults/failovers.ts';
+import { freeze, gone, kill, switchover } from '../faults/processes.ts';
+import { inSteps } from '../faults/steps.ts';
+import { primary, primaryMoved, restarted, type Victim } from '../faults/victims.ts';
+import type { Fault, Stage } from '../scenario.ts';
+import { withSql } from '../stack/table.ts';
+
+const HEAL_MS = 120_000;
+/** Between a recovery and the next fault. */
+const CALM_MS = 500;
+const COMMIT_MS = 10_000;
+/** For the other clients to reach their commits. The operator needs longer to suspect the primary. */
+const MORE_COMMITS_MS = 200;
+const PARTITION_MS = 10_000;
+
+/** Holds the packets between some processes and a member, until it is disposed. */
+function cut({ own }: Stage, from: readonly Traveller[], { name }: Victim, way: Side): Disposable {
+  const links = from.flatMap((one) => own?.links?.between(one, name) ?? []);
+  if (!links.some(({ connections }) => connections > 0))
+    throw new Error(`No link to ${name} has a connection, so a partition would have no effect.`);
+  for (const link of links) link.cut(way);
+  return {
+    [Symbol.dispose]: () => {
+      for (const link of links) link.mend();
+    },
+  };
+}
+
+/** Only clients that have failed commit nothing, and their errors are the better report. */
+async function commitsWaiting({ signal }: Stage, sql: Connection): Promise<string> {
+  try {
+    await until({ what: 'A commit', limitMs: COMMIT_MS, everyMs: 10, signal }, async () => {
+      const status = "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_source_wait_sessions'";
+      const [[row]] = await sql.query<RowDataPacket[]>(status);
+      return Number(row?.['Value']) > 0 ? true : null;
+    });
+  } catch (error) {
+    if (error instanceof TimeoutError) return 'No commit was in flight.';
+    throw error;
+  }
+  await sleep(MORE_COMMITS_MS, undefined, { signal });
+  return 'Commits are waiting for an acknowledgement.';
+}
+
+const killed: Fault = inSteps(async (stage, steps) => {
+  const [victim, epoch] = [await primary(stage), await epochOf(stage)];
+  kill(victim, steps);
+  steps.saw(await promotedAfter(stage, epoch));
+  steps.saw(await restarted(stage, victim));
+});
+
+/** The replicas have commits that no client knows of. Repeating them would apply them twice. */
+const killedDuringCommits: Fault = inSteps(async (stage, steps) => {
+  const [victim, epoch] = [await primary(stage), await epochOf(stage)];
+  await withSql(stage.stack, victim.name, async (sql) => {
+    using _acknowledgements = cut(stage, ['replicas'], victim, 'to');
+    steps.saw(await commitsWaiting(stage, sql));
+    kill(victim, steps);
+    await gone(victim, stage.signal);
+  });
+  steps.saw(await promotedAfter(stage, epoch));
+  steps.saw(await restarted(stage, victim));
+});
+
+/** While it shuts down, MySQL reports commits as successful that no replica has received. */
+const terminatedDuringCommits: Fault = inSteps(async (stage, steps) => {
+  const [victim, epoch] = [await primary(stage), await epochOf(stage)];
+  await withSql(stage.stack, victim.name, async (sql) => {
+    using _replication = cut(stage, ['replicas'], victim, 'both');
+    steps.saw(await commitsWaiting(stage, sql));
+    steps.did(`${victim.name} received SIGTERM.`);
+    signalGroup(victim.pid, 'SIGTERM');
+    steps.saw(await promotedAfter(stage, epoch));
+    await gone(victim, stage.signal);
+  });
+  steps.saw(await restarted(stage, victim));
+});
+
+/** The gateways still reach the old primary, and nobody can demote it. */
+const partitioned: Fault = inSteps(async (stage, steps) => {
+  const victim = await primary(stage);
+  using _partition = cut(stage, ['replicas', 'operator'], victim, 'both');
+  steps.did(`${victim.name} was partitioned from its replicas and the operator.`);
+  steps.saw(await primaryMoved(stage, victim));
+  await steps.lasted(PARTITION_MS);
+  steps.did('The network partition was removed.');
+});
+
+type Named = readonly [name: string, fault: Fault];
+
+const KILL: Named = ['kill -9 of the primary', killed];
+const KILL_DURING_COMMITS: Named = ['kill -9 of the primary during commits', killedDuringCommits];
+
+const inSequence = (faults: readonly Named[]): Fault =>
+  inSteps(async (stage, steps) => {
+    const { stack, signal, note } = stage;
+    for (const [index, [name, fault]] of faults.entries()) {
+      await stack.waitForHealth(HEAL_MS, signal);
+      await sleep(CALM_MS, undefined, { signal });
+      const title = `Fault ${index + 1} of ${faults.length}: ${name}.`;
+      note(title);
+      const { evidence } = await fault(stage);
+      steps.did(`${title} (${evidence.join(' ')})`);
+    }
+  });
+
+/** Ten kills, five switchovers, a freeze, a partition and a SIGTERM. */
+export const everyFault: Fault = inSequence([
+  ...Array.from({ length: 5 }, (): readonly Named[] => [
+    KILL,
+    KILL_DURING_COMMITS,
+    ['a switchover', switchover],
+  ]).flat(),
+  ['a frozen primary', freeze(primary, { meanwhile: [primaryMoved] })],
+  ['a network partition', partitioned],
+  ['SIGTERM to the primary during commits', terminatedDuringCommits],
+]);
+
+export const fiveKills: Fault = inSequence([
+  KILL,
+  KILL_DURING_COMMITS,
+  KILL,
+  KILL_DURING_COMMITS,
+  KILL,
+]);

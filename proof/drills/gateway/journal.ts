@@ -1,0 +1,137 @@
+import { reasonOf } from '../../../common/reports.ts';
+import { checkHistory } from '../../history/check.ts';
+import { textOf, type End, type Entry, type Invocation, type Shown } from '../../history/entry.ts';
+import { countsOf } from '../../history/wrong.ts';
+import { isWrite, type TimedRequest } from '../../load/requests.ts';
+import type { Clients, Reports, Stage } from '../scenario.ts';
+import { onPrimary } from './database.ts';
+import { describeRecoveries } from './recoveries.ts';
+
+/** Longer than the gateway holds a statement. */
+export const REQUEST_MS = 120_000;
+
+export type Operation = Pick<Invocation, 'action' | 'row' | 'value' | 'id' | 'newest'>;
+type Result = Pick<End, 'id' | 'rows'>;
+
+/**
+ * Sends one request, and records its operations: a transaction has several.
+ * @param send resolves to the results of the operations, in their order
+ * @returns the same. @throws what `send` throws
+ */
+export type Send = (
+  operations: readonly [Operation, ...Operation[]],
+  send: () => Promise<readonly Result[]>,
+) => Promise<readonly Result[]>;
+
+export interface Client {
+  /** The names of its rows are this, a space and a number. */
+  readonly name: string;
+  /** Called until the drill ends, or until it throws: nothing is retried. */
+  readonly round: (send: Send, row: () => string) => Promise<void>;
+}
+
+interface Workload {
+  readonly clients: readonly Client[];
+  /** A query for the `id`, `name` and `value` of all their rows. */
+  readonly finalRows: string;
+  /** Disposed when the clients have stopped. */
+  readonly resources: AsyncDisposable;
+}
+
+/** Records the requests of all clients. */
+class Journal {
+  readonly requests: TimedRequest[] = [];
+  readonly #entries: (Invocation | End)[] = [];
+  readonly #now: () => number;
+  readonly #reports: Reports;
+  #operations = 0;
+
+  constructor(now: () => number, reports: Reports) {
+    [this.#now, this.#reports] = [now, reports];
+  }
+
+  senderFor(process: string): Send {
+    return async (operations, send) => {
+      const startedMs = this.#now();
+      const ops = operations.map((operation) => {
+        const op = (this.#operations += 1);
+        this.#write({ type: 'invoke', op, process, time: startedMs, ...operation });
+        return op;
+      });
+      const end = (results: readonly Result[], failure: string | null): void => {
+        const endedMs = this.#now();
+        const outcome = failure === null ? { type: 'ok' as const } : unknown(failure);
+        for (const [index, op] of ops.entries())
+          this.#write({ ...outcome, op, process, time: endedMs, ...results[index] });
+        const [{ action }] = operations;
+        const request = { action, worker: process, startedMs, endedMs, failure, connection: null };
+        this.requests.push(request);
+        this.#reports.onEnd(request);
+      };
+      try {
+        const results = await send();
+        end(results, null);
+        return results;
+      } catch (error) {
+        end([], reasonOf(error));
+        throw error;
+      }
+    };
+  }
+
+  /** The history checker's verdict on one client's part of the history, as a sentence. */
+  describe(client: string, finalRows: readonly Shown[]): string {
+    const entries: readonly Entry[] = this.#entries.filter(({ process }) => process === client);
+    const rows = finalRows.filter(([, name]) => name?.startsWith(`${client} `));
+    const { wrong } = checkHistory(textOf(client, entries, { time: this.#now(), rows }));
+    const { lost, duplicated, wrongReads } = countsOf(wrong.map(({ kind }) => kind));
+    const requests = this.requests.filter(({ worker }) => worker === client);
+    const succeeded = requests.filter(({ failure }) => failure === null);
+    return (
+      `${client}: ${succeeded.filter(isWrite).length} acknowledged writes, ` +
+      `${requests.length - succeeded.length} errors, ${lost} lost, ${duplicated} duplicated, ` +
+      `${wrongReads} wrong reads.`
+    );
+  }
+
+  #write(entry: Invocation | End): void {
+    this.#entries.push(entry);
+    this.#reports.write(entry);
+  }
+}
+
+const unknown = (why: string): Pick<End, 'type' | 'why'> => ({ type: 'unknown', why });
+
+/** Runs the clients until the drill stops them. A client ends at its first error. */
+export function runClients(stage: Stage, reports: Reports, workload: Workload): Clients {
+  const { clients, finalRows, resources } = workload;
+  const [journal, startedMs] = [new Journal(stage.now, reports), stage.now()];
+  const stopping = new AbortController();
+  const running = clients.map(async ({ name, round }) => {
+    const send = journal.senderFor(name);
+    let rows = 0;
+    try {
+      while (!stopping.signal.aborted) await round(send, () => `${name} ${(rows += 1)}`);
+    } catch (error) {
+      if (!stage.signal.aborted) stage.note(`${name} failed: ${reasonOf(error)}`);
+    }
+  });
+  return {
+    stop: async () => {
+      const endedMs = stage.now();
+      stopping.abort();
+      await Promise.all(running);
+      await resources[Symbol.asyncDispose]();
+      return { startedMs, endedMs, all: journal.requests };
+    },
+    inspect: async () => {
+      const rows = (await onPrimary(stage, finalRows)).map((row): Shown => [
+        Number(row['id']),
+        String(row['name']),
+        Number(row['value']),
+      ]);
+      const results = clients.map(({ name }) => journal.describe(name, rows));
+      return { rows, evidence: [await describeRecoveries(stage), ...results] };
+    },
+  };
+}

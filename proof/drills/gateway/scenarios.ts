@@ -1,0 +1,44 @@
+import { DRILL_LOAD } from '../../load/load.ts';
+import type { Written } from '../scenario.ts';
+import { installDjango, startDjango } from './applications/django.ts';
+import { VISITORS } from './applications/visitors.ts';
+import { findWordpress, startWordpress } from './applications/wordpress.ts';
+import { installDrivers } from './drivers/install.ts';
+import { startDrivers } from './drivers/workload.ts';
+import { everyFault, fiveKills } from './faults.ts';
+
+/** They require toolchains, so `all` leaves them out. The dashboard shows the number of writers. */
+const shared = (writers: number): Partial<Written> => ({
+  onlyByName: true,
+  needs: 'links',
+  load: { ...DRILL_LOAD, writers, readers: 0, contenders: 0 },
+  bounds: { healMs: 60_000 },
+});
+
+/** Drills whose clients know nothing of holdfast, and connect to the gateway. */
+export const GATEWAY: readonly Written[] = [
+  {
+    ...shared(5),
+    name: 'gateway-drivers',
+    says: 'five MySQL drivers use the gateway through 18 faults of the primary',
+    prepare: async (stage) => void (await installDrivers(stage)),
+    clients: startDrivers,
+    fault: everyFault,
+  },
+  {
+    ...shared(VISITORS),
+    name: 'gateway-django',
+    says: 'the Django example is migrated through the gateway, and writes through five kills',
+    prepare: async (stage) => void (await installDjango(stage)),
+    clients: startDjango,
+    fault: fiveKills,
+  },
+  {
+    ...shared(VISITORS),
+    name: 'gateway-wordpress',
+    says: 'WordPress is installed through the gateway, and publishes posts through five kills',
+    prepare: async () => void (await findWordpress()),
+    clients: startWordpress,
+    fault: fiveKills,
+  },
+];

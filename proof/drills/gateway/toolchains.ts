@@ -1,0 +1,79 @@
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { CACHE_DIR } from '../../../common/paths.ts';
+import { Problem } from '../../../common/problem.ts';
+import { reasonOf } from '../../../common/reports.ts';
+import { run } from '../../../common/run.ts';
+import type { Stage } from '../scenario.ts';
+
+/** What a drill requires, and a command that succeeds if it is installed. */
+export type Toolchain = readonly [title: string, check: readonly string[]];
+
+export const PYTHON: Toolchain = [
+  'Python 3.10 or newer with pip (python3)',
+  ['python3', '-c', 'import pip, sys; assert sys.version_info >= (3, 10)'],
+];
+
+/** @throws Problem that names all that are missing */
+export async function requireToolchains(toolchains: readonly Toolchain[]): Promise<void> {
+  const missing: string[] = [];
+  for (const [title, check] of toolchains) await run(check).catch(() => missing.push(title));
+  if (missing.length === 0) return;
+  throw new Problem(
+    `This drill requires programs that are not on PATH: ${missing.join('; ')}. Install them and retry.`,
+    { code: 'PROGRAM_MISSING' },
+  );
+}
+
+interface Installation {
+  readonly title: string;
+  /** They run in an empty directory, which is renamed afterwards. */
+  readonly commands: readonly (readonly string[])[];
+  /** What else the result depends on. */
+  readonly inputs?: string;
+}
+
+/**
+ * Runs a package manager, unless the cache has its result.
+ * @returns the directory. @throws Problem
+ */
+export async function installed(
+  { note, signal }: Pick<Stage, 'note' | 'signal'>,
+  { title, commands, inputs }: Installation,
+): Promise<string> {
+  const key = createHash('sha256').update(JSON.stringify([commands, inputs]));
+  const parent = join(CACHE_DIR, 'drill-clients');
+  const directory = join(parent, key.digest('hex').slice(0, 16));
+  if (existsSync(directory)) return directory;
+  note(`Installing ${title} into ${directory} …`);
+  mkdirSync(parent, { recursive: true });
+  const cwd = mkdtempSync(`${directory}-`);
+  try {
+    for (const command of commands) await run(command, { cwd, signal });
+    // Another drill may have been faster.
+    if (!existsSync(directory)) renameSync(cwd, directory);
+    return directory;
+  } catch (cause) {
+    signal.throwIfAborted();
+    throw new Problem(
+      `Installing ${title} failed: ${reasonOf(cause)}. Check that this command can reach its registry.`,
+      { code: 'PROGRAM_MISSING', cause },
+    );
+  } finally {
+    rmSync(cwd, { recursive: true, force: true });
+  }
+}
+
+/** Installs Python packages. @returns the variables with which `python3` finds them */
+export async function pythonPackages(
+  stage: Pick<Stage, 'note' | 'signal'>,
+  requirements: readonly string[],
+): Promise<Readonly<Record<string, string>>> {
+  const directory = await installed(stage, {
+    title: requirements.join(', '),
+    commands: [['python3', '-m', 'pip', 'install', '--target', 'packages', ...requirements]],
+    inputs: (await run(['python3', '-VV'])).stdout,
+  });
+  return { PYTHONPATH: join(directory, 'packages'), PYTHONDONTWRITEBYTECODE: '1' };
+}
