@@ -105,9 +105,10 @@ const inSequence = (faults: readonly Named[]): Fault =>
       await sleep(CALM_MS, undefined, { signal });
       const title = `Fault ${index + 1} of ${faults.length}: ${name}.`;
       note(title);
-      const { evidence } = await fault(stage);
-      steps.did(`${title} (${evidence.join(' ')})`);
+      steps.did(title);
+      steps.saw(`(${(await fault(stage)).evidence.join(' ')})`);
     }
+    steps.did('The last fault has ended.');
   });
 
 /** Ten kills, five switchovers, a freeze, a partition and a SIGTERM. */
