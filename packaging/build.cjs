@@ -12,7 +12,7 @@ const TSC = path.join(ROOT, 'node_modules/typescript/bin/tsc');
 
 const TEST_CODE = /\.test\.ts$|\/(testing|snapshots)\//;
 /** Files that the programs read at run time. */
-const ASSET = /\.(sh|sql|lua|c|cjs|html|css|svg)$/;
+const ASSET = /\.(sh|sql|lua|c|cjs|go|java|py|html|css|svg)$/;
 /** The dashboard's server strips the types of these itself, when it sends them to a browser. */
 const BROWSER_CODE = /^dashboard\/(browser\/.*|world\/.*|protocol)\.ts$/;
 

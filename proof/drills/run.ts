@@ -69,7 +69,8 @@ async function carriedOut<S extends Ground>(
   await stack.waitForHealth(HEALTHY_BEFORE_MS, signal);
   await scenario.prepare?.(stage);
   const entries: Entry[] = [];
-  const notes = takeNotes(marker, now, (entry) => entries.push(entry));
+  const write = (entry: Entry): void => void entries.push(entry);
+  const notes = takeNotes(marker, now, write);
   const {
     name,
     says,
@@ -82,25 +83,25 @@ async function carriedOut<S extends Ground>(
     writers: writers + contenders,
   });
   try {
-    const load = startLoad(
-      {
-        urls: stack.urls,
-        marker,
-        now,
-        notes: recorder.notesFor(notes),
-        onEnd: recorder.onEnd,
-      },
-      scenario.load,
-    );
+    const { onEnd } = recorder;
+    const clients = await scenario.clients?.(stage, { write, onEnd });
+    const load =
+      clients ??
+      startLoad(
+        { urls: stack.urls, marker, now, notes: recorder.notesFor(notes), onEnd },
+        scenario.load,
+      );
     const struck = await strike(scenario, stage, load);
     recorder.stop();
     const unequal = await differences(stack, EQUAL_MS, signal);
     const primary = await primaryOf(stack, signal);
     const rows = await withSql(stack, primary, (sql) => markedRows(sql, marker));
-    const final = { time: now(), rows: shownIn(marker, rows) };
+    const inspected = await clients?.inspect();
+    const final = { time: now(), rows: inspected?.rows ?? shownIn(marker, rows) };
     const history = checkHistory(textOf(marker, entries, final));
-    const verdict = judge(scenario.bounds, { ...struck, history, file, differences: unequal });
-    recorder.end(verdict, rows.length);
+    const judged = judge(scenario.bounds, { ...struck, history, file, differences: unequal });
+    const verdict = { ...judged, evidence: [...judged.evidence, ...(inspected?.evidence ?? [])] };
+    recorder.end(verdict, final.rows.length);
     const lines = recording.news.map((news) => ({ type: 'news', news }) as const);
     writeFileSync(file, textOf(marker, [...entries, ...lines], final));
     return [verdict, rows];
@@ -136,7 +137,7 @@ type Struck = Pick<Observation, 'requests' | 'damage' | 'healMs' | 'unhealthy'>;
 async function strike<S extends Ground>(
   scenario: Scenario<S>,
   stage: S,
-  load: Load,
+  load: Pick<Load, 'stop'>,
 ): Promise<Struck> {
   const { signal, now } = stage;
   const { beforeMs, afterMs } = scenario.calm ?? CALM;

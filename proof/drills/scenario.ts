@@ -1,7 +1,9 @@
 import type { CacheLayer } from '../../common/names.ts';
 import type { EdgeFault } from '../../dashboard/server/proof.ts';
 import type { Recording } from '../../dashboard/server/recording.ts';
+import type { Entry, Shown } from '../history/entry.ts';
 import type { LoadOptions } from '../load/load.ts';
+import type { Requests, TimedRequest } from '../load/requests.ts';
 import type { OwnStack } from './stack/own.ts';
 import type { Stack } from './stack/stack.ts';
 import type { StackUnderTest } from './stack/under-test.ts';
@@ -67,12 +69,29 @@ export interface Calm {
   readonly afterMs: number;
 }
 
+/** Where clients report their requests. */
+export interface Reports {
+  readonly write: (entry: Entry) => void;
+  readonly onEnd: (request: TimedRequest) => void;
+}
+
+/** Running clients that have tables of their own. */
+export interface Clients {
+  /** Waits for the requests in flight. May be called again. */
+  readonly stop: () => Promise<Requests>;
+  /** Reads their final rows, and describes each client's result. */
+  readonly inspect: () => Promise<{
+    readonly rows: readonly Shown[];
+    readonly evidence: readonly string[];
+  }>;
+}
+
 /** A drill. */
 export interface Scenario<S extends Ground = Stage> {
   readonly name: string;
   /** What it breaks, for the list of drills. */
   readonly says: string;
-  /** `all` leaves it out: it is very long, or needs a feature that is off by default. */
+  /** `all` leaves it out: it is very long, or needs more than a default stack. */
   readonly onlyByName?: boolean;
   /** Runs before the load begins. */
   readonly prepare?: (stage: S) => Promise<void>;
@@ -86,6 +105,8 @@ export interface Scenario<S extends Ground = Stage> {
   /** Default: `sentinel`. */
   readonly cache?: CacheLayer;
   readonly load: LoadOptions;
+  /** Starts the clients that replace the HTTP load. */
+  readonly clients?: (stage: S, reports: Reports) => Promise<Clients>;
   /** Default: three seconds before the fault, five after it. */
   readonly calm?: Calm;
 }

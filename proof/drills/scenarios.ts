@@ -28,6 +28,7 @@ import {
   restarted,
 } from './faults/victims.ts';
 import { VIRTUAL_IP } from './faults/virtual-ip.ts';
+import { GATEWAY } from './gateway/scenarios.ts';
 import { NOTHING_FAILS, scenariosOf, type Scenario, type Written } from './scenario.ts';
 import { prepareSysbench, tenFaults } from './sysbench/ten-faults.ts';
 
@@ -372,6 +373,15 @@ const OTHERS: readonly Written[] = [
 
 /** All drills on this machine, in the order of the list. */
 export const SCENARIOS = scenariosOf(
-  [...PROCESSES, ...MEMBERS, ...OPERATORS, ...NETWORK, ...MACHINES, ...VIRTUAL_IP, ...OTHERS],
+  [
+    ...PROCESSES,
+    ...MEMBERS,
+    ...OPERATORS,
+    ...NETWORK,
+    ...MACHINES,
+    ...VIRTUAL_IP,
+    ...GATEWAY,
+    ...OTHERS,
+  ],
   { bounds: NOTHING_FAILS, load: DRILL_LOAD },
 );

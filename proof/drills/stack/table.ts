@@ -6,7 +6,9 @@ import type { StackUnderTest } from './under-test.ts';
 
 /** The database of the sysbench drill. */
 export const SYSBENCH_DATABASE = 'holdfast_sysbench';
-const COMPARED = [DATABASE, OPERATOR_DATABASE, SYSBENCH_DATABASE];
+/** The database of the gateway drills. */
+export const GATEWAY_DATABASE = 'drill';
+const COMPARED = [DATABASE, OPERATOR_DATABASE, SYSBENCH_DATABASE, GATEWAY_DATABASE];
 
 /** A failover may be under way. */
 const PRIMARY_MS = 20_000;
