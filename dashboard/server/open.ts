@@ -42,23 +42,8 @@ export async function openDashboard(
     if (isWanted) proof.begin();
     else proof.end();
   };
-  const report = (said: LoadReport): void => {
-    switch (said.kind) {
-      case 'traffic':
-        return tell(said);
-      case 'verdict':
-        return tell({ kind: 'verdict', at: Date.now(), verdict: said.verdict });
-      case 'refused':
-        stack.say({ at: Date.now(), sign: 'cut', text: 'The test load was turned off', more: '' });
-        return tell(proof.news());
-      case 'wrong':
-        return stack.say({ at: Date.now(), sign: 'dead', text: said.text, more: said.more });
-      default:
-        return said satisfies never;
-    }
-  };
-  const proof = new Proof(load, report);
-  const stack = new WatchedStack(
+  const proof: Proof = new Proof(load, (said) => report(said, { tell, stack, proof }));
+  const stack: WatchedStack = new WatchedStack(
     platformFor((fault) => proof.edgeBroken(fault)),
     tell,
   );
@@ -101,4 +86,27 @@ export async function openDashboard(
     stack.rest();
   };
   return { port: served.port, close };
+}
+
+interface Receivers {
+  readonly tell: (news: News) => void;
+  readonly stack: WatchedStack;
+  readonly proof: Proof;
+}
+
+/** Passes on a report of the test clients. */
+function report(said: LoadReport, { tell, stack, proof }: Receivers): void {
+  switch (said.kind) {
+    case 'traffic':
+      return tell(said);
+    case 'verdict':
+      return tell({ kind: 'verdict', at: Date.now(), verdict: said.verdict });
+    case 'refused':
+      stack.say({ at: Date.now(), sign: 'cut', text: 'The test load was turned off', more: '' });
+      return tell(proof.news());
+    case 'wrong':
+      return stack.say({ at: Date.now(), sign: 'dead', text: said.text, more: said.more });
+    default:
+      return said satisfies never;
+  }
 }
