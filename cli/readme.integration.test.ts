@@ -12,17 +12,18 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { asEnvironment, freeConfig } from '../local/testing/cli.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 
 /**
- * The README's shell blocks, in order, up to the Kubernetes section, which
+ * A document's shell blocks, in order, up to the Kubernetes section, which
  * .github/workflows/kind.yml runs.
  */
-function blocks(): readonly string[] {
-  const [here = ''] = readFileSync(join(ROOT, 'README.md'), 'utf8').split('## On Kubernetes');
+function blocks(file = 'README.md'): readonly string[] {
+  const [here = ''] = readFileSync(join(ROOT, file), 'utf8').split('## On Kubernetes');
   return [...here.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, text = '']) => text);
 }
 
@@ -78,4 +79,20 @@ test("the README's commands succeed in a fresh clone", LIMIT, async (context) =>
     const child = spawn('bash', ['-ec', lines], { ...options, stdio: [...stdio] });
     assert.deepEqual([block, (await once(child, 'close'))[0]], [block, 0]);
   }
+
+  await context.test('so do those of the guide "Run your own application"', async (t) => {
+    const [client = '', kill = '', ...rest] = blocks('docs/guides/your-own-application.md');
+    assert.deepEqual(rest, []);
+    const counter = spawn('bash', ['-ec', client], { ...options, stdio: ['ignore', 'pipe', 2] });
+    t.after(() => counter.pid && counter.exitCode === null && process.kill(-counter.pid));
+    assert.ok(counter.stdout);
+    const servers = new Set();
+    for await (const line of createInterface(counter.stdout)) {
+      const server = /^(\d+) writes, counter \1, server (\d+)$/.exec(line)?.[2];
+      assert.ok(server, line);
+      if (servers.size === 0) execFileSync('bash', ['-ec', kill], options);
+      if (servers.add(server).size === 2) break;
+    }
+    assert.equal(servers.size, 2);
+  });
 });
