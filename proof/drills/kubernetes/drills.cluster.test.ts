@@ -127,6 +127,15 @@ slowTest(
     assert.equal(await visitor.order({ do: 'back', part: third ?? '' }), '');
     await visitor.heard('said', ({ text }) => text.startsWith(`${third} is back`), 120_000);
 
+    const polled = await visitor.heard(
+      'gateway',
+      ({ gateway }) => Object.keys(gateway?.connections ?? {}).length === 2,
+      60_000,
+    );
+    assert.equal(polled.gateway?.address, `gateway.${NAMESPACE}.svc:3306`);
+    assert.equal(await visitor.order({ do: 'kill', part: 'gateway-0' }), '');
+    await visitor.heard('said', ({ text }) => text === 'gateway-0 is back', 120_000);
+
     const { verdict } = visitor.news.findLast(({ kind }) => kind === 'verdict') as Shown;
     t.diagnostic(JSON.stringify(verdict));
     assert.deepEqual([verdict.lost, verdict.twice, verdict.wrongReads], [0, 0, 0]);
