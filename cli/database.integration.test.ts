@@ -116,14 +116,21 @@ slowTest('accounts survive interruptions, failovers and rotation', LIMIT, async 
   await assert.rejects(run(at(again, created)), DENIED);
   assert.deepEqual(await run(again), ROWS);
 
+  // The account that does this work on Kubernetes.
+  const login = { user: 'holdfast_operator', password: stack.passwords.operator };
+  const access = async () => ({
+    ...((await home.primary()) ?? assert.fail()),
+    login: { ...login, allowPublicKeyRetrieval: true },
+  });
+  const asOperator = { ...home, primary: access };
   // A creation has eight steps. Whichever one is interrupted, the next attempt finishes it.
   for (let count = 0; count < 8; count += 1) {
     const wanted = { database: `blog${count}`, user: `writer${count}`, isDeclared: true };
-    const attempt = onPrimary(home, 'Creating', (primary) =>
+    const attempt = onPrimary(asOperator, 'Creating', (primary) =>
       ensureDatabase(interruptedAt(count, primary), wanted, 'first'),
     );
     await assert.rejects(attempt, /interrupted/);
-    await onPrimary(home, 'Creating', (primary) => ensureDatabase(primary, wanted, 'second'));
+    await onPrimary(asOperator, 'Creating', (primary) => ensureDatabase(primary, wanted, 'second'));
     const { password } = (await home.store.read(wanted.database)) ?? assert.fail();
     await fill(at(again, `mysql://${wanted.user}:${password}@127.0.0.1:1/${wanted.database}`));
   }
