@@ -44,6 +44,7 @@ const ENTRIES = [
   'service/migrate.ts',
   'servers/mysql/time-zones-process.ts',
   'operator/main.ts',
+  'operator/kubernetes/databases-process.ts',
   'backup/main.ts',
   'backup/in-pod.ts',
   'backup/first-data.ts',
