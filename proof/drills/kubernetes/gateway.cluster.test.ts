@@ -2,15 +2,14 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { podNames } from '../../../common/kubernetes.ts';
 import { OPERATOR_API } from '../../../common/operator-api.ts';
-import { Kubectl } from '../../../kubectl/kubectl.ts';
+import { programPath } from '../../../common/paths.ts';
+import { Kubectl, runProgram } from '../../../kubectl/kubectl.ts';
 import { kubernetesStack } from '../../../kubectl/running-stack.ts';
 import { slowTest } from '../../../local/testing/tiers.ts';
 import { waitFor } from '../../../local/testing/wait.ts';
 import type { Failure } from './testing/application-process.ts';
 import { Application, primaryPod } from './testing/application.ts';
 import { IMAGE, Installation } from './testing/installation.ts';
-
-/* drills.cluster.test.ts deletes the primary's pod under the same application. */
 
 const NAMESPACE = 'holdfast-gateway';
 const STEP = { limitMs: 300_000 };
@@ -79,7 +78,7 @@ async function logins(application: Application) {
 
 async function restriction(t: TestContext, installation: Installation, application: Application) {
   const allow = async (...settings: string[]) => {
-    await installation.synth(['gateway.replicas=2', ...settings], t.signal);
+    await installation.synth(['databaseOnly=true', ...settings], t.signal);
     await installation.apply(t.signal);
   };
   const sees = (outcome: string) => async () =>
@@ -91,36 +90,74 @@ async function restriction(t: TestContext, installation: Installation, applicati
   await waitFor('the policy to admit the labeled pod', sees('[[1]]'), 60_000);
   await allow('gateway.clients.namespaces=another');
   await waitFor('the policy to drop the namespace', sees('"ETIMEDOUT"'), 60_000);
+  await allow();
+  await waitFor('the policy to admit any pod', sees('[[1]]'), 60_000);
+}
+
+/** As a member that release 0.2.0 has started, the primary lacks a privilege of the definer. */
+async function upgrade(application: Application) {
+  const alone = (sql: string) => application.asRoot(`SET ROLE ALL; SET sql_log_bin = 0; ${sql};`);
+  await alone('REVOKE TRANSACTION_GTID_TAG ON *.* FROM holdfast_operator');
+  try {
+    await kubectl.run(['delete', 'pod', 'gateway-1'], STEP);
+    const waits = async () =>
+      (await kubectl.run(['logs', 'gateway-1', '-c', 'procedures']).catch(() => '')).includes(
+        'Waiting until these members have restarted',
+      );
+    await waitFor('the init container to wait', waits, STEP.limitMs, 1000);
+  } finally {
+    await alone('GRANT TRANSACTION_GTID_TAG ON *.* TO holdfast_operator');
+  }
+  await rolledOut('gateway');
+}
+
+async function holdfast(...args: string[]) {
+  const where = ['--target', 'kubernetes', '--namespace', NAMESPACE];
+  return await runProgram([process.execPath, programPath('cli/main.ts'), ...where, ...args], STEP);
 }
 
 slowTest('an application uses the gateway', { timeout: 1_200_000 }, async (t) => {
   const installation = await Installation.prepare(NAMESPACE, IMAGE, t.signal);
   t.after(() => installation.remove());
-  await installation.synth(['gateway.replicas=2'], t.signal);
-  await installation.install(t.signal);
+  await installation.synth(['databaseOnly=true'], t.signal);
+  await installation.apply(t.signal);
+  await rolledOut('mysql');
+  await rolledOut('gateway');
   const application = await Application.start(t, NAMESPACE);
 
   await t.test('TLS on both sides, REQUIRE SSL, and the read port', () => logins(application));
+
+  await t.test('status and logs show it', async () => {
+    assert.match(await holdfast('status'), /gateway-1 .*proxy/);
+    assert.match(await holdfast('logs', 'gateway-1'), /The gateway is listening/);
+  });
+
+  await t.test("deleting the primary's pod fails nothing", async (step) => {
+    const failures = await application.writeDuring(step, async () => {
+      await kubectl.run(['delete', 'pod', await primaryPod(kubectl)], STEP);
+      await rolledOut('mysql');
+    });
+    assert.deepEqual(failures, []);
+  });
+
+  await t.test('a drained gateway closes its connections between transactions', async (step) => {
+    const { node, gateways } = await movePrimary((there) => there.length === 1);
+    assert.deepEqual(closedBy(await application.writeDuring(step, () => drain(node))), gateways);
+  });
+
+  await t.test('so does each gateway in the rolling restart of passwords change', async (step) => {
+    const failures = await application.writeDuring(step, () => holdfast('passwords', 'change'));
+    assert.deepEqual(closedBy(failures), [1, 0]);
+  });
+
+  await t.test('a new gateway waits until the members are upgraded', () => upgrade(application));
+
+  await t.test('gateway.clients limits who connects', (step) =>
+    restriction(step, installation, application),
+  );
 
   await t.test("draining the primary's node fails nothing if it has no gateway", async (step) => {
     const { node } = await movePrimary((gateways) => gateways.length === 0);
     assert.deepEqual(await application.writeDuring(step, () => drain(node)), []);
   });
-
-  await t.test('if it has one, that closes its connections between transactions', async (step) => {
-    const { node, gateways } = await movePrimary((there) => there.length === 1);
-    assert.deepEqual(closedBy(await application.writeDuring(step, () => drain(node))), gateways);
-  });
-
-  await t.test('a rolling restart fails no transaction that has begun', async (step) => {
-    const failures = await application.writeDuring(step, async () => {
-      await kubectl.run(['rollout', 'restart', 'statefulset/gateway']);
-      await rolledOut('gateway');
-    });
-    assert.deepEqual(closedBy(failures), [1, 0]);
-  });
-
-  await t.test('gateway.clients limits who connects', (step) =>
-    restriction(step, installation, application),
-  );
 });
