@@ -53,7 +53,7 @@ before(async () => {
       },
     ]),
   );
-  const files = Object.entries(manifests).filter(([file]) => file < '60');
+  const files = Object.entries(manifests).filter(([file]) => file < '55');
   kubectl(
     ['apply', '-f', '-'],
     files.flatMap(([, objects]) => objects),

@@ -73,7 +73,7 @@ These programs serve Prometheus metrics at \`/metrics\`, without authentication.
 |---|---|---|
 | operator | ${LOCAL.operator} | ${PORTS.operator} |
 | web | ${LOCAL.webMetrics(0)} for web-0, ${LOCAL.webMetrics(1)} for web-1 | ${PORTS.webMetrics} |
-| gateway | ${LOCAL.gatewayMetrics(0)} for gateway-0, ${LOCAL.gatewayMetrics(1)} for gateway-1 | |
+| gateway | ${LOCAL.gatewayMetrics(0)} for gateway-0, ${LOCAL.gatewayMetrics(1)} for gateway-1 | ${PORTS.gatewayMetrics} |
 | backup | ${LOCAL.backup} | ${PORTS.backup} |
 | keepalived, with a virtual IP | ${LOCAL.keepalived(0)} for keepalived-0, ${LOCAL.keepalived(1)} for keepalived-1 | \`edge.virtualIp.statusPort\`, on the node |
 
