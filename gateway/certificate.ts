@@ -1,6 +1,6 @@
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { Log } from '../mysql-client/log.ts';
-import { readCertificate, type PemFiles } from '../servers/nginx/certificate.ts';
+import { readCertificate, type PemFiles } from '../servers/certificate.ts';
 
 /** The certificate for clients. New connections get a renewed one, without a restart. */
 export class ServedCertificate {

@@ -1,7 +1,7 @@
+import { createLog } from '../common/log.ts';
 import { USERS } from '../common/names.ts';
 import { encryptionBy } from '../mysql-client/encryption.ts';
 import { WatchedTopology } from '../mysql-client/topology.ts';
-import { createLog } from '../service/log.ts';
 import { installerConfig } from './config.ts';
 import { installProcedures } from './install.ts';
 

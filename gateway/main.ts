@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { setFlagsFromString } from 'node:v8';
+import { createLog } from '../common/log.ts';
 import { USERS } from '../common/names.ts';
 import { encryptionBy } from '../mysql-client/encryption.ts';
 import type { Log } from '../mysql-client/log.ts';
 import { WatchedTopology } from '../mysql-client/topology.ts';
-import type { PemFiles } from '../servers/nginx/certificate.ts';
-import { createLog } from '../service/log.ts';
+import type { PemFiles } from '../servers/certificate.ts';
 import { ServedCertificate } from './certificate.ts';
 import { gatewayConfig } from './config.ts';
 import { Gateway } from './gateway.ts';

@@ -4,8 +4,8 @@ import { Problem } from '../common/problem.ts';
 import { ConfigError } from '../config/environment.ts';
 import type { Settings } from '../config/settings.ts';
 import { readTextFile } from '../config/text-file.ts';
+import { type PemFiles, readCertificate } from '../servers/certificate.ts';
 import { CertificateStore, type Following } from '../servers/nginx/certificate-store.ts';
-import { type PemFiles, readCertificate } from '../servers/nginx/certificate.ts';
 import { parseTokenFile } from '../service/access/token-file.ts';
 import { hold, takenText } from './stack/free-ports.ts';
 

@@ -2,7 +2,7 @@ import { pathFrom } from '../common/command.ts';
 import { LOOPBACK } from '../common/names.ts';
 import { gatewayPort } from '../config/sections/gateway.ts';
 import type { Settings } from '../config/settings.ts';
-import { readCertificate, type PemFiles } from '../servers/nginx/certificate.ts';
+import { readCertificate, type PemFiles } from '../servers/certificate.ts';
 import { requireFree } from './stack/free-ports.ts';
 import { portsFrom } from './stack/layout.ts';
 

@@ -1,5 +1,6 @@
 import './v8-flags.ts';
 import { createServer } from 'node:http';
+import { createLog } from '../common/log.ts';
 import { acknowledgements } from '../common/members.ts';
 import { DATABASE, USERS } from '../common/names.ts';
 import { environment } from '../config/environment.ts';
@@ -12,7 +13,6 @@ import { deprecationHint } from './compat.ts';
 import { orExit, readServiceConfig } from './config.ts';
 import { createApp } from './http/app.ts';
 import { createApiServer, listen, stop } from './http/server.ts';
-import { createLog } from './log.ts';
 import {
   createMetrics,
   metricsHandler,

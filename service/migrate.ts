@@ -1,3 +1,4 @@
+import { createLog } from '../common/log.ts';
 /**
  * A program: brings the schema up to date, and ends. Only it has the password of an account that
  * may change tables; an attacker in the service itself cannot drop one.
@@ -5,7 +6,6 @@
 import { DATABASE, USERS } from '../common/names.ts';
 import { connect } from '../mysql-client/index.ts';
 import { orExit, readMigrationConfig } from './config.ts';
-import { createLog } from './log.ts';
 import { MIGRATIONS } from './migrations.ts';
 import { triggerRepairs } from './repair-triggers.ts';
 

@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
+import { readCertificate } from '../certificate.ts';
 import { CertificateStore } from './certificate-store.ts';
-import { readCertificate } from './certificate.ts';
 
 /*
  * Copies the certificate of a mounted Secret into the store of an edge pod: CERTIFICATE KEY STORE.

@@ -13,7 +13,7 @@ import {
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { diskProblem } from '../../common/problem.ts';
-import { type Certificate, type PemFiles, readCertificate } from './certificate.ts';
+import { type Certificate, type PemFiles, readCertificate } from '../certificate.ts';
 
 const LINK = 'current.pem';
 

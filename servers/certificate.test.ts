@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { makeAuthority, makeCertificate } from '../../common/certificate.ts';
+import { makeAuthority, makeCertificate } from '../common/certificate.ts';
 import { readCertificate } from './certificate.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'holdfast-certificate-'));

@@ -1,7 +1,7 @@
 import { X509Certificate, createPrivateKey, type KeyObject } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import { Problem } from '../../common/problem.ts';
-import { readTextFile } from '../../config/text-file.ts';
+import { Problem } from '../common/problem.ts';
+import { readTextFile } from '../config/text-file.ts';
 
 /** Paths of the user's PEM files. They may be the same. */
 export interface PemFiles {
@@ -9,7 +9,7 @@ export interface PemFiles {
   readonly key: string;
 }
 
-/** A certificate that nginx can serve now. */
+/** A certificate that can be served now. */
 export interface Certificate {
   /** The certificate, its intermediates and its private key. */
   readonly pem: string;
