@@ -12,7 +12,7 @@ const ER_SP_ALREADY_EXISTS = 1304;
 const EXISTING = `SELECT CONCAT(routine_schema, '.', routine_name) AS name
   FROM information_schema.routines WHERE routine_schema = '${OPERATOR_DATABASE}'`;
 
-const MAY_TAG = `SELECT 1 FROM information_schema.user_privileges
+const MAY_TAG = `SELECT DISTINCT 1 FROM information_schema.user_privileges
   WHERE grantee = ? AND privilege_type = 'TRANSACTION_GTID_TAG'`;
 
 const mayTag = (pool: MemberPool): Promise<boolean> =>

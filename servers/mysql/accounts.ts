@@ -45,10 +45,14 @@ const OPERATOR_RIGHTS = [
   'TRANSACTION_GTID_TAG',
 ].join(', ');
 
-/** To create an account with all privileges on one database, where root's socket is out of reach. */
-const PROVISIONING =
-  'CREATE USER, GRANT OPTION, UPDATE, DELETE, REFERENCES, INDEX, CREATE TEMPORARY TABLES, ' +
-  'LOCK TABLES, CREATE VIEW, CREATE ROUTINE, ALTER ROUTINE, EXECUTE, TRIGGER';
+/**
+ * To create an account with all privileges on one database, where root's socket is out of reach.
+ * `GRANT OPTION` in the list, unlike this clause, would also apply to the dynamic privileges.
+ */
+const PROVISIONING_GRANT =
+  'GRANT CREATE USER, UPDATE, DELETE, REFERENCES, INDEX, CREATE TEMPORARY TABLES, LOCK TABLES, ' +
+  'CREATE VIEW, CREATE ROUTINE, ALTER ROUTINE, EXECUTE, TRIGGER ON *.* ' +
+  `TO '${USERS.operator}'@'%' WITH GRANT OPTION;`;
 
 /** The operator may grant these rights to other accounts: see operator/mysql/epoch-row.ts. */
 const OWN_DATABASE = [`ALL ON ${OPERATOR_DATABASE}.*`, `GRANT OPTION ON ${OPERATOR_DATABASE}.*`];
@@ -61,7 +65,6 @@ const TIME_ZONE_TABLES = ['', '_leap_second', '_name', '_transition', '_transiti
 const GRANTS: Readonly<Record<keyof typeof USERS, readonly string[]>> = {
   operator: [
     `${OPERATOR_RIGHTS} ON *.*`,
-    `${PROVISIONING} ON *.*`,
     `ALL ON ${DATABASE}.*`,
     'EXECUTE ON sys.*',
     ...OWN_DATABASE,
@@ -161,6 +164,7 @@ export function accountStatements(passwords: Passwords): string {
       create(`${quoted(user)}@'%'`, passwords[account]),
       ...grantsTo(account, GRANTS[account]),
     ]),
+    PROVISIONING_GRANT,
     // Last: with super_read_only set here, no account can be changed any more.
     START_CLOSED,
     '',
