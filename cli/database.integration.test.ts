@@ -159,7 +159,7 @@ slowTest('declared databases survive a reload, a re-seed and a restore', LIMIT, 
   const { directory, start, holdfast, refusal } = testBed(t);
   const file = join(directory, 'holdfast.yaml');
   const declare = (text: string) =>
-    writeFileSync(file, `\uFEFFgateway: {replicas: 0}\r\ndatabases: ${text} \r\n`);
+    writeFileSync(file, `\uFEFF# Saved on Windows\r\ndatabases: ${text} \r\n`);
   const backups = ['--set', `backup.repository=${join(directory, 'repository')}`];
   declare('[shop]');
   const stack = await start('data', '--settings', file, ...backups);
