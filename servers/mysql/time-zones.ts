@@ -1,7 +1,9 @@
 import { unlessAborted } from '../../mysql-client/async.ts';
 import { Session, type Target } from '../../mysql-client/connections.ts';
+import type { DriverError } from '../../mysql-client/errors.ts';
 
 const LIMIT_MS = 60_000;
+const ER_DUP_ENTRY = 1062;
 
 const IS_LOADED = `SELECT EXISTS (SELECT 1 FROM mysql.time_zone)
   OR EXISTS (SELECT 1 FROM mysql.time_zone_name) AS loaded`;
@@ -32,6 +34,10 @@ export async function loadTimeZones(primary: Target): Promise<number> {
     const { zones, names, transitions, types } = timeZoneRows();
     await unlessAborted(session.send(LOAD, [zones, names, transitions, types]), signal);
     return names.length;
+  } catch (error) {
+    // The other operator pod was faster.
+    if ((error as DriverError).errno === ER_DUP_ENTRY) return 0;
+    throw error;
   } finally {
     session.destroy();
   }
