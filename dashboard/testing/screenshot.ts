@@ -28,7 +28,7 @@ try {
   await page.waitForTimeout(BEFORE_MS);
   await page.click('[data-story=primary-kill]');
   await page.waitForSelector('#steps li.done:nth-child(3)');
-  await page.screenshot({ path: FILE });
+  await page.screenshot({ path: FILE, fullPage: true });
   process.stdout.write(`${FILE}\n`);
 } finally {
   await browser.close();
