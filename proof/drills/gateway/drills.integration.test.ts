@@ -27,6 +27,7 @@ async function drill(t: TestContext, name: string, env: Record<string, string> =
   const { verdict } = outcome;
   const evidence = verdict.evidence.join('\n');
   t.diagnostic(evidence.slice(evidence.indexOf('Session recoveries')));
+  for (const complaint of verdict.complaints) t.diagnostic(complaint);
   const clean = [...evidence.matchAll(CLEAN)].map(([, client]) => client);
   const history = await runCli([
     'history',
@@ -44,12 +45,13 @@ slowTest('five drivers see no error in 18 faults', OPTIONS, async (t) => {
   assert.match(history.stdout, /No violations found/);
 });
 
-slowTest('without commit resolution the drill finds duplicates', OPTIONS, async (t) => {
+slowTest('without commit resolution the drill fails', OPTIONS, async (t) => {
   const NODE_OPTIONS = `--import=${import.meta.resolve('./testing/mutate.ts')}`;
   const { code, stderr, verdict, history } = await drill(t, 'gateway-drivers', { NODE_OPTIONS });
   assert.equal(code, 1, stderr);
-  assert.ok(verdict.duplicated > 0, stderr);
-  assert.equal(history.code, 1);
+  // A repeated autocommit write is a duplicate. A repeated transaction fails on its own row's ID.
+  assert.ok(verdict.duplicated > 0 || stderr.includes('rolled back by a failover'), stderr);
+  assert.equal(history.code, verdict.duplicated > 0 ? 1 : 0);
 });
 
 const withoutWordpress = await findWordpress().then(

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { signalGroup } from '../../../common/processes.ts';
-import { TimeoutError, until } from '../../../common/wait.ts';
+import { until } from '../../../common/wait.ts';
 import type { Side } from '../../../local/links/link.ts';
 import type { Traveller } from '../../../local/links/links.ts';
 import { epochOf, promotedAfter } from '../faults/failovers.ts';
@@ -32,18 +32,12 @@ function cut({ own }: Stage, from: readonly Traveller[], { name }: Victim, way: 
   };
 }
 
-/** Only clients that have failed commit nothing, and their errors are the better report. */
 async function commitsWaiting({ signal }: Stage, sql: Connection): Promise<string> {
-  try {
-    await until({ what: 'A commit', limitMs: COMMIT_MS, everyMs: 10, signal }, async () => {
-      const status = "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_source_wait_sessions'";
-      const [[row]] = await sql.query<RowDataPacket[]>(status);
-      return Number(row?.['Value']) > 0 ? true : null;
-    });
-  } catch (error) {
-    if (error instanceof TimeoutError) return 'No commit was in flight.';
-    throw error;
-  }
+  await until({ what: 'A waiting commit', limitMs: COMMIT_MS, everyMs: 10, signal }, async () => {
+    const status = "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_source_wait_sessions'";
+    const [[row]] = await sql.query<RowDataPacket[]>(status);
+    return Number(row?.['Value']) > 0 ? true : null;
+  });
   await sleep(MORE_COMMITS_MS, undefined, { signal });
   return 'Commits are waiting for an acknowledgement.';
 }
@@ -92,17 +86,25 @@ const partitioned: Fault = inSteps(async (stage, steps) => {
   steps.did('The network partition was removed.');
 });
 
-type Named = readonly [name: string, fault: Fault];
+export type NamedFault = readonly [name: string, fault: Fault];
 
-const KILL: Named = ['kill -9 of the primary', killed];
-const KILL_DURING_COMMITS: Named = ['kill -9 of the primary during commits', killedDuringCommits];
+const KILL: NamedFault = ['kill -9 of the primary', killed];
+const KILL_DURING_COMMITS: NamedFault = [
+  'kill -9 of the primary during commits',
+  killedDuringCommits,
+];
 
-const inSequence = (faults: readonly Named[]): Fault =>
+/** Injects one fault at a time. @param hasFailed whether the drill has failed, which ends it early */
+export const inSequence = (faults: readonly NamedFault[], hasFailed: () => boolean): Fault =>
   inSteps(async (stage, steps) => {
     const { stack, signal, note } = stage;
     for (const [index, [name, fault]] of faults.entries()) {
       await stack.waitForHealth(HEAL_MS, signal);
       await sleep(CALM_MS, undefined, { signal });
+      if (hasFailed()) {
+        steps.saw('The other faults were skipped, because a client has failed.');
+        break;
+      }
       const title = `Fault ${index + 1} of ${faults.length}: ${name}.`;
       note(title);
       steps.did(title);
@@ -112,8 +114,8 @@ const inSequence = (faults: readonly Named[]): Fault =>
   });
 
 /** Ten kills, five switchovers, a freeze, a partition and a SIGTERM. */
-export const everyFault: Fault = inSequence([
-  ...Array.from({ length: 5 }, (): readonly Named[] => [
+export const EVERY_FAULT: readonly NamedFault[] = [
+  ...Array.from({ length: 5 }, (): readonly NamedFault[] => [
     KILL,
     KILL_DURING_COMMITS,
     ['a switchover', switchover],
@@ -121,12 +123,12 @@ export const everyFault: Fault = inSequence([
   ['a frozen primary', freeze(primary, { meanwhile: [primaryMoved] })],
   ['a network partition', partitioned],
   ['SIGTERM to the primary during commits', terminatedDuringCommits],
-]);
+];
 
-export const fiveKills: Fault = inSequence([
+export const FIVE_KILLS: readonly NamedFault[] = [
   KILL,
   KILL_DURING_COMMITS,
   KILL,
   KILL_DURING_COMMITS,
   KILL,
-]);
+];

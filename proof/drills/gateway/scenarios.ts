@@ -5,7 +5,7 @@ import { VISITORS } from './applications/visitors.ts';
 import { findWordpress, startWordpress } from './applications/wordpress.ts';
 import { installDrivers } from './drivers/install.ts';
 import { startDrivers } from './drivers/workload.ts';
-import { everyFault, fiveKills } from './faults.ts';
+import { EVERY_FAULT, FIVE_KILLS, inSequence, type NamedFault } from './faults.ts';
 
 /** They require toolchains, so `all` leaves them out. The dashboard shows the number of writers. */
 const shared = (writers: number): Partial<Written> => ({
@@ -15,6 +15,27 @@ const shared = (writers: number): Partial<Written> => ({
   bounds: { healMs: 60_000 },
 });
 
+/** Runs the faults until a client fails, so that the stack's logs end near the cause. */
+function untilFailure(
+  start: NonNullable<Written['clients']>,
+  faults: readonly NamedFault[],
+): Pick<Written, 'clients' | 'fault'> {
+  let hasFailed = false;
+  return {
+    clients: (stage, { write, onEnd }) => {
+      hasFailed = false;
+      return start(stage, {
+        write,
+        onEnd: (request) => {
+          hasFailed ||= request.failure !== null;
+          onEnd(request);
+        },
+      });
+    },
+    fault: inSequence(faults, () => hasFailed),
+  };
+}
+
 /** Drills whose clients know nothing of holdfast, and connect to the gateway. */
 export const GATEWAY: readonly Written[] = [
   {
@@ -22,23 +43,20 @@ export const GATEWAY: readonly Written[] = [
     name: 'gateway-drivers',
     says: 'five MySQL drivers use the gateway through 18 faults of the primary',
     prepare: async (stage) => void (await installDrivers(stage)),
-    clients: startDrivers,
-    fault: everyFault,
+    ...untilFailure(startDrivers, EVERY_FAULT),
   },
   {
     ...shared(VISITORS),
     name: 'gateway-django',
     says: 'the Django example is migrated through the gateway, and writes through five kills',
     prepare: async (stage) => void (await installDjango(stage)),
-    clients: startDjango,
-    fault: fiveKills,
+    ...untilFailure(startDjango, FIVE_KILLS),
   },
   {
     ...shared(VISITORS),
     name: 'gateway-wordpress',
     says: 'WordPress is installed through the gateway, and publishes posts through five kills',
     prepare: async () => void (await findWordpress()),
-    clients: startWordpress,
-    fault: fiveKills,
+    ...untilFailure(startWordpress, FIVE_KILLS),
   },
 ];
