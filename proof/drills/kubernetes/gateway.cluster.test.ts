@@ -94,20 +94,24 @@ async function restriction(t: TestContext, installation: Installation, applicati
   await waitFor('the policy to admit any pod', sees('[[1]]'), 60_000);
 }
 
-/** As a member that release 0.2.0 has started, the primary lacks a privilege of the definer. */
-async function upgrade(application: Application) {
-  const alone = (sql: string) => application.asRoot(`SET ROLE ALL; SET sql_log_bin = 0; ${sql};`);
-  await alone('REVOKE TRANSACTION_GTID_TAG ON *.* FROM holdfast_operator');
-  try {
-    await kubectl.run(['delete', 'pod', 'gateway-1'], STEP);
-    const waits = async () =>
-      (await kubectl.run(['logs', 'gateway-1', '-c', 'procedures']).catch(() => '')).includes(
-        'Waiting until these members have restarted',
-      );
-    await waitFor('the init container to wait', waits, STEP.limitMs, 1000);
-  } finally {
-    await alone('GRANT TRANSACTION_GTID_TAG ON *.* TO holdfast_operator');
-  }
+/** The members first start as in release 0.2.0, where the definer lacks a privilege. */
+async function installAndUpgrade({ signal }: TestContext, installation: Installation) {
+  await installation.synth(['databaseOnly=true'], signal);
+  installation.edit('20-settings.yaml', /, TRANSACTION_GTID_TAG/, '');
+  await installation.apply(signal);
+  await rolledOut('mysql');
+  const waits = async () =>
+    (await kubectl.run(['logs', 'gateway-1', '-c', 'procedures'])).includes(
+      'Waiting until these members have restarted',
+    );
+  await waitFor('the init container to wait', waits, STEP.limitMs, 1000);
+  const ready = ['get', 'statefulset/gateway', '-o', 'jsonpath={.status.availableReplicas}'];
+  assert.equal(await kubectl.run(ready), '0');
+
+  await installation.synth(['databaseOnly=true'], signal);
+  await installation.apply(signal);
+  await kubectl.run(['rollout', 'restart', 'statefulset/mysql']);
+  await rolledOut('mysql');
   await rolledOut('gateway');
 }
 
@@ -119,10 +123,9 @@ async function holdfast(...args: string[]) {
 slowTest('an application uses the gateway', { timeout: 1_200_000 }, async (t) => {
   const installation = await Installation.prepare(NAMESPACE, IMAGE, t.signal);
   t.after(() => installation.remove());
-  await installation.synth(['databaseOnly=true'], t.signal);
-  await installation.apply(t.signal);
-  await rolledOut('mysql');
-  await rolledOut('gateway');
+  await t.test('gateways wait until the members are upgraded', (step) =>
+    installAndUpgrade(step, installation),
+  );
   const application = await Application.start(t, NAMESPACE);
 
   await t.test('TLS on both sides, REQUIRE SSL, and the read port', () => logins(application));
@@ -149,8 +152,6 @@ slowTest('an application uses the gateway', { timeout: 1_200_000 }, async (t) =>
     const failures = await application.writeDuring(step, () => holdfast('passwords', 'change'));
     assert.deepEqual(closedBy(failures), [1, 0]);
   });
-
-  await t.test('a new gateway waits until the members are upgraded', () => upgrade(application));
 
   await t.test('gateway.clients limits who connects', (step) =>
     restriction(step, installation, application),

@@ -72,7 +72,7 @@ export class Application {
       input: JSON.stringify({ apiVersion: 'v1', kind: 'List', items }),
     });
     t.after(() => kubectl.run(['delete', 'namespace', kubectl.namespace, '--wait=false']));
-    await application.asRoot(`CREATE DATABASE shop;
+    await application.#asRoot(`CREATE DATABASE shop;
       CREATE TABLE shop.written (id SERIAL PRIMARY KEY, name VARCHAR(40) NOT NULL);
       CREATE USER shop IDENTIFIED BY '${application.#password}';
       CREATE USER secure IDENTIFIED BY '${application.#password}' REQUIRE SSL;
@@ -112,14 +112,14 @@ export class Application {
     assert.equal(child.exitCode, 0, printed.err);
     const { acknowledged, failures } = JSON.parse(printed.out.replace('writing\n', '')) as Report;
     t.diagnostic(`${acknowledged.length} rows acknowledged; failed: ${JSON.stringify(failures)}`);
-    const stored = await this.asRoot(`SELECT name FROM shop.written WHERE name LIKE '${prefix}%'`);
+    const stored = await this.#asRoot(`SELECT name FROM shop.written WHERE name LIKE '${prefix}%'`);
     assert.ok(acknowledged.length > 0);
     assert.deepEqual(stored.trim().split('\n').toSorted(), acknowledged.toSorted());
     return failures;
   }
 
   /** Runs statements on the primary, not through the gateway. */
-  async asRoot(input: string): Promise<string> {
+  async #asRoot(input: string): Promise<string> {
     const pod = await primaryPod(this.#stack);
     return await this.#stack.exec({ pod, container: 'mysql' }, AS_ROOT, { input, ...LIMIT });
   }

@@ -77,11 +77,13 @@ export class Installation {
 
   /** Sets the operator's replicas to 0 in the manifests, which no setting allows. */
   leaveOutOperators(): void {
-    const file = join(this.#manifests, '40-operator.yaml');
-    writeFileSync(
-      file,
-      readFileSync(file, 'utf8').replace(/^ {2}replicas: \d+$/m, '  replicas: 0'),
-    );
+    this.edit('40-operator.yaml', /^ {2}replicas: \d+$/m, '  replicas: 0');
+  }
+
+  /** Changes a manifest until the next {@link synth}. */
+  edit(name: string, pattern: RegExp, replacement: string): void {
+    const file = join(this.#manifests, name);
+    writeFileSync(file, readFileSync(file, 'utf8').replace(pattern, replacement));
   }
 
   /** `kubectl apply`. @returns what it printed */
