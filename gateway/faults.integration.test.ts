@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -17,22 +18,6 @@ async function start(t: TestContext, program?: string) {
   return bed;
 }
 
-/** Kills the primary while a replica has a commit that the client has not been told of. */
-async function killDuringCommit(bed: GatewayBed, send: () => void) {
-  const primary = await bed.primary();
-  const replicas = bed.cluster.members.filter((one) => one !== primary);
-  const admin = await primary.connect('operator');
-  await Promise.all(replicas.map((one) => one.freeze()));
-  send();
-  await waitFor('a waiting commit', async () =>
-    JSON.stringify((await admin.query('SHOW PROCESSLIST'))[0]).includes('semi-sync ACK'),
-  );
-  await sleep(100);
-  await primary.kill('SIGKILL');
-  await Promise.all(replicas.map((one) => one.thaw()));
-  await anotherPrimary(bed.operator, primary.name);
-}
-
 slowTest('clients see no error in kills, switchovers, a freeze and SIGTERM', OPTIONS, async (t) => {
   const bed = await start(t);
   const stop = await startWriters(bed, 'entry');
@@ -41,10 +26,9 @@ slowTest('clients see no error in kills, switchovers, a freeze and SIGTERM', OPT
     INSERT INTO account VALUES (0, 100), (1, 100), (2, 100)`);
   const done = new AbortController();
   const errnos = new Set<number>();
+  let committed = 0;
   const transfers = [0, 1, 2, 3].map(async (client) => {
-    const connection = await bed.connect();
-    // MySQL's default. With holdfast's 2 s, a slow failover times out the clients that wait for a row.
-    await connection.query('SET SESSION innodb_lock_wait_timeout = 50');
+    const connection = await bed.connectTo(client % 2);
     for (let turn = client; !done.signal.aborted; turn += 1) {
       try {
         await connection.query('BEGIN');
@@ -60,6 +44,7 @@ slowTest('clients see no error in kills, switchovers, a freeze and SIGTERM', OPT
           ]);
         }
         await connection.query('COMMIT');
+        committed += 1;
       } catch (error) {
         const { errno = 0 } = error as { errno?: number };
         errnos.add(errno);
@@ -77,10 +62,8 @@ slowTest('clients see no error in kills, switchovers, a freeze and SIGTERM', OPT
   done.abort();
   await Promise.all(transfers);
   const { acknowledged, ...problems } = await stop();
-  t.diagnostic(`${acknowledged} writes`);
-  for (const index of [0, 1])
-    t.diagnostic(String((await bed.metrics(index)).match(/outcome.*\d$/gm)));
-  assert.ok(acknowledged > 100);
+  t.diagnostic(JSON.stringify({ acknowledged, transfers: committed, ...(await bed.recoveries()) }));
+  assert.ok(acknowledged > 100 && committed > 20);
   assert.deepEqual(problems, { errors: [], lost: 0, duplicated: 0, wrongIds: 0 });
   assert.deepEqual(
     [...errnos].filter((errno) => errno !== 1213),
@@ -90,6 +73,68 @@ slowTest('clients see no error in kills, switchovers, a freeze and SIGTERM', OPT
     { total: '300' },
   ]);
 });
+
+slowTest(
+  'a killed gateway breaks only its own connections, and a restart no statement in flight',
+  OPTIONS,
+  async (t) => {
+    const bed = await start(t);
+    const holder = await bed.connect({ port: (await bed.primary()).port });
+    await holder.query('CREATE TABLE cell (id INT PRIMARY KEY, n INT)');
+    await holder.query('INSERT INTO cell VALUES (0, 0), (1, 0), (2, 0), (3, 0)');
+    const outcomeOf = (sent: Promise<unknown>) =>
+      sent.then(
+        () => 'ok',
+        () => 'failed',
+      );
+
+    /** Signals gateway 0 while each gateway has an autocommit write and a transaction in flight. */
+    const interrupt = async (signal: 'SIGKILL' | 'SIGTERM') => {
+      await holder.query('BEGIN');
+      await holder.query('UPDATE cell SET n = 0');
+      const idle = await bed.connectTo(0);
+      const clients = await Promise.all([0, 0, 1, 1].map((index) => bed.connectTo(index)));
+      const writes = clients
+        .map(async (client, id) => {
+          if (id % 2 === 1) await client.query('BEGIN');
+          await client.query('UPDATE cell SET n = n + 1 WHERE id = ?', [id]);
+          if (id % 2 === 1) await client.query('COMMIT');
+        })
+        .map(outcomeOf);
+      await waitFor(
+        'four waiting writes',
+        async () =>
+          JSON.stringify((await holder.query('SHOW PROCESSLIST'))[0]).match(/n \+ 1/g)?.length ===
+          4,
+      );
+      const gateway = bed.gateways[0] ?? assert.fail();
+      const exit = once(gateway, 'exit');
+      gateway.kill(signal);
+      await waitFor(
+        'the idle connection to close',
+        async () => (await outcomeOf(idle.ping())) === 'failed',
+      );
+      await (await bed.connect()).query('DO 1');
+      await holder.query('COMMIT');
+      const outcomes = await Promise.all(writes);
+      await exit;
+      await bed.startGateway(0);
+      // This waits for what the gateway has left on the primary.
+      const sql = 'SELECT n FROM cell ORDER BY id FOR UPDATE';
+      const [cells] = await (await bed.connectTo(0)).query({ sql, rowsAsArray: true });
+      return { outcomes, cells: (cells as unknown[]).flat() };
+    };
+
+    assert.deepEqual(await interrupt('SIGKILL'), {
+      outcomes: ['failed', 'failed', 'ok', 'ok'],
+      cells: [0, 0, 1, 1],
+    });
+    assert.deepEqual(await interrupt('SIGTERM'), {
+      outcomes: ['ok', 'ok', 'ok', 'ok'],
+      cells: [1, 1, 1, 1],
+    });
+  },
+);
 
 for (const [title, program, rows] of [
   ['a commit in flight is applied once', undefined, 1],
@@ -104,7 +149,7 @@ for (const [title, program, rows] of [
     const connection = await bed.connect();
     await connection.query('CREATE TABLE one (id INT PRIMARY KEY AUTO_INCREMENT)');
     let sent: Promise<unknown> | undefined;
-    await killDuringCommit(bed, () => void (sent = connection.query('INSERT INTO one VALUES ()')));
+    await bed.killDuringCommit(() => void (sent = connection.query('INSERT INTO one VALUES ()')));
     await sent;
     const [found] = await connection.query('SELECT COUNT(*) AS n, LAST_INSERT_ID() AS id FROM one');
     assert.deepEqual(found, [{ n: rows, id: rows }]);

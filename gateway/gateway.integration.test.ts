@@ -36,6 +36,7 @@ before(async () => {
   await session(
     'CREATE TABLE item (id INT PRIMARY KEY AUTO_INCREMENT, name VARCHAR(20) UNIQUE, data LONGBLOB)',
     'CREATE TABLE line (id INT PRIMARY KEY AUTO_INCREMENT, name VARCHAR(20))',
+    'CREATE TABLE audit (id INT PRIMARY KEY AUTO_INCREMENT)',
     'CREATE TABLE note (id INT PRIMARY KEY AUTO_INCREMENT, name VARCHAR(20))',
   );
 });
@@ -67,6 +68,14 @@ test('statements have the same results as on a direct connection', async () => {
     'SHOW WARNINGS',
     'CREATE TABLE same (id INT)',
     'SHOW WARNINGS',
+    'INSERT INTO same VALUES (60, 60)',
+    'SHOW WARNINGS',
+    'SELECT ROW_COUNT()',
+    'SET TRANSACTION READ ONLY',
+    'DELETE FROM same',
+    'BEGIN',
+    'DELETE FROM same',
+    'COMMIT',
     'CREATE PROCEDURE two() BEGIN SELECT 1; INSERT INTO same (n) VALUES (7); SELECT 2; END',
     'CALL two()',
     'DROP PROCEDURE two',
@@ -90,6 +99,17 @@ test('statements have the same results as on a direct connection', async () => {
     return results;
   };
   assert.deepEqual(await through(bed.port), await through((await bed.primary()).port));
+});
+
+test('ROW_COUNT() is 0 after a ping, and FOUND_ROWS() is refused once it is overwritten', async () => {
+  const connection = await session(
+    "INSERT INTO item (id, name) VALUES (1, 'ping')",
+    'DELETE FROM item',
+  );
+  await connection.ping();
+  assert.equal(await value(connection, 'SELECT ROW_COUNT()'), 0);
+  await assert.rejects(connection.query('SET nonsense = 1'), { errno: 1193 });
+  await assert.rejects(connection.query('SELECT FOUND_ROWS()'), { errno: 1235 });
 });
 
 test('packets over 16 MiB pass in both directions', async () => {
@@ -189,6 +209,22 @@ test('the read port moves to a replica, leaves one that lags, and refuses writes
   root.destroy();
 });
 
+/** By schema: programs whose effect no statement shows, and a statement that runs one. */
+const HIDDEN = {
+  locking: ["CREATE FUNCTION f() RETURNS INT RETURN GET_LOCK('hidden', 0)", 'SELECT f()'],
+  assigning: [
+    `CREATE TABLE t (id INT PRIMARY KEY); CREATE PROCEDURE p() SELECT 1 INTO @x;
+     CREATE TRIGGER g AFTER INSERT ON t FOR EACH ROW CALL p()`,
+    'INSERT INTO t VALUES (1)',
+  ],
+  viewing: ["CREATE VIEW v AS SELECT GET_LOCK('viewed', 0) AS taken", 'SELECT * FROM v'],
+  reading: ['CREATE FUNCTION f() RETURNS INT RETURN LAST_INSERT_ID()', 'DO LAST_INSERT_ID(7)'],
+  creating: [
+    'CREATE FUNCTION f() RETURNS INT BEGIN CREATE TEMPORARY TABLE t (a INT); RETURN 1; END',
+    'SELECT f()',
+  ],
+} as const;
+
 test('sessions continue exactly after kill -9 of the primary, or fail', async (t) => {
   const settings = await session(
     "SET NAMES latin1 COLLATE latin1_german1_ci, time_zone = '+03:00', sql_mode = 'ANSI_QUOTES'",
@@ -206,7 +242,11 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
   const open = await session('SET TRANSACTION ISOLATION LEVEL SERIALIZABLE', 'BEGIN');
   await open.execute('INSERT INTO line (name) VALUES (?)', ['first']);
   await open.query("INSERT INTO line VALUES (70, 'explicit')");
-  const implicit = await session('SET autocommit = 0', "UPDATE note SET name = 'changed'");
+  const implicit = await session(
+    'SET autocommit = 0',
+    'SAVEPOINT early',
+    "UPDATE note SET name = 'changed'",
+  );
   const random = await session(
     'BEGIN',
     "INSERT INTO item (name) VALUES ('random')",
@@ -227,8 +267,30 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
       'SELECT 1 INTO @n',
       "PREPARE one FROM 'SELECT 1'",
       'SET timestamp = 1000',
+      "DO `get_lock`('quoted', 0)",
+      'SHOW TABLES WHERE @n := 0',
     ].map((sql) => session(sql)),
   );
+  const collations = await Promise.all(
+    [
+      'SET CHARACTER SET latin1',
+      'SET NAMES latin1 /* NAMES latin1 COLLATE latin1_bin */',
+      'SET collation_connection = latin1_bin, character_set_connection = ascii',
+      'SET character_set_connection = latin1, collation_connection = latin1_bin',
+    ].map((sql) => session(sql)),
+  );
+  const stale = await run(
+    await bed.connect({ multipleStatements: true }),
+    'SELECT SQL_CALC_FOUND_ROWS id FROM item LIMIT 1',
+    'SELECT 1; SELECT 2',
+  );
+  const explicit = await session('BEGIN', 'INSERT INTO audit VALUES (500)', 'SELECT ROW_COUNT()');
+  const hidden: Connection[] = [];
+  for (const [name, [definition, use]] of Object.entries(HIDDEN)) {
+    await bed.asRoot(`CREATE DATABASE \`${name}\`; CREATE USER '${name}' IDENTIFIED BY 'p';
+      GRANT SELECT, INSERT, EXECUTE ON \`${name}\`.* TO '${name}'; USE \`${name}\`; ${definition}`);
+    hidden.push(await run(await bed.connect({ user: name, password: 'p', database: name }), use));
+  }
 
   await bed.fail('SIGKILL');
 
@@ -253,11 +315,12 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
       [70, 'explicit'],
       [71, 'last'],
     ]);
-    await implicit.query('COMMIT');
+    await run(implicit, 'RELEASE SAVEPOINT early', 'COMMIT');
     assert.equal(await value(open, 'SELECT name FROM note'), 'changed');
   });
   await t.test('one that cannot be replayed gets 1213, and the connection stays', async () => {
     await assert.rejects(random.query('COMMIT'), { errno: 1213 });
+    assert.equal((await rows(random, 'SHOW WARNINGS'))[0]?.[1], 1213);
     await assert.rejects(unseen.query('COMMIT'), { errno: 1213 });
     await assert.rejects(large.query('SELECT 1'), { errno: 1213 });
     assert.equal(await value(random, "SELECT COUNT(*) FROM item WHERE name = 'random'"), 0);
@@ -265,6 +328,28 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
   await t.test('FOUND_ROWS() is calculated again', async () => {
     assert.equal(await value(counted, 'SELECT FOUND_ROWS()'), 3);
   });
+  await t.test('FOUND_ROWS() is not taken from an earlier query', async () => {
+    await stale.query('DO 1');
+    await assert.rejects(stale.query('SELECT FOUND_ROWS()'), isClosed);
+  });
+  await t.test('collations are restored', async () => {
+    assert.deepEqual(
+      await Promise.all(collations.map((one) => value(one, 'SELECT @@collation_connection'))),
+      ['utf8mb4_0900_ai_ci', 'latin1_swedish_ci', 'ascii_general_ci', 'latin1_bin'],
+    );
+    const [, [field]] = await settings.query("SELECT 'a'");
+    assert.equal(field?.characterSet, 5);
+  });
+  await t.test('replaying an explicit ID leaves no trace', async () => {
+    await explicit.query('ROLLBACK');
+    assert.deepEqual(await rows(explicit, 'SHOW WARNINGS'), []);
+  });
+  await t.test(
+    'state that a function, trigger or view may have left ends the connection',
+    async () => {
+      for (const connection of hidden) await assert.rejects(connection.query('SELECT 1'), isClosed);
+    },
+  );
   await t.test('state that cannot be restored ends the connection', async () => {
     for (const connection of pinned) await assert.rejects(connection.query('SELECT 1'), isClosed);
   });

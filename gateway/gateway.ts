@@ -7,6 +7,7 @@ import type { ServedCertificate } from './certificate.ts';
 import { listenTogether } from './listen.ts';
 import { Authenticator } from './login/authenticator.ts';
 import type { GatewayMetrics } from './metrics.ts';
+import { StoredPrograms } from './programs.ts';
 import { Wire } from './protocol/wire.ts';
 import { Replays } from './replays.ts';
 import { FreshReplicas } from './replicas.ts';
@@ -46,6 +47,7 @@ export class Gateway {
       authenticator: new Authenticator(tls),
       replicas: new FreshReplicas(topology),
       replays: new Replays(),
+      programs: new StoredPrograms(options.log),
       slots: new Slots(),
       switchover: new SwitchoverDrain(topology, options.index, {
         exist: () => this.#writers.size > 0,

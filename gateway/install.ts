@@ -3,7 +3,7 @@ import { OPERATOR_DATABASE, USERS } from '../common/names.ts';
 import type { MemberPool } from '../mysql-client/connections.ts';
 import type { Log } from '../mysql-client/log.ts';
 import type { Primary, Topology } from '../mysql-client/topology.ts';
-import { GRANT_TO_GATEWAY, PROCEDURES } from './procedures.ts';
+import { GRANTS_TO_GATEWAY, PROCEDURES } from './procedures.ts';
 
 const LIMITS = { deadlineMs: 10_000 };
 const POLL_MS = 1000;
@@ -49,7 +49,7 @@ async function createMissing({ writes }: Primary): Promise<void> {
       if ((error as { readonly errno?: number }).errno !== ER_SP_ALREADY_EXISTS) throw error;
     });
   }
-  await writes.run(GRANT_TO_GATEWAY, [], LIMITS);
+  for (const grant of GRANTS_TO_GATEWAY) await writes.run(grant, [], LIMITS);
 }
 
 /** A member that is being demoted can report a commit that no replica has. */

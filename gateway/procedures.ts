@@ -9,6 +9,7 @@ const qualified = (name: string): string => `${OPERATOR_DATABASE}.${name}`;
 
 export const ENTER = qualified('gateway_enter_1');
 export const CLEAR_INSERT_ID = qualified('gateway_clear_insert_id_1');
+export const LIST_PROGRAMS = qualified('gateway_list_programs_1');
 export const ADMIT = qualified('gateway_admit_1');
 
 /**
@@ -38,14 +39,35 @@ BEGIN
   COMMIT AND NO CHAIN NO RELEASE;
 END`;
 
-/** An unused `SET insert_id` would apply to a later INSERT, and only using it clears it. */
+/**
+ * An unused `SET insert_id` would apply to a later INSERT, and only using it clears it. A call
+ * without one creates the table, which a transaction could not roll back.
+ */
 const CREATE_CLEAR_INSERT_ID = `CREATE PROCEDURE ${CLEAR_INSERT_ID}()
 BEGIN
   DECLARE kept BIGINT UNSIGNED DEFAULT LAST_INSERT_ID();
-  CREATE TEMPORARY TABLE gateway_sink (id BIGINT UNSIGNED PRIMARY KEY AUTO_INCREMENT);
-  INSERT INTO gateway_sink VALUES ();
-  DROP TEMPORARY TABLE gateway_sink;
-  SET last_insert_id = kept;
+  IF @@insert_id = 0 THEN
+    CREATE TEMPORARY TABLE gateway_sink (id BIGINT UNSIGNED PRIMARY KEY AUTO_INCREMENT);
+  ELSE
+    REPLACE INTO gateway_sink VALUES ();
+    SET last_insert_id = kept;
+  END IF;
+END`;
+
+const OF_USERS = `NOT IN ('mysql', 'sys', '${OPERATOR_DATABASE}')`;
+
+/** Results with the columns of `Program`. An account cannot see the text of all that it can run. */
+const CREATE_LIST_PROGRAMS = `CREATE PROCEDURE ${LIST_PROGRAMS}()
+BEGIN
+  SELECT routine_schema AS 'schema', routine_name AS name, LOWER(routine_type) AS kind,
+    routine_name AS handle, IFNULL(routine_definition, '') AS body
+  FROM information_schema.routines WHERE routine_schema ${OF_USERS};
+  SELECT trigger_schema AS 'schema', trigger_name AS name, 'trigger' AS kind,
+    event_object_table AS handle, action_statement AS body
+  FROM information_schema.triggers WHERE trigger_schema ${OF_USERS};
+  SELECT table_schema AS 'schema', table_name AS name, 'view' AS kind,
+    table_name AS handle, view_definition AS body
+  FROM information_schema.views WHERE table_schema ${OF_USERS};
 END`;
 
 const grantTo = (procedure: string): string => `
@@ -64,7 +86,10 @@ export const PROCEDURES: Readonly<Record<string, string>> = {
   [ENTER]: CREATE_ENTER,
   [CLEAR_INSERT_ID]: CREATE_CLEAR_INSERT_ID,
   [ADMIT]: CREATE_ADMIT,
+  [LIST_PROGRAMS]: CREATE_LIST_PROGRAMS,
 };
 
 /** The gateway itself logs in with the service's account. */
-export const GRANT_TO_GATEWAY = `GRANT EXECUTE ON PROCEDURE ${ADMIT} TO '${USERS.service}'@'%'`;
+export const GRANTS_TO_GATEWAY: readonly string[] = [ADMIT, LIST_PROGRAMS].map(
+  (name) => `GRANT EXECUTE ON PROCEDURE ${name} TO '${USERS.service}'@'%'`,
+);

@@ -32,11 +32,37 @@ for (const [sql, kind, pin] of [
   ['DO 1; CREATE TEMPORARY TABLE t (a INT)', 'other', 'a temporary table'],
   ['CALL p()', 'other', 'a stored procedure'],
   ['FLUSH TABLES WITH READ LOCK', 'other', 'a lock on the instance'],
+  ["DO `GET_LOCK`('a', 1)", 'read', 'a named lock'],
+  ['SHOW TABLES WHERE @a := 1', 'read', 'a user variable'],
+  ['CREATE TABLE t SELECT @a := 1', 'ddl', 'a user variable'],
+  ['GET DIAGNOSTICS @known = NUMBER', 'other', 'a user variable'],
+  ['CREATE USER a IDENTIFIED BY RANDOM PASSWORD', 'other'],
+  ["CREATE FUNCTION f() RETURNS INT RETURN GET_LOCK('a', 0)", 'ddl', 'a stored program'],
+  ["SET sql_mode = (SELECT CONCAT(@@sql_mode, ',ANSI'))", 'set'],
+  ['SET sort_buffer_size = mine()', 'set', 'a function called by SET'],
+  ['SET NAMES latin1 COLLATE latin1_bin, character_set_results = NULL', 'set', 'its collation'],
 ] as const)
   test(`${JSON.stringify(sql)} is ${kind}${pin === undefined ? '' : `, with ${pin}`}`, () => {
     const statement = described(sql);
     assert.deepEqual([statement.kind, statement.pin], [kind, pin]);
   });
+
+test('a collation that session tracking omits is read from the text', () => {
+  assert.deepEqual(
+    [
+      "SET NAMES 'latin1' COLLATE `latin1_bin`, time_zone = 'UTC'",
+      'SET NAMES latin1 -- NAMES latin1 COLLATE latin1_bin',
+      "SET time_zone = CAST('UTC' AS CHAR CHARACTER SET latin1)",
+      'SET CHARSET latin1',
+    ].map((sql) => described(sql).collation),
+    [
+      'NAMES latin1 COLLATE latin1_bin',
+      undefined,
+      undefined,
+      'collation_connection = @@collation_database',
+    ],
+  );
+});
 
 test('a backslash ends no string under NO_BACKSLASH_ESCAPES', () => {
   const sql = "INSERT INTO t VALUES ('\\'); COMMIT -- ')";

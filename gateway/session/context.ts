@@ -2,6 +2,7 @@ import type { Log } from '../../mysql-client/log.ts';
 import type { Topology } from '../../mysql-client/topology.ts';
 import type { Authenticator } from '../login/authenticator.ts';
 import type { GatewayMetrics } from '../metrics.ts';
+import type { StoredPrograms } from '../programs.ts';
 import type { Replays } from '../replays.ts';
 import type { FreshReplicas } from '../replicas.ts';
 import type { Slots } from '../slots.ts';
@@ -20,6 +21,7 @@ export interface Context {
   readonly authenticator: Authenticator;
   readonly slots: Slots;
   readonly replays: Replays;
+  readonly programs: StoredPrograms;
   readonly switchover: SwitchoverDrain;
   readonly metrics: GatewayMetrics;
   readonly log: Log;

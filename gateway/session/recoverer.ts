@@ -1,19 +1,24 @@
+import type { Hazard } from '../decide/programs.ts';
 import { decideRecovery, type Recovery } from '../decide/recovery.ts';
 import { ConnectionLost, SessionEnded } from '../errors.ts';
 import { ERRNO, SESSION_STATUS } from '../protocol/constants.ts';
-import { errorPacket, okPacket } from '../protocol/packets.ts';
+import { queryPacket } from '../protocol/packets.ts';
 import type { Command } from './command.ts';
 import type { Connector } from './connector.ts';
 import type { Context } from './context.ts';
 import { countCommits, type Link } from './link.ts';
 import { replay, restore } from './replay.ts';
 import type { Runner } from './runner.ts';
+import type { LoggedCommand } from './transaction-log.ts';
 
-const ROLLED_BACK = errorPacket(
-  ERRNO.deadlock,
-  '40001',
-  'The transaction was rolled back by a failover; try restarting transaction',
-);
+/** The member raises the error, so that `SHOW WARNINGS` and `ROW_COUNT()` agree with it. */
+const ROLLED_BACK: Command = {
+  packet: queryPacket(
+    `SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = ${ERRNO.deadlock},
+     MESSAGE_TEXT = 'The transaction was rolled back by a failover; try restarting transaction'`,
+  ),
+  statement: { kind: 'read', uses: [] },
+};
 
 /** Keeps a session on a live member: it runs commands, and continues after a failover. */
 export class Recoverer {
@@ -30,6 +35,8 @@ export class Recoverer {
   #committed: readonly Buffer[] | undefined;
   /** The client has not been told yet that its transaction is gone. */
   #isAborted = false;
+  /** Of the stored programs that the account can reach, as of the last move. */
+  #hazards: readonly Hazard[] = [];
 
   constructor(context: Context, connector: Connector, runner: Runner, link: Link) {
     [this.#context, this.connector, this.runner, this.#link] = [context, connector, runner, link];
@@ -50,9 +57,10 @@ export class Recoverer {
   }
 
   /** @returns the rest of the client's response. @throws SessionEnded, ServerError */
-  async serve(command: Command): Promise<readonly Buffer[]> {
+  async serve(requested: Command): Promise<readonly Buffer[]> {
     const { replays, metrics, switchover } = this.#context;
     this.#isBusy = true;
+    let command = requested;
     let wasHeld = false;
     try {
       for (;;) {
@@ -65,8 +73,10 @@ export class Recoverer {
           await switchover.hold;
           continue;
         }
-        const verdict = this.#takeVerdict(command);
-        if (verdict !== undefined) return verdict;
+        const committed = this.#committed;
+        this.#committed = undefined;
+        if (committed !== undefined) return committed;
+        if (this.#isAborted) command = this.#reportAbort(command);
         if (replays.pending > 0) await replays.finished();
         if (this.#link.backend.isClosed) continue;
         try {
@@ -125,12 +135,26 @@ export class Recoverer {
     return this.runner.state.pin === undefined && replicas.next() !== undefined;
   }
 
-  #takeVerdict({ statement }: Command): readonly Buffer[] | undefined {
-    const committed = this.#committed;
-    this.#committed = undefined;
-    if (committed !== undefined || !this.#isAborted || statement === undefined) return committed;
+  /** @returns what runs in place of a command that has lost its transaction */
+  #reportAbort(command: Command): Command {
+    if (command.statement === undefined) return command;
     this.#isAborted = false;
-    return [statement.kind === 'rollback' ? okPacket(this.runner.state.status) : ROLLED_BACK];
+    return command.statement.kind === 'rollback' ? command : ROLLED_BACK;
+  }
+
+  /** @throws SessionEnded if a stored program may have had the effect in this session */
+  #ruleOut(effect: Hazard['effect'], reason: string): void {
+    const hazard = this.#hazards.find((one) => one.effect === effect);
+    if (hazard !== undefined) throw new SessionEnded(`${hazard.source} ${reason}`, 'session_state');
+  }
+
+  /** @throws SessionEnded, ServerError, ConnectionLost */
+  #restore(entries?: readonly LoggedCommand[]): Promise<void> {
+    const { state } = this.runner;
+    state.isLastInsertIdLost ||= state.lastInsertId === undefined;
+    if (state.isLastInsertIdLost)
+      this.#ruleOut('readsLastInsertId', 'reads LAST_INSERT_ID(), which was lost in a failover');
+    return restore(this.#link, state, entries);
   }
 
   /** After a failure the promise is kept, so that no later command runs. */
@@ -156,9 +180,11 @@ export class Recoverer {
     for (;;) {
       const recovery = await this.#reconnect();
       try {
-        await restore(this.#link, state);
+        await this.#restore(log.entries);
         if (recovery === 'replay' && !(await replay(this.#link, state, log.entries))) {
           this.#abort('replay_differed');
+          // The replay may have changed LAST_INSERT_ID().
+          await this.#restore();
           return 'abort';
         }
         return recovery;
@@ -194,6 +220,8 @@ export class Recoverer {
       if (!isReadOnly && link.entry.epoch <= old.entry.epoch)
         throw new SessionEnded('the primary has closed the connection', 'member_closed');
       const kind = decide((await countCommits(link.backend, old.entry)) - old.commits);
+      this.#hazards = await this.#context.programs.reachableBy(link, old.entry.epoch);
+      this.#ruleOut('leavesState', 'may have taken a named lock or set a user variable');
       this.#link = link;
       return kind;
     });
@@ -203,7 +231,7 @@ export class Recoverer {
       runner.endTransaction(runner.state.status & SESSION_STATUS);
     }
     runner.inFlight = 'nothing';
-    runner.previous.moved(runner.state.lastInsertId !== undefined);
+    runner.previous.moved();
     return recovery;
   }
 

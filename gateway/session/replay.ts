@@ -6,9 +6,18 @@ import type { Link } from './link.ts';
 import type { SessionState } from './state.ts';
 import { Digest, type LoggedCommand } from './transaction-log.ts';
 
-/** Restores a session on a new connection. @throws ServerError, ConnectionLost */
-export async function restore({ backend }: Link, state: SessionState): Promise<void> {
-  const statements = state.restoration();
+/**
+ * Restores a session on a new connection.
+ * @param entries those that will be replayed
+ * @throws ServerError, ConnectionLost
+ */
+export async function restore(
+  { backend }: Link,
+  state: SessionState,
+  entries: readonly LoggedCommand[] = [],
+): Promise<void> {
+  const forcesIds = entries.some(({ insertId }) => insertId !== 0n);
+  const statements = [...(forcesIds ? [`CALL ${CLEAR_INSERT_ID}()`] : []), ...state.restoration()];
   backend.send(statements.map(queryPacket));
   for (const _ of statements) await backend.succeeded();
 }
@@ -23,7 +32,6 @@ export async function repeats(
   state: SessionState,
   { command, digest: expected, insertId }: LoggedCommand,
 ): Promise<boolean> {
-  const { backend } = link;
   const digest = new Digest();
   const response = await link.exchange(command, state, {
     before: insertId === 0n ? [] : [queryPacket(`SET insert_id = ${insertId}`)],
@@ -31,12 +39,22 @@ export async function repeats(
   });
   if (response.tracked.gtid !== undefined) throw new SessionEnded('a replayed statement committed');
   state.status = response.status;
+  // A trigger can take another branch this time.
+  if (response.tracked.hasChanged === true && command.statement?.kind !== 'begin')
+    state.pinTo('a user variable or a temporary table');
   if (command.prepared?.isClosed === true) command.prepared.close();
-  // The reported ID was an explicit one.
-  if (insertId !== 0n && firstRow(await backend.query('SELECT @@insert_id LIMIT 1'))[0] !== '0')
-    await backend.query(`CALL ${CLEAR_INSERT_ID}()`);
   return digest.add(response.packets).value() === expected;
 }
+
+/** A forced ID is still pending if the statement had an explicit one. */
+async function clearInsertId({ backend }: Link): Promise<void> {
+  if (firstRow(await backend.query('SELECT @@insert_id LIMIT 1'))[0] !== '0')
+    await backend.query(`CALL ${CLEAR_INSERT_ID}()`);
+}
+
+/** {@link clearInsertId} would overwrite what such a command reads. */
+const readsPrevious = (entry: LoggedCommand | undefined): boolean =>
+  entry?.command.statement?.kind === 'read' && entry.command.statement.uses.length > 0;
 
 /**
  * Replays an open transaction, and rolls it back at the first difference.
@@ -48,8 +66,15 @@ export async function replay(
   state: SessionState,
   entries: readonly LoggedCommand[],
 ): Promise<boolean> {
-  for (const entry of entries) {
-    if (await repeats(link, state, entry)) continue;
+  let hasForcedId = false;
+  for (const [index, entry] of entries.entries()) {
+    const isSame = await repeats(link, state, entry);
+    hasForcedId ||= entry.insertId !== 0n;
+    if (hasForcedId && !(isSame && readsPrevious(entries[index + 1]))) {
+      await clearInsertId(link);
+      hasForcedId = false;
+    }
+    if (isSame) continue;
     await link.backend.query('ROLLBACK');
     return false;
   }

@@ -40,7 +40,7 @@ export class Runner {
   async run(link: Link, requested: Command): Promise<readonly Buffer[]> {
     // It may have given up while it was held, and sent the statement again elsewhere.
     if (this.#client.isClosed) throw new SessionEnded('the client has left');
-    const plan = this.previous.plan(requested);
+    const plan = this.previous.plan(requested, this.state.isLastInsertIdLost);
     if ('respond' in plan) return plan.respond;
     const { state } = this;
     const { send: command, repeatFirst } = plan;
@@ -51,7 +51,8 @@ export class Runner {
     const { kind, pin, uses = [] } = command.statement ?? {};
     // BEGIN would overwrite the other results.
     const canWrap = uses.every((use) => use === 'lastInsertId') && (state.pin ?? pin) === undefined;
-    const isWrapped = kind === 'write' && isAutocommit && canWrap;
+    // ROLLBACK would end a SET TRANSACTION, which a failed statement may not.
+    const isWrapped = kind === 'write' && isAutocommit && canWrap && !state.hasNextTransaction;
     const { packets } = await (isWrapped
       ? this.#wrapped(link, command)
       : this.#plain(link, command));
@@ -64,7 +65,7 @@ export class Runner {
     const { state } = this;
     this.log.clear();
     state.endTransaction(status);
-    if (this.#hasInserted) state.lastInsertId = this.#reportedInsertId;
+    if (this.#hasInserted) state.setLastInsertId(this.#reportedInsertId);
     this.#hasInserted = false;
     this.#reportedInsertId = undefined;
   }
@@ -97,13 +98,14 @@ export class Runner {
     const warnings =
       response.error !== undefined && mayHaveCommitted ? await this.#recount(link) : undefined;
     const hasChangedSettings = state.observe(command, response);
+    this.#record(command, response, link.hasPinged);
     if (command.packet[0] === COM.ping) return response;
-    if (statement !== undefined) this.#record(command, response, link.hasPinged);
     if (warnings !== undefined) this.#keepWarnings(warnings, response.status);
 
     if (!state.isInTransaction) {
       if (wasOpen) this.endTransaction(response.status);
       else if (this.#hasInserted) [state.lastInsertId, this.#hasInserted] = [undefined, false];
+      this.#logEarlySavepoint(command, response);
     } else if (hasChangedSettings && kind !== 'begin') this.log.abandon();
     // It has ended one transaction, and begun another.
     else if (response.tracked.gtid !== undefined || (wasOpen && kind === 'begin'))
@@ -118,7 +120,7 @@ export class Runner {
     ) {
       const logged = this.log.entries.at(-1);
       const own = (): string => digest.add(response.packets).value();
-      this.previous.selected({
+      this.previous.calculatedFoundRows({
         command,
         insertId: 0n,
         digest: logged?.command === command ? logged.digest : own(),
@@ -165,7 +167,17 @@ export class Runner {
     if (this.inFlight === 'commit') this.inFlight = 'statement';
     const warnings = await link.backend.query('SHOW WARNINGS');
     link.commits = await countCommits(link.backend, link.entry);
+    this.previous.overwroteFoundRows();
     return warnings;
+  }
+
+  /** Without autocommit, a savepoint can precede the statement that opens its transaction. */
+  #logEarlySavepoint(command: Command, response: Response): void {
+    const { kind, isSavepoint } = command.statement ?? {};
+    const mayHaveEnded =
+      kind === 'commit' || kind === 'rollback' || kind === 'ddl' || kind === 'other';
+    if (mayHaveEnded || response.status & STATUS.autocommit) this.log.clear();
+    else if (isSavepoint === true) this.log.add(command, response, new Digest());
   }
 
   /** A replay could write another value, and the response would not show it. */
@@ -184,13 +196,15 @@ export class Runner {
       [this.inFlight, this.responseIfCommitted] = ['commit', response];
   }
 
-  #record({ statement }: Command, response: Response, isRowCountLost: boolean): void {
-    const { affectedRows, warnings, error, insertId } = response;
-    const { kind, uses = [] } = statement ?? {};
-    if (!uses.includes('warnings'))
-      this.previous.ran(affectedRows, error === undefined ? warnings : 1, isRowCountLost);
-    if (kind === 'read' && error === undefined) this.previous.selected(undefined);
-    this.#hasInserted ||= insertId !== 0n || statement?.setsLastInsertId === true;
+  #record(command: Command, response: Response, isRowCountLost: boolean): void {
+    const { kind, setsLastInsertId = false } = command.statement ?? {};
+    this.previous.observe(command, response, isRowCountLost);
+    // It may have inserted rows before it failed. Without autocommit, that opens a transaction.
+    const hasFailedWrite =
+      response.error !== undefined &&
+      (kind === 'write' || kind === 'batch') &&
+      (response.status & (STATUS.inTransaction | STATUS.autocommit)) !== 0;
+    this.#hasInserted ||= response.insertId !== 0n || setsLastInsertId || hasFailedWrite;
   }
 
   #reportingInsertId(): Exchange {

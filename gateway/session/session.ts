@@ -115,6 +115,12 @@ export class Session {
     const state = new SessionState(Buffer.from(schema), identity.account.collation);
     try {
       const link = await connector.open(state.schema, async (opened) => {
+        // Its move to a replica is optional, and would close it. The last list is recent enough.
+        if (identity.isReadOnly && opened.backend.member.name === opened.primary.pool.member.name) {
+          const hazards = await context.programs.reachableBy(opened, opened.primary.epoch - 1);
+          const hazard = hazards.find(({ effect }) => effect === 'leavesState');
+          if (hazard !== undefined) state.pinTo(hazard.source);
+        }
         // Also resets ROW_COUNT().
         state.status = (await opened.backend.query('DO 0')).status;
         return opened;

@@ -1,4 +1,4 @@
-import type { Statement } from '../decide/statement.ts';
+import { SCHEMA_COLLATION, type Statement } from '../decide/statement.ts';
 import { STATUS } from '../protocol/constants.ts';
 import type { Response } from '../protocol/response.ts';
 import type { Command } from './command.ts';
@@ -14,7 +14,10 @@ const HARMLESS = /^(?:sql_auto_is_null=OFF|completion_type=NO_CHAIN|resultset_me
 const UNSAFE_CHARACTER_SET = /^(?:big5|cp932|gb18030|gbk|sjis)$/;
 const UNSAFE_COLLATIONS = new Set([1, 13, 28, 84, 87, 88, 95, 96, 248, 249, 250]);
 
-const PARSING = ['sql_mode', 'character_set_client', 'collation_connection'];
+/** The key of `SET NAMES … COLLATE` among the variables. */
+const NAMES = 'names';
+const CONNECTION = ['character_set_connection', 'collation_connection'];
+const PARSING = ['sql_mode', NAMES, 'character_set_client', ...CONNECTION];
 const MAX_LITERALS = 256;
 
 function literalOf(name: string, value: Buffer): string {
@@ -31,11 +34,13 @@ export class SessionState {
   schema: Buffer;
   /** Undefined: a statement may have changed it since the gateway last read it. */
   lastInsertId: string | undefined = '0';
+  /** A failover has replaced it with 0, and the session is not known to have changed it since. */
+  isLastInsertIdLost = false;
   /** The settings on which the meaning of a statement's text depends. */
   parsing: string;
   #pin: string | undefined;
   #hasLockedTables = false;
-  /** In the order of their last change: one can reset another. */
+  /** Assignments by name, in the order of their last change: one can reset another. */
   readonly #variables = new Map<string, string>();
   readonly #literals = new Map<string, string>();
   #nextTransaction = '';
@@ -55,6 +60,11 @@ export class SessionState {
     return this.#pin ?? (this.#hasLockedTables ? 'LOCK TABLES' : undefined);
   }
 
+  /** `SET TRANSACTION` has run, and its transaction has not ended. */
+  get hasNextTransaction(): boolean {
+    return this.#nextTransaction !== '';
+  }
+
   pinTo(reason: string): void {
     this.#pin ??= reason;
   }
@@ -71,10 +81,14 @@ export class SessionState {
     if (hasChanged !== true && variables.length === 0 && schema === undefined) return false;
 
     const before = this.parsing;
+    const hasSchemaCollation = this.#variables.get('collation_connection') === SCHEMA_COLLATION;
+    if (hasSchemaCollation && schema?.equals(this.schema) === false) this.pinTo('its collation');
     this.schema = schema ?? this.schema;
-    for (const [name, value] of variables) this.#set(name, value);
+    // The values are the final ones, in no order, and a character set resets its collation.
+    for (const [name, value] of variables) if (!isCollation(name)) this.#set(name, value);
+    for (const [name, value] of variables) if (isCollation(name)) this.#set(name, value);
     if (statement?.collation !== undefined && error === undefined)
-      this.#set('collation_connection', Buffer.from(statement.collation));
+      this.#setCollation(statement.collation);
     this.parsing = this.#parsing();
     // A literal has the collation that the connection had when it was assigned.
     if (this.parsing !== before && schema === undefined && this.#literals.size > 0)
@@ -91,10 +105,16 @@ export class SessionState {
     this.#nextTransaction = '';
   }
 
+  /** @param value undefined: it may have changed, and the member has not reported it */
+  setLastInsertId(value: string | undefined): void {
+    this.lastInsertId = value;
+    if (value !== undefined && value !== '0') this.isLastInsertIdLost = false;
+  }
+
   /** The statements that restore it on a new connection, which has the schema already. */
   restoration(): readonly string[] {
     return [
-      ...[...this.#variables].map(([name, value]) => `SET SESSION ${name} = ${value}`),
+      ...this.#variables.values().map((assignment) => `SET ${assignment}`),
       ...this.#literals.values(),
       `SET last_insert_id = ${this.lastInsertId ?? 0}`,
       ...this.#nextTransaction.split(';').filter((sql) => sql.trim() !== ''),
@@ -109,8 +129,19 @@ export class SessionState {
       this.pinTo('its character set');
     // USE reports these two, and they follow from the schema.
     if (name === 'character_set_database' || name === 'collation_database') return;
+    if (name === 'character_set_connection') this.#variables.delete('collation_connection');
+    this.#append(name, `SESSION ${name} = ${literalOf(name, value)}`);
+  }
+
+  #setCollation(assignment: string): void {
+    if (assignment === SCHEMA_COLLATION) return this.#append('collation_connection', assignment);
+    for (const name of CONNECTION) this.#variables.delete(name);
+    return this.#append(NAMES, assignment);
+  }
+
+  #append(name: string, assignment: string): void {
     this.#variables.delete(name);
-    this.#variables.set(name, literalOf(name, value));
+    this.#variables.set(name, assignment);
   }
 
   #assign(name: string, packet: Buffer): void {
@@ -125,6 +156,8 @@ export class SessionState {
     ].join();
   }
 }
+
+const isCollation = (name: string): boolean => name.startsWith('collation_');
 
 /** Whether the other trackers report all that a statement has changed. */
 const isExplained = (statement: Statement | undefined): boolean =>

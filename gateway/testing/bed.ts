@@ -1,5 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { createConnection, type Connection, type ConnectionOptions } from 'mysql2/promise';
 import { membersText } from '../../common/members.ts';
 import { OPERATOR_API } from '../../common/operator-api.ts';
@@ -15,6 +16,7 @@ import {
   wellAgain,
   type TestCluster,
 } from '../../operator/testing/cluster.ts';
+import { FIRST_CONNECTION_ID } from '../session/commands.ts';
 
 export const SHOP = {
   host: '127.0.0.1',
@@ -74,6 +76,17 @@ export class GatewayBed {
     return (await fetch(`http://127.0.0.1:${this.#metricsPorts[index]}/metrics`)).text();
   }
 
+  /** How often each outcome of a recovery has occurred, in all gateways together. */
+  async recoveries(): Promise<Readonly<Record<string, number>>> {
+    const counts: Record<string, number> = {};
+    for (const index of this.gateways.keys()) {
+      const lines = (await this.metrics(index)).matchAll(/recoveries\w*\{outcome="(\w+)"\} (\d+)/g);
+      for (const [, outcome = '', count] of lines)
+        counts[outcome] = (counts[outcome] ?? 0) + Number(count);
+    }
+    return counts;
+  }
+
   /** Through a gateway, unless the options name another port. */
   async connect(options: ConnectionOptions = {}): Promise<Connection> {
     const connection = await createConnection({
@@ -86,6 +99,15 @@ export class GatewayBed {
     connection.on('error', () => undefined);
     this.#connections.push(connection);
     return connection;
+  }
+
+  /** Through one of the gateways that share the port. */
+  async connectTo(index: number): Promise<Connection> {
+    for (;;) {
+      const connection = await this.connect();
+      if ((connection.threadId - FIRST_CONNECTION_ID) >> 24 === index) return connection;
+      connection.destroy();
+    }
   }
 
   /** Waits until the cluster is healthy. */
@@ -103,15 +125,33 @@ export class GatewayBed {
   }
 
   /** Sends a signal to the primary, and waits until another member has replaced it. */
-  async fail(signal: 'SIGKILL' | 'SIGTERM' | 'SIGSTOP'): Promise<void> {
+  async fail(signal: 'SIGKILL' | 'SIGTERM' | 'SIGSTOP', justBefore?: () => unknown): Promise<void> {
     const primary = await this.primary();
+    await justBefore?.();
     void primary.kill(signal);
     await anotherPrimary(this.operator, primary.name);
     if (signal === 'SIGSTOP') await primary.thaw();
   }
 
-  async switchover(): Promise<void> {
+  /** Kills the primary while a replica has a commit that the client has not been told of. */
+  async killDuringCommit(send: () => void): Promise<void> {
+    const primary = await this.primary();
+    const replicas = this.cluster.members.filter((one) => one !== primary);
+    const admin = await primary.connect('operator');
+    await Promise.all(replicas.map((one) => one.freeze()));
+    send();
+    await waitFor('a waiting commit', async () =>
+      JSON.stringify((await admin.query('SHOW PROCESSLIST'))[0]).includes('semi-sync ACK'),
+    );
+    await sleep(100);
+    await primary.kill('SIGKILL');
+    await Promise.all(replicas.map((one) => one.thaw()));
+    await anotherPrimary(this.operator, primary.name);
+  }
+
+  async switchover(justBefore?: () => void): Promise<void> {
     await this.primary();
+    justBefore?.();
     await ordersOf(this.operator.context, this.operator.loop)[OPERATOR_API.switchover]?.({});
   }
 
