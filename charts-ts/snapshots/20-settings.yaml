@@ -80,13 +80,11 @@ data:
     log_error_suppression_list = MY-010069,MY-013595,MY-011810,MY-010190
     # Lets an account without SUPER create procedures.
     log_bin_trust_function_creators = ON
-    # Seconds. A write holds its locks for one packet. After a longer wait, something hangs.
-    innodb_lock_wait_timeout = 2
     binlog_expire_logs_seconds = 259200
     max_binlog_size = 128M
     replica_net_timeout = 10
-    # The applier has the same lock wait timeout. After the default of 10 retries it would stop, and a
-    # replica with one slow locking read would be re-seeded.
+    # The applier retries after each lock wait timeout. After the default of 10 retries it would stop,
+    # and a replica with one forgotten locking read would be re-seeded.
     replica_transaction_retries = 1000000
     # A statement's new ids have no gaps. The service adds the rows of many POSTs in one statement.
     innodb_autoinc_lock_mode = 1
@@ -113,11 +111,11 @@ data:
     # cost no more than 32. Each worker takes 9 MiB, for a queue whose length is fixed (9.7.4).
     replica_parallel_workers = 16
     performance_schema = ON
+    performance_schema_consumer_events_stages_current = ON
     loose_performance_schema_max_statement_stack = 1
     loose_performance_schema_accounts_size = 16
     loose_performance_schema_hosts_size = 16
     loose_performance_schema_users_size = 16
-    performance_schema_consumer_events_stages_current = ON
     performance_schema_instrument = 'wait/io/file/%=OFF'
     performance_schema_instrument = 'wait/io/file/sql/binlog=COUNTED'
     performance_schema_instrument = 'wait/io/file/innodb/innodb_data_file=COUNTED'
@@ -148,6 +146,7 @@ data:
     loose_performance_schema_max_prepared_statements_instances = 0
     loose_performance_schema_max_program_instances = 0
     loose_performance_schema_session_connect_attrs_size = 0
+    slow_query_log_file = "/tmp/slow.log"
     !include /run/mysqld/options.cnf
   mysql-client.sh: (charts-ts/scripts)
   mysql-close-clients.sh: (charts-ts/scripts)

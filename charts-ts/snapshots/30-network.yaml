@@ -58,6 +58,14 @@ spec:
     - from:
         - podSelector:
             matchLabels:
+              app.kubernetes.io/component: gateway
+              app.kubernetes.io/name: holdfast
+      ports:
+        - port: 3306
+          protocol: TCP
+    - from:
+        - podSelector:
+            matchLabels:
               app.kubernetes.io/component: operator
               app.kubernetes.io/name: holdfast
       ports:
@@ -400,6 +408,53 @@ spec:
   podSelector:
     matchLabels:
       app.kubernetes.io/component: operator
+      app.kubernetes.io/name: holdfast
+  policyTypes:
+    - Ingress
+    - Egress
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  labels:
+    app.kubernetes.io/component: gateway
+    app.kubernetes.io/name: holdfast
+  name: gateway
+  namespace: holdfast
+spec:
+  egress:
+    - ports:
+        - port: 53
+          protocol: UDP
+        - port: 53
+          protocol: TCP
+    - ports:
+        - port: 3306
+          protocol: TCP
+      to:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/component: mysql
+              app.kubernetes.io/name: holdfast
+  ingress:
+    - from:
+        - namespaceSelector: {}
+      ports:
+        - port: 3306
+          protocol: TCP
+        - port: 3307
+          protocol: TCP
+    - from:
+        - namespaceSelector: {}
+          podSelector:
+            matchLabels:
+              holdfast/client: metrics
+      ports:
+        - port: 9090
+          protocol: TCP
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/component: gateway
       app.kubernetes.io/name: holdfast
   policyTypes:
     - Ingress

@@ -170,7 +170,7 @@ spec:
         - command:
             - sh
             - -c
-            - node service/migrate.ts && exec env -i sleep infinity
+            - node service/migrate.ts && until node servers/mysql/time-zones-process.ts; do sleep 10; done && exec env -i sleep infinity
           env:
             - name: MYSQL_MEMBERS
               value: mysql-0=mysql-0.mysql.holdfast.svc.cluster.local:3306/33062,mysql-1=mysql-1.mysql.holdfast.svc.cluster.local:3306/33062,mysql-2=mysql-2.mysql.holdfast.svc.cluster.local:3306/33062

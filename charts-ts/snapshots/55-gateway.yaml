@@ -1,0 +1,292 @@
+apiVersion: v1
+kind: Service
+metadata:
+  labels:
+    app.kubernetes.io/component: gateway
+    app.kubernetes.io/name: holdfast
+  name: gateway
+  namespace: holdfast
+spec:
+  ports:
+    - name: mysql
+      port: 3306
+      protocol: TCP
+      targetPort: mysql
+    - name: mysql-read
+      port: 3307
+      protocol: TCP
+      targetPort: mysql-read
+  selector:
+    app.kubernetes.io/component: gateway
+    app.kubernetes.io/name: holdfast
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  labels:
+    app.kubernetes.io/component: gateway
+    app.kubernetes.io/name: holdfast
+  name: gateway
+  namespace: holdfast
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/component: gateway
+      app.kubernetes.io/name: holdfast
+  unhealthyPodEvictionPolicy: AlwaysAllow
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  labels:
+    app.kubernetes.io/component: gateway
+    app.kubernetes.io/name: holdfast
+  name: gateway
+  namespace: holdfast
+spec:
+  podManagementPolicy: Parallel
+  replicas: 2
+  selector:
+    matchLabels:
+      app.kubernetes.io/component: gateway
+      app.kubernetes.io/name: holdfast
+  serviceName: gateway
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/component: gateway
+        app.kubernetes.io/name: holdfast
+    spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/component: mysql
+                    app.kubernetes.io/name: holdfast
+                topologyKey: kubernetes.io/hostname
+              weight: 100
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/component: mysql
+                    app.kubernetes.io/name: holdfast
+                    holdfast/role: primary
+                topologyKey: kubernetes.io/hostname
+              weight: 100
+      automountServiceAccountToken: false
+      containers:
+        - command:
+            - sh
+            - -c
+            - bash /etc/holdfast-hosts/hosts.sh watch /etc/hosts & exec "$@"
+            - sh
+            - sh
+            - -c
+            - export GATEWAY_INDEX="${POD_NAME##*-}"; exec node --max-semi-space-size=4 gateway/main.ts
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: metadata.name
+            - name: HOST
+              value: 0.0.0.0
+            - name: GATEWAY_PORT
+              value: "3306"
+            - name: GATEWAY_READ_PORT
+              value: "3307"
+            - name: METRICS_PORT
+              value: "9090"
+            - name: GATEWAY_HOLD_SECONDS
+              value: "45"
+            - name: GATEWAY_DRAIN_SECONDS
+              value: "55"
+            - name: GATEWAY_CERTIFICATE
+              value: /etc/holdfast-tls/tls.crt
+            - name: GATEWAY_KEY
+              value: /etc/holdfast-tls/tls.key
+            - name: MYSQL_MEMBERS
+              value: mysql-0=mysql-0.mysql.holdfast.svc.cluster.local:3306/33062,mysql-1=mysql-1.mysql.holdfast.svc.cluster.local:3306/33062,mysql-2=mysql-2.mysql.holdfast.svc.cluster.local:3306/33062
+            - name: MYSQL_CA
+              valueFrom:
+                secretKeyRef:
+                  key: ca.crt
+                  name: holdfast-tls
+            - name: LOG_LEVEL
+              value: info
+            - name: MYSQL_SERVICE_PASSWORD
+              valueFrom:
+                secretKeyRef:
+                  key: holdfast_service
+                  name: holdfast-passwords
+          image: holdfast:dev
+          imagePullPolicy: IfNotPresent
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - sleep
+                  - "5"
+          livenessProbe:
+            failureThreshold: 6
+            httpGet:
+              path: /healthz
+              port: metrics
+            periodSeconds: 10
+            timeoutSeconds: 5
+          name: gateway
+          ports:
+            - containerPort: 3306
+              name: mysql
+            - containerPort: 3307
+              name: mysql-read
+            - containerPort: 9090
+              name: metrics
+          readinessProbe:
+            failureThreshold: 3
+            httpGet:
+              path: /healthz
+              port: metrics
+            periodSeconds: 1
+            timeoutSeconds: 3
+          resources:
+            limits:
+              memory: 384Mi
+            requests:
+              cpu: 100m
+              memory: 384Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          terminationMessagePolicy: FallbackToLogsOnError
+          volumeMounts:
+            - mountPath: /etc/holdfast-tls
+              name: certificate
+              readOnly: true
+            - mountPath: /etc/holdfast-hosts
+              name: member-hosts
+              readOnly: true
+            - mountPath: /etc/hosts
+              name: hosts
+              subPath: hosts
+      dnsConfig:
+        options:
+          - name: ndots
+            value: "2"
+          - name: timeout
+            value: "1"
+          - name: attempts
+            value: "3"
+      enableServiceLinks: false
+      initContainers:
+        - command:
+            - bash
+            - /etc/holdfast-hosts/hosts.sh
+            - create
+            - /hosts/hosts
+          image: holdfast:dev
+          imagePullPolicy: IfNotPresent
+          name: hosts
+          resources:
+            limits:
+              memory: 384Mi
+            requests:
+              cpu: 100m
+              memory: 384Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - mountPath: /etc/holdfast-hosts
+              name: member-hosts
+              readOnly: true
+            - mountPath: /hosts
+              name: hosts
+        - command:
+            - node
+            - gateway/install-process.ts
+          env:
+            - name: MYSQL_MEMBERS
+              value: mysql-0=mysql-0.mysql.holdfast.svc.cluster.local:3306/33062,mysql-1=mysql-1.mysql.holdfast.svc.cluster.local:3306/33062,mysql-2=mysql-2.mysql.holdfast.svc.cluster.local:3306/33062
+            - name: MYSQL_CA
+              valueFrom:
+                secretKeyRef:
+                  key: ca.crt
+                  name: holdfast-tls
+            - name: LOG_LEVEL
+              value: info
+            - name: MYSQL_OPERATOR_PASSWORD
+              valueFrom:
+                secretKeyRef:
+                  key: holdfast_operator
+                  name: holdfast-passwords
+          image: holdfast:dev
+          imagePullPolicy: IfNotPresent
+          name: procedures
+          resources:
+            limits:
+              memory: 384Mi
+            requests:
+              cpu: 100m
+              memory: 384Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          terminationMessagePolicy: FallbackToLogsOnError
+          volumeMounts:
+            - mountPath: /etc/hosts
+              name: hosts
+              readOnly: true
+              subPath: hosts
+      priorityClassName: holdfast-service
+      securityContext:
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      shareProcessNamespace: true
+      terminationGracePeriodSeconds: 65
+      topologySpreadConstraints:
+        - labelSelector:
+            matchLabels:
+              app.kubernetes.io/component: gateway
+              app.kubernetes.io/name: holdfast
+          maxSkew: 1
+          nodeTaintsPolicy: Honor
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: DoNotSchedule
+      volumes:
+        - name: certificate
+          secret:
+            defaultMode: 288
+            items:
+              - key: ca.crt
+                path: ca.crt
+              - key: gateway.crt
+                path: tls.crt
+              - key: gateway.key
+                path: tls.key
+            secretName: holdfast-tls
+        - configMap:
+            name: member-hosts
+          name: member-hosts
+        - emptyDir:
+            sizeLimit: 1Mi
+          name: hosts
+  updateStrategy:
+    type: RollingUpdate
