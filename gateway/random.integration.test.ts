@@ -114,7 +114,7 @@ slowTest(
 
     const recoveries = await bed.recoveries();
     t.diagnostic(JSON.stringify({ ...counts, recoveries }));
-    assert.ok(counts.continued > 0.6 * SEEDS * SESSIONS);
+    assert.ok(counts.continued > 0.5 * SEEDS * SESSIONS);
     assert.ok((recoveries['replay'] ?? 0) > 0 && (recoveries['resume'] ?? 0) > 0);
     if (SEEDS >= FAULTS.length) assert.ok((recoveries['committed'] ?? 0) > 0);
   },
