@@ -27,10 +27,8 @@ async function movePrimary(fits: (gateways: readonly number[]) => boolean) {
     const order = { path: OPERATOR_API.switchover, body: { to }, ...STEP };
     const isPrimary = async () => {
       if ((await primaryPod(kubectl)) === to) return true;
-      // Refused while a member catches up.
-      await kubernetesStack(NAMESPACE)
-        .tellOperator(order)
-        .catch(() => undefined);
+      // Refused while a member catches up. A timeout has the last refusal as its cause.
+      await kubernetesStack(NAMESPACE).tellOperator(order);
       return false;
     };
     await waitFor(`${to} to be the primary`, isPrimary, STEP.limitMs, 1000);
