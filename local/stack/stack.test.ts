@@ -15,8 +15,9 @@ test('every port of the stack is another one, within the span from the base port
 });
 
 test('the largest stack fits into the span, and moves no port', () => {
-  const ports = allPorts(18_000, MAX_COUNTS.local).map(({ port }) => port);
-  assert.deepEqual([ports.length, new Set(ports).size], [81, 81]);
+  const gateways = [18_006, 18_007, ...[0, 1, 2].map(portsFrom(18_000).gatewayMetrics)];
+  const ports = [...allPorts(18_000, MAX_COUNTS.local).map(({ port }) => port), ...gateways];
+  assert.deepEqual([ports.length, new Set(ports).size], [82, 82]);
   assert.ok(ports.every((port) => port >= 18_000 && port < 18_000 + PORT_SPAN));
   const { web, webMetrics } = portsFrom(18_000);
   assert.deepEqual(
