@@ -8,6 +8,7 @@ import { stateOf } from '../common/processes.ts';
 import { Link } from '../local/links/link.ts';
 import { runCli } from '../local/testing/cli.ts';
 import { freePorts } from '../local/testing/ports.ts';
+import { slowTest } from '../local/testing/tiers.ts';
 import { waitFor } from '../local/testing/wait.ts';
 import { startLoad } from '../service/testing/load.ts';
 import type { Fault, Story } from './protocol.ts';
@@ -154,7 +155,7 @@ test('every other kind of part is killed by a click, and comes back', OPTIONS, a
   await allIsRight();
 });
 
-test('parts are frozen by a click, and come back', OPTIONS, async () => {
+slowTest('parts are frozen by a click, and come back', OPTIONS, async () => {
   await allUp();
   const redis = await partIn('redis', 'replica');
   for (const name of [redis, 'sentinel-1']) {
@@ -170,7 +171,7 @@ test('parts are frozen by a click, and come back', OPTIONS, async () => {
   await allIsRight();
 });
 
-test('parts are cut off by a click, and go on running', OPTIONS, async () => {
+slowTest('parts are cut off by a click, and go on running', OPTIONS, async () => {
   await allUp();
   const primary = await partIn('mysql', 'primary');
   for (const name of ['web-0', 'operator', primary]) {
@@ -184,7 +185,7 @@ test('parts are cut off by a click, and go on running', OPTIONS, async () => {
   await allIsRight();
 });
 
-test('the other stories happen as they are told', OPTIONS, async () => {
+slowTest('the other stories happen as they are told', OPTIONS, async () => {
   await allUp();
   const frozen = await partIn('mysql', 'primary');
   await tell('primary-freeze');

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { TestMember } from '../local/testing/servers.ts';
+import { slowTest } from '../local/testing/tiers.ts';
 import { lastPrimary } from './decide/roles.ts';
 import type { Operator } from './operator.ts';
 import { ordersOf } from './orders.ts';
@@ -245,7 +246,7 @@ test('a replica with a replication filter is re-seeded', LIMIT, async () => {
   assert.deepEqual(await everywhere(countOf(7)), [1, 1, 1]);
 });
 
-test('MyISAM rows reach a replica whose copy is empty', LIMIT, async () => {
+slowTest('MyISAM rows reach a replica whose copy is empty', LIMIT, async () => {
   // As version 0.2.0 allowed it.
   for (const member of cluster.members) {
     await asRoot(member, "SET ROLE ALL; SET PERSIST_ONLY disabled_storage_engines = ''");

@@ -14,6 +14,7 @@ import { pathsIn, portsFrom } from '../stack/layout.ts';
 import type { ProcessView, StackStatus } from '../stack/status.ts';
 import { type RunningCli, asEnvironment, freeConfig, runCli, startCli } from '../testing/cli.ts';
 import { value } from '../testing/replication.ts';
+import { slowTest } from '../testing/tiers.ts';
 import { waitFor } from '../testing/wait.ts';
 
 /* One stack whose members are damaged from outside. Each test leaves it healthy. */
@@ -202,7 +203,7 @@ test('re-seeds a replica that starts without a tablespace', LIMIT, async () => {
   await reseeded(name);
 });
 
-test('keeps the data of a member whose port is in use', LIMIT, async () => {
+slowTest('keeps the data of a member whose port is in use', LIMIT, async () => {
   const [name] = await replicas();
   const { pid, port } = await processOf(name);
   const squatter = createServer((socket) => socket.destroy());
@@ -220,21 +221,25 @@ test('keeps the data of a member whose port is in use', LIMIT, async () => {
   assert.deepEqual(copiesOf(name), []);
 });
 
-test('with two damaged members, shows the error and waits for the commands', LIMIT, async () => {
-  const [first, second] = await replicas();
-  const follow = (problem: string): void =>
-    void execFileSync('sh', ['-c', problem.replace(/.*: (?=touch|rm)/, '')]);
-  for (const n of [1, 2, 3]) mkdirSync(join(paths.process(second), `data-damaged-${n}`));
-  await damage([first, second], 'echo damage >mysqld-auto.cnf');
-  const unsafe = await problemOf(first, /Persisted config file is corrupt.*last copy of a write/);
-  const full = await problemOf(second, /already has 3 set-aside copies/);
-  assert.deepEqual([copiesOf(first).length, copiesOf(second).length], [0, 3]);
-  follow(unsafe);
-  follow(full);
-  // The first member is empty now, and no second copy.
-  follow(await problemOf(second, /last copy of a write/));
-  await hasRows(first);
-  await hasRows(second);
-  await healthy();
-  assert.deepEqual([copiesOf(first).length, copiesOf(second).length], [1, 3]);
-});
+slowTest(
+  'with two damaged members, shows the error and waits for the commands',
+  LIMIT,
+  async () => {
+    const [first, second] = await replicas();
+    const follow = (problem: string): void =>
+      void execFileSync('sh', ['-c', problem.replace(/.*: (?=touch|rm)/, '')]);
+    for (const n of [1, 2, 3]) mkdirSync(join(paths.process(second), `data-damaged-${n}`));
+    await damage([first, second], 'echo damage >mysqld-auto.cnf');
+    const unsafe = await problemOf(first, /Persisted config file is corrupt.*last copy of a write/);
+    const full = await problemOf(second, /already has 3 set-aside copies/);
+    assert.deepEqual([copiesOf(first).length, copiesOf(second).length], [0, 3]);
+    follow(unsafe);
+    follow(full);
+    // The first member is empty now, and no second copy.
+    follow(await problemOf(second, /last copy of a write/));
+    await hasRows(first);
+    await hasRows(second);
+    await healthy();
+    assert.deepEqual([copiesOf(first).length, copiesOf(second).length], [1, 3]);
+  },
+);

@@ -224,7 +224,7 @@ slowTest(
   },
 );
 
-test('every password changes under load', SETUP, async ({ signal }) => {
+slowTest('every password changes under load', SETUP, async ({ signal }) => {
   const end = startLoad(URLS, { writers: 2, readers: 2 });
   const command = ['--target', 'kubernetes', '--namespace', NAMESPACE, 'passwords', 'change'];
   const changed = runProgram([process.execPath, HOLDFAST, ...command], {
