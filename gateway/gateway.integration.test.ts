@@ -200,6 +200,8 @@ test('the read port moves to a replica, leaves one that lags, and refuses writes
     return Number(port) !== 0;
   });
   await assert.rejects(reader.query('DELETE FROM item'), { errno: 1290 });
+  // mysqldump sends this.
+  await reader.query('UNLOCK TABLES');
   const root = await (
     bed.cluster.members.find((one) => one.port === Number(port)) ?? assert.fail()
   ).connectAsRoot();

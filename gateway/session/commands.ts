@@ -10,6 +10,9 @@ export const FIRST_CONNECTION_ID = 2 ** 30;
 
 const KILL = /^\s*(kill\s+(?:connection\s+|query\s+)?)(\d{10})[\s;]*$/i;
 
+/** mysqldump sends it without having locked anything. */
+const UNLOCK = /^unlock tables$/i;
+
 const USE: Statement = { kind: 'set', uses: [] };
 const READ_PORT_KINDS = new Set(['read', 'begin', 'commit', 'rollback', 'set']);
 
@@ -79,7 +82,8 @@ export class Commands {
       return this.recoverer.serve({ packet: queryPacket(`${kill}${thread}`) });
     }
     const statement = this.#describe(sql);
-    return this.#isRefused(statement) ? READ_PORT : this.recoverer.serve({ packet, statement });
+    const isRefused = this.#isRefused(statement) && !UNLOCK.test(sql);
+    return isRefused ? READ_PORT : this.recoverer.serve({ packet, statement });
   }
 
   async #prepare(packet: Buffer): Promise<readonly Buffer[]> {

@@ -20,6 +20,11 @@ const ROLLED_BACK: Command = {
   statement: { kind: 'read', uses: [] },
 };
 
+const ABORTS = {
+  replay_differed: 'a statement had another result in the replay',
+  not_replayable: 'it is too large, or has a statement that cannot be replayed',
+} as const;
+
 /** Keeps a session on a live member: it runs commands, and continues after a failover. */
 export class Recoverer {
   readonly runner: Runner;
@@ -235,7 +240,9 @@ export class Recoverer {
     return recovery;
   }
 
-  #abort(reason: 'replay_differed' | 'not_replayable'): void {
+  #abort(reason: keyof typeof ABORTS): void {
+    const connection = this.connector.identity.id;
+    this.#context.log.warn({ connection }, `Rolled back a transaction: ${ABORTS[reason]}`);
     this.#context.metrics.abortedTransactions.inc({ reason });
     this.#isAborted = true;
     this.runner.endTransaction(this.runner.state.status & SESSION_STATUS);

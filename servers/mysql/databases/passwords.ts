@@ -13,7 +13,7 @@ async function requireAccount(query: Query, user: string): Promise<Account> {
   const account = await findAccount(query, user);
   if (account !== undefined) return account;
   throw new Problem(
-    `The account '${user}'@'%' does not exist. Check the name with npx holdfast database list.`,
+    `The account '${user}'@'%' does not exist. Specify a user name; npx holdfast database list shows the accounts of each database.`,
     { code: 'ACCOUNT_NOT_FOUND' },
   );
 }
@@ -34,12 +34,11 @@ export async function currentCredentials(
     await store(stored);
     return stored;
   }
-  const reason =
-    stored === undefined
-      ? `No password is stored for the database ${database}. Check the name with npx holdfast database list`
-      : `The stored password of ${database} is not the current one of the account ${stored.user}`;
+  const create = `npx holdfast database create ${database}`;
   throw new Problem(
-    `${reason}. npx holdfast database create ${database} creates what is missing, and keeps the data.`,
+    stored === undefined
+      ? `No password is stored for a database named ${database}. Check the name with npx holdfast database list. If it is listed, ${create} adds a password and keeps the data.`
+      : `The stored password of ${database} is not the current one of the account ${stored.user}. ${create} repairs that, and keeps the data.`,
     { code: 'PASSWORD_NOT_STORED' },
   );
 }
