@@ -120,7 +120,7 @@ test('a stack starts, obeys its commands, and keeps its data', LIMIT, async (con
       );
     });
     const { processes, operator, readySeconds } = await statusOf();
-    assert.equal(processes.length, 14);
+    assert.equal(processes.length, 16);
     const roles = processes.map(({ kind, role }) => `${kind} ${role ?? ''}`).sort();
     assert.equal(roles.filter((role) => role === 'mysql primary').length, 1);
     assert.equal(roles.filter((role) => role === 'redis master').length, 1);
@@ -277,7 +277,7 @@ test('a stack starts, obeys its commands, and keeps its data', LIMIT, async (con
     const two = await post('2 Orphan Lane');
     const next = await startStack();
     context.diagnostic(`ready after ${Math.round(next.ms)} ms with leftovers`);
-    assert.match(next.cli.output(), /^cleaning up: stopped 14 orphaned processes$/m);
+    assert.match(next.cli.output(), /^cleaning up: stopped 16 orphaned processes$/m);
     for (const { pid, born, name } of left)
       assert.notEqual(identify(pid)?.born, born, `${name} of the first start still runs`);
     assert.equal(await addressOf(one), '1 First Street');
