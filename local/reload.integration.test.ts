@@ -122,10 +122,17 @@ mysql:
   assert.deepEqual(stdout.split('\n').slice(3), [
     `switching the primary over from ${primary}`,
     `updating ${primary}`,
-    ...['operator', 'redis-0', 'redis-1', 'redis-2', 'web-0', 'web-1'].map(
-      (name) => `updating ${name}`,
-    ),
-    'Reloaded. Processes updated: 9.',
+    ...[
+      'operator',
+      'gateway-0',
+      'gateway-1',
+      'redis-0',
+      'redis-1',
+      'redis-2',
+      'web-0',
+      'web-1',
+    ].map((name) => `updating ${name}`),
+    'Reloaded. Processes updated: 11.',
     '',
   ]);
   const expected = String.raw`1000 1 DO "a # \\ b"`;

@@ -31,6 +31,8 @@ const ORDER: readonly ProcessKind[] = [
 /** For a process to start, and a member to catch up. */
 const HEALTHY_MS = 300_000;
 const POLL_MS = 200;
+/** The operator refuses a switchover while a busy primary is late with a response. */
+const SWITCHOVER_ATTEMPTS = 3;
 /** For nginx and the MySQL clients to notice that a process is back. */
 const SETTLE_MS = 1000;
 
@@ -71,7 +73,11 @@ export async function rollOut(specs: readonly ProcessSpec[], rollout: Rollout): 
   return count;
 }
 
-async function nextOf(pending: readonly ProcessSpec[], rollout: Rollout): Promise<ProcessSpec> {
+async function nextOf(
+  pending: readonly ProcessSpec[],
+  rollout: Rollout,
+  attempt = 1,
+): Promise<ProcessSpec> {
   const [first] = pending;
   if (first === undefined) throw new RangeError('No process is pending.');
   const status = await rollout.status();
@@ -92,10 +98,12 @@ async function nextOf(pending: readonly ProcessSpec[], rollout: Rollout): Promis
     ({ kind, name }) => kind === 'mysql' && name !== status.operator?.primary,
   );
   if (replica !== undefined) return replica;
-  rollout.report(`switching the primary over from ${first.name}`);
-  await rollout.switchover();
+  if (attempt === 1) rollout.report(`switching the primary over from ${first.name}`);
+  await rollout.switchover().catch((error: unknown) => {
+    if (attempt >= SWITCHOVER_ATTEMPTS) throw error;
+  });
   await untilHealthy(first, rollout);
-  return nextOf(pending, rollout);
+  return nextOf(pending, rollout, attempt + 1);
 }
 
 async function update(spec: ProcessSpec, rollout: Rollout): Promise<void> {
