@@ -83,7 +83,7 @@ async function checkDashboard(url: URL): Promise<void> {
 
 async function checkSynth({ cwd, holdfast }: { cwd: string; holdfast: string }): Promise<void> {
   await user.run(cwd, `${holdfast} synth`);
-  assert.equal(readdirSync(join(cwd, 'dist')).length, 9);
+  assert.equal(readdirSync(join(cwd, 'dist')).length, 10);
   assert.match(readFileSync(join(cwd, 'dist/50-mysql.yaml'), 'utf8'), /^kind: StatefulSet$/m);
 }
 
