@@ -47,6 +47,7 @@ async function makeOld(): Promise<void> {
     'DROP DATABASE holdfast_operator',
     `REVOKE SELECT ${rights} ${USERS.service}, ${USERS.migration}`,
     `REVOKE ALL ${rights} ${USERS.operator}`,
+    `REVOKE GRANT OPTION ON *.* FROM ${USERS.operator}`,
     `REVOKE GRANT OPTION ${rights} ${USERS.operator}`,
   ])
     await run('operator', sql);
