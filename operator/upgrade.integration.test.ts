@@ -51,6 +51,13 @@ async function makeOld(): Promise<void> {
     `REVOKE GRANT OPTION ${rights} ${USERS.operator}`,
   ])
     await run('operator', sql);
+  // An open session keeps its global privileges. On a replica they end with the replicated REVOKE.
+  const executed = (await run('operator', 'SELECT @@gtid_executed AS gtids'))[0]?.['gtids'];
+  for (const { name } of cluster.members)
+    await run('operator', `DO WAIT_FOR_EXECUTED_GTID_SET('${String(executed)}')`, name);
+  await operator.stop();
+  operator = cluster.operate();
+  await wellAgain(operator);
 }
 
 async function switchTo(name: string): Promise<void> {
