@@ -55,12 +55,13 @@ test('links run in a thread of their own, which counts connections and obeys', L
   await waitFor('the answer', () => Promise.resolve(seen.text === 'one'));
 });
 
-/** The link may still refuse connections, as its server did. */
+/** The link may still refuse connections as its server did, or reset one that it has just accepted. */
 async function waitForConnection(port: number): Promise<Socket> {
   for (;;) {
     const socket = connect(port, '127.0.0.1');
+    socket.write('echo');
     if (
-      await once(socket, 'connect').then(
+      await once(socket, 'data').then(
         () => true,
         () => false,
       )
