@@ -39,11 +39,11 @@ suite('nginx', { concurrency: true }, () => {
 
   test('a write that is handed back goes to other Koas until one does it', LIMIT, async () => {
     const upstreams = [await startUpstream(), await startUpstream()];
-    const start = performance.now();
+    let attempts = 0;
     for (const upstream of upstreams) {
       upstream.answer = (_seen, response) => {
-        if (performance.now() - start > 7500)
-          response.writeHead(201, { location: '/api/property/7' }).end('made');
+        attempts += 1;
+        if (attempts > 8) response.writeHead(201, { location: '/api/property/7' }).end('made');
         else
           setTimeout(() => response.writeHead(200, { 'x-accel-redirect': '@again' }).end(), 1000);
       };
