@@ -1,4 +1,5 @@
 import { MEMBERS_SETTING } from '../common/members.ts';
+import { MAX_GATEWAYS } from '../common/names.ts';
 import {
   integer,
   port,
@@ -22,7 +23,7 @@ const SHARED = {
 const SETTINGS = {
   index: {
     variable: 'GATEWAY_INDEX',
-    parse: integer({ min: 0, max: 63 }),
+    parse: integer({ min: 0, max: MAX_GATEWAYS - 1 }),
     meaning: 'number of this gateway, which no other running gateway may have',
   },
   host: { variable: 'HOST', parse: text, meaning: 'listen address', fallback: '127.0.0.1' },
