@@ -225,6 +225,7 @@ const HIDDEN = {
     'CREATE FUNCTION f() RETURNS INT BEGIN CREATE TEMPORARY TABLE t (a INT); RETURN 1; END',
     'SELECT f()',
   ],
+  dropped: ["CREATE FUNCTION f() RETURNS INT RETURN GET_LOCK('dropped', 0)", 'SELECT f()'],
 } as const;
 
 test('sessions continue exactly after kill -9 of the primary, or fail', async (t) => {
@@ -293,6 +294,14 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
       GRANT SELECT, INSERT, EXECUTE ON \`${name}\`.* TO '${name}'; USE \`${name}\`; ${definition}`);
     hidden.push(await run(await bed.connect({ user: name, password: 'p', database: name }), use));
   }
+  const haveSeen = (count: number) => async () =>
+    (await Promise.all([bed.metrics(0), bed.metrics(1)])).every((page) =>
+      page.includes(`\nholdfast_gateway_stateful_databases ${count}\n`),
+    );
+  await waitFor('the gateways to see the programs', haveSeen(4), 90_000);
+  await bed.asRoot('SET ROLE ALL; DROP FUNCTION dropped.f');
+  await waitFor('the gateways to miss one', haveSeen(3), 90_000);
+  const afterDrop = await bed.connect({ user: 'dropped', password: 'p', database: 'dropped' });
 
   await bed.fail('SIGKILL');
 
@@ -352,6 +361,9 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
       for (const connection of hidden) await assert.rejects(connection.query('SELECT 1'), isClosed);
     },
   );
+  await t.test('a dropped program does not affect later sessions', async () => {
+    assert.equal(await value(afterDrop, 'SELECT DATABASE()'), 'dropped');
+  });
   await t.test('state that cannot be restored ends the connection', async () => {
     for (const connection of pinned) await assert.rejects(connection.query('SELECT 1'), isClosed);
   });

@@ -47,7 +47,7 @@ export class Gateway {
       authenticator: new Authenticator(tls),
       replicas: new FreshReplicas(topology),
       replays: new Replays(),
-      programs: new StoredPrograms(options.log),
+      programs: new StoredPrograms(options),
       slots: new Slots(),
       switchover: new SwitchoverDrain(topology, options.index, {
         exist: () => this.#writers.size > 0,
@@ -86,6 +86,7 @@ export class Gateway {
     this.#sessions.set(id, session);
     if (!isReadOnly) this.#writers.add(session);
     void this.#context.switchover.watch();
+    void this.#context.programs.watch(() => this.#sessions.size > 0);
     connections.inc();
     await session.run();
     connections.dec();

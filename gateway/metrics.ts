@@ -30,6 +30,7 @@ export interface GatewayMetrics {
   readonly abortedTransactions: Counter<'reason'>;
   readonly closedConnections: Counter<'reason'>;
   readonly refusedLogins: Counter;
+  readonly statefulDatabases: Gauge;
 }
 
 export function createMetrics(): GatewayMetrics {
@@ -75,5 +76,11 @@ export function createMetrics(): GatewayMetrics {
       CLOSE_REASONS,
     ),
     refusedLogins: new Counter(named('refused_logins_total', 'Logins that were refused')),
+    statefulDatabases: new Gauge(
+      named(
+        'stateful_databases',
+        'Databases whose stored programs make a failover close connections',
+      ),
+    ),
   };
 }

@@ -32,6 +32,7 @@ export class Recoverer {
   /** Called when the session has ended while no command was running. */
   onEnd: (error: unknown) => void = () => undefined;
   readonly #context: Context;
+  readonly #beganAt = performance.now();
   #link: Link;
   #recovery: Promise<void> | undefined;
   #isBusy = false;
@@ -225,7 +226,8 @@ export class Recoverer {
       if (!isReadOnly && link.entry.epoch <= old.entry.epoch)
         throw new SessionEnded('the primary has closed the connection', 'member_closed');
       const kind = decide((await countCommits(link.backend, old.entry)) - old.commits);
-      this.#hazards = await this.#context.programs.reachableBy(link, old.entry.epoch);
+      const since = { epoch: old.entry.epoch, beganAt: this.#beganAt };
+      this.#hazards = await this.#context.programs.reachableBy(link, since);
       this.#ruleOut('leavesState', 'may have taken a named lock or set a user variable');
       this.#link = link;
       return kind;

@@ -117,7 +117,8 @@ export class Session {
       const link = await connector.open(state.schema, async (opened) => {
         // Its move to a replica is optional, and would close it. The last list is recent enough.
         if (identity.isReadOnly && opened.backend.member.name === opened.primary.pool.member.name) {
-          const hazards = await context.programs.reachableBy(opened, opened.primary.epoch - 1);
+          const since = { epoch: opened.primary.epoch - 1, beganAt: performance.now() };
+          const hazards = await context.programs.reachableBy(opened, since);
           const hazard = hazards.find(({ effect }) => effect === 'leavesState');
           if (hazard !== undefined) state.pinTo(hazard.source);
         }
