@@ -63,6 +63,11 @@ const PACE = {
    * processes do not ask at the same moment.
    */
   hurry: [25, 50],
+  /**
+   * Least pause after a failed poll, as a multiple of its duration. Each one costs a new login, and
+   * on an overloaded machine the handshakes of all clients would starve the failover.
+   */
+  backoff: 2,
   /** For one answer. */
   answer: 1000,
   /** How long a suspicion keeps the pace up. */
@@ -209,7 +214,8 @@ export class WatchedTopology implements Topology {
       else watch.last = status;
       this.#conclude();
       // The pause begins first, so that a wake-up during the count is not lost.
-      const pause = this.#pause(watch);
+      const backoffMs = watch.problem === '' ? 0 : (now() - askedAt) * PACE.backoff;
+      const pause = this.#pause(watch, Math.min(backoffMs, PACE.answer));
       if (status !== undefined && this.#isShareDue(watch)) await this.#share(watch);
       await pause;
     }
@@ -246,10 +252,10 @@ export class WatchedTopology implements Topology {
     }
   }
 
-  #pause(watch: Watch): Promise<void> {
+  #pause(watch: Watch, leastMs: number): Promise<void> {
     if (this.#stopped) return Promise.resolve();
     return new Promise((resolve) => {
-      const timer = setTimeout(resolve, this.#pauseMs());
+      const timer = setTimeout(resolve, Math.max(leastMs, this.#pauseMs()));
       watch.wake = () => {
         clearTimeout(timer);
         resolve();
