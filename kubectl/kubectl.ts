@@ -14,6 +14,13 @@ export interface RunOptions {
 /** Nothing that a drill asks of kubectl takes longer, unless it says so. */
 const COMMAND_MS = 30_000;
 
+/** One exit listener serves them all: Node warns about the eleventh. */
+const started = new Set<ChildProcess>();
+
+function killStarted(): void {
+  for (const child of started) child.kill('SIGKILL');
+}
+
 /** kubectl with the current context, in one namespace. */
 export class Kubectl {
   readonly namespace: string;
@@ -41,9 +48,12 @@ export class Kubectl {
       stdio: ['ignore', 'pipe', 'pipe'],
       detached: true,
     });
-    const kill = (): void => void child.kill('SIGKILL');
-    process.once('exit', kill);
-    child.once('exit', () => process.off('exit', kill));
+    if (started.size === 0) process.once('exit', killStarted);
+    started.add(child);
+    child.once('close', () => {
+      started.delete(child);
+      if (started.size === 0) process.off('exit', killStarted);
+    });
     return child;
   }
 

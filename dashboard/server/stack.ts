@@ -19,6 +19,8 @@ import { actionsOf } from './stories.ts';
 const CALM = { platform: 2000, operator: 1000, gateway: 1000 } as const;
 const LIVELY = { platform: 250, operator: 40, gateway: 250 } as const;
 const LIVELY_MS = 5000;
+/** The least pause, as a multiple of the last poll's duration. */
+const LIVELY_BACKOFF = 3;
 
 /** In a failover the operator's steps say how members are; its look at them is a moment older. */
 const STEPS_KNOW_BETTER_MS = 500;
@@ -151,8 +153,12 @@ export class WatchedStack {
   async #repeat(whom: keyof typeof CALM, ask: () => Promise<void>): Promise<void> {
     const { signal } = this.#watching;
     while (!signal.aborted) {
+      const began = performance.now();
       await ask().catch(() => undefined);
-      const pauseMs = (performance.now() < this.#livelyUntil ? LIVELY : CALM)[whom];
+      const ended = performance.now();
+      // On a busy machine, rapid polls would slow down the failover that they show.
+      const livelyMs = Math.max(LIVELY[whom], (ended - began) * LIVELY_BACKOFF);
+      const pauseMs = Math.min(CALM[whom], ended < this.#livelyUntil ? livelyMs : Infinity);
       await sleep(pauseMs, undefined, { signal: this.#pauses.signal }).catch(() => undefined);
     }
   }
