@@ -32,6 +32,11 @@ function addDrills(program: Command): void {
     .description('Inject a failure under load and verify that no write is lost')
     .argument('[names...]', 'drills to run, or "all"; omit to list them')
     .option('--runs <k>', 'number of runs of each drill; medians are reported', whole(1, 1000), 1)
+    .option(
+      '--slowdown <n>',
+      "multiply the clients' pauses by this factor, for a slow machine",
+      decimal(1, 20),
+    )
     .option('--here', 'use the running installation instead of a temporary one')
     .action(does(async () => (await import('../proof/drills/main.ts')).drill));
   asDrill(program.command('chaos'))

@@ -8,6 +8,7 @@ import { Recording } from '../../dashboard/server/recording.ts';
 import { serveDashboard } from '../../dashboard/server/server.ts';
 import { chosen, list, say, untilInterrupted } from '../command.ts';
 import { CLUSTER_LOAD, DRILL_LOAD } from '../load/load.ts';
+import { slowed } from '../load/load.ts';
 import { publish } from '../report.ts';
 import { runChaos, type ChaosPlan } from './chaos/chaos.ts';
 import { LOCAL_KINDS } from './chaos/faults.ts';
@@ -32,6 +33,8 @@ export async function drill(options: DrillOptions, names: readonly string[]): Pr
   const text = `\n${table(outcomes)}${complaints.map((one) => `FAIL: ${one}\n`).join('')}`;
   (json ? process.stderr : process.stdout).write(text);
   if (slack !== 1) say(`All timing limits were multiplied by ${slack} (--slack).`);
+  if ('slowdown' in options)
+    say(`The clients' pauses were multiplied by ${options.slowdown} (--slowdown).`);
   publish({ passed, slack, outcomes, complaints }, { json });
   return passed ? EXIT.ok : EXIT.failed;
 }
@@ -82,9 +85,10 @@ async function runAll<S extends Ground>(
   try {
     for (const { bounds: strict, ...scenario } of scenarios) {
       const bounds = slackened(strict, options.slack);
+      const load = slowed(scenario.load, options.slowdown ?? 1);
       const before = outcomes.length;
       for (let run = 1; run <= options.runs; run += 1) {
-        outcomes.push(await runOne({ ...scenario, bounds }, run, options, stages));
+        outcomes.push(await runOne({ ...scenario, bounds, load }, run, options, stages));
       }
       complaints.push(
         ...judgeMedians(bounds, verdictsOf(outcomes.slice(before))).map(

@@ -16,6 +16,8 @@ interface SharedOptions extends Where {
 
 export interface DrillOptions extends SharedOptions {
   readonly runs: number;
+  /** The clients' pauses are multiplied by it. */
+  readonly slowdown?: number;
   /** Uses the stack that runs already. */
   readonly here?: boolean;
 }

@@ -38,6 +38,13 @@ export const CLUSTER_LOAD: LoadOptions = {
   readPauseMs: 300,
 };
 
+/** The same clients with longer pauses. */
+export const slowed = (load: LoadOptions, factor: number): LoadOptions => ({
+  ...load,
+  writePauseMs: load.writePauseMs * factor,
+  readPauseMs: load.readPauseMs * factor,
+});
+
 /** What a load works with. */
 interface LoadContext {
   /** Addresses of the service. Each is preferred by as many clients as the others. */

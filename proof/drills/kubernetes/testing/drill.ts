@@ -12,6 +12,8 @@ export const NAMESPACE = 'holdfast-test';
  * machine without other work.
  */
 const SLACK = '8';
+/** Two slow cores serve about 45 requests a second beside the cluster. The full load is 100. */
+const SLOWDOWN = '5';
 
 /** A request that waited for as long as it may, and got no answer. */
 const LATE = /^A request failed after \d{4,} ms .* HTTP 50[34] /;
@@ -45,6 +47,8 @@ async function runDrill(
     URLS.join(),
     '--slack',
     SLACK,
+    '--slowdown',
+    SLOWDOWN,
     '--json',
     name,
   ];
