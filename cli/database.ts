@@ -55,7 +55,7 @@ function whereStored(options: Options, database: string): string {
   if (target === 'local') return `${command(options)} url ${database} prints this URL again.`;
   const namespaces =
     copyTo === undefined ? `namespace ${namespace}` : `namespaces ${namespace} and ${copyTo}`;
-  return `The Secret ${secretNameOf(database)} in the ${namespaces} has this login.`;
+  return `The Secret ${secretNameOf(database)} in the ${namespaces} has this login, as do any other copies.`;
 }
 
 function explain({ followsFailovers }: Address): void {

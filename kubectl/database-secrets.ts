@@ -67,7 +67,15 @@ export async function checkCopyTarget(namespace: string, database: string): Prom
   const found = await getSecret(kubectl, database);
   if (found === undefined) {
     // Fails when the namespace is missing, or the user may not create Secrets in it.
-    await kubectl.run(['create', 'secret', 'generic', secretNameOf(database), '--dry-run=server']);
+    const trial = ['create', 'secret', 'generic', secretNameOf(database), '--dry-run=server'];
+    await kubectl.run(trial).catch((cause: unknown) => {
+      if (!String(cause).includes(`namespaces "${namespace}" not found`)) throw cause;
+      throw new Problem(
+        `The namespace ${namespace} does not exist. Nothing was changed. Run kubectl create ` +
+          `namespace ${namespace}, and repeat this command.`,
+        { code: 'KUBECTL_FAILED', cause },
+      );
+    });
   } else if (found.metadata.annotations?.[COPY_OF] === undefined) {
     throw new Problem(
       `The namespace ${namespace} has a Secret ${found.metadata.name} that is not a copy made by ` +
