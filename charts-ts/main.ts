@@ -27,7 +27,7 @@ export async function synth({ settings, set, out: directory }: SynthOptions): Pr
     previous = manifestsIn(directory);
     const forbidden = forbiddenChanges(previous, Object.values(manifestsOf(all)).flat());
     if (forbidden.length > 0) {
-      const remedy = `${directory} was generated with the old values: keep those, or delete that directory if it was never applied or its installation was removed. To expand a volume, see docs/guides/kubernetes.md`;
+      const remedy = `${directory} was generated with the old values: keep those, or delete that directory if it was never applied or its installation was removed. To expand a volume, keep storage.size and set storage.growTo`;
       throw new ConfigError([...forbidden, remedy]);
     }
     // The first file allows that the directory is emptied, so it goes last.

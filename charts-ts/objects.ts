@@ -16,6 +16,7 @@ import {
   type ScaledWorkload,
   type Workload,
 } from '../common/kubernetes.ts';
+import { GROW_TO_ANNOTATION } from '../common/volumes.ts';
 
 /** An object of Kubernetes. Its chart adds the namespace, and the label that every object has. */
 export type Manifest = ApiObjectProps;
@@ -99,6 +100,12 @@ export const disruptionBudget = (workload: Workload): Manifest =>
 export const scaledMetaOf = (workload: ScaledWorkload, replicas: number): ApiObjectMetadata => ({
   ...metaOf(workload),
   annotations: { [ANNOTATIONS.initialReplicas]: String(replicas) },
+});
+
+/** The metadata of a StatefulSet whose volumes the operator expands. A change restarts no pod. */
+export const expandableMetaOf = (workload: Workload, growTo: string): ApiObjectMetadata => ({
+  ...metaOf(workload),
+  ...(growTo === '' ? {} : { annotations: { [GROW_TO_ANNOTATION]: growTo } }),
 });
 
 /** What {@link scaledDeployment} needs. */

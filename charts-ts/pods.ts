@@ -258,7 +258,7 @@ export const priorityOf = (settings: Settings, workload: Workload): string =>
 export const claim = (
   name: string,
   workload: Workload,
-  { size, class: storageClass }: Settings['mysql']['storage'],
+  { size, class: storageClass }: Settings['redis']['storage'],
 ): V1PersistentVolumeClaim => ({
   apiVersion: 'v1',
   kind: 'PersistentVolumeClaim',

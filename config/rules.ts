@@ -6,6 +6,7 @@ import { apiViolations } from './sections/api.ts';
 import { countViolations } from './sections/counts.ts';
 import { gatewayViolations } from './sections/gateway.ts';
 import { httpsViolations } from './sections/https.ts';
+import { storageViolations } from './sections/storage.ts';
 import { virtualIpViolations } from './sections/virtual-ip.ts';
 import { valueAt } from './tree.ts';
 
@@ -37,6 +38,7 @@ function* onKubernetes(settings: Settings): Generator<Violation> {
     if (mebibytes(quantity) < LEAST_MIB)
       yield [path, `"${quantity}" is 1 MiB or less: use the suffix Mi or Gi`];
   }
+  yield* storageViolations(settings);
   const room = mebibytes(mysql.resources.memory) - MYSQLD_MIB;
   if (mysql.bufferPoolMiB > room)
     yield [

@@ -1,4 +1,4 @@
-import { Type, type Static, type TObject, type TString } from '@sinclair/typebox';
+import { Type, type Static, type TString } from '@sinclair/typebox';
 import { DEFAULT_NAMESPACE } from '../common/kubernetes.ts';
 import { parseTime } from '../common/time.ts';
 import {
@@ -6,7 +6,6 @@ import {
   flag,
   integer,
   objectName,
-  quantity,
   resources,
   section,
   text,
@@ -18,6 +17,7 @@ import { COUNT_SETTINGS } from './sections/counts.ts';
 import { databases } from './sections/databases.ts';
 import { gateway } from './sections/gateway.ts';
 import { https } from './sections/https.ts';
+import { expandableStorage, storage } from './sections/storage.ts';
 import { virtualIp } from './sections/virtual-ip.ts';
 
 /*
@@ -38,21 +38,6 @@ const image = (value: string, description: string): TString =>
     expected: 'an image with a tag or digest',
     pattern: '^[a-z0-9][a-z0-9._/:-]*(:[A-Za-z0-9._-]+|@sha256:[0-9a-f]{64})$',
   });
-
-const storage = (size: string, content: string): TObject<{ size: TString; class: TString }> =>
-  section(
-    {
-      size: quantity(
-        size,
-        `Size of the volume for ${content}. Immutable after the first kubectl apply.`,
-      ),
-      class: objectName(
-        'StorageClass',
-        "Its StorageClass; empty for the cluster's default. Immutable after the first kubectl apply.",
-      ),
-    },
-    'kubernetes',
-  );
 
 const GTID = /^[\da-f-]{36}(?::[a-z_]\w{0,31})?:\d+$/i;
 
@@ -97,7 +82,7 @@ const mysql = section({
     description:
       "`minimal`: only the instruments that holdfast reads. `full`: MySQL's default instrumentation, which needs more memory.",
   }),
-  storage: storage('2Gi', "a member's data and binary logs"),
+  storage: expandableStorage('2Gi', "a member's data and binary logs"),
   resources: resources('a MySQL container', '400m', '768Mi'),
 });
 
@@ -163,7 +148,10 @@ const backup = section({
     description: 'Interval between uploads of the binary log, seconds.',
     variable: 'BACKUP_UPLOAD_SECONDS',
   }),
-  storage: storage('8Gi', 'a week of binary logs, and one copy of the data during a full backup'),
+  storage: expandableStorage(
+    '8Gi',
+    'a week of binary logs, and one copy of the data during a full backup',
+  ),
   resources: resources('the backup container', '50m', '1280Mi'),
 });
 

@@ -17,7 +17,14 @@ import { membersText } from '../../common/members.ts';
 import { USERS } from '../../common/names.ts';
 import type { Settings } from '../../config/settings.ts';
 import { withMemberHosts } from '../member-hosts.ts';
-import { HEADLESS, metaOf, selectorOf, service, servicePort, type Manifest } from '../objects.ts';
+import {
+  HEADLESS,
+  expandableMetaOf,
+  selectorOf,
+  service,
+  servicePort,
+  type Manifest,
+} from '../objects.ts';
 import {
   PASSWORDS_MOUNT,
   caVariable,
@@ -121,7 +128,7 @@ export function backup(settings: Settings): readonly Manifest[] {
   const set = {
     apiVersion: 'apps/v1',
     kind: 'StatefulSet',
-    metadata: metaOf('backup'),
+    metadata: expandableMetaOf('backup', settings.backup.storage.growTo),
     spec: {
       replicas: 1,
       serviceName: 'backup',

@@ -29,7 +29,7 @@ import {
   HEADLESS,
   checksum,
   disruptionBudget,
-  metaOf,
+  expandableMetaOf,
   selectorOf,
   service,
   servicePort,
@@ -213,7 +213,7 @@ const statefulSet = (settings: Settings): Manifest =>
   ({
     apiVersion: 'apps/v1',
     kind: 'StatefulSet',
-    metadata: metaOf('mysql'),
+    metadata: expandableMetaOf('mysql', settings.mysql.storage.growTo),
     spec: {
       replicas: COUNTS.mysql,
       serviceName: 'mysql',

@@ -19,6 +19,7 @@ import {
 } from '../../common/kubernetes.ts';
 import { membersText } from '../../common/members.ts';
 import { USERS } from '../../common/names.ts';
+import { EXPANDABLE_CLAIMS } from '../../common/volumes.ts';
 import type { Settings } from '../../config/settings.ts';
 import { withMemberHosts } from '../member-hosts.ts';
 import {
@@ -74,8 +75,14 @@ export const OPERATOR_RULES: V1PolicyRule[] = [
   rule('coordination.k8s.io', 'leases', ['create']),
   rule('coordination.k8s.io', 'leases', ['get', 'update'], [LEASE]),
   rule('', 'events', ['create']),
-  rule('', 'persistentvolumeclaims', ['list', 'patch', 'delete']),
-  rule('apps', 'statefulsets', ['get'], [WORKLOADS.mysql, WORKLOADS.redis, WORKLOADS.sentinel]),
+  rule('', 'persistentvolumeclaims', ['list', 'delete']),
+  rule('', 'persistentvolumeclaims', ['patch'], Object.values(EXPANDABLE_CLAIMS).flat()),
+  rule(
+    'apps',
+    'statefulsets',
+    ['get'],
+    [WORKLOADS.mysql, WORKLOADS.redis, WORKLOADS.sentinel, WORKLOADS.backup],
+  ),
   rule('apps', 'deployments', ['get'], [WORKLOADS.web, WORKLOADS.edge]),
   // Who may patch a workload can run any image, with any Secret of the namespace.
   rule('apps', 'deployments/scale', ['patch'], [WORKLOADS.web, WORKLOADS.edge]),
