@@ -10,6 +10,8 @@ export type Query = <Row>(sql: string, values?: readonly string[]) => Promise<re
 export interface Primary {
   readonly query: Query;
   readonly address: Address;
+  /** Whether the members have TLS. */
+  readonly hasTls: boolean;
   readonly read: (database: string) => Promise<Credentials | undefined>;
   readonly store: (credentials: Credentials) => Promise<void>;
 }
@@ -83,6 +85,7 @@ async function attempt<T>(
     await confirmed(expect(LOCK, 'another database command is running'));
     return await work({
       address,
+      hasTls: login.ssl !== undefined,
       query: (sql, values) => confirmed(send(sql, values)),
       read: home.store.read,
       // If the lock was lost meanwhile, the next attempt makes MySQL and the store agree.
