@@ -58,12 +58,17 @@ export const servicePort = (name: string, port: number): V1ServicePort => ({
 export const service = (
   workload: Workload,
   ports: V1ServicePort[],
-  { name, selector, ...spec }: Omit<V1ServiceSpec, 'ports'> & { readonly name?: string },
+  {
+    name,
+    annotations = {},
+    selector,
+    ...spec
+  }: Omit<V1ServiceSpec, 'ports'> & Pick<ApiObjectMetadata, 'name' | 'annotations'>,
 ): Manifest =>
   ({
     apiVersion: 'v1',
     kind: 'Service',
-    metadata: metaOf(workload, name),
+    metadata: { ...metaOf(workload, name), annotations },
     spec: { ...spec, selector: { ...selectorOf(workload), ...selector }, ports },
   }) satisfies V1Service;
 

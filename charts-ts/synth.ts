@@ -15,10 +15,10 @@ import { connectionsInUse, isForApi } from './database-only.ts';
 import { memberHostsConfig, memberServices } from './member-hosts.ts';
 import { policiesFor } from './network.ts';
 import { configMap, type Manifest } from './objects.ts';
-import { priorityOf } from './pods.ts';
+import { priorityOf } from './scheduling.ts';
 
-/** The first file of every installation. */
-export const FIRST_FILE = '00-namespace.yaml';
+/** Every installation has one of them as its first file. */
+export const FIRST_FILES: readonly string[] = ['00-namespace.yaml', '10-accounts.yaml'];
 
 const CLUSTER_SCOPED = new Set(['Namespace', 'PriorityClass', 'ClusterRole', 'ClusterRoleBinding']);
 
@@ -50,13 +50,25 @@ const filesOf = (settings: Settings): Readonly<Record<string, readonly Manifest[
     : {}),
 });
 
+/** The kinds of object that a setting below `create` leaves out. */
+const OPTIONAL_KINDS: Readonly<Record<string, keyof Settings['create']>> = {
+  Namespace: 'namespace',
+  PriorityClass: 'priorityClasses',
+  NetworkPolicy: 'networkPolicies',
+};
+
+function isWanted({ create, databaseOnly }: Settings, manifest: Manifest): boolean {
+  const setting = OPTIONAL_KINDS[manifest.kind];
+  return (setting === undefined || create[setting]) && !(databaseOnly && isForApi(manifest));
+}
+
 /**
  * Creates all objects of an installation.
  * @param scopeOf returns the parent for the objects of one file, such as `50-mysql`
  */
 export function addObjects(settings: Settings, scopeOf: (file: string) => Construct): void {
   for (const [file, all] of Object.entries(filesOf(settings))) {
-    const manifests = all.filter((manifest) => !settings.databaseOnly || !isForApi(manifest));
+    const manifests = all.filter((manifest) => isWanted(settings, manifest));
     if (manifests.length === 0) continue;
     const scope = scopeOf(file);
     for (const manifest of manifests) {

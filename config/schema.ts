@@ -11,12 +11,15 @@ import {
   text,
   type Platform,
 } from './kinds.ts';
+import { stringMap } from './kubernetes-kinds.ts';
 import { normalizeMysqlOption } from './mysql-options.ts';
 import { api } from './sections/api.ts';
+import { cluster, create, imagePullSecrets } from './sections/cluster.ts';
 import { COUNT_SETTINGS } from './sections/counts.ts';
 import { databases } from './sections/databases.ts';
 import { gateway } from './sections/gateway.ts';
 import { https } from './sections/https.ts';
+import { scheduling } from './sections/scheduling.ts';
 import { expandableStorage, storage } from './sections/storage.ts';
 import { virtualIp } from './sections/virtual-ip.ts';
 
@@ -122,6 +125,12 @@ const edge = section({
     description: 'Type of the Service for clients.',
     ...kubernetes,
   }),
+  serviceAnnotations: stringMap('annotations', 'Annotations of that Service.'),
+  drainSeconds: integer(30, [0, 3600], {
+    description:
+      'With `LoadBalancer`: how long a terminating nginx pod stays ready, so that the load balancer can remove it first, seconds.',
+    ...kubernetes,
+  }),
   nodePort: integer(30_080, [30_000, 32_767], {
     description: 'Port on the nodes, for a NodePort.',
     ...kubernetes,
@@ -151,6 +160,11 @@ const backup = section({
   storage: expandableStorage(
     '8Gi',
     'a week of binary logs, and one copy of the data during a full backup',
+  ),
+  serviceAccount: objectName(
+    'ServiceAccount',
+    'An existing ServiceAccount for the backup pod, whose cloud identity may use the repository.',
+    'kubernetes',
   ),
   resources: resources('the backup container', '50m', '1280Mi'),
 });
@@ -209,6 +223,10 @@ export const SCHEMA = section({
     description: 'For all containers.',
     ...kubernetes,
   }),
+  imagePullSecrets,
+  cluster,
+  create,
+  scheduling,
   images: section(
     {
       holdfast: image('holdfast:dev', 'Image of the service, the operator and the backup process.'),
@@ -217,7 +235,7 @@ export const SCHEMA = section({
         'Image of keepalived and its agent, only for `edge.virtualIp`.',
       ),
       mysql: image('mysql:9.7', 'Image of MySQL.'),
-      redis: image('redis:8', 'Image of Redis and Sentinel.'),
+      redis: image('redis:8.10', 'Image of Redis and Sentinel.'),
       nginx: image('nginx:1.30', 'Image of nginx.'),
       restic: image('restic/restic:0.19.1', 'Image of restic, only for backup and restore.'),
     },
@@ -260,6 +278,10 @@ export const SCHEMA = section({
         normalize: restorePoint,
       }),
       cluster: text('', { description: 'ID of the cluster, if the repository holds several.' }),
+      serviceAccount: objectName(
+        'ServiceAccount',
+        'An existing ServiceAccount whose cloud identity may use that repository. The MySQL pods have it while `restore.repository` is set.',
+      ),
     },
     'kubernetes',
   ),

@@ -15,9 +15,7 @@ import {
   SECRET,
   STATE_CONFIG_MAP,
   WORKLOADS,
-  membersIn,
 } from '../../common/kubernetes.ts';
-import { membersText } from '../../common/members.ts';
 import { USERS } from '../../common/names.ts';
 import { EXPANDABLE_CLAIMS } from '../../common/volumes.ts';
 import type { Settings } from '../../config/settings.ts';
@@ -32,17 +30,18 @@ import {
   type Manifest,
 } from '../objects.ts';
 import {
-  LEAVE_SOON,
   LOOKUP_THREADS,
   caVariable,
   containerBasics,
+  domainVariable,
   httpProbe,
+  listening,
   liveness,
+  membersVariable,
   podBasics,
   podVariable,
   scratch,
   secretVariable,
-  spread,
   variable,
 } from '../pods.ts';
 import { databaseContainers, databaseRules } from './databases.ts';
@@ -122,12 +121,12 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
   podVariable('NAME', 'metadata.name'),
   podVariable('POD_NAME', 'metadata.name'),
   podVariable('POD_NAMESPACE', 'metadata.namespace'),
+  domainVariable(settings),
   podVariable('POD_UID', 'metadata.uid'),
   podVariable('NODE_NAME', 'spec.nodeName'),
-  variable('HOST', '0.0.0.0'),
   variable('OPERATOR_PORT', PORTS.operator),
   variable('LOG_LEVEL', settings.logLevel),
-  variable('MYSQL_MEMBERS', membersText(membersIn(settings.namespace))),
+  membersVariable(settings),
   // Missing at the first start, when the operator makes them. Later it starts without the API
   // server.
   secretVariable('MYSQL_OPERATOR_PASSWORD', USERS.operator, 'optional'),
@@ -141,14 +140,16 @@ const containerOf = (settings: Settings): V1Container => ({
   ...containerBasics(settings, 'holdfast', settings.operator.resources),
   name: 'operator',
   // It keeps little data. With V8's own limits garbage piles up.
-  command: [
-    'node',
-    '--max-semi-space-size=1',
-    '--optimize-for-size',
-    '--max-old-space-size=96',
-    'operator/main.ts',
-  ],
-  env: environmentOf(settings),
+  ...listening(
+    [
+      'node',
+      '--max-semi-space-size=1',
+      '--optimize-for-size',
+      '--max-old-space-size=96',
+      'operator/main.ts',
+    ],
+    environmentOf(settings),
+  ),
   ports: [{ name: 'operator', containerPort: PORTS.operator }],
   readinessProbe: httpProbe('/healthz', 'operator', { periodSeconds: 2, timeoutSeconds: 2 }),
   livenessProbe: liveness('operator'),
@@ -173,7 +174,7 @@ const migrationsOf = (settings: Settings): V1Container => ({
   name: 'migrations',
   command: ['sh', '-c', migrationScript(settings)],
   env: [
-    variable('MYSQL_MEMBERS', membersText(membersIn(settings.namespace))),
+    membersVariable(settings),
     caVariable('mysql', settings),
     secretVariable('MYSQL_SERVICE_PASSWORD', USERS.service),
     secretVariable('MYSQL_MIGRATION_PASSWORD', USERS.migration),
@@ -184,8 +185,6 @@ const podOf = (settings: Settings): V1PodSpec => ({
   ...podBasics(settings, 'operator', USER),
   serviceAccountName: 'operator',
   automountServiceAccountToken: true,
-  topologySpreadConstraints: spread('operator', 'per revision'),
-  tolerations: LEAVE_SOON,
   shareProcessNamespace: true,
   // A switchover that has begun is finished first.
   terminationGracePeriodSeconds: 45,
