@@ -36,6 +36,7 @@ import {
   servicePort,
   type Manifest,
 } from '../objects.ts';
+import { PLAINTEXT_VARIABLE, REQUIRE_TLS_LINE } from '../plaintext.ts';
 import {
   CERTIFICATE_MOUNT,
   PASSWORDS_MOUNT,
@@ -69,7 +70,7 @@ function accountsScript(): string {
   return `# Statements for each start, which make accounts that are missing.
 accounts() {
   cat <<STATEMENTS
-${accountStatements(variables)}STATEMENTS
+${accountStatements(variables, REQUIRE_TLS_LINE)}STATEMENTS
 }
 # For new data.
 no_accounts="${NO_ACCOUNTS}"
@@ -157,6 +158,7 @@ const environmentOf = ({ namespace, cluster }: Settings): V1EnvVar[] => [
   variable('MYSQL_ADMIN_PORT', PORTS.mysqlAdmin),
   variable('MYSQL_SUPERVISOR_USER', USERS.supervisor),
   variable('MYSQL_REPLICATION_USER', USERS.replication),
+  PLAINTEXT_VARIABLE,
 ];
 
 const containerOf = (settings: Settings): V1Container => ({

@@ -29,6 +29,7 @@ import {
   servicePort,
   type Manifest,
 } from '../objects.ts';
+import { PLAINTEXT_VARIABLE } from '../plaintext.ts';
 import {
   LOOKUP_THREADS,
   caVariable,
@@ -134,6 +135,7 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
   ...(settings.tls.secret === ''
     ? [caVariable('mysql', settings, 'optional')]
     : [caVariable('mysql', settings), variable('CERTIFICATES_BY', 'others')]),
+  PLAINTEXT_VARIABLE,
 ];
 
 const containerOf = (settings: Settings): V1Container => ({
@@ -176,6 +178,7 @@ const migrationsOf = (settings: Settings): V1Container => ({
   env: [
     membersVariable(settings),
     caVariable('mysql', settings),
+    PLAINTEXT_VARIABLE,
     secretVariable('MYSQL_SERVICE_PASSWORD', USERS.service),
     secretVariable('MYSQL_MIGRATION_PASSWORD', USERS.migration),
   ],

@@ -20,6 +20,7 @@ import {
   servicePort,
   type Manifest,
 } from '../objects.ts';
+import { PLAINTEXT_VARIABLE } from '../plaintext.ts';
 import {
   LOOKUP_THREADS,
   caVariable,
@@ -83,6 +84,7 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
   variable('CACHE_MEMORY_MB', settings.web.cacheMemoryMB),
   variable('LOG_LEVEL', settings.logLevel),
   caVariable('mysql', settings),
+  PLAINTEXT_VARIABLE,
   caVariable('redis', settings),
   secretVariable('MYSQL_SERVICE_PASSWORD', USERS.service),
   secretVariable('REDIS_PASSWORD', SECRET.redisService),

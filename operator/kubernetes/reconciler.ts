@@ -8,6 +8,7 @@ import { applyCounts } from './counts.ts';
 import { publishRedis } from './discovery.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
 import { ownSecrets } from './ownership.ts';
+import { endPlaintext } from './plaintext.ts';
 import type { Pods } from './pods.ts';
 import { isReady } from './prober.ts';
 import { hasLostNode, replacePod, whyNotReplace } from './replace.ts';
@@ -72,7 +73,7 @@ export class Reconciler {
 
   /** Does each task, even if an earlier one fails. */
   async #work(): Promise<void> {
-    const { api, paths, pods, trouble } = this.#options;
+    const { api, paths, pods, operator, trouble } = this.#options;
     this.#rounds += 1;
     const replacements = pods
       .all()
@@ -85,6 +86,7 @@ export class Reconciler {
             () => this.#renew(),
             () => ownSecrets(api, paths),
             () => this.#volumes.expand(),
+            () => endPlaintext(this.#options, operator),
           ]
         : [];
     const tasks = [() => this.#scale(), () => this.#readRevision(), ...replacements, ...checks];
