@@ -1,5 +1,5 @@
 import { connect } from 'node:net';
-import { LABELS, PORTS, SECRET, WORKLOADS } from '../common/kubernetes.ts';
+import { ANNOTATIONS, LABELS, PORTS, SECRET, WORKLOADS } from '../common/kubernetes.ts';
 import { LOOPBACK, USERS } from '../common/names.ts';
 import { NotRunningError, Problem } from '../common/problem.ts';
 import { streamOptions } from '../mysql-client/encryption.ts';
@@ -57,7 +57,11 @@ export function kubernetesDatabases(kubectl: Kubectl, copyTo?: string): Database
       });
       if (port === undefined) return undefined;
       return {
-        address: serviceAddress(namespace, (gateway?.spec.replicas ?? 0) > 0),
+        address: serviceAddress(
+          namespace,
+          (gateway?.spec.replicas ?? 0) > 0,
+          pod.metadata.annotations?.[ANNOTATIONS.clusterDomain],
+        ),
         login: { user: USERS.operator, password, ...streamOptions(await memberTls(kubectl)) },
         connect: (signal) => connect({ host: LOOPBACK, port, signal }),
       };
