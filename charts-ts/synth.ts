@@ -6,6 +6,7 @@ import type { Settings } from '../config/settings.ts';
 import { backup } from './components/backup.ts';
 import { edge, edgeFiles } from './components/edge.ts';
 import { gateway } from './components/gateway.ts';
+import { monitoring } from './components/monitoring.ts';
 import { mysql, mysqlFiles } from './components/mysql.ts';
 import { operator, operatorAccount } from './components/operator.ts';
 import { redis, redisFiles } from './components/redis.ts';
@@ -48,6 +49,8 @@ const filesOf = (settings: Settings): Readonly<Record<string, readonly Manifest[
   ...(settings.edge.virtualIp.enabled && !settings.databaseOnly
     ? { '90-virtual-ip': virtualIp(settings) }
     : {}),
+  // Last: without the Prometheus Operator, kubectl rejects its kinds.
+  '95-monitoring': monitoring(settings),
 });
 
 /** The kinds of object that a setting below `create` leaves out. */

@@ -20,6 +20,7 @@ import { addTestingCommands } from './testing-commands.ts';
 export const ON_KUBERNETES = new Set([
   'config',
   'synth',
+  'monitoring',
   'status',
   'scale',
   'logs',

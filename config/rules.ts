@@ -6,7 +6,11 @@ import { apiViolations } from './sections/api.ts';
 import { countViolations } from './sections/counts.ts';
 import { gatewayViolations } from './sections/gateway.ts';
 import { httpsViolations } from './sections/https.ts';
+<<<<<<< Updated upstream
 import { storageViolations } from './sections/storage.ts';
+=======
+import { monitoringViolations } from './sections/monitoring.ts';
+>>>>>>> Stashed changes
 import { virtualIpViolations } from './sections/virtual-ip.ts';
 import { valueAt } from './tree.ts';
 
@@ -80,5 +84,6 @@ export const violations = (settings: Settings, platform: Platform): readonly Vio
   ...httpsViolations(settings, platform, PORT_SPAN),
   ...gatewayViolations(settings, platform, PORT_SPAN),
   ...apiViolations(settings, platform),
+  ...monitoringViolations(settings.monitoring, platform),
   ...virtualIpViolations(settings.edge.virtualIp, platform),
 ];

@@ -19,8 +19,12 @@ import { COUNT_SETTINGS } from './sections/counts.ts';
 import { databases } from './sections/databases.ts';
 import { gateway } from './sections/gateway.ts';
 import { https } from './sections/https.ts';
+<<<<<<< Updated upstream
 import { scheduling } from './sections/scheduling.ts';
 import { expandableStorage, storage } from './sections/storage.ts';
+=======
+import { monitoring } from './sections/monitoring.ts';
+>>>>>>> Stashed changes
 import { virtualIp } from './sections/virtual-ip.ts';
 
 /*
@@ -285,6 +289,7 @@ export const SCHEMA = section({
     },
     'kubernetes',
   ),
+  monitoring,
   local,
 });
 
