@@ -9,7 +9,7 @@ export interface Encryption {
 }
 
 /** mysql2: the server does not offer TLS. It has sent nothing by then. */
-const NO_TLS = 'HANDSHAKE_NO_SSL_SUPPORT';
+export const NO_TLS = 'HANDSHAKE_NO_SSL_SUPPORT';
 
 /** How this process reaches each host. `tls` is final. */
 const transports = new Map<string, 'tls' | 'plaintext'>();
