@@ -5,14 +5,19 @@ import type {
   V1TopologySpreadConstraint,
   V1WeightedPodAffinityTerm,
 } from '@kubernetes/client-node';
-import { COUNTS, EDGE_NODE_LABEL, LABELS, type Workload } from '../common/kubernetes.ts';
+import {
+  COUNTS,
+  EDGE_NODE_LABEL,
+  LABELS,
+  ZONE_LABEL,
+  type Workload,
+} from '../common/kubernetes.ts';
 import type { Settings } from '../config/settings.ts';
 import { selectorOf } from './objects.ts';
 
 /* On which nodes the pods of each workload run. docs/guides/scheduling.md describes it for users. */
 
 const NODE = 'kubernetes.io/hostname';
-const ZONE = 'topology.kubernetes.io/zone';
 
 /** Their pods have no data, and a rollout starts new ones before old ones end. */
 const DEPLOYMENTS: readonly Workload[] = ['web', 'edge', 'operator'];
@@ -32,8 +37,8 @@ const isZoneRequired = (settings: Settings, workload: Workload): boolean =>
 
 /** Only one of the two is required. Both could not be met where zones differ in size. */
 function spread(settings: Settings, workload: Workload): V1TopologySpreadConstraint[] {
-  const required = isZoneRequired(settings, workload) ? ZONE : NODE;
-  return [NODE, ZONE].map((topologyKey) => ({
+  const required = isZoneRequired(settings, workload) ? ZONE_LABEL : NODE;
+  return [NODE, ZONE_LABEL].map((topologyKey) => ({
     maxSkew: 1,
     topologyKey,
     whenUnsatisfiable: topologyKey === required ? 'DoNotSchedule' : 'ScheduleAnyway',
@@ -42,7 +47,7 @@ function spread(settings: Settings, workload: Workload): V1TopologySpreadConstra
     labelSelector: { matchLabels: selectorOf(workload) },
     // In a rollout, old and new pods are spread separately.
     ...(DEPLOYMENTS.includes(workload) && { matchLabelKeys: ['pod-template-hash'] }),
-    ...(workload === 'mysql' && topologyKey === ZONE && required === ZONE
+    ...(workload === 'mysql' && topologyKey === ZONE_LABEL && required === ZONE_LABEL
       ? { minDomains: COUNTS.mysql }
       : {}),
   }));
@@ -86,7 +91,7 @@ function affinityOf(settings: Settings, workload: Workload): Pick<V1PodSpec, 'af
   if (DEPLOYMENTS.includes(workload)) return {};
   const preferredDuringSchedulingIgnoredDuringExecution = [
     ...(workload === 'gateway' ? AWAY_FROM_MEMBERS : []),
-    awayFrom(selectorOf(workload), ZONE),
+    awayFrom(selectorOf(workload), ZONE_LABEL),
   ];
   return { affinity: { podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution } } };
 }

@@ -194,6 +194,9 @@ export const generationsOf = (
 /** The label of the nodes that have an edge, with a NodePort. */
 export const EDGE_NODE_LABEL = { key: 'holdfast/edge', value: 'yes' } as const;
 
+/** The label with the zone of a node. */
+export const ZONE_LABEL = 'topology.kubernetes.io/zone';
+
 /** The default domain of a cluster. Names with it are looked up once. */
 export const CLUSTER_DOMAIN = 'cluster.local';
 
