@@ -36,10 +36,13 @@ function pairOf(pair: string): readonly [string, string | undefined] {
   return [key.trim(), value];
 }
 
+/** A comma that is not followed by `KEY=` is part of a value. */
+const NEXT_PAIR = /,(?=[^,=]+=)/;
+
 function toMap(given: unknown): unknown {
   const value = fromJson(given);
   if (typeof value === 'string')
-    return Object.fromEntries(value.split(',').filter(Boolean).map(pairOf));
+    return Object.fromEntries(value.split(NEXT_PAIR).filter(Boolean).map(pairOf));
   if (!isTree(value)) return value;
   return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, asString(one)]));
 }
