@@ -18,21 +18,19 @@ test("the pods' scripts work where there is only IPv6", { timeout: 150_000 }, as
   if (spawnSync('unshare', [...UNSHARE, 'sh', '-c', ONLY_IPV6]).status !== 0)
     return t.skip('needs user namespaces, unshare 2.38, ip and a kernel with IPv6');
   const { nginx } = await testPrograms();
-  const env = {
-    ...process.env,
-    ...nginx.env,
-    PATH: `${dirname(nginx.path)}:${process.env['PATH']}`,
-  };
-  const version = /nginx\/(\S+)/.exec(
-    spawnSync(nginx.path, ['-v'], { env, encoding: 'utf8' }).stderr,
-  )?.[1];
-  if (version?.localeCompare('1.27.4', 'en', { numeric: true }) === -1)
-    return t.skip('needs nginx 1.27.4, as the pods do');
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-ipv6-'));
   t.after(() => rmSync(directory, { recursive: true }));
+  const command = nginx.command.map((word) => `'${word}'`).join(' ');
+  writeFileSync(join(directory, 'nginx'), `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 });
+  const env = { ...process.env, ...nginx.env, PATH: `${directory}:${process.env['PATH']}` };
   writeFileSync(join(directory, 'resolv.conf'), 'nameserver ::1\n');
   const script = `${ONLY_IPV6} && mount --bind "$3/resolv.conf" /etc/resolv.conf && exec "$@"`;
-  const pod = [process.execPath, join(import.meta.dirname, 'testing/ipv6-pod.ts'), directory];
+  const pod = [
+    process.execPath,
+    join(import.meta.dirname, 'testing/ipv6-pod.ts'),
+    directory,
+    nginx.version,
+  ];
 
   const { stdout } = await promisify(execFile)(
     'unshare',
@@ -43,7 +41,7 @@ test("the pods' scripts work where there is only IPv6", { timeout: 150_000 }, as
   assert.deepEqual(JSON.parse(stdout), {
     hosts: [0, 1, 2].map(
       (index) =>
-        `fd00:0001:0000:0000:0000:0000:0000:0a2b mysql-${index}.mysql.holdfast.svc.cluster.local # holdfast`,
+        `FD00:0001:0000:0000:0000:0000:0000:0A2B mysql-${index}.mysql.holdfast.svc.cluster.local # holdfast`,
     ),
     health: 'ok\n',
     proxied: 'from web',

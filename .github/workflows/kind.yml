@@ -37,6 +37,7 @@ jobs:
           sudo sysctl fs.inotify.max_user_instances=512 fs.inotify.max_user_watches=524288
       - run: go install sigs.k8s.io/kind@v0.33.0 && npm ci
       - run: |
+          # shellcheck disable=SC2016 # the backticks are those of Markdown
           sed -n '/^## On Kubernetes/,/^## /p' README.md | sed -n '/^```sh/,/^```/p' | grep -v '^```' > "$RUNNER_TEMP/lines.sh"
           grep -q 'kubectl apply' "$RUNNER_TEMP/lines.sh"
           bash -ex "$RUNNER_TEMP/lines.sh"

@@ -12,10 +12,10 @@ import { listening } from '../pods.ts';
 
 /*
  * Runs the pods' scripts in a network namespace that has only IPv6, and prints the results as JSON.
- * ipv6.integration.test.ts starts it. Arguments: a directory. nginx must be on the PATH.
+ * ipv6.integration.test.ts starts it. Arguments: a directory, and the version of the nginx on the PATH.
  */
 
-const [, , directory = ''] = process.argv;
+const [, , directory = '', nginxVersion = ''] = process.argv;
 const run = promisify(execFile);
 const WEB_PORT = 8090;
 const [AAAA, HEADER_BYTES] = [28, 12];
@@ -47,6 +47,12 @@ function startWeb(): void {
   start(command, Object.fromEntries(env.map(({ name, value }) => [name, value])));
 }
 
+/** An nginx that is older than the pods' resolves its upstreams only at its start. */
+const forThisNginx = (text: string): string =>
+  nginxVersion.localeCompare('1.27.4', 'en', { numeric: true }) >= 0
+    ? text
+    : text.replaceAll(' resolve ', ' ').replace(/keepalive_min_timeout .*/, '');
+
 /** Only paths differ from the pod's, and the port of Koa, which shares the address here. */
 function startEdge(): void {
   mkdirSync(join(directory, 'run'));
@@ -56,7 +62,7 @@ function startEdge(): void {
       .replaceAll('/etc/holdfast', directory)
       .replaceAll('/dev/stdout', join(directory, 'access.log'))
       .replaceAll(':8080 resolve', `:${WEB_PORT} resolve`);
-    writeFileSync(join(directory, name), here);
+    writeFileSync(join(directory, name), forThisNginx(here));
   }
   start(['sh', join(directory, 'edge.sh')]);
 }
