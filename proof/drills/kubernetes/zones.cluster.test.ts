@@ -7,14 +7,15 @@ import { drill, NAMESPACE } from './testing/drill.ts';
 import { IMAGE, Installation } from './testing/installation.ts';
 import { zonesOf } from './zones.ts';
 
-const list = <T>(kind: string): readonly T[] =>
-  (JSON.parse(kubectl(['-n', NAMESPACE, 'get', kind, '-o', 'json']).out) as { items: T[] }).items;
+const list = (kind: string): unknown =>
+  (JSON.parse(kubectl(['-n', NAMESPACE, 'get', kind, '-o', 'json']).out) as { items: unknown })
+    .items;
 
 slowTest(
   'six nodes in three zones, and a whole zone lost: one member per zone; writes resume; nothing lost',
   { timeout: 1_200_000 },
   async (t) => {
-    const zones = zonesOf(list<Node>('nodes'));
+    const zones = zonesOf(list('nodes') as readonly Node[]);
     if (zones.size < 6 || new Set(zones.values()).size < 3)
       return t.skip('needs six nodes in three zones, as in testing/kind-zones.yaml');
     const commands = [COMMANDS['node-kill'], COMMANDS['node-start']];
@@ -24,7 +25,7 @@ slowTest(
     t.after(() => installation.remove());
     await installation.install(t.signal);
 
-    const pods = list<Pod>('pods');
+    const pods = list('pods') as readonly Pod[];
     const expected = { mysql: 3, redis: 3, sentinel: 3, web: 3, operator: 2, gateway: 2, edge: 2 };
     const zoneCounts = Object.keys(expected).map((workload) => [
       workload,
