@@ -6,11 +6,8 @@ import { apiViolations } from './sections/api.ts';
 import { countViolations } from './sections/counts.ts';
 import { gatewayViolations } from './sections/gateway.ts';
 import { httpsViolations } from './sections/https.ts';
-<<<<<<< Updated upstream
-import { storageViolations } from './sections/storage.ts';
-=======
 import { monitoringViolations } from './sections/monitoring.ts';
->>>>>>> Stashed changes
+import { storageViolations } from './sections/storage.ts';
 import { virtualIpViolations } from './sections/virtual-ip.ts';
 import { valueAt } from './tree.ts';
 

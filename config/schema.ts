@@ -19,12 +19,9 @@ import { COUNT_SETTINGS } from './sections/counts.ts';
 import { databases } from './sections/databases.ts';
 import { gateway } from './sections/gateway.ts';
 import { https } from './sections/https.ts';
-<<<<<<< Updated upstream
+import { monitoring } from './sections/monitoring.ts';
 import { scheduling } from './sections/scheduling.ts';
 import { expandableStorage, storage } from './sections/storage.ts';
-=======
-import { monitoring } from './sections/monitoring.ts';
->>>>>>> Stashed changes
 import { virtualIp } from './sections/virtual-ip.ts';
 
 /*
