@@ -10,6 +10,7 @@ import { addConfigCommands, withSettings } from './config-commands.ts';
 import { addDatabaseCommands } from './database-commands.ts';
 import { failureOf } from './failure.ts';
 import { addTestingCommands } from './testing-commands.ts';
+import { addUpgradeCommand } from './upgrade-command.ts';
 
 /*
  * Every command with its arguments and options. What a command does is imported when it is called,
@@ -31,6 +32,7 @@ export const ON_KUBERNETES = new Set([
   'database list',
   'database rotate',
   'switchover',
+  'upgrade-mysql',
   'pause',
   'resume',
   'failover',
@@ -340,6 +342,7 @@ export function createProgram(): Command {
   addImport(program);
   addConfigCommands(program);
   addOperator(program);
+  addUpgradeCommand(program);
   addBackups(program);
   addTestingCommands(program);
   addOthers(program);

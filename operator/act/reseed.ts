@@ -10,7 +10,7 @@ import { compare } from '../decide/compare.ts';
 import { highestPromise } from '../decide/epoch.ts';
 import { answering, type MemberStatus } from '../decide/observation.ts';
 import { isEquivalent } from '../decide/unlogged.ts';
-import { whyNotWipe } from '../decide/wipe.ts';
+import { donorDuringUpgrade, whyNotWipe } from '../decide/wipe.ts';
 import { clone } from '../mysql/clone.ts';
 import { controlOf, type Context } from './context.ts';
 import { whyHold } from './hold.ts';
@@ -92,11 +92,13 @@ async function giveUpData(context: Context, task: Reseeding): Promise<string | u
     );
     return undefined;
   }
-  const donor = pickDonor(context, {
-    member,
-    primary,
-    theirs: await controlOf(context, primary).status(),
-  });
+  const donor =
+    donorDuringUpgrade({ members: context.watch.known(), victim: member, primary }) ??
+    pickDonor(context, {
+      member,
+      primary,
+      theirs: await controlOf(context, primary).status(),
+    });
   await copyPromise(context, member);
   if (logged.size > 0) {
     const kept = `${count(logged)} errant transactions of ${member} are saved`;

@@ -6,6 +6,7 @@
 #   binlogs-kept/ID/  hard links of the binlogs that this member wrote with the server_uuid ID
 #   data-broken-off/  what an interrupted CLONE left, until the next one succeeds
 #   data-damaged-TIME/  data that was set aside: see damage.sh
+#   upgrade           "FROM TO": the series from and to which `holdfast upgrade-mysql` upgrades
 #   partial/          data that is being made, or is to be deleted
 data=$volume/data
 kept=$volume/binlogs-kept
@@ -41,8 +42,11 @@ clone_was_interrupted() { [ -e "$data/#clone/#status_error" ] && ! clone_is_comp
 # series. MySQL would upgrade older data irreversibly, and does not start on newer data.
 incompatible_version() {
   found=$(data_version)
-  [ -z "$found" ] || [ "$(series_of "$found")" = "$(series_of "$1")" ] || echo "$found"
+  [ -z "$found" ] || [ "$(series_of "$found")" = "$(series_of "$1")" ] ||
+    may_upgrade "$found" "$1" || echo "$found"
 }
+
+may_upgrade() { [ "$(cat "$volume/upgrade" 2>/dev/null)" = "$(series_of "$1") $(series_of "$2")" ]; }
 
 series_of() { echo "$1" | cut -d . -f 1,2; }
 

@@ -60,6 +60,16 @@ for (const shell of SHELLS) {
   const keep = (): string => run(`keep_binlogs ${UUID}`);
 
   suite(`with ${shell}`, LIMIT, () => {
+    test('accepts data of another series only for the upgrade that was asked for', () => {
+      mkdirSync(inData(''), { recursive: true });
+      writeFileSync(join(volume, 'series'), '8.4\n');
+      writeFileSync(join(volume, 'upgrade'), '8.4 9.7\n');
+      assert.equal(run('incompatible_version 9.7.4'), '');
+      assert.equal(run('incompatible_version 9.8.0').trim(), '8.4');
+      writeFileSync(join(volume, 'series'), '9.7\n');
+      assert.equal(run('incompatible_version 8.4.2').trim(), '9.7');
+    });
+
     test('reports data of another release series, from either record of its version', () => {
       const found = (): string => run('incompatible_version 9.7.4');
       const history = (...versions: readonly string[]): void =>
