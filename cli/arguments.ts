@@ -1,9 +1,7 @@
 import { resolve } from 'node:path';
 import { InvalidArgumentError, type Command } from 'commander';
-import { pathFrom, UsageError, type Where } from '../common/command.ts';
-import { withTarget } from '../common/hints.ts';
+import { pathFrom } from '../common/command.ts';
 import { parseNumber } from '../common/number.ts';
-import { Problem } from '../common/problem.ts';
 import { parseTime } from '../common/time.ts';
 
 /**
@@ -17,13 +15,7 @@ export const does = <O extends object, A extends readonly unknown[]>(
   async function act(this: Command): Promise<void> {
     const work = await load();
     const operands = this.processedArgs as unknown as A;
-    try {
-      process.exitCode = await work(this.optsWithGlobals<O>(), ...operands);
-    } catch (error) {
-      if (error instanceof Problem || error instanceof UsageError)
-        error.message = withTarget(error.message, this.optsWithGlobals<Where>());
-      throw error;
-    }
+    process.exitCode = await work(this.optsWithGlobals<O>(), ...operands);
   };
 
 /** Random seeds have 32 bits. */

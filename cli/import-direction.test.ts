@@ -17,7 +17,6 @@ const LAYERS = [
   'backup',
   'import',
   'local',
-  'monitoring',
   'charts-ts',
   'kubectl',
   'dashboard',

@@ -142,9 +142,7 @@ export class InstalledStack {
         .filter(({ metadata }) => this.edgeNodes.includes(metadata.name))
         .flatMap(({ metadata, status }) => {
           const address = status.addresses?.find(({ type }) => type === 'InternalIP')?.address;
-          if (address === undefined) return [];
-          const host = address.includes(':') ? `[${address}]` : address;
-          return [[metadata.name, `http://${host}:${port}`]];
+          return address === undefined ? [] : [[metadata.name, `http://${address}:${port}`]];
         }),
     );
   }

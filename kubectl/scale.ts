@@ -10,6 +10,7 @@ import {
   STATE_KEYS,
   WORKLOADS,
   generationsOf,
+  redisAddresses,
 } from '../common/kubernetes.ts';
 import { NotRunningError, Problem } from '../common/problem.ts';
 import { TIERS, type Counts, type Tier } from '../config/sections/counts.ts';
@@ -249,7 +250,7 @@ class Step {
       'jsonpath={.data}',
     ]);
     const state = JSON.parse(text || '{}') as Readonly<Record<string, string>>;
-    if (state[STATE_KEYS[tier]]?.split(',').length !== this.#count)
+    if (state[STATE_KEYS[tier]] !== redisAddresses(this.#kubectl.namespace, tier, this.#count))
       return 'waiting for the operator to publish the new list';
     const { redis, sentinel } = view.workloads;
     return countIn(view, 'sentinel') === 0 ||

@@ -14,7 +14,6 @@ export {
   InvalidInput,
   KeyReused,
   MigrationFailed,
-  TlsRequired,
   Unavailable,
   Unconfirmed,
 } from './errors.ts';

@@ -8,7 +8,6 @@ import type {
   V1VolumeMount,
 } from '@kubernetes/client-node';
 import {
-  ANNOTATIONS,
   COUNTS,
   LABELS,
   PORTS,
@@ -30,13 +29,12 @@ import {
   HEADLESS,
   checksum,
   disruptionBudget,
-  expandableMetaOf,
+  metaOf,
   selectorOf,
   service,
   servicePort,
   type Manifest,
 } from '../objects.ts';
-import { PLAINTEXT_VARIABLE, REQUIRE_TLS_LINE } from '../plaintext.ts';
 import {
   CERTIFICATE_MOUNT,
   PASSWORDS_MOUNT,
@@ -51,9 +49,10 @@ import {
   scratch,
   script,
   settingsVolume,
+  spread,
   variable,
 } from '../pods.ts';
-import { identityOf, restoring } from './backup.ts';
+import { restoring } from './backup.ts';
 
 /** The image's own user. */
 const USER = 999;
@@ -70,7 +69,7 @@ function accountsScript(): string {
   return `# Statements for each start, which make accounts that are missing.
 accounts() {
   cat <<STATEMENTS
-${accountStatements(variables, REQUIRE_TLS_LINE)}STATEMENTS
+${accountStatements(variables)}STATEMENTS
 }
 # For new data.
 no_accounts="${NO_ACCOUNTS}"
@@ -149,23 +148,22 @@ function optionsOf({ mysql: { config } }: Settings): V1EnvVar[] {
       ];
 }
 
-const environmentOf = ({ namespace, cluster }: Settings): V1EnvVar[] => [
+const environmentOf = (namespace: string): V1EnvVar[] => [
   podVariable('POD_NAME', 'metadata.name'),
   podVariable('POD_UID', 'metadata.uid'),
   podVariable('POD_IP', 'status.podIP'),
   variable('MEMBERS', podNames('mysql').join(' ')),
-  variable('MEMBERS_DOMAIN', serviceHost(WORKLOADS.mysql, namespace, cluster.domain)),
+  variable('MEMBERS_DOMAIN', serviceHost(WORKLOADS.mysql, namespace)),
   variable('MYSQL_ADMIN_PORT', PORTS.mysqlAdmin),
   variable('MYSQL_SUPERVISOR_USER', USERS.supervisor),
   variable('MYSQL_REPLICATION_USER', USERS.replication),
-  PLAINTEXT_VARIABLE,
 ];
 
 const containerOf = (settings: Settings): V1Container => ({
   ...containerBasics(settings, 'mysql', settings.mysql.resources),
   name: 'mysql',
   command: ['sh', `${SETTINGS_PATH}/mysql.sh`],
-  env: [...environmentOf(settings), ...optionsOf(settings)],
+  env: [...environmentOf(settings.namespace), ...optionsOf(settings)],
   ports: [
     { name: 'mysql', containerPort: PORTS.mysql },
     { name: 'mysql-admin', containerPort: PORTS.mysqlAdmin },
@@ -195,7 +193,7 @@ function podOf(settings: Settings): V1PodSpec {
   const { initContainers, volumes } = restoring(settings, DATA_MOUNT);
   return {
     ...podBasics(settings, 'mysql', USER),
-    ...identityOf(settings.restore).spec,
+    topologySpreadConstraints: spread('mysql'),
     // 20 s for another primary, 2 to close the clients, 20 for mysqld, and some more.
     terminationGracePeriodSeconds: 120,
     ...(initContainers.length === 0 ? {} : { initContainers }),
@@ -215,7 +213,7 @@ const statefulSet = (settings: Settings): Manifest =>
   ({
     apiVersion: 'apps/v1',
     kind: 'StatefulSet',
-    metadata: expandableMetaOf('mysql', settings.mysql.storage.growTo),
+    metadata: metaOf('mysql'),
     spec: {
       replicas: COUNTS.mysql,
       serviceName: 'mysql',
@@ -225,15 +223,8 @@ const statefulSet = (settings: Settings): Manifest =>
       selector: { matchLabels: selectorOf('mysql') },
       template: {
         metadata: {
-          labels: {
-            ...selectorOf('mysql'),
-            [LABELS.inService]: 'yes',
-            ...identityOf(settings.restore).labels,
-          },
-          annotations: {
-            ...checksum(mysqlFiles(settings)),
-            [ANNOTATIONS.clusterDomain]: settings.cluster.domain,
-          },
+          labels: { ...selectorOf('mysql'), [LABELS.inService]: 'yes' },
+          annotations: checksum(mysqlFiles(settings)),
         },
         spec: withMemberHosts(podOf(settings)),
       },

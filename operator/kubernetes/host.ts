@@ -11,7 +11,6 @@ import { CertificateKeeper } from './certificate.ts';
 import { sendEvent, type Subject } from './events.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import { ownSecrets } from './ownership.ts';
-import { decidePlaintext } from './plaintext.ts';
 import { Pods } from './pods.ts';
 import { Publisher } from './publisher.ts';
 import { ensureSecret, type Passwords } from './secret.ts';
@@ -27,7 +26,6 @@ const STALE_MS = 15_000;
 interface Found {
   readonly passwords: Passwords;
   readonly ca: string;
-  readonly allowPlaintext: boolean;
 }
 
 interface Parts extends Found {
@@ -65,7 +63,6 @@ class KubernetesHost implements Host {
   readonly platform: Platform;
   readonly passwords: Host['passwords'];
   readonly ca: string;
-  readonly allowPlaintext: boolean;
   readonly #parts: Parts;
   readonly #pods = new Pods();
   readonly #watch: PodWatch;
@@ -81,7 +78,6 @@ class KubernetesHost implements Host {
     this.#pod = { name: podName, uid: podUid };
     this.#parts = parts;
     this.ca = parts.ca;
-    this.allowPlaintext = parts.allowPlaintext;
     this.passwords = {
       operator: passwords[USERS.operator] ?? '',
       replication: passwords[USERS.replication] ?? '',
@@ -169,7 +165,7 @@ function onceEach(log: Logger, end: string): (problem: string | undefined) => vo
 }
 
 async function readAll(
-  { operatorPassword, replicationPassword, ca, allowPlaintext, certificatesBy }: KubernetesConfig,
+  { operatorPassword, replicationPassword, ca, certificatesBy }: KubernetesConfig,
   { log, api, paths, state, certificates }: Omit<Parts, keyof Found>,
 ): Promise<Found> {
   const known: Passwords = {
@@ -187,15 +183,12 @@ async function readAll(
       });
       if (filled) log.info('new passwords were generated and stored in the Secret');
       await state.load();
-      const isAllowed = await decidePlaintext({ api, paths, state });
       const { ca: own } = await certificates.keep();
       await ownSecrets(api, paths);
-      return { passwords, ca: certificatesBy === 'operator' ? own : ca, allowPlaintext: isAllowed };
+      return { passwords, ca: certificatesBy === 'operator' ? own : ca };
     } catch (error) {
       say((error as Error).message);
-      // Without a CA, it would never use TLS.
-      if (![operatorPassword, replicationPassword, ca].includes(''))
-        return { passwords: known, ca, allowPlaintext };
+      if (operatorPassword !== '' && replicationPassword !== '') return { passwords: known, ca };
       await sleep(AGAIN_MS);
     }
   }

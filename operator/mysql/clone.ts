@@ -5,34 +5,26 @@ import { dropNamesWithBackticks, rollBackPrepared } from './before-clone.ts';
 import type { MemberControl } from './control.ts';
 import { cloneTls, errnoOf } from './session.ts';
 
-/** The longest timer of Node, 24 days. A clone is limited by {@link STALLED_MS} instead. */
-const CLONE_MS = 2 ** 31 - 1;
-/** A clone that copies nothing for so long is killed, ms. Dropping and syncing files counts too. */
-const STALLED_MS = 30 * 60_000;
+/** How long a copy may take, ms. */
+const CLONE_MS = 6 * 3600 * 1000;
 /** Between two looks at its progress, ms. */
 const PROGRESS_MS = 500;
 const QUICK_MS = 2000;
 const ER_LOCK_WAIT_TIMEOUT = 1205;
 const ER_RESTART_SERVER_FAILED = 3707;
-const ER_CLONE_DONOR = 3862;
 
-const PROGRESS = `SELECT SUM(DATA) AS done, SUM(ESTIMATE) AS estimate,
-  (SELECT PID FROM performance_schema.clone_status WHERE STATE = 'In Progress') AS session
+const PROGRESS = `SELECT SUM(DATA) AS done, SUM(ESTIMATE) AS estimate
   FROM performance_schema.clone_progress`;
 
 interface Progress {
   readonly done: number;
   readonly estimate: number;
-  /** Connection ID of the CLONE statement; 0 when none runs. */
-  readonly session: number;
 }
 
 interface Reporting {
   readonly clock: Clock;
   /** Told how far the copy is. */
   readonly report: (text: string) => void;
-  /** Overrides {@link STALLED_MS}. */
-  readonly stalledMs?: number;
 }
 
 /**
@@ -50,8 +42,7 @@ export async function clone(
   await control.run('SET GLOBAL read_only = ON, GLOBAL super_read_only = OFF');
   await control.run('SET GLOBAL clone_valid_donor_list = ?', undefined, [`${host}:${port}`]);
   const copying = new AbortController();
-  const stalled = new AbortController();
-  void watchProgress(control, { ...reporting, stalled }, copying.signal);
+  void reportProgress(control, reporting, copying.signal);
   try {
     await dropNamesWithBackticks(control);
     await control.run(
@@ -61,7 +52,6 @@ export async function clone(
       [host, control.replicationPassword],
     );
   } catch (error) {
-    stalled.signal.throwIfAborted();
     if (errnoOf(error) === ER_LOCK_WAIT_TIMEOUT) await rollBackPrepared(control);
     if (!isEndOfServer(error)) throw error;
   } finally {
@@ -75,46 +65,26 @@ const isEndOfServer = (error: unknown): boolean =>
   (/Connection lost|ECONNRESET|EPIPE/.test(error.message) ||
     ('errno' in error && error.errno === ER_RESTART_SERVER_FAILED));
 
-/** Whether the donor refused because it is giving another clone. */
-export const isDonorBusy = (error: unknown): boolean =>
-  errnoOf(error) === ER_CLONE_DONOR && /\b3634\b/.test((error as Error).message);
-
-/** Reports the progress. Without any, it aborts `stalled` with the reason and kills the clone. */
-async function watchProgress(
+async function reportProgress(
   control: MemberControl,
-  { clock, report, stalled, stalledMs = STALLED_MS }: Reporting & { stalled: AbortController },
+  { clock, report }: Reporting,
   signal: AbortSignal,
 ): Promise<void> {
   const began = clock.now();
-  let last = { done: 0, at: began };
+  const mega = (bytes: number): string => (bytes / 1e6).toFixed(0);
   while (!signal.aborted) {
     const progress = await askProgress(control).catch(() => undefined);
     if (progress !== undefined && !signal.aborted) {
-      const now = clock.now();
-      if (progress.done !== last.done) last = { done: progress.done, at: now };
-      report(describe(progress, now - began));
-      if (progress.session !== 0 && now - last.at > stalledMs) {
-        stalled.abort(new Error(`its clone made no progress after ${mega(progress.done)} MB`));
-        await kill(control, progress.session);
-      }
+      const rate = progress.done / Math.max(1, clock.now() - began) / 1000;
+      report(`${mega(progress.done)} of ${mega(progress.estimate)} MB, ${rate.toFixed(1)} MB/s`);
     }
     await clock.sleep(PROGRESS_MS, signal).catch(() => undefined);
   }
 }
 
-const mega = (bytes: number): string => (bytes / 1e6).toFixed(0);
-
-const describe = ({ done, estimate }: Progress, elapsedMs: number): string =>
-  `${mega(done)} of ${mega(estimate)} MB, ${(done / Math.max(1, elapsedMs) / 1000).toFixed(1)} MB/s`;
-
-/** Closing the connection would not end a CLONE. Does nothing if the member does not respond. */
-const kill = (control: MemberControl, id: number): Promise<unknown> =>
-  control.inOwnSession((session) => session.query(`KILL ${id}`, QUICK_MS)).catch(() => undefined);
-
 /** How many bytes are copied, and how many there are. */
 const askProgress = (control: MemberControl): Promise<Progress> =>
   control.inOwnSession(async (session) => {
     const [row] = await session.query(PROGRESS, QUICK_MS);
-    const number = (column: string): number => Number(row?.[column] ?? 0);
-    return { done: number('done'), estimate: number('estimate'), session: number('session') };
+    return { done: Number(row?.['done'] ?? 0), estimate: Number(row?.['estimate'] ?? 0) };
   });

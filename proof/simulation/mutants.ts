@@ -311,7 +311,13 @@ const WIPES: readonly Mutant[] = [
   {
     name: 'errant-donor',
     rule: 'The donor of a copy has nothing that the primary lacks.',
-    edits: [decide('donor', '!isErrant &&', '')],
+    edits: [
+      act(
+        'reseed',
+        'sameGtidSet(status.executed, theirs.executed)',
+        'subtract(theirs.executed, status.executed).size === 0',
+      ),
+    ],
   },
   {
     name: 'wiped-counts-at-once',
