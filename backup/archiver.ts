@@ -91,6 +91,7 @@ export class Archiver {
   #lastTurn: Promise<unknown> = Promise.resolve();
   /** What the repository has. */
   #uploaded: { readonly revision: string; readonly at: number; readonly catalogue: Catalogue };
+  #currentAt = Date.now();
   /** Since the repository was last tidied up. */
   #uploads = 0;
   #isToCheck = false;
@@ -141,6 +142,7 @@ export class Archiver {
       provenAt: iso(copy?.provenAt),
       restorableFrom: iso(range?.from),
       restorableUntil: iso(range?.to),
+      uploadedAt: new Date(this.#currentAt).toISOString(),
       work: this.#work,
       problem: [...new Set(this.#problems.values())].join(' ') || null,
       events: this.#events,
@@ -214,6 +216,7 @@ export class Archiver {
     const revision = JSON.stringify([sections.map(({ files }) => files), copies]);
     const isOld = revision === this.#uploaded.revision;
     const isDue = !isOld || Date.now() - this.#uploaded.at >= IDLE_UPLOAD_MS;
+    if (!isDue) this.#currentAt = Date.now();
     if (sections.length === 0 || !isDue) return;
     try {
       await this.#inTurn(() => this.#upload(signal));
@@ -245,6 +248,7 @@ export class Archiver {
       const what = { cluster: catalogue.cluster, kind: 'binlogs', names: UPLOADED } as const;
       await repository.upload({ ...what, directory, report: () => timer.refresh() }, signal);
       this.#uploaded = { ...this.#uploaded, at: Date.now(), catalogue };
+      this.#currentAt = Date.now();
       this.#uploads += 1;
     } finally {
       clearTimeout(timer);

@@ -6,7 +6,6 @@ import { formatGtidSet } from '../common/gtid.ts';
 import { USERS } from '../common/names.ts';
 import { Problem } from '../common/problem.ts';
 import type { Program } from '../common/run.ts';
-import { hasEncrypted } from '../mysql-client/encryption.ts';
 import { memberFolder } from '../servers/mysql/files.ts';
 import { makeData } from '../servers/mysql/initialise.ts';
 import type { Archive } from './archive.ts';
@@ -108,7 +107,7 @@ async function cloneReplica(options: CopyOptions): Promise<string> {
     await server.query('SET GLOBAL clone_valid_donor_list = ?', [`${host}:${port}`]);
     const report = (text: string): void => options.report(`cloning ${name}: ${text}`);
     void watch(server, { follower, report }, over);
-    const tls = hasEncrypted(host) ? 'SSL' : 'NO SSL';
+    const tls = access.encryption === undefined ? 'NO SSL' : 'SSL';
     await server.query('SET GLOBAL clone_ssl_ca = ?', [access.caFile]);
     const clone = `CLONE INSTANCE FROM ${from} DATA DIRECTORY = ? REQUIRE ${tls}`;
     await server.query(clone, [host, access.replication, copy]);

@@ -9,8 +9,10 @@ test('a gauge has a sample only while it has a value', async (t) => {
   const samples = async () => (await registry.metrics()).match(/^holdfast.*/gm);
   assert.deepEqual(await samples(), ['holdfast_backup_failing 0']);
   Object.assign(status, { provenAt: '2026-12-25T08:00:00Z', problem: 'The disk is full.' });
+  Object.assign(status, { uploadedAt: '2026-12-25T08:00:55Z' });
   assert.deepEqual(await samples(), [
     'holdfast_backup_proven_copy_age_seconds 60',
+    'holdfast_backup_last_upload_age_seconds 5',
     'holdfast_backup_failing 1',
   ]);
 });

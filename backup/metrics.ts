@@ -9,7 +9,7 @@ const ageSeconds = (iso: string | null): number | undefined =>
  * @param status called on every scrape
  */
 export function backupMetrics(
-  status: () => Pick<BackupView, 'provenAt' | 'restorableUntil' | 'problem'>,
+  status: () => Pick<BackupView, 'provenAt' | 'restorableUntil' | 'uploadedAt' | 'problem'>,
 ): Registry {
   const registry = new Registry();
   const gauge = (name: string, help: string, read: () => number | undefined): void => {
@@ -34,6 +34,12 @@ export function backupMetrics(
     'holdfast_backup_restorable_age_seconds',
     'Seconds since the latest recovery point. Absent until there is one',
     () => ageSeconds(status().restorableUntil),
+  );
+  gauge(
+    'holdfast_backup_last_upload_age_seconds',
+    'Seconds since binary logs were last uploaded, or there was nothing new to upload. Counts ' +
+      'from the start of the process until the first upload',
+    () => ageSeconds(status().uploadedAt ?? null),
   );
   gauge('holdfast_backup_failing', '1 while backups are failing, otherwise 0', () =>
     status().problem === null ? 0 : 1,

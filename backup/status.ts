@@ -10,6 +10,11 @@ export interface BackupView {
   /** Every moment between these two can be restored. */
   readonly restorableFrom: string | null;
   readonly restorableUntil: string | null;
+  /**
+   * When an upload of binlogs last ended, or was last unnecessary because nothing was new. Before
+   * the first one, when the process started. Absent in the status of releases before 0.3.
+   */
+  readonly uploadedAt?: string;
   /** What is done for a full copy now. */
   readonly work: string | null;
   /** What fails, and what to do. */

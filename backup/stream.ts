@@ -4,7 +4,6 @@ import { type GtidSet, formatGtidSet } from '../common/gtid.ts';
 import { USERS } from '../common/names.ts';
 import { type Program, argvOf } from '../common/run.ts';
 import type { Member } from '../mysql-client/connections.ts';
-import { hasEncrypted } from '../mysql-client/encryption.ts';
 import type { Access } from './members.ts';
 
 /** No member has this server_id: a source ends the stream of another client with the same one. */
@@ -43,10 +42,9 @@ export class Stream {
       `--host=${member.host}`,
       `--port=${member.port}`,
       `--user=${USERS.replication}`,
-      '--get-server-public-key',
-      ...(hasEncrypted(member.host)
-        ? ['--ssl-mode=VERIFY_IDENTITY', `--ssl-ca=${access.caFile}`]
-        : ['--ssl-mode=DISABLED']),
+      ...(access.encryption === undefined
+        ? ['--ssl-mode=DISABLED', '--get-server-public-key']
+        : ['--ssl-mode=VERIFY_IDENTITY', `--ssl-ca=${access.caFile}`]),
     ]);
     // An empty name at the end: given one, the source does not look whether it still has all that
     // is missing, and leaves a gap without a word.

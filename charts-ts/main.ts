@@ -3,14 +3,14 @@ import { join, relative } from 'node:path';
 import type { V1StatefulSet } from '@kubernetes/client-node';
 import { parseAllDocuments } from 'yaml';
 import { EXIT, pathFrom, print } from '../common/command.ts';
-import { SECRET } from '../common/kubernetes.ts';
+import { APP, LABELS, SECRET } from '../common/kubernetes.ts';
 import { diskProblem } from '../common/problem.ts';
 import { virtualIpNamespace } from '../common/virtual-ip-pods.ts';
 import { ConfigError } from '../config/environment.ts';
 import { loadSettings, printWarnings, type Sources } from '../config/load.ts';
 import { exposureWarnings } from '../config/sections/api.ts';
 import { apiRemovalHint, isForApi } from './database-only.ts';
-import { FIRST_FILE, manifestsOf, writeManifests } from './synth.ts';
+import { FIRST_FILES, manifestsOf, writeManifests } from './synth.ts';
 
 interface SynthOptions extends Sources {
   /** The directory for the manifests. */
@@ -27,7 +27,7 @@ export async function synth({ settings, set, out: directory }: SynthOptions): Pr
     previous = manifestsIn(directory);
     const forbidden = forbiddenChanges(previous, Object.values(manifestsOf(all)).flat());
     if (forbidden.length > 0) {
-      const remedy = `${directory} was generated with the old values: keep those, or delete that directory if it was never applied or its installation was removed. To expand a volume, see docs/guides/kubernetes.md`;
+      const remedy = `${directory} was generated with the old values: keep those, or delete that directory if it was never applied or its installation was removed. To expand a volume, keep storage.size and set storage.growTo`;
       throw new ConfigError([...forbidden, remedy]);
     }
     // The first file allows that the directory is emptied, so it goes last.
@@ -41,18 +41,29 @@ export async function synth({ settings, set, out: directory }: SynthOptions): Pr
   const next = `kubectl apply -f ${relative(pathFrom('.'), directory) || '.'}/`;
   const by = file === undefined ? '' : `, with the settings in ${relative(pathFrom('.'), file)}`;
   print(`${directory}: ${count} files for the namespace ${all.namespace}${by}. Next: ${next}`);
-  if (previous.some(isSecret)) print(pruneWarning(all.namespace));
+  if (previous.some(isKind('Secret'))) print(pruneWarning(all.namespace));
   if (all.databaseOnly && previous.some(isForApi)) print(apiRemovalHint(all.namespace));
   const hasVirtualIp = all.edge.virtualIp.enabled && !all.databaseOnly;
-  if (!hasVirtualIp && previous.some(isDaemonSet)) print(removalHint(all.namespace));
+  if (!hasVirtualIp && previous.some(isKind('DaemonSet'))) print(removalHint(all.namespace));
+  if (!all.create.namespace && previous.some(isKind('Namespace')))
+    print(namespaceWarning(all.namespace));
+  if (!all.create.networkPolicies && previous.some(isKind('NetworkPolicy')))
+    print(policiesHint(all.namespace));
   return EXIT.ok;
 }
 
-const isSecret = (manifest: unknown): boolean =>
-  (manifest as { readonly kind?: string } | null)?.kind === 'Secret';
+const isKind =
+  (kind: string) =>
+  (manifest: unknown): boolean =>
+    (manifest as { readonly kind?: string } | null)?.kind === kind;
 
-const isDaemonSet = (manifest: unknown): boolean =>
-  (manifest as { readonly kind?: string } | null)?.kind === 'DaemonSet';
+const namespaceWarning = (namespace: string): string =>
+  `The Namespace ${namespace} is no longer in the manifests. If you apply with pruning (kubectl ` +
+  '--prune, Flux, Argo CD), protect it first: pruning would delete it with all data.';
+
+const policiesHint = (namespace: string): string =>
+  'The NetworkPolicies are no longer in the manifests, and kubectl apply does not remove them. ' +
+  `Run: kubectl -n ${namespace} delete networkpolicy -l ${LABELS.name}=${APP}`;
 
 const removalHint = (namespace: string): string =>
   'The virtual IP is no longer in the manifests, and kubectl apply does not remove it. Run: ' +
@@ -72,7 +83,7 @@ const pruneWarning = (namespace: string): string =>
 export function manifestsIn(directory: string): readonly unknown[] {
   const entries = readdirSync(directory, { withFileTypes: true });
   const others = entries.filter((one) => !one.isFile() || !one.name.endsWith('.yaml'));
-  const isOurs = entries.length === 0 || entries.some(({ name }) => name === FIRST_FILE);
+  const isOurs = entries.length === 0 || entries.some(({ name }) => FIRST_FILES.includes(name));
   if (others.length > 0 || !isOurs) {
     const names = (others.length === 0 ? entries : others).map(({ name }) => name).toSorted();
     throw new ConfigError([

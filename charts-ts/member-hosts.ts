@@ -24,17 +24,17 @@ const SCRIPT = `${SCRIPT_MOUNT.mountPath}/hosts.sh`;
 /** kubelet mounts its own file, which only root may write, unless the pod mounts another one. */
 export const HOSTS_MOUNT = { name: 'hosts', mountPath: '/etc/hosts', subPath: 'hosts' } as const;
 
-/** `hosts.sh` for a namespace. */
-export const hostsScript = (namespace: string): string =>
-  `members='${podNames('mysql').join(' ')}'\ndomain=${domainOf(namespace)}\n${script('hosts.sh')}`;
+/** `hosts.sh` for an installation. */
+export const hostsScript = (settings: Settings): string =>
+  `members='${podNames('mysql').join(' ')}'\ndomain=${domainOf(settings)}\n${script('hosts.sh')}`;
 
 /** The ConfigMap that {@link withMemberHosts} mounts. */
-export const memberHostsConfig = ({ namespace }: Settings): Manifest =>
+export const memberHostsConfig = (settings: Settings): Manifest =>
   ({
     apiVersion: 'v1',
     kind: 'ConfigMap',
     metadata: metaOf('mysql', NAME),
-    data: { 'hosts.sh': hostsScript(namespace) },
+    data: { 'hosts.sh': hostsScript(settings) },
   }) satisfies V1ConfigMap;
 
 /** One Service for each member. */

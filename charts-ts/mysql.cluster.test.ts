@@ -72,7 +72,7 @@ test('mysqld is restarted within the container', LIMIT, async () => {
 const CLIENTS = {
   root: 'MYSQL_PWD=$(cat /etc/holdfast-passwords/root) exec mysql -vvv -uroot -S /run/mysqld/mysqld.sock -e "$1"',
   service:
-    'MYSQL_PWD=$(cat /etc/holdfast-passwords/holdfast_service) exec mysql -vvv -uholdfast_service -h "$POD_IP" --get-server-public-key --ssl-mode=DISABLED -e "$1"',
+    'MYSQL_PWD=$(cat /etc/holdfast-passwords/holdfast_service) exec mysql -vvv -uholdfast_service -h "$POD_IP" --ssl-mode=REQUIRED -e "$1"',
 };
 
 for (const [client, expected] of [

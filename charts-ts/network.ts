@@ -13,7 +13,7 @@ import { metaOf, selectorOf, type Manifest } from './objects.ts';
 type Client = 'anyone' | 'node' | 'mysql-client' | 'metrics-client' | 'application';
 
 /** Servers that are no workload. They may run outside of any pod, so only their port is known. */
-type Server = 'name-server' | 'api-server' | 'repository';
+type Server = 'name-server' | 'api-server' | 'repository' | 'identity-provider';
 
 /** The label of pods, and namespaces, that may use MySQL or the metrics. */
 const CLIENT_LABEL = 'holdfast/client';
@@ -33,14 +33,16 @@ export interface Connection {
 
 const ALL = ['mysql', 'redis', 'sentinel', 'web', 'edge', 'operator', 'gateway'] as const;
 
-const names = (from: Workload): readonly Connection[] => [
-  { from, to: 'name-server', port: 53, protocol: 'UDP', why: 'DNS' },
-  { from, to: 'name-server', port: 53, why: 'DNS over TCP' },
-];
+/** Policies see the port of the DNS pods, not that of their Service. On OpenShift it is 5353. */
+const names = (from: Workload): readonly Connection[] =>
+  [53, 5353].flatMap((port): Connection[] => [
+    { from, to: 'name-server', port, protocol: 'UDP', why: 'DNS' },
+    { from, to: 'name-server', port, why: 'DNS over TCP' },
+  ]);
 
 /**
- * Every allowed connection, without those for backups. Where the cluster enforces policies, all
- * others are refused.
+ * Every allowed connection that depends on no setting. Where the cluster enforces policies, only
+ * those of {@link connectionsFor} pass.
  */
 export const CONNECTIONS: readonly Connection[] = [
   ...ALL.flatMap(names),
@@ -75,18 +77,6 @@ export const CONNECTIONS: readonly Connection[] = [
   { from: 'operator', to: 'sentinel', port: PORTS.sentinel, why: 'quorum and peers after scaling' },
   { from: 'operator', to: 'web', port: PORTS.web, why: 'health check' },
   { from: 'operator', to: 'edge', port: PORTS.edgeHealth, why: 'health check' },
-  {
-    from: 'operator',
-    to: 'api-server',
-    port: 443,
-    why: 'Kubernetes API, through its Service',
-  },
-  {
-    from: 'operator',
-    to: 'api-server',
-    port: 6443,
-    why: 'Kubernetes API, where policies see the endpoint address',
-  },
   {
     from: 'anyone',
     to: 'edge',
@@ -129,18 +119,42 @@ const HTTPS_CONNECTION: Connection = {
   why: 'HTTPS clients',
 };
 
-/** All connections of an installation. */
-export function connectionsFor({ backup, restore, edge }: Settings): readonly Connection[] {
-  const to = (from: Workload, place: string): readonly Connection[] =>
-    place === '' ? [] : [{ from, to: 'repository', port: portIn(place), why: 'backups' }];
-  return [
-    ...CONNECTIONS,
-    ...(edge.tls.secret === '' ? [] : [HTTPS_CONNECTION]),
-    ...(backup.repository === '' ? [] : [...names('backup'), ...BACKUP_CONNECTIONS]),
-    ...to('backup', backup.repository),
-    ...to('mysql', restore.repository),
-  ];
+/** Token services have HTTPS. The credential agents on the nodes of EKS and GKE have the others. */
+const IDENTITY_PORTS = [443, 80, 988];
+
+function toRepository(
+  from: Workload,
+  { repository, serviceAccount }: Settings['backup' | 'restore'],
+): readonly Connection[] {
+  if (repository === '') return [];
+  const identity = (serviceAccount === '' ? [] : IDENTITY_PORTS).map((port): Connection => ({
+    from,
+    to: 'identity-provider',
+    port,
+    why: 'cloud credentials',
+  }));
+  return [{ from, to: 'repository', port: portIn(repository), why: 'backups' }, ...identity];
 }
+
+/** All connections of an installation. */
+export const connectionsFor = ({
+  backup,
+  restore,
+  edge,
+  cluster,
+}: Settings): readonly Connection[] => [
+  ...CONNECTIONS,
+  ...cluster.apiServerPorts.map((port): Connection => ({
+    from: 'operator',
+    to: 'api-server',
+    port,
+    why: 'Kubernetes API',
+  })),
+  ...(edge.tls.secret === '' ? [] : [HTTPS_CONNECTION]),
+  ...(backup.repository === '' ? [] : [...names('backup'), ...BACKUP_CONNECTIONS]),
+  ...toRepository('backup', backup),
+  ...toRepository('mysql', restore),
+];
 
 /** The port in a repository's address, such as `s3:https://SERVER:9000/BUCKET`. */
 function portIn(repository: string): number {

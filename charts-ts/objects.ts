@@ -16,6 +16,7 @@ import {
   type ScaledWorkload,
   type Workload,
 } from '../common/kubernetes.ts';
+import { GROW_TO_ANNOTATION } from '../common/volumes.ts';
 
 /** An object of Kubernetes. Its chart adds the namespace, and the label that every object has. */
 export type Manifest = ApiObjectProps;
@@ -57,12 +58,17 @@ export const servicePort = (name: string, port: number): V1ServicePort => ({
 export const service = (
   workload: Workload,
   ports: V1ServicePort[],
-  { name, selector, ...spec }: Omit<V1ServiceSpec, 'ports'> & { readonly name?: string },
+  {
+    name,
+    annotations = {},
+    selector,
+    ...spec
+  }: Omit<V1ServiceSpec, 'ports'> & Pick<ApiObjectMetadata, 'name' | 'annotations'>,
 ): Manifest =>
   ({
     apiVersion: 'v1',
     kind: 'Service',
-    metadata: metaOf(workload, name),
+    metadata: { ...metaOf(workload, name), annotations },
     spec: { ...spec, selector: { ...selectorOf(workload), ...selector }, ports },
   }) satisfies V1Service;
 
@@ -99,6 +105,12 @@ export const disruptionBudget = (workload: Workload): Manifest =>
 export const scaledMetaOf = (workload: ScaledWorkload, replicas: number): ApiObjectMetadata => ({
   ...metaOf(workload),
   annotations: { [ANNOTATIONS.initialReplicas]: String(replicas) },
+});
+
+/** The metadata of a StatefulSet whose volumes the operator expands. A change restarts no pod. */
+export const expandableMetaOf = (workload: Workload, growTo: string): ApiObjectMetadata => ({
+  ...metaOf(workload),
+  ...(growTo === '' ? {} : { annotations: { [GROW_TO_ANNOTATION]: growTo } }),
 });
 
 /** What {@link scaledDeployment} needs. */

@@ -1,30 +1,30 @@
 import { readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import type {
-  V1Affinity,
   V1Container,
   V1EnvVar,
   V1PersistentVolumeClaim,
   V1PodSpec,
   V1Probe,
-  V1Toleration,
-  V1TopologySpreadConstraint,
   V1Volume,
   V1VolumeMount,
 } from '@kubernetes/client-node';
 import {
   CERTIFICATE_SECRET,
   CERTIFIED,
-  CLUSTER_DOMAIN,
+  CLUSTER_DOMAIN_VARIABLE,
   PASSWORDS_PATH,
   SECRET,
   TLS_FILES,
+  membersIn,
   type CertifiedServer,
   type Workload,
 } from '../common/kubernetes.ts';
+import { membersText } from '../common/members.ts';
 import { mebibytes } from '../config/quantity.ts';
 import type { Settings } from '../config/settings.ts';
 import { selectorOf } from './objects.ts';
+import { placementOf } from './scheduling.ts';
 
 /** The folder with settings and scripts in every container. */
 export const SETTINGS_PATH = '/etc/holdfast';
@@ -54,18 +54,24 @@ const LOOKUPS = [
  */
 export const LOOKUP_THREADS = variable('UV_THREADPOOL_SIZE', 16);
 
+export const pullSecretsOf = ({
+  imagePullSecrets: names,
+}: Settings): Pick<V1PodSpec, 'imagePullSecrets'> =>
+  names.length === 0 ? {} : { imagePullSecrets: names.map((name) => ({ name })) };
+
 /** What every pod of a workload has. @param user the number of the image's own user */
 export const podBasics = (settings: Settings, workload: Workload, user: number) =>
   ({
     enableServiceLinks: false,
     automountServiceAccountToken: false,
     dnsConfig: { options: LOOKUPS },
-    priorityClassName: priorityOf(settings, workload),
+    ...pullSecretsOf(settings),
+    ...placementOf(settings, workload),
     securityContext: {
       runAsNonRoot: true,
-      runAsUser: user,
-      runAsGroup: user,
-      fsGroup: user,
+      ...(settings.cluster.assignsUserIds
+        ? {}
+        : { runAsUser: user, runAsGroup: user, fsGroup: user }),
       fsGroupChangePolicy: 'OnRootMismatch',
       seccompProfile: { type: 'RuntimeDefault' },
     },
@@ -154,6 +160,18 @@ export const podVariable = (
     | 'status.podIP',
 ): V1EnvVar => ({ name, valueFrom: { fieldRef: { apiVersion: 'v1', fieldPath } } });
 
+/**
+ * Makes one of our Node programs listen on all addresses. It uses IPv6 only where the pod's first
+ * address is one, because a kernel without IPv6 refuses `::`.
+ */
+export const listening = (
+  command: readonly string[],
+  env: readonly V1EnvVar[],
+): Pick<V1Container, 'command' | 'env'> => ({
+  command: ['sh', '-c', 'case $POD_IP in *:*) HOST=:: ;; esac; exec "$@"', 'sh', ...command],
+  env: [podVariable('POD_IP', 'status.podIP'), variable('HOST', '0.0.0.0'), ...env],
+});
+
 /** A writable folder that is deleted with the pod. */
 export const scratch = (name: string, sizeLimit: string, medium?: 'Memory'): V1Volume => ({
   name,
@@ -207,58 +225,13 @@ export const liveness = (port: string): V1Probe =>
   httpProbe('/healthz', port, { periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 });
 
 /**
- * Puts the pods of a workload on different nodes, as far as there are any.
- * @param traits `per revision`: in a rollout, old and new pods are spread separately. `wait for
- *   the node`: while its node is closed, a pod waits instead of moving to another one for good
- */
-export function spread(
-  workload: Workload,
-  ...traits: readonly ('per revision' | 'wait for the node')[]
-): V1TopologySpreadConstraint[] {
-  return [
-    {
-      maxSkew: 1,
-      topologyKey: 'kubernetes.io/hostname',
-      whenUnsatisfiable: 'DoNotSchedule',
-      nodeTaintsPolicy: traits.includes('wait for the node') ? 'Ignore' : 'Honor',
-      labelSelector: { matchLabels: selectorOf(workload) },
-      ...(traits.includes('per revision') ? { matchLabelKeys: ['pod-template-hash'] } : {}),
-    },
-  ];
-}
-
-/** Pods without data leave a node that does not answer after 10 s, instead of five minutes. */
-export const LEAVE_SOON: V1Toleration[] = [
-  'node.kubernetes.io/unreachable',
-  'node.kubernetes.io/not-ready',
-].map((key) => ({ key, operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 10 }));
-
-/** Only on nodes with this label. */
-export const onNodes = (label: { readonly key: string; readonly value: string }): V1Affinity => ({
-  nodeAffinity: {
-    requiredDuringSchedulingIgnoredDuringExecution: {
-      nodeSelectorTerms: [
-        { matchExpressions: [{ key: label.key, operator: 'In', values: [label.value] }] },
-      ],
-    },
-  },
-});
-
-/**
- * The priority of a workload. Priorities are of the whole cluster, so they have the namespace's
- * name.
- */
-export const priorityOf = (settings: Settings, workload: Workload): string =>
-  `${settings.namespace}-${workload === 'mysql' || workload === 'operator' ? 'data' : 'service'}`;
-
-/**
  * The claim of a volume for each pod of a StatefulSet. It spells out the API server's defaults:
  * server-side apply compares it as a whole, and would report a conflict with a client-side apply.
  */
 export const claim = (
   name: string,
   workload: Workload,
-  { size, class: storageClass }: Settings['mysql']['storage'],
+  { size, class: storageClass }: Settings['redis']['storage'],
 ): V1PersistentVolumeClaim => ({
   apiVersion: 'v1',
   kind: 'PersistentVolumeClaim',
@@ -272,5 +245,14 @@ export const claim = (
   },
 });
 
-/** The domain of a namespace's Services. */
-export const domainOf = (namespace: string): string => `${namespace}.svc.${CLUSTER_DOMAIN}`;
+/** The domain of the installation's Services. */
+export const domainOf = ({ namespace, cluster }: Settings): string =>
+  `${namespace}.svc.${cluster.domain}`;
+
+/** The variable that names all MySQL members. */
+export const membersVariable = ({ namespace, cluster }: Settings): V1EnvVar =>
+  variable('MYSQL_MEMBERS', membersText(membersIn(namespace, cluster.domain)));
+
+/** For programs that compose the names of Services themselves. */
+export const domainVariable = ({ cluster }: Settings): V1EnvVar =>
+  variable(CLUSTER_DOMAIN_VARIABLE, cluster.domain);

@@ -6,6 +6,7 @@ import type { Settings } from '../config/settings.ts';
 import { backup } from './components/backup.ts';
 import { edge, edgeFiles } from './components/edge.ts';
 import { gateway } from './components/gateway.ts';
+import { monitoring } from './components/monitoring.ts';
 import { mysql, mysqlFiles } from './components/mysql.ts';
 import { operator, operatorAccount } from './components/operator.ts';
 import { redis, redisFiles } from './components/redis.ts';
@@ -15,10 +16,10 @@ import { connectionsInUse, isForApi } from './database-only.ts';
 import { memberHostsConfig, memberServices } from './member-hosts.ts';
 import { policiesFor } from './network.ts';
 import { configMap, type Manifest } from './objects.ts';
-import { priorityOf } from './pods.ts';
+import { priorityOf } from './scheduling.ts';
 
-/** The first file of every installation. */
-export const FIRST_FILE = '00-namespace.yaml';
+/** Every installation has one of them as its first file. */
+export const FIRST_FILES: readonly string[] = ['00-namespace.yaml', '10-accounts.yaml'];
 
 const CLUSTER_SCOPED = new Set(['Namespace', 'PriorityClass', 'ClusterRole', 'ClusterRoleBinding']);
 
@@ -48,7 +49,21 @@ const filesOf = (settings: Settings): Readonly<Record<string, readonly Manifest[
   ...(settings.edge.virtualIp.enabled && !settings.databaseOnly
     ? { '90-virtual-ip': virtualIp(settings) }
     : {}),
+  // Last: without the Prometheus Operator, kubectl rejects its kinds.
+  '95-monitoring': monitoring(settings),
 });
+
+/** The kinds of object that a setting below `create` leaves out. */
+const OPTIONAL_KINDS: Readonly<Record<string, keyof Settings['create']>> = {
+  Namespace: 'namespace',
+  PriorityClass: 'priorityClasses',
+  NetworkPolicy: 'networkPolicies',
+};
+
+function isWanted({ create, databaseOnly }: Settings, manifest: Manifest): boolean {
+  const setting = OPTIONAL_KINDS[manifest.kind];
+  return (setting === undefined || create[setting]) && !(databaseOnly && isForApi(manifest));
+}
 
 /**
  * Creates all objects of an installation.
@@ -56,7 +71,7 @@ const filesOf = (settings: Settings): Readonly<Record<string, readonly Manifest[
  */
 export function addObjects(settings: Settings, scopeOf: (file: string) => Construct): void {
   for (const [file, all] of Object.entries(filesOf(settings))) {
-    const manifests = all.filter((manifest) => !settings.databaseOnly || !isForApi(manifest));
+    const manifests = all.filter((manifest) => isWanted(settings, manifest));
     if (manifests.length === 0) continue;
     const scope = scopeOf(file);
     for (const manifest of manifests) {

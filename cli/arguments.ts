@@ -1,7 +1,9 @@
 import { resolve } from 'node:path';
 import { InvalidArgumentError, type Command } from 'commander';
-import { pathFrom } from '../common/command.ts';
+import { pathFrom, UsageError, type Where } from '../common/command.ts';
+import { withTarget } from '../common/hints.ts';
 import { parseNumber } from '../common/number.ts';
+import { Problem } from '../common/problem.ts';
 import { parseTime } from '../common/time.ts';
 
 /**
@@ -15,7 +17,13 @@ export const does = <O extends object, A extends readonly unknown[]>(
   async function act(this: Command): Promise<void> {
     const work = await load();
     const operands = this.processedArgs as unknown as A;
-    process.exitCode = await work(this.optsWithGlobals<O>(), ...operands);
+    try {
+      process.exitCode = await work(this.optsWithGlobals<O>(), ...operands);
+    } catch (error) {
+      if (error instanceof Problem || error instanceof UsageError)
+        error.message = withTarget(error.message, this.optsWithGlobals<Where>());
+      throw error;
+    }
   };
 
 /** Random seeds have 32 bits. */

@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { Argument, type Command } from 'commander';
 import { does, oneMore, path } from './arguments.ts';
 
 /** Adds the options of every command that reads the configuration. */
@@ -35,4 +35,15 @@ export function addConfigCommands(program: Command): void {
     .description('Generate the Kubernetes manifests')
     .option('--out <dir>', 'a new directory, or one that contains only manifests', path, 'dist')
     .action(does(async () => (await import('../charts-ts/main.ts')).synth));
+  withSettings(program.command('monitoring'))
+    .description('Print a configuration file for Prometheus or Grafana')
+    .addArgument(
+      new Argument('<file>', 'alerting rules, scrape configuration or Grafana dashboard').choices([
+        'rules',
+        'scrape-config',
+        'dashboard',
+      ]),
+    )
+    .option('--name <name>', 'namespace label of a local installation (default: local)')
+    .action(does(async () => (await import('../monitoring/main.ts')).monitoring));
 }

@@ -8,7 +8,7 @@ import { withScaledCounts } from '../local/stack/scaled-counts.ts';
 const VALUE_WIDTH = 24;
 
 const textOf = (value: unknown): string => {
-  if (Array.isArray(value) && value.some(isTree)) return JSON.stringify(value);
+  if ([value].flat().some(isTree)) return JSON.stringify(value);
   const text = String(value);
   return /^[^\s\p{C}]+$/u.test(text) ? text : JSON.stringify(text);
 };

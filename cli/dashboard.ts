@@ -13,6 +13,7 @@ import { readRecording, replayed } from '../dashboard/server/recording.ts';
 import { serveDashboard } from '../dashboard/server/server.ts';
 import { Cuts } from '../kubectl/cuts.ts';
 import { findStack, InstalledStack } from '../kubectl/installed-stack.ts';
+import { memberTls } from '../kubectl/member-tls.ts';
 import { readThrough, virtualIpStatus } from '../kubectl/virtual-ip.ts';
 import { requireRunning } from '../local/commands/running.ts';
 import { baseOf, portsFrom } from '../local/stack/layout.ts';
@@ -118,6 +119,7 @@ async function openFor(
     operatorPort: await forwards.relay(() => platform?.leader, PORTS.operator),
     sqlPorts: Object.fromEntries(await Promise.all(members)),
     sqlPassword: stack.password(USERS.operator),
+    sqlTls: await memberTls(stack.kubectl),
   };
   const rights = await rightsOf(stack, cuts);
   const opened = await openDashboard(

@@ -17,6 +17,7 @@ const LAYERS = [
   'backup',
   'import',
   'local',
+  'monitoring',
   'charts-ts',
   'kubectl',
   'dashboard',

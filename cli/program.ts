@@ -8,6 +8,7 @@ import packageJson from '../package.json' with { type: 'json' };
 import { dataPath, does, MAX_SEED, time, whole } from './arguments.ts';
 import { addConfigCommands, withSettings } from './config-commands.ts';
 import { addDatabaseCommands } from './database-commands.ts';
+import { addDoctorCommand } from './doctor-command.ts';
 import { failureOf } from './failure.ts';
 import { addTestingCommands } from './testing-commands.ts';
 
@@ -20,7 +21,9 @@ import { addTestingCommands } from './testing-commands.ts';
 export const ON_KUBERNETES = new Set([
   'config',
   'synth',
+  'monitoring',
   'status',
+  'doctor',
   'scale',
   'logs',
   'mysql',
@@ -64,6 +67,7 @@ function addStack(program: Command): void {
     .description('Show processes, replication state and recent events')
     .option('--json', 'print the result as JSON')
     .action(does(async () => (await import('./operate.ts')).status));
+  addDoctorCommand(program);
   program
     .command('dashboard')
     .alias('page')

@@ -97,7 +97,12 @@ function addComparisons(program: Command): void {
     .argument('[cases...]', 'benchmarks to run, or "all"; omit to list them')
     .option('--pairs <n>', 'number of runs of each benchmark and its baseline', whole(1, 100), 3)
     .option('--seconds <n>', 'duration of each run, in seconds', whole(1, 600), 5)
-    .option('--gigabytes <n>', 'data size for the "backup" benchmark, in GB', decimal(0.1, 100), 1)
+    .option(
+      '--gigabytes <n>',
+      'data size for "backup" and "large-database", in GB',
+      decimal(0.1, 100),
+      1,
+    )
     .option(
       '--baseline <dir>',
       'compare POST throughput or failover time with another checkout',

@@ -55,6 +55,10 @@ export const ERROR_CODES = {
     description: 'A required program could not be downloaded or unpacked.',
     remedy: 'Check the network and proxy settings, or install the program manually.',
   },
+  UPGRADE_BLOCKED: {
+    description: 'A check before a [MySQL upgrade](../guides/mysql-upgrade.md) has failed.',
+    remedy: 'Correct what the message lists. `holdfast upgrade-mysql --check` repeats the checks.',
+  },
   UNSUPPORTED_VERSION: {
     description: 'The version of a program or of the stored data is not supported.',
     remedy: 'Install a [supported version](supported-versions.md) that matches the stored data.',

@@ -55,6 +55,8 @@ export const ANNOTATIONS = {
   initialised: 'holdfast/initialised',
   /** On a pod: a digest of its configuration. A change rolls the pods out. */
   checksum: 'holdfast/configuration',
+  /** On a MySQL pod: the setting `cluster.domain`, for the CLI. Absent before 0.3.0. */
+  clusterDomain: 'holdfast/cluster-domain',
 } as const;
 
 /**
@@ -124,6 +126,8 @@ export const REDIS_CLI = `redis-cli --tls --cacert ${TLS_FILES.ca}`;
  * as restic reads them, such as AWS_ACCESS_KEY_ID.
  */
 export const BACKUP_SECRET = 'holdfast-backup';
+/** Its keys are also files here, for credentials that restic reads only from a file. */
+export const BACKUP_SECRET_PATH = '/etc/holdfast-backup';
 
 /** The folder with the passwords of MySQL's accounts in its pods, one file for each key. */
 export const PASSWORDS_PATH = '/etc/holdfast-passwords';
@@ -190,8 +194,16 @@ export const generationsOf = (
 /** The label of the nodes that have an edge, with a NodePort. */
 export const EDGE_NODE_LABEL = { key: 'holdfast/edge', value: 'yes' } as const;
 
+/** The label with the zone of a node. */
+export const ZONE_LABEL = 'topology.kubernetes.io/zone';
+
 /** The default domain of a cluster. Names with it are looked up once. */
 export const CLUSTER_DOMAIN = 'cluster.local';
+
+/** The variable of the setting `cluster.domain`. The operator's containers have it, too. */
+export const CLUSTER_DOMAIN_VARIABLE = 'HOLDFAST_CLUSTER_DOMAIN';
+
+const ownDomain = (): string => process.env[CLUSTER_DOMAIN_VARIABLE] ?? CLUSTER_DOMAIN;
 
 /** `mysql-0`, … */
 export const podNames = (
@@ -200,19 +212,22 @@ export const podNames = (
 ): readonly string[] =>
   Array.from({ length: count }, (_, index) => `${WORKLOADS[workload]}-${index}`);
 
-/** A Service's name in full. */
-export const serviceHost = (service: string, namespace: string): string =>
-  `${service}.${namespace}.svc.${CLUSTER_DOMAIN}`;
+/**
+ * A Service's name in full.
+ * @param domain of the cluster. Default, here and below: that of the pod in which this runs
+ */
+export const serviceHost = (service: string, namespace: string, domain = ownDomain()): string =>
+  `${service}.${namespace}.svc.${domain}`;
 
 /** A member's host name. Our own pods resolve it to a ClusterIP: see charts-ts/member-hosts.ts. */
-export const memberHost = (pod: string, namespace: string): string =>
-  `${pod}.${serviceHost(WORKLOADS.mysql, namespace)}`;
+export const memberHost = (pod: string, namespace: string, domain?: string): string =>
+  `${pod}.${serviceHost(WORKLOADS.mysql, namespace, domain)}`;
 
 /** All members. */
-export const membersIn = (namespace: string): readonly MemberAddress[] =>
+export const membersIn = (namespace: string, domain?: string): readonly MemberAddress[] =>
   podNames('mysql').map((name) => ({
     name,
-    host: memberHost(name, namespace),
+    host: memberHost(name, namespace, domain),
     port: PORTS.mysql,
     adminPort: PORTS.mysqlAdmin,
   }));
@@ -224,10 +239,11 @@ export const redisEndpoints = (
   namespace: string,
   workload: 'redis' | 'sentinel',
   count: number,
+  domain?: string,
 ): readonly (Endpoint & { readonly name: string })[] =>
   podNames(workload, count).map((name) => ({
     name,
-    host: serviceHost(name, namespace),
+    host: serviceHost(name, namespace, domain),
     port: PORTS[workload],
   }));
 
@@ -236,8 +252,9 @@ export const redisAddresses = (
   namespace: string,
   workload: 'redis' | 'sentinel',
   count: number,
+  domain?: string,
 ): string =>
-  redisEndpoints(namespace, workload, count)
+  redisEndpoints(namespace, workload, count, domain)
     .map(({ host, port }) => `${host}:${port}`)
     .join(',');
 

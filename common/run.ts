@@ -36,7 +36,7 @@ export interface RunOptions {
   readonly signal?: AbortSignal;
   /** Text for the standard input, which is empty otherwise. */
   readonly input?: string;
-  /** Called with each line of the standard output. */
+  /** Called with each line of the standard output, of which only the end is then kept. */
   readonly onLine?: (line: string) => void;
 }
 
@@ -51,6 +51,9 @@ export class RunError extends Error {
   }
 }
 
+/** Characters that are kept of an output that is read line by line: it may go on for hours. */
+const TAIL = 65_536;
+
 /**
  * Runs a program to its end.
  * @param argv program and arguments
@@ -63,7 +66,10 @@ export function run(argv: readonly string[], options: RunOptions = {}): Promise<
     const all = { ...process.env, LC_ALL: 'C', ...env };
     const child = spawn(program, args, { stdio: 'pipe', env: all, ...others });
     const output = { stdout: '', stderr: '' };
-    child.stdout.setEncoding('utf8').on('data', (text: string) => (output.stdout += text));
+    child.stdout.setEncoding('utf8').on('data', (text: string) => {
+      output.stdout += text;
+      if (onLine !== undefined) output.stdout = output.stdout.slice(-TAIL);
+    });
     child.stderr.setEncoding('utf8').on('data', (text: string) => (output.stderr += text));
     if (onLine !== undefined) createInterface(child.stdout).on('line', onLine);
     child.on('error', (cause) => {

@@ -9,8 +9,11 @@ function factorOf(suffix: string): number {
   return suffix.length > 1 ? Number(`1${suffix}`) : 1000 ** ('num kMGTPE'.indexOf(suffix) - 3);
 }
 
-/** A valid quantity of bytes in MiB, rounded up. */
-export function mebibytes(quantity: string): number {
+/** A valid quantity in its base unit, such as CPUs or bytes. */
+export function amountOf(quantity: string): number {
   const [, number = '', suffix = ''] = new RegExp(QUANTITY).exec(quantity) ?? [];
-  return Math.ceil((Number(number) * factorOf(suffix)) / 2 ** 20);
+  return Number(number) * factorOf(suffix);
 }
+
+/** A valid quantity of bytes in MiB, rounded up. */
+export const mebibytes = (quantity: string): number => Math.ceil(amountOf(quantity) / 2 ** 20);

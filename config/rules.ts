@@ -6,6 +6,8 @@ import { apiViolations } from './sections/api.ts';
 import { countViolations } from './sections/counts.ts';
 import { gatewayViolations } from './sections/gateway.ts';
 import { httpsViolations } from './sections/https.ts';
+import { monitoringViolations } from './sections/monitoring.ts';
+import { storageViolations } from './sections/storage.ts';
 import { virtualIpViolations } from './sections/virtual-ip.ts';
 import { valueAt } from './tree.ts';
 
@@ -37,6 +39,7 @@ function* onKubernetes(settings: Settings): Generator<Violation> {
     if (mebibytes(quantity) < LEAST_MIB)
       yield [path, `"${quantity}" is 1 MiB or less: use the suffix Mi or Gi`];
   }
+  yield* storageViolations(settings);
   const room = mebibytes(mysql.resources.memory) - MYSQLD_MIB;
   if (mysql.bufferPoolMiB > room)
     yield [
@@ -78,5 +81,6 @@ export const violations = (settings: Settings, platform: Platform): readonly Vio
   ...httpsViolations(settings, platform, PORT_SPAN),
   ...gatewayViolations(settings, platform, PORT_SPAN),
   ...apiViolations(settings, platform),
+  ...monitoringViolations(settings.monitoring, platform),
   ...virtualIpViolations(settings.edge.virtualIp, platform),
 ];

@@ -1,4 +1,4 @@
-import { Type, type Static, type TObject, type TString } from '@sinclair/typebox';
+import { Type, type Static, type TString } from '@sinclair/typebox';
 import { DEFAULT_NAMESPACE } from '../common/kubernetes.ts';
 import { parseTime } from '../common/time.ts';
 import {
@@ -6,18 +6,22 @@ import {
   flag,
   integer,
   objectName,
-  quantity,
   resources,
   section,
   text,
   type Platform,
 } from './kinds.ts';
+import { stringMap } from './kubernetes-kinds.ts';
 import { normalizeMysqlOption } from './mysql-options.ts';
 import { api } from './sections/api.ts';
+import { cluster, create, imagePullSecrets } from './sections/cluster.ts';
 import { COUNT_SETTINGS } from './sections/counts.ts';
 import { databases } from './sections/databases.ts';
 import { gateway } from './sections/gateway.ts';
 import { https } from './sections/https.ts';
+import { monitoring } from './sections/monitoring.ts';
+import { scheduling } from './sections/scheduling.ts';
+import { expandableStorage, storage } from './sections/storage.ts';
 import { virtualIp } from './sections/virtual-ip.ts';
 
 /*
@@ -38,21 +42,6 @@ const image = (value: string, description: string): TString =>
     expected: 'an image with a tag or digest',
     pattern: '^[a-z0-9][a-z0-9._/:-]*(:[A-Za-z0-9._-]+|@sha256:[0-9a-f]{64})$',
   });
-
-const storage = (size: string, content: string): TObject<{ size: TString; class: TString }> =>
-  section(
-    {
-      size: quantity(
-        size,
-        `Size of the volume for ${content}. Immutable after the first kubectl apply.`,
-      ),
-      class: objectName(
-        'StorageClass',
-        "Its StorageClass; empty for the cluster's default. Immutable after the first kubectl apply.",
-      ),
-    },
-    'kubernetes',
-  );
 
 const GTID = /^[\da-f-]{36}(?::[a-z_]\w{0,31})?:\d+$/i;
 
@@ -97,7 +86,7 @@ const mysql = section({
     description:
       "`minimal`: only the instruments that holdfast reads. `full`: MySQL's default instrumentation, which needs more memory.",
   }),
-  storage: storage('2Gi', "a member's data and binary logs"),
+  storage: expandableStorage('2Gi', "a member's data and binary logs"),
   resources: resources('a MySQL container', '400m', '768Mi'),
 });
 
@@ -137,6 +126,12 @@ const edge = section({
     description: 'Type of the Service for clients.',
     ...kubernetes,
   }),
+  serviceAnnotations: stringMap('annotations', 'Annotations of that Service.'),
+  drainSeconds: integer(30, [0, 3600], {
+    description:
+      'With `LoadBalancer`: how long a terminating nginx pod stays ready, so that the load balancer can remove it first, seconds.',
+    ...kubernetes,
+  }),
   nodePort: integer(30_080, [30_000, 32_767], {
     description: 'Port on the nodes, for a NodePort.',
     ...kubernetes,
@@ -163,7 +158,15 @@ const backup = section({
     description: 'Interval between uploads of the binary log, seconds.',
     variable: 'BACKUP_UPLOAD_SECONDS',
   }),
-  storage: storage('8Gi', 'a week of binary logs, and one copy of the data during a full backup'),
+  storage: expandableStorage(
+    '8Gi',
+    'a week of binary logs, and one copy of the data during a full backup',
+  ),
+  serviceAccount: objectName(
+    'ServiceAccount',
+    'An existing ServiceAccount for the backup pod, whose cloud identity may use the repository.',
+    'kubernetes',
+  ),
   resources: resources('the backup container', '50m', '1280Mi'),
 });
 
@@ -221,6 +224,10 @@ export const SCHEMA = section({
     description: 'For all containers.',
     ...kubernetes,
   }),
+  imagePullSecrets,
+  cluster,
+  create,
+  scheduling,
   images: section(
     {
       holdfast: image('holdfast:dev', 'Image of the service, the operator and the backup process.'),
@@ -229,7 +236,7 @@ export const SCHEMA = section({
         'Image of keepalived and its agent, only for `edge.virtualIp`.',
       ),
       mysql: image('mysql:9.7', 'Image of MySQL.'),
-      redis: image('redis:8', 'Image of Redis and Sentinel.'),
+      redis: image('redis:8.10', 'Image of Redis and Sentinel.'),
       nginx: image('nginx:1.30', 'Image of nginx.'),
       restic: image('restic/restic:0.19.1', 'Image of restic, only for backup and restore.'),
     },
@@ -272,9 +279,14 @@ export const SCHEMA = section({
         normalize: restorePoint,
       }),
       cluster: text('', { description: 'ID of the cluster, if the repository holds several.' }),
+      serviceAccount: objectName(
+        'ServiceAccount',
+        'An existing ServiceAccount whose cloud identity may use that repository. The MySQL pods have it while `restore.repository` is set.',
+      ),
     },
     'kubernetes',
   ),
+  monitoring,
   local,
 });
 

@@ -1,5 +1,6 @@
 import type { Endpoint } from '../common/members.ts';
 import { RunError } from '../common/run.ts';
+import type { TlsPeer } from '../mysql-client/encryption.ts';
 import { failure, Refusal } from './errors.ts';
 import { literal } from './names.ts';
 
@@ -10,10 +11,15 @@ export interface Cluster {
   readonly close: () => void;
 }
 
+export interface MemberEndpoint extends Endpoint {
+  /** With it, TLS is required. */
+  readonly tls?: TlsPeer | undefined;
+}
+
 export interface Member {
   readonly name: string;
   /** Where this machine reaches the member's port for clients. */
-  readonly endpoint: () => Promise<Endpoint>;
+  readonly endpoint: () => Promise<MemberEndpoint>;
   /**
    * Runs a script with the `mysql` client and {@link CLIENT_OPTIONS}, as root over the socket.
    * @returns its standard output

@@ -1,6 +1,7 @@
 import { connect, type Socket } from 'node:net';
 import { type Connection, createConnection, type ResultSetHeader } from 'mysql2/promise';
-import type { Endpoint } from '../common/members.ts';
+import { streamOptions } from '../mysql-client/encryption.ts';
+import type { MemberEndpoint } from './cluster.ts';
 import { DEFAULT_SETTINGS, type Settings, settingsSql } from './dump/settings.ts';
 import { failure } from './errors.ts';
 import { bytesOf, quoted, textOf } from './names.ts';
@@ -36,13 +37,13 @@ export class DumpSession {
   }
 
   /** @param signal closes the connection */
-  static async open({ host, port }: Endpoint, login: Login, signal: AbortSignal) {
+  static async open({ host, port, tls }: MemberEndpoint, login: Login, signal: AbortSignal) {
     const stream = connect({ host, port, signal, noDelay: true });
     try {
       const connection = await createConnection({
         stream,
         ...login,
-        allowPublicKeyRetrieval: true,
+        ...streamOptions(tls),
         rowsAsArray: true,
         connectTimeout: 30_000,
         charset: 'BINARY',

@@ -1,13 +1,14 @@
 import { connect } from 'node:net';
-import { LABELS, PORTS, SECRET, WORKLOADS } from '../common/kubernetes.ts';
+import { ANNOTATIONS, LABELS, PORTS, SECRET, WORKLOADS } from '../common/kubernetes.ts';
 import { LOOPBACK, USERS } from '../common/names.ts';
 import { NotRunningError, Problem } from '../common/problem.ts';
-import { driverOptions } from '../mysql-client/encryption.ts';
+import { streamOptions } from '../mysql-client/encryption.ts';
 import type { DatabaseHome } from '../servers/mysql/databases/home.ts';
 import { serviceAddress, type Secret } from '../servers/mysql/databases/secret.ts';
 import { Forwards } from './access.ts';
 import { secretStore } from './database-secrets.ts';
 import type { Kubectl } from './kubectl.ts';
+import { memberTls } from './member-tls.ts';
 import { secretValues, type Pod, type WorkloadObject } from './objects.ts';
 
 const PRIMARY = `${LABELS.component}=${WORKLOADS.mysql},${LABELS.role}=primary`;
@@ -56,8 +57,12 @@ export function kubernetesDatabases(kubectl: Kubectl, copyTo?: string): Database
       });
       if (port === undefined) return undefined;
       return {
-        address: serviceAddress(namespace, (gateway?.spec.replicas ?? 0) > 0),
-        login: { user: USERS.operator, password, ...driverOptions(undefined) },
+        address: serviceAddress(
+          namespace,
+          (gateway?.spec.replicas ?? 0) > 0,
+          pod.metadata.annotations?.[ANNOTATIONS.clusterDomain],
+        ),
+        login: { user: USERS.operator, password, ...streamOptions(await memberTls(kubectl)) },
         connect: (signal) => connect({ host: LOOPBACK, port, signal }),
       };
     },

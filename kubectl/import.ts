@@ -2,6 +2,7 @@ import { LABELS, PASSWORDS_PATH, PORTS, SECRET, WORKLOADS } from '../common/kube
 import { CLIENT_OPTIONS, type Cluster } from '../import/cluster.ts';
 import { Forwards } from './access.ts';
 import type { Kubectl } from './kubectl.ts';
+import { memberTls } from './member-tls.ts';
 import type { Pod } from './objects.ts';
 
 const CLIENT = `MYSQL_PWD=$(cat ${PASSWORDS_PATH}/${SECRET.root}) \
@@ -24,7 +25,8 @@ export function kubernetesCluster(kubectl: Kubectl, pods: () => Promise<readonly
         async endpoint() {
           // kubectl may keep listening after its connection to the pod has broken.
           forwards.drop(pod, PORTS.mysql);
-          return { host: '127.0.0.1', port: await forwards.to(pod, PORTS.mysql) };
+          const tls = await memberTls(kubectl);
+          return { host: '127.0.0.1', port: await forwards.to(pod, PORTS.mysql), tls };
         },
         asRoot: (input, signal) =>
           kubectl.exec({ pod: name, container: WORKLOADS.mysql }, CLIENT, {

@@ -142,7 +142,9 @@ export class InstalledStack {
         .filter(({ metadata }) => this.edgeNodes.includes(metadata.name))
         .flatMap(({ metadata, status }) => {
           const address = status.addresses?.find(({ type }) => type === 'InternalIP')?.address;
-          return address === undefined ? [] : [[metadata.name, `http://${address}:${port}`]];
+          if (address === undefined) return [];
+          const host = address.includes(':') ? `[${address}]` : address;
+          return [[metadata.name, `http://${host}:${port}`]];
         }),
     );
   }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Node, Pod } from './objects.ts';
-import { surplusOf, whyNotEdges, whyNotSentinels } from './placement.ts';
+import { placementWarnings, surplusOf, whyNotEdges, whyNotSentinels } from './placement.ts';
 
 const conditions = [{ type: 'Ready', status: 'True' }];
 const EDGE = { 'holdfast/edge': 'yes' };
@@ -47,4 +47,36 @@ test('the pods that remain are ready, and on different nodes', () => {
   assert.deepEqual(kept(2), ['a2', 'b1']);
   assert.deepEqual(kept(3), ['c1', 'a2', 'b1']);
   assert.equal(kept(8).length, 8);
+});
+
+const warningsOf = (nodes: readonly (string | undefined)[], zones: Record<string, string> = {}) =>
+  placementWarnings(
+    nodes.map((nodeName, index) => ({
+      metadata: {
+        name: `mysql-${index}`,
+        uid: '',
+        labels: { 'app.kubernetes.io/component': 'mysql' },
+      },
+      spec: nodeName === undefined ? {} : { nodeName },
+      status: {},
+    })),
+    new Map(Object.entries(zones)),
+  ).map(({ code, reason }) => `${code}: ${reason}`);
+
+test('warns of members that share a node, and not again of its zone', () => {
+  assert.deepEqual(warningsOf(['a', 'b', 'a'], { a: 'east', b: 'west' }), [
+    'MEMBERS_SHARE_NODE: mysql-0 and mysql-2 share the node a, whose loss stops writes.',
+  ]);
+});
+
+test('warns of members that share a zone', () => {
+  assert.deepEqual(warningsOf(['a', 'b', 'c'], { a: 'east', b: 'west', c: 'west' }), [
+    'MEMBERS_SHARE_ZONE: mysql-1 and mysql-2 share the zone west, whose loss stops writes.',
+  ]);
+});
+
+test('does not warn of spread members, nodes without zones, or unscheduled members', () => {
+  assert.deepEqual(warningsOf(['a', 'b', 'c'], { a: 'east', b: 'west', c: 'north' }), []);
+  assert.deepEqual(warningsOf(['a', 'b', 'c']), []);
+  assert.deepEqual(warningsOf(['a', undefined, undefined], { a: 'east' }), []);
 });

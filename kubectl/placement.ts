@@ -1,8 +1,11 @@
-import { EDGE_NODE_LABEL } from '../common/kubernetes.ts';
+import { EDGE_NODE_LABEL, WORKLOADS } from '../common/kubernetes.ts';
+import type { PlacementWarning } from '../local/view/status-lines.ts';
 import { quorumOf } from '../servers/redis/sentinel-group.ts';
-import { has, type Node, type Pod } from './objects.ts';
+import { has, podsOf, type Node, type Pod } from './objects.ts';
 
-/* Which counts fit the nodes of a cluster, and which pods to remove. */
+/* Which counts fit the nodes of a cluster, which pods to remove, and which members fail together. */
+
+export const ZONE_LABEL = 'topology.kubernetes.io/zone';
 
 const takesPods = (node: Node): boolean =>
   has(node, 'Ready') &&
@@ -58,4 +61,44 @@ export function surplusOf(pods: readonly Pod[], count: number): readonly Pod[] {
     .toSorted((a, b) => a.rank - b.rank)
     .map(({ pod }) => pod);
   return [...kept, ...pods.filter((pod) => !has(pod, 'Ready'))].slice(count);
+}
+
+/** The members that have the same value, by that value. */
+const sharing = (
+  members: readonly Pod[],
+  valueOf: (pod: Pod) => string | undefined,
+): readonly (readonly [string, readonly Pod[]])[] =>
+  [...Map.groupBy(members, valueOf)].flatMap(([value, pods]) =>
+    value === undefined || pods.length < 2 ? [] : [[value, pods] as const],
+  );
+
+/**
+ * Warns of MySQL members that share a node or a zone. Members of one node are not also reported for
+ * its zone.
+ * @param zones by node name, without nodes whose zone is unknown
+ */
+export function placementWarnings(
+  pods: readonly Pod[],
+  zones: ReadonlyMap<string, string>,
+): readonly PlacementWarning[] {
+  const all = podsOf(pods, WORKLOADS.mysql);
+  const warning = (
+    kind: 'node' | 'zone',
+    name: string,
+    together: readonly Pod[],
+  ): PlacementWarning => {
+    const members = together.map(({ metadata }) => metadata.name);
+    return {
+      code: kind === 'node' ? 'MEMBERS_SHARE_NODE' : 'MEMBERS_SHARE_ZONE',
+      members,
+      reason: `${new Intl.ListFormat('en').format(members)} share the ${kind} ${name}, whose loss stops writes.`,
+      remedy: `Provide a schedulable ${kind} for each member, then see "Move a member" in docs/guides/troubleshooting.md.`,
+    };
+  };
+  return [
+    ...sharing(all, ({ spec }) => spec.nodeName).map((group) => warning('node', ...group)),
+    ...sharing(all, ({ spec }) => zones.get(spec.nodeName ?? ''))
+      .filter(([, together]) => new Set(together.map(({ spec }) => spec.nodeName)).size > 1)
+      .map((group) => warning('zone', ...group)),
+  ];
 }

@@ -19,6 +19,7 @@ import type { StatusView } from '../local/view/status-lines.ts';
 import type { TableRow } from '../local/view/table.ts';
 import { Kubectl } from './kubectl.ts';
 import { componentOf, isOver, stateOf, type Pod } from './objects.ts';
+import { placementWarnings, ZONE_LABEL } from './placement.ts';
 import { observeVirtualIp, readWith } from './virtual-ip.ts';
 
 const LOG_LINES = '100';
@@ -195,36 +196,55 @@ async function backupStatus(
   );
 }
 
-/** Why a member's mysqld fails, by the name of its pod: see charts-ts/scripts/mysql.sh. */
-async function memberProblems(
+/** Why a member's mysqld fails: see charts-ts/scripts/mysql.sh. */
+const READ_PROBLEM = 'cat /run/mysqld/problem';
+const READ_REDIS_ROLE = `. /etc/holdfast/access.sh; redis_cli -p ${PORTS.redis} ROLE | head -n 1`;
+const REDIS_ROLES: Readonly<Record<string, string>> = { master: 'master', slave: 'replica' };
+
+/** What a script prints in each pod of a workload, by name; empty where it fails. */
+async function outputs(
   kubectl: Kubectl,
   pods: Promise<readonly Pod[]>,
+  container: 'mysql' | 'redis',
+  script: string,
 ): Promise<ReadonlyMap<string, string>> {
-  const members = (await pods).filter((pod) => componentOf(pod) === WORKLOADS.mysql);
+  const own = (await pods).filter((pod) => componentOf(pod) === container);
   return new Map(
     await Promise.all(
-      members.map(async ({ metadata: { name } }) => {
-        const where = { pod: name, container: WORKLOADS.mysql };
-        const read = kubectl.exec(where, 'cat /run/mysqld/problem', STATUS_LIMIT);
-        return [name, await read.catch(() => '')] as const;
+      own.map(async ({ metadata: { name } }) => {
+        const read = kubectl.exec({ pod: name, container }, script, STATUS_LIMIT);
+        return [name, (await read.catch(() => '')).trim()] as const;
       }),
     ),
   );
 }
 
+/** The zones of the nodes that have one. None for a user who may not list nodes. */
+async function zonesIn(kubectl: Kubectl): Promise<ReadonlyMap<string, string>> {
+  const zone = ZONE_LABEL.replaceAll('.', '\\.');
+  const format = `jsonpath={range .items[*]}{.metadata.name} {.metadata.labels.${zone}}{"\\n"}{end}`;
+  const text = await kubectl.run(['get', 'nodes', '-o', format], STATUS_LIMIT).catch(() => '');
+  return new Map(
+    [...text.matchAll(/^(\S+) (\S+)$/gm)].map(([, node = '', name = '']) => [node, name]),
+  );
+}
+
 async function status(kubectl: Kubectl): Promise<StatusView> {
   const found = podsIn(kubectl);
-  const [pods, problems, backup, operator, leader, virtualIp] = await Promise.all([
-    found,
-    memberProblems(kubectl, found),
-    backupStatus(kubectl, found),
-    ask<OperatorView>(kubectl, { path: '/status', ...STATUS_LIMIT }).catch(() => null),
-    leaderIn(kubectl),
-    // Its namespace may be closed to this user.
-    found
-      .then((all) => observeVirtualIp(readWith(kubectl), kubectl.namespace, all))
-      .catch(() => undefined),
-  ]);
+  const [pods, problems, redisRoles, zones, backup, operator, leader, virtualIp] =
+    await Promise.all([
+      found,
+      outputs(kubectl, found, WORKLOADS.mysql, READ_PROBLEM),
+      outputs(kubectl, found, WORKLOADS.redis, READ_REDIS_ROLE),
+      zonesIn(kubectl),
+      backupStatus(kubectl, found),
+      ask<OperatorView>(kubectl, { path: '/status', ...STATUS_LIMIT }).catch(() => null),
+      leaderIn(kubectl),
+      // Its namespace may be closed to this user.
+      found
+        .then((all) => observeVirtualIp(readWith(kubectl), kubectl.namespace, all))
+        .catch(() => undefined),
+    ]);
   const started = pods.flatMap(({ status: { startTime } }) => startTime ?? []).toSorted();
   return {
     namespace: kubectl.namespace,
@@ -233,8 +253,10 @@ async function status(kubectl: Kubectl): Promise<StatusView> {
       .flatMap((pod) => rowOf(pod, operator, leader))
       .map((row) => {
         const problem = problems.get(row.name) ?? '';
-        return problem === '' ? row : { ...row, problem };
+        const role = REDIS_ROLES[redisRoles.get(row.name) ?? ''] ?? row.role;
+        return { ...row, role, ...(problem === '' ? {} : { problem }) };
       }),
+    warnings: placementWarnings(pods, zones),
     operator,
     ...(backup === undefined ? {} : { backup }),
     ...(virtualIp === undefined ? {} : { virtualIp: virtualIp.view }),

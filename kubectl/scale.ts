@@ -10,7 +10,6 @@ import {
   STATE_KEYS,
   WORKLOADS,
   generationsOf,
-  redisAddresses,
 } from '../common/kubernetes.ts';
 import { NotRunningError, Problem } from '../common/problem.ts';
 import { TIERS, type Counts, type Tier } from '../config/sections/counts.ts';
@@ -250,7 +249,7 @@ class Step {
       'jsonpath={.data}',
     ]);
     const state = JSON.parse(text || '{}') as Readonly<Record<string, string>>;
-    if (state[STATE_KEYS[tier]] !== redisAddresses(this.#kubectl.namespace, tier, this.#count))
+    if (state[STATE_KEYS[tier]]?.split(',').length !== this.#count)
       return 'waiting for the operator to publish the new list';
     const { redis, sentinel } = view.workloads;
     return countIn(view, 'sentinel') === 0 ||

@@ -22,6 +22,8 @@ test('refuses unusable settings, and calls after close()', async () => {
   assert.throws(() => connect({ ...options, members: [] }), /members: expected at least one/);
   assert.throws(() => connect({ ...options, poolSize: 0 }), /poolSize: expected a number above 0/);
   assert.throws(() => connect({ ...options, deadlineMs: Infinity }), /deadlineMs: expected/);
+  const allowPlaintext = 'false' as unknown as boolean;
+  assert.throws(() => connect({ ...options, allowPlaintext }), /allowPlaintext: expected true or/);
   const client = connect(options);
   await client.close();
   await assert.rejects(client.read('SELECT 1'), /The client was closed/);

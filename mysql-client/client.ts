@@ -20,8 +20,13 @@ export interface ClientOptions {
   readonly user: string;
   readonly password: string;
   readonly database: string;
-  /** The CA certificate (PEM) that verifies the members. Enables TLS. Default: no TLS. */
+  /** The CA certificate (PEM) that verifies the members. Requires TLS. Default: no TLS. */
   readonly ca?: string;
+  /**
+   * With `ca`, accepts a member that offers no TLS, until the first TLS connection to its host. An
+   * attacker who can alter packets can then learn the password. Default: false.
+   */
+  readonly allowPlaintext?: boolean;
   /** Maximum connections per pool. Each member has a read and a write pool. Default: 10. */
   readonly poolSize?: number;
   /**
@@ -105,9 +110,9 @@ export class Client {
 
   constructor(options: ClientOptions) {
     checkOptions(options);
-    const { members, user, password, database, ca = '' } = options;
+    const { members, user, password, database, ca = '', allowPlaintext = false } = options;
     const { poolSize = 10, shareConnections = false, log = SILENT, events = {} } = options;
-    this.#encryption = encryptionBy(ca);
+    this.#encryption = encryptionBy(ca, { allowPlaintext });
     const account = { user, password, database, encryption: this.#encryption };
     const topology = new WatchedTopology({
       targets: members.map((member) => ({ member: toMember(member), ...account })),
@@ -281,7 +286,13 @@ export class Client {
 /** The longest delay that a timer accepts. */
 const MAX_SETTING = 2 ** 31 - 1;
 
-function checkOptions({ members, poolSize, deadlineMs, keepKeysHours }: ClientOptions): void {
+function checkOptions(options: ClientOptions): void {
+  const { members, poolSize, deadlineMs, keepKeysHours, allowPlaintext = false } = options;
+  // The text "false" from an environment variable would allow it.
+  if (typeof allowPlaintext !== 'boolean')
+    throw new InvalidInput(
+      `allowPlaintext: expected true or false, not ${JSON.stringify(allowPlaintext)}`,
+    );
   if (members.length === 0) throw new InvalidInput('members: expected at least one host:port');
   for (const [name, value] of Object.entries({ poolSize, deadlineMs, keepKeysHours })) {
     if (value !== undefined && !(value > 0 && value <= MAX_SETTING))

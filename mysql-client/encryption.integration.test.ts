@@ -6,10 +6,13 @@ import { after, test } from 'node:test';
 import { makeAuthority, makeCertificate } from '../common/certificate.ts';
 import { USERS } from '../common/names.ts';
 import { type TestMember, startMembers } from '../local/testing/servers.ts';
+import { waitFor } from '../local/testing/wait.ts';
+import { connect } from './client.ts';
 import { Session } from './connections.ts';
 import { encryptionBy } from './encryption.ts';
 
 const LIMIT = { timeout: 30_000 };
+const REFUSED = { name: 'TlsRequired', code: 'HOLDFAST_TLS_REQUIRED' };
 const authority = makeAuthority();
 const folder = mkdtempSync(join(tmpdir(), 'certificates-'));
 const FILES = {
@@ -40,11 +43,11 @@ function open(
   { name, adminPort: port }: TestMember,
   host: string,
   ca: string,
-  onLost = (): void => undefined,
+  { onLost = (): void => undefined, allowPlaintext = false } = {},
 ): Promise<Session> {
   const login = { user: USERS.supervisor, password: clusters[0]?.passwords.supervisor ?? '' };
   return Session.open(
-    { member: { name, host, port }, ...login, encryption: encryptionBy(ca) },
+    { member: { name, host, port }, ...login, encryption: encryptionBy(ca, { allowPlaintext }) },
     AbortSignal.timeout(5000),
     onLost,
   );
@@ -60,19 +63,39 @@ test('connections are encrypted, where the authority is the right one', LIMIT, a
   await assert.rejects(open(secure, 'localhost', makeAuthority().certificate), /certificate/);
 });
 
-test('a member without TLS is believed only if it never had any', LIMIT, async () => {
-  const session = await open(plain, '127.0.0.1', authority.certificate);
-  assert.equal(await cipher(session), '');
-  session.destroy();
-  await assert.rejects(open(plain, 'localhost', authority.certificate), {
-    code: 'HANDSHAKE_NO_SSL_SUPPORT',
+test(
+  'allowPlaintext accepts a member without TLS only if its host never had any',
+  LIMIT,
+  async () => {
+    const allowed = { allowPlaintext: true };
+    const session = await open(plain, '127.0.0.1', authority.certificate, allowed);
+    assert.equal(await cipher(session), '');
+    session.destroy();
+    await assert.rejects(open(plain, '127.0.0.1', authority.certificate), REFUSED);
+    await assert.rejects(open(plain, 'localhost', authority.certificate, allowed), REFUSED);
+  },
+);
+
+test('reads and writes name the missing TLS and its remedy', LIMIT, async (t) => {
+  const db = connect({
+    members: [`127.0.0.1:${plain.port}`],
+    user: USERS.service,
+    password: 'unsent',
+    database: 'holdfast',
+    ca: authority.certificate,
+    deadlineMs: 500,
   });
+  t.after(() => db.close());
+  await waitFor('a failed poll', async () => db.topology.lastError !== undefined);
+  const message = /127\.0\.0\.1, because it offers no TLS\. Enable TLS/;
+  await assert.rejects(db.read('SELECT 1'), { code: 'HOLDFAST_UNAVAILABLE', message });
+  await assert.rejects(db.write('DELETE FROM t'), { code: 'HOLDFAST_WRITE_UNCONFIRMED', message });
 });
 
 test('the end of a member is noticed at once', LIMIT, async () => {
   const { promise: lost, resolve } = Promise.withResolvers<number>();
   const ended = (): void => resolve(performance.now());
-  const session = await open(secure, 'localhost', authority.certificate, ended);
+  const session = await open(secure, 'localhost', authority.certificate, { onLost: ended });
   const killedAt = performance.now();
   await secure.kill('SIGKILL');
   assert.ok((await lost) - killedAt < 1000);

@@ -145,6 +145,26 @@ export class InvalidInput extends TypeError {
   readonly code = 'HOLDFAST_INVALID_INPUT';
 }
 
+/** A server offers no TLS although a CA is set. Nothing was sent to it. */
+export class TlsRequired extends Error {
+  override name = 'TlsRequired';
+  readonly code = 'HOLDFAST_TLS_REQUIRED';
+  /** The connection is closed, as after the driver's errors with this property. */
+  readonly fatal = true;
+  constructor(host: string, options: ErrorOptions) {
+    super(
+      `Refused to log in at ${host}, because it offers no TLS. Enable TLS on that server, or ` +
+        'check who responds at its address. Only for an upgrade from a release without TLS, ' +
+        'set allowPlaintext',
+      options,
+    );
+  }
+}
+
+/** Waiting does not help against this cause, so the message of a timeout includes it. */
+const withRefusal = (message: string, { cause }: ErrorOptions): string =>
+  cause instanceof TlsRequired ? `${message}. ${cause.message}` : message;
+
 /** Reads an error of a statement. A member that does not answer in time counts as leaving. */
 export function classify(error: unknown): Failure {
   if (!(error instanceof Error)) return 'unexpected';
@@ -181,7 +201,8 @@ export class Unconfirmed extends Error {
   readonly code = 'HOLDFAST_WRITE_UNCONFIRMED';
   constructor(seconds: number, options: ErrorOptions) {
     const remedy = 'Its outcome is unknown: retry it with the same idempotency key';
-    super(`No primary confirmed the write within ${seconds} s. ${remedy}`, options);
+    const message = `No primary confirmed the write within ${seconds} s. ${remedy}`;
+    super(withRefusal(message, options), options);
   }
 }
 
@@ -189,6 +210,9 @@ export class Unconfirmed extends Error {
 export class Unavailable extends Error {
   override name = 'Unavailable';
   readonly code = 'HOLDFAST_UNAVAILABLE';
+  constructor(message: string, options: ErrorOptions = {}) {
+    super(withRefusal(message, options), options);
+  }
 }
 
 /** A migration cannot be applied, and a retry would not help. `cause` is the driver's error. */

@@ -14,6 +14,7 @@ export {
   InvalidInput,
   KeyReused,
   MigrationFailed,
+  TlsRequired,
   Unavailable,
   Unconfirmed,
 } from './errors.ts';

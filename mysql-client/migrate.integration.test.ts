@@ -4,6 +4,7 @@ import type { RowDataPacket } from 'mysql2/promise';
 import { DATABASE as database, USERS } from '../common/names.ts';
 import { openReplication } from '../local/testing/replication.ts';
 import { type TestMember, startMembers } from '../local/testing/servers.ts';
+import { waitFor } from '../local/testing/wait.ts';
 import { promote } from '../service/testing/promote.ts';
 import { type Migration, connect } from './index.ts';
 
@@ -69,4 +70,23 @@ test('a failover in the middle of the migrations is gone through', LIMIT, async 
   await migrated;
   for (const replica of replicas) replica.destroy();
   assert.deepEqual(await history(second), [...NAMES, 'two']);
+});
+
+test('a statement on a frozen primary is abandoned when another is promoted', LIMIT, async () => {
+  await first.start();
+  await promote(second, [first, third], 3);
+  const blocker = await second.connect('operator', { database });
+  await blocker.query('LOCK TABLES one WRITE');
+  const slow = { name: 'wait', statements: ['ALTER TABLE one ADD COLUMN slow INT NULL'] };
+  const migrated = run([...MIGRATIONS, slow]);
+  await waitFor('the statement to wait', async () => {
+    const [rows] = await blocker.query<RowDataPacket[]>('SHOW PROCESSLIST');
+    return rows.some(({ Info }) => String(Info).startsWith('ALTER TABLE one'));
+  });
+  await second.freeze();
+  await promote(third, [first], 4);
+  await migrated;
+  blocker.destroy();
+  assert.deepEqual(await history(third), [...NAMES, 'two', 'wait']);
+  await second.kill('SIGKILL');
 });

@@ -1,6 +1,6 @@
 import { unlessAborted } from './async.ts';
 import { type Row, Session, type Target, statementDeadline } from './connections.ts';
-import { type DriverError, type Failure, MigrationFailed, classify } from './errors.ts';
+import { type DriverError, type Failure, MigrationFailed, Superseded, classify } from './errors.ts';
 import type { Log } from './log.ts';
 import { SCHEMA } from './once.ts';
 import { Final, type Writer } from './retry.ts';
@@ -26,8 +26,6 @@ export interface MigrateOptions {
 
 /** Milliseconds for connecting. */
 const CONNECT_MS = 2000;
-/** Milliseconds for one statement: altering a large table takes its time. */
-const STATEMENT_MS = 600_000;
 /** Milliseconds for the list of migrations that are done. */
 const LIST_MS = 1000;
 const NO_SUCH_TABLE = 1146;
@@ -84,14 +82,39 @@ export async function isMigrated(
  */
 export const migrate = (migrations: readonly Migration[], options: MigrateOptions): Promise<void> =>
   options.writer.untilDone(
-    ({ primary }) => migrateOn(primary, migrations, options),
+    ({ primary }) =>
+      whilePrimary(primary, options, (superseded) =>
+        migrateOn(primary, migrations, { ...options, superseded }),
+      ),
     options.signal,
   );
+
+/**
+ * Gives `work` a signal that is aborted when a newer primary is found. There is no deadline:
+ * altering a large table can take hours, and a retry would start from the beginning.
+ */
+async function whilePrimary(
+  { epoch, pool: { member } }: Primary,
+  { writer, signal }: MigrateOptions,
+  work: (superseded: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const { topology } = writer.options;
+  const superseded = new AbortController();
+  const stopWatching = topology.onChange(() => {
+    if ((topology.primary()?.epoch ?? 0) > epoch)
+      superseded.abort(new Superseded(`${member.name} is no longer the primary`));
+  });
+  try {
+    await work(AbortSignal.any([signal, superseded.signal]));
+  } finally {
+    stopWatching();
+  }
+}
 
 async function migrateOn(
   { pool: { member } }: Primary,
   migrations: readonly Migration[],
-  { account, log, signal }: MigrateOptions,
+  { account, log, signal, superseded }: MigrateOptions & { readonly superseded: AbortSignal },
 ): Promise<void> {
   using connecting = statementDeadline(member, CONNECT_MS, signal);
   const session = await Session.open(
@@ -104,8 +127,7 @@ async function migrateOn(
     sql: string,
     values: readonly unknown[] = [],
   ): Promise<readonly Row[]> => {
-    using deadline = statementDeadline(member, STATEMENT_MS, signal);
-    const results = await unlessAborted(session.send(sql, values), deadline.signal).catch(
+    const results = await unlessAborted(session.send(sql, values), superseded).catch(
       (error: DriverError) =>
         // A failover came before the note that the migration is done.
         DONE.has(error.errno ?? 0) ? undefined : failed(what, error, signal),

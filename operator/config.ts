@@ -1,4 +1,5 @@
 import { MEMBERS_SETTING } from '../common/members.ts';
+import { ALLOW_PLAINTEXT_SETTING } from '../common/plaintext.ts';
 import { oneOf, port, readConfig, text, type Config } from '../config/environment.ts';
 
 const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const;
@@ -79,6 +80,7 @@ const KUBERNETES = {
     fallback: '',
     meaning: "CA certificate (PEM) for verifying the members' TLS certificates",
   },
+  allowPlaintext: ALLOW_PLAINTEXT_SETTING,
   certificatesBy: {
     variable: 'CERTIFICATES_BY',
     parse: oneOf(MAKERS),

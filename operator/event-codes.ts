@@ -61,6 +61,9 @@ export const EVENT_CODES = {
   OPERATOR_STALLED: warning('The operator was starved of CPU, which delays failure detection.'),
   SECRET_RESTORED: warning('Kubernetes: the deleted Secret with the passwords was recreated.'),
   CERTIFICATES_ISSUED: info('Kubernetes: new server certificates were issued.'),
+  VOLUME_EXPANSION_REQUESTED: info('Kubernetes: a claim was raised to `storage.growTo`.'),
+  VOLUME_EXPANSION_REFUSED: warning('Kubernetes: the API server refused to expand a claim.'),
+  TLS_REQUIRED: info('Kubernetes: an upgrade from 0.1.0 has ended, and plaintext is refused.'),
   POD_REPLACED: warning('Kubernetes: a pod and its volume are replaced, as requested.'),
   POD_REPLACEMENT_REFUSED: warning('Kubernetes: replacing a pod and its volume would be unsafe.'),
 } as const;

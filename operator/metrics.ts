@@ -1,7 +1,9 @@
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { count, subtract } from '../common/gtid.ts';
+import { decide } from './decide/decide.ts';
+import type { Situation } from './decide/decision.ts';
 import { highestRow } from './decide/epoch.ts';
-import type { ClusterObservation } from './decide/observation.ts';
+import { answering, type ClusterObservation } from './decide/observation.ts';
 import { lastPrimary, servingPrimary } from './decide/roles.ts';
 import { BLOCKER_KINDS } from './diagnose/blockers.ts';
 import type { Diagnosis } from './diagnose/diagnosis.ts';
@@ -9,6 +11,18 @@ import { errantOn } from './diagnose/errant.ts';
 import type { Tally } from './ports.ts';
 
 const PREFIX = 'holdfast_operator_';
+
+/** Their series start at 0, so that `increase()` sees the first failover. */
+const FAILOVER_CAUSES: readonly Situation[] = [
+  'crashed',
+  'stopping',
+  'silent',
+  'stalled',
+  'last-copy',
+  'no-primary',
+  'half-done',
+  'leaving',
+];
 
 /** What the gauges show. */
 export interface Snapshot {
@@ -37,6 +51,7 @@ export function createMetrics(snapshot: () => Snapshot): Metrics {
     'Unplanned changes of the primary (failovers), by cause',
     ['situation'],
   );
+  for (const situation of FAILOVER_CAUSES) failovers.inc({ situation }, 0);
   const switchovers = counter('switchovers_total', 'Planned changes of the primary (switchovers)');
   const refusals = counter(
     'refusals_total',
@@ -59,7 +74,7 @@ export function createMetrics(snapshot: () => Snapshot): Metrics {
     buckets: [0.05, 0.1, 0.25, 0.5, 1, 2, 5, 10, 30],
     registers,
   });
-  const fills = [clusterGauges(registers), diagnosisGauges(registers)];
+  const fills = [clusterGauges(registers), diagnosisGauges(registers), repairGauges(registers)];
   return {
     registry,
     failover: (situation) => failovers.inc({ situation }),
@@ -161,5 +176,30 @@ function diagnosisGauges(registers: Registry[]): (snapshot: Snapshot) => void {
         blockers.set({ member, kind }, ofKind.length);
       }
     }
+  };
+}
+
+function repairGauges(registers: Registry[]): (snapshot: Snapshot) => void {
+  const gauge = gaugesIn(registers);
+  const needsAdministrator = gauge(
+    'needs_administrator',
+    '1 while the operator refuses an unsafe recovery, or holds a member that has unlogged data',
+  );
+  const stopped = gauge(
+    'replication_stopped',
+    '1 while there is a primary, and the member responds but its receiver or applier does not run',
+    ['member'],
+  );
+  return ({ observation }) => {
+    const { members } = observation;
+    const reachable = answering(members);
+    const isHeld = reachable.some(({ status }) => status.mark.state === 'held');
+    needsAdministrator.set(Number(isHeld || decide(observation).kind === 'refuse'));
+    const primary = servingPrimary(members);
+    const idle = reachable
+      .filter(({ name }) => primary !== undefined && name !== primary.name)
+      .filter(({ status }) => status.receiver.state !== 'on' || !status.applier.running)
+      .map(({ name }) => name);
+    for (const { name: member } of members) stopped.set({ member }, Number(idle.includes(member)));
   };
 }

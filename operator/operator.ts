@@ -25,6 +25,8 @@ export interface Operator {
   readonly server: Server;
   readonly context: Context;
   readonly loop: ControlLoop;
+  /** For sessions outside the control loop. */
+  readonly access: Access;
   /** Waits until no change of the primary is running or needed, or until the deadline. */
   readonly settle: (deadlineMs: number) => Promise<void>;
   /** Ends all that it does, gives its locks back, and closes its connections. */
@@ -37,6 +39,8 @@ export interface Host {
   readonly passwords: { readonly operator: string; readonly replication: string };
   /** The authority that has signed the members' certificates, PEM; '': they have none. */
   readonly ca: string;
+  /** Whether a member that offers no TLS is accepted although there is a CA. Default: false. */
+  readonly allowPlaintext?: boolean;
   /** Shows people an event, if the platform has a place for that. Never throws. */
   readonly report: (event: OperatorEvent) => void;
   /** Called when the operator runs. */
@@ -96,6 +100,7 @@ export function startOperator({ name, host, log }: OperatorOptions): Operator {
     server,
     context,
     loop,
+    access,
     settle: async (deadlineMs) => {
       const until = CLOCK.now() + deadlineMs;
       while (loop.isChangePending && CLOCK.now() < until) await CLOCK.sleep(SETTLE_LOOK_MS);
@@ -111,8 +116,8 @@ export function startOperator({ name, host, log }: OperatorOptions): Operator {
   return operator;
 }
 
-const accessOf = ({ ca, passwords }: Host): Access => ({
-  open: sessionsWith(encryptionBy(ca)),
+const accessOf = ({ ca, allowPlaintext = false, passwords }: Host): Access => ({
+  open: sessionsWith(encryptionBy(ca, { allowPlaintext })),
   clock: CLOCK,
   login: { user: USERS.operator, password: passwords.operator },
 });

@@ -1,25 +1,28 @@
+import { connect } from 'node:net';
 import { createConnection, type Connection, type RowDataPacket } from 'mysql2/promise';
 import { DATABASE, TABLES, USERS } from '../common/names.ts';
+import { streamOptions, type TlsPeer } from '../mysql-client/encryption.ts';
 import { storedIn, type StoredProperty } from './history/notes.ts';
 
 /**
  * Opens a session on a MySQL member. The caller ends it.
  * @param user the operator's account may read everything, and change system variables
+ * @param tls with it, TLS is required
  */
 export async function openSession(
   port: number,
   password: string,
   user: string = USERS.operator,
+  tls?: TlsPeer,
 ): Promise<Connection> {
   const sql = await createConnection({
-    host: '127.0.0.1',
-    port,
+    stream: connect({ host: '127.0.0.1', port, noDelay: true }),
     user,
     password,
     connectTimeout: 3000,
     supportBigNumbers: true,
     dateStrings: true,
-    allowPublicKeyRetrieval: true,
+    ...streamOptions(tls),
   });
   // A member may die while nothing is asked of it. The next statement gets the error.
   sql.on('error', () => undefined);

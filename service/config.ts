@@ -1,4 +1,5 @@
 import { type Endpoint, parseEndpoints, MEMBERS_SETTING } from '../common/members.ts';
+import { ALLOW_PLAINTEXT_SETTING } from '../common/plaintext.ts';
 import {
   type Config,
   ConfigError,
@@ -62,6 +63,7 @@ const SETTINGS = {
     fallback: '',
     meaning: 'CA certificate (PEM) that verifies the MySQL members; empty disables TLS',
   },
+  allowPlaintext: ALLOW_PLAINTEXT_SETTING,
   cacheLayer: {
     variable: 'CACHE',
     parse: oneOf(['sentinel', 'double', 'sharded']),
@@ -131,12 +133,13 @@ const SETTINGS = {
   },
 } as const;
 
-const { members, servicePassword, ca, logLevel } = SETTINGS;
+const { members, servicePassword, ca, allowPlaintext, logLevel } = SETTINGS;
 
 const MIGRATION_SETTINGS = {
   members,
   servicePassword,
   ca,
+  allowPlaintext,
   logLevel,
   migrationPassword: {
     variable: 'MYSQL_MIGRATION_PASSWORD',

@@ -47,6 +47,7 @@ const db = connect({
   password: config.servicePassword,
   database: DATABASE,
   ca: config.ca,
+  allowPlaintext: config.allowPlaintext,
   poolSize: config.poolSize,
   shareConnections: (environment()['MYSQL_POOL_SIZE'] ?? '') === '',
   log,

@@ -13,13 +13,15 @@ import { triggerRepairs } from './repair-triggers.ts';
 process.once('disconnect', () => process.exit());
 process.channel?.unref();
 
-const { members, servicePassword, migrationPassword, ca, logLevel } = orExit(readMigrationConfig);
+const { members, servicePassword, migrationPassword, ca, allowPlaintext, logLevel } =
+  orExit(readMigrationConfig);
 const db = connect({
   members,
   user: USERS.service,
   password: servicePassword,
   database: DATABASE,
   ca,
+  allowPlaintext,
   poolSize: 1,
   log: createLog('migrations', logLevel),
 });

@@ -8,23 +8,31 @@ import type {
 } from '@kubernetes/client-node';
 import {
   BACKUP_SECRET,
+  BACKUP_SECRET_PATH,
   PASSWORDS_PATH,
   PORTS,
   STATE_CONFIG_MAP,
-  membersIn,
 } from '../../common/kubernetes.ts';
-import { membersText } from '../../common/members.ts';
 import { USERS } from '../../common/names.ts';
 import type { Settings } from '../../config/settings.ts';
 import { withMemberHosts } from '../member-hosts.ts';
-import { HEADLESS, metaOf, selectorOf, service, servicePort, type Manifest } from '../objects.ts';
+import {
+  HEADLESS,
+  expandableMetaOf,
+  selectorOf,
+  service,
+  servicePort,
+  type Manifest,
+} from '../objects.ts';
 import {
   PASSWORDS_MOUNT,
   caVariable,
   claim,
   containerBasics,
   httpProbe,
+  listening,
   liveness,
+  membersVariable,
   podBasics,
   podVariable,
   scratch,
@@ -44,12 +52,35 @@ const USER = 999;
 const TOOLS = '/holdfast';
 const TOOLS_MOUNT: V1VolumeMount = { name: 'tools', mountPath: TOOLS };
 const TMP_MOUNT: V1VolumeMount = { name: 'tmp', mountPath: '/tmp' };
-const SOME_MEMORY = { cpu: '10m', memory: '64Mi' };
+/** Files that are not yet written back count against the limit, and Node alone has 120 MB. */
+const FOR_COPYING = { cpu: '10m', memory: '512Mi' };
+
+const CREDENTIALS: V1Volume = {
+  name: 'backup-credentials',
+  secret: { secretName: BACKUP_SECRET, defaultMode: 0o440 },
+};
+const CREDENTIALS_MOUNT: V1VolumeMount = {
+  name: CREDENTIALS.name,
+  mountPath: BACKUP_SECRET_PATH,
+  readOnly: true,
+};
+
+/** What gives a pod the cloud identity of a ServiceAccount. Only Azure needs the label. */
+export function identityOf({ repository, serviceAccount }: Settings['backup' | 'restore']): {
+  readonly spec: Pick<V1PodSpec, 'serviceAccountName'>;
+  readonly labels: Record<string, string>;
+} {
+  if (repository === '' || serviceAccount === '') return { spec: {}, labels: {} };
+  return {
+    spec: { serviceAccountName: serviceAccount },
+    labels: repository.startsWith('azure:') ? { 'azure.workload.identity/use': 'true' } : {},
+  };
+}
 
 /** The containers that fill the programs' folder. */
 export function toolContainers(settings: Settings): V1Container[] {
   const copying = (name: string, image: 'holdfast' | 'restic', files: string): V1Container => ({
-    ...containerBasics(settings, image, SOME_MEMORY),
+    ...containerBasics(settings, image, FOR_COPYING),
     name,
     command: ['sh', '-c', `cp -RL ${files} /tools`],
     volumeMounts: [{ name: 'tools', mountPath: '/tools' }],
@@ -81,13 +112,12 @@ const toolUser = (
     variable('SSL_CERT_FILE', `${TOOLS}/ca-certificates.crt`),
     ...env,
   ],
-  volumeMounts: [TOOLS_MOUNT, TMP_MOUNT, ...volumeMounts],
+  volumeMounts: [TOOLS_MOUNT, TMP_MOUNT, CREDENTIALS_MOUNT, ...volumeMounts],
 });
 
 const environmentOf = (settings: Settings): V1EnvVar[] => [
-  variable('HOST', '0.0.0.0'),
   variable('BACKUP_PORT', PORTS.backup),
-  variable('MYSQL_MEMBERS', membersText(membersIn(settings.namespace))),
+  membersVariable(settings),
   caVariable('mysql', settings),
   variable('BACKUP_REPOSITORY', settings.backup.repository),
   variable('BACKUP_UPLOAD_SECONDS', settings.backup.uploadSeconds),
@@ -98,21 +128,21 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
 
 const podOf = (settings: Settings): V1PodSpec => ({
   ...podBasics(settings, 'backup', USER),
+  ...identityOf(settings.backup).spec,
   // The last changes are uploaded before it ends.
   terminationGracePeriodSeconds: 30,
   initContainers: toolContainers(settings),
   containers: [
     toolUser(settings, settings.backup.resources, {
       name: 'backup',
-      command: ['node', 'backup/main.ts'],
-      env: environmentOf(settings),
+      ...listening(['node', 'backup/main.ts'], environmentOf(settings)),
       volumeMounts: [{ name: 'archive', mountPath: '/var/lib/backup' }],
       ports: [{ name: 'backup', containerPort: PORTS.backup }],
       readinessProbe: httpProbe('/healthz', 'backup', { periodSeconds: 5, timeoutSeconds: 3 }),
       livenessProbe: liveness('backup'),
     }),
   ],
-  volumes: [scratch('tools', '1Gi'), scratch('tmp', '1Gi')],
+  volumes: [scratch('tools', '1Gi'), scratch('tmp', '1Gi'), CREDENTIALS],
 });
 
 /** The pod that makes backups, where the settings name a repository. */
@@ -121,13 +151,13 @@ export function backup(settings: Settings): readonly Manifest[] {
   const set = {
     apiVersion: 'apps/v1',
     kind: 'StatefulSet',
-    metadata: metaOf('backup'),
+    metadata: expandableMetaOf('backup', settings.backup.storage.growTo),
     spec: {
       replicas: 1,
       serviceName: 'backup',
       selector: { matchLabels: selectorOf('backup') },
       template: {
-        metadata: { labels: selectorOf('backup') },
+        metadata: { labels: { ...selectorOf('backup'), ...identityOf(settings.backup).labels } },
         spec: withMemberHosts(podOf(settings)),
       },
       volumeClaimTemplates: [claim('archive', 'backup', settings.backup.storage)],
@@ -148,7 +178,6 @@ export function restoring(
   data: V1VolumeMount,
 ): { readonly initContainers: V1Container[]; readonly volumes: V1Volume[] } {
   const {
-    namespace,
     restore: { repository, until, cluster },
     mysql,
   } = settings;
@@ -159,7 +188,7 @@ export function restoring(
     env: [
       podVariable('NAME', 'metadata.name'),
       variable('VOLUME', data.mountPath),
-      variable('MYSQL_MEMBERS', membersText(membersIn(namespace))),
+      membersVariable(settings),
       variable('PASSWORDS', PASSWORDS_PATH),
       variable('STATE', STATE_PATH),
       variable('BACKUP_REPOSITORY', repository),
@@ -172,6 +201,7 @@ export function restoring(
     initContainers: [...toolContainers(settings), container],
     volumes: [
       scratch('tools', '1Gi'),
+      CREDENTIALS,
       { name: 'state', configMap: { name: STATE_CONFIG_MAP, optional: true } },
     ],
   };

@@ -2,7 +2,14 @@ import type { V1Container, V1PolicyRule } from '@kubernetes/client-node';
 import { secretNameOf } from '../../common/database-names.ts';
 import { USERS } from '../../common/names.ts';
 import type { Settings } from '../../config/settings.ts';
-import { caVariable, containerBasics, podVariable, secretVariable, variable } from '../pods.ts';
+import {
+  caVariable,
+  containerBasics,
+  domainVariable,
+  podVariable,
+  secretVariable,
+  variable,
+} from '../pods.ts';
 
 /** The options for which the image has compiled the Kubernetes client. */
 const NODE = 'node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96';
@@ -24,6 +31,7 @@ export function databaseContainers(settings: Settings): V1Container[] {
       command: ['sh', '-c', script],
       env: [
         podVariable('POD_NAMESPACE', 'metadata.namespace'),
+        domainVariable(settings),
         variable('DATABASES', JSON.stringify(databases)),
         variable('HAS_GATEWAY', gateway.replicas > 0 ? 'yes' : 'no'),
         caVariable('mysql', settings),

@@ -1,6 +1,5 @@
 import type { V1Container, V1PodSpec, V1ServicePort } from '@kubernetes/client-node';
 import {
-  EDGE_NODE_LABEL,
   LABELS,
   PORTS,
   WEB_READY_SERVICE,
@@ -17,18 +16,16 @@ import {
   type Manifest,
 } from '../objects.ts';
 import {
-  LEAVE_SOON,
   SETTINGS_MOUNT,
   SETTINGS_PATH,
   containerBasics,
   httpProbe,
   liveness,
-  onNodes,
   podBasics,
+  podVariable,
   scratch,
   script,
   settingsVolume,
-  spread,
 } from '../pods.ts';
 import { httpsPorts, tlsOf, withHttps } from './https.ts';
 
@@ -43,6 +40,13 @@ const RUN = '/run/nginx';
  */
 const LEAVING_S = 8;
 
+/**
+ * Seconds before that in which a terminating edge stays ready. A load balancer needs them to remove
+ * it, and kube-proxy sends traffic to a terminating pod only while it is ready.
+ */
+const drainSeconds = ({ edge }: Settings): number =>
+  edge.service === 'LoadBalancer' ? edge.drainSeconds : 0;
+
 const conf = (settings: Settings): string =>
   nginxConf({
     folder: RUN,
@@ -53,8 +57,8 @@ const conf = (settings: Settings): string =>
     tls: tlsOf(settings),
     access: settings.api,
     cluster: {
-      webHost: serviceHost(WEB_READY_SERVICE, settings.namespace),
-      webPodsHost: serviceHost(WORKLOADS.web, settings.namespace),
+      webHost: serviceHost(WEB_READY_SERVICE, settings.namespace, settings.cluster.domain),
+      webPodsHost: serviceHost(WORKLOADS.web, settings.namespace, settings.cluster.domain),
       webPort: PORTS.web,
       include: `${RUN}/here.conf`,
     },
@@ -70,6 +74,7 @@ const containerOf = (settings: Settings): V1Container => ({
   ...containerBasics(settings, 'nginx', settings.edge.resources),
   name: 'edge',
   command: ['sh', `${SETTINGS_PATH}/edge.sh`],
+  env: [podVariable('POD_IP', 'status.podIP')],
   ports: [
     { name: 'edge', containerPort: PORTS.edge },
     { name: 'health', containerPort: PORTS.edgeHealth },
@@ -87,7 +92,7 @@ const containerOf = (settings: Settings): V1Container => ({
         command: [
           'sh',
           '-c',
-          `touch ${RUN}/${LEAVING}; sleep ${LEAVING_S}; ` +
+          `sleep ${drainSeconds(settings)}; touch ${RUN}/${LEAVING}; sleep ${LEAVING_S}; ` +
             `nginx -p ${RUN} -c ${SETTINGS_PATH}/nginx.conf -e stderr -s quit; ` +
             `while [ -e ${RUN}/nginx.pid ]; do sleep 0.2; done`,
         ],
@@ -101,30 +106,17 @@ const containerOf = (settings: Settings): V1Container => ({
   ],
 });
 
-/**
- * Each node with a port for clients has an edge of its own, which must not move to another one.
- */
-const placementOf = ({ edge }: Settings): Partial<V1PodSpec> =>
-  edge.service === 'NodePort'
-    ? {
-        affinity: onNodes(EDGE_NODE_LABEL),
-        topologySpreadConstraints: spread('edge', 'per revision', 'wait for the node'),
-      }
-    : { topologySpreadConstraints: spread('edge', 'per revision') };
-
 const podOf = (settings: Settings): V1PodSpec => ({
   ...podBasics(settings, 'edge', USER),
-  ...placementOf(settings),
-  tolerations: LEAVE_SOON,
   shareProcessNamespace: true,
-  terminationGracePeriodSeconds: 45,
+  terminationGracePeriodSeconds: drainSeconds(settings) + 45,
   containers: [containerOf(settings)],
   volumes: [settingsVolume('edge'), scratch('run', '512Mi'), scratch('nothing', '1Mi')],
 });
 
 /** The edges, and the Service for clients outside of the cluster. */
 export function edge(settings: Settings): readonly Manifest[] {
-  const { replicas, service: type, nodePort } = settings.edge;
+  const { replicas, service: type, nodePort, serviceAnnotations: annotations } = settings.edge;
   const port: V1ServicePort = {
     name: 'edge',
     port: 80,
@@ -135,6 +127,7 @@ export function edge(settings: Settings): readonly Manifest[] {
   return [
     service('edge', [port, ...httpsPorts(settings)], {
       selector: { [LABELS.inService]: 'yes' },
+      annotations,
       type,
       externalTrafficPolicy: 'Local',
     }),

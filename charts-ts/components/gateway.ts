@@ -1,13 +1,11 @@
 import type {
-  V1Affinity,
   V1Container,
   V1EnvVar,
   V1PodSpec,
   V1StatefulSet,
   V1Volume,
 } from '@kubernetes/client-node';
-import { LABELS, PORTS, TLS_FILES, membersIn } from '../../common/kubernetes.ts';
-import { membersText } from '../../common/members.ts';
+import { PORTS, TLS_FILES } from '../../common/kubernetes.ts';
 import { USERS } from '../../common/names.ts';
 import type { Settings } from '../../config/settings.ts';
 import { HOSTS_MOUNT, withMemberHosts } from '../member-hosts.ts';
@@ -25,11 +23,12 @@ import {
   certificateVolume,
   containerBasics,
   httpProbe,
+  listening,
   liveness,
+  membersVariable,
   podBasics,
   podVariable,
   secretVariable,
-  spread,
   variable,
 } from '../pods.ts';
 
@@ -50,7 +49,7 @@ const START =
   'export GATEWAY_INDEX="${POD_NAME##*-}"; exec node --max-semi-space-size=4 gateway/main.ts';
 
 const membersOf = (settings: Settings): V1EnvVar[] => [
-  variable('MYSQL_MEMBERS', membersText(membersIn(settings.namespace))),
+  membersVariable(settings),
   caVariable('mysql', settings),
   variable('LOG_LEVEL', settings.logLevel),
 ];
@@ -68,20 +67,21 @@ const installerOf = (settings: Settings): V1Container => ({
 const containerOf = (settings: Settings): V1Container => ({
   ...containerBasics(settings, 'holdfast', settings.gateway.resources),
   name: 'gateway',
-  command: ['sh', '-c', START],
-  env: [
-    podVariable('POD_NAME', 'metadata.name'),
-    variable('HOST', '0.0.0.0'),
-    variable('GATEWAY_PORT', PORTS.gateway),
-    variable('GATEWAY_READ_PORT', PORTS.gatewayRead),
-    variable('METRICS_PORT', PORTS.gatewayMetrics),
-    variable('GATEWAY_HOLD_SECONDS', settings.gateway.holdSeconds),
-    variable('GATEWAY_DRAIN_SECONDS', drainSeconds(settings)),
-    variable('GATEWAY_CERTIFICATE', TLS_FILES.certificate),
-    variable('GATEWAY_KEY', TLS_FILES.key),
-    ...membersOf(settings),
-    secretVariable('MYSQL_SERVICE_PASSWORD', USERS.service),
-  ],
+  ...listening(
+    ['sh', '-c', START],
+    [
+      podVariable('POD_NAME', 'metadata.name'),
+      variable('GATEWAY_PORT', PORTS.gateway),
+      variable('GATEWAY_READ_PORT', PORTS.gatewayRead),
+      variable('METRICS_PORT', PORTS.gatewayMetrics),
+      variable('GATEWAY_HOLD_SECONDS', settings.gateway.holdSeconds),
+      variable('GATEWAY_DRAIN_SECONDS', drainSeconds(settings)),
+      variable('GATEWAY_CERTIFICATE', TLS_FILES.certificate),
+      variable('GATEWAY_KEY', TLS_FILES.key),
+      ...membersOf(settings),
+      secretVariable('MYSQL_SERVICE_PASSWORD', USERS.service),
+    ],
+  ),
   ports: [
     { name: 'mysql', containerPort: PORTS.gateway },
     { name: 'mysql-read', containerPort: PORTS.gatewayRead },
@@ -106,23 +106,8 @@ function certificateOf(settings: Settings): V1Volume {
     : { name: CERTIFICATE_MOUNT.name, secret: { secretName, defaultMode: 0o440 } };
 }
 
-/** A gateway hides the loss of a member's node only from another node. The weights add up. */
-const AWAY_FROM_MEMBERS: V1Affinity = {
-  podAntiAffinity: {
-    preferredDuringSchedulingIgnoredDuringExecution: [
-      selectorOf('mysql'),
-      { ...selectorOf('mysql'), [LABELS.role]: 'primary' },
-    ].map((matchLabels) => ({
-      weight: 100,
-      podAffinityTerm: { topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels } },
-    })),
-  },
-};
-
 const podOf = (settings: Settings): V1PodSpec => ({
   ...podBasics(settings, 'gateway', USER),
-  topologySpreadConstraints: spread('gateway'),
-  affinity: AWAY_FROM_MEMBERS,
   shareProcessNamespace: true,
   terminationGracePeriodSeconds: PRE_STOP_S + drainSeconds(settings) + 5,
   initContainers: [installerOf(settings)],

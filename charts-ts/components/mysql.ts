@@ -8,6 +8,7 @@ import type {
   V1VolumeMount,
 } from '@kubernetes/client-node';
 import {
+  ANNOTATIONS,
   COUNTS,
   LABELS,
   PORTS,
@@ -29,12 +30,13 @@ import {
   HEADLESS,
   checksum,
   disruptionBudget,
-  metaOf,
+  expandableMetaOf,
   selectorOf,
   service,
   servicePort,
   type Manifest,
 } from '../objects.ts';
+import { PLAINTEXT_VARIABLE, REQUIRE_TLS_LINE } from '../plaintext.ts';
 import {
   CERTIFICATE_MOUNT,
   PASSWORDS_MOUNT,
@@ -49,10 +51,9 @@ import {
   scratch,
   script,
   settingsVolume,
-  spread,
   variable,
 } from '../pods.ts';
-import { restoring } from './backup.ts';
+import { identityOf, restoring } from './backup.ts';
 
 /** The image's own user. */
 const USER = 999;
@@ -69,7 +70,7 @@ function accountsScript(): string {
   return `# Statements for each start, which make accounts that are missing.
 accounts() {
   cat <<STATEMENTS
-${accountStatements(variables)}STATEMENTS
+${accountStatements(variables, REQUIRE_TLS_LINE)}STATEMENTS
 }
 # For new data.
 no_accounts="${NO_ACCOUNTS}"
@@ -148,22 +149,23 @@ function optionsOf({ mysql: { config } }: Settings): V1EnvVar[] {
       ];
 }
 
-const environmentOf = (namespace: string): V1EnvVar[] => [
+const environmentOf = ({ namespace, cluster }: Settings): V1EnvVar[] => [
   podVariable('POD_NAME', 'metadata.name'),
   podVariable('POD_UID', 'metadata.uid'),
   podVariable('POD_IP', 'status.podIP'),
   variable('MEMBERS', podNames('mysql').join(' ')),
-  variable('MEMBERS_DOMAIN', serviceHost(WORKLOADS.mysql, namespace)),
+  variable('MEMBERS_DOMAIN', serviceHost(WORKLOADS.mysql, namespace, cluster.domain)),
   variable('MYSQL_ADMIN_PORT', PORTS.mysqlAdmin),
   variable('MYSQL_SUPERVISOR_USER', USERS.supervisor),
   variable('MYSQL_REPLICATION_USER', USERS.replication),
+  PLAINTEXT_VARIABLE,
 ];
 
 const containerOf = (settings: Settings): V1Container => ({
   ...containerBasics(settings, 'mysql', settings.mysql.resources),
   name: 'mysql',
   command: ['sh', `${SETTINGS_PATH}/mysql.sh`],
-  env: [...environmentOf(settings.namespace), ...optionsOf(settings)],
+  env: [...environmentOf(settings), ...optionsOf(settings)],
   ports: [
     { name: 'mysql', containerPort: PORTS.mysql },
     { name: 'mysql-admin', containerPort: PORTS.mysqlAdmin },
@@ -193,7 +195,7 @@ function podOf(settings: Settings): V1PodSpec {
   const { initContainers, volumes } = restoring(settings, DATA_MOUNT);
   return {
     ...podBasics(settings, 'mysql', USER),
-    topologySpreadConstraints: spread('mysql'),
+    ...identityOf(settings.restore).spec,
     // 20 s for another primary, 2 to close the clients, 20 for mysqld, and some more.
     terminationGracePeriodSeconds: 120,
     ...(initContainers.length === 0 ? {} : { initContainers }),
@@ -213,7 +215,7 @@ const statefulSet = (settings: Settings): Manifest =>
   ({
     apiVersion: 'apps/v1',
     kind: 'StatefulSet',
-    metadata: metaOf('mysql'),
+    metadata: expandableMetaOf('mysql', settings.mysql.storage.growTo),
     spec: {
       replicas: COUNTS.mysql,
       serviceName: 'mysql',
@@ -223,8 +225,15 @@ const statefulSet = (settings: Settings): Manifest =>
       selector: { matchLabels: selectorOf('mysql') },
       template: {
         metadata: {
-          labels: { ...selectorOf('mysql'), [LABELS.inService]: 'yes' },
-          annotations: checksum(mysqlFiles(settings)),
+          labels: {
+            ...selectorOf('mysql'),
+            [LABELS.inService]: 'yes',
+            ...identityOf(settings.restore).labels,
+          },
+          annotations: {
+            ...checksum(mysqlFiles(settings)),
+            [ANNOTATIONS.clusterDomain]: settings.cluster.domain,
+          },
         },
         spec: withMemberHosts(podOf(settings)),
       },

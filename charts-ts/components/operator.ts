@@ -15,10 +15,9 @@ import {
   SECRET,
   STATE_CONFIG_MAP,
   WORKLOADS,
-  membersIn,
 } from '../../common/kubernetes.ts';
-import { membersText } from '../../common/members.ts';
 import { USERS } from '../../common/names.ts';
+import { EXPANDABLE_CLAIMS } from '../../common/volumes.ts';
 import type { Settings } from '../../config/settings.ts';
 import { withMemberHosts } from '../member-hosts.ts';
 import {
@@ -30,18 +29,20 @@ import {
   servicePort,
   type Manifest,
 } from '../objects.ts';
+import { PLAINTEXT_VARIABLE } from '../plaintext.ts';
 import {
-  LEAVE_SOON,
   LOOKUP_THREADS,
   caVariable,
   containerBasics,
+  domainVariable,
   httpProbe,
+  listening,
   liveness,
+  membersVariable,
   podBasics,
   podVariable,
   scratch,
   secretVariable,
-  spread,
   variable,
 } from '../pods.ts';
 import { databaseContainers, databaseRules } from './databases.ts';
@@ -74,8 +75,14 @@ export const OPERATOR_RULES: V1PolicyRule[] = [
   rule('coordination.k8s.io', 'leases', ['create']),
   rule('coordination.k8s.io', 'leases', ['get', 'update'], [LEASE]),
   rule('', 'events', ['create']),
-  rule('', 'persistentvolumeclaims', ['list', 'patch', 'delete']),
-  rule('apps', 'statefulsets', ['get'], [WORKLOADS.mysql, WORKLOADS.redis, WORKLOADS.sentinel]),
+  rule('', 'persistentvolumeclaims', ['list', 'delete']),
+  rule('', 'persistentvolumeclaims', ['patch'], Object.values(EXPANDABLE_CLAIMS).flat()),
+  rule(
+    'apps',
+    'statefulsets',
+    ['get'],
+    [WORKLOADS.mysql, WORKLOADS.redis, WORKLOADS.sentinel, WORKLOADS.backup],
+  ),
   rule('apps', 'deployments', ['get'], [WORKLOADS.web, WORKLOADS.edge]),
   // Who may patch a workload can run any image, with any Secret of the namespace.
   rule('apps', 'deployments/scale', ['patch'], [WORKLOADS.web, WORKLOADS.edge]),
@@ -115,12 +122,12 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
   podVariable('NAME', 'metadata.name'),
   podVariable('POD_NAME', 'metadata.name'),
   podVariable('POD_NAMESPACE', 'metadata.namespace'),
+  domainVariable(settings),
   podVariable('POD_UID', 'metadata.uid'),
   podVariable('NODE_NAME', 'spec.nodeName'),
-  variable('HOST', '0.0.0.0'),
   variable('OPERATOR_PORT', PORTS.operator),
   variable('LOG_LEVEL', settings.logLevel),
-  variable('MYSQL_MEMBERS', membersText(membersIn(settings.namespace))),
+  membersVariable(settings),
   // Missing at the first start, when the operator makes them. Later it starts without the API
   // server.
   secretVariable('MYSQL_OPERATOR_PASSWORD', USERS.operator, 'optional'),
@@ -128,20 +135,23 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
   ...(settings.tls.secret === ''
     ? [caVariable('mysql', settings, 'optional')]
     : [caVariable('mysql', settings), variable('CERTIFICATES_BY', 'others')]),
+  PLAINTEXT_VARIABLE,
 ];
 
 const containerOf = (settings: Settings): V1Container => ({
   ...containerBasics(settings, 'holdfast', settings.operator.resources),
   name: 'operator',
   // It keeps little data. With V8's own limits garbage piles up.
-  command: [
-    'node',
-    '--max-semi-space-size=1',
-    '--optimize-for-size',
-    '--max-old-space-size=96',
-    'operator/main.ts',
-  ],
-  env: environmentOf(settings),
+  ...listening(
+    [
+      'node',
+      '--max-semi-space-size=1',
+      '--optimize-for-size',
+      '--max-old-space-size=96',
+      'operator/main.ts',
+    ],
+    environmentOf(settings),
+  ),
   ports: [{ name: 'operator', containerPort: PORTS.operator }],
   readinessProbe: httpProbe('/healthz', 'operator', { periodSeconds: 2, timeoutSeconds: 2 }),
   livenessProbe: liveness('operator'),
@@ -166,8 +176,9 @@ const migrationsOf = (settings: Settings): V1Container => ({
   name: 'migrations',
   command: ['sh', '-c', migrationScript(settings)],
   env: [
-    variable('MYSQL_MEMBERS', membersText(membersIn(settings.namespace))),
+    membersVariable(settings),
     caVariable('mysql', settings),
+    PLAINTEXT_VARIABLE,
     secretVariable('MYSQL_SERVICE_PASSWORD', USERS.service),
     secretVariable('MYSQL_MIGRATION_PASSWORD', USERS.migration),
   ],
@@ -177,8 +188,6 @@ const podOf = (settings: Settings): V1PodSpec => ({
   ...podBasics(settings, 'operator', USER),
   serviceAccountName: 'operator',
   automountServiceAccountToken: true,
-  topologySpreadConstraints: spread('operator', 'per revision'),
-  tolerations: LEAVE_SOON,
   shareProcessNamespace: true,
   // A switchover that has begun is finished first.
   terminationGracePeriodSeconds: 45,

@@ -50,7 +50,6 @@ import {
   scratch,
   script,
   settingsVolume,
-  spread,
   variable,
 } from '../pods.ts';
 
@@ -131,9 +130,9 @@ export const redisFiles = (settings: Settings): Record<string, string> => ({
   ...filesOf('sentinel', settings),
 });
 
-const environmentOf = ({ namespace }: Settings): V1EnvVar[] => [
+const environmentOf = (settings: Settings): V1EnvVar[] => [
   podVariable('POD_NAME', 'metadata.name'),
-  variable('SERVERS_DOMAIN', domainOf(namespace)),
+  variable('SERVERS_DOMAIN', domainOf(settings)),
   variable('REDIS_PORT', PORTS.redis),
   variable('SENTINEL_PORT', PORTS.sentinel),
   variable('MASTER_NAME', REDIS_MASTER),
@@ -175,7 +174,6 @@ const sentinelContainer = (settings: Settings): V1Container => ({
 
 const podOf = (server: Server, settings: Settings): V1PodSpec => ({
   ...podBasics(settings, server, USER),
-  topologySpreadConstraints: spread(server),
   // So that no server is process 1, which ignores signals without a handler.
   shareProcessNamespace: true,
   terminationGracePeriodSeconds: 30,

@@ -1,5 +1,5 @@
 import type { V1Container, V1DaemonSet, V1Namespace, V1PodSpec } from '@kubernetes/client-node';
-import { APP, EDGE_NODE_LABEL, LABELS, PORTS } from '../../common/kubernetes.ts';
+import { APP, LABELS, PORTS } from '../../common/kubernetes.ts';
 import {
   ADDRESS_ANNOTATION,
   KEEPALIVED,
@@ -15,12 +15,12 @@ import {
   containerBasics,
   httpProbe,
   liveness,
-  onNodes,
   podVariable,
-  priorityOf,
+  pullSecretsOf,
   scratch,
   variable,
 } from '../pods.ts';
+import { nodesFor, ON_EDGE_NODES } from '../scheduling.ts';
 
 const RESOURCES = { cpu: '100m', memory: '256Mi' } as const;
 const SELECTOR = { [LABELS.name]: APP, [LABELS.component]: KEEPALIVED } as const;
@@ -73,8 +73,9 @@ const podOf = (settings: Settings): V1PodSpec => ({
   hostNetwork: true,
   serviceAccountName: KEEPALIVED,
   enableServiceLinks: false,
-  priorityClassName: priorityOf(settings, 'edge'),
-  affinity: onNodes(EDGE_NODE_LABEL),
+  ...pullSecretsOf(settings),
+  ...nodesFor(settings, 'edge'),
+  affinity: ON_EDGE_NODES,
   // Kubernetes grants added capabilities only to root.
   securityContext: { runAsUser: 0, runAsGroup: 0, seccompProfile: { type: 'RuntimeDefault' } },
   terminationGracePeriodSeconds: 15,

@@ -7,10 +7,8 @@ import {
   STATE_CONFIG_MAP,
   STATE_KEYS,
   WEB_READY_SERVICE,
-  membersIn,
   redisAddresses,
 } from '../../common/kubernetes.ts';
-import { membersText } from '../../common/members.ts';
 import { API_PATH, CACHE_LAYERS, USERS } from '../../common/names.ts';
 import type { Settings } from '../../config/settings.ts';
 import { withMemberHosts } from '../member-hosts.ts';
@@ -22,18 +20,19 @@ import {
   servicePort,
   type Manifest,
 } from '../objects.ts';
+import { PLAINTEXT_VARIABLE } from '../plaintext.ts';
 import {
-  LEAVE_SOON,
   LOOKUP_THREADS,
   caVariable,
   containerBasics,
   httpProbe,
+  listening,
   liveness,
+  membersVariable,
   podBasics,
   podVariable,
   scratch,
   secretVariable,
-  spread,
   variable,
 } from '../pods.ts';
 import { withTokens } from './access.ts';
@@ -64,7 +63,7 @@ function cacheOf(settings: Settings): V1EnvVar[] {
       : ['REDIS_SERVERS', CACHE_LAYERS[layer]];
   return [
     ...(layer === 'sentinel' ? [] : [variable('CACHE', layer)]),
-    variable(name, redisAddresses(settings.namespace, workload, count)),
+    variable(name, redisAddresses(settings.namespace, workload, count, settings.cluster.domain)),
     variable(`${name}_FILE`, `${DISCOVERY_PATH}/${STATE_KEYS[workload]}`),
   ];
 }
@@ -78,14 +77,14 @@ function discoveryVolume(settings: Settings): V1Volume {
 const environmentOf = (settings: Settings): V1EnvVar[] => [
   podVariable('NAME', 'metadata.name'),
   LOOKUP_THREADS,
-  variable('HOST', '0.0.0.0'),
   variable('PORT', PORTS.web),
   variable('METRICS_PORT', PORTS.webMetrics),
-  variable('MYSQL_MEMBERS', membersText(membersIn(settings.namespace))),
+  membersVariable(settings),
   ...cacheOf(settings),
   variable('CACHE_MEMORY_MB', settings.web.cacheMemoryMB),
   variable('LOG_LEVEL', settings.logLevel),
   caVariable('mysql', settings),
+  PLAINTEXT_VARIABLE,
   caVariable('redis', settings),
   secretVariable('MYSQL_SERVICE_PASSWORD', USERS.service),
   secretVariable('REDIS_PASSWORD', SECRET.redisService),
@@ -95,8 +94,7 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
 const containerOf = (settings: Settings): V1Container => ({
   ...containerBasics(settings, 'holdfast', settings.web.resources),
   name: 'web',
-  command: ['node', 'service/main.ts'],
-  env: environmentOf(settings),
+  ...listening(['node', 'service/main.ts'], environmentOf(settings)),
   ports: [
     { name: 'web', containerPort: PORTS.web },
     { name: 'metrics', containerPort: PORTS.webMetrics },
@@ -127,8 +125,6 @@ const containerOf = (settings: Settings): V1Container => ({
 
 const podOf = (settings: Settings): V1PodSpec => ({
   ...podBasics(settings, 'web', USER),
-  topologySpreadConstraints: spread('web', 'per revision'),
-  tolerations: LEAVE_SOON,
   shareProcessNamespace: true,
   // The service ends within ten seconds.
   terminationGracePeriodSeconds: 30,

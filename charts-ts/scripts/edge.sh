@@ -28,4 +28,11 @@ build=$(nginx -V 2>&1)
     esac
   done
 } >"$run/here.conf" || exit 1
-exec nginx -e stderr -p "$run" -c /etc/holdfast/nginx.conf
+
+# Only a pod with an IPv6 address listens on [::]: without IPv6 in the kernel, nginx would not start.
+while IFS= read -r line; do
+  printf '%s\n' "$line"
+  case ${POD_IP:-} in *:*) ;; *) continue ;; esac
+  case $line in *'listen 0.0.0.0:'*) printf '    listen [::]:%s\n' "${line#*0.0.0.0:}" ;; esac
+done </etc/holdfast/nginx.conf >"$run/nginx.conf" || exit 1
+exec nginx -e stderr -p "$run" -c "$run/nginx.conf"

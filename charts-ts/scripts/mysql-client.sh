@@ -2,6 +2,7 @@
 # which has room when there are too many connections.
 client_settings=/run/mysqld/client.cnf
 passwords=/etc/holdfast-passwords
+ca=/etc/holdfast-tls/ca.crt
 # When mysqld last read its certificate.
 certificate_read=/run/mysqld/certificate-read
 
@@ -16,8 +17,7 @@ user=$MYSQL_SUPERVISOR_USER
 password="$(password "$MYSQL_SUPERVISOR_USER")"
 port=$MYSQL_ADMIN_PORT
 protocol=TCP
-ssl-mode=PREFERRED
-get-server-public-key
+ssl-mode=REQUIRED
 connect-timeout=1
 SETTINGS
   mv "$client_settings.$$" "$client_settings"
@@ -28,6 +28,12 @@ query() {
   statements=$1
   shift
   [ "$client_settings" -nt "$passwords/$MYSQL_SUPERVISOR_USER" ] || write_client_settings
+  # Another member is verified. The pod's own address needs no network, and must still be reached
+  # to replace a certificate that is no longer valid. In an upgrade, pods of 0.1.0 run this script
+  # too, without a CA and with the client settings that they wrote.
+  if [ -n "${ASK:-}" ] && [ -e "$ca" ]; then
+    set -- --ssl-mode=VERIFY_IDENTITY --ssl-ca="$ca" "$@"
+  fi
   mysql --defaults-file="$client_settings" --host="${ASK:-$POD_IP}" --batch --skip-column-names \
     -e "$statements" "$@"
 }

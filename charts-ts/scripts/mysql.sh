@@ -201,6 +201,7 @@ wait_for_others
 
 # Old binlogs also go while mysqld runs for months.
 while :; do sleep 3600; drop_old_binlogs 2>/dev/null; done &
+while :; do sleep 15; drop_purged_binlogs 2>/dev/null; done &
 
 # Seconds before the next start: none at first, then doubled after each end that comes soon.
 delay=0

@@ -17,6 +17,8 @@ for (const [value, expected] of [
   ['{shop: , blog: {user: writer}}', [SHOP, BLOG]],
   ['[shop, {blog: {user: writer}}]', [SHOP, BLOG]],
   ['[{name: shop}, {name: blog, user: writer}]', [SHOP, BLOG]],
+  ['{shop: {requireTls: true}}', [{ ...SHOP, requireTls: true }]],
+  ['[{name: shop, requireTls: false}]', [{ ...SHOP, requireTls: false }]],
 ] as const) {
   test(`accepts ${value}`, () => assert.deepEqual(load(value), expected));
 }
@@ -29,6 +31,7 @@ for (const [value, message] of [
   ['{shop: writer}', /after "shop:", expected nothing or \{user: NAME\}/],
   ['{shop: {usr: a}}', /unknown key "usr"/],
   ['{shop: {user: [a, b]}}', /must be one name/],
+  ['{shop: {requireTls: always}}', /requireTls of shop must be true or false, not "always"/],
   ['[shop, shop]', /shop is declared twice/],
   ['{a: {user: u}, b: {user: u}}', /a and b both have the user u/],
   ['[My_Shop, my-shop]', /share the Kubernetes Secret database-my-shop/],

@@ -6,6 +6,8 @@ import { isTree } from '../tree.ts';
 export interface Declaration {
   readonly name: string;
   readonly user: string;
+  /** Whether the account has `REQUIRE SSL`. Absent: it stays as it is. */
+  readonly requireTls?: boolean;
 }
 
 const FORMS = 'a list of names such as [shop, blog], or a map such as {shop: {user: writer}}';
@@ -19,9 +21,11 @@ function declaration(name: unknown, options: unknown): Declaration {
     throw new Error(`${quoted(name)} cannot be a database name: ${invalidName}`);
   const given = options ?? {};
   if (!isTree(given)) throw new Error(`after "${name}:", expected nothing or {user: NAME}`);
-  const unknown = Object.keys(given).find((key) => key !== 'user');
+  const unknown = Object.keys(given).find((key) => key !== 'user' && key !== 'requireTls');
   if (unknown !== undefined)
-    throw new Error(`${name} has the unknown key ${quoted(unknown)}; the only key is user`);
+    throw new Error(
+      `${name} has the unknown key ${quoted(unknown)}; the keys are user and requireTls`,
+    );
   const user = given['user'] ?? name;
   if (typeof user !== 'string') throw new Error(`the user of ${name} must be one name`);
   const invalidUser = userReason(user);
@@ -29,7 +33,13 @@ function declaration(name: unknown, options: unknown): Declaration {
     throw new Error(
       `${quoted(user)} cannot be a user name: ${invalidUser}. Set another with {${name}: {user: NAME}}`,
     );
-  return { name, user };
+  const { requireTls } = given;
+  if (requireTls === undefined) return { name, user };
+  // The YAML is read without types.
+  const word = typeof requireTls === 'boolean' ? String(requireTls) : requireTls;
+  if (word !== 'true' && word !== 'false')
+    throw new Error(`requireTls of ${name} must be true or false, not ${quoted(requireTls)}`);
+  return { name, user, requireTls: word === 'true' };
 }
 
 function declarationsIn(item: unknown): readonly Declaration[] {
@@ -66,12 +76,19 @@ export const databases = Type.Unsafe<Declaration[]>({
   type: ['array', 'object'],
   additionalProperties: {
     type: ['object', 'null'],
-    properties: { user: { type: 'string', description: 'Default: the name of the database.' } },
+    properties: {
+      user: { type: 'string', description: 'Default: the name of the database.' },
+      requireTls: {
+        type: 'boolean',
+        description:
+          'On Kubernetes, whether the account refuses logins without TLS. Default: unchanged.',
+      },
+    },
     additionalProperties: false,
   },
   default: [],
   expected: FORMS,
   normalize,
   description:
-    '[Databases](../guides/databases.md) to create, each with an account: a list of names, or a map from a name to `{user: NAME}`. Removing one drops nothing.',
+    '[Databases](../guides/databases.md) to create, each with an account: a list of names, or a map from a name to `{user: NAME, requireTls: true}`, where both keys are optional. Removing one drops nothing.',
 });

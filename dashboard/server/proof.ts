@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
+import type { TlsPeer } from '../../mysql-client/encryption.ts';
 import type { Load, Moment, News, Verdict } from '../protocol.ts';
 
 /** What the threads of the dashboard's load are told once. */
@@ -16,6 +17,7 @@ export interface LoadData {
   /** Port of each member for sessions with the rights of the operator, by name. */
   readonly sqlPorts: Readonly<Record<string, number>>;
   readonly sqlPassword: string;
+  readonly sqlTls?: TlsPeer | undefined;
   /** A history that shows something wrong is kept there. */
   readonly folder: string;
 }

@@ -57,11 +57,12 @@ const PACKAGES: Readonly<Record<Product, readonly string[]>> = {
   keepalived: ['^keepalived$'],
   nftables: ['^nftables$'],
   iproute2: ['^iproute2$'],
+  prometheus: ['^prometheus$'],
 };
 
 /** Of all dependencies only programs, their data and libraries are needed. */
-const WANTED = /^(mysql|redis|nginx|restic|wrk|sysbench|keepalived|nftables|iproute2|lib)/;
-const UNWANTED = /^lib(perl|pam|semanage|sepol|audit|debconf|db5)|-perl$/;
+const WANTED = /^(mysql|redis|nginx|restic|wrk|sysbench|keepalived|nftables|iproute2|prom|lib)/;
+const UNWANTED = /^lib(perl|pam|semanage|sepol|audit|debconf|db5|js-)|-perl$/;
 
 /** Whether packages can be fetched here: on Debian, Ubuntu and their derivatives. */
 export const canFetch = (): boolean =>

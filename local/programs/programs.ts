@@ -89,6 +89,17 @@ export const findSysbench = async (options: FetchOptions): Promise<Program> =>
   (await findAll(['sysbench'], options))('sysbench', 'sysbench');
 
 /**
+ * Finds Prometheus and promtool in the same way.
+ * @throws Problem that says how to install them
+ */
+export async function findPrometheus(
+  options: FetchOptions,
+): Promise<{ readonly prometheus: Program; readonly promtool: Program }> {
+  const take = await findAll(['prometheus'], options);
+  return { prometheus: take('prometheus', 'prometheus'), promtool: take('prometheus', 'promtool') };
+}
+
+/**
  * Finds wrk in the same way.
  * @returns undefined when it is missing and cannot be fetched
  */

@@ -70,6 +70,24 @@ export function checkPath(dataDir: string): void {
 export const isDataFolder = (dataDir: string): boolean => existsSync(pathsIn(dataDir).description);
 
 /**
+ * Reads an existing directory, and changes nothing.
+ * @throws Problem when it has foreign files, another format, or no passwords
+ */
+export function checkContents(dataDir: string): void {
+  const paths = pathsIn(dataDir);
+  if (isDataFolder(dataDir)) {
+    checkFormat(paths.description);
+    readSecrets(paths.secrets);
+  } else if (readdirSync(dataDir).some((name) => !name.startsWith('secrets.json'))) {
+    throw new Problem(
+      `${dataDir} is not empty and is not a holdfast data directory. Choose another ` +
+        'directory with --data.',
+      { code: 'INVALID_DATA_DIRECTORY' },
+    );
+  }
+}
+
+/**
  * Opens a data folder. The first start makes it, with its passwords.
  * @param dataDir absolute path
  * @throws Problem when it cannot be used: another format, foreign files, no rights, no space
@@ -80,17 +98,7 @@ export function openDataFolder(dataDir: string): void {
   checkPath(dataDir);
   try {
     mkdirSync(dataDir, { recursive: true, mode: 0o700 });
-    if (isFirst && readdirSync(dataDir).some((name) => !name.startsWith('secrets.json'))) {
-      throw new Problem(
-        `${dataDir} is not empty and is not a holdfast data directory. Choose another ` +
-          'directory with --data.',
-        { code: 'INVALID_DATA_DIRECTORY' },
-      );
-    }
-    if (!isFirst) {
-      checkFormat(paths.description);
-      readSecrets(paths.secrets);
-    }
+    checkContents(dataDir);
     checkSpace(dataDir, freeBytes(dataDir), LEAST_FREE_BYTES[isFirst ? 'first' : 'later']);
     addSecrets(paths.secrets, isFirst ? SECRET_KEYS : ADDED_LATER);
     // Comes last: a folder that has it has its passwords, too.

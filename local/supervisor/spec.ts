@@ -110,4 +110,6 @@ export interface ProcessSpec {
    */
   readonly restartCodes?: readonly number[];
   readonly recovery?: Recovery;
+  /** Runs beside each run of the process, until the signal is aborted at its end. */
+  readonly housekeeping?: (signal: AbortSignal) => Promise<void>;
 }

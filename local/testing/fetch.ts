@@ -1,6 +1,6 @@
 import { CACHE_DIR } from '../../common/paths.ts';
 import type { FetchOptions } from '../programs/fetch.ts';
-import { findPrograms, findRestic } from '../programs/programs.ts';
+import { findPrograms, findPrometheus, findRestic } from '../programs/programs.ts';
 
 /** Fetches the servers before the tests, so that no test has to wait for them. */
 const options: FetchOptions = {
@@ -11,10 +11,12 @@ const options: FetchOptions = {
 };
 const { mysqld, redisServer, nginx } = await findPrograms(options);
 const restic = await findRestic(options);
+const { prometheus } = await findPrometheus(options);
 const versions = [
   `MySQL ${mysqld.version}`,
   `Redis ${redisServer.version}`,
   `nginx ${nginx.version}`,
   `restic ${restic.version}`,
+  `Prometheus ${prometheus.version}`,
 ];
 process.stdout.write(`programs: ${versions.join(', ')}\n`);

@@ -11,6 +11,14 @@ import type { EventView, MemberView, OperatorView, StackStatus } from '../stack/
 import { processLines, type TableRow } from './table.ts';
 import { virtualIpLine } from './virtual-ip-line.ts';
 
+/** Members that would fail together. */
+export interface PlacementWarning {
+  readonly code: 'MEMBERS_SHARE_NODE' | 'MEMBERS_SHARE_ZONE';
+  readonly members: readonly string[];
+  readonly reason: string;
+  readonly remedy: string;
+}
+
 /** The status of a stack, here or on Kubernetes. */
 export interface StatusView
   extends
@@ -18,6 +26,8 @@ export interface StatusView
     Partial<Pick<StackStatus, 'url' | 'databaseOnly' | 'gateway' | 'readySeconds' | 'stopping'>> {
   /** On Kubernetes. */
   readonly namespace?: string;
+  /** On Kubernetes. */
+  readonly warnings?: readonly PlacementWarning[];
   readonly processes: readonly TableRow[];
 }
 
@@ -42,6 +52,9 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
       ...(status.virtualIp === undefined ? [] : [virtualIpLine(status.virtualIp)]),
     ],
     problemsOf(processes).map((line) => styleText('red', line)),
+    (status.warnings ?? []).map(({ reason, remedy }) =>
+      styleText('yellow', `Warning: ${reason} ${remedy}`),
+    ),
     processLines(processes, operator),
     members,
     events.map((line) => styleText('dim', line)),

@@ -1,17 +1,9 @@
-import {
-  contains,
-  count,
-  formatGtidSet,
-  sameGtidSet,
-  subtract,
-  type GtidSet,
-} from '../../common/gtid.ts';
+import { contains, count, formatGtidSet, subtract, type GtidSet } from '../../common/gtid.ts';
 import { compare } from '../decide/compare.ts';
-import { highestPromise } from '../decide/epoch.ts';
+import { pickDonor } from '../decide/donor.ts';
 import { answering, type MemberStatus } from '../decide/observation.ts';
-import { isEquivalent } from '../decide/unlogged.ts';
 import { whyNotWipe } from '../decide/wipe.ts';
-import { clone } from '../mysql/clone.ts';
+import { clone, isDonorBusy } from '../mysql/clone.ts';
 import { controlOf, type Context } from './context.ts';
 import { whyHold } from './hold.ts';
 import type { Rejoining } from './rejoin.ts';
@@ -37,19 +29,31 @@ export async function reseed(context: Context, task: Reseeding): Promise<void> {
   const { clock, journal } = context;
   const { member } = task;
   const began = clock.now();
-  const donor = await context.wiping.run(() => giveUpData(context, task));
-  if (donor === undefined) return controlOf(context, member).restart();
-  journal.note('RESEED_STARTED', `Re-seeding ${member} with a clone of ${donor}`);
-  const report = (text: string): void => task.report(`cloning from ${donor}: ${text}`);
-  await clone(controlOf(context, member), controlOf(context, donor).address, { clock, report });
+  const preferred = await context.wiping.run(() => giveUpData(context, task));
+  if (preferred === undefined) return controlOf(context, member).restart();
+  const donor = await cloneFrom(context, task, preferred).catch((error: unknown) => {
+    // A server gives one clone at a time, and a full backup may need this replica for hours.
+    if (!isDonorBusy(error) || preferred === task.primary) throw error;
+    return cloneFrom(context, task, task.primary);
+  });
   const durationMs = clock.now() - began;
   const seconds = (durationMs / 1000).toFixed(1);
   journal.note('RESEED_COMPLETED', `${member} was re-seeded from ${donor} in ${seconds} s`, {
     durationMs,
   });
   context.tally.reseed(member);
-  report('restarting with the cloned data');
+  task.report(`cloning from ${donor}: restarting with the cloned data`);
   await started(context, task);
+}
+
+/** @returns the donor */
+async function cloneFrom(context: Context, task: Reseeding, donor: string): Promise<string> {
+  const { clock, journal } = context;
+  const { member } = task;
+  journal.note('RESEED_STARTED', `Re-seeding ${member} with a clone of ${donor}`);
+  const report = (text: string): void => task.report(`cloning from ${donor}: ${text}`);
+  await clone(controlOf(context, member), controlOf(context, donor).address, { clock, report });
+  return donor;
 }
 
 /**
@@ -92,11 +96,9 @@ async function giveUpData(context: Context, task: Reseeding): Promise<string | u
     );
     return undefined;
   }
-  const donor = pickDonor(context, {
-    member,
-    primary,
-    theirs: await controlOf(context, primary).status(),
-  });
+  const members = context.watch.known();
+  const primaryStatus = await controlOf(context, primary).status();
+  const donor = pickDonor({ members, recipient: member, primary, primaryStatus });
   await copyPromise(context, member);
   if (logged.size > 0) {
     const kept = `${count(logged)} errant transactions of ${member} are saved`;
@@ -146,26 +148,6 @@ export async function checkWipe(
   const members = context.watch.known();
   const reason = whyNotWipe({ members, victim: member, primary, primarySet });
   if (reason !== undefined) throw new MustWaitError(reason);
-}
-
-/**
- * A replica with exactly the primary's transactions, so that the primary has no work with
- * the copy; else the primary.
- */
-function pickDonor(
-  { watch }: Context,
-  { member, primary, theirs }: { member: string; primary: string; theirs: MemberStatus },
-): string {
-  const known = watch.known();
-  const able = answering(known).find(
-    ({ name, status }) =>
-      name !== member &&
-      name !== primary &&
-      sameGtidSet(status.executed, theirs.executed) &&
-      isEquivalent(status, theirs) &&
-      status.promise?.epoch === highestPromise(known),
-  );
-  return able?.name ?? primary;
 }
 
 /**

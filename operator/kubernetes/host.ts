@@ -11,6 +11,7 @@ import { CertificateKeeper } from './certificate.ts';
 import { sendEvent, type Subject } from './events.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import { ownSecrets } from './ownership.ts';
+import { decidePlaintext } from './plaintext.ts';
 import { Pods } from './pods.ts';
 import { Publisher } from './publisher.ts';
 import { ensureSecret, type Passwords } from './secret.ts';
@@ -26,6 +27,7 @@ const STALE_MS = 15_000;
 interface Found {
   readonly passwords: Passwords;
   readonly ca: string;
+  readonly allowPlaintext: boolean;
 }
 
 interface Parts extends Found {
@@ -63,6 +65,7 @@ class KubernetesHost implements Host {
   readonly platform: Platform;
   readonly passwords: Host['passwords'];
   readonly ca: string;
+  readonly allowPlaintext: boolean;
   readonly #parts: Parts;
   readonly #pods = new Pods();
   readonly #watch: PodWatch;
@@ -78,6 +81,7 @@ class KubernetesHost implements Host {
     this.#pod = { name: podName, uid: podUid };
     this.#parts = parts;
     this.ca = parts.ca;
+    this.allowPlaintext = parts.allowPlaintext;
     this.passwords = {
       operator: passwords[USERS.operator] ?? '',
       replication: passwords[USERS.replication] ?? '',
@@ -165,7 +169,7 @@ function onceEach(log: Logger, end: string): (problem: string | undefined) => vo
 }
 
 async function readAll(
-  { operatorPassword, replicationPassword, ca, certificatesBy }: KubernetesConfig,
+  { operatorPassword, replicationPassword, ca, allowPlaintext, certificatesBy }: KubernetesConfig,
   { log, api, paths, state, certificates }: Omit<Parts, keyof Found>,
 ): Promise<Found> {
   const known: Passwords = {
@@ -183,12 +187,15 @@ async function readAll(
       });
       if (filled) log.info('new passwords were generated and stored in the Secret');
       await state.load();
+      const isAllowed = await decidePlaintext({ api, paths, state });
       const { ca: own } = await certificates.keep();
       await ownSecrets(api, paths);
-      return { passwords, ca: certificatesBy === 'operator' ? own : ca };
+      return { passwords, ca: certificatesBy === 'operator' ? own : ca, allowPlaintext: isAllowed };
     } catch (error) {
       say((error as Error).message);
-      if (operatorPassword !== '' && replicationPassword !== '') return { passwords: known, ca };
+      // Without a CA, it would never use TLS.
+      if (![operatorPassword, replicationPassword, ca].includes(''))
+        return { passwords: known, ca, allowPlaintext };
       await sleep(AGAIN_MS);
     }
   }

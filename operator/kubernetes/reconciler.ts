@@ -8,16 +8,18 @@ import { applyCounts } from './counts.ts';
 import { publishRedis } from './discovery.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
 import { ownSecrets } from './ownership.ts';
+import { endPlaintext } from './plaintext.ts';
 import type { Pods } from './pods.ts';
 import { isReady } from './prober.ts';
 import { hasLostNode, replacePod, whyNotReplace } from './replace.ts';
 import { ensureSecret, type Passwords } from './secret.ts';
 import { SentinelKeeper } from './sentinels.ts';
 import type { State } from './state.ts';
+import { VolumeExpander } from './volumes.ts';
 
 /** Between two rounds, ms. */
 const ROUND_MS = 5000;
-/** The mark and the Secret are checked every so many rounds. */
+/** The mark, the Secret and the sizes of volumes are checked every so many rounds. */
 const SELDOM = 3;
 
 /** What {@link Reconciler} needs. */
@@ -44,11 +46,12 @@ interface StatefulSet {
 
 /**
  * Work that has to be done now and then: scaling, the revision of a rollout, pods to
- * replace, the Secret and the mark.
+ * replace, volumes to expand, the Secret and the mark.
  */
 export class Reconciler {
   readonly #options: ReconcilerOptions;
   readonly #sentinels: SentinelKeeper;
+  readonly #volumes: VolumeExpander;
   #rounds = 0;
   #at = -Infinity;
   #working = false;
@@ -56,6 +59,7 @@ export class Reconciler {
   constructor(options: ReconcilerOptions) {
     this.#options = options;
     this.#sentinels = new SentinelKeeper(options);
+    this.#volumes = new VolumeExpander(options, options.operator.context.journal);
   }
 
   /** Called often; does something every few seconds. Never rejects. */
@@ -69,7 +73,7 @@ export class Reconciler {
 
   /** Does each task, even if an earlier one fails. */
   async #work(): Promise<void> {
-    const { api, paths, pods, trouble } = this.#options;
+    const { api, paths, pods, operator, trouble } = this.#options;
     this.#rounds += 1;
     const replacements = pods
       .all()
@@ -77,7 +81,13 @@ export class Reconciler {
       .map((pod) => () => this.#replace(pod));
     const checks =
       this.#rounds % SELDOM === 1
-        ? [() => this.#restore(), () => this.#renew(), () => ownSecrets(api, paths)]
+        ? [
+            () => this.#restore(),
+            () => this.#renew(),
+            () => ownSecrets(api, paths),
+            () => this.#volumes.expand(),
+            () => endPlaintext(this.#options, operator),
+          ]
         : [];
     const tasks = [() => this.#scale(), () => this.#readRevision(), ...replacements, ...checks];
     let problem: string | undefined;

@@ -5,26 +5,34 @@ import { dropNamesWithBackticks, rollBackPrepared } from './before-clone.ts';
 import type { MemberControl } from './control.ts';
 import { cloneTls, errnoOf } from './session.ts';
 
-/** How long a copy may take, ms. */
-const CLONE_MS = 6 * 3600 * 1000;
+/** The longest timer of Node, 24 days. A clone is limited by {@link STALLED_MS} instead. */
+const CLONE_MS = 2 ** 31 - 1;
+/** A clone that copies nothing for so long is killed, ms. Dropping and syncing files counts too. */
+const STALLED_MS = 30 * 60_000;
 /** Between two looks at its progress, ms. */
 const PROGRESS_MS = 500;
 const QUICK_MS = 2000;
 const ER_LOCK_WAIT_TIMEOUT = 1205;
 const ER_RESTART_SERVER_FAILED = 3707;
+const ER_CLONE_DONOR = 3862;
 
-const PROGRESS = `SELECT SUM(DATA) AS done, SUM(ESTIMATE) AS estimate
+const PROGRESS = `SELECT SUM(DATA) AS done, SUM(ESTIMATE) AS estimate,
+  (SELECT PID FROM performance_schema.clone_status WHERE STATE = 'In Progress') AS session
   FROM performance_schema.clone_progress`;
 
 interface Progress {
   readonly done: number;
   readonly estimate: number;
+  /** Connection ID of the CLONE statement; 0 when none runs. */
+  readonly session: number;
 }
 
 interface Reporting {
   readonly clock: Clock;
   /** Told how far the copy is. */
   readonly report: (text: string) => void;
+  /** Overrides {@link STALLED_MS}. */
+  readonly stalledMs?: number;
 }
 
 /**
@@ -42,7 +50,8 @@ export async function clone(
   await control.run('SET GLOBAL read_only = ON, GLOBAL super_read_only = OFF');
   await control.run('SET GLOBAL clone_valid_donor_list = ?', undefined, [`${host}:${port}`]);
   const copying = new AbortController();
-  void reportProgress(control, reporting, copying.signal);
+  const stalled = new AbortController();
+  void watchProgress(control, { ...reporting, stalled }, copying.signal);
   try {
     await dropNamesWithBackticks(control);
     await control.run(
@@ -52,6 +61,7 @@ export async function clone(
       [host, control.replicationPassword],
     );
   } catch (error) {
+    stalled.signal.throwIfAborted();
     if (errnoOf(error) === ER_LOCK_WAIT_TIMEOUT) await rollBackPrepared(control);
     if (!isEndOfServer(error)) throw error;
   } finally {
@@ -65,26 +75,46 @@ const isEndOfServer = (error: unknown): boolean =>
   (/Connection lost|ECONNRESET|EPIPE/.test(error.message) ||
     ('errno' in error && error.errno === ER_RESTART_SERVER_FAILED));
 
-async function reportProgress(
+/** Whether the donor refused because it is giving another clone. */
+export const isDonorBusy = (error: unknown): boolean =>
+  errnoOf(error) === ER_CLONE_DONOR && /\b3634\b/.test((error as Error).message);
+
+/** Reports the progress. Without any, it aborts `stalled` with the reason and kills the clone. */
+async function watchProgress(
   control: MemberControl,
-  { clock, report }: Reporting,
+  { clock, report, stalled, stalledMs = STALLED_MS }: Reporting & { stalled: AbortController },
   signal: AbortSignal,
 ): Promise<void> {
   const began = clock.now();
-  const mega = (bytes: number): string => (bytes / 1e6).toFixed(0);
+  let last = { done: 0, at: began };
   while (!signal.aborted) {
     const progress = await askProgress(control).catch(() => undefined);
     if (progress !== undefined && !signal.aborted) {
-      const rate = progress.done / Math.max(1, clock.now() - began) / 1000;
-      report(`${mega(progress.done)} of ${mega(progress.estimate)} MB, ${rate.toFixed(1)} MB/s`);
+      const now = clock.now();
+      if (progress.done !== last.done) last = { done: progress.done, at: now };
+      report(describe(progress, now - began));
+      if (progress.session !== 0 && now - last.at > stalledMs) {
+        stalled.abort(new Error(`its clone made no progress after ${mega(progress.done)} MB`));
+        await kill(control, progress.session);
+      }
     }
     await clock.sleep(PROGRESS_MS, signal).catch(() => undefined);
   }
 }
 
+const mega = (bytes: number): string => (bytes / 1e6).toFixed(0);
+
+const describe = ({ done, estimate }: Progress, elapsedMs: number): string =>
+  `${mega(done)} of ${mega(estimate)} MB, ${(done / Math.max(1, elapsedMs) / 1000).toFixed(1)} MB/s`;
+
+/** Closing the connection would not end a CLONE. Does nothing if the member does not respond. */
+const kill = (control: MemberControl, id: number): Promise<unknown> =>
+  control.inOwnSession((session) => session.query(`KILL ${id}`, QUICK_MS)).catch(() => undefined);
+
 /** How many bytes are copied, and how many there are. */
 const askProgress = (control: MemberControl): Promise<Progress> =>
   control.inOwnSession(async (session) => {
     const [row] = await session.query(PROGRESS, QUICK_MS);
-    return { done: Number(row?.['done'] ?? 0), estimate: Number(row?.['estimate'] ?? 0) };
+    const number = (column: string): number => Number(row?.[column] ?? 0);
+    return { done: number('done'), estimate: number('estimate'), session: number('session') };
   });

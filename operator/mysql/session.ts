@@ -6,6 +6,7 @@ import {
   driverOptions,
   encrypted,
   hasEncrypted,
+  hasFallenBack,
   type Encryption,
 } from '../../mysql-client/encryption.ts';
 
@@ -102,9 +103,12 @@ export const sessionsWith =
   (options) =>
     encrypted(options.member.host, encryption, (used) => attempt(options, used));
 
-/** Whether one member can reach another with TLS: both have it. */
+/**
+ * Whether a member that the operator is connected to must reach another with TLS. The exception
+ * needs an operator that allows plaintext, and has accepted it from the other.
+ */
 const canEncrypt = (one: Endpoint, other: Endpoint): boolean =>
-  hasEncrypted(one.host) && hasEncrypted(other.host);
+  hasEncrypted(one.host) && !hasFallenBack(other.host);
 
 /** The part of CHANGE REPLICATION SOURCE that says how a replica reaches its source. */
 export const replicationTls = (replica: Endpoint, source: Endpoint): string =>

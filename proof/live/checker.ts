@@ -26,7 +26,7 @@ const KNOWN_MS = 1000;
 /** Rows of an older round that nobody deletes are left of a load that was broken off. */
 const LEFT_MS = 300_000;
 
-const { operatorPort, sqlPorts, sqlPassword, folder } = workerData as LoadData;
+const { operatorPort, sqlPorts, sqlPassword, sqlTls, folder } = workerData as LoadData;
 const report = (said: CheckReport): void => parentPort?.postMessage(said, []);
 /** Everything wrong that was found. */
 const kinds: Kind[] = [];
@@ -46,7 +46,8 @@ async function onPrimary<T>(act: (sql: Connection, known: Known) => Promise<T>):
     let sql: Connection | undefined;
     try {
       const known = await askOperator();
-      sql = await openSession(sqlPorts[known.primary ?? ''] ?? 0, sqlPassword);
+      const port = sqlPorts[known.primary ?? ''] ?? 0;
+      sql = await openSession(port, sqlPassword, undefined, sqlTls);
       return await act(sql, known);
     } catch {
       await sleep(AGAIN_MS);

@@ -311,13 +311,7 @@ const WIPES: readonly Mutant[] = [
   {
     name: 'errant-donor',
     rule: 'The donor of a copy has nothing that the primary lacks.',
-    edits: [
-      act(
-        'reseed',
-        'sameGtidSet(status.executed, theirs.executed)',
-        'subtract(theirs.executed, status.executed).size === 0',
-      ),
-    ],
+    edits: [decide('donor', '!isErrant &&', '')],
   },
   {
     name: 'wiped-counts-at-once',

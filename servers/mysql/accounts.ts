@@ -147,12 +147,23 @@ const START_CLOSED =
 /** For mysqld's `--init-file` while it makes a data folder, so that nobody can log in there. */
 export const NO_ACCOUNTS = `DROP USER ${ROOT};`;
 
+/** Whether holdfast's accounts need TLS. It leaves out root, whose socket would not satisfy it. */
+export function requirementStatement(requirement: 'SSL' | 'NONE'): string {
+  const accounts = Object.values(USERS).map((user) => `${quoted(user)}@'%'`);
+  return `ALTER USER ${accounts.join(', ')} REQUIRE ${requirement}`;
+}
+
 /**
  * Statements for mysqld's `init_file`, at each start, one on each line. They make the accounts that
  * are missing, and give them all their rights: new data has no accounts, and that of an older
  * version may lack rights. They are for this member alone, and make no transaction.
+ * @param requirement the line that sets the accounts' TLS requirement. By default it is lifted, so
+ *   that a member without TLS can open a backup that was taken on Kubernetes
  */
-export function accountStatements(passwords: Passwords): string {
+export function accountStatements(
+  passwords: Passwords,
+  requirement = `${requirementStatement('NONE')};`,
+): string {
   const create = (account: string, password: string): string =>
     `CREATE USER IF NOT EXISTS ${account} IDENTIFIED BY ${quoted(password)};`;
   const users = Object.entries(USERS) as readonly [keyof typeof USERS, string][];
@@ -165,6 +176,7 @@ export function accountStatements(passwords: Passwords): string {
       ...grantsTo(account, GRANTS[account]),
     ]),
     PROVISIONING_GRANT,
+    requirement,
     // Last: with super_read_only set here, no account can be changed any more.
     START_CLOSED,
     '',

@@ -4,30 +4,24 @@
 # The caller sets `volume`, the member's folder, and a function `say` for events. The folder has:
 #   data/             mysqld's own files
 #   binlogs-kept/ID/  hard links of the binlogs that this member wrote with the server_uuid ID
-#   data-broken-off/  what an interrupted CLONE left, until the next one succeeds
 #   data-damaged-TIME/  data that was set aside: see damage.sh
+#   upgrade           "FROM TO": the series from and to which `holdfast upgrade-mysql` upgrades
 #   partial/          data that is being made, or is to be deleted
 data=$volume/data
 kept=$volume/binlogs-kept
-broken_off=$volume/data-broken-off
 week_s=604800
 
 # --- before a member without data is initialised ---
 
 # Moves data away that an interrupted CLONE left. It may name transactions whose rows are gone, or
 # lack binlogs, so that mysqld never starts again.
+# It is not kept, since the next clone might not fit beside it. Whoever initializes next deletes it.
 put_broken_data_aside() {
-  if first_start_was_interrupted; then
-    # Not kept: a second copy would not fit beside it. Whoever initialises next deletes it.
-    put_aside "$volume/partial"
-  elif clone_was_interrupted; then
-    put_aside "$broken_off"
-  fi
-}
-
-put_aside() {
-  say "a CLONE was interrupted; moving the incomplete data aside"
-  keep_binlogs "$(server_uuid)" && rm -rf "$1" && mv "$data" "$1"
+  # Releases up to 0.2.0 kept it there.
+  rm -rf "$volume/data-broken-off"
+  first_start_was_interrupted || clone_was_interrupted || return 0
+  say "a CLONE was interrupted; discarding the incomplete data"
+  keep_binlogs "$(server_uuid)" && rm -rf "$volume/partial" && mv "$data" "$volume/partial"
 }
 
 # Files of CLONE itself. #status_error is there from before the old data is removed until the
@@ -41,8 +35,11 @@ clone_was_interrupted() { [ -e "$data/#clone/#status_error" ] && ! clone_is_comp
 # series. MySQL would upgrade older data irreversibly, and does not start on newer data.
 incompatible_version() {
   found=$(data_version)
-  [ -z "$found" ] || [ "$(series_of "$found")" = "$(series_of "$1")" ] || echo "$found"
+  [ -z "$found" ] || [ "$(series_of "$found")" = "$(series_of "$1")" ] ||
+    may_upgrade "$found" "$1" || echo "$found"
 }
+
+may_upgrade() { [ "$(cat "$volume/upgrade" 2>/dev/null)" = "$(series_of "$1") $(series_of "$2")" ]; }
 
 series_of() { echo "$1" | cut -d . -f 1,2; }
 
@@ -61,7 +58,7 @@ prepare_start() {
   if clone_is_complete; then is_first=yes; else is_first=; fi
   renew_identity && keep_binlogs "$(server_uuid)" || return 1
   if [ -n "$is_first" ]; then
-    rm -rf "$broken_off" "$data/corrupt"
+    rm -rf "$data/corrupt"
     more=$(first_start "$1") || return 1
   fi
   # mysqld may have been killed while it received a backlog without syncs. From this start on it
@@ -126,6 +123,7 @@ binlogs_in() {
 
 last_number() {
   last=0
+  for file in "$1"/purged.[0-9]*; do [ ! -e "$file" ] || last=${file##*.}; done
   for name in $(binlogs_in "$1"); do last=${name#binlog.}; done
   echo "$last"
 }
@@ -141,8 +139,26 @@ keep_binlogs() {
   drop_old_binlogs
 }
 
-# Deletes links a week after mysqld has deleted the binlog. That was the last change of the inode.
+# Deletes the links of binlogs that mysqld has purged, so that a purge frees disk space. A purge
+# shortens binlog.index before it deletes files; CLONE and RESET BINARY LOGS begin a new history.
+# May run while mysqld does.
+drop_purged_binlogs() {
+  oldest=$(head -n 1 "$data/binlog.index" 2>/dev/null)
+  case ${oldest##*.} in '' | *[!0-9]*) return 0 ;; esac
+  current=$(server_uuid)
+  if [ -z "$current" ] || history_restarted "$current"; then return 0; fi
+  for log in $(binlogs_in "$kept/$current"); do
+    [ "${log#binlog.}" -lt "${oldest##*.}" ] || continue
+    # An empty file keeps the number for history_restarted.
+    rm -f "$kept/$current/$log" "$kept/$current"/purged.*
+    touch "$kept/$current/purged.${log#binlog.}"
+  done
+}
+
+# Deletes other links a week after mysqld has deleted the binlog. That was the last change of the
+# inode.
 drop_old_binlogs() {
+  drop_purged_binlogs
   now=$(date +%s)
   files=0 bytes=0
   for file in "$kept"/*/binlog.*; do
@@ -153,8 +169,11 @@ drop_old_binlogs() {
     if [ $((now - $2)) -gt $week_s ]; then rm -f "$file"; continue; fi
     files=$((files + 1)) bytes=$((bytes + $3))
   done
-  for history in "$kept"/*; do rmdir "$history" 2>/dev/null; done
-  [ $files -eq 0 ] || say "retains $files purged binary logs ($bytes bytes) for one week"
+  for history in "$kept"/*; do
+    [ "$history" = "$kept/$(server_uuid)" ] || rm -f "$history"/purged.*
+    rmdir "$history" 2>/dev/null
+  done
+  [ $files -eq 0 ] || say "retains $files binary logs of replaced data ($bytes bytes) for one week"
 }
 
 # The second one is for macOS.

@@ -28,6 +28,7 @@ const inData = (name: string): string => join(volume, 'data', name);
 const binlog = (number: string, content: string): void =>
   writeFileSync(inData(`binlog.${number}`), content);
 const drop = (number: string): void => rmSync(inData(`binlog.${number}`));
+const index = (first: string): void => writeFileSync(inData('binlog.index'), `./binlog.${first}\n`);
 const mark = (name: string): void => {
   mkdirSync(inData('#clone'), { recursive: true });
   writeFileSync(inData(`#clone/${name}`), '');
@@ -60,6 +61,16 @@ for (const shell of SHELLS) {
   const keep = (): string => run(`keep_binlogs ${UUID}`);
 
   suite(`with ${shell}`, LIMIT, () => {
+    test('accepts data of another series only for the upgrade that was asked for', () => {
+      mkdirSync(inData(''), { recursive: true });
+      writeFileSync(join(volume, 'series'), '8.4\n');
+      writeFileSync(join(volume, 'upgrade'), '8.4 9.7\n');
+      assert.equal(run('incompatible_version 9.7.4'), '');
+      assert.equal(run('incompatible_version 9.8.0').trim(), '8.4');
+      writeFileSync(join(volume, 'series'), '9.7\n');
+      assert.equal(run('incompatible_version 8.4.2').trim(), '9.7');
+    });
+
     test('reports data of another release series, from either record of its version', () => {
       const found = (): string => run('incompatible_version 9.7.4');
       const history = (...versions: readonly string[]): void =>
@@ -86,15 +97,49 @@ for (const shell of SHELLS) {
       assert.deepEqual(readdirSync(join(volume, 'binlogs-kept', UUID)), ['binlog.000001']);
     });
 
-    test('a deleted binlog is kept for a week', () => {
+    test('a binlog that was deleted without a purge is kept for a week', () => {
       keep();
       drop('000001');
       const now = Math.floor(Date.now() / 1000);
       const keepAt = (time: number): string =>
         run(`date() { echo ${time}; }; keep_binlogs ${UUID}`);
-      assert.equal(keepAt(now + 6 * DAY_S), 'retains 1 purged binary logs (3 bytes) for one week');
+      assert.equal(
+        keepAt(now + 6 * DAY_S),
+        'retains 1 binary logs of replaced data (3 bytes) for one week',
+      );
       assert.equal(keepAt(now + 8 * DAY_S), '');
       assert.deepEqual(readdirSync(join(volume, 'binlogs-kept')), []);
+    });
+
+    test('a purge frees the links, and a reset afterwards is still detected', () => {
+      binlog('000002', 'two');
+      keep();
+      binlog('000003', 'three');
+      index('000003');
+      drop('000001');
+      drop('000002');
+      run('drop_purged_binlogs; renew_identity');
+      assert.deepEqual(kept(), ['']);
+      assert.equal(uuid(), UUID);
+      drop('000003');
+      binlog('000001', 'another');
+      index('000001');
+      run('renew_identity');
+      assert.notEqual(uuid(), UUID);
+    });
+
+    test('links stay during a CLONE, and when its new history is purged', () => {
+      binlog('000002', 'two');
+      keep();
+      drop('000001');
+      run('drop_purged_binlogs');
+      drop('000002');
+      rmSync(inData('binlog.index'));
+      run('drop_purged_binlogs');
+      binlog('000002', 'another');
+      index('000002');
+      run('drop_purged_binlogs');
+      assert.deepEqual(kept(), ['one', 'two']);
     });
 
     test('a member keeps its identity when its oldest binlogs are purged', () => {
@@ -152,12 +197,14 @@ for (const shell of SHELLS) {
       run('put_broken_data_aside');
       assert.ok(existsSync(inData('auto.cnf')));
       rmSync(inData('#clone/#status_fix'));
+      mkdirSync(join(volume, 'data-broken-off'));
       assert.equal(
         run('put_broken_data_aside'),
-        'a CLONE was interrupted; moving the incomplete data aside',
+        'a CLONE was interrupted; discarding the incomplete data',
       );
       assert.ok(!existsSync(join(volume, 'data')));
-      assert.ok(existsSync(join(volume, 'data-broken-off', 'auto.cnf')));
+      assert.ok(existsSync(join(volume, 'partial', 'auto.cnf')));
+      assert.ok(!existsSync(join(volume, 'data-broken-off')));
       assert.deepEqual(kept(), ['one']);
     });
 

@@ -10,8 +10,6 @@ export interface MemberFolder {
   readonly data: string;
   /** Hard links of the binlogs: a CLONE deletes the binlogs themselves. */
   readonly binlogsKept: string;
-  /** Data that an interrupted CLONE left. */
-  readonly brokenOff: string;
   readonly settings: string;
   /** Statements for each start, which make accounts that are missing. */
   readonly accounts: string;
@@ -23,7 +21,6 @@ export const memberFolder = (root: string): MemberFolder => ({
   root,
   data: join(root, 'data'),
   binlogsKept: join(root, 'binlogs-kept'),
-  brokenOff: join(root, 'data-broken-off'),
   settings: join(root, 'my.cnf'),
   accounts: join(root, 'accounts.sql'),
   socket: join(root, 'mysqld.sock'),

@@ -88,6 +88,8 @@ async function clone(): Promise<void> {
 }
 
 const cloneMark = (name: string): boolean => existsSync(join(replica.dataDir, '#clone', name));
+const copiesOfData = (): readonly string[] =>
+  readdirSync(replica.folder.root).filter((name) => /^(?:data|partial)/.test(name));
 const isFirstStart = (): boolean => existsSync(join(replica.dataDir, 'first-start.pid'));
 const uuid = (member: TestMember): Promise<string> => ask(member, 'SELECT @@server_uuid');
 const executed = (member: TestMember): Promise<string> =>
@@ -208,7 +210,7 @@ test('half-cloned: a kill in the first start after a CLONE leaves no data', LIMI
     if (wasFirst) assert.equal(await executed(replica), '', `killed after ${delayMs} ms`);
     assert.notEqual(await uuid(replica), before);
   }
-  assert.equal(existsSync(replica.folder.brokenOff), false);
+  assert.deepEqual(copiesOfData(), ['data']);
 });
 
 test('half-cloned: nobody can reach the first start after a CLONE', LIMIT, async () => {
@@ -249,12 +251,11 @@ test('a member killed during a CLONE starts empty, with a new server_uuid', LIMI
   await replica.start();
   assert.notEqual(await uuid(replica), before);
   assert.equal(await executed(replica), '');
-  assert.ok(existsSync(replica.folder.brokenOff));
+  assert.deepEqual(copiesOfData(), ['data']);
   await clone();
   await replica.ended;
   await replica.start();
   assert.equal(await executed(replica), await executed(primary));
-  assert.equal(existsSync(replica.folder.brokenOff), false);
 });
 
 /**

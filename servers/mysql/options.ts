@@ -15,10 +15,11 @@ export const renderOptions = (options: UserOptions): string =>
     .map((name) => `${name} = "${String(options[name]).replaceAll(/["\\]/g, '\\$&')}"\n`)
     .join('');
 
-const BASE = `[mysqld]
-secure_file_priv = NULL
-plugin_load_add = mysql_clone.so
-`;
+/** How mysqld checks options: the beginning of its settings file, and its arguments. */
+export const VALIDATION = {
+  base: '[mysqld]\nsecure_file_priv = NULL\nplugin_load_add = mysql_clone.so\n',
+  args: ['--validate-config', '--log-error-verbosity=2'],
+} as const;
 
 /** Warnings with which mysqld replaces a value, for example because it is out of range. */
 const REPLACED = /\[MY-0000\d\d\].*(?:adjusted to|Set to)/;
@@ -32,31 +33,30 @@ export async function validateOptions(mysqld: Program, options: UserOptions): Pr
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-options-'));
   try {
     const file = join(directory, 'my.cnf');
-    writeFileSync(file, BASE + renderOptions(options));
-    const args = [
-      `--defaults-file=${file}`,
-      '--validate-config',
-      '--log-error-verbosity=2',
-      `--datadir=${directory}`,
-    ];
+    writeFileSync(file, VALIDATION.base + renderOptions(options));
+    const args = [`--defaults-file=${file}`, ...VALIDATION.args, `--datadir=${directory}`];
     const output = await run(argvOf(mysqld, args), { env: mysqld.env }).then(
       ({ stderr }) => stderr,
       outputOf,
     );
-    const problems = output
-      .split('\n')
-      .filter(
-        (line) => (line.includes('[ERROR]') && !line.endsWith('Aborting')) || REPLACED.test(line),
-      )
-      .map(
-        (line) =>
-          `mysql.config is rejected by MySQL ${mysqld.version}: ${line.replace(/^.*\] (?:\S+mysqld: )?/, '')}`,
-      );
+    const problems = optionProblems(output, mysqld.version);
     if (problems.length > 0) throw new ConfigError(problems);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
 }
+
+/** The complaints in the output of such a check. */
+export const optionProblems = (output: string, version: string): string[] =>
+  output
+    .split('\n')
+    .filter(
+      (line) => (line.includes('[ERROR]') && !line.endsWith('Aborting')) || REPLACED.test(line),
+    )
+    .map(
+      (line) =>
+        `mysql.config is rejected by MySQL ${version}: ${line.replace(/^.*\] (?:\S+mysqld: )?/, '')}`,
+    );
 
 function outputOf(error: unknown): string {
   if (error instanceof RunError && error.output.includes('[ERROR]')) return error.output;

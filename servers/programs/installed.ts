@@ -24,6 +24,7 @@ export const NAMES = {
   keepalived: ['keepalived'],
   nftables: ['nft'],
   iproute2: ['ip'],
+  prometheus: ['prometheus', 'promtool'],
 } as const;
 
 /** The programs of a product on PATH or in the cache directory. Nothing is downloaded. */

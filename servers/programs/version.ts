@@ -2,7 +2,7 @@ import { run, RunError, type Program } from '../../common/run.ts';
 
 /**
  * A project whose programs are needed. restic is for backups; wrk and sysbench generate load;
- * keepalived, nftables and iproute2 are for the virtual IP.
+ * keepalived, nftables and iproute2 are for the virtual IP; Prometheus tests the alerts.
  */
 export type Product =
   | 'mysql'
@@ -13,7 +13,8 @@ export type Product =
   | 'sysbench'
   | 'keepalived'
   | 'nftables'
-  | 'iproute2';
+  | 'iproute2'
+  | 'prometheus';
 
 /** The oldest usable version of each: major and minor. */
 export const MINIMUM: Readonly<Record<Product, readonly [number, number]>> = {
@@ -28,6 +29,7 @@ export const MINIMUM: Readonly<Record<Product, readonly [number, number]>> = {
   // The first one with the egress hook.
   nftables: [1, 0],
   iproute2: [5, 0],
+  prometheus: [2, 42],
 };
 
 /** Names for messages. */
@@ -41,6 +43,7 @@ export const TITLE: Readonly<Record<Product, string>> = {
   keepalived: 'keepalived',
   nftables: 'nftables',
   iproute2: 'iproute2',
+  prometheus: 'Prometheus',
 };
 
 const ANSWERS: Readonly<Record<Product, RegExp>> = {
@@ -53,6 +56,7 @@ const ANSWERS: Readonly<Record<Product, RegExp>> = {
   keepalived: /^Keepalived v(\d+\.\d+\.\d+)/,
   nftables: /^nftables v(\d+\.\d+\.\d+)/,
   iproute2: /^ip utility, iproute2-(\d+\.\d+\.\d+)/,
+  prometheus: /^prom(?:etheus|tool), version (\d+\.\d+\.\d+)/,
 };
 
 /**
@@ -75,6 +79,7 @@ const VERSION: Readonly<Record<Product, string>> = {
   keepalived: '--version',
   nftables: '--version',
   iproute2: '-V',
+  prometheus: '--version',
 };
 
 /**

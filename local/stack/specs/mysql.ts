@@ -5,6 +5,7 @@ import { memberFolder } from '../../../servers/mysql/files.ts';
 import { renderSettings } from '../../../servers/mysql/settings.ts';
 import { prepareMember, RESTART_CODE } from '../../../servers/mysql/start.ts';
 import { askMysqldToEnd } from '../../../servers/mysql/stop.ts';
+import { dropOldBinlogs } from '../../mysql/kept-binlogs.ts';
 import { MemberRepair } from '../../mysql/repair.ts';
 import type { Launch, ProcessSpec } from '../../supervisor/spec.ts';
 import { readSecrets, type Secrets } from '../data-folder.ts';
@@ -69,6 +70,7 @@ export function mysqlSpec(parts: StackParts, index: number): ProcessSpec {
     ready: { port: settings.adminPort },
     restartCodes: [RESTART_CODE],
     recovery: repairOf(parts, index),
+    housekeeping: (signal) => dropOldBinlogs(folder, signal),
   };
 }
 

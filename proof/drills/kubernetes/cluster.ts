@@ -7,8 +7,10 @@ import type { Platform } from '../../../dashboard/server/platform.ts';
 import type { EdgeFault } from '../../../dashboard/server/proof.ts';
 import { Cuts } from '../../../kubectl/cuts.ts';
 import { findStack, InstalledStack, type Access } from '../../../kubectl/installed-stack.ts';
+import { memberTls } from '../../../kubectl/member-tls.ts';
 import type { Pod } from '../../../kubectl/objects.ts';
 import type { OperatorView } from '../../../local/stack/status.ts';
+import type { TlsPeer } from '../../../mysql-client/encryption.ts';
 import { openSession } from '../../sql.ts';
 import type { Fault, Ground } from '../scenario.ts';
 import { untilHealthy, type StackUnderTest } from '../stack/under-test.ts';
@@ -52,6 +54,7 @@ export class Cluster extends InstalledStack implements StackUnderTest {
   readonly urls: readonly string[];
   readonly memberNames: readonly string[] = podNames('mysql');
   readonly commands: Commands;
+  #tls: TlsPeer | undefined;
 
   private constructor({ urls, commands }: ClusterOptions, access: Access) {
     super(access);
@@ -62,6 +65,7 @@ export class Cluster extends InstalledStack implements StackUnderTest {
   static async find(options: ClusterOptions, signal: AbortSignal): Promise<Cluster> {
     const cluster = new Cluster(options, await findStack(options.namespace, signal));
     try {
+      cluster.#tls = await memberTls(cluster.kubectl);
       const deployments = await cluster.workloads('deployments', signal);
       if (deployments.some(({ metadata }) => metadata.name === WORKLOADS.web)) return cluster;
       throw needsApi('This drill');
@@ -102,7 +106,7 @@ export class Cluster extends InstalledStack implements StackUnderTest {
     const pod = await this.pod(name, AbortSignal.timeout(ANSWER_MS * 2));
     const port = await this.forwards.to(pod, PORTS.mysql);
     try {
-      return await openSession(port, this.password(user), user);
+      return await openSession(port, this.password(user), user, this.#tls);
     } catch (error) {
       this.forwards.drop(pod, PORTS.mysql);
       throw error;

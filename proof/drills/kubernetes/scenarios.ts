@@ -24,6 +24,7 @@ import {
   scaleWeb,
   switchover,
 } from './whole.ts';
+import { primaryInZoneOfLeader, zoneFails } from './zones.ts';
 
 /** Pods come back within a minute or two. */
 const BOUNDS: Bounds = { ...NOTHING_FAILS, healMs: 120_000 };
@@ -148,6 +149,14 @@ const WHOLE: readonly Written<ClusterStage>[] = [
     says: 'every pod is deleted at once',
     fault: allPods,
     bounds: { failures: 'any', healMs: 240_000 },
+  },
+  {
+    name: 'zone-kill',
+    says: 'all nodes in the zone of the primary and the active operator lose power; needs three zones',
+    onlyByName: true,
+    prepare: primaryInZoneOfLeader,
+    fault: zoneFails,
+    bounds: { failures: 'on the broken nginx', longestWriteGapMs: 5000 },
   },
   {
     name: 'all-nodes',

@@ -11,6 +11,8 @@ export interface Wanted {
   readonly user: string;
   /** A declared account replaces the login that is stored for its database. */
   readonly isDeclared: boolean;
+  /** Undefined leaves the account's requirement as it is. */
+  readonly requireTls?: boolean | undefined;
 }
 
 export interface Created {
@@ -24,6 +26,8 @@ export interface Created {
   /** False: the stored login of the database is that of another account. */
   readonly isStored: boolean;
   readonly address: Address;
+  /** The account's TLS requirement, if it was changed. */
+  readonly requirement?: 'SSL' | 'NONE';
 }
 
 const pendingMark = (database: string): string => `creating ${database}`;
@@ -55,16 +59,31 @@ async function existingAccount(
   );
 }
 
+/** Members without TLS could not admit an account that requires it. */
+async function setRequirement(
+  { query, hasTls }: Primary,
+  { user, requireTls }: Wanted,
+  account: Account | undefined,
+): Promise<Pick<Created, 'requirement'>> {
+  if (requireTls === undefined) return {};
+  const isRequired = requireTls && hasTls;
+  if (isRequired === (account?.requiresTls ?? false)) return {};
+  const requirement = isRequired ? 'SSL' : 'NONE';
+  await query(`ALTER USER ?@'%' REQUIRE ${requirement}`, [user]);
+  return { requirement };
+}
+
 /**
  * One attempt of {@link createDatabase}, which can be repeated after any step. The password is stored
  * before MySQL gets it, and a new account stays locked until its last statement.
  * @param fresh the password to use if none is stored
  */
 export async function ensureDatabase(
-  { query, read, store, address }: Primary,
+  primary: Primary,
   wanted: Wanted,
   fresh: string,
 ): Promise<Created> {
+  const { query, read, store, address } = primary;
   const { database, user, isDeclared } = wanted;
   const account = await existingAccount(query, wanted);
   const stored = await read(database);
@@ -82,11 +101,12 @@ export async function ensureDatabase(
       `ALTER USER ?@'%' IDENTIFIED BY ? ${option} ${marked(fingerprint, isStored ? database : undefined)}`,
       [user, password],
     );
-  const result = { password, isStored, address };
   if (account === undefined) {
     const locked = `ACCOUNT LOCK ${marked(pendingMark(database))}`;
     await query(`CREATE USER ?@'%' IDENTIFIED BY ? ${locked}`, [user, password]);
   }
+  const changed = await setRequirement(primary, wanted, account);
+  const result = { password, isStored, address, ...changed };
   if (account === undefined || isPending(account, database)) {
     // With partial_revokes, _ is not a wildcard here, and escaping it would name another database.
     await query(`GRANT ALL ON \`${database}\`.* TO ?@'%'`, [user]);
@@ -115,12 +135,18 @@ export function createDatabase(
 }
 
 /** What has changed, in one line without a password; undefined when nothing has. */
-export function changeText({ database, user }: Wanted, { outcome }: Created): string | undefined {
+export function changeText(
+  { database, user }: Wanted,
+  { outcome, requirement }: Created,
+): string | undefined {
   const added = `The account ${user} got the stored password.`;
-  return {
+  const text = {
     unchanged: undefined,
     created: `The database ${database} and its account ${user} are ready.`,
     'password added': `${added} Its previous password remains valid.`,
     'password replaced': `${added} Of its two previous passwords, only the newer one remains valid.`,
   }[outcome];
+  if (requirement === undefined) return text;
+  const tls = `The account ${user} ${requirement === 'SSL' ? 'now' : 'no longer'} requires TLS.`;
+  return text === undefined ? tls : `${text} ${tls}`;
 }

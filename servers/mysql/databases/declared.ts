@@ -15,8 +15,8 @@ export async function createDeclared(
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, string>> {
   const failures = new Map<string, string>();
-  for (const { name: database, user } of declarations) {
-    const wanted = { database, user, isDeclared: true };
+  for (const { name: database, user, requireTls } of declarations) {
+    const wanted = { database, user, requireTls, isDeclared: true };
     try {
       const change = changeText(wanted, await createDatabase(home, wanted, signal));
       if (change !== undefined) report(change);

@@ -6,6 +6,7 @@ export interface Account {
   readonly host: string;
   readonly isLocked: boolean;
   readonly hasOldPassword: boolean;
+  readonly requiresTls: boolean;
   /** The `holdfast` attribute: see accounts.ts. */
   readonly mark: string | null;
   /** The `holdfast_database` attribute: the database with which its password is stored. */
@@ -35,9 +36,9 @@ const HAS_ALL = `Select Insert Update Delete Create Drop References Index Alter 
 /** The accounts of a user name, one for each host. */
 export async function accountsOf(query: Query, user: string): Promise<readonly Account[]> {
   const rows = await query<
-    Pick<Account, 'host' | 'mark' | 'storedWith'> & { locked: string; old: number }
+    Pick<Account, 'host' | 'mark' | 'storedWith'> & { locked: string; old: number; tls: number }
   >(
-    `SELECT Host AS host, account_locked AS locked, ${HAS_OLD} AS old,
+    `SELECT Host AS host, account_locked AS locked, ${HAS_OLD} AS old, ssl_type <> '' AS tls,
       User_attributes->>'$.metadata.holdfast' AS mark,
       User_attributes->>'$.metadata.holdfast_database' AS storedWith FROM mysql.user WHERE User = ?`,
     [user],
@@ -46,10 +47,11 @@ export async function accountsOf(query: Query, user: string): Promise<readonly A
     `SELECT Host AS host, Db AS db FROM mysql.db WHERE User = ? AND ${HAS_ALL} ORDER BY Db`,
     [user],
   );
-  return rows.map(({ host, locked, old, mark, storedWith }) => ({
+  return rows.map(({ host, locked, old, tls, mark, storedWith }) => ({
     host,
     isLocked: locked === 'Y',
     hasOldPassword: old === 1,
+    requiresTls: tls === 1,
     mark,
     storedWith,
     databases: grants.filter((grant) => grant.host === host).map(({ db }) => db),

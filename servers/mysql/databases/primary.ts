@@ -1,6 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { Problem } from '../../../common/problem.ts';
+import { NO_TLS } from '../../../mysql-client/encryption.ts';
+import type { DriverError } from '../../../mysql-client/errors.ts';
 import type { Credentials, Address, DatabaseHome } from './home.ts';
 
 /** Runs one statement. @returns its rows, if it has any */
@@ -10,6 +12,8 @@ export type Query = <Row>(sql: string, values?: readonly string[]) => Promise<re
 export interface Primary {
   readonly query: Query;
   readonly address: Address;
+  /** Whether the members have TLS. */
+  readonly hasTls: boolean;
   readonly read: (database: string) => Promise<Credentials | undefined>;
   readonly store: (credentials: Credentials) => Promise<void>;
 }
@@ -40,7 +44,13 @@ class NotReady extends Error {}
 
 /** The driver's error is not kept as a cause, because it holds the statement with its password. */
 function translated(error: unknown, operation: string): Error {
-  const { errno = 0, sqlState, message } = error as Error & { errno?: number; sqlState?: string };
+  const { errno = 0, code, sqlState, message } = error as DriverError;
+  if (code === NO_TLS)
+    return new Problem(
+      `${operation} failed: the primary offers no TLS, so no password was sent. During an upgrade ` +
+        'from 0.1.0, wait for the rollout. Otherwise check who responds at its address.',
+      { code: 'DATABASE_COMMAND_FAILED' },
+    );
   if (sqlState === undefined || TRANSIENT.has(errno)) return new NotReady(message);
   return new Problem(
     `${operation} failed with MySQL error ${errno}: ${message}. Fix the cause, then run the ` +
@@ -83,6 +93,7 @@ async function attempt<T>(
     await confirmed(expect(LOCK, 'another database command is running'));
     return await work({
       address,
+      hasTls: login.ssl !== undefined,
       query: (sql, values) => confirmed(send(sql, values)),
       read: home.store.read,
       // If the lock was lost meanwhile, the next attempt makes MySQL and the store agree.

@@ -27,8 +27,16 @@ export interface Secret {
 }
 
 /** The Service for applications. */
-export const serviceAddress = (namespace: string, hasGateway: boolean): Address => ({
-  host: serviceHost(hasGateway ? WORKLOADS.gateway : ROLE_SERVICES.primary, namespace),
+export const serviceAddress = (
+  namespace: string,
+  hasGateway: boolean,
+  clusterDomain?: string,
+): Address => ({
+  host: serviceHost(
+    hasGateway ? WORKLOADS.gateway : ROLE_SERVICES.primary,
+    namespace,
+    clusterDomain,
+  ),
   port: hasGateway ? PORTS.gateway : PORTS.mysql,
   followsFailovers: true,
 });

@@ -1,0 +1,72 @@
+import { APP, LABELS } from '../../common/kubernetes.ts';
+import type { Settings } from '../../config/settings.ts';
+import { grafanaDashboard } from '../../monitoring/grafana.ts';
+import { ruleFile } from '../../monitoring/rules.ts';
+import { POD_RELABELINGS } from '../../monitoring/scrape.ts';
+import { componentsOf, PORT_NAMES, SCRAPE_SECONDS } from '../../monitoring/targets.ts';
+import { connectionsInUse } from '../database-only.ts';
+import { metaOf, selectorOf, type Manifest } from '../objects.ts';
+
+const apiVersion = 'monitoring.coreos.com/v1';
+
+/** Policies add up: these admit the pods of Prometheus's namespace as metrics clients. */
+function policies(settings: Settings): readonly Manifest[] {
+  const matchLabels = { 'kubernetes.io/metadata.name': settings.monitoring.prometheusNamespace };
+  const connections = connectionsInUse(settings).filter(({ from }) => from === 'metrics-client');
+  return componentsOf(settings).map((component) => {
+    const ports = connections
+      .filter(({ to }) => to === component)
+      .map(({ port }) => ({ port, protocol: 'TCP' }));
+    return {
+      apiVersion: 'networking.k8s.io/v1',
+      kind: 'NetworkPolicy',
+      metadata: metaOf(component, `${component}-metrics`),
+      spec: {
+        podSelector: { matchLabels: selectorOf(component) },
+        policyTypes: ['Ingress'],
+        ingress: [{ from: [{ namespaceSelector: { matchLabels } }], ports }],
+      },
+    };
+  });
+}
+
+function podMonitorSpec(settings: Settings): object {
+  const components = componentsOf(settings);
+  const ports = new Set(components.map((component) => PORT_NAMES[component]));
+  return {
+    selector: {
+      matchLabels: { [LABELS.name]: APP },
+      matchExpressions: [{ key: LABELS.component, operator: 'In', values: components }],
+    },
+    podMetricsEndpoints: [...ports].map((port) => ({
+      port,
+      interval: `${SCRAPE_SECONDS}s`,
+      // The default action is spelled out, or GitOps tools would report a difference.
+      relabelings: POD_RELABELINGS.map((one) => ({ action: 'replace', ...one })),
+    })),
+  };
+}
+
+/** The objects that the settings under `monitoring` turn on. */
+export function monitoring(settings: Settings): readonly Manifest[] {
+  const { prometheusNamespace, podMonitor, prometheusRule } = settings.monitoring;
+  const labels = Object.fromEntries(
+    settings.monitoring.labels.map((label) => label.split('=') as [string, string]),
+  );
+  const metadata = { name: APP, labels };
+  const rules = ruleFile(settings, settings.namespace);
+  const dashboard = {
+    apiVersion: 'v1',
+    kind: 'ConfigMap',
+    metadata: { name: 'grafana-dashboard', labels: { grafana_dashboard: '1', ...labels } },
+    data: { [`${APP}.json`]: grafanaDashboard() },
+  };
+  return [
+    ...(prometheusNamespace === '' ? [] : policies(settings)),
+    ...(settings.monitoring.grafanaDashboard ? [dashboard] : []),
+    ...(podMonitor
+      ? [{ apiVersion, kind: 'PodMonitor', metadata, spec: podMonitorSpec(settings) }]
+      : []),
+    ...(prometheusRule ? [{ apiVersion, kind: 'PrometheusRule', metadata, spec: rules }] : []),
+  ];
+}

@@ -1,0 +1,16 @@
+import type { Where } from './command.ts';
+
+/** A suggested command that acts on an installation, and does not say which. */
+const SUGGESTED =
+  /npx holdfast (?=(?:backup|data|database|doctor|failover|kill|logs|passwords|pause|resume|status|switchover)\b)/g;
+
+/**
+ * Points the commands that a message suggests at the user's installation. Code that serves both
+ * platforms, such as the operator, writes them for the local one.
+ */
+export const withTarget = (text: string, { target, namespace }: Omit<Where, 'data'>): string =>
+  target === 'kubernetes'
+    ? text
+        .replaceAll(SUGGESTED, () => `npx holdfast --target kubernetes -n ${namespace} `)
+        .replaceAll(' (on Kubernetes with --target kubernetes)', '')
+    : text;

@@ -1,0 +1,94 @@
+/** The outcome of a check. `unknown`: it could not run, which is not a pass. */
+export type Result = 'ok' | 'warning' | 'error' | 'unknown';
+
+/** One line of `holdfast doctor`. */
+export interface Finding {
+  /** Stable across releases, unlike the texts. A check can have several findings. */
+  readonly check: string;
+  readonly result: Result;
+  /** What was found. */
+  readonly cause: string;
+  /** Null for `ok`. */
+  readonly remedy: string | null;
+}
+
+export const ok = (check: string, cause: string): Finding => ({
+  check,
+  result: 'ok',
+  cause,
+  remedy: null,
+});
+
+const withRemedy =
+  (result: Exclude<Result, 'ok'>) =>
+  (check: string, cause: string, remedy: string): Finding => ({ check, result, cause, remedy });
+
+/** holdfast runs, but with less availability or capacity than it should have. */
+export const warning = withRemedy('warning');
+/** holdfast, or a part of it, does not work. */
+export const error = withRemedy('error');
+export const unknown = withRemedy('unknown');
+
+/** Warnings pass. */
+export const passes = (findings: readonly Finding[]): boolean =>
+  findings.every(({ result }) => result === 'ok' || result === 'warning');
+
+/** The problems of a check, or its `ok` if it has none. */
+export const orOk = (
+  problems: readonly Finding[],
+  check: string,
+  text: string,
+): readonly Finding[] => (problems.length > 0 ? problems : [ok(check, text)]);
+
+/** Something that was read, or why it could not be. */
+export type Observed<T> = { readonly value: T } | { readonly failure: string };
+
+/** Never rejects. */
+export async function observe<T>(read: () => T | Promise<T>): Promise<Observed<T>> {
+  try {
+    return { value: await read() };
+  } catch (cause) {
+    return { failure: cause instanceof Error ? cause.message : String(cause) };
+  }
+}
+
+/** Two observations, or the first failure. */
+export function both<A, B>(a: Observed<A>, b: Observed<B>): Observed<readonly [A, B]> {
+  if ('failure' in a) return a;
+  return 'failure' in b ? b : { value: [a.value, b.value] };
+}
+
+/** For details that only add to a finding. */
+export const valueOr = <T>(observed: Observed<T>, fallback: T): T =>
+  'value' in observed ? observed.value : fallback;
+
+const remedyFor = (failure: string): string =>
+  /forbidden/i.test(failure)
+    ? 'Ask for this RBAC permission, or have an administrator run this command.'
+    : 'Fix that, and run this command again.';
+
+/** Judges an observation, or reports that the check could not run. */
+export const judged = <T>(
+  check: string,
+  observed: Observed<T>,
+  judge: (value: T) => readonly Finding[],
+): readonly Finding[] =>
+  'value' in observed
+    ? judge(observed.value)
+    : [
+        unknown(
+          check,
+          `This check could not run: ${observed.failure}`,
+          remedyFor(observed.failure),
+        ),
+      ];
+
+/** Ends a text with a period. */
+export const sentence = (text: string): string => text.trim().replace(/[.\s]*$/, '.');
+
+/** Splits the message of a Problem, which gives its remedy after its first sentence. */
+export function errorFrom(check: string, message: string): Finding {
+  const [, cause = message, remedy = 'Fix that, and run this command again.'] =
+    /^(.*?\.) (?=[A-Z])(.+)$/s.exec(message) ?? [];
+  return error(check, cause, remedy);
+}

@@ -1,0 +1,80 @@
+import type { OperatorView } from '../stack/status.ts';
+import type { StatusView } from '../view/status-lines.ts';
+import { error, ok, orOk, sentence, warning, type Finding } from './finding.ts';
+
+/* Findings from what `holdfast status` knows, on either platform. */
+
+const DETAILS =
+  'npx holdfast status shows each member, and npx holdfast logs operator the history.';
+
+/** The operator's own diagnosis. */
+export function judgeOperator(operator: OperatorView | null): readonly Finding[] {
+  if (operator === null) {
+    const remedy = 'Fix the other findings first. Otherwise read npx holdfast logs operator.';
+    return [error('operator', 'No operator responds, so no failover can happen.', remedy)];
+  }
+  const { paused, primary, decision, members } = operator;
+  const { situation = operator.situation ?? 'starting', reason, remedy = DETAILS } = decision ?? {};
+  const cause = sentence(`The cluster is ${situation}${reason === undefined ? '' : `: ${reason}`}`);
+  const level = situation === 'degraded' && primary !== null ? warning : error;
+  return [
+    paused
+      ? warning('operator', 'It is paused, so no failover can happen.', 'Run npx holdfast resume.')
+      : ok('operator', 'It responds, and is not paused.'),
+    situation === 'healthy'
+      ? ok('mysql', `The cluster is healthy, and the primary is ${primary ?? 'changing'}.`)
+      : level('mysql', cause, sentence(remedy)),
+    ...members.flatMap(({ name, blockers = [], problem }) => [
+      ...blockers
+        // The decision quotes the first blocker.
+        .filter((blocker) => !cause.includes(blocker.reason))
+        .map((blocker) => warning('mysql', sentence(`${name}: ${blocker.reason}`), blocker.remedy)),
+      ...(typeof problem === 'string'
+        ? [warning('mysql', sentence(`The repair of ${name} is postponed: ${problem}`), DETAILS)]
+        : []),
+    ]),
+  ];
+}
+
+function judgeBackup({ backup }: StatusView): readonly Finding[] {
+  if (backup === undefined) return [];
+  const guide = 'See "Failures" in docs/guides/backup.md.';
+  if (backup === null) return [error('backup', 'The backup process does not respond.', guide)];
+  if (backup.problem !== null) return [error('backup', sentence(backup.problem), guide)];
+  return backup.provenAt === null
+    ? [warning('backup', 'There is no verified full backup yet.', 'Run npx holdfast backup.')]
+    : [ok('backup', `The last full backup was verified at ${backup.provenAt}.`)];
+}
+
+/** Processes that do not run. Pods have a check of their own, which knows more. */
+export const judgeProcesses = ({ processes }: StatusView): readonly Finding[] =>
+  orOk(
+    processes
+      .filter(({ state, health }) => state !== 'running' || health === 'silent')
+      .map(({ name, state, restarts }) =>
+        error(
+          'processes',
+          `${name} is ${state === 'running' ? 'unresponsive' : state}. Restarts: ${restarts}.`,
+          `Read npx holdfast logs ${name}.`,
+        ),
+      ),
+    'processes',
+    `All ${processes.length} processes run.`,
+  );
+
+export const judgeStatus = (status: StatusView): readonly Finding[] => [
+  ...judgeOperator(status.operator),
+  ...status.processes.flatMap(({ name, problem }) =>
+    problem === undefined
+      ? []
+      : [
+          error(
+            'mysql',
+            sentence(`${name} ${problem}`),
+            `Read npx holdfast logs ${name}, and see docs/guides/damaged-members.md.`,
+          ),
+        ],
+  ),
+  ...(status.warnings ?? []).map(({ reason, remedy }) => warning('placement', reason, remedy)),
+  ...judgeBackup(status),
+];

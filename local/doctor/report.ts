@@ -1,0 +1,29 @@
+import { styleText } from 'node:util';
+import { printable } from '../../common/terminal/printable.ts';
+import type { Finding, Result } from './finding.ts';
+
+/** What `holdfast doctor` has found. */
+export interface Report {
+  /** What was checked, in words. */
+  readonly subject: string;
+  /** Whether it is a running stack or an installation, rather than a place for one. */
+  readonly installed: boolean;
+  readonly findings: readonly Finding[];
+}
+
+const COLORS = { ok: 'green', warning: 'yellow', error: 'red', unknown: 'red' } as const;
+const RESULT_WIDTH = 'warning'.length;
+
+/** The report for people. Texts can come from logs and events, so they are escaped. */
+export function reportLines({ subject, findings }: Report): readonly string[] {
+  const width = Math.max(...findings.map(({ check }) => check.length));
+  const indent = ' '.repeat(RESULT_WIDTH + width + 4);
+  const lines = findings.flatMap(({ check, result, cause, remedy }) => [
+    `${styleText(COLORS[result], result.padEnd(RESULT_WIDTH))}  ${check.padEnd(width)}  ${printable(cause)}`,
+    ...(remedy === null ? [] : [`${indent}Remedy: ${printable(remedy)}`]),
+  ]);
+  const count = (wanted: Result): number =>
+    findings.filter(({ result }) => result === wanted).length;
+  const summary = `Errors: ${count('error')}. Warnings: ${count('warning')}. Could not run: ${count('unknown')}.`;
+  return [styleText('bold', printable(subject)), '', ...lines, '', summary];
+}

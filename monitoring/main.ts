@@ -1,0 +1,52 @@
+import { stringify } from 'yaml';
+import { EXIT, UsageError, type Where } from '../common/command.ts';
+import { loadSettings, printWarnings, type Sources } from '../config/load.ts';
+import { loadLocalConfig } from '../local/stack/config.ts';
+import { withScaledCounts } from '../local/stack/scaled-counts.ts';
+import { grafanaDashboard } from './grafana.ts';
+import { ruleFile } from './rules.ts';
+import { kubernetesScrapeConfig, localScrapeConfig } from './scrape.ts';
+
+interface Options extends Where, Sources {
+  /** The `namespace` label of a local installation. */
+  readonly name?: string;
+}
+
+type File = 'rules' | 'scrape-config' | 'dashboard';
+
+const yamlOf = (value: object): string => stringify(value, { lineWidth: 0 });
+
+function checkName({ name, target }: Options): void {
+  if (name === undefined) return;
+  if (target === 'kubernetes') {
+    throw new UsageError(
+      'On Kubernetes the namespace names the installation. Replace --name with --set namespace=NAME.',
+    );
+  }
+  if (!/^[A-Za-z0-9][\w.-]*$/.test(name)) {
+    throw new UsageError(
+      `--name ${JSON.stringify(name)} is not valid. Use letters, digits, ".", "_" and "-", such as shop-1.`,
+    );
+  }
+}
+
+function textOf(options: Options, file: File): string {
+  if (file === 'dashboard') return grafanaDashboard();
+  const { target, data, name = 'local' } = options;
+  const sources = { settings: options.settings, set: options.set };
+  const isLocal = target === 'local';
+  const { settings, warnings } = isLocal
+    ? withScaledCounts(loadLocalConfig(sources), data)
+    : loadSettings(target, sources);
+  printWarnings(warnings);
+  if (file === 'rules') return yamlOf(ruleFile(settings, isLocal ? name : settings.namespace));
+  const job = isLocal ? localScrapeConfig(settings, name) : kubernetesScrapeConfig(settings);
+  return yamlOf({ scrape_configs: [job] });
+}
+
+/** `holdfast monitoring`: prints a file for Prometheus or Grafana. */
+export async function monitoring(options: Options, file: File): Promise<number> {
+  checkName(options);
+  process.stdout.write(textOf(options, file));
+  return EXIT.ok;
+}

@@ -1,0 +1,153 @@
+import { jobOf, ofActiveOperator, selector } from './targets.ts';
+
+/* The content of the Grafana dashboard. grafana.ts has its format. */
+
+/** A panel with its queries. */
+export interface Panel {
+  readonly title: string;
+  /** One of Grafana's units; default: a plain number. */
+  readonly unit?: 's' | 'reqps';
+  /** PromQL by legend. */
+  readonly queries: Readonly<Record<string, string>>;
+  /** Set for a current value; other panels are graphs. */
+  readonly stat?: {
+    /** What to show for the values 0 and 1. */
+    readonly words?: readonly [string, string];
+    /** The value from which it is green rather than red. */
+    readonly goodFrom?: number;
+    /** Shows the legend in place of the value. */
+    readonly showsName?: true;
+  };
+}
+
+const NAMESPACE = '$namespace';
+const OWN = selector(NAMESPACE);
+const JOBS = selector(NAMESPACE, `job=~"${jobOf('.+')}"`);
+
+const active = (metric: string): string =>
+  `max by (member) (${ofActiveOperator(`holdfast_operator_${metric}`, NAMESPACE)})`;
+const rate = (metric: string): string => `rate(holdfast_${metric}${OWN}[$__rate_interval])`;
+const recent = (metric: string): string => `increase(holdfast_${metric}${OWN}[5m])`;
+const latency = (quantile: number): string =>
+  `histogram_quantile(${quantile}, sum by (le) (${rate('http_request_seconds_bucket')}))`;
+
+const OVERVIEW: readonly Panel[] = [
+  {
+    title: 'Writes',
+    queries: { writes: `1 - min(holdfast_operator_writes_blocked${OWN})` },
+    stat: { words: ['unavailable', 'available'], goodFrom: 1 },
+  },
+  {
+    title: 'Primary',
+    queries: { '{{member}}': `${active('primary')} == 1` },
+    stat: { showsName: true },
+  },
+  {
+    title: 'Reachable members',
+    queries: {
+      members: `sum(min by (member) (holdfast_operator_last_contact_seconds${OWN}) < bool 10)`,
+    },
+    stat: { goodFrom: 3 },
+  },
+  {
+    title: 'Automatic failover',
+    queries: {
+      failover: `max(holdfast_operator_acting${OWN} * (1 - holdfast_operator_paused${OWN})) or vector(0)`,
+    },
+    stat: { words: ['off', 'on'], goodFrom: 1 },
+  },
+];
+
+const CLUSTER: readonly Panel[] = [
+  {
+    title: 'Replication lag',
+    unit: 's',
+    queries: { '{{member}}': active('replication_lag_seconds') },
+  },
+  {
+    title: 'Time since a member last responded',
+    unit: 's',
+    queries: { '{{member}}': `min by (member) (holdfast_operator_last_contact_seconds${OWN})` },
+  },
+  {
+    title: 'Primary changes in 5 minutes',
+    queries: {
+      'failover: {{situation}}': `sum by (situation) (${recent('operator_failovers_total')}) > 0`,
+      switchover: `sum(${recent('operator_switchovers_total')})`,
+    },
+  },
+  {
+    title: 'Member problems',
+    queries: {
+      '{{member}} does not replicate': `${active('replication_stopped')} > 0`,
+      '{{member}} has errant transactions': `${active('errant')} > 0`,
+      '{{member}}: {{kind}}': `max by (member, kind) (holdfast_operator_blockers${OWN}) > 0`,
+    },
+  },
+  { title: 'Running instances', queries: { '{{job}}': `sum by (job) (up${JOBS})` } },
+  {
+    title: 'Firing alerts',
+    queries: {
+      '{{alertname}}': `count by (alertname) (ALERTS${selector(NAMESPACE, 'alertname=~"Holdfast.+"', 'alertstate="firing"')})`,
+    },
+  },
+];
+
+const GATEWAY: readonly Panel[] = [
+  { title: 'Connections', queries: { '{{instance}}': `holdfast_gateway_connections${OWN}` } },
+  {
+    title: 'Sessions that lost their member in 5 minutes',
+    queries: { '{{outcome}}': `sum by (outcome) (${recent('gateway_recoveries_total')})` },
+  },
+  {
+    title: 'Held statements and refused logins in 5 minutes',
+    queries: {
+      'held statements': `sum(${recent('gateway_held_statements_total')})`,
+      'refused logins': `sum(${recent('gateway_refused_logins_total')})`,
+    },
+  },
+];
+
+const API: readonly Panel[] = [
+  {
+    title: 'Requests by status',
+    unit: 'reqps',
+    queries: { '{{status}}': `sum by (status) (${rate('http_request_seconds_count')})` },
+  },
+  { title: 'Latency', unit: 's', queries: { p50: latency(0.5), p99: latency(0.99) } },
+  {
+    title: 'Response cache',
+    unit: 'reqps',
+    queries: {
+      'hit: {{where}}': `sum by (where) (${rate('cache_hits_total')})`,
+      'miss: {{source}}': `sum by (source) (${rate('cache_fills_total')})`,
+    },
+  },
+];
+
+const BACKUP: readonly Panel[] = [
+  {
+    title: 'Backups',
+    queries: { backups: `1 - max(holdfast_backup_failing${OWN})` },
+    stat: { words: ['failing', 'working'], goodFrom: 1 },
+  },
+  {
+    title: 'Time since the last binary log upload',
+    unit: 's',
+    queries: { age: `max(holdfast_backup_last_upload_age_seconds${OWN})` },
+  },
+  {
+    title: 'Time since a full backup was verified',
+    unit: 's',
+    queries: { age: `max(holdfast_backup_proven_copy_age_seconds${OWN})` },
+  },
+];
+
+/** All panels, by the title of their row. */
+export const ROWS: Readonly<Record<string, readonly Panel[]>> = {
+  Overview: OVERVIEW,
+  Cluster: CLUSTER,
+  Gateway: GATEWAY,
+  API,
+  Backups: BACKUP,
+};

@@ -1,0 +1,42 @@
+import { APP } from '../common/kubernetes.ts';
+import type { Settings } from '../config/settings.ts';
+
+/*
+ * Every scrape configuration gives a target three labels, on which alerts and dashboard rely:
+ * `namespace` names the installation, `job` the component, and `instance` the pod or process.
+ */
+
+/** A workload that serves metrics. */
+export type Component = 'operator' | 'gateway' | 'web' | 'backup';
+
+/** The name of each component's metrics port in its pod. */
+export const PORT_NAMES: Readonly<Record<Component, string>> = {
+  operator: 'operator',
+  gateway: 'metrics',
+  web: 'metrics',
+  backup: 'backup',
+};
+
+export const SCRAPE_SECONDS = 15;
+
+/** The `job` label of a component's targets. */
+export const jobOf = (component: string): string => `${APP}-${component}`;
+
+/** The components that an installation runs. */
+export const componentsOf = ({ gateway, databaseOnly, backup }: Settings): readonly Component[] => [
+  'operator',
+  ...(gateway.replicas === 0 ? [] : (['gateway'] as const)),
+  ...(databaseOnly ? [] : (['web'] as const)),
+  ...(backup.repository === '' ? [] : (['backup'] as const)),
+];
+
+/** The PromQL selector of an installation's series. @param more matchers, such as `job="x"` */
+export const selector = (namespace: string, ...more: readonly string[]): string =>
+  `{${[`namespace="${namespace}"`, ...more].join(', ')}}`;
+
+/**
+ * Restricts a metric of the operators to the active one. A standby may be cut off from the members,
+ * and its values are then stale.
+ */
+export const ofActiveOperator = (metric: string, namespace: string): string =>
+  `${metric}${selector(namespace)} and on (instance) holdfast_operator_acting${selector(namespace)} == 1`;

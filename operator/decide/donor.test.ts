@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { pickDonor } from './donor.ts';
+import { closed, member, primary, type Sketch } from './fixtures.ts';
+
+function donorWith(replica: Sketch): string {
+  const source = primary(0, { executed: '0:1-20000', purged: '0:1-100' });
+  return pickDonor({
+    members: [source, member(1, replica), closed(2)],
+    recipient: 'mysql-2',
+    primary: 'mysql-0',
+    primaryStatus: source.status,
+  });
+}
+
+test('prefers a replica, also one that lags slightly', () => {
+  assert.equal(donorWith({ executed: '0:1-20000' }), 'mysql-1');
+  assert.equal(donorWith({ executed: '0:1-19000', received: '0:1-19990' }), 'mysql-1');
+});
+
+for (const [name, sketch] of Object.entries<Sketch>({
+  'lags far behind': { executed: '0:1-9000' },
+  'has an errant transaction': { executed: '0:1-19000,1:1' },
+  'has an errant transaction in its relay log': { received: '2:1' },
+  'lags and does not apply': { applier: { running: false } },
+  'lags and is closed': { offline: true },
+  'lacks the epoch row': { row: null },
+  'is given up': { isGivenUp: true },
+  'does not respond': { contact: { kind: 'refused' } },
+}))
+  test(`clones the primary if the replica ${name}`, () => {
+    assert.equal(donorWith({ executed: '0:1-19000', ...sketch }), 'mysql-0');
+  });

@@ -1,0 +1,55 @@
+import { contains, count, subtract } from '../../common/gtid.ts';
+import { highestPromise } from './epoch.ts';
+import {
+  answering,
+  everything,
+  type AnsweringMember,
+  type MemberObservation,
+  type MemberStatus,
+} from './observation.ts';
+import { isEquivalent } from './unlogged.ts';
+
+/** A replica that lags by more transactions is no donor: its clone would lag as much. */
+const MAX_LAG = 10_000;
+
+/** What {@link pickDonor} needs. */
+export interface DonorQuestion {
+  readonly members: readonly MemberObservation[];
+  /** The member whose data is replaced. */
+  readonly recipient: string;
+  readonly primary: string;
+  /** Read after the status of the other members: else recent commits would look errant. */
+  readonly primaryStatus: MemberStatus;
+}
+
+/** The member to clone: a replica if one is suitable, so that the primary has no extra load. */
+export function pickDonor({ members, recipient, primary, primaryStatus }: DonorQuestion): string {
+  const replica = answering(members).find(
+    (member) =>
+      member.name !== recipient &&
+      member.name !== primary &&
+      member.status.promise?.epoch === highestPromise(members) &&
+      canStandIn(member, primaryStatus),
+  );
+  return replica?.name ?? primary;
+}
+
+/** Whether a clone of the replica can replicate from the primary, and will then equal it. */
+function canStandIn(replica: AnsweringMember, primary: MemberStatus): boolean {
+  const { status } = replica;
+  const lag = count(subtract(primary.executed, status.executed));
+  // It goes on applying during the clone, so what it has received counts too.
+  const isErrant = !contains(primary.executed, everything(replica));
+  return (
+    !isErrant &&
+    isEquivalent(status, primary) &&
+    (lag === 0 || (lag <= MAX_LAG && isCatchingUp(status, primary)))
+  );
+}
+
+const isCatchingUp = (replica: MemberStatus, primary: MemberStatus): boolean =>
+  !replica.offline &&
+  replica.applier.running &&
+  replica.applier.error === '' &&
+  replica.row?.epoch === primary.row?.epoch &&
+  contains(replica.executed, primary.purged);

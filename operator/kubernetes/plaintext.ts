@@ -1,0 +1,59 @@
+import { APP, LABELS } from '../../common/kubernetes.ts';
+import { PLAINTEXT_KEY } from '../../common/plaintext.ts';
+import { servingPrimary } from '../decide/roles.ts';
+import { requireTls } from '../mysql/require-tls.ts';
+import type { Operator } from '../operator.ts';
+import type { Api, List, Paths } from './api.ts';
+import { allUseTls, hasPlaintextMember, type TlsPod } from './plaintext-pods.ts';
+import type { State } from './state.ts';
+
+/*
+ * Release 0.1.0 had no TLS, so plaintext is allowed while a rolling upgrade replaces its pods. Only
+ * the Kubernetes API decides that, never what a server says.
+ */
+
+const CONNECT_MS = 2000;
+
+interface Cluster {
+  readonly api: Api;
+  readonly paths: Paths;
+  readonly state: State;
+}
+
+async function listPods({ api, paths }: Cluster): Promise<readonly TlsPod[]> {
+  const selector = encodeURIComponent(`${LABELS.name}=${APP}`);
+  const path = `${paths.pods()}?labelSelector=${selector}`;
+  return (await api.call<List<TlsPod>>({ verb: 'get', path })).items;
+}
+
+/**
+ * Whether plaintext is allowed. Call it before the first certificates are issued: the new pods
+ * wait for those, and so start after the decision is stored.
+ * @throws ApiError
+ */
+export async function decidePlaintext(cluster: Cluster): Promise<boolean> {
+  const stored = (await cluster.state.read())[PLAINTEXT_KEY];
+  if (stored !== undefined) return stored === 'yes';
+  if (!hasPlaintextMember(await listPods(cluster))) return false;
+  await cluster.state.write({ [PLAINTEXT_KEY]: 'yes' });
+  return true;
+}
+
+/**
+ * Ends the allowance for good, once no pod needs it.
+ * @throws ApiError, DeadlineError, SessionError
+ */
+export async function endPlaintext(cluster: Cluster, operator: Operator): Promise<void> {
+  if ((await cluster.state.read())[PLAINTEXT_KEY] !== 'yes') return;
+  if (!allUseTls(await listPods(cluster))) return;
+  const { context, loop, access } = operator;
+  const { members } = loop.observe();
+  const primary = servingPrimary(members)?.name;
+  const member = context.platform.members.find(({ name }) => name === primary);
+  if (member === undefined || loop.isChangePending || context.platform.paused()) return;
+  const { open, login } = access;
+  const session = await open({ member, login, via: 'admin', deadlineMs: CONNECT_MS });
+  if (!(await requireTls(session, members.length - 1).finally(session.end))) return;
+  await cluster.state.write({ [PLAINTEXT_KEY]: 'no' });
+  context.journal.note('TLS_REQUIRED', "All pods use TLS, and holdfast's accounts now require it");
+}

@@ -1,0 +1,100 @@
+import { APP, LABELS } from '../../common/kubernetes.ts';
+import { EXPANDABLE_CLAIMS, GROW_TO_ANNOTATION } from '../../common/volumes.ts';
+import { mebibytes } from '../../config/quantity.ts';
+import type { Journal } from '../journal.ts';
+import { hasStatus, type Api, type ApiError, type List, type Meta, type Paths } from './api.ts';
+
+/* Applies `storage.growTo`, which the manifests carry as an annotation of the StatefulSet. */
+
+const [FORBIDDEN, NOT_FOUND, CONFLICT, INVALID] = [403, 404, 409, 422];
+
+/** What is read of a PersistentVolumeClaim. */
+export interface Claim {
+  readonly metadata: Meta;
+  readonly spec: {
+    readonly storageClassName?: string;
+    readonly resources: { readonly requests: { readonly storage: string } };
+  };
+  readonly status?: { readonly phase?: string };
+}
+
+/**
+ * Whether to raise a claim's request to a size. Kubernetes expands only bound claims, so a new one
+ * starts at the size of the template. A size that is no quantity is larger than nothing.
+ */
+export const needsExpansion = ({ metadata, spec, status }: Claim, size: string): boolean =>
+  status?.phase === 'Bound' &&
+  metadata.deletionTimestamp === undefined &&
+  mebibytes(spec.resources.requests.storage) < mebibytes(size);
+
+interface Parts {
+  readonly api: Api;
+  readonly paths: Paths;
+}
+
+/** Raises the requests of claims. The storage driver then expands the volumes. */
+export class VolumeExpander {
+  readonly #parts: Parts;
+  readonly #journal: Journal;
+  /** The last refusal of each claim, by name. It is retried, but reported once. */
+  readonly #refused = new Map<string, string>();
+
+  constructor(parts: Parts, journal: Journal) {
+    this.#parts = parts;
+    this.#journal = journal;
+  }
+
+  /** @throws ApiError, except for a refusal, which becomes an event */
+  async expand(): Promise<void> {
+    const { api, paths } = this.#parts;
+    for (const [workload, names] of Object.entries(EXPANDABLE_CLAIMS)) {
+      const size = await this.#wantedSize(workload);
+      if (size === undefined) continue;
+      const selector = encodeURIComponent(`${LABELS.name}=${APP},${LABELS.component}=${workload}`);
+      const path = `${paths.claims()}?labelSelector=${selector}`;
+      const { items } = await api.call<List<Claim>>({ verb: 'get', path });
+      const small = items.filter(
+        (claim) => names.includes(claim.metadata.name) && needsExpansion(claim, size),
+      );
+      for (const claim of small) await this.#request(claim, size);
+    }
+  }
+
+  async #wantedSize(workload: string): Promise<string | undefined> {
+    const { api, paths } = this.#parts;
+    try {
+      const path = paths.statefulSets(workload);
+      const { metadata } = await api.call<{ readonly metadata: Meta }>({ verb: 'get', path });
+      return metadata.annotations?.[GROW_TO_ANNOTATION];
+    } catch (error) {
+      if (hasStatus(error, NOT_FOUND)) return undefined;
+      throw error;
+    }
+  }
+
+  async #request({ metadata, spec }: Claim, size: string): Promise<void> {
+    const { api, paths } = this.#parts;
+    const { name, resourceVersion } = metadata;
+    const change = `${name} from ${spec.resources.requests.storage} to ${size}`;
+    // With the version, this cannot lower a request that an administrator has just raised.
+    const body = {
+      metadata: { resourceVersion },
+      spec: { resources: { requests: { storage: size } } },
+    };
+    try {
+      await api.call({ verb: 'patch', path: paths.claims(name), body });
+      this.#refused.delete(name);
+      this.#journal.note('VOLUME_EXPANSION_REQUESTED', `Expanding the claim ${change}`);
+    } catch (error) {
+      if (hasStatus(error, CONFLICT)) return;
+      if (!hasStatus(error, FORBIDDEN) && !hasStatus(error, INVALID)) throw error;
+      const reason = (error as ApiError).message.replace(/^.*? is (?:forbidden|invalid): /, '');
+      const remedy = /storageclass/i.test(reason)
+        ? `The StorageClass "${spec.storageClassName ?? ''}" needs allowVolumeExpansion: true, and a driver that supports it`
+        : "Check the namespace's ResourceQuota and LimitRange";
+      const text = `Cannot expand the claim ${change}: ${reason}. ${remedy}`;
+      if (this.#refused.get(name) !== text) this.#journal.warn('VOLUME_EXPANSION_REFUSED', text);
+      this.#refused.set(name, text);
+    }
+  }
+}

@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { kubectl } from '../../../charts-ts/testing/namespace.ts';
+import { podsOf, type Node, type Pod } from '../../../kubectl/objects.ts';
+import { slowTest } from '../../../local/testing/tiers.ts';
+import { COMMANDS } from './commands.ts';
+import { drill, NAMESPACE } from './testing/drill.ts';
+import { IMAGE, Installation } from './testing/installation.ts';
+import { zonesOf } from './zones.ts';
+
+const list = (kind: string): unknown =>
+  (JSON.parse(kubectl(['-n', NAMESPACE, 'get', kind, '-o', 'json']).out) as { items: unknown })
+    .items;
+
+slowTest(
+  'six nodes in three zones, and a whole zone lost: one member per zone; writes resume; nothing lost',
+  { timeout: 1_200_000 },
+  async (t) => {
+    const zones = zonesOf(list('nodes') as readonly Node[]);
+    if (zones.size < 6 || new Set(zones.values()).size < 3)
+      return t.skip('needs six nodes in three zones, as in testing/kind-zones.yaml');
+    const commands = [COMMANDS['node-kill'], COMMANDS['node-start']];
+    if (commands.some((name) => (process.env[name] ?? '') === ''))
+      return t.skip(`needs the settings ${commands.join(' and ')}`);
+    const installation = await Installation.prepare(NAMESPACE, IMAGE, t.signal);
+    t.after(() => installation.remove());
+    await installation.install(t.signal);
+
+    const pods = list('pods') as readonly Pod[];
+    const expected = { mysql: 3, redis: 3, sentinel: 3, web: 3, operator: 2, gateway: 2, edge: 2 };
+    const zoneCounts = Object.keys(expected).map((workload) => [
+      workload,
+      new Set(podsOf(pods, workload).map(({ spec }) => zones.get(spec.nodeName ?? ''))).size,
+    ]);
+    assert.deepEqual(Object.fromEntries(zoneCounts), expected);
+    await drill(t, 'zone-kill');
+  },
+);

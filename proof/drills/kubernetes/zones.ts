@@ -1,0 +1,79 @@
+import { WORKLOADS, ZONE_LABEL } from '../../../common/kubernetes.ts';
+import { Problem } from '../../../common/problem.ts';
+import { isOver, podsOf, type Node, type Pod } from '../../../kubectl/objects.ts';
+import { inSteps } from '../faults/steps.ts';
+import { primaryOf } from '../stack/table.ts';
+import type { ClusterFault, ClusterStage } from './cluster.ts';
+import { demand, runCommand } from './commands.ts';
+import { primaryTo } from './nodes.ts';
+import { allRestarted, nodeLost, primaryMoved } from './proofs.ts';
+import { leaderOf } from './roles.ts';
+
+/** The zone of each node that has one, by the node's name. */
+export const zonesOf = (nodes: readonly Node[]): ReadonlyMap<string, string> =>
+  new Map(
+    nodes.flatMap(({ metadata: { name, labels } }) => {
+      const zone = labels?.[ZONE_LABEL];
+      return zone === undefined ? [] : [[name, zone] as const];
+    }),
+  );
+
+interface Layout {
+  readonly zones: ReadonlyMap<string, string>;
+  readonly zoneOf: (pod: Pod) => string | undefined;
+  /** Where the members are, as a sentence. */
+  readonly members: string;
+}
+
+/** @throws Problem unless each member has a zone of its own */
+async function layoutOf({ stack, signal }: ClusterStage): Promise<Layout> {
+  const zones = zonesOf(await stack.nodes(signal));
+  const zoneOf = ({ spec }: Pod): string | undefined => zones.get(spec.nodeName ?? '');
+  const pods = podsOf(await stack.pods(signal), WORKLOADS.mysql);
+  const members = `${pods.map((pod) => `${pod.metadata.name} is in ${zoneOf(pod) ?? 'no zone'}`).join(', ')}.`;
+  if (new Set(pods.flatMap((pod) => zoneOf(pod) ?? [])).size < stack.memberNames.length) {
+    throw new Problem(
+      `This drill needs each MySQL member in a zone of its own, by the node label ${ZONE_LABEL}: ` +
+        `${members} See docs/guides/scheduling.md.`,
+    );
+  }
+  return { zones, zoneOf, members };
+}
+
+/** Brings the primary to the zone of the active operator, so that both are lost together. */
+export async function primaryInZoneOfLeader(stage: ClusterStage): Promise<void> {
+  demand(stage.stack.commands, 'node-kill', 'node-start');
+  const { zones, zoneOf } = await layoutOf(stage);
+  const zone = zoneOf((await leaderOf(stage)).pod);
+  await primaryTo(stage, (node) => zones.get(node) === zone);
+}
+
+/** All nodes in the primary's zone lose power until Kubernetes has noticed it. */
+export const zoneFails: ClusterFault = inSteps(async (stage, steps) => {
+  const { stack, signal } = stage;
+  const { zones, zoneOf, members } = await layoutOf(stage);
+  const primary = await primaryOf(stack, signal);
+  const zone = zoneOf(await stack.pod(primary, signal));
+  const nodes = [...zones.keys()].filter((node) => zones.get(node) === zone);
+  const hit = (await stack.pods(signal)).filter((pod) => zoneOf(pod) === zone && !isOver(pod));
+  // Settled, so that no node is started while it is still being killed.
+  const onAll = async (command: 'node-kill' | 'node-start'): Promise<void> => {
+    const runs = nodes.map((node) => runCommand(stack.commands, command, node));
+    await Promise.allSettled(runs);
+    await Promise.all(runs);
+  };
+  try {
+    const names = hit.map((pod) => pod.metadata.name).join(', ');
+    steps.did(`${members} ${zone} lost power: ${nodes.join(', ')}. Affected pods: ${names}.`);
+    await onAll('node-kill');
+    steps.saw(await primaryMoved(stage, primary));
+    for (const node of nodes) steps.saw(await nodeLost(stage, node));
+  } finally {
+    await onAll('node-start');
+  }
+  steps.did(`${zone} was restored.`);
+  const untilMs = stage.now();
+  steps.saw(await allRestarted(stage, hit));
+  const addresses = new Set(nodes.flatMap((node) => Array.from(stack.addressesOf(node))));
+  return { fromMs: steps.startedMs, untilMs, ports: null, addresses };
+});
