@@ -39,6 +39,8 @@ export class Stream {
       `--connection-server-id=${SERVER_ID}`,
       `--exclude-gtids=${formatGtidSet(without)}`,
       `--result-file=${prefix}`,
+      // Otherwise the host `localhost` would mean the default socket.
+      '--protocol=TCP',
       `--host=${member.host}`,
       `--port=${member.port}`,
       `--user=${USERS.replication}`,

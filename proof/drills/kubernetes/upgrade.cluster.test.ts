@@ -6,6 +6,7 @@ import { waitFor } from '../../../local/testing/wait.ts';
 import { startLoad } from '../../../service/testing/load.ts';
 import { Application } from './testing/application.ts';
 import { IMAGE, Installation, URLS } from './testing/installation.ts';
+import { assertOnlyTls } from './testing/tls.ts';
 
 /*
  * HOLDFAST_PREVIOUS is a checkout of release 0.2.0 with its packages installed, and
@@ -86,6 +87,7 @@ slowTest(
     );
     assert.equal(await passwords(), before);
     assert.deepEqual(failures, []);
+    await assertOnlyTls(kubectl);
     const application = await Application.start(t, NAMESPACE);
     assert.deepEqual(await application.query('SELECT CURRENT_USER()'), [['shop@%']]);
   },

@@ -1,0 +1,141 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { Kubectl, runProgram } from '../../../kubectl/kubectl.ts';
+import { runCli } from '../../../local/testing/cli.ts';
+import { slowTest } from '../../../local/testing/tiers.ts';
+import { waitFor } from '../../../local/testing/wait.ts';
+import { startLoad } from '../../../service/testing/load.ts';
+import { primaryPod } from './testing/application.ts';
+import { IMAGE, Installation, URLS } from './testing/installation.ts';
+import { asRoot, assertOnlyTls, inPlaintext } from './testing/tls.ts';
+
+/*
+ * HOLDFAST_FIRST is a checkout of release 0.1.0 with its packages installed, and
+ * HOLDFAST_FIRST_IMAGE its image.
+ */
+const { HOLDFAST_FIRST: first = '', HOLDFAST_FIRST_IMAGE: firstImage = '' } = process.env;
+const skip =
+  first === '' || firstImage === ''
+    ? 'needs the settings HOLDFAST_FIRST and HOLDFAST_FIRST_IMAGE'
+    : false;
+
+const NAMESPACE = 'holdfast-tls';
+const LIMIT = { timeout: 1_200_000 };
+const LOAD = { writers: 2, readers: 2, pauseMs: 100 };
+const kubectl = new Kubectl(NAMESPACE);
+
+const allowance = (): Promise<string> =>
+  kubectl.run(['get', 'configmap', 'holdfast-state', '-o', 'jsonpath={.data.allow-plaintext}']);
+
+async function holdfast(...args: readonly string[]): Promise<string> {
+  const { code, stdout, stderr } = await runCli(['--target=kubernetes', '-n', NAMESPACE, ...args]);
+  assert.equal(code, 0, stderr);
+  return stdout;
+}
+
+function temporaryDirectory(t: TestContext): string {
+  const directory = mkdtempSync(join(tmpdir(), 'holdfast-tls-'));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  return directory;
+}
+
+/** Connects to the gateway in one of its pods. It prints the result or the error code. */
+const CLIENT = `const ssl = process.argv[1] === 'tls' && { ssl: { ca: process.env.MYSQL_CA } };
+  const { user, password } = JSON.parse(fs.readFileSync(0, 'utf8'));
+  require('mysql2/promise').createConnection({ user, password, allowPublicKeyRetrieval: true, ...ssl })
+    .then((connection) => connection.query('SELECT 1'))
+    .then(() => 'admitted', (error) => error.code)
+    .then((result) => process.stdout.write(result, () => process.exit()));`;
+
+async function atGateway(database: string, transport: 'tls' | 'plaintext'): Promise<string> {
+  const input = await holdfast('database', 'url', database, '--json');
+  const command = ['exec', '-i', 'gateway-0', '-c', 'gateway', '--', 'node', '-e', CLIENT];
+  return await kubectl.run([...command, transport], { input, limitMs: 60_000 });
+}
+
+const allowanceBecomes = (value: string): Promise<void> =>
+  waitFor(`allow-plaintext: ${value}`, async () => (await allowance()) === value, 600_000, 2000);
+
+/** An upgrade from 0.1.0 leaves this state if a replica restarts with a backlog. */
+async function leaveInPlaintext(replica: string): Promise<void> {
+  const primary = await primaryPod(kubectl);
+  await asRoot(kubectl, primary, 'SET ROLE ALL; ALTER USER holdfast_replication REQUIRE NONE');
+  const plaintext = `SET ROLE ALL; STOP REPLICA IO_THREAD FOR CHANNEL '';
+    CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0, SOURCE_SSL_VERIFY_SERVER_CERT = 0 FOR CHANNEL '';
+    START REPLICA IO_THREAD FOR CHANNEL ''`;
+  const isPlaintext = async (): Promise<boolean> => {
+    // The operator may be faster in restarting the stopped receiver.
+    await asRoot(kubectl, replica, plaintext);
+    return (await inPlaintext(kubectl, primary)).includes('Binlog Dump');
+  };
+  await waitFor('replication in plaintext', isPlaintext, 60_000, 2000);
+  const patch = JSON.stringify({ data: { 'allow-plaintext': 'yes' } });
+  await kubectl.run(['patch', 'configmap', 'holdfast-state', '-p', patch]);
+}
+
+slowTest('a new installation requires TLS, also after a failover', LIMIT, async (t) => {
+  const { signal } = t;
+  const installation = await Installation.prepare(NAMESPACE, IMAGE, signal);
+  t.after(() => installation.remove());
+  await installation.synth(['databases={shop: {requireTls: true}, blog: }'], signal);
+  await installation.install(signal);
+  assert.equal(await allowance(), '');
+  await assertOnlyTls(kubectl);
+
+  const before = await primaryPod(kubectl);
+  const end = startLoad(URLS, LOAD);
+  t.after(end);
+  await kubectl.run(['delete', 'pod', before], { limitMs: 180_000 });
+  await installation.ready(signal);
+  assert.deepEqual((await end()).failures, []);
+  assert.notEqual(await primaryPod(kubectl), before);
+  await assertOnlyTls(kubectl);
+
+  assert.equal(await atGateway('shop', 'plaintext'), 'ER_ACCESS_DENIED_ERROR');
+  assert.equal(await atGateway('shop', 'tls'), 'admitted');
+  assert.equal(await atGateway('blog', 'plaintext'), 'admitted');
+
+  const dump = join(temporaryDirectory(t), 'dump.sql');
+  writeFileSync(dump, 'CREATE TABLE item (id INT PRIMARY KEY);\nINSERT INTO item VALUES (7);\n');
+  await holdfast('import', dump, '--database', 'shop');
+  assert.equal(await holdfast('mysql', '-u', 'root', '-N', '-e', 'TABLE shop.item'), '7\n');
+
+  await t.test('the end of an upgrade moves a plaintext replica to TLS, under load', async () => {
+    const endAgain = startLoad(URLS, LOAD);
+    t.after(endAgain);
+    await leaveInPlaintext(before);
+    await allowanceBecomes('no');
+    assert.deepEqual((await endAgain()).failures, []);
+    await assertOnlyTls(kubectl);
+  });
+});
+
+slowTest(
+  'an upgrade from 0.1.0 under load ends with TLS required',
+  { ...LIMIT, skip },
+  async (t) => {
+    const { signal } = t;
+    const installation = await Installation.prepare(NAMESPACE, IMAGE, signal);
+    t.after(() => installation.remove());
+    const old = temporaryDirectory(t);
+    const settings = [`--set=namespace=${NAMESPACE}`, `--set=images.holdfast=${firstImage}`];
+    const synth = [process.execPath, join(first, 'charts-ts/main.ts'), ...settings, '--out', old];
+    await runProgram(synth, { signal });
+    await kubectl.run(['apply', '-f', old], { signal, limitMs: 120_000 });
+    for (const url of URLS) await installation.firstWrite(url, signal);
+    await installation.ready(signal);
+
+    const end = startLoad(URLS, LOAD);
+    t.after(end);
+    await installation.apply(signal);
+    await allowanceBecomes('yes');
+    await allowanceBecomes('no');
+    const { failures, acknowledged, slowestWrite } = await end();
+    t.diagnostic(`${acknowledged.length} writes; the slowest took ${Math.round(slowestWrite)} ms`);
+    await assertOnlyTls(kubectl);
+    assert.deepEqual(failures, []);
+  },
+);
