@@ -1,0 +1,154 @@
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { kubectl, until } from '../../charts-ts/testing/namespace.ts';
+import { Journal } from '../journal.ts';
+import type { Api } from './api.ts';
+import { makeNamespace, accountApi, type TestNamespace } from './testing/cluster.ts';
+import { VolumeExpander } from './volumes.ts';
+
+/* Real claims, bound to volumes that no pod mounts, and the operator's own permissions. */
+
+let space: TestNamespace;
+let api: Api;
+let expander: VolumeExpander;
+const journal = new Journal(['mysql-0'], () => undefined);
+
+const run = (...args: string[]): string => kubectl(['-n', space.name, ...args]).out;
+const apply = (...objects: object[]): unknown =>
+  kubectl(['-n', space.name, 'apply', '-f', '-'], objects);
+const labelsOf = (component: string) => ({
+  'app.kubernetes.io/name': 'holdfast',
+  'app.kubernetes.io/component': component,
+});
+
+const storageClass = (allowVolumeExpansion: boolean): object => ({
+  apiVersion: 'storage.k8s.io/v1',
+  kind: 'StorageClass',
+  metadata: { name: space.name, labels: { test: space.name } },
+  provisioner: 'holdfast.invalid/none',
+  allowVolumeExpansion,
+});
+
+const statefulSet = (name: string, size: string): object => ({
+  apiVersion: 'apps/v1',
+  kind: 'StatefulSet',
+  metadata: { name, annotations: { 'holdfast/grow-volumes-to': size } },
+  spec: {
+    replicas: 0,
+    selector: { matchLabels: labelsOf(name) },
+    template: {
+      metadata: { labels: labelsOf(name) },
+      spec: { containers: [{ name, image: 'none:none' }] },
+    },
+  },
+});
+
+function claim(name: string, component: string, storage: string): void {
+  apply({
+    apiVersion: 'v1',
+    kind: 'PersistentVolumeClaim',
+    metadata: { name, labels: labelsOf(component) },
+    spec: {
+      accessModes: ['ReadWriteOnce'],
+      storageClassName: space.name,
+      volumeName: `${space.name}-${name}`,
+      resources: { requests: { storage } },
+    },
+  });
+}
+
+async function bind(name: string, storage: string): Promise<void> {
+  apply({
+    apiVersion: 'v1',
+    kind: 'PersistentVolume',
+    metadata: { name: `${space.name}-${name}`, labels: { test: space.name } },
+    spec: {
+      accessModes: ['ReadWriteOnce'],
+      storageClassName: space.name,
+      claimRef: { namespace: space.name, name },
+      capacity: { storage },
+      csi: { driver: 'holdfast.invalid', volumeHandle: name },
+    },
+  });
+  await until(
+    `${name} is bound`,
+    () => run('get', 'pvc', name, '-o', 'jsonpath={.status.phase}') === 'Bound',
+  );
+}
+
+const requests = (): string =>
+  run(
+    'get',
+    'pvc',
+    '-o',
+    'jsonpath={range .items[*]}{.metadata.name}={.spec.resources.requests.storage} {end}',
+  ).trim();
+
+before(async () => {
+  space = await makeNamespace();
+  api = await accountApi(space);
+  expander = new VolumeExpander({ api, paths: space.paths }, journal);
+  apply(storageClass(false), statefulSet('mysql', '5Gi'));
+  for (const [name, component, size] of [
+    ['data-mysql-0', 'mysql', '2Gi'],
+    ['data-mysql-1', 'mysql', '9Gi'],
+    ['archive-backup-0', 'backup', '8Gi'],
+    ['copy-of-mysql-0', 'mysql', '2Gi'],
+  ] as const) {
+    claim(name, component, size);
+    await bind(name, size);
+  }
+  claim('data-mysql-2', 'mysql', '2Gi');
+});
+
+after(async () => {
+  api.close();
+  await space.remove();
+  kubectl(['delete', 'pv,storageclass', '--wait=false', '-l', `test=${space.name}`]);
+});
+
+test('reports once that the class cannot expand a claim', async () => {
+  await expander.expand();
+  journal.note('OPERATOR_RESUMED', 'Another event');
+  await expander.expand();
+  assert.deepEqual(
+    journal.events.map(({ code }) => code),
+    ['VOLUME_EXPANSION_REFUSED', 'OPERATOR_RESUMED'],
+  );
+  assert.match(
+    journal.events[0]?.text ?? '',
+    /^Cannot expand the claim data-mysql-0 from 2Gi to 5Gi: .* needs allowVolumeExpansion: true/,
+  );
+  assert.match(requests(), /data-mysql-0=2Gi/);
+});
+
+test('expands the smaller bound claims once the class allows it, and no others', async () => {
+  apply(storageClass(true), statefulSet('backup', '10Gi'));
+  // The admission plugin reads classes from a cache.
+  for (
+    let attempt = 0;
+    attempt < 20 && !/backup-0=10Gi.* data-mysql-0=5Gi/.test(requests());
+    attempt += 1
+  )
+    await expander.expand();
+  assert.equal(
+    requests(),
+    'archive-backup-0=10Gi copy-of-mysql-0=2Gi data-mysql-0=5Gi data-mysql-1=9Gi data-mysql-2=2Gi',
+  );
+});
+
+test('expands a claim that is bound later, and never shrinks one', async () => {
+  await bind('data-mysql-2', '2Gi');
+  apply(statefulSet('mysql', '3Gi'));
+  await expander.expand();
+  assert.match(requests(), /data-mysql-0=5Gi data-mysql-1=9Gi data-mysql-2=3Gi$/);
+  assert.equal(journal.events.at(-1)?.text, 'Expanding the claim data-mysql-2 from 2Gi to 3Gi');
+});
+
+test('the operator may not patch another claim', async () => {
+  const body = { spec: { resources: { requests: { storage: '5Gi' } } } };
+  await assert.rejects(
+    api.call({ verb: 'patch', path: space.paths.claims('copy-of-mysql-0'), body }),
+    /cannot patch resource/,
+  );
+});
