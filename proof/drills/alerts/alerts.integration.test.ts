@@ -1,0 +1,141 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { until } from '../../../common/wait.ts';
+import { resolveSettings } from '../../../config/settings.ts';
+import { sharedNow } from '../../../dashboard/server/clock.ts';
+import { Recording } from '../../../dashboard/server/recording.ts';
+import { slowTest } from '../../../local/testing/tiers.ts';
+import { ruleFile } from '../../../monitoring/rules.ts';
+import { localScrapeConfig } from '../../../monitoring/scrape.ts';
+import { dashboardQueries } from '../../../monitoring/testing/dashboard.ts';
+import { startPrometheus, type Prometheus } from '../../../monitoring/testing/prometheus.ts';
+import { DRILL_LOAD, slowed } from '../../load/load.ts';
+import { newMarker, runOnce } from '../run.ts';
+import { NOTHING_FAILS, type Fault, type Stage } from '../scenario.ts';
+import { OwnStack } from '../stack/own.ts';
+import { CAUSES, faultOf, type Cause } from './testing/causes.ts';
+
+/** A minute of the rules lasts two seconds. */
+const SPEEDUP = 30;
+/** Longer than the longest `for`, so that a false alarm has time to fire. */
+const NO_FAULT_MS = 65_000;
+const WAIT = { limitMs: 150_000, everyMs: 500 };
+const NAMESPACE = 'drill';
+const BACKUP_ALERTS = ['HoldfastBackupFailing', 'HoldfastBackupOverdue'];
+
+const settingsOf = (values: object) =>
+  resolveSettings([{ source: 'test', values }], 'local').settings;
+const RULES = ruleFile(settingsOf({ backup: { repository: '/backups' } }), NAMESPACE, SPEEDUP);
+
+test('every alert has a cause among the drills', () => {
+  const shipped = RULES.groups.flatMap(({ rules }) => rules.map(({ alert }) => alert));
+  assert.deepEqual(
+    new Set([...BACKUP_ALERTS, ...CAUSES.flatMap(({ fires }) => fires)]),
+    new Set(shipped),
+  );
+});
+
+/** Runs `inject`, and checks which alerts fire from now until all have resolved. */
+async function expectAlerts(
+  { query }: Prometheus,
+  { fires, mayFire = [] }: Pick<Cause, 'fires' | 'mayFire'>,
+  inject: (fired: () => Promise<string>) => Promise<void>,
+): Promise<string> {
+  const startedAt = Date.now();
+  const firedSoFar = async (): Promise<readonly string[]> => {
+    const range = `${Date.now() - startedAt + 1}ms`;
+    const series = await query(`last_over_time(ALERTS{alertstate="firing"}[${range}])`);
+    return [...new Set(series.map(({ metric }) => metric['alertname'] ?? ''))];
+  };
+  const fired = async (): Promise<string> => {
+    await until({ what: `The firing of ${fires.join(', ')}`, ...WAIT }, async () => {
+      const names = await firedSoFar();
+      return fires.every((name) => names.includes(name)) ? true : null;
+    });
+    return `${fires.join(', ')} fired.`;
+  };
+  await inject(fired);
+  await fired();
+  await until({ what: 'The resolution of all alerts', ...WAIT }, async () => {
+    assert.deepEqual(await query('ALERTS'), []);
+    return true;
+  });
+  const all = await firedSoFar();
+  assert.deepEqual(
+    all.filter((name) => !fires.includes(name) && !mayFire.includes(name)),
+    [],
+    'false alarms',
+  );
+  return `fired: ${all.join(', ') || 'none'}`;
+}
+
+/** Runs a fault as a drill, under load. Its limits on time and failed requests are not the subject. */
+async function drill(stage: Stage, fault: Fault, file: string, afterMs = 3000): Promise<void> {
+  const scenario = {
+    name: 'alerts',
+    says: 'a cause of alerts',
+    needs: 'links',
+    fault,
+    bounds: NOTHING_FAILS,
+    load: slowed(DRILL_LOAD, 4),
+    calm: { beforeMs: 2000, afterMs },
+  } as const;
+  const { outcome } = await runOnce(scenario, stage, { run: 1, marker: newMarker(), file });
+  if (outcome.kind === 'broken') assert.fail(outcome.reason);
+}
+
+slowTest(
+  'a real Prometheus that scrapes the stack',
+  { timeout: 1_500_000, skip: process.platform !== 'linux' && 'network partitions need Linux' },
+  async (t) => {
+    await using cleanup = new AsyncDisposableStack();
+    const directory = mkdtempSync(join(tmpdir(), 'holdfast-alerts-'));
+    cleanup.defer(() => rmSync(directory, { recursive: true, force: true }));
+    const [disk, history] = [join(directory, 'disk'), join(directory, 'history.jsonl')];
+    const repository = join(disk, 'backups');
+    // A file in place of its parent makes the repository unwritable, even for root.
+    writeFileSync(disk, '');
+    const own = await OwnStack.create({ needs: 'links', repository });
+    cleanup.defer(() => own.end().finally(() => own.remove()));
+    const { signal } = t;
+    const stack = await own.start(signal);
+    const common = { now: sharedNow, signal, note: () => undefined };
+    const stage = (): Stage => ({ ...common, own, stack, recording: new Recording() });
+    const settings = settingsOf({ local: { basePort: stack.basePort }, backup: { repository } });
+    await using prometheus = await startPrometheus(localScrapeConfig(settings, NAMESPACE), RULES);
+
+    await t.test('alerts when the backup repository is unwritable', async (sub) => {
+      const result = await expectAlerts(prometheus, { fires: BACKUP_ALERTS }, async (fired) => {
+        await fired().finally(() => rmSync(disk));
+      });
+      sub.diagnostic(result);
+    });
+
+    await t.test('is silent during no-fault', async (sub) => {
+      const inject = () => drill(stage(), faultOf('no-fault'), history, NO_FAULT_MS);
+      sub.diagnostic(await expectAlerts(prometheus, { fires: [] }, inject));
+    });
+
+    for (const cause of CAUSES) {
+      await t.test(`fires only the expected alerts: ${cause.name}`, async (sub) => {
+        const result = await expectAlerts(prometheus, cause, (fired) =>
+          drill(stage(), cause.fault(fired), history),
+        );
+        sub.diagnostic(result);
+      });
+    }
+
+    await t.test('has data for every query of the dashboard', async () => {
+      const empty: string[] = [];
+      for (const { title, expr } of dashboardQueries(NAMESPACE)) {
+        // The comparison drops NaN.
+        const series = await prometheus.query(`count_over_time(((${expr}) >= 0)[30m:1s])`);
+        if (series.length === 0) empty.push(title);
+      }
+      assert.deepEqual(empty, []);
+    });
+  },
+);
