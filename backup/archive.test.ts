@@ -1,5 +1,13 @@
 import assert from 'node:assert/strict';
-import { copyFileSync, mkdtempSync, readdirSync, rmSync, truncateSync } from 'node:fs';
+import {
+  appendFileSync,
+  copyFileSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  truncateSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
@@ -118,4 +126,41 @@ test('binlogs go when every daily copy has all of them, but not the one that gro
   assert.deepEqual(binlogs(), ['000002-mysql-2-binlog.000001']);
   assert.equal(archive.catalogue.sections[0]?.before, `${UUID}:1-39`);
   assert.equal(covered(archive), `${UUID}:1-39`);
+});
+
+/** Adds 6.7 MB with transactions 40 to 10039 to the first binlog. */
+function receiveBacklog(): string {
+  const third = readFileSync(BINLOG).subarray(1161);
+  const transactions = Array.from({ length: 10_000 }, (_, index) => {
+    const transaction = Buffer.from(third);
+    transaction.writeBigUInt64LE(BigInt(40 + index), 36);
+    return transaction;
+  });
+  const path = join(directory, 'binlogs', '000001-mysql-1-binlog.000001');
+  appendFileSync(path, Buffer.concat(transactions));
+  return path;
+}
+
+test('a backlog is parsed in slices', async () => {
+  const archive = archiveWithBinlog();
+  receiveBacklog();
+  archive.look();
+  assert.equal(covered(archive), `${UUID}:1-3019`);
+  await archive.catchUp();
+  assert.equal(covered(archive), `${UUID}:1-10039`);
+  assert.equal(archive.catalogue.sections[0]?.files[0]?.bytes, 6_711_832);
+});
+
+test('after a restart, a backlog is parsed in slices and cut where it is damaged', async () => {
+  const archive = archiveWithBinlog();
+  appendFileSync(receiveBacklog(), Buffer.alloc(500));
+  receive(archive, 'mysql-2');
+  const again = Archive.open(directory, '9.7.4');
+  assert.equal(again.isRecovering, true);
+  await again.catchUp();
+  assert.deepEqual([again.isRecovering, covered(again)], [false, `${UUID}:1-10039`]);
+  assert.deepEqual(binlogs(), ['000001-mysql-1-binlog.000001']);
+  assert.equal(again.catalogue.sections[0]?.files[0]?.bytes, 6_711_832);
+  await again.deleteExpired();
+  assert.deepEqual(readdirSync(directory).toSorted(), ['archive.json', 'binlogs']);
 });

@@ -5,12 +5,13 @@ import {
   readFileSync,
   readdirSync,
   renameSync,
-  rmSync,
   statSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import {
   type GtidSet,
   contains,
@@ -20,7 +21,7 @@ import {
   subtract,
   union,
 } from '../common/gtid.ts';
-import { BinlogReader, GtidTally } from './binlog.ts';
+import { BinlogReader, GtidTally, SLICE_BYTES } from './binlog.ts';
 import {
   type BinlogFile,
   type Catalogue,
@@ -30,7 +31,7 @@ import {
   gtidsOf,
 } from './catalogue.ts';
 
-const [CATALOGUE, BINLOGS] = ['archive.json', 'binlogs'];
+const [CATALOGUE, BINLOGS, EXPIRED] = ['archive.json', 'binlogs', 'expired'];
 
 /** What is uploaded of an archive's directory. */
 export const UPLOADED = [CATALOGUE, BINLOGS] as const;
@@ -58,32 +59,35 @@ export class Archive {
   #growing: Growing | undefined;
   /** How many streams have written here. */
   #streams: number;
+  /** Files of an earlier process that have yet to be read again, in order. */
+  #unsure: readonly string[];
+  #isBehind = false;
 
   private constructor(directory: string, catalogue: Catalogue) {
     this.directory = directory;
     this.#catalogue = catalogue;
-    const numbers = readdirSync(join(directory, BINLOGS)).map((name) => Number.parseInt(name, 10));
-    this.#streams = Math.max(0, ...numbers);
+    const names = readdirSync(join(directory, BINLOGS)).toSorted();
+    this.#streams = Math.max(0, ...names.map((name) => Number.parseInt(name, 10)));
     this.#noteSection({ files: this.#certain(catalogue.sections.at(-1)?.files ?? []) });
-    const section = this.#catalogue.sections.at(-1);
+    const { sections } = this.#catalogue;
+    const listed = new Set(sections.flatMap(({ files }) => files.map(({ name }) => name)));
+    const section = sections.at(-1);
+    this.#unsure = section === undefined ? [] : names.filter((name) => !listed.has(name));
     this.#covered = new GtidTally(section === undefined ? new Map() : gtidsOf(section));
     this.look();
   }
 
-  /** Files that are as they were noted. Others are cut where they are damaged, and read again. */
+  /** Files that are as they were noted. Others are read again, and cut where they are damaged. */
   #certain(files: readonly BinlogFile[]): readonly BinlogFile[] {
-    const paths = files.map(({ name }) => join(this.directory, BINLOGS, name));
+    const paths = files.map(({ name }) => this.#pathOf(name));
     const times = paths.map((path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0);
     const end = Math.max(...times) - UNSURE_MS;
     const first = times.findIndex((time) => time > end);
-    if (first < 0) return files;
-    let isCut = false;
-    for (const path of paths.slice(first).filter((one) => existsSync(one))) {
-      // What follows a damaged one would be behind a gap: it is streamed again, too.
-      if (isCut) rmSync(path);
-      else isCut = cutToWhole(path);
-    }
-    return files.slice(0, first);
+    return first < 0 ? files : files.slice(0, first);
+  }
+
+  #pathOf(name: string): string {
+    return join(this.directory, BINLOGS, name);
   }
 
   /** Whether a directory has an archive. */
@@ -113,6 +117,11 @@ export class Archive {
     return this.#catalogue;
   }
 
+  /** Whether the catalogue still lacks files that an earlier process may have listed. */
+  get isRecovering(): boolean {
+    return this.#unsure.length > 0;
+  }
+
   /** Everything that is in the binlogs of the last section, and before them. */
   get covered(): GtidSet {
     return this.#covered.set;
@@ -134,7 +143,7 @@ export class Archive {
   pathsBeyond(executed: GtidSet): readonly string[] {
     return (this.#catalogue.sections.at(-1)?.files ?? [])
       .filter(({ gtids }) => !contains(executed, parseGtidSet(gtids)))
-      .map(({ name }) => join(this.directory, BINLOGS, name));
+      .map(({ name }) => this.#pathOf(name));
   }
 
   /** Starts a new section: at the first backup, or after a gap in the binlogs. */
@@ -178,8 +187,9 @@ export class Archive {
   }
 
   /**
-   * Reads what the stream has added to the files since the last call, and lists it.
+   * Reads a slice of what the stream has added to the files since the last call, and lists it.
    * @returns whether there was anything
+   * @throws Error when a file that this process has received is damaged
    */
   look(): boolean {
     const { sections } = this.#catalogue;
@@ -189,32 +199,89 @@ export class Archive {
     const before = sections.slice(0, -1).flatMap(({ files }) => files);
     const older = new Set(before.map(({ name }) => name));
     const files = new Map(section.files.map((file) => [file.name, file]));
-    for (const name of readdirSync(join(this.directory, BINLOGS)).toSorted()) {
-      const { size } = statSync(join(this.directory, BINLOGS, name));
-      if (older.has(name) || size === (files.get(name)?.bytes ?? 0)) continue;
-      files.set(name, this.#read(name, size));
-      isNew = true;
+    this.#isBehind = false;
+    let budget = SLICE_BYTES;
+    try {
+      for (const name of readdirSync(join(this.directory, BINLOGS)).toSorted()) {
+        const size = statSync(this.#pathOf(name), { throwIfNoEntry: false })?.size ?? 0;
+        const known = files.get(name)?.bytes ?? 0;
+        if (older.has(name) || size === known) continue;
+        this.#isBehind = budget <= 0;
+        if (this.#isBehind) break;
+        const file = this.#read(name, size);
+        files.set(name, file);
+        budget = this.#growing?.reader.hasMore ? 0 : budget - (file.bytes - known);
+        [isNew, this.#isBehind] = [true, budget <= 0];
+      }
+      // Empty files, and those that somebody has removed, are never read.
+      if (!this.#isBehind) this.#unsure = [];
+    } finally {
+      const last = Math.max(section.until, ...[...files.values()].slice(-2).map(({ to }) => to));
+      this.#noteSection({ files: [...files.values()], until: last });
     }
-    const last = Math.max(section.until, ...[...files.values()].slice(-2).map(({ to }) => to));
-    this.#noteSection({ files: [...files.values()], until: last });
     return isNew;
   }
 
-  #read(name: string, bytes: number): BinlogFile {
-    const path = join(this.directory, BINLOGS, name);
+  /**
+   * Reads all that has arrived, without blocking the event loop.
+   * @param mostMs it returns after so long, even if there is more
+   * @returns whether there was anything
+   */
+  async catchUp(mostMs = Infinity): Promise<boolean> {
+    const [endMs, isNew] = [performance.now() + mostMs, this.look()];
+    while (this.#isBehind && performance.now() < endMs) {
+      await nextTurn();
+      this.look();
+    }
+    return isNew;
+  }
+
+  #read(name: string, size: number): BinlogFile {
     if (this.#growing?.name !== name) {
-      const reader = new BinlogReader(path);
+      const reader = new BinlogReader(this.#pathOf(name));
       this.#growing = { name, reader, tally: new GtidTally(), from: 0, to: 0 };
     }
-    const growing = this.#growing;
-    for (const transaction of growing.reader.read()) {
-      growing.tally.add(transaction);
-      this.#covered.add(transaction);
-      growing.from ||= transaction.committedAt;
-      growing.to = Math.max(growing.to, transaction.committedAt);
+    const [growing, isUnsure] = [this.#growing, this.#unsure.includes(name)];
+    const { reader, tally } = growing;
+    try {
+      for (const transaction of reader.read(SLICE_BYTES)) {
+        tally.add(transaction);
+        this.#covered.add(transaction);
+        growing.from ||= transaction.committedAt;
+        growing.to = Math.max(growing.to, transaction.committedAt);
+      }
+    } catch (error) {
+      if (!isUnsure) throw error;
     }
-    const { tally, from, to } = growing;
-    return { name, bytes, gtids: formatGtidSet(tally.set), from, to };
+    const end = isUnsure && !reader.hasMore ? this.#recover(growing, size) : size;
+    const bytes = reader.hasMore ? reader.position : end;
+    return { name, bytes, gtids: formatGtidSet(tally.set), from: growing.from, to: growing.to };
+  }
+
+  /**
+   * Cuts off the end of a binlog that is damaged or half written. What is missing is streamed again.
+   * @returns its size
+   */
+  #recover({ name, reader: { whole } }: Growing, size: number): number {
+    this.#unsure = this.#unsure.slice(this.#unsure.indexOf(name) + 1);
+    if (whole >= size) return size;
+    // What follows it would be behind a gap.
+    for (const later of this.#unsure) this.#expire(later);
+    this.#unsure = [];
+    truncateSync(this.#pathOf(name), whole);
+    return whole;
+  }
+
+  /** Only moves it: deleting a day's binlogs would block the event loop. */
+  #expire(name: string): void {
+    mkdirSync(join(this.directory, EXPIRED), { recursive: true });
+    const path = this.#pathOf(name);
+    if (existsSync(path)) renameSync(path, join(this.directory, EXPIRED, name));
+  }
+
+  /** Frees the space of the binlogs that were removed from the archive. */
+  deleteExpired(): Promise<void> {
+    return rm(join(this.directory, EXPIRED), { recursive: true, force: true });
   }
 
   /** Notes that the archive had everything at a time. */
@@ -248,7 +315,7 @@ export class Archive {
       const old = isLast(section) ? section.files.slice(0, -1) : section.files;
       const needed = old.findIndex(({ gtids }) => !contains(oldest, parseGtidSet(gtids)));
       const gone = needed < 0 ? old : old.slice(0, needed);
-      for (const { name } of gone) rmSync(join(this.directory, BINLOGS, name), { force: true });
+      for (const { name } of gone) this.#expire(name);
       const files = section.files.slice(gone.length);
       const before = formatGtidSet(subtract(gtidsOf({ ...section, files: gone }), undone));
       return files.length > 0 || isLast(section) ? [{ ...section, before, files }] : [];
@@ -263,20 +330,4 @@ export class Archive {
     writeFileSync(`${path}.new`, text, { mode: 0o600, flush: true });
     renameSync(`${path}.new`, path);
   }
-}
-
-/**
- * Cuts off the end of a binlog that is damaged or half written.
- * @returns whether there was one
- */
-function cutToWhole(path: string): boolean {
-  const reader = new BinlogReader(path);
-  try {
-    reader.read().forEach(() => undefined);
-  } catch {
-    // Damaged there: what is missing is streamed again.
-  }
-  const isCut = reader.whole < statSync(path).size;
-  truncateSync(path, reader.whole);
-  return isCut;
 }

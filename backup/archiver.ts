@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { contains, parseGtidSet } from '../common/gtid.ts';
@@ -6,26 +6,20 @@ import type { MemberAddress } from '../common/members.ts';
 import { diskProblem } from '../common/problem.ts';
 import type { Program } from '../common/run.ts';
 import { printable } from '../common/terminal/printable.ts';
-import { Archive, UPLOADED } from './archive.ts';
-import { type Catalogue, copiesToKeep, rangesOf, timeText } from './catalogue.ts';
+import { Archive } from './archive.ts';
+import { type Copy, copiesToKeep, rangesOf, timeText } from './catalogue.ts';
 import { makeCopy } from './copy.ts';
 import type { BackupEventCode } from './events.ts';
 import { Follower } from './follow.ts';
 import type { Access } from './members.ts';
-import { type Repository, findRepository } from './repository.ts';
-import { LockedError } from './restic-errors.ts';
+import type { Repository } from './repository.ts';
 import type { BackupView } from './status.ts';
+import { Uploader } from './uploader.ts';
 
 /** Between two looks at the members, ms. */
 const LOOK_MS = 1000;
-/** Without anything new, the time is uploaded all the same; ms. */
-const IDLE_UPLOAD_MS = 60_000;
-/** An upload that does not get on for so long is a problem, ms. */
-const STUCK_MS = 60_000;
 /** The last upload, before the process ends, may take so long, ms. */
 const LAST_UPLOAD_MS = 8000;
-/** Each upload leaves a few small files: after so many they are put together. */
-const UPLOADS_TO_TIDY = 500;
 const DAY_MS = 24 * 3600 * 1000;
 /** From one full copy to the next, ms. */
 const COPY_EVERY_MS = DAY_MS;
@@ -81,19 +75,16 @@ export class Archiver {
   readonly #options: ArchiverOptions;
   readonly #archive: Archive;
   readonly #follower: Follower;
+  readonly #uploader: Uploader;
   readonly #over = new AbortController();
   readonly #problems = new Map<Part, string>();
   #events: BackupView['events'] = [];
   #work: string | null = null;
+  /** What is done with the repository after a full copy. */
+  #upkeep: string | null = null;
   #running: Promise<unknown> = Promise.resolve();
+  #cleared: Promise<unknown> = Promise.resolve();
   #copying: Promise<string> | undefined;
-  /** What was last done with the repository. */
-  #lastTurn: Promise<unknown> = Promise.resolve();
-  /** What the repository has. */
-  #uploaded: { readonly revision: string; readonly at: number; readonly catalogue: Catalogue };
-  #currentAt = Date.now();
-  /** Since the repository was last tidied up. */
-  #uploads = 0;
   #isToCheck = false;
   #nextCopyAt = 0;
   #copyAgainMs = COPY_AGAIN_MS;
@@ -109,18 +100,19 @@ export class Archiver {
     const archive = Archive.open(join(directory, 'archive'), mysqld.version);
     const say = (code: BackupEventCode, text: string): void => this.#say(code, text);
     this.#archive = archive;
-    this.#uploaded = { revision: '', at: 0, catalogue: archive.catalogue };
+    this.#uploader = new Uploader({ ...options, archive });
     this.#follower = new Follower({ archive, members, access, mysqlbinlog, say });
   }
 
   /** Begins to archive binlogs, to upload them, and to make copies when they are due. */
   start(): void {
     // Left by a process that was killed while it made one.
-    rmSync(this.#copyDirectory, { recursive: true, force: true });
+    const left = rm(this.#copyDirectory, { recursive: true, force: true });
+    this.#cleared = left.catch(() => undefined);
     this.#running = Promise.all([
       this.#repeat(LOOK_MS, () => this.#look()),
-      this.#repeat(this.#options.uploadMs, () => this.#uploadNew(this.#over.signal)),
-      this.#repeat(LOOK_MS, () => this.#copyWhenDue().then(() => this.#checkWhenDue())),
+      this.#repeat(this.#options.uploadMs, () => this.#uploader.uploadNew(this.#over.signal)),
+      this.#repeat(LOOK_MS, () => this.#maintain()),
     ]);
   }
 
@@ -129,11 +121,11 @@ export class Archiver {
     this.#over.abort(new Error('The backup process is shutting down.'));
     await this.#running;
     await this.#follower.stop();
-    await this.#uploadNew(AbortSignal.timeout(LAST_UPLOAD_MS));
+    await this.#uploader.uploadNew(AbortSignal.timeout(LAST_UPLOAD_MS));
   }
 
   get status(): BackupView {
-    const { catalogue } = this.#uploaded;
+    const { catalogue, currentAt } = this.#uploader;
     const [copy, range] = [catalogue.copies.at(-1), rangesOf(catalogue).at(-1)];
     const iso = (ms = 0): string | null => (ms === 0 ? null : new Date(ms).toISOString());
     return {
@@ -142,8 +134,8 @@ export class Archiver {
       provenAt: iso(copy?.provenAt),
       restorableFrom: iso(range?.from),
       restorableUntil: iso(range?.to),
-      uploadedAt: new Date(this.#currentAt).toISOString(),
-      work: this.#work,
+      uploadedAt: new Date(currentAt).toISOString(),
+      work: this.#work ?? this.#upkeep,
       problem: [...new Set(this.#problems.values())].join(' ') || null,
       events: this.#events,
     };
@@ -180,13 +172,6 @@ export class Archiver {
     return join(this.#options.directory, 'copy');
   }
 
-  /** Uploads, and tidying up, come one after the other. */
-  #inTurn<T>(task: () => Promise<T>): Promise<T> {
-    const turn = this.#lastTurn.catch(() => undefined).then(task);
-    this.#lastTurn = turn;
-    return turn;
-  }
-
   /** Notes whether a part works. A person is told when that changes. */
   #settle(part: Part, problem: string | undefined): void {
     const before = this.#problems.get(part);
@@ -198,6 +183,10 @@ export class Archiver {
   }
 
   async #look(): Promise<void> {
+    const { problem } = this.#uploader;
+    // A copy may have failed for the same reason.
+    if (problem === undefined && this.#problems.has('upload')) this.#nextCopyAt = 0;
+    this.#settle('upload', problem);
     try {
       await this.#follower.look();
       this.#settle('stream', this.#follower.problem);
@@ -210,61 +199,17 @@ export class Archiver {
     }
   }
 
-  /** Uploads what has arrived since the last time; after a while also that nothing has. */
-  async #uploadNew(signal: AbortSignal): Promise<void> {
-    const { sections, copies } = this.#archive.catalogue;
-    const revision = JSON.stringify([sections.map(({ files }) => files), copies]);
-    const isOld = revision === this.#uploaded.revision;
-    const isDue = !isOld || Date.now() - this.#uploaded.at >= IDLE_UPLOAD_MS;
-    if (!isDue) this.#currentAt = Date.now();
-    if (sections.length === 0 || !isDue) return;
-    try {
-      await this.#inTurn(() => this.#upload(signal));
-      this.#uploaded = { ...this.#uploaded, revision };
-      // A copy may have failed for the same reason.
-      if (this.#problems.has('upload')) this.#nextCopyAt = 0;
-      this.#settle('upload', undefined);
-      const isTime = this.#uploads >= UPLOADS_TO_TIDY && this.#copying === undefined;
-      if (isTime) await this.#tidy();
-    } catch (error) {
-      // The lock may be left from a process that was killed.
-      const isLocked = error instanceof LockedError;
-      if (isLocked) await this.#options.repository.unlock().catch(() => undefined);
-      else if (!signal.aborted) this.#settle('upload', (error as Error).message);
-    }
-  }
-
-  async #upload(signal: AbortSignal): Promise<void> {
-    const { repository } = this.#options;
-    const { directory } = this.#archive;
-    await findRepository(repository, this.#archive, this.#options.directory);
-    const stuck =
-      `The backup repository ${repository.location} is not responding. Check its disk, ` +
-      'or its server and the network. Uploads resume automatically.';
-    const timer = setTimeout(() => this.#settle('upload', stuck), STUCK_MS);
-    try {
-      this.#archive.save();
-      const { catalogue } = this.#archive;
-      const what = { cluster: catalogue.cluster, kind: 'binlogs', names: UPLOADED } as const;
-      await repository.upload({ ...what, directory, report: () => timer.refresh() }, signal);
-      this.#uploaded = { ...this.#uploaded, at: Date.now(), catalogue };
-      this.#currentAt = Date.now();
-      this.#uploads += 1;
-    } finally {
-      clearTimeout(timer);
-    }
-  }
-
-  #tidy(): Promise<void> {
-    this.#uploads = 0;
-    const { cluster, copies } = this.#archive.catalogue;
-    const ids = copies.map(({ snapshot }) => snapshot);
-    return this.#inTurn(() => this.#options.repository.tidy(cluster, ids));
+  async #maintain(): Promise<void> {
+    await this.#archive.deleteExpired().catch(() => undefined);
+    await this.#copyWhenDue();
+    await this.#checkWhenDue();
+    if (this.#uploader.isPruneDue) await this.#uploader.prune(this.#over.signal);
   }
 
   async #copyWhenDue(): Promise<void> {
     const { copies, sections } = this.#archive.catalogue;
     const [last, section] = [copies.at(-1), sections.at(-1)];
+    if (this.#archive.isRecovering) return;
     if (section === undefined || !this.#follower.isWhole || Date.now() < this.#nextCopyAt) return;
     const isOfSection =
       last !== undefined && contains(parseGtidSet(last.executed), parseGtidSet(section.before));
@@ -282,14 +227,17 @@ export class Archiver {
     if (!this.#isToCheck || this.#copying !== undefined) return;
     this.#isToCheck = false;
     const { repository } = this.#options;
-    // What is forgotten need not be whole.
-    await this.#tidy().catch(() => undefined);
-    const part = (Math.floor(Date.now() / DAY_MS) % CHECKED_IN_DAYS) + 1;
     const { signal } = this.#over;
-    const problem = await repository.check(part, CHECKED_IN_DAYS, signal).then(
+    // What is forgotten need not be whole.
+    await this.#uploader.prune(signal);
+    this.#upkeep = 'checking the integrity of the repository';
+    const part = (Math.floor(Date.now() / DAY_MS) % CHECKED_IN_DAYS) + 1;
+    const check = (): Promise<void> => repository.check(part, CHECKED_IN_DAYS, signal);
+    const problem = await this.#uploader.withoutPrune(check).then(
       () => undefined,
       (error: Error) => error.message,
     );
+    this.#upkeep = null;
     if (signal.aborted) return;
     const isNew = problem !== undefined && !this.#problems.has('check');
     this.#settle('check', problem);
@@ -297,36 +245,38 @@ export class Archiver {
     if (isNew) await this.copy().catch(() => undefined);
   }
 
-  async #copy(): Promise<string> {
-    const {
-      programs: { mysqld },
+  async #makeCopy(): Promise<Copy> {
+    const { programs, access, repository } = this.#options;
+    const [archive, { signal }] = [this.#archive, this.#over];
+    // One that is away should not cost the members a copy.
+    await repository.find();
+    await this.#cleared;
+    const copy = await makeCopy({
+      mysqld: programs.mysqld,
       access,
       repository,
-      directory,
-    } = this.#options;
+      archive,
+      follower: this.#follower,
+      directory: this.#copyDirectory,
+      signal,
+      report: (text) => {
+        this.#work = text;
+      },
+    });
+    // It counts once the repository knows of it.
+    await this.#uploader.upload(signal, () => {
+      const { catalogue } = archive;
+      archive.setCopies(copiesToKeep({ ...catalogue, copies: [...catalogue.copies, copy] }));
+    });
+    return copy;
+  }
+
+  async #copy(): Promise<string> {
     try {
       this.#work = 'waiting for the backup repository';
-      // Not while it is tidied up. One that is away should not cost the members a copy.
-      await this.#inTurn(() => findRepository(repository, this.#archive, directory));
-      await repository.find();
-      const copy = await makeCopy({
-        mysqld,
-        access,
-        repository,
-        archive: this.#archive,
-        follower: this.#follower,
-        directory: this.#copyDirectory,
-        signal: this.#over.signal,
-        report: (text) => {
-          this.#work = text;
-        },
-      });
-      const { catalogue } = this.#archive;
-      const copies = [...catalogue.copies, copy];
-      this.#archive.setCopies(copiesToKeep({ ...catalogue, copies }));
-      // It counts once the repository knows of it.
-      await this.#inTurn(() => this.#upload(this.#over.signal));
+      const copy = await this.#uploader.withoutPrune(() => this.#makeCopy());
       this.#isToCheck = true;
+      this.#upkeep = 'pruning the repository';
       this.#copyAgainMs = COPY_AGAIN_MS;
       this.#settle('copy', undefined);
       const which = `${timeText(copy.takenAt)} (${(copy.bytes / 1e6).toFixed(0)} MB)`;

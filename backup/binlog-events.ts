@@ -28,36 +28,44 @@ export interface Event {
   readonly at: number;
   /** Bytes, with header and checksum. */
   readonly length: number;
-  /** Reads at most so many bytes of its body. */
+  /** Reads at most so many bytes of its body. They are valid until the next read. */
   readonly body: (most: number) => Buffer;
 }
 
-function readAt(file: number, from: number, length: number): Buffer {
-  const bytes = Buffer.alloc(length);
-  readSync(file, bytes, 0, length, from);
-  return bytes;
+/** Reads bytes of a file. They are valid until the next call; what the file lacks is left out. */
+export type ReadAt = (from: number, length: number) => Buffer;
+
+/** The most that one call of a {@link ReadAt} returns. */
+const CHUNK = 64 * 1024;
+
+/** Most events have under 100 bytes, and a system call costs more than parsing one. */
+export function buffered(file: number): ReadAt {
+  const buffer = Buffer.allocUnsafe(CHUNK);
+  let [start, filled] = [0, 0];
+  return (from, length) => {
+    if (from < start || from + length > start + filled) {
+      [start, filled] = [from, readSync(file, buffer, 0, CHUNK, from)];
+    }
+    return buffer.subarray(from - start, Math.min(from - start + length, filled));
+  };
 }
 
-export function eventAt(file: number, at: number): Event {
-  const header = readAt(file, at, HEADER);
+export function eventAt(read: ReadAt, at: number): Event {
+  const header = read(at, HEADER);
   const length = header.readUInt32LE(9);
   const body = (most: number): Buffer =>
-    readAt(file, at + HEADER, Math.min(length - HEADER - CHECKSUM, most));
+    read(at + HEADER, Math.min(length - HEADER - CHECKSUM, most));
   return { type: header[4] ?? 0, at, length, body };
 }
 
-const CHUNK = 64 * 1024;
-
 /** Whether an event matches its CRC32 checksum. */
-export function isIntact(file: number, { at, length }: Event): boolean {
+export function isIntact(read: ReadAt, { at, length }: Event): boolean {
   const end = at + length - CHECKSUM;
-  const chunk = Buffer.allocUnsafe(Math.min(CHUNK, length));
   let sum = 0;
-  for (let from = at; from < end; from += chunk.length) {
-    const read = readSync(file, chunk, 0, Math.min(chunk.length, end - from), from);
-    sum = crc32(chunk.subarray(0, read), sum);
+  for (let from = at; from < end; from += CHUNK) {
+    sum = crc32(read(from, Math.min(CHUNK, end - from)), sum);
   }
-  return sum === readAt(file, end, CHECKSUM).readUInt32LE();
+  return sum === read(end, CHECKSUM).readUInt32LE();
 }
 
 /** Bytes of a file: `from` is the first one, `to` the first one after them. */

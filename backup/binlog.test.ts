@@ -56,15 +56,15 @@ test('a damaged binlog is an error, not the end of the file', () => {
   assert.throws(() => gtidsIn(new BinlogReader(path)), /binlog is corrupt at offset 490/);
 });
 
-test('binlogs are cut before the first transaction that is not wanted, and at half ones', () => {
+test('binlogs are cut before the first transaction that is not wanted, and at half ones', async () => {
   const torn = join(directory, 'torn');
   writeFileSync(torn, BINLOG.subarray(0, END - 1));
-  const { paths, gtids, last, next } = cutBinlogs([torn, path], ({ from }) => from === END);
+  const { paths, gtids, last, next } = await cutBinlogs([torn, path], ({ from }) => from === END);
   assert.deepEqual([paths, last?.number, next], [[torn, path], 39, undefined]);
   assert.equal(statSync(torn).size, THIRD);
   assert.equal(formatGtidSet(gtids), `${UUID}:19:38-39`);
 
-  const cut = cutBinlogs([path, torn], ({ number }) => number === 38);
+  const cut = await cutBinlogs([path, torn], ({ number }) => number === 38);
   assert.deepEqual([cut.paths, cut.last?.number, cut.next?.number], [[path], 19, 38]);
   assert.equal(statSync(path).size, SECOND);
 });
@@ -97,9 +97,9 @@ test("reads tagged GTIDs among untagged ones, with the primary's commit times", 
   );
 });
 
-test('keeps the numbers of each tag apart when it cuts a binlog at a time', () => {
+test('keeps the numbers of each tag apart when it cuts a binlog at a time', async () => {
   writeFileSync(path, TAGGED);
-  const { gtids } = cutBinlogs([path], ({ committedAt }) => committedAt > 1798297631866);
+  const { gtids } = await cutBinlogs([path], ({ committedAt }) => committedAt > 1798297631866);
   assert.equal(formatGtidSet(gtids), `${SOURCE}:6:g1a2b3c_0_17:1-2`);
   assert.equal(statSync(path).size, 908);
   assert.equal(holds(gtids, { uuid: SOURCE, tag: 'g1a2b3c_0_17', number: 2 }), true);
@@ -109,4 +109,27 @@ test('keeps the numbers of each tag apart when it cuts a binlog at a time', () =
 test('reports a corrupt tagged GTID event', () => {
   writeFileSync(path, Buffer.from(TAGGED).fill(0, 450, 460));
   assert.throws(() => gtidsIn(new BinlogReader(path)), /binlog is corrupt at offset 418/);
+});
+
+test('cutting a large binlog lets the event loop run', async () => {
+  const many = Buffer.concat(Array.from({ length: 10_000 }, () => BINLOG.subarray(SECOND)));
+  appendFileSync(path, many);
+  let [turns, isOver] = [0, false];
+  const turn = (): void => {
+    turns += 1;
+    if (!isOver) setImmediate(turn);
+  };
+  setImmediate(turn);
+  const perTurn = new Map<number, number>();
+  await cutBinlogs([path], () => {
+    perTurn.set(turns, (perTurn.get(turns) ?? 0) + 1);
+    return false;
+  });
+  isOver = true;
+  const counts = [...perTurn.values()];
+  assert.equal(
+    counts.reduce((sum, one) => sum + one),
+    20_003,
+  );
+  assert.ok(Math.max(...counts) < 3000, String(counts));
 });

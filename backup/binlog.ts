@@ -6,6 +6,8 @@ import {
   HEADER,
   MAGIC,
   type Payload,
+  type ReadAt,
+  buffered,
   eventAt,
   isIntact,
   payloadOf,
@@ -16,6 +18,12 @@ import { decodeTaggedGtid } from './tagged-gtid-event.ts';
 
 /** Bytes that are read of a statement, of a GTID event, and of a tagged one. */
 const [TEXT, GTID, TAGGED_GTID] = [4096, 64, 256];
+
+/**
+ * Bytes of binlogs to parse between two turns of the event loop, which also serves the liveness
+ * probe and starts uploads.
+ */
+export const SLICE_BYTES = 2_000_000;
 
 /** One transaction of a binlog. */
 export interface Transaction {
@@ -64,6 +72,7 @@ export class BinlogReader {
   readonly #path: string;
   #at = MAGIC;
   #whole = MAGIC;
+  #hasMore = false;
   #draft: Draft | undefined;
 
   constructor(path: string) {
@@ -75,19 +84,33 @@ export class BinlogReader {
     return this.#whole;
   }
 
+  /** Offset of the first event that has not been read. */
+  get position(): number {
+    return this.#at;
+  }
+
+  /** Whether the last {@link read} stopped at its limit, before the end of the file. */
+  get hasMore(): boolean {
+    return this.#hasMore;
+  }
+
   /**
    * Reads the transactions that have become whole since it was last called.
+   * @param mostBytes it stops at the first event after so many, also within a transaction
    * @throws Error when the file is damaged
    */
-  *read(): Generator<Transaction> {
+  *read(mostBytes = Infinity): Generator<Transaction> {
     const file = openSync(this.#path, 'r');
     try {
-      const { size } = fstatSync(file);
+      const [{ size }, read, limit] = [fstatSync(file), buffered(file), this.#at + mostBytes];
+      this.#hasMore = false;
       while (this.#at + HEADER <= size) {
-        const event = eventAt(file, this.#at);
+        this.#hasMore = this.#at >= limit;
+        if (this.#hasMore) return;
+        const event = eventAt(read, this.#at);
         if (event.length < HEADER) throw this.#damaged();
         if (event.at + event.length > size) return;
-        const isOver = this.#take(event, file);
+        const isOver = this.#take(event, read);
         this.#at += event.length;
         if (isOver && this.#draft !== undefined) yield this.#finished(isOver);
         if (this.#draft === undefined) this.#whole = this.#at;
@@ -109,21 +132,21 @@ export class BinlogReader {
   }
 
   /** @returns something when the transaction ends with this event */
-  #take(event: Event, file: number): Ending | undefined {
+  #take(event: Event, read: ReadAt): Ending | undefined {
     const draft = this.#draft;
     switch (event.type) {
       case EVENT.gtid:
         this.#draft = draftOf(event);
         return undefined;
       case EVENT.taggedGtid:
-        if (!isIntact(file, event)) throw this.#damaged();
+        if (!isIntact(read, event)) throw this.#damaged();
         this.#draft = taggedDraftOf(event);
         return undefined;
       case EVENT.query:
         return draft === undefined ? undefined : endOf(draft, statementOf(event));
       case EVENT.payload:
         // One event holds the whole transaction, so no later header reveals a lost block.
-        if (!isIntact(file, event)) throw this.#damaged();
+        if (!isIntact(read, event)) throw this.#damaged();
         return { payload: payloadOf(event) };
       case EVENT.xid:
       case EVENT.xaPrepare:

@@ -156,14 +156,17 @@ test('replays both kinds, and stops before a compressed transaction', LIMIT, asy
   const server = await startPrivateMysqld({ mysqld, directory: own, signal });
   t.after(server.kill);
   // Two files that overlap, as after the stream has moved to another member.
-  const { paths: earlier } = cutBinlogs([copyOfBinlog('earlier')], ({ number }) => number === 12);
+  const { paths: earlier } = await cutBinlogs(
+    [copyOfBinlog('earlier')],
+    ({ number }) => number === 12,
+  );
   const restored = await replay({
     server,
     directory: own,
     undone: new Map(),
     signal,
     report: () => undefined,
-    binlogs: cutBinlogs([...earlier, copyOfBinlog('cut')], ({ number }) => number === 15),
+    binlogs: await cutBinlogs([...earlier, copyOfBinlog('cut')], ({ number }) => number === 15),
   });
   assert.match(formatGtidSet(restored), /^[\w-]+:1-14$/);
   const [counts] = await server.query(`SELECT (SELECT COUNT(*) FROM shop.plain) AS plain,

@@ -1,7 +1,8 @@
-import { rmSync } from 'node:fs';
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freeBytes } from '../common/folders.ts';
+import { freeBytes, LEAST_FREE_BYTES } from '../common/folders.ts';
 import { formatGtidSet } from '../common/gtid.ts';
 import { USERS } from '../common/names.ts';
 import { Problem } from '../common/problem.ts';
@@ -21,10 +22,12 @@ import { verifyBackup } from './verify.ts';
 /** So much is read of a member each second, MiB: at that rate its clients notice nothing. */
 const MIB_PER_S = 100;
 const LOOK_EVERY_MS = 500;
-/** Looks at the members in a row that may find one missing. */
-const PATIENCE = 6;
+/** Looks at the members in a row that may find one missing. A blip must not cost hours of work. */
+const PATIENCE = 30;
 /** Room that must be left beside a copy, bytes. */
 const ROOM = 1_000_000_000;
+/** A copy gives up its space well before the archiving of binlogs would pause, bytes. */
+const LEAST_ROOM = 2 * LEAST_FREE_BYTES.later;
 
 /** What {@link makeCopy} needs. */
 export interface CopyOptions {
@@ -46,25 +49,52 @@ export interface CopyOptions {
  * @throws Problem when any of that fails: there is no new copy then
  */
 export async function makeCopy(options: CopyOptions): Promise<Copy> {
+  const { directory } = options;
+  const full = new AbortController();
+  const signal = AbortSignal.any([options.signal, full.signal]);
+  const guard = setInterval(() => guardRoom(dirname(directory), full), LOOK_EVERY_MS);
+  try {
+    await clear(directory);
+    return await copyAndVerify({ ...options, signal });
+  } catch (error) {
+    signal.throwIfAborted();
+    throw error;
+  } finally {
+    clearInterval(guard);
+    await clear(directory);
+  }
+}
+
+/** A process that was just killed may still create a file. */
+const clear = (directory: string): Promise<void> =>
+  rm(directory, { recursive: true, force: true, maxRetries: 3 });
+
+async function copyAndVerify(options: CopyOptions): Promise<Copy> {
   const { archive, repository, directory, signal } = options;
-  const clear = (): void => rmSync(directory, { recursive: true, force: true });
   const report = (share: number): void =>
     options.report(`uploading the full backup: ${Math.round(share * 100)} %`);
-  try {
-    clear();
-    for (const { member } of options.follower.members) await checkEngines({ ...options, member });
-    await checkRoom(options);
-    const path = await cloneReplica(options);
-    const takenAt = Date.now();
-    const { cluster } = archive.catalogue;
-    const upload = { cluster, kind: 'copy', directory: path, names: ['.'], report } as const;
-    const { id, bytes } = await repository.upload(upload, signal);
-    clear();
-    const executed = await restoreAndVerify(options, id);
-    return { snapshot: id, takenAt, provenAt: Date.now(), executed, bytes };
-  } finally {
-    clear();
-  }
+  for (const { member } of options.follower.members) await checkEngines({ ...options, member });
+  await checkRoom(options);
+  const path = await cloneReplica(options);
+  const takenAt = Date.now();
+  const { cluster } = archive.catalogue;
+  const upload = { cluster, kind: 'copy', directory: path, names: ['.'], report } as const;
+  const { id, bytes } = await repository.upload(upload, signal);
+  await clear(directory);
+  const executed = await restoreAndVerify(options, id);
+  return { snapshot: id, takenAt, provenAt: Date.now(), executed, bytes };
+}
+
+/** The estimate before a copy lacks undo logs, unused pages, and the binlogs of the next hours. */
+function guardRoom(disk: string, full: AbortController): void {
+  if (!existsSync(disk) || freeBytes(disk) >= LEAST_ROOM) return;
+  full.abort(
+    new Problem(
+      `The full backup was canceled because ${disk} has less than ${mega(LEAST_ROOM)} MB free. ` +
+        'Free disk space. The backup is retried automatically.',
+      { code: 'DISK_FULL' },
+    ),
+  );
 }
 
 const mega = (bytes: unknown): string => (Number(bytes ?? 0) / 1e6).toFixed(0);

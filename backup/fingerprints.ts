@@ -159,20 +159,14 @@ async function accounts(query: Query): Promise<readonly Part[]> {
   return parts;
 }
 
-/** A table that was dropped or altered while it was being read, or whose tablespace is missing. */
-export class UnreadableError extends Error {
-  readonly what: string;
-  constructor(what: string, options?: ErrorOptions) {
-    super(`Reading ${what} failed`, options);
-    this.what = what;
-  }
-}
-
 /** ER_BAD_DB_ERROR, ER_NO_SUCH_TABLE, ER_TABLE_DEF_CHANGED. */
 const CHANGED = new Set([1049, 1146, 1412]);
 
-/** Its definition and its rows. CHECKSUM TABLE includes invisible columns. */
-async function tableFingerprint(query: Query, { name }: Table): Promise<string> {
+/**
+ * Its definition and its rows. CHECKSUM TABLE includes invisible columns.
+ * @returns undefined if it was dropped or altered meanwhile, or its tablespace is missing
+ */
+export async function tableFingerprint(query: Query, { name }: Table): Promise<string | undefined> {
   try {
     const [created] = await query(`SHOW CREATE TABLE ${name}`);
     // A rolled-back insert advances the counter on the primary only.
@@ -181,26 +175,23 @@ async function tableFingerprint(query: Query, { name }: Table): Promise<string> 
       '$1',
     );
     const checksum = (await query(`CHECKSUM TABLE ${name}`))[0]?.['Checksum'];
-    if (typeof checksum !== 'number') throw new UnreadableError(`table ${name}`);
+    if (typeof checksum !== 'number') return undefined;
     return `${checksum} ${createHash('sha256').update(definition).digest('hex')}`;
   } catch (cause) {
     const { errno = 0 } = cause as { readonly errno?: number };
-    throw CHANGED.has(errno) ? new UnreadableError(`table ${name}`, { cause }) : cause;
+    if (CHANGED.has(errno)) return undefined;
+    throw cause;
   }
 }
 
-/**
- * Fingerprints everything that is replicated.
- * @param afterTable called after each table has been read
- * @throws UnreadableError
- */
-export async function fingerprints(
-  query: Query,
-  afterTable: (done: number, total: number) => Promise<unknown>,
-): Promise<Fingerprints> {
+/** The key of a table in {@link Fingerprints}. */
+export const describe = ({ name }: Table): string => `table ${name}`;
+
+/** Fingerprints everything that is replicated, except tables. */
+export async function catalogFingerprints(query: Query): Promise<Fingerprints> {
   const parts: Part[] = [...(await accounts(query)), ...(await objects(query))];
   const groups = Map.groupBy(parts, ([what]) => what);
-  const all = new Map(
+  return new Map(
     [...groups].map(([what, rows]) => [
       what,
       rows
@@ -209,12 +200,6 @@ export async function fingerprints(
         .join(),
     ]),
   );
-  const tables = await tablesOf(query);
-  for (const [index, table] of tables.entries()) {
-    all.set(`table ${table.name}`, await tableFingerprint(query, table));
-    await afterTable(index + 1, tables.length);
-  }
-  return all;
 }
 
 /** What is missing on one side, or is not equal. */

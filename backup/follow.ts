@@ -21,6 +21,8 @@ const UNDONE_MS = 10_000;
 const INCOMPLETE_MS = 30_000;
 /** At the end the last transactions may take so long to arrive, ms. */
 const LAST_MS = 2000;
+/** A backlog of binlogs is parsed for so long between two polls of the members, ms. */
+const PARSE_MS = 3000;
 
 /** What {@link Follower} needs. */
 export interface FollowerOptions {
@@ -117,7 +119,7 @@ export class Follower {
     const { archive } = this.#options;
     const [polledAt, before] = [Date.now(), archive.covered];
     this.#open = await openMembers(this.#pools);
-    if (archive.look()) this.#movedAt = performance.now();
+    if (await this.#readArrived()) this.#movedAt = performance.now();
     for (const name of archive.splitAtLost()) {
       this.#options.say(
         'BINLOG_ARCHIVE_GAP',
@@ -138,6 +140,16 @@ export class Follower {
     await this.#keepStream();
   }
 
+  /** Nothing is archived after a binlog that cannot be parsed, so nothing more is downloaded. */
+  async #readArrived(): Promise<boolean> {
+    try {
+      return await this.#options.archive.catchUp(PARSE_MS);
+    } catch (error) {
+      await this.#stream?.stop();
+      throw error;
+    }
+  }
+
   /** Waits for the last transactions, and ends the stream. */
   async stop(): Promise<void> {
     const { archive } = this.#options;
@@ -146,7 +158,7 @@ export class Follower {
     const last = union(...open.map(({ executed }) => executed));
     while (!contains(archive.covered, last) && performance.now() < until) {
       await sleep(50);
-      archive.look();
+      await archive.catchUp(until - performance.now()).catch(() => undefined);
     }
     archive.wasComplete(contains(archive.covered, last) && open.length > 0 ? Date.now() : 0);
     await this.#stream?.stop();
@@ -177,7 +189,7 @@ export class Follower {
       this.#patienceMs = Math.min(this.#patienceMs * 2, BEHIND_MOST_MS);
     }
     await stream?.stop();
-    this.#options.archive.look();
+    await this.#options.archive.catchUp();
     this.#stream = this.#start(stream?.member.name);
   }
 
@@ -228,6 +240,14 @@ export class Follower {
     const { member } = source;
     this.#movedAt = performance.now();
     const prefix = archive.nextPrefix(member.name);
-    return new Stream({ mysqlbinlog, member, access, without: archive.covered, prefix });
+    const isDiskFull = (): boolean => this.#isDiskFull;
+    return new Stream({
+      mysqlbinlog,
+      member,
+      access,
+      without: archive.covered,
+      prefix,
+      isDiskFull,
+    });
   }
 }

@@ -1,8 +1,17 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type GtidSet, parseGtidSet } from '../common/gtid.ts';
 import { USERS } from '../common/names.ts';
 import { Problem } from '../common/problem.ts';
 import { type Member, Pool } from '../mysql-client/connections.ts';
-import { type Fingerprints, type Query, fingerprints, listed, tablesOf } from './fingerprints.ts';
+import {
+  type Fingerprints,
+  type Query,
+  catalogFingerprints,
+  describe,
+  listed,
+  tableFingerprint,
+  tablesOf,
+} from './fingerprints.ts';
 import type { Access } from './members.ts';
 
 /* Reads all databases of a running member. */
@@ -20,7 +29,7 @@ const KILL_MS = 2000;
 /** Uses the replication account, which can read all data by CLONE anyway. */
 async function inspect<T>(
   { member, access: { replication: password, encryption }, signal }: Inspection,
-  work: (query: Query) => Promise<T>,
+  work: (query: Query, id: number) => Promise<T>,
 ): Promise<T> {
   const pool = new Pool({ member, user: USERS.replication, password, encryption }, { size: 1 });
   let id: unknown;
@@ -28,7 +37,7 @@ async function inspect<T>(
     return await pool.use(signal, async (session) => {
       const query: Query = async (sql) => (await session.send(sql)).sets[0] ?? [];
       id = (await query('SELECT CONNECTION_ID() AS id'))[0]?.['id'];
-      return work(query);
+      return work(query, Number(id));
     });
   } catch (error) {
     // mysqld would go on with a CHECKSUM TABLE whose client is gone, and keep its metadata lock.
@@ -45,7 +54,11 @@ const SIZE = 'SELECT SUM(DATA_LENGTH + INDEX_LENGTH) AS bytes FROM information_s
 
 /** Estimated bytes of all tables. */
 export const sizeOf = (inspection: Inspection): Promise<number> =>
-  inspect(inspection, async (query) => Number((await query(SIZE))[0]?.['bytes'] ?? 0));
+  inspect(inspection, async (query) => {
+    // By default the sizes are cached for a day.
+    await query('SET information_schema_stats_expiry = 0');
+    return Number((await query(SIZE))[0]?.['bytes'] ?? 0);
+  });
 
 /**
  * CLONE copies the rows of InnoDB tables only. A member that was re-seeded has lost the others too,
@@ -71,25 +84,84 @@ export const checkEngines = (inspection: Inspection): Promise<void> =>
 /** What a member had at one moment. */
 export interface Snapshot {
   readonly executed: GtidSet;
+  /** Of everything but the tables that were skipped or are unread. */
   readonly fingerprints: Fingerprints;
+  /** Tables that DDL has changed or was waiting for, or whose turn did not come. */
+  readonly unread: readonly string[];
 }
 
-/** Fingerprints a member in one consistent snapshot. @throws UnreadableError */
-export const snapshotOf = (
+/** What to read in a snapshot. */
+export interface SnapshotOptions {
+  /** Tables to leave out, by their keys in {@link Fingerprints}. */
+  readonly skipped?: ReadonlySet<string>;
+  /** Polled. True ends the snapshot early. */
+  readonly mustGiveWay?: () => boolean;
+  readonly report?: (done: number, total: number) => void;
+}
+
+/** No further table is started after so long: InnoDB cannot purge undo logs during a snapshot, ms. */
+const SNAPSHOT_MS = 300_000;
+const WATCH_EVERY_MS = 250;
+
+/** Sessions that wait for a table which a connection is reading. On a replica: the applier. */
+const waitingFor = (id: number): string => `SELECT 1 FROM performance_schema.metadata_locks held
+  JOIN performance_schema.threads owner ON owner.THREAD_ID = held.OWNER_THREAD_ID
+  JOIN performance_schema.metadata_locks wanted USING (OBJECT_TYPE, OBJECT_SCHEMA, OBJECT_NAME)
+  WHERE owner.PROCESSLIST_ID = ${id} AND held.LOCK_STATUS = 'GRANTED'
+    AND wanted.LOCK_STATUS = 'PENDING' LIMIT 1`;
+
+/**
+ * Fingerprints a member in one consistent snapshot. It ends early when replicated DDL waits for the
+ * table that it is reading: replication, and every reader of that table, would wait too.
+ */
+export async function snapshotOf(
   inspection: Inspection,
-  report: (done: number, total: number) => void,
-): Promise<Snapshot> =>
-  inspect(inspection, async (query) => {
-    const executed = await beginSnapshot(query);
+  { skipped = new Set(), mustGiveWay = () => false, report }: SnapshotOptions = {},
+): Promise<Snapshot> {
+  const over = new AbortController();
+  const watched = { ...inspection, signal: AbortSignal.any([inspection.signal, over.signal]) };
+  const read = new Map<string, string>();
+  let begun: { readonly executed: GtidSet; readonly tables: readonly string[] } | undefined;
+  const readAll = async (query: Query, id: number): Promise<void> => {
+    const [executed, endMs] = [await beginSnapshot(query), performance.now() + SNAPSHOT_MS];
     await query('SAVEPOINT unlocked');
-    return {
-      executed,
-      fingerprints: await fingerprints(query, (done, total) => {
-        report(done, total);
-        // Releases the table's metadata lock, for which replicated DDL would wait.
-        return query('ROLLBACK TO unlocked');
-      }),
-    };
+    for (const [what, digest] of await catalogFingerprints(query)) read.set(what, digest);
+    const all = await tablesOf(query);
+    const tables = all.filter((table) => !skipped.has(describe(table)));
+    begun = { executed, tables: tables.map(describe) };
+    // Without its watcher, a snapshot could block replication unnoticed.
+    void untilInTheWay(watched, id, mustGiveWay)
+      .catch(() => undefined)
+      .then(() => over.abort());
+    for (const [index, table] of tables.entries()) {
+      report?.(all.length - tables.length + index, all.length);
+      const fingerprint = await tableFingerprint(query, table);
+      if (fingerprint !== undefined) read.set(describe(table), fingerprint);
+      // Releases the table's metadata lock.
+      await query('ROLLBACK TO unlocked');
+      if (performance.now() > endMs) return;
+    }
+  };
+  try {
+    await inspect(watched, readAll);
+  } catch (error) {
+    inspection.signal.throwIfAborted();
+    if (!over.signal.aborted) throw error;
+  } finally {
+    over.abort();
+  }
+  const { executed = new Map(), tables = [] } = begun ?? {};
+  return { executed, fingerprints: new Map(read), unread: tables.filter((one) => !read.has(one)) };
+}
+
+const untilInTheWay = (
+  watched: Inspection,
+  id: number,
+  mustGiveWay: () => boolean,
+): Promise<void> =>
+  inspect(watched, async (query) => {
+    do await sleep(WATCH_EVERY_MS, undefined, { signal: watched.signal });
+    while (!mustGiveWay() && (await query(waitingFor(id))).length === 0);
   });
 
 /** Begins a snapshot between two transactions. */

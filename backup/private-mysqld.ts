@@ -1,6 +1,14 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, existsSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Pool, type RowDataPacket, createPool } from 'mysql2/promise';
@@ -55,8 +63,9 @@ export const PRIVATE_FILES = [
   'private-mysqld.log',
   'private-mysqld.pid',
   'private-mysqld.sql',
+  'private-mysqld.tmp',
 ] as const;
-const [LOG, PID, STATEMENTS] = PRIVATE_FILES;
+const [LOG, PID, STATEMENTS, TMP] = PRIVATE_FILES;
 
 /**
  * Starts a mysqld on data that no other one uses, and waits until it answers.
@@ -135,7 +144,10 @@ function prepare(directory: MemberFolder, password: string): readonly string[] {
   writeFileSync(statements, rootWith(password), { mode: 0o600 });
   for (const left of [directory.socket, `${directory.socket}.lock`]) rmSync(left, { force: true });
   const files = [`--defaults-file=${directory.settings}`, `--datadir=${directory.data}`];
-  return [...files, `--init-file=${statements}`, ...OPTIONS];
+  // A replayed index build sorts there, and a pod's /tmp is small.
+  const tmp = join(directory.root, TMP);
+  mkdirSync(tmp, { recursive: true, mode: 0o700 });
+  return [...files, `--tmpdir=${tmp}`, `--init-file=${statements}`, ...OPTIONS];
 }
 
 /** @returns false when it has ended instead */

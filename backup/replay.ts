@@ -1,6 +1,6 @@
 import { readFileSync, renameSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import {
   type GtidSet,
   contains,
@@ -11,7 +11,7 @@ import {
 } from '../common/gtid.ts';
 import { Problem, saysDiskFull } from '../common/problem.ts';
 import type { MemberFolder } from '../servers/mysql/files.ts';
-import { BinlogReader, GtidTally, type Transaction } from './binlog.ts';
+import { BinlogReader, GtidTally, SLICE_BYTES, type Transaction } from './binlog.ts';
 import { type PrivateMysqld, diskFull } from './private-mysqld.ts';
 
 /* Archived binlogs are applied by mysqld itself: they become its relay logs. */
@@ -30,22 +30,28 @@ export interface CutBinlogs {
  * end of each. Their own order counts: clocks of two primaries may differ.
  * @param paths of files that may be changed
  */
-export function cutBinlogs(
+export async function cutBinlogs(
   paths: readonly string[],
   isOver: (transaction: Transaction) => boolean,
-): CutBinlogs {
+): Promise<CutBinlogs> {
   const tally = new GtidTally();
   let last: Transaction | undefined;
+  const isFirstUnwanted = (transaction: Transaction): boolean => {
+    if (isOver(transaction)) return true;
+    tally.add(transaction);
+    last = transaction;
+    return false;
+  };
   for (const [index, path] of paths.entries()) {
     const reader = new BinlogReader(path);
-    for (const transaction of reader.read()) {
-      if (isOver(transaction)) {
-        truncateSync(path, transaction.from);
-        return { paths: paths.slice(0, index + 1), gtids: tally.set, last, next: transaction };
+    do {
+      await nextTurn();
+      const next = reader.read(SLICE_BYTES).find(isFirstUnwanted);
+      if (next !== undefined) {
+        truncateSync(path, next.from);
+        return { paths: paths.slice(0, index + 1), gtids: tally.set, last, next };
       }
-      tally.add(transaction);
-      last = transaction;
-    }
+    } while (reader.hasMore);
     truncateSync(path, reader.whole);
   }
   return { paths, gtids: tally.set, last, next: undefined };

@@ -15,6 +15,8 @@ export interface RepositoryOptions {
   readonly password: string;
   /** Absolute path of a directory in which restic keeps what it has read. */
   readonly cacheDir: string;
+  /** How long a download waits for a prune to end, ms. Default: two minutes. */
+  readonly lockWaitMs?: number;
 }
 
 /** Name of the file in the directory of backups that says where the repository is. */
@@ -44,9 +46,35 @@ export interface Upload {
   readonly directory: string;
   /** Names in the directory. */
   readonly names: readonly string[];
-  /** Told now and then how much is done, 0 to 1. */
+  /** Told how much is done, 0 to 1, whenever that has grown. */
   readonly report: (share: number) => unknown;
 }
+
+/** An upload: by its id, or whichever has the latest binlogs of a cluster when it is read. */
+export type Source = string | { readonly binlogsOf: string };
+
+/** Where a download goes. */
+export interface Download {
+  readonly directory: string;
+  /** Default: all files. */
+  readonly names?: readonly string[];
+  /** Told when it waits for a lock. */
+  readonly report?: (text: string) => void;
+}
+
+/**
+ * A prune locks uploads out. It rewrites at most this much, so that its duration does not depend on
+ * how much has expired.
+ */
+const REPACK_MOST = '64M';
+/** Thousands of uploads accumulate during a long full backup. So many are removed in one step. */
+const FORGET_MOST = 250;
+/** Each upload of binlogs has all of them. */
+const UPLOADS_KEPT = 2;
+/** restic aims at 5 % of unused data. More than this means that a prune stopped at its limit. */
+const UNUSED_MOST_PERCENT = 6;
+/** A lock that is held for longer was left by a machine that is gone, ms. */
+const LOCK_WAIT_MS = 120_000;
 
 /** At most so often the lists of a damaged repository are made anew, ms. */
 const MEND_EVERY_MS = 3600 * 1000;
@@ -105,9 +133,12 @@ export class Repository {
     { cluster, kind, directory, names, report }: Upload,
     signal: AbortSignal,
   ): Promise<{ readonly id: string; readonly bytes: number }> {
+    let last: unknown;
     const onLine = (line: string): void => {
-      const { percent_done: share } = parsed(line);
-      if (typeof share === 'number') report(share);
+      // restic repeats its status while the repository does not respond.
+      const { percent_done: share, bytes_done: done } = parsed(line);
+      if (typeof share === 'number' && done !== last) report(share);
+      last = done;
     };
     const args = ['backup', '--json', '--host', cluster, '--tag', kind, ...names];
     const send = (): Promise<string> => this.#restic(args, { cwd: directory, signal, onLine });
@@ -127,8 +158,7 @@ export class Repository {
   /** All clusters that are archived here. */
   async archived(): Promise<readonly Archived[]> {
     const found = await this.#snapshots(['--tag', 'binlogs']);
-    const sorted = found.toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time));
-    const latest = new Map(sorted.map((one) => [one.hostname, one]));
+    const latest = new Map(found.map((one) => [one.hostname, one]));
     return await Promise.all(
       latest.values().map(async ({ id }) => {
         const text = await this.read(id, 'archive.json');
@@ -138,38 +168,84 @@ export class Repository {
   }
 
   /** A file of an upload, as text. */
-  read(snapshot: string, name: string): Promise<string> {
-    return this.#restic(['dump', '--no-lock', snapshot, `/${name}`]);
-  }
-
-  /** Writes an upload into a directory, or only the files that are named. */
-  async restore(
-    snapshot: string,
-    { directory, names = [] }: { readonly directory: string; readonly names?: readonly string[] },
-    signal: AbortSignal,
-  ): Promise<void> {
-    const only = names.flatMap((name) => ['--include', `/${name}`]);
-    const args = ['restore', snapshot, '--target', directory, ...only];
+  async read(snapshot: string, name: string): Promise<string> {
+    const args = ['dump', snapshot, `/${name}`];
     try {
-      await this.#restic(args, { signal });
+      return await this.#run([...args, '--no-lock']);
     } catch (error) {
-      if (signal?.aborted || error instanceof DamagedError) throw error;
-      // Its disk may be full or read-only, or a machine that has burnt down was tidying it up.
-      await this.#restic([...args, '--no-lock'], { signal });
+      if (!(error instanceof DamagedError)) throw error;
+      // A prune may have moved the data meanwhile.
+      return await this.#underLock(args, {});
     }
   }
 
+  /** Writes an upload into a directory. */
+  async restore(
+    source: Source,
+    { directory, names = [], report }: Download,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const which =
+      typeof source === 'string' ? [source] : ['latest', ...binlogUploads(source.binlogsOf)];
+    const only = names.flatMap((name) => ['--include', `/${name}`]);
+    await this.#underLock(
+      ['restore', ...which, '--target', directory, ...only],
+      { signal },
+      report,
+    );
+  }
+
+  /** Reads with a lock if it can get one: during a prune, intact data can seem to be missing. */
+  async #underLock(
+    args: readonly string[],
+    options: Pick<RunOptions, 'signal'>,
+    report?: Download['report'],
+  ): Promise<string> {
+    const endMs = performance.now() + (this.#options.lockWaitMs ?? LOCK_WAIT_MS);
+    for (;;) {
+      try {
+        return await this.#restic(args, options);
+      } catch (error) {
+        if (options.signal?.aborted || error instanceof DamagedError) throw error;
+        // Its disk may be full or read-only.
+        if (!(error instanceof LockedError)) return this.#restic([...args, '--no-lock'], options);
+        if (performance.now() >= endMs) return this.#despite(error, args, options);
+      }
+      report?.('waiting for a prune of the backup repository to end');
+      await this.unlock().catch(() => undefined);
+      await sleep(LOCK_AGAIN_MS);
+    }
+  }
+
+  /** restic checks all that it reads, so only a failure can be false. */
+  #despite(lock: LockedError, args: readonly string[], options: RunOptions): Promise<string> {
+    return this.#run([...args, '--no-lock'], options).catch((error: unknown) => {
+      throw error instanceof DamagedError ? lock : error;
+    });
+  }
+
   /**
-   * Removes what is not needed any more. Nothing can be uploaded meanwhile.
+   * Removes what is not needed any more, in short steps. Nothing can be uploaded during a step.
    * @param copies ids of the full copies that stay
+   * @param inTurn runs a step, between two uploads
+   * @returns false when there is more to remove
    */
-  async tidy(cluster: string, copies: readonly string[]): Promise<void> {
+  async tidy(
+    cluster: string,
+    copies: readonly string[],
+    inTurn = (step: () => Promise<string>): Promise<string> => step(),
+  ): Promise<boolean> {
+    const step = (args: readonly string[]): Promise<string> => inTurn(() => this.#restic(args));
     await this.unlock();
     const found = await this.#snapshots(['--host', cluster, '--tag', 'copy']);
-    const old = found.filter((one) => !copies.some((id) => one.id.startsWith(id)));
-    if (old.length > 0) await this.#restic(['forget', ...old.map(({ id }) => id)]);
-    const binlogs = ['--host', cluster, '--tag', 'binlogs', '--group-by', 'host,tags'];
-    await this.#restic(['forget', ...binlogs, '--keep-last', '2', '--prune']);
+    const old = [
+      ...found.filter((one) => !copies.some((id) => one.id.startsWith(id))),
+      ...(await this.#snapshots(binlogUploads(cluster))).slice(0, -UPLOADS_KEPT),
+    ].map(({ id }) => id);
+    while (old.length > 0) await step(['forget', ...old.splice(0, FORGET_MOST)]);
+    const said = await step(['prune', '--max-repack-size', REPACK_MOST]);
+    const [, unused = 0] = /^unused size after prune: .*\(([\d.]+)%/m.exec(said) ?? [];
+    return Number(unused) <= UNUSED_MOST_PERCENT;
   }
 
   /**
@@ -186,9 +262,11 @@ export class Repository {
     await this.#restic(['unlock']);
   }
 
+  /** Oldest first. */
   async #snapshots(which: readonly string[]): Promise<readonly Snapshot[]> {
     const said = await this.#restic(['snapshots', '--no-lock', '--json', ...which]);
-    return JSON.parse(said) as readonly Snapshot[];
+    const found = JSON.parse(said) as readonly Snapshot[];
+    return found.toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time));
   }
 
   async #restic(args: readonly string[], options: Omit<RunOptions, 'env'> = {}): Promise<string> {
@@ -255,6 +333,13 @@ export async function findRepository(
   }
   writeFileSync(noted, repository.location);
 }
+
+const binlogUploads = (cluster: string): readonly string[] => [
+  '--host',
+  cluster,
+  '--tag',
+  'binlogs',
+];
 
 function parsed(line: string): Readonly<Record<string, unknown>> {
   try {

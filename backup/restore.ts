@@ -171,7 +171,7 @@ async function restoreFiles(planned: PlannedRestore, place: Place): Promise<CutB
     signal,
   } = place;
   report('downloading the full backup');
-  await repository.restore(copy.snapshot, { directory: directory.data }, signal);
+  await repository.restore(copy.snapshot, { directory: directory.data, report }, signal);
   await checkVersion(directory, mysqld.version);
   const binlogs = await fetchBinlogs(planned, place);
   report('starting MySQL');
@@ -208,22 +208,26 @@ async function fetchBinlogs(
   const paths = names.map((name) => join(directory, name));
   if (paths.length > 0) {
     report(`downloading ${paths.length} binary log${paths.length === 1 ? '' : 's'}`);
+    // The upload that was planned with may have been pruned since. Later ones have the same files.
     await repository
-      .restore(archived.snapshot, { directory, names }, signal)
+      .restore({ binlogsOf: archived.catalogue.cluster }, { directory, names, report }, signal)
       .catch((error: unknown) => {
         // What can still be restored is said below.
         if (!(error instanceof DamagedError)) throw error;
       });
   }
-  const bad = plan.files.findIndex(({ gtids }, index) => !has(paths[index] ?? '', gtids));
-  if (bad >= 0) throw gapAt(plan, bad);
+  for (const [index, { gtids }] of plan.files.entries()) {
+    signal.throwIfAborted();
+    report(`checking binary logs: ${index + 1} of ${paths.length}`);
+    if (!(await has(paths[index] ?? '', gtids))) throw gapAt(plan, index);
+  }
   return cutBinlogs(paths, isBehind(target));
 }
 
 /** Whether a binlog can be read, and has what is listed of it. It may have grown since then. */
-function has(path: string, gtids: string): boolean {
+async function has(path: string, gtids: string): Promise<boolean> {
   try {
-    return contains(cutBinlogs([path], () => false).gtids, parseGtidSet(gtids));
+    return contains((await cutBinlogs([path], () => false)).gtids, parseGtidSet(gtids));
   } catch {
     return false;
   }

@@ -10,6 +10,8 @@ import type { Access } from './members.ts';
 const SERVER_ID = 4000;
 /** Characters that are kept of what it says. */
 const SAID = 2000;
+/** A stream that is catching up writes as fast as the disk allows, ms. */
+const GUARD_EVERY_MS = 200;
 
 /** What {@link Stream} needs. */
 export interface StreamOptions {
@@ -20,6 +22,8 @@ export interface StreamOptions {
   readonly without: GtidSet;
   /** The beginning of the paths that it writes to. No two streams may share one. */
   readonly prefix: string;
+  /** Polled while it runs, whatever becomes of its files. True ends it. */
+  readonly isDiskFull?: () => boolean;
 }
 
 /** Writes the binlogs of a member into files, as they grow. */
@@ -29,7 +33,7 @@ export class Stream {
   readonly #ended: Promise<unknown>;
   #said = '';
 
-  constructor({ mysqlbinlog, member, access, without, prefix }: StreamOptions) {
+  constructor({ mysqlbinlog, member, access, without, prefix, isDiskFull }: StreamOptions) {
     this.member = member;
     const [program = '', ...args] = argvOf(mysqlbinlog, [
       '--no-defaults',
@@ -57,6 +61,14 @@ export class Stream {
     });
     this.#child.stderr?.setEncoding('utf8').on('data', (text: string) => this.#hear(text));
     this.#ended = once(this.#child, 'close').catch((error: unknown) => this.#hear(String(error)));
+    const guard = setInterval(() => {
+      try {
+        if (isDiskFull?.()) this.#child.kill('SIGKILL');
+      } catch {
+        // The directory is gone, which the archive reports.
+      }
+    }, GUARD_EVERY_MS);
+    void this.#ended.then(() => clearInterval(guard));
   }
 
   /** What it said when it ended; undefined while it runs. */

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -8,7 +8,10 @@ import { CACHE_DIR } from '../common/paths.ts';
 import { findRestic } from '../local/programs/programs.ts';
 import { openReplication, value } from '../local/testing/replication.ts';
 import { type TestMember, startMembers, testPrograms } from '../local/testing/servers.ts';
+import { slowTest } from '../local/testing/tiers.ts';
 import { waitFor } from '../local/testing/wait.ts';
+import { memberFolder } from '../servers/mysql/files.ts';
+import { makeData } from '../servers/mysql/initialise.ts';
 import { Archive } from './archive.ts';
 import { makeCopy } from './copy.ts';
 import { type Fingerprints, differences } from './fingerprints.ts';
@@ -16,6 +19,7 @@ import { Follower } from './follow.ts';
 import { snapshotOf } from './inspect.ts';
 import { startPrivateMysqld } from './private-mysqld.ts';
 import { Repository } from './repository.ts';
+import { Stream } from './stream.ts';
 
 /* Full backups of a primary and a replica that have more than the service's database. */
 
@@ -76,7 +80,7 @@ const repository = new Repository({
 });
 await repository.create();
 await waitFor('both members', () => follower.look().then(() => follower.isWhole));
-const looking = setInterval(() => archive.look(), 200);
+let looking = setInterval(() => archive.look(), 200);
 after(async () => {
   clearInterval(looking);
   await follower.stop();
@@ -97,7 +101,7 @@ const backUp = (signal: AbortSignal, report = (_text: string): void => {}): Prom
   });
 
 const fingerprintsOf = async (member: TestMember, signal: AbortSignal): Promise<Fingerprints> =>
-  (await snapshotOf({ member, access, signal }, () => undefined)).fingerprints;
+  (await snapshotOf({ member, access, signal })).fingerprints;
 
 /** Changes the replica outside of replication. */
 const diverge = (sql: string): Promise<void> =>
@@ -139,6 +143,78 @@ test('verifies a backup of all databases, with changes since the clone', LIMIT, 
   // The stream must not send again what the archive began with.
   const archived = archive.catalogue.sections.flatMap(({ files }) => files.map((one) => one.gtids));
   assert.match(archived.join(' '), /:early:13:late:1-4$/);
+});
+
+slowTest('a checksum gives way to replicated DDL, and is repeated alone', LIMIT, async (t) => {
+  // The checksum computes a virtual column for each row, which makes this table slow to read.
+  await replicated(`CREATE DATABASE slow; USE slow; CREATE TABLE large (id INT PRIMARY KEY);
+    INSERT INTO large WITH RECURSIVE n (id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM n WHERE id < 500)
+      SELECT id FROM n;
+    ALTER TABLE large ADD digest CHAR(64) AS (SHA2(REPEAT(id, 20000000), 256)) VIRTUAL`);
+  const watcher = await replica.connect('operator');
+  t.after(() => watcher.destroy());
+  const isChecksumming = async (): Promise<boolean> =>
+    (await value<number>(
+      watcher,
+      "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'CHECKSUM%large%'",
+    )) > 0;
+  const reported: string[] = [];
+  const backup = backUp(t.signal, (text) => reported.push(text));
+  await waitFor('the checksum', isChecksumming, 300_000, 100);
+  const before = reported.length;
+  await replicated('ALTER TABLE slow.large DROP digest');
+  await backup;
+  const again = reported.slice(before).filter((text) => text.startsWith('computing'));
+  // Had the DDL waited for the checksum, the table would have been compared in the first round.
+  assert.equal(again.length, 1, again.join('; '));
+  await replicated('DROP DATABASE slow');
+});
+
+slowTest('a temporary mysqld sorts on the disk of its data', LIMIT, async ({ signal }) => {
+  const own = memberFolder(join(directory, 'sorting'));
+  await makeData(own.data, { mysqld, signal });
+  const server = await startPrivateMysqld({ mysqld, directory: own, signal });
+  const [row] = await server.query('SELECT COALESCE(@@innodb_tmpdir, @@tmpdir) AS path');
+  await server.kill();
+  assert.equal(row?.['path'], join(own.root, 'private-mysqld.tmp'));
+});
+
+slowTest('a stream ends when the disk is full, though nothing parses it', LIMIT, async (t) => {
+  let isFull = false;
+  const stream = new Stream({
+    mysqlbinlog,
+    member: primary,
+    access,
+    without: new Map(),
+    prefix: join(directory, 'unparsed-'),
+    isDiskFull: () => isFull,
+  });
+  t.after(() => stream.stop());
+  const hasWritten = async (): Promise<boolean> =>
+    readdirSync(directory).some((name) => name.startsWith('unparsed-'));
+  await waitFor('a binlog', hasWritten);
+  assert.equal(stream.ending, undefined);
+  isFull = true;
+  await waitFor('the end of the stream', async () => stream.ending !== undefined);
+});
+
+slowTest('nothing is downloaded after a binlog that cannot be parsed', LIMIT, async (t) => {
+  const dumps = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog%'";
+  const watcher = await replica.connect('operator');
+  t.after(() => watcher.destroy());
+  assert.equal(await value(watcher, dumps), 1);
+  const damaged = `${archive.nextPrefix('mysql-1')}binlog.000001`;
+  clearInterval(looking);
+  writeFileSync(damaged, Buffer.alloc(500));
+  await assert.rejects(follower.look(), /is corrupt at offset 4/);
+  // The replica notices a lost client when it sends to it.
+  await waitFor('the end of the stream', async () => {
+    await replicated('DROP TABLE IF EXISTS shop.nothing');
+    return (await value(watcher, dumps)) === 0;
+  });
+  rmSync(damaged);
+  looking = setInterval(() => archive.look(), 200);
+  await follower.look();
 });
 
 test('a backup fails when anything differs, and names it', LIMIT, async (t) => {

@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type GtidSet,
-  contains,
+  count,
   formatGtidSet,
   parseGtidSet,
   sameGtidSet,
@@ -12,15 +12,16 @@ import {
   union,
 } from '../common/gtid.ts';
 import { Problem } from '../common/problem.ts';
+import { until } from '../common/wait.ts';
 import type { MemberFolder } from '../servers/mysql/files.ts';
 import type { Archive } from './archive.ts';
 import { holds } from './binlog.ts';
 import {
-  type Query,
-  UnreadableError,
+  catalogFingerprints,
+  describe,
   differences,
-  fingerprints,
   listed,
+  tableFingerprint,
   tablesOf,
 } from './fingerprints.ts';
 import type { Follower } from './follow.ts';
@@ -42,75 +43,95 @@ export interface VerifyOptions {
 }
 
 /**
- * How many times copy and member are compared before they count as different. A transaction may be
- * visible on the member a moment before it is in the executed set: then the copy lacks it.
+ * How many rounds in a row may fail to reduce what is left to compare. A transaction may be visible
+ * on the member a moment before it is in the executed set: then the copy lacks it.
  */
 const TRIES = 8;
 const AGAIN_MS = 500;
-const LOOK_MS = 200;
-/** The archive has a transaction some milliseconds after the member; it may take so long, ms. */
+/** The archive may make no progress toward a member's transactions for so long, ms. */
 const ARCHIVED_MS = 30_000;
+/** A failover or a restart may leave no replica for so long before the backup is discarded, ms. */
+const REPLICA_MS = 120_000;
+
+/** What a round leaves to compare. */
+interface Remaining {
+  readonly different: readonly string[];
+  readonly unread: readonly string[];
+}
 
 /**
  * Brings a restored backup to the state of a replica, by the archived binlogs, and compares all
- * databases and accounts.
+ * databases and accounts. That takes rounds, each with a snapshot of its own: a table that was equal
+ * in one of them is not read again.
  * @throws Problem when they differ
  */
 export async function verifyBackup(options: VerifyOptions): Promise<void> {
-  const { server, signal } = options;
-  let different: readonly string[] = [];
-  for (let tries = 0; tries < TRIES; tries += 1) {
-    different = await compare(options).catch((error: unknown) => {
-      if (error instanceof UnreadableError) return [error.what];
-      throw error;
-    });
-    if (different.length === 0) return checkTables(server.query);
-    await sleep(AGAIN_MS, undefined, { signal });
+  const equal = new Set<string>();
+  let [fewest, tries] = [Infinity, 0];
+  for (;;) {
+    const remaining = await compare(options, equal);
+    const left = remaining === undefined ? Infinity : Object.values(remaining).flat().length;
+    if (left === 0) return checkTables(options);
+    [fewest, tries] = left < fewest ? [left, 1] : [fewest, tries + 1];
+    if (tries >= TRIES) throw failure(remaining);
+    await sleep(AGAIN_MS, undefined, { signal: options.signal });
   }
-  throw new Problem(
-    'Backup verification failed: the restored backup differs from the live data in ' +
-      `${listed(different)}. The backup is discarded and retried.`,
+}
+
+function failure(remaining: Remaining | undefined): Problem {
+  const { different = ['the set of executed GTIDs'], unread = [] } = remaining ?? {};
+  const reason =
+    different.length > 0
+      ? `the restored backup differs from the live data in ${listed(different)}`
+      : `DDL or a failover kept interrupting the checksums of ${listed(unread)}`;
+  return new Problem(
+    `Backup verification failed: ${reason}. The backup is discarded and retried.`,
     { code: 'BACKUP_FAILED' },
   );
 }
 
-/** @returns what differs */
-async function compare(options: VerifyOptions): Promise<readonly string[]> {
+/**
+ * @param equal the tables that are known to be equal; more are added
+ * @returns undefined when the replica lags behind the copy
+ */
+async function compare(options: VerifyOptions, equal: Set<string>): Promise<Remaining | undefined> {
   const { server, report } = options;
-  const live = await readReplica(options);
-  if (!(await catchUp(options, live.executed))) return ['the set of executed GTIDs'];
-  const restored = await fingerprints(server.query, async (done, total) =>
-    report(`verifying: ${done} of ${total} tables`),
-  );
-  return differences(live.fingerprints, restored);
-}
-
-/** Gives way to a failover, which waits for DDL that the snapshot's metadata lock may block. */
-async function readReplica({ follower, access, report, signal }: VerifyOptions): Promise<Snapshot> {
-  const { member } = follower.replica;
-  const needed = new AbortController();
-  const watch = setInterval(() => {
-    if (follower.isFollowing(member.name)) return;
-    needed.abort(
-      new Problem(
-        `Backup verification was canceled because ${member.name} stopped replicating ` +
-          'from the primary. The backup is retried.',
-        { code: 'BACKUP_FAILED' },
-      ),
-    );
-  }, LOOK_MS);
-  try {
-    const inspection = { member, access, signal: AbortSignal.any([signal, needed.signal]) };
-    return await snapshotOf(inspection, (done, total) =>
-      report(`computing checksums on ${member.name}: ${done} of ${total} tables`),
-    );
-  } finally {
-    clearInterval(watch);
+  const { executed, fingerprints, unread } = await readReplica(options, equal);
+  if (!(await catchUp(options, executed))) return undefined;
+  const restored = new Map(await catalogFingerprints(server.query));
+  const [tables, postponed] = [await tablesOf(server.query), new Set(unread)];
+  for (const table of tables) {
+    const what = describe(table);
+    if (equal.has(what) || postponed.has(what)) continue;
+    report(`verifying: ${equal.size} of ${tables.length} tables`);
+    restored.set(what, (await tableFingerprint(server.query, table)) ?? 'unreadable');
+    if (restored.get(what) === fingerprints.get(what)) equal.add(what);
   }
+  return { different: differences(fingerprints, restored), unread };
 }
 
-async function checkTables(query: Query): Promise<void> {
-  for (const { name } of (await tablesOf(query)).filter(({ engine }) => engine === 'InnoDB')) {
+/** Gives way to a failover, which needs the replica more. */
+async function readReplica(options: VerifyOptions, skipped: Set<string>): Promise<Snapshot> {
+  const { follower, access, report, signal } = options;
+  const wait = { what: 'Waiting for a replica', limitMs: REPLICA_MS, signal };
+  const { member } = await until(wait, () =>
+    follower.isFollowing(follower.replica.member.name) ? follower.replica : null,
+  ).catch(() => follower.replica);
+  return await snapshotOf(
+    { member, access, signal },
+    {
+      skipped,
+      mustGiveWay: () => !follower.isFollowing(member.name),
+      report: (done, total) =>
+        report(`computing checksums on ${member.name}: ${done} of ${total} tables`),
+    },
+  );
+}
+
+async function checkTables({ server: { query }, report }: VerifyOptions): Promise<void> {
+  const tables = (await tablesOf(query)).filter(({ engine }) => engine === 'InnoDB');
+  for (const [index, { name }] of tables.entries()) {
+    report(`running CHECK TABLE: ${index} of ${tables.length} tables`);
     const said = await query(`CHECK TABLE ${name}`);
     const status = said.find((row) => row['Msg_type'] === 'status')?.['Msg_text'];
     if (status !== 'OK') {
@@ -123,24 +144,31 @@ async function checkTables(query: Query): Promise<void> {
   }
 }
 
+/** Waits for as long as the archive keeps getting closer to a set. */
+async function archived({ archive, signal }: VerifyOptions, wanted: GtidSet): Promise<void> {
+  let [fewest, movedAt] = [Infinity, 0];
+  for (;;) {
+    const missing = subtract(wanted, archive.covered);
+    if (missing.size === 0) return;
+    if (count(missing) < fewest) [fewest, movedAt] = [count(missing), performance.now()];
+    if (performance.now() - movedAt > ARCHIVED_MS) {
+      throw new Problem(
+        `Cannot verify the full backup: the transactions ${formatGtidSet(missing)} have not ` +
+          'been archived. The backup is retried.',
+        { code: 'BACKUP_FAILED' },
+      );
+    }
+    await sleep(100, undefined, { signal });
+  }
+}
+
 /**
  * Applies what the archive has up to a set.
  * @returns false when the copy has more than that: the member lags behind the one that was copied
  */
 async function catchUp(options: VerifyOptions, wanted: GtidSet): Promise<boolean> {
   const { server, directory, archive, report, signal } = options;
-  const until = performance.now() + ARCHIVED_MS;
-  while (!contains(archive.covered, wanted)) {
-    if (performance.now() > until) {
-      const missing = formatGtidSet(subtract(wanted, archive.covered));
-      throw new Problem(
-        `Cannot verify the full backup: the transactions ${missing} have not been ` +
-          'archived. The backup is retried.',
-        { code: 'BACKUP_FAILED' },
-      );
-    }
-    await sleep(100, undefined, { signal });
-  }
+  await archived(options, wanted);
   const paths: string[] = [];
   for (const path of archive.pathsBeyond(await executedOn(server))) {
     const copy = join(directory.root, basename(path));
@@ -149,7 +177,7 @@ async function catchUp(options: VerifyOptions, wanted: GtidSet): Promise<boolean
   }
   const undone = parseGtidSet(archive.catalogue.undone);
   const all = union(wanted, undone);
-  const binlogs = cutBinlogs(paths, (transaction) => !holds(all, transaction));
+  const binlogs = await cutBinlogs(paths, (transaction) => !holds(all, transaction));
   const executed = await replay({ server, directory, binlogs, undone, signal, report });
   const missing = subtract(wanted, executed);
   if (missing.size > 0) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { changes, suspicionOf } from './changes.ts';
+import { batchesOf, changes, suspicionOf } from './changes.ts';
 
 const TRANSACTION = { uuid: '', number: 1, committedAt: 0, from: 0, to: 0 };
 
@@ -28,4 +28,18 @@ test('refuses a period that is empty because it starts too late', async () => {
     /in the future/,
   );
   await assert.rejects(changes({ ...options, from: 2000, to: 1000 }), /after --to/);
+});
+
+test('downloads binlogs in batches of about 500 MB', () => {
+  const files = ['a', 'b', 'c', 'd'].map((name) => ({
+    name,
+    bytes: 2e8,
+    gtids: '',
+    from: 1,
+    to: 2,
+  }));
+  assert.deepEqual(batchesOf(files), [
+    ['binlogs/a', 'binlogs/b'],
+    ['binlogs/c', 'binlogs/d'],
+  ]);
 });

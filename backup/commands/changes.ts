@@ -5,7 +5,7 @@ import { EXIT, print, UsageError } from '../../common/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
 import { Archive, binlogPath } from '../archive.ts';
 import { BinlogReader, summaryOf, type Transaction, gtidOf } from '../binlog.ts';
-import { type Catalogue, timeText } from '../catalogue.ts';
+import { type BinlogFile, type Catalogue, timeText } from '../catalogue.ts';
 import { changedRows } from '../changed-rows.ts';
 import type { Repository } from '../repository.ts';
 
@@ -48,11 +48,20 @@ interface Options {
   readonly to: number;
 }
 
-const pathsFor = ({ sections }: Catalogue, { from, to }: Options): readonly string[] =>
+const filesFor = ({ sections }: Catalogue, { from, to }: Options): readonly BinlogFile[] =>
   sections
     .flatMap(({ files }) => files)
-    .filter((file) => file.to >= from && file.from <= to && file.from > 0)
-    .map(({ name }) => binlogPath(name));
+    .filter((file) => file.to >= from && file.from <= to && file.from > 0);
+
+/** A week of binlogs need not fit into the temporary directory: only so many bytes and one file. */
+const BATCH_BYTES = 500_000_000;
+
+/** The paths of binlogs, in the groups in which they are downloaded. */
+export function batchesOf(files: readonly BinlogFile[]): readonly (readonly string[])[] {
+  let total = 0;
+  const batches = Map.groupBy(files, ({ bytes }) => Math.floor((total += bytes) / BATCH_BYTES));
+  return [...batches.values()].map((batch) => batch.map(({ name }) => binlogPath(name)));
+}
 
 const REMEDY = 'npx holdfast restore --data NEW_DIRECTORY --before GTID';
 
@@ -68,7 +77,7 @@ export async function changes(options: Options): Promise<number> {
   const own = join(options.directory, 'archive');
   // What the stack of this machine has archived need not be fetched.
   const found = Archive.isIn(own)
-    ? await suspicionsIn(own, pathsFor(Archive.read(own), options), options)
+    ? await suspicionsIn(own, batchesOf(filesFor(Archive.read(own), options)).flat(), options)
     : await fetched(options);
   for (const line of found) print(line);
   print(
@@ -83,13 +92,16 @@ export async function changes(options: Options): Promise<number> {
 async function fetched(options: Options): Promise<readonly string[]> {
   const repository = await options.openRepository();
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-changes-'));
-  const lines: string[] = [];
+  let lines: readonly string[] = [];
   try {
-    for (const { snapshot, catalogue } of await repository.archived()) {
-      const names = pathsFor(catalogue, options);
-      const place = { directory: join(directory, catalogue.cluster), names };
-      if (names.length > 0) await repository.restore(snapshot, place, new AbortController().signal);
-      lines.push(...(await suspicionsIn(place.directory, names, options)));
+    for (const { catalogue } of await repository.archived()) {
+      const place = join(directory, catalogue.cluster);
+      for (const names of batchesOf(filesFor(catalogue, options))) {
+        const upload = { binlogsOf: catalogue.cluster };
+        await repository.restore(upload, { directory: place, names }, new AbortController().signal);
+        lines = lines.concat(await suspicionsIn(place, names, options));
+        rmSync(place, { recursive: true });
+      }
     }
     return lines;
   } finally {

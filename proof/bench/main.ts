@@ -14,6 +14,7 @@ import { besideBaseline } from './cases/baseline.ts';
 import { failover } from './cases/failover.ts';
 import { gatewayMemory } from './cases/gateway-memory.ts';
 import { gatewayReadWrite, gatewaySelect } from './cases/gateway.ts';
+import { largeDatabase } from './cases/large-database.ts';
 import { connections, pageCached, pageRedis } from './cases/pages.ts';
 import { deep, pageMysql } from './cases/reads.ts';
 import { mixed, post } from './cases/writes.ts';
@@ -39,6 +40,7 @@ export const CASES: readonly Case[] = [
   failover,
   deep,
   backup,
+  largeDatabase,
 ];
 
 export interface BenchOptions extends Pick<BenchContext, 'pairs' | 'seconds' | 'gigabytes'> {

@@ -1,6 +1,6 @@
 import { median, medianRatio } from '../../common/median.ts';
 
-export type Unit = 'requests/s' | 'ms' | 's' | 'MB/s' | 'transactions/s' | 'MB';
+export type Unit = 'requests/s' | 'ms' | 's' | 'MB/s' | 'transactions/s' | 'MB' | 'count';
 
 /** What a ratio must be, such as `['≥', 0.9]`. */
 export type RatioGoal = readonly ['≥' | '≤', number];
@@ -91,7 +91,7 @@ function cellsOf(row: Row): readonly string[] {
     beside,
   } = row;
   const measured =
-    `${what}: ${figure(value)} ${unit}` +
+    `${what}: ${unit === 'count' ? Math.round(value) : `${figure(value)} ${unit}`}` +
     (lowest === highest ? '' : ` (${figure(lowest)} to ${figure(highest)})`) +
     (p99Ms === undefined ? '' : `, p99 ${figure(p99Ms)} ms`) +
     (failed === 0 ? '' : `, ${failed} failed`);

@@ -11,7 +11,7 @@ export interface BenchContext {
   readonly pairs: number;
   /** Of each load. */
   readonly seconds: number;
-  /** Of data, for the case "backup". */
+  /** Of data, for the cases "backup" and "large-database". */
   readonly gigabytes: number;
   readonly signal: AbortSignal;
   /** Tells the user what is being done. */

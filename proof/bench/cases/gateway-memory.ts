@@ -1,7 +1,7 @@
-import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createConnection, type Connection } from 'mysql2';
 import { LOOPBACK } from '../../../common/names.ts';
+import { peakRss } from '../large/observer.ts';
 import { rowOf, type Row } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
 import { APPLICATION, application, startLoneGateway } from '../servers/application.ts';
@@ -16,9 +16,8 @@ const GIGABYTE = `WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM 
 const PAUSE_MS = 1000;
 
 function peakOf(pid: number, what: string): Row {
-  const kibibytes = Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
   const limit = { what: 'limit', values: [LIMIT_MB], target: ['≤', 1] } as const;
-  return rowOf(what, 'MB', [(kibibytes * 1024) / 1e6], limit);
+  return rowOf(what, 'MB', [peakRss(pid) ?? NaN], limit);
 }
 
 async function readSlowly(connection: Connection, signal: AbortSignal): Promise<void> {

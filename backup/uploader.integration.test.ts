@@ -1,0 +1,136 @@
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { CACHE_DIR } from '../common/paths.ts';
+import { argvOf } from '../common/run.ts';
+import { findRestic } from '../local/programs/programs.ts';
+import { slowTest } from '../local/testing/tiers.ts';
+import { waitFor } from '../local/testing/wait.ts';
+import { Archive } from './archive.ts';
+import { Repository } from './repository.ts';
+import { Uploader } from './uploader.ts';
+
+/* Uploads, prunes, checks and restores that meet in one repository. */
+
+const LIMIT = { timeout: 170_000 };
+const SIGNAL = new AbortController().signal;
+const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => undefined });
+const root = mkdtempSync(join(tmpdir(), 'holdfast-uploader-'));
+after(() => rmSync(root, { recursive: true, force: true }));
+
+/** A repository with one upload of an empty archive. */
+async function setUp(name: string, lockWaitMs = 100_000) {
+  const directory = join(root, name);
+  const [location, cacheDir] = [join(directory, 'restic'), join(directory, 'cache')];
+  const repository = new Repository({ restic, location, password: 'a', cacheDir, lockWaitMs });
+  const archive = Archive.open(join(directory, 'archive'), '9.7.4');
+  archive.begin(new Map());
+  const uploader = new Uploader({ archive, repository, directory, uploadMs: 5000 });
+  await uploader.uploadNew(SIGNAL);
+  const { cluster } = archive.catalogue;
+  return { directory, location, repository, archive, uploader, cluster };
+}
+
+const countIn = (location: string, kind: string): number =>
+  readdirSync(join(location, kind)).length;
+
+/** Holds the exclusive lock until it is called: restic locks before it reads the new password. */
+async function lock(location: string): Promise<() => Promise<unknown>> {
+  const [program = '', ...args] = argvOf(restic, ['key', 'passwd', '--no-cache']);
+  const env = { ...process.env, ...restic.env, RESTIC_REPOSITORY: location, RESTIC_PASSWORD: 'a' };
+  const child = spawn(program, args, { env, stdio: ['pipe', 'ignore', 'ignore'] });
+  const ended = once(child, 'exit');
+  after(() => child.kill('SIGKILL'));
+  await waitFor('the lock', async () => countIn(location, 'locks') > 0, 60_000);
+  return () => (child.kill('SIGINT') ? ended : Promise.resolve());
+}
+
+test('the age of the last upload grows under a lock, but not while idle', LIMIT, async (t) => {
+  const { location, archive, uploader } = await setUp('age');
+  const uploadedAt = uploader.currentAt;
+  const unlock = await lock(location);
+  await uploader.uploadNew(SIGNAL);
+  const idleAt = uploader.currentAt;
+  assert.ok(idleAt > uploadedAt);
+
+  archive.setCopies([{ snapshot: 'a', takenAt: 1, provenAt: 2, bytes: 3, executed: '' }]);
+  await uploader.uploadNew(SIGNAL);
+  assert.deepEqual([uploader.currentAt, uploader.problem], [idleAt, undefined]);
+  const later = performance.now() + 66_000;
+  const clock = t.mock.method(performance, 'now', () => later);
+  assert.match(uploader.problem ?? '', /is not responding, or is locked by a prune/);
+  clock.mock.restore();
+
+  await unlock();
+  await uploader.uploadNew(SIGNAL);
+  assert.ok(uploader.currentAt > idleAt);
+});
+
+slowTest('uploads go on during a prune, which never runs during a check', LIMIT, async () => {
+  const { location, repository, uploader } = await setUp('prune');
+  await uploader.upload(SIGNAL);
+  await uploader.upload(SIGNAL);
+  await uploader.withoutPrune(async () => {
+    await Promise.all([repository.check(1, 1, SIGNAL), uploader.prune(SIGNAL)]);
+  });
+  assert.equal(countIn(location, 'snapshots'), 3);
+
+  const order: string[] = [];
+  const pruning = uploader.prune(SIGNAL).then(() => order.push('prune'));
+  const checking = uploader.withoutPrune(async () => order.push('check'));
+  await waitFor('the first step', async () => countIn(location, 'locks') > 0, 60_000, 5);
+  await Promise.all([pruning, checking, uploader.upload(SIGNAL).then(() => order.push('upload'))]);
+  assert.deepEqual([order, uploader.problem], [['upload', 'prune', 'check'], undefined]);
+});
+
+slowTest('a prune rewrites a limited amount, and says when more is left', LIMIT, async () => {
+  const { directory, repository, cluster } = await setUp('bounded');
+  const data = join(directory, 'data');
+  mkdirSync(data);
+  const names = Array.from({ length: 400 }, (_, index) => String(index).padStart(3, '0'));
+  for (const name of names) writeFileSync(join(data, name), randomBytes(500_000));
+  const upload = { cluster, kind: 'copy', directory: data, report: () => undefined } as const;
+  await repository.upload({ ...upload, names }, SIGNAL);
+  // Half of every pack file expires.
+  const half = names.filter((_, index) => index % 2 === 0);
+  const { id } = await repository.upload({ ...upload, names: half }, SIGNAL);
+  let prunes = 1;
+  while (!(await repository.tidy(cluster, [id])) && prunes < 10) prunes += 1;
+  assert.ok(prunes > 1 && prunes < 10, `${prunes} prunes`);
+  await repository.check(1, 1, SIGNAL);
+});
+
+slowTest('a restore waits for a prune, and then reads the latest binlogs', LIMIT, async () => {
+  const { directory, location, repository, archive, uploader, cluster } = await setUp('restore');
+  archive.note({ epoch: 7, undone: '' });
+  await uploader.upload(SIGNAL);
+  const unlock = await lock(location);
+  const [said, back] = [new Set<string>(), join(directory, 'back')];
+  const report = (text: string): void => {
+    if (said.size === 0) void unlock();
+    said.add(text);
+  };
+  await repository.restore({ binlogsOf: cluster }, { directory: back, report }, SIGNAL);
+  assert.deepEqual([...said], ['waiting for a prune of the backup repository to end']);
+  assert.equal(Archive.read(back).epoch, 7);
+});
+
+slowTest('a lock that stays does not prevent a restore, or look like damage', LIMIT, async () => {
+  const { directory, location, repository, cluster } = await setUp('left', 0);
+  const unlock = await lock(location);
+  const back = { directory: join(directory, 'back') };
+  await repository.restore({ binlogsOf: cluster }, back, SIGNAL);
+  assert.match(readFileSync(join(back.directory, 'archive.json'), 'utf8'), /"format": 1/);
+  // As in the middle of a prune.
+  for (const name of ['index', '../cache']) rmSync(join(location, name), { recursive: true });
+  mkdirSync(join(location, 'index'));
+  await assert.rejects(repository.restore({ binlogsOf: cluster }, back, SIGNAL), {
+    code: 'BACKUP_REPOSITORY_LOCKED',
+  });
+  await unlock();
+});

@@ -1,0 +1,56 @@
+import type { Connection, RowDataPacket } from 'mysql2/promise';
+import type { Stack } from '../../drills/stack/stack.ts';
+import { primaryOf } from '../../drills/stack/table.ts';
+
+/* Bulk data that the server generates itself, so that it loads quickly. */
+
+const TABLES = 4;
+/** Four rows fit into an InnoDB page of 16 KiB. */
+const ROW_BYTES = 4096;
+const BATCH_ROWS = 1000;
+/** The replicas catch up after so many batches, which keeps their relay logs small. */
+const WAIT_EVERY = 8;
+
+/** 1,000 random bytes, which neither compress nor deduplicate, and 2,700 bytes of text that do. */
+const insertInto = (table: number): string => `INSERT INTO bulk.t${table} (noise, text)
+  WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${BATCH_ROWS})
+  SELECT RANDOM_BYTES(1000), REPEAT(UUID(), 75) FROM n`;
+
+/** Fills the database `bulk` until its tables have about so many bytes of pages. */
+export async function fill(
+  stack: Stack,
+  bytes: number,
+  { signal, say }: { readonly signal: AbortSignal; readonly say: (text: string) => void },
+): Promise<void> {
+  const primary = await stack.root(await primaryOf(stack, signal));
+  const members = await Promise.all(stack.memberNames.map((name) => stack.root(name)));
+  try {
+    await primary.query('CREATE DATABASE bulk');
+    for (let table = 0; table < TABLES; table += 1) {
+      await primary.query(`CREATE TABLE bulk.t${table}
+        (id INT PRIMARY KEY AUTO_INCREMENT, noise VARBINARY(1000), text VARCHAR(2700))`);
+    }
+    const batches = Math.ceil(bytes / ROW_BYTES / BATCH_ROWS);
+    for (let batch = 1; batch <= batches; batch += 1) {
+      signal.throwIfAborted();
+      await primary.query(insertInto(batch % TABLES));
+      if (batch % WAIT_EVERY === 0 || batch === batches) await replicated(primary, members);
+      if (batch % 100 === 0) say(`inserted ${Math.round((100 * batch) / batches)} %`);
+    }
+  } finally {
+    for (const sql of [primary, ...members]) sql.destroy();
+  }
+}
+
+const APPLIED_SECONDS = 300;
+
+async function replicated(primary: Connection, members: readonly Connection[]): Promise<void> {
+  const [[row]] = await primary.query<RowDataPacket[]>('SELECT @@global.gtid_executed AS gtids');
+  for (const sql of members) {
+    const [[waited]] = await sql.query<RowDataPacket[]>(
+      'SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?) AS timedOut',
+      [row?.['gtids'], APPLIED_SECONDS],
+    );
+    if (waited?.['timedOut'] !== 0) throw new Error('A replica stopped applying the bulk data.');
+  }
+}

@@ -1,0 +1,82 @@
+import { renameSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { RowDataPacket } from 'mysql2/promise';
+import { signalProcess } from '../../../common/processes.ts';
+import { until } from '../../../common/wait.ts';
+import { startCli } from '../../../local/testing/cli.ts';
+import { memberFolder } from '../../../servers/mysql/files.ts';
+import type { OwnStack } from '../../drills/stack/own.ts';
+import type { Stack } from '../../drills/stack/stack.ts';
+import { primaryOf, withSql } from '../../drills/stack/table.ts';
+import { backupStatus, peakRss } from './observer.ts';
+
+/* What the benchmark `large-database` times. */
+
+/** Only ends a benchmark that hangs. */
+const LIMIT_MS = 4 * 3600 * 1000;
+const EVERY_MS = 250;
+
+export const eventually = (
+  what: string,
+  signal: AbortSignal,
+  look: () => Promise<boolean>,
+): Promise<true> =>
+  until({ what, limitMs: LIMIT_MS, everyMs: EVERY_MS, signal }, async () => (await look()) || null);
+
+/** As after three days. Otherwise an empty member could replay them instead of being cloned. */
+export async function purgeBinlogs(stack: Stack): Promise<void> {
+  for (const name of stack.memberNames) {
+    const sql = await stack.root(name);
+    try {
+      await sql.query('FLUSH LOCAL BINARY LOGS');
+      const [logs] = await sql.query<RowDataPacket[]>('SHOW BINARY LOGS');
+      await sql.query('PURGE BINARY LOGS TO ?', [logs.at(-1)?.['Log_name']]);
+    } finally {
+      sql.destroy();
+    }
+  }
+}
+
+/** Takes a replica's data away, and waits until it has been cloned and has caught up. */
+export async function reseed(stack: Stack, signal: AbortSignal): Promise<void> {
+  const primary = await primaryOf(stack, signal);
+  const name = stack.memberNames.find((one) => one !== primary) ?? '';
+  const { pid } = (await stack.process(name)) ?? {};
+  if (pid === undefined) throw new Error(`${name} is not running.`);
+  // First, since the supervisor restarts mysqld sooner than gigabytes are deleted.
+  const lost = join(stack.dataDir, 'lost');
+  renameSync(memberFolder(join(stack.dataDir, name)).data, lost);
+  signalProcess(pid, 'SIGKILL');
+  await rm(lost, { recursive: true, maxRetries: 3 });
+  const cloned = "SELECT 1 FROM performance_schema.clone_status WHERE STATE = 'Completed'";
+  await eventually(`The re-seed of ${name}`, signal, () =>
+    withSql(stack, name, async (sql) => (await sql.query<RowDataPacket[]>(cloned))[0].length > 0),
+  );
+  await stack.waitForHealth(LIMIT_MS, signal);
+}
+
+/** Waits until a full backup is verified, and the prune and the check after it are over. */
+export const backupIdle = (stack: Stack, signal: AbortSignal): Promise<true> =>
+  eventually('The end of the backup', signal, async () => {
+    const { provenAt, work } = await backupStatus(stack);
+    return provenAt !== null && work === null;
+  });
+
+/** Runs a command of the CLI. @returns its peak RSS in MB */
+export async function holdfast(
+  own: OwnStack,
+  args: readonly string[],
+  signal: AbortSignal,
+): Promise<number> {
+  signal.throwIfAborted();
+  const { child, ended } = startCli(args, own.env);
+  let peak = 0;
+  const watch = setInterval(() => {
+    peak = peakRss(child.pid ?? 0) ?? peak;
+    if (signal.aborted) child.kill('SIGINT');
+  }, EVERY_MS);
+  const { code, stdout, stderr } = await ended.finally(() => clearInterval(watch));
+  if (code !== 0) throw new Error(`holdfast ${args[0]} failed: ${stderr || stdout}`);
+  return peak;
+}
