@@ -11,6 +11,7 @@ import { addDatabaseCommands } from './database-commands.ts';
 import { addDoctorCommand } from './doctor-command.ts';
 import { failureOf } from './failure.ts';
 import { addTestingCommands } from './testing-commands.ts';
+import { addUpgradeCommand } from './upgrade-command.ts';
 
 /*
  * Every command with its arguments and options. What a command does is imported when it is called,
@@ -33,6 +34,7 @@ export const ON_KUBERNETES = new Set([
   'database list',
   'database rotate',
   'switchover',
+  'upgrade-mysql',
   'pause',
   'resume',
   'failover',
@@ -343,6 +345,7 @@ export function createProgram(): Command {
   addImport(program);
   addConfigCommands(program);
   addOperator(program);
+  addUpgradeCommand(program);
   addBackups(program);
   addTestingCommands(program);
   addOthers(program);

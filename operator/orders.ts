@@ -4,6 +4,7 @@ import type { Context } from './act/context.ts';
 import { RequestError } from './api-error.ts';
 import { checkNotHeld, discard, keep, type DataOrder } from './data-orders.ts';
 import { servingPrimary } from './decide/roles.ts';
+import { whyNotSwitchTo } from './decide/series.ts';
 import type { Answer, Order } from './http.ts';
 import type { ControlLoop } from './loop.ts';
 
@@ -69,6 +70,7 @@ async function switchover(
   const before = primaryNow();
   checkSwitchover(context, loop, { to, before });
   if (to === before) return { text: `${before} is already the primary.` };
+  checkSeries(loop, to);
   const withdraw = loop.requestSwitchover(to);
   const until = context.clock.now() + SWITCHOVER_MS;
   while (loop.isSwitchoverPending) {
@@ -135,6 +137,21 @@ function checkSwitchover(
         `${loop.decided?.reason ?? 'the operator has just started'}.`,
     );
   }
+}
+
+/** @throws RequestError when the MySQL series of the members rule the switchover out */
+function checkSeries(loop: ControlLoop, to: string | undefined): void {
+  const { members } = loop.observe();
+  const primary = servingPrimary(members);
+  if (primary === undefined) return;
+  const reasons = members
+    .filter(({ name }) => name !== primary.name && name === (to ?? name))
+    .map((member) => whyNotSwitchTo(member, primary, members));
+  if (reasons.includes(undefined)) return;
+  throw new RequestError(
+    'SWITCHOVER_FAILED',
+    `Cannot switch over: ${reasons.join('; ')}. Finish the upgrade with npx holdfast upgrade-mysql.`,
+  );
 }
 
 /** A text of the request's JSON; undefined when it is not there. */

@@ -71,6 +71,7 @@ function statusOfMember(
     promised: status?.promise?.epoch ?? 0,
     counts: status?.promise?.own === true && status.unsafe.length === 0,
     serverUuid: status?.serverUuid ?? null,
+    version: status?.version ?? null,
     executed: status === undefined ? null : formatGtidSet(status.executed),
     ...comparisonOf(member, primary),
     markedErrant: status?.isMarkedErrant ?? false,

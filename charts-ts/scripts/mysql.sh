@@ -77,7 +77,7 @@ series_fits() {
   found=$(incompatible_version "$series")
   if [ -n "$found" ]; then
     say "refused: the volume holds data of MySQL $found, and this image has $series." \
-      "Set images.mysql to an image of MySQL $found."
+      "Set images.mysql to an image of MySQL $found. Only holdfast upgrade-mysql changes the series."
     return 1
   fi
   echo "$series" >"$volume/series"

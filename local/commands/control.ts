@@ -12,7 +12,7 @@ import { pathsIn } from '../stack/layout.ts';
 import type { ReloadReport } from '../stack/reload.ts';
 import { requireRunning } from './running.ts';
 
-type Operation = 'reload' | 'scale';
+type Operation = 'reload' | 'scale' | 'upgrade';
 
 async function* reportsOf(
   data: string,
@@ -65,7 +65,7 @@ export async function tellSupervisor(
   throw new Problem(
     operation === 'reload'
       ? 'The stack stopped during the reload. Its next start uses the new configuration.'
-      : 'The stack stopped while it was scaled. Start it, then run the command again.',
+      : `The stack stopped while it was ${operation}d. Start it, then run the command again.`,
     { code: 'UNAVAILABLE' },
   );
 }

@@ -3,7 +3,6 @@ import { Problem } from '../../common/problem.ts';
 import type { Progress } from '../../common/terminal/progress.ts';
 import { memberFolder } from '../../servers/mysql/files.ts';
 import { initialiseMembers } from '../../servers/mysql/initialise.ts';
-import { validateOptions } from '../../servers/mysql/options.ts';
 import { findInstalled } from '../../servers/programs/installed.ts';
 import { prepareEdge } from '../edge.ts';
 import { checkGateway } from '../gateway.ts';
@@ -16,12 +15,13 @@ import {
   runningRecord,
   type HowToStop,
 } from '../supervisor/record.ts';
+import { mysqlOf, upgradeAtStart } from '../upgrade/record.ts';
 import { openVirtualNetwork } from '../virtual-ip/network.ts';
 import type { LocalConfig } from './config.ts';
 import { openDataFolder, readSecrets } from './data-folder.ts';
 import { claimPorts } from './free-ports.ts';
 import { baseOf, numbered, pathsIn, portsFrom } from './layout.ts';
-import { prepareBackups } from './reload.ts';
+import { prepareBackups, validateForMembers } from './reload.ts';
 import { mysqlStop } from './specs/mysql.ts';
 import type { StackParts } from './specs/parts.ts';
 import { Stack } from './stack.ts';
@@ -52,23 +52,26 @@ export async function bringUp(options: BringUp): Promise<Stack> {
     await checkGateway(config.settings);
     await stack.open();
     const { programs, network } = await find(options);
-    await validateOptions(programs.mysqld, config.settings.mysql.config);
-    const members = numbered('mysql').map(({ name }) =>
-      memberFolder(pathsIn(dataDir).process(name)),
-    );
-    await initialiseMembers(members, {
-      mysqld: programs.mysqld,
+    const upgrade = await upgradeAtStart(dataDir, programs);
+    await validateForMembers({ programs, upgrade }, config);
+    const members = numbered('mysql').map(({ name }) => ({
+      folder: memberFolder(pathsIn(dataDir).process(name)),
+      mysqld: mysqlOf({ programs, upgrade }, name).mysqld,
       cacheDir: CACHE_DIR,
-      progress,
       signal,
-    });
+    }));
+    if (upgrade !== undefined) {
+      const versions = members.map(({ mysqld }) => mysqld.version).join(', ');
+      progress.done('upgrade', `the members run MySQL ${versions}, as upgrade-mysql has recorded`);
+    }
+    await initialiseMembers(members, progress);
     signal.throwIfAborted();
     // All Redis servers are empty now, so the first one may be the master again.
     for (const { name } of numbered('sentinel', config.counts))
       forgetMaster(pathsIn(dataDir).process(name));
     await release();
     const backupPassword = prepareBackups(dataDir, config, (line) => stack.warnings.push(line));
-    stack.start({ dataDir, config, secrets, programs, network, backupPassword });
+    stack.start({ dataDir, config, secrets, programs, upgrade, network, backupPassword });
     return stack;
   } catch (error) {
     await release();

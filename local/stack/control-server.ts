@@ -10,6 +10,7 @@ import { parseCounts, type Counts } from '../../config/sections/counts.ts';
 import { takenText } from './free-ports.ts';
 import type { ReloadReport, ReloadRequest } from './reload.ts';
 import type { StackStatus } from './status.ts';
+import type { UpgradeRequest } from './upgrade.ts';
 
 /** What the supervisor offers to the CLI. */
 export interface Control {
@@ -26,7 +27,11 @@ export interface Control {
     counts: Partial<Counts>,
     tell: (report: ReloadReport) => void,
   ) => Promise<string>;
+  /** @returns a summary */
+  readonly upgrade: (request: UpgradeRequest) => Promise<string>;
 }
+
+const CHANGES = ['POST /reload', 'POST /scale', 'POST /upgrade'];
 
 function reply(response: ServerResponse, status: number, body: object): void {
   response
@@ -59,8 +64,8 @@ async function respond(
 ): Promise<void> {
   const route = `${request.method} ${request.url}`;
   if (route === 'GET /status') return reply(response, 200, await control.status());
-  if (route !== 'POST /reload' && route !== 'POST /scale')
-    return reply(response, 404, { detail: 'Expected GET /status, POST /reload or POST /scale.' });
+  if (!CHANGES.includes(route))
+    return reply(response, 404, { detail: `Expected GET /status, ${CHANGES.join(', ')}.` });
   if (!isAuthorized(request, control.token()))
     return reply(response, 401, { detail: 'The token is missing or invalid.' });
   const body = (await json(request)) as object;
@@ -69,6 +74,7 @@ async function respond(
   const tell = (report: ReloadReport): void => void response.write(`${JSON.stringify(report)}\n`);
   const change = async (): Promise<string> => {
     if (route === 'POST /reload') return await control.reload(body as ReloadRequest, tell);
+    if (route === 'POST /upgrade') return await control.upgrade(body as UpgradeRequest);
     const words = Object.entries(body).map((entry) => entry.join('='));
     return await control.scale(parseCounts(words, 'local'), tell);
   };
@@ -77,7 +83,7 @@ async function respond(
 }
 
 /**
- * Serves `GET /status`, `POST /reload` and `POST /scale` on loopback.
+ * Serves `GET /status` and the {@link CHANGES} on loopback.
  * @param port is also a lock: there is one supervisor for each base port
  * @throws Problem when the port is in use
  */

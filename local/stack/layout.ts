@@ -110,6 +110,8 @@ export const pathsIn = (dataDir: string) =>
     initialisedMark: join(dataDir, 'initialised'),
     /** The archive, and copies that are being made. */
     backup: join(dataDir, 'backup'),
+    /** Which MySQL each member runs, during and after `holdfast upgrade-mysql`. */
+    mysqlUpgrade: join(dataDir, 'mysql-upgrade.json'),
     /** The counts that `holdfast scale` has set. */
     scale: join(dataDir, 'scale.json'),
     /** Addresses that the Koa processes poll: directly, or through links. */

@@ -5,6 +5,7 @@ import { fieldAt } from '../../config/fields.ts';
 import { validateOptions } from '../../servers/mysql/options.ts';
 import { prepareEdge } from '../edge.ts';
 import { findRestic } from '../programs/programs.ts';
+import { mysqlOf } from '../upgrade/record.ts';
 import { loadLocalConfig, type LocalConfig } from './config.ts';
 import { backupPassword } from './data-folder.ts';
 import { pathsIn } from './layout.ts';
@@ -47,6 +48,16 @@ export function prepareBackups(
   return password;
 }
 
+/** Lets MySQL check `mysql.config`: during an upgrade, both series. @throws ConfigError */
+export async function validateForMembers(
+  parts: Pick<StackParts, 'programs' | 'upgrade'>,
+  { settings }: LocalConfig,
+): Promise<void> {
+  await validateOptions(mysqlOf(parts).mysqld, settings.mysql.config);
+  if (parts.upgrade?.isFinished === false)
+    await validateOptions(parts.upgrade.to.mysqld, settings.mysql.config);
+}
+
 /**
  * Reads the configuration of a running stack again, and validates it. No process is changed.
  * @throws ConfigError
@@ -75,7 +86,7 @@ export async function reloadedParts(
           `${path} cannot change while the stack runs: undo the change, or stop and start the stack`,
       ),
     );
-  await validateOptions(parts.programs.mysqld, config.settings.mysql.config);
+  await validateForMembers(parts, config);
   if (config.backupRepository !== undefined)
     await findRestic({ cacheDir: CACHE_DIR, report: () => {} });
   if (!config.settings.databaseOnly)

@@ -29,6 +29,7 @@ import { stackSpecs } from './specs.ts';
 import type { StackParts } from './specs/parts.ts';
 import { setupLaunches } from './specs/programs.ts';
 import { wholeStatus, type StackStatus } from './status.ts';
+import { checkPrograms, recordUpgrade, restartChanged, type UpgradeRequest } from './upgrade.ts';
 
 /** Longer than the operator's own timeout. */
 const SWITCHOVER = { path: OPERATOR_API.switchover, body: {}, limitMs: 45_000 };
@@ -104,6 +105,7 @@ export class Stack {
       reload: (request, tell) =>
         this.#exclusively((running) => this.#reload(running, request, tell)),
       scale: (counts, tell) => this.#exclusively((running) => this.#scale(running, counts, tell)),
+      upgrade: (request) => this.#exclusively((running) => this.#upgrade(running, request)),
     });
     const self = identify(process.pid);
     if (self === undefined) throw new Error('Reading the start time of this process failed.');
@@ -153,7 +155,7 @@ export class Stack {
     const [supervisor, parts] = [this.#supervisor, this.#parts];
     if (this.#isChanging || this.#readySeconds === null || !parts || !supervisor) {
       const text =
-        'The stack is still starting, or another reload or scale is in progress. Retry later.';
+        'The stack is still starting, or another reload, scale or upgrade is in progress. Retry later.';
       throw new Problem(text, { code: 'OPERATION_REFUSED' });
     }
     this.#isChanging = true;
@@ -199,6 +201,16 @@ export class Stack {
       );
     await this.#scaleTo(running, validated(withCounts(config, counts)), tell);
     return 'Scaled.';
+  }
+
+  async #upgrade({ supervisor, parts }: Running, request: UpgradeRequest): Promise<string> {
+    if ('check' in request) {
+      await checkPrograms(parts, request.check);
+      return 'Checked.';
+    }
+    this.#parts = recordUpgrade(parts, request.record);
+    await restartChanged(supervisor, parts, this.#parts);
+    return 'Recorded.';
   }
 
   #scaleTo({ supervisor, parts }: Running, config: LocalConfig, tell: Tell): Promise<void> {

@@ -35,6 +35,8 @@ export interface MemberView {
   /** Whether its acknowledgements count. */
   readonly counts?: boolean;
   readonly serverUuid?: string | null;
+  /** Of its mysqld when it last answered, such as `9.7.4`. */
+  readonly version?: string | null;
   /** GTID sets; null: not known. */
   readonly executed?: string | null;
   /** What the primary has and this member has not. */

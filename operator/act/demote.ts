@@ -46,6 +46,13 @@ export async function demote(context: Context, name: string): Promise<'closed' |
   return behindWriteBarrier(control, context.clock, () => close(context, control));
 }
 
+/** Closes a member, and stops its receiver. It keeps its data and its relay log. */
+export async function detach(context: Context, name: string): Promise<void> {
+  await context.followings.get(name);
+  await context.locks.of(name).take();
+  if ((await demote(context, name)) === 'closed') await controlOf(context, name).stopReceiver();
+}
+
 async function close(context: Context, control: MemberControl): Promise<'closed' | 'restarted'> {
   const { clock, journal } = context;
   const { name } = control;

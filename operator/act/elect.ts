@@ -3,6 +3,7 @@ import { chooseWinner } from '../decide/election.ts';
 import { followersOf, mayChangeSource } from '../decide/followers.ts';
 import { answering, type AnsweringMember } from '../decide/observation.ts';
 import { needsDemotion } from '../decide/roles.ts';
+import { planHandBack, type HandBack } from '../decide/series.ts';
 import { controlOf, RefusedError, type Context } from './context.ts';
 import { demote } from './demote.ts';
 import type { Fenced } from './fence.ts';
@@ -21,6 +22,8 @@ const [LOOK_MS, LATER_LOOK_MS] = [5, 25];
 const LATER_MS = 200;
 /** How often an election that waits looks for what holds it up, ms. */
 const SLOW_MS = 1000;
+/** How long writes wait so that an older MySQL series stays the primary's, ms. */
+const HAND_BACK_MS = 3000;
 
 /**
  * Step 4: chooses the next primary. Usually a member has already applied all that any of them has,
@@ -48,7 +51,12 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
       // Those that still apply cannot follow yet. The epoch row may need them.
       const hasEnough = winner.followers.length >= context.acknowledgements;
       waitingFor = hasEnough ? [] : namesOfBusy(members, stuck);
-      if (waitingFor.length === 0) return confirm(context, winner, election.reason, began);
+      const back = handBack(context, plan, members, winner.name);
+      if (back.kind === 'wait' && clock.now() - began < HAND_BACK_MS) waitingFor = [back.member];
+      if (waitingFor.length === 0) {
+        const isRelay = back.kind === 'relay' && plan.isRelayed !== true;
+        return confirm(context, { ...winner, isRelay }, election.reason, began);
+      }
     }
     journal.note(
       'ELECTION_WAITING',
@@ -65,6 +73,17 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
     members = await lookAgain(context, [...members, ...returning.fenceReturning(members)]);
     progress.note(members, clock.now());
   }
+}
+
+function handBack(
+  { watch }: Context,
+  { accept }: Failover,
+  members: readonly AnsweringMember[],
+  name: string,
+): HandBack {
+  const winner = members.find((member) => member.name === name);
+  if (winner === undefined || accept !== undefined) return { kind: 'none' };
+  return planHandBack(winner, members, watch.known());
 }
 
 /**

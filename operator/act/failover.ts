@@ -4,7 +4,7 @@ import { drain } from './drain.ts';
 import { elect } from './elect.ts';
 import { fence } from './fence.ts';
 import { look } from './look.ts';
-import { promote } from './promote.ts';
+import { promote, type Promotion } from './promote.ts';
 
 /**
  * Makes another member the primary, in the five steps that `docs/internals/failover.md` explains. Each step
@@ -19,9 +19,22 @@ export async function failover(context: Context, plan: Failover): Promise<string
   const fenced = await fence(context, plan, answering);
   const winner = await elect(context, plan, fenced);
   await promote(context, winner);
+  if (winner.isRelay === true) return failover(context, await afterRelay(context, plan, winner));
   const ms = Math.round(context.clock.now() - began);
   context.journal.note('PRIMARY_PROMOTED', `${winner.name} promoted to primary after ${ms} ms`, {
     durationMs: ms,
   });
   return winner.name;
+}
+
+/** During an upgrade: an older member now has all transactions, and can win the next election. */
+async function afterRelay(context: Context, plan: Failover, relay: Promotion): Promise<Failover> {
+  const followers = relay.followers.map(({ name }) => name);
+  for (const name of followers) await context.followings.get(name);
+  context.journal.note(
+    'PRIMARY_CHANGE_STARTED',
+    `A new primary is needed: ${relay.name} runs a newer MySQL than the other members, and has ` +
+      'only passed its transactions on',
+  );
+  return { ...plan, drain: false, fence: [relay.name, ...followers], isRelayed: true };
 }

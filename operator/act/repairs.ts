@@ -1,7 +1,7 @@
 import type { Repair } from '../decide/decision.ts';
 import { commitNothing } from '../mysql/epoch-row.ts';
 import { controlOf, forTask, type Context } from './context.ts';
-import { stopWrites } from './demote.ts';
+import { detach, stopWrites } from './demote.ts';
 import { declareGtids, giveUpForGap, holdIfNeeded, releaseHold } from './hold.ts';
 import { rejoin } from './rejoin.ts';
 
@@ -107,6 +107,8 @@ export class Repairs {
     switch (action) {
       case 'rejoin':
         return rejoin(context, { member, primary, signal, report });
+      case 'detach':
+        return detach(context, member);
       case 'release commits':
         return controlOf(context, member).inOwnSession(commitNothing);
       case 'stop writes':

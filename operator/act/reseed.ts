@@ -2,7 +2,7 @@ import { contains, count, formatGtidSet, subtract, type GtidSet } from '../../co
 import { compare } from '../decide/compare.ts';
 import { pickDonor } from '../decide/donor.ts';
 import { answering, type MemberStatus } from '../decide/observation.ts';
-import { whyNotWipe } from '../decide/wipe.ts';
+import { donorDuringUpgrade, whyNotWipe } from '../decide/wipe.ts';
 import { clone, isDonorBusy } from '../mysql/clone.ts';
 import { controlOf, type Context } from './context.ts';
 import { whyHold } from './hold.ts';
@@ -98,7 +98,9 @@ async function giveUpData(context: Context, task: Reseeding): Promise<string | u
   }
   const members = context.watch.known();
   const primaryStatus = await controlOf(context, primary).status();
-  const donor = pickDonor({ members, recipient: member, primary, primaryStatus });
+  const donor =
+    donorDuringUpgrade({ members, victim: member, primary }) ??
+    pickDonor({ members, recipient: member, primary, primaryStatus });
   await copyPromise(context, member);
   if (logged.size > 0) {
     const kept = `${count(logged)} errant transactions of ${member} are saved`;

@@ -10,6 +10,7 @@ import {
   type ClusterObservation,
   type MemberObservation,
 } from './observation.ts';
+import { withOlderDetached, withUpgradeNote } from './older-members.ts';
 import { planFailover } from './plan-failover.ts';
 import { mayFence } from './quorum.ts';
 import { repairsFor } from './repair.ts';
@@ -44,7 +45,7 @@ export function decide(observation: ClusterObservation): Decision {
     case 'answers': {
       const there = primary as AnsweringMember;
       const decision = planGtidRepair(observation, there) ?? whenAnswering(observation, there);
-      return withFindings(decision, members, there);
+      return withUpgradeNote(withFindings(decision, members, there), members, there);
     }
     case 'refused':
       return whenCrashed(observation, name);
@@ -131,16 +132,18 @@ function whenAnswering(observation: ClusterObservation, primary: AnsweringMember
     const reason = 'an earlier failover was interrupted';
     return planFailover(observation, 'half-done', { from, isOpen: true, reason });
   }
-  const repairs = repairsFor(members, primary).filter(({ member }) => !leaving.includes(member));
+  const allowed = (wanted: readonly Repair[]): readonly Repair[] =>
+    withOlderDetached(wanted, observation, primary).filter(
+      ({ member }) => !leaving.includes(member),
+    );
+  const repairs = allowed(repairsFor(members, primary));
   if (isCutOff(observation, primary, repairs)) {
     const reason = `${describeStall(primary)}: it cannot reach its replicas, or its disk is stalled`;
     return planFailover(observation, 'stalled', { from, isOpen: true, reason });
   }
   const switchover = planSwitchover(observation, primary);
   if (switchover?.kind === 'failover') return switchover;
-  const all = withIntegrityRepairs(repairs, members, primary).filter(
-    ({ member }) => !leaving.includes(member),
-  );
+  const all = allowed(withIntegrityRepairs(repairs, members, primary));
   if (all.length > 0) return repairing(all);
   return switchover ?? whenWorking(members, primary);
 }

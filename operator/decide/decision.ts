@@ -38,6 +38,7 @@ export interface Repair {
   readonly member: string;
   /**
    * - `rejoin`: compare it with the primary, then let it follow, or replace its data.
+   * - `detach`: close it and stop its receiver, since it runs an older MySQL than the primary.
    * - `fix settings`: set what acknowledgements rely on.
    * - `release commits`: write something, so that a replica acknowledges it and all before it.
    * - `stop writes`: it is the only member with data. It serves reads until another has a copy.
@@ -47,6 +48,7 @@ export interface Repair {
    */
   readonly action:
     | 'rejoin'
+    | 'detach'
     | 'fix settings'
     | 'release commits'
     | 'stop writes'
@@ -76,6 +78,8 @@ export interface Failover extends Base {
   readonly prefer: string | undefined;
   /** A person wants this member, and accepts that transactions are lost. */
   readonly accept?: string;
+  /** The second round, after an upgraded member has passed its transactions on: see `series.ts`. */
+  readonly isRelayed?: boolean;
 }
 
 /** The command with which a person accepts that transactions are lost. */

@@ -12,6 +12,7 @@ import { isApplying } from './backlog.ts';
 import { ACCEPT_LOSS } from './decision.ts';
 import { everything, type AnsweringMember } from './observation.ts';
 import { counts } from './quorum.ts';
+import { hasOnlyOlderFollowers } from './series.ts';
 
 type Members = readonly AnsweringMember[];
 
@@ -164,14 +165,16 @@ function withWholeHistory(contenders: Members): Members {
 }
 
 /**
- * Among equals: first one whose binlogs serve all others, then the preferred one, then
- * one without unlogged data, then one that is half promoted.
+ * Among equals: first one whose binlogs serve all others, then one that needs no follower of an
+ * older MySQL series, then the preferred one, then one without unlogged data, then one that is half
+ * promoted.
  */
 function bestOf(equals: Members, fenced: Members, prefer: string | undefined): Election {
   const servesAll = ({ status }: AnsweringMember): boolean =>
     fenced.every((other) => contains(everything(other), status.purged));
   const rank = (member: AnsweringMember): number =>
-    (servesAll(member) ? 0 : 8) +
+    (servesAll(member) ? 0 : 16) +
+    (hasOnlyOlderFollowers(member, fenced) ? 8 : 0) +
     (member.name === prefer ? 0 : 4) +
     (member.status.mark.state === 'none' ? 0 : 2) +
     (member.status.superReadOnly ? 1 : 0);

@@ -71,6 +71,7 @@ export function member(index: number, sketch: Sketch = {}): AnsweringMember {
   } = sketch;
   const status: MemberStatus = {
     serverUuid: uuidOf(index),
+    version: '9.7.4',
     readOnly: true,
     superReadOnly: true,
     offline: false,

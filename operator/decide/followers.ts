@@ -9,6 +9,7 @@ import {
 } from './observation.ts';
 import { counts } from './quorum.ts';
 import { needsDemotion } from './roles.ts';
+import { isOlder } from './series.ts';
 
 /**
  * Whether the member can get another source without losing what it received. MySQL deletes the
@@ -38,8 +39,19 @@ interface Choice {
  * 1. members with transactions of their own, closed for clients. What they receive is in their
  *    relay logs, and nobody can repair them before there is a primary.
  * 2. members that lose what they received and cannot apply, if enough others have it.
+ *
+ * Members of an older MySQL series are left out, unless the epoch row needs them.
  */
 export function followersOf(
+  members: readonly AnsweringMember[],
+  choice: Choice,
+): readonly AnsweringMember[] {
+  const all = ableFollowers(members, choice);
+  const supported = all.filter((member) => !isOlder(member, choice.primary));
+  return supported.length >= choice.needed ? supported : all;
+}
+
+function ableFollowers(
   members: readonly AnsweringMember[],
   choice: Choice,
 ): readonly AnsweringMember[] {

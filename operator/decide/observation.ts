@@ -56,6 +56,8 @@ export interface Applier {
 /** A member's answer to the status statement. */
 export interface MemberStatus {
   readonly serverUuid: string;
+  /** Of mysqld, such as `9.7.4`. */
+  readonly version: string;
   readonly executed: GtidSet;
   /** All that it has received as a replica, applied or not. */
   readonly received: GtidSet;

@@ -6,6 +6,7 @@ import { planFailover } from './plan-failover.ts';
 import { counts } from './quorum.ts';
 import { whyRejoin } from './repair.ts';
 import { hears } from './roles.ts';
+import { whyNotSwitchTo } from './series.ts';
 
 /** When a switchover begins, the next primary may lack so many transactions at most. */
 const MAY_LACK = 500;
@@ -57,7 +58,7 @@ function handOver(
   primary: AnsweringMember,
   { situation, to, reason }: Wish,
 ): Decision {
-  const { members, leaving, outdated } = observation;
+  const { leaving, outdated } = observation;
   const { name: from, status } = primary;
   const isReady = (member: AnsweringMember): boolean => {
     const { name, work } = member;
@@ -73,7 +74,7 @@ function handOver(
       whyRejoin(member, primary) === undefined
     );
   };
-  const ready = answering(members)
+  const ready = candidates(observation, primary, situation)
     .filter(isReady)
     .toSorted(unmarkedFirst)
     .map(({ name }) => name);
@@ -93,6 +94,19 @@ function handOver(
     return { kind: 'wait', situation, reason: `${reason}; ${waiting}` };
   }
   return planFailover(observation, situation, { from, isOpen: true, drain: true, prefer, reason });
+}
+
+/** The members whose MySQL series allows it. A primary that must go takes any, if there is none. */
+function candidates(
+  { members, leaving }: ClusterObservation,
+  primary: AnsweringMember,
+  situation: Wish['situation'],
+): readonly AnsweringMember[] {
+  const staying = answering(members).filter(
+    ({ name }) => name !== primary.name && !leaving.includes(name),
+  );
+  const suitable = staying.filter((one) => whyNotSwitchTo(one, primary, members) === undefined);
+  return suitable.length === 0 && situation === 'leaving' ? staying : suitable;
 }
 
 /**

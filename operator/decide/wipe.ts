@@ -1,7 +1,7 @@
 import { contains, type GtidSet } from '../../common/gtid.ts';
 import { acknowledgements } from '../../common/members.ts';
 import { hasHungCommits } from './compare.ts';
-import { highestRow } from './epoch.ts';
+import { highestPromise, highestRow } from './epoch.ts';
 import {
   answering,
   everything,
@@ -10,7 +10,10 @@ import {
   type MemberObservation,
 } from './observation.ts';
 import { counts } from './quorum.ts';
+import { whyRejoin } from './repair.ts';
 import { isOpen } from './roles.ts';
+import { isSameSeries, seriesName } from './series.ts';
+import { isEquivalent } from './unlogged.ts';
 
 /** What {@link whyNotWipe} asks. */
 export interface WipeQuestion {
@@ -32,15 +35,13 @@ export interface WipeQuestion {
  *    since it is one of those that elect. If it does not, they need only keep what they have: two
  *    members that cannot apply, and so never count, can be replaced one after the other.
  *
- * An empty member is a copy of nothing.
+ * An empty member is a copy of nothing. Any member needs a donor of its own MySQL series.
  * @returns the reason in words; undefined when the data may be replaced
  */
-export function whyNotWipe({
-  members,
-  victim,
-  primary,
-  primarySet,
-}: WipeQuestion): string | undefined {
+export const whyNotWipe = (question: WipeQuestion): string | undefined =>
+  whyLastCopy(question) ?? whyNoDonor(question);
+
+function whyLastCopy({ members, victim, primary, primarySet }: WipeQuestion): string | undefined {
   const there = answering(members);
   const current = there.find(({ name }) => name === primary);
   if (
@@ -70,6 +71,49 @@ export function whyNotWipe({
   return (
     `${needed} of the other replicas must have all transactions of ${primary}, but ` +
     describeOthers(others, primarySet)
+  );
+}
+
+type Reseed = Omit<WipeQuestion, 'primarySet'>;
+
+/**
+ * The members that CLONE can copy to this one: it does not cross MySQL series. The primary is one
+ * of them if it has that series.
+ */
+function donorsOfSeries({ members, victim, primary }: Reseed): readonly AnsweringMember[] {
+  const own = members.find(({ name }) => name === victim);
+  const source = answering(members).find(({ name }) => name === primary);
+  if (own === undefined || source === undefined) return [];
+  const isGoodReplica = (member: AnsweringMember): boolean =>
+    whyRejoin(member, source) === undefined &&
+    contains(member.status.executed, source.status.purged) &&
+    isEquivalent(member.status, source.status) &&
+    member.status.promise?.epoch === highestPromise(members);
+  return answering(members).filter(
+    (member) =>
+      member.name !== victim &&
+      isSameSeries(member, own) &&
+      (member === source || isGoodReplica(member)),
+  );
+}
+
+/**
+ * The donor for a member that {@link whyNotWipe} allows to be replaced, during an upgrade.
+ * @returns undefined when all members have the same series
+ */
+export function donorDuringUpgrade(reseed: Reseed): string | undefined {
+  const { members, primary } = reseed;
+  if (members.every((one) => members.every((other) => isSameSeries(one, other)))) return undefined;
+  const donors = donorsOfSeries(reseed).map(({ name }) => name);
+  return donors.includes(primary) ? primary : donors[0];
+}
+
+function whyNoDonor(question: Reseed): string | undefined {
+  const own = question.members.find(({ name }) => name === question.victim);
+  if (own === undefined || donorsOfSeries(question).length > 0) return undefined;
+  return (
+    `no healthy member runs its ${seriesName(own)}, and CLONE does not cross series. ` +
+    'Finish the upgrade with npx holdfast upgrade-mysql, or undo it with --rollback'
   );
 }
 

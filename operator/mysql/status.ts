@@ -80,6 +80,7 @@ const rowIn = (table: string): string =>
 const statement = (row: string): string =>
   `SELECT ${object({
     serverUuid: '@@global.server_uuid',
+    version: '@@global.version',
     executed: '@@global.gtid_executed',
     purged: '@@global.gtid_purged',
     readOnly: '@@global.read_only',
@@ -148,6 +149,8 @@ interface RawReceiver {
 /** What {@link STATUS_STATEMENT} gives. */
 export interface RawStatus {
   readonly serverUuid: string;
+  /** With the suffix of its build, such as `9.7.4-2`. */
+  readonly version: string;
   readonly executed: string;
   readonly purged: string;
   readonly readOnly: number;
@@ -226,6 +229,7 @@ function readStatus(raw: RawStatus, members: number): MemberStatus {
   const executed = parseGtidSet(raw.executed);
   return {
     serverUuid: raw.serverUuid,
+    version: raw.version.replace(/-.*/, ''),
     executed,
     received: parseGtidSet(hasNothing ? '' : receiver.received),
     purged: parseGtidSet(raw.purged),

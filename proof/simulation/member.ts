@@ -48,6 +48,8 @@ export class Member {
   clockJump: { readonly at: number; readonly by: number } = { at: -1, by: 0 };
   /** How long applying one transaction takes, ms. */
   applyMs = 1;
+  /** Of its mysqld. */
+  version = '9.7.4';
   /** relay_log_recovery is ON. */
   isForgetful = false;
   /** Its connections to a primary end in the middle of a transaction. */

@@ -107,6 +107,7 @@ export class Simulation {
     const { timeline, random, members } = this.world;
     for (const member of members) {
       member.isForgetful = member.index === schedule.forgetful;
+      if (schedule.older?.includes(member.index) === true) member.version = '8.4.2';
       member.getsIncomplete = schedule.incomplete ?? false;
       member.startSoon();
     }
@@ -132,6 +133,8 @@ export class Simulation {
       );
     history?.note('fault', 'all faults have ended');
     this.#faults.heal();
+    // A wiped member may have no donor of its series. Any other must get by without the upgrade.
+    if (this.#losesDisks) this.#finishUpgrade();
     const healed = timeline.now;
     this.#until(
       {
@@ -143,6 +146,7 @@ export class Simulation {
     );
     if (this.clients.lastBegun <= healed) return this.#withPerson(healed);
     this.clients.stopped = true;
+    this.#finishUpgrade();
     this.#until(
       {
         ms: this.#equalMs,
@@ -187,6 +191,10 @@ export class Simulation {
       () => this.clients.lastBegun > healed,
     );
     return refused;
+  }
+
+  #finishUpgrade(): void {
+    for (const member of this.world.members) member.version = '9.7.4';
   }
 
   outcome(violation: Outcome['violation']): Outcome {

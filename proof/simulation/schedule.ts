@@ -92,6 +92,8 @@ export interface Schedule {
    * not applied.
    */
   readonly forgetful?: 0 | 1 | 2;
+  /** Members that run MySQL 8.4 until the faults are over, as during an upgrade. */
+  readonly older?: readonly number[];
   /** Every connection from a replica to a primary ends in the middle of a transaction. */
   readonly incomplete?: boolean;
   /** Writes must never stop for longer, ms. */

@@ -38,6 +38,7 @@ export function statusOf(member: Member): RawStatus {
   } = replication;
   return {
     serverUuid: disk.uuid,
+    version: member.version,
     executed: disk.executed.text,
     purged: disk.purged.text,
     readOnly: Number(mysqld.readOnly),

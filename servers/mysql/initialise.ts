@@ -12,6 +12,7 @@ import {
 import { cp, open, readdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
+import { seriesOf } from '../../common/mysql-series.ts';
 import { diskProblem, Problem, saysDiskFull } from '../../common/problem.ts';
 import { argvOf, run, RunError, type Program } from '../../common/run.ts';
 import type { Progress } from '../../common/terminal/progress.ts';
@@ -169,31 +170,29 @@ export async function checkVersion(folder: MemberFolder, version: string): Promi
   if (found === undefined) return;
   throw new Problem(
     `${folder.data} holds data of MySQL ${found}, but the installed MySQL is ${version}. ` +
-      `Put MySQL ${series(found)} on PATH, choose another directory with --data, or delete ` +
-      'the data with npx holdfast reset.',
+      `Put MySQL ${seriesOf(found)} on PATH, choose another directory with --data, or delete ` +
+      'the data with npx holdfast reset. Only npx holdfast upgrade-mysql changes the series.',
     { code: 'UNSUPPORTED_VERSION' },
   );
 }
-
-const series = (version: string): string => version.split('.').slice(0, 2).join('.');
 
 /**
  * Gives an empty data folder to each member that has none.
  * @throws Problem as {@link initialiseMember}
  */
 export async function initialiseMembers(
-  members: readonly MemberFolder[],
-  { progress, ...options }: Omit<Initialisation, 'folder'> & { readonly progress: Progress },
+  members: readonly Initialisation[],
+  progress: Progress,
 ): Promise<void> {
-  const missing = members.filter(({ data }) => !existsSync(data));
-  const names = missing.map(({ root }) => basename(root)).join(', ');
+  const missing = members.filter(({ folder }) => !existsSync(folder.data));
+  const names = missing.map(({ folder }) => basename(folder.root)).join(', ');
   if (missing.length > 0) progress.busy('data', `initializing ${names}`);
-  // Also needed to tell whether a member fails because of its data.
-  await firstData(options);
-  for (const folder of members) {
-    if (existsSync(folder.data)) await checkVersion(folder, options.mysqld.version);
+  for (const member of members) {
+    // Also needed to tell whether a member fails because of its data.
+    await firstData(member);
+    if (existsSync(member.folder.data)) await checkVersion(member.folder, member.mysqld.version);
   }
-  await Promise.all(missing.map((folder) => initialiseMember({ ...options, folder })));
+  await Promise.all(missing.map(initialiseMember));
   progress.done(
     'data',
     missing.length === 0 ? 'using the existing data directories' : `initialized ${names}`,

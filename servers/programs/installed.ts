@@ -1,4 +1,4 @@
-import { accessSync, constants, existsSync } from 'node:fs';
+import { accessSync, constants, existsSync, realpathSync, statSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { CACHE_DIR } from '../../common/paths.ts';
 import { Problem } from '../../common/problem.ts';
@@ -35,6 +35,9 @@ export const findInstalled = async (
   (await programsOnPath(product, NAMES[product], signal)) ??
   fetchedProduct(cacheDir, product, NAMES[product]);
 
+/** The variable in which the supervisor names the MySQL of an upgrade, which may not be on PATH. */
+export const MYSQL_PROGRAMS = 'MYSQL_PROGRAMS';
+
 /**
  * The programs for backup and restore, which the container image or the supervisor has installed.
  * @throws Problem that names the missing one
@@ -51,7 +54,9 @@ export async function backupPrograms(): Promise<MysqlPrograms & { readonly resti
       { code: 'PROGRAM_MISSING' },
     );
   };
-  return { ...(await find('mysql')), ...(await find('restic')) };
+  const chosen = process.env[MYSQL_PROGRAMS];
+  const mysql = chosen === undefined ? await find('mysql') : (JSON.parse(chosen) as MysqlPrograms);
+  return { ...mysql, ...(await find('restic')) };
 }
 
 /** Folders with servers that are often missing on the PATH of an ordinary user. */
@@ -64,15 +69,29 @@ const MYSQLD_PROFILE = '/etc/apparmor.d/usr.sbin.mysqld';
  * The programs of a product on PATH.
  * @returns undefined when one of them is missing, too old, confined or another product's
  */
-export async function programsOnPath(
+export const programsOnPath = (
+  product: Product,
+  names: readonly string[],
+  signal?: AbortSignal,
+): Promise<ProgramsByName | undefined> =>
+  programsIn(
+    [...(process.env['PATH'] ?? '').split(delimiter), ...SERVER_FOLDERS],
+    product,
+    names,
+    signal,
+  );
+
+/** The same in other folders. */
+export async function programsIn(
+  folders: readonly string[],
   product: Product,
   names: readonly string[],
   signal?: AbortSignal,
 ): Promise<ProgramsByName | undefined> {
   const found: Record<string, Program> = {};
   for (const name of names) {
-    const file = onPath(name);
-    if (file === undefined || isConfined(name)) return undefined;
+    const file = findIn(folders, name);
+    if (file === undefined || isConfined(file)) return undefined;
     const program: Program = { version: '', command: [file], extraArgs: [], env: {} };
     const version = await askVersion(product, program, signal);
     if (version === undefined || !isNewEnough(product, version)) return undefined;
@@ -81,20 +100,22 @@ export async function programsOnPath(
   return found;
 }
 
-function onPath(name: string): string | undefined {
-  const folders = [...(process.env['PATH'] ?? '').split(delimiter), ...SERVER_FOLDERS];
+function findIn(folders: readonly string[], name: string): string | undefined {
   const files = folders
     .filter((folder) => folder.startsWith('/'))
     .map((folder) => join(folder, name));
   return files.find((file) => {
     try {
       accessSync(file, constants.X_OK);
-      return true;
+      return statSync(file).isFile();
     } catch {
       return false;
     }
   });
 }
 
-const isConfined = (name: string): boolean =>
-  name === 'mysqld' && existsSync(MYSQLD_PROFILE) && existsSync('/sys/kernel/security/apparmor');
+/** The profile applies to that path only. */
+const isConfined = (file: string): boolean =>
+  realpathSync(file) === '/usr/sbin/mysqld' &&
+  existsSync(MYSQLD_PROFILE) &&
+  existsSync('/sys/kernel/security/apparmor');

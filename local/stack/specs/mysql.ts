@@ -8,6 +8,7 @@ import { askMysqldToEnd } from '../../../servers/mysql/stop.ts';
 import { dropOldBinlogs } from '../../mysql/kept-binlogs.ts';
 import { MemberRepair } from '../../mysql/repair.ts';
 import type { Launch, ProcessSpec } from '../../supervisor/spec.ts';
+import { mysqlOf } from '../../upgrade/record.ts';
 import { readSecrets, type Secrets } from '../data-folder.ts';
 import { COUNTS, inherited, membersFrom, pathsIn, portsFrom } from '../layout.ts';
 import { type StackParts } from './parts.ts';
@@ -23,10 +24,10 @@ export function mysqlStop(
 }
 
 export function mysqlSpec(parts: StackParts, index: number): ProcessSpec {
-  const { dataDir, config, secrets, programs } = parts;
-  const { mysqld } = programs;
-  const ports = portsFrom(config.basePort);
+  const { dataDir, config, secrets } = parts;
   const name = `mysql-${index}`;
+  const { mysqld, mysql } = mysqlOf(parts, name);
+  const ports = portsFrom(config.basePort);
   const folder = memberFolder(pathsIn(dataDir).process(name));
   const settings = {
     host: LOOPBACK,
@@ -66,7 +67,7 @@ export function mysqlSpec(parts: StackParts, index: number): ProcessSpec {
     version: `MySQL ${mysqld.version}`,
     logFile: pathsIn(dataDir).log(name),
     otherLogs: [settings.slowLog.file],
-    ...mysqlStop(programs.mysql, settings.adminPort, secrets),
+    ...mysqlStop(mysql, settings.adminPort, secrets),
     ready: { port: settings.adminPort },
     restartCodes: [RESTART_CODE],
     recovery: repairOf(parts, index),
@@ -74,13 +75,14 @@ export function mysqlSpec(parts: StackParts, index: number): ProcessSpec {
   };
 }
 
-function repairOf({ dataDir, config, programs }: StackParts, index: number): MemberRepair {
+function repairOf(parts: StackParts, index: number): MemberRepair {
+  const { dataDir, config } = parts;
   const [paths, name] = [pathsIn(dataDir), `mysql-${index}`];
   const others = membersFrom(config.basePort).filter((member) => member.name !== name);
   return new MemberRepair({
     folder: memberFolder(paths.process(name)),
     logFile: paths.log(name),
-    programs,
+    programs: mysqlOf(parts, name),
     cacheDir: CACHE_DIR,
     peers: others.map(({ adminPort }) => adminPort),
     password: () => readSecrets(paths.secrets).mysql.supervisor,

@@ -1,6 +1,7 @@
 import type { MysqlPrograms } from '../../../servers/programs/installed.ts';
 import type { Programs } from '../../programs/programs.ts';
 import type { Patience } from '../../supervisor/spec.ts';
+import type { UpgradeRecord } from '../../upgrade/record.ts';
 import type { VirtualNetwork } from '../../virtual-ip/network.ts';
 import type { LocalConfig } from '../config.ts';
 import { type Secrets } from '../data-folder.ts';
@@ -15,6 +16,8 @@ export interface StackParts {
   readonly secrets: Secrets;
   /** Only those of MySQL with `databaseOnly`. */
   readonly programs: Programs | MysqlPrograms;
+  /** Overrides the MySQL of `programs`: see `mysqlOf`. */
+  readonly upgrade?: UpgradeRecord | undefined;
   /** Undefined: there is no virtual IP. */
   readonly network?: VirtualNetwork | undefined;
   /** Undefined: there are no backups. */

@@ -5,10 +5,12 @@ import { LOOPBACK } from '../../../common/names.ts';
 import { CACHE_DIR, programPath, WORK_DIR } from '../../../common/paths.ts';
 import { Problem } from '../../../common/problem.ts';
 import { gatewayPort } from '../../../config/sections/gateway.ts';
+import { MYSQL_PROGRAMS } from '../../../servers/programs/installed.ts';
 import { accessVariables } from '../../edge.ts';
 import { gatewayAddress, gatewayCertificate } from '../../gateway.ts';
 import { membersForOperator, membersForWeb, redisSettings } from '../../links/addresses.ts';
 import type { Launch, Patience, ProcessSpec } from '../../supervisor/spec.ts';
+import { mysqlOf } from '../../upgrade/record.ts';
 import { inherited, membersFrom, pathsIn, portsFrom } from '../layout.ts';
 import { PATIENCE, type StackParts } from './parts.ts';
 
@@ -90,6 +92,7 @@ export function backupSpec(parts: StackParts): ProcessSpec {
     BACKUP_PASSWORD: backupPassword,
     BACKUP_UPLOAD_SECONDS: String(config.settings.backup.uploadSeconds),
     BACKUP_FOLDER: pathsIn(dataDir).backup,
+    ...(parts.upgrade && { [MYSQL_PROGRAMS]: JSON.stringify(mysqlOf(parts)) }),
   };
   return ownSpec(dataDir, {
     name: 'backup',

@@ -1,0 +1,6 @@
+/** The release series of a MySQL version: `8.4` of `8.4.2`. */
+export const seriesOf = (version: string): string => version.split('.').slice(0, 2).join('.');
+
+/** Negative when the first version is of an older series, 0 when both are of the same one. */
+export const compareSeries = (a: string, b: string): number =>
+  a === b ? 0 : seriesOf(a).localeCompare(seriesOf(b), 'en', { numeric: true });

@@ -1,0 +1,68 @@
+import type { Root } from '../../import/cluster.ts';
+
+/* What works in MySQL 8.4 and not in 9.7, as far as the database itself shows it. */
+
+/** Reserved in 9.7, and not in 8.4. */
+const RESERVED = ['CUBE', 'EXTERNAL', 'LIBRARY', 'QUALIFY', 'TABLESAMPLE'];
+/** 9.7 has them only in an optional component. */
+const REMOVED_FUNCTIONS = ['MD5', 'SHA1', 'SHA'];
+
+const ACCOUNTS = `SELECT JSON_QUOTE(CONCAT(QUOTE(user), '@', QUOTE(host))) FROM mysql.user
+  WHERE plugin = 'mysql_native_password' ORDER BY user, host`;
+
+/** Kind, table of information_schema, its schema column, the rest of the name, and the SQL text. */
+const DEFINITIONS = [
+  ['routine', 'routines', 'routine_schema', 'routine_name', 'routine_definition'],
+  ['trigger', 'triggers', 'trigger_schema', 'trigger_name', 'action_statement'],
+  ['event', 'events', 'event_schema', 'event_name', 'event_definition'],
+  ['view', 'views', 'table_schema', 'table_name', 'view_definition'],
+  ['constraint', 'check_constraints', 'constraint_schema', 'constraint_name', 'check_clause'],
+  ['index', 'statistics', 'table_schema', "table_name, '.', index_name", 'expression'],
+  [
+    'column',
+    'columns',
+    'table_schema',
+    "table_name, '.', column_name",
+    "IF(extra LIKE 'DEFAULT_GENERATED%', CONVERT(column_default USING utf8mb4), generation_expression)",
+  ],
+].map(
+  ([kind, table, schema, name, text]) =>
+    `SELECT JSON_OBJECT('object', CONCAT('${kind} ', ${schema}, '.', ${name}), 'sql', ${text})
+      FROM information_schema.${table}
+      WHERE ${schema} NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
+        AND LOWER(${text}) REGEXP '${[...RESERVED, ...REMOVED_FUNCTIONS].join('|').toLowerCase()}'`,
+);
+
+/** Strings, quoted identifiers and comments. */
+const NOT_CODE = /'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|`[^`]*`|\/\*.*?\*\/|(?:--\s|#)[^\n]*/gs;
+
+/** What 9.7 refuses in the SQL of a stored object, with the remedy. */
+export function refusedIn(sql: string): readonly string[] {
+  // information_schema escapes the quotes of expressions, such as _utf8mb4\'text\'.
+  const unescaped = /_\w+\\'/.test(sql) ? sql.replaceAll(/\\(.)/gs, '$1') : sql;
+  const code = unescaped.replaceAll(NOT_CODE, ' ');
+  const has = (word: string, after: string): boolean =>
+    new RegExp(`(?<![\\w$.@])${word}${after}`, 'i').test(code);
+  return [
+    ...REMOVED_FUNCTIONS.filter((name) => has(name, '\\s*\\(')).map(
+      (name) => `calls ${name}(), which is no longer built in. Use SHA2(), or drop it`,
+    ),
+    ...RESERVED.filter((word) => has(word, '(?![\\w$.])')).map(
+      (word) => `uses the reserved word ${word} as a name. Quote it with backticks`,
+    ),
+  ];
+}
+
+/** @returns a sentence for each account or stored object that must be changed first */
+export async function findIncompatible(root: Root): Promise<readonly string[]> {
+  const accounts = await root<string>(ACCOUNTS);
+  const objects = await root<{ readonly object: string; readonly sql: string }>(...DEFINITIONS);
+  return [
+    ...accounts.map(
+      (account) =>
+        `The account ${account} uses mysql_native_password, which is removed. Run: ` +
+        `ALTER USER ${account} IDENTIFIED WITH caching_sha2_password BY 'PASSWORD'`,
+    ),
+    ...objects.flatMap(({ object, sql }) => refusedIn(sql).map((text) => `The ${object} ${text}.`)),
+  ];
+}

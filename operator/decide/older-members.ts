@@ -1,0 +1,79 @@
+import { acknowledgements } from '../../common/members.ts';
+import type { Decision, Repair } from './decision.ts';
+import {
+  answering,
+  type AnsweringMember,
+  type ClusterObservation,
+  type MemberObservation,
+} from './observation.ts';
+import { whyRejoin } from './repair.ts';
+import { isClosed } from './roles.ts';
+import { isOlder, isSameSeries, seriesName } from './series.ts';
+
+/*
+ * A member of an older MySQL series than the primary is detached: it is closed, and receives
+ * nothing until it is upgraded. It replicates only while no other member can acknowledge commits.
+ */
+
+const isDetached = (member: AnsweringMember): boolean =>
+  isClosed(member) && member.status.receiver.state === 'off';
+
+/** Whether writes need no older member: now, and after the planned stop of any pod. */
+function hasOwnReplicas(
+  { members, leaving }: ClusterObservation,
+  primary: AnsweringMember,
+): boolean {
+  const replicas = answering(members).filter(
+    (member) =>
+      member.name !== primary.name &&
+      !isOlder(member, primary) &&
+      !leaving.includes(member.name) &&
+      member.status.receiver.state === 'on' &&
+      whyRejoin(member, primary) === undefined,
+  );
+  return !leaving.includes(primary.name) && replicas.length >= acknowledgements(members.length);
+}
+
+/** Replaces the repairs that would make an older member replicate. */
+export function withOlderDetached(
+  repairs: readonly Repair[],
+  observation: ClusterObservation,
+  primary: AnsweringMember,
+): readonly Repair[] {
+  const older = answering(observation.members).filter((member) => isOlder(member, primary));
+  if (older.length === 0 || !hasOwnReplicas(observation, primary)) return repairs;
+  const others = repairs.filter(
+    ({ member, action }) =>
+      action !== 'detach' && (action !== 'rejoin' || older.every(({ name }) => name !== member)),
+  );
+  const detaching = older
+    .filter((member) => member.work === undefined && !isDetached(member))
+    .filter(({ name }) => others.every(({ member }) => member !== name))
+    .map((member): Repair => ({
+      member: member.name,
+      action: 'detach',
+      reason: `it runs ${seriesName(member)}, and the primary ${seriesName(primary)}`,
+    }));
+  return [...others, ...detaching];
+}
+
+/** Adds an unfinished upgrade to a decision about a working primary. */
+export function withUpgradeNote(
+  decision: Decision,
+  members: readonly MemberObservation[],
+  primary: AnsweringMember,
+): Decision {
+  const different = answering(members).filter((member) => !isSameSeries(member, primary));
+  const isWorking = decision.situation === 'healthy' || decision.situation === 'degraded';
+  if (different.length === 0 || !isWorking) return decision;
+  const older = different.filter((member) => isOlder(member, primary));
+  const describe = (member: AnsweringMember): string =>
+    `${member.name} runs ${seriesName(member)}` +
+    (older.includes(member) && isDetached(member) ? ' and does not replicate' : '');
+  const note =
+    `the MySQL upgrade is not finished: the primary runs ${seriesName(primary)}, ` +
+    `${different.map(describe).join(', ')}. Continue it with npx holdfast upgrade-mysql`;
+  if (older.length === 0) return { ...decision, reason: `${decision.reason}; ${note}` };
+  const reason = decision.situation === 'healthy' ? note : `${decision.reason}; ${note}`;
+  return { ...decision, situation: 'degraded', reason };
+}

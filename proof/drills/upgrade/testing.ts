@@ -1,0 +1,243 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { seriesOf } from '../../../common/mysql-series.ts';
+import { until } from '../../../common/wait.ts';
+import { Recording } from '../../../dashboard/server/recording.ts';
+import type { MemberView } from '../../../local/stack/status.ts';
+import { runCli, startCli, type Ended } from '../../../local/testing/cli.ts';
+import { CLUSTER_LOAD, slowed } from '../../load/load.ts';
+import { inSteps } from '../faults/steps.ts';
+import { isPassed } from '../results.ts';
+import { newMarker, runOnce } from '../run.ts';
+import { NOTHING_FAILS, type AllowedFailures } from '../scenario.ts';
+import { primaryOf, valueOn } from '../stack/table.ts';
+import { untilHealthy, type StackUnderTest } from '../stack/under-test.ts';
+
+/* What the tests of `holdfast upgrade-mysql` share between this machine and Kubernetes. */
+
+const STEP_MS = 420_000;
+const LOAD = slowed(CLUSTER_LOAD, 5);
+
+/** An installation of MySQL 8.4. */
+export interface Installed {
+  readonly stack: StackUnderTest;
+  /** The options of the CLI that name it. */
+  readonly where: readonly string[];
+  /** Kills a member's mysqld with SIGKILL. */
+  readonly kill: (member: string) => Promise<void>;
+}
+
+interface Command {
+  /** Waits for a line of its output. */
+  readonly printed: (line: RegExp) => Promise<void>;
+  readonly interrupt: () => Promise<void>;
+  /** @returns its output */
+  readonly succeeded: () => Promise<string>;
+}
+
+export class UpgradeTest {
+  readonly #t: TestContext;
+  readonly #installed: Installed;
+
+  constructor(t: TestContext, installed: Installed) {
+    [this.#t, this.#installed] = [t, installed];
+  }
+
+  run(...args: readonly string[]): Promise<Ended> {
+    return runCli([...this.#installed.where, ...args]);
+  }
+
+  async holdfast(...args: readonly string[]): Promise<string> {
+    const { code, stdout, stderr } = await this.run(...args);
+    assert.equal(code, 0, stdout + stderr);
+    return stdout;
+  }
+
+  /** Runs statements as root on the primary. */
+  async sql(statements: string): Promise<string> {
+    return (await this.holdfast('mysql', '-uroot', '-N', '-e', statements)).trim();
+  }
+
+  /** Starts `holdfast upgrade-mysql`. */
+  start(...options: readonly string[]): Command {
+    const args = [...this.#installed.where, 'upgrade-mysql', '--yes', ...options];
+    const { child, output, ended } = startCli(args);
+    this.#t.after(() => void child.kill('SIGKILL'));
+    const succeeded = async (): Promise<string> => {
+      const { code, stdout, stderr } = await ended;
+      assert.equal(code, 0, stdout + stderr);
+      return stdout;
+    };
+    return {
+      succeeded,
+      printed: async (line) => {
+        const wait = { what: `The line ${line}`, limitMs: STEP_MS, everyMs: 10 };
+        await until(wait, () =>
+          line.test(output()) || child.exitCode !== null ? true : null,
+        ).catch(() => undefined);
+        if (child.exitCode !== null) await succeeded();
+        assert.match(output(), line);
+      },
+      interrupt: async () => {
+        child.kill('SIGKILL');
+        await ended;
+      },
+    };
+  }
+
+  primary(): Promise<string> {
+    return primaryOf(this.#installed.stack, this.#t.signal);
+  }
+
+  async members(): Promise<readonly MemberView[]> {
+    const wait = { what: "The operator's status", limitMs: 60_000, everyMs: 250 };
+    return (await until(wait, () => this.#installed.stack.operator(this.#t.signal))).members;
+  }
+
+  /** The series of each member, as its mysqld reports it. */
+  series(): Promise<readonly string[]> {
+    const { stack } = this.#installed;
+    return Promise.all(
+      stack.memberNames.map(async (name) => seriesOf(await valueOn(stack, name, '@@version'))),
+    );
+  }
+
+  /** Kills a member, and waits until there is a primary of a later epoch. */
+  async killPrimary(name?: string): Promise<void> {
+    const { stack, kill } = this.#installed;
+    const { signal } = this.#t;
+    const wait = { what: 'A promotion', limitMs: STEP_MS, everyMs: 250, signal };
+    const before = await until(wait, async () => {
+      const operator = await stack.operator(signal);
+      return (name ?? operator?.primary ?? null) === null ? null : operator;
+    });
+    await kill(name ?? before.primary ?? '');
+    await until(wait, async () => {
+      const { primary = null, epoch } = (await stack.operator(signal)) ?? {};
+      return name !== undefined || (epoch ?? 0) > (before.epoch ?? 0) ? primary : null;
+    });
+  }
+
+  /**
+   * Acts under the load of a drill. No write may be lost or duplicated, no response may be stale,
+   * and afterwards the members that replicate must be equal.
+   */
+  async underLoad(
+    name: string,
+    failures: AllowedFailures,
+    act: () => Promise<unknown>,
+  ): Promise<void> {
+    const directory = mkdtempSync(join(tmpdir(), 'holdfast-history-'));
+    const scenario = {
+      name: 'upgrade-mysql',
+      says: name,
+      needs: 'any stack',
+      load: LOAD,
+      bounds: { ...NOTHING_FAILS, failures, healMs: STEP_MS },
+      calm: { beforeMs: 1000, afterMs: 1000 },
+      fault: inSteps<typeof stage>(async (_, steps) => {
+        steps.did(name);
+        await act();
+        steps.did('That is over.');
+      }),
+    } as const;
+    const stage = {
+      stack: withoutDetached(this.#installed.stack),
+      own: null,
+      now: () => performance.now(),
+      signal: this.#t.signal,
+      recording: new Recording(),
+      note: () => undefined,
+    };
+    const which = { run: 1, marker: newMarker(), file: join(directory, 'history.jsonl') };
+    const { outcome } = await runOnce(scenario, stage, which);
+    assert.ok(isPassed(outcome), `${name}: ${JSON.stringify(outcome, undefined, 2)}`);
+    if (outcome.kind === 'judged')
+      this.#t.diagnostic(`${name}: ${JSON.stringify(outcome.verdict.figures)}`);
+    rmSync(directory, { recursive: true });
+  }
+
+  /**
+   * The whole upgrade, with the primary killed at each step, and the command after each. No
+   * request may fail where both replicas are up.
+   */
+  async killAtEachStep(): Promise<void> {
+    await this.underLoad('after the checks', 'none', async () => {
+      const command = this.start();
+      await command.printed(/can be upgraded/);
+      await Promise.all([command.interrupt(), this.killPrimary()]);
+    });
+    await this.#killWhileUpgrading('mysql-2');
+    await this.underLoad('with one upgraded replica', 'none', () => this.killPrimary());
+    assert.deepEqual(await this.series(), ['8.4', '8.4', '9.7']);
+    assert.notEqual(await this.primary(), 'mysql-2');
+    await this.#killWhileUpgrading('mysql-1');
+    await this.underLoad('during the switchover', 'none', async () => {
+      const old = await this.primary();
+      const command = this.start();
+      await command.printed(/promoting a member|POINT OF NO RETURN/);
+      await sleep(30);
+      await Promise.all([command.interrupt(), this.killPrimary(old)]);
+    });
+    await this.underLoad('with the old primary not yet upgraded', 'none', () => this.killPrimary());
+    assert.deepEqual(await this.series(), ['8.4', '9.7', '9.7']);
+    assert.notEqual(await this.primary(), 'mysql-0');
+    assert.match(
+      (await this.run('upgrade-mysql', '--rollback', '--yes')).stderr,
+      /past the point of no return/,
+    );
+    await this.underLoad('while mysql-0 is upgraded', 'any', async () => {
+      const command = this.start();
+      await command.printed(/mysql-0: restarting/);
+      await this.killPrimary();
+      assert.match(await command.succeeded(), /All members run MySQL 9\.7/);
+    });
+    await this.#installed.stack.waitForHealth(STEP_MS, this.#t.signal);
+    assert.deepEqual(await this.series(), ['9.7', '9.7', '9.7']);
+  }
+
+  #killWhileUpgrading(member: string): Promise<void> {
+    return this.underLoad(`while ${member} is upgraded`, 'any', async () => {
+      const command = this.start();
+      await command.printed(new RegExp(`${member}: restarting`));
+      const upgraded = command.printed(new RegExp(`${member}: runs MySQL 9\\.7`));
+      await Promise.all([this.killPrimary(), upgraded.then(command.interrupt)]);
+    });
+  }
+}
+
+/** The same stack, in which an 8.4 member beside a 9.7 primary must be closed instead of equal. */
+function withoutDetached(stack: StackUnderTest): StackUnderTest {
+  let { memberNames } = stack;
+  const look = async (signal: AbortSignal): Promise<readonly string[]> => {
+    const { members = [], primary } = (await stack.operator(signal)) ?? {};
+    const isNew = ({ version }: MemberView): boolean => version?.startsWith('9.7') === true;
+    const hasNewPrimary = members.some((member) => member.name === primary && isNew(member));
+    const detached = members.filter((member) => hasNewPrimary && !isNew(member));
+    memberNames = stack.memberNames.filter((name) => detached.every((one) => one.name !== name));
+    if (detached.length === 0) return await stack.waitForHealth(0, signal).then(() => []);
+    const rolesOf = (member: MemberView): readonly string[] =>
+      detached.includes(member) ? ['closed', 'fenced'] : ['primary', 'replica'];
+    return members
+      .filter((member) => !rolesOf(member).includes(member.role))
+      .map(({ name, role }) => `${name} is ${role}`);
+  };
+  return {
+    urls: stack.urls,
+    get memberNames() {
+      return memberNames;
+    },
+    operator: (signal) => stack.operator(signal),
+    platformFor: (edgeBroken) => stack.platformFor(edgeBroken),
+    sql: (name, user) => stack.sql(name, user),
+    waitForHealth: (limitMs, signal) =>
+      untilHealthy(
+        { look: () => look(signal), silent: 'see the status', limitMs, everyMs: 500 },
+        signal,
+      ),
+  };
+}

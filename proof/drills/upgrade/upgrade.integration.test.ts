@@ -1,0 +1,230 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { OPERATOR_API } from '../../../common/operator-api.ts';
+import { runCli } from '../../../local/testing/cli.ts';
+import { slowTest } from '../../../local/testing/tiers.ts';
+import { waitFor } from '../../../local/testing/wait.ts';
+import { OwnStack } from '../stack/own.ts';
+import type { Stack } from '../stack/stack.ts';
+import { valueOn, withSql } from '../stack/table.ts';
+import { UpgradeTest } from './testing.ts';
+
+// MYSQL_84_DIR is an installation of MySQL 8.4, with its programs in bin/.
+const OLD = process.env['MYSQL_84_DIR'] ?? '';
+const OPTIONS = { skip: OLD === '' && 'needs the setting MYSQL_84_DIR', timeout: 1_500_000 };
+const HEALTH_MS = 180_000;
+
+/** Starts a stack with MySQL 8.4 first on its PATH. Other commands find 9.7. */
+async function startOld(own: OwnStack, signal: AbortSignal): Promise<Stack> {
+  const path = process.env['PATH'] ?? '';
+  process.env['PATH'] = join(OLD, 'bin') + delimiter + path;
+  const started = own.start(signal);
+  process.env['PATH'] = path;
+  return await started;
+}
+
+async function ownStack(t: TestContext, repository = ''): Promise<OwnStack> {
+  const own = await OwnStack.create({ repository });
+  t.after(async () => {
+    await own.end();
+    // KEEP
+
+  });
+  return own;
+}
+
+async function install(t: TestContext, repository?: string) {
+  const own = await ownStack(t, repository);
+  const stack = await startOld(own, t.signal);
+  const signal = async (member: string, name: NodeJS.Signals): Promise<void> => {
+    process.kill((await stack.process(member))?.pid ?? assert.fail(`${member} is down`), name);
+  };
+  const kill = (member: string): Promise<void> => signal(member, 'SIGKILL');
+  const test = new UpgradeTest(t, { stack, where: ['--data', own.dataDir], kill });
+  assert.deepEqual(await test.series(), ['8.4', '8.4', '8.4']);
+  return { own, stack, test, signal };
+}
+
+const events = async (stack: Stack): Promise<string> =>
+  ((await stack.operator())?.events ?? []).map(({ text }) => text).join('\n');
+
+slowTest(
+  'upgrades under load without a failed request, and an earlier backup restores',
+  OPTIONS,
+  async (t) => {
+    const repository = mkdtempSync(join(tmpdir(), 'holdfast-repository-'));
+    t.after(() => rmSync(repository, { recursive: true, force: true }));
+    const { own, stack, test } = await install(t, repository);
+    await test.sql(`CREATE DATABASE shop; USE shop; CREATE TABLE parent (id INT PRIMARY KEY);
+    CREATE TABLE child (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES parent (id) ON DELETE CASCADE);
+    INSERT INTO parent VALUES (1), (2), (3); INSERT INTO child VALUES (1), (2), (3)`);
+    let at = '';
+    await test.underLoad('the upgrade', 'none', async () => {
+      const command = test.start();
+      await command.printed(/mysql-2: runs MySQL 9\.7/);
+      // 8.4 does not log the rows of a cascade, and 9.7 does.
+      await test.sql('DELETE FROM shop.parent WHERE id = 1');
+      await command.printed(/POINT OF NO RETURN/);
+      await test.sql('DELETE FROM shop.parent WHERE id = 2');
+      at = new Date(Date.now() + 1000).toISOString();
+      const output = await command.succeeded();
+      t.diagnostic(output);
+      assert.match(
+        output,
+        /verified by a test restore[^]*mysql-2: restarting[^]*verified by a test restore/,
+      );
+    });
+    assert.deepEqual(await test.series(), ['9.7', '9.7', '9.7']);
+    const children = '(SELECT GROUP_CONCAT(id) FROM shop.child)';
+    for (const name of stack.memberNames) assert.equal(await valueOn(stack, name, children), '3');
+    const downgrade = await test.run('upgrade-mysql', '--yes', '--to', OLD);
+    assert.match(downgrade.stderr, /cannot be downgraded from 9\.7 to 8\.4/);
+    assert.match(await test.holdfast('upgrade-mysql', '--yes'), /already run/);
+    await own.end();
+
+    const restored = await ownStack(t);
+    const restore = ['restore', '--of', own.dataDir, '--data', restored.dataDir, '--at', at];
+    const { code, stdout, stderr } = await runCli(restore, { BACKUP_REPOSITORY: repository });
+    assert.equal(code, 0, stdout + stderr);
+    t.diagnostic(stdout);
+    const copy = await restored.start(t.signal);
+    assert.equal(await valueOn(copy, 'mysql-1', children), '3');
+    assert.match(await valueOn(copy, 'mysql-1', '@@version'), /^9\.7/);
+    await restored.end();
+
+    // 8.4 is still first on PATH.
+    assert.match(await valueOn(await startOld(own, t.signal), 'mysql-0', '@@version'), /^9\.7/);
+  },
+);
+
+slowTest(
+  'loses nothing and finishes when the primary is killed at each step',
+  OPTIONS,
+  async (t) => {
+    await (await install(t)).test.killAtEachStep();
+  },
+);
+
+slowTest('refuses what 9.7 cannot run, and a mere change of PATH', OPTIONS, async (t) => {
+  const { own, test } = await install(t);
+  await test.holdfast('reload', '--set', 'mysql.config.mysql_native_password=ON');
+  await test.sql(`CREATE USER legacy IDENTIFIED WITH mysql_native_password BY 'secret';
+    CREATE DATABASE shop; USE shop; CREATE PROCEDURE count_books() SELECT COUNT(*) FROM library;
+    CREATE TABLE page (id INT PRIMARY KEY, url TEXT, hash CHAR(32) AS (MD5(CONCAT('x', url))),
+      library INT, note VARCHAR(50) DEFAULT (CONCAT('md5(', 'library')))`);
+  const { code, stderr } = await test.run('upgrade-mysql', '--yes');
+  assert.equal(code, 1);
+  const problems = stderr.split('\n').filter((line) => line.startsWith('  '));
+  assert.equal(problems.length, 4, stderr);
+  assert.match(stderr, /mysql\.config is rejected by MySQL 9\.7.*mysql_native_password/);
+  assert.match(stderr, /account 'legacy'@'%' uses mysql_native_password/);
+  assert.match(stderr, /routine shop\.count_books uses the reserved word LIBRARY/);
+  assert.match(stderr, /column shop\.page\.hash calls MD5\(\)/);
+  assert.match(
+    (await test.run('upgrade-mysql', '--to', own.dataDir)).stderr,
+    /not an installation of MySQL/,
+  );
+  await test.holdfast('pause');
+  assert.match(
+    (await test.run('upgrade-mysql', '--check')).stderr,
+    /not healthy: the operator is paused/,
+  );
+  await test.holdfast('resume');
+  await own.end();
+  await assert.rejects(own.start(t.signal), /holds data of MySQL 8\.4/);
+  await startOld(own, t.signal);
+  assert.deepEqual(await test.series(), ['8.4', '8.4', '8.4']);
+});
+
+slowTest('rolls back under load after a restart of the stack', OPTIONS, async (t) => {
+  const { own, test } = await install(t);
+  assert.match(await test.start('--replicas-only').succeeded(), /Both replicas run MySQL 9\.7/);
+  await own.end();
+  // With 9.7 on PATH.
+  await own.start(t.signal);
+  assert.deepEqual(await test.series(), ['8.4', '9.7', '9.7']);
+  assert.equal(await test.primary(), 'mysql-0');
+  await test.underLoad('the rollback', 'none', async () =>
+    t.diagnostic(await test.start('--rollback').succeeded()),
+  );
+  assert.deepEqual(await test.series(), ['8.4', '8.4', '8.4']);
+  assert.match((await test.run('upgrade-mysql', '--rollback')).stderr, /No upgrade is under way/);
+});
+
+slowTest('fails over and re-seeds while the members have different series', OPTIONS, async (t) => {
+  const { stack, test, signal } = await install(t);
+  const healthy = (): Promise<void> => stack.waitForHealth(HEALTH_MS, t.signal);
+  const stopReceiver = (name: string): Promise<unknown> =>
+    withSql(stack, name, (sql) => sql.query("STOP REPLICA IO_THREAD FOR CHANNEL ''"));
+  const replacePrimary = async (): Promise<void> => {
+    await signal('mysql-0', 'SIGSTOP');
+    await sleep(2000);
+    await stack.order(OPERATOR_API.resume);
+    const moved = async (): Promise<boolean> => (await test.primary()) !== 'mysql-0';
+    await waitFor('another primary', moved, HEALTH_MS, 250);
+    await signal('mysql-0', 'SIGKILL');
+  };
+  const ids = '(SELECT GROUP_CONCAT(id ORDER BY id) FROM shop.item)';
+  await test.sql('CREATE DATABASE shop; CREATE TABLE shop.item (id INT PRIMARY KEY)');
+  const first = test.start();
+  await first.printed(/mysql-2: restarting/);
+  await first.interrupt();
+  await waitFor(
+    'the upgrade of mysql-2',
+    async () => (await test.series())[2] === '9.7',
+    HEALTH_MS,
+    500,
+  );
+  await healthy();
+  assert.match(
+    (await test.run('switchover', 'mysql-2')).stderr,
+    /only older members could replicate/,
+  );
+
+  // Only the upgraded replica has the last write.
+  await stack.order(OPERATOR_API.pause);
+  await stopReceiver('mysql-1');
+  await test.sql('INSERT INTO shop.item VALUES (1)');
+  await replacePrimary();
+  await healthy();
+  assert.equal(await test.primary(), 'mysql-1');
+  assert.equal(await valueOn(stack, 'mysql-1', ids), '1');
+  assert.match(await events(stack), /mysql-2 runs a newer MySQL .* passed its transactions on/);
+  assert.doesNotMatch(await events(stack), /mysql-2 now accepts writes/);
+
+  // An upgraded replica is re-seeded from the other one.
+  await test.start('--replicas-only').succeeded();
+  await test.holdfast('data', 'discard', 'mysql-1', '--yes');
+  await waitFor(
+    'the re-seed',
+    async () => /mysql-1 was re-seeded from mysql-2/.test(await events(stack)),
+    HEALTH_MS,
+    500,
+  );
+  await healthy();
+
+  // The old primary comes back with a commit that nobody has acknowledged.
+  await using root = await stack.root('mysql-0');
+  await stack.order(OPERATOR_API.pause);
+  await Promise.all(['mysql-1', 'mysql-2'].map(stopReceiver));
+  const hung = assert.rejects(root.query('INSERT INTO shop.item VALUES (2)'));
+  await sleep(1000);
+  await replacePrimary();
+  await hung;
+  const isDetached = async (): Promise<boolean> =>
+    /mysql-0 runs MySQL 8\.4 and does not replicate/.test(
+      (await stack.operator())?.decision?.reason ?? '',
+    );
+  await waitFor('mysql-0 to be detached', isDetached, HEALTH_MS, 500);
+  await test.sql('INSERT INTO shop.item VALUES (3)');
+  assert.equal(await valueOn(stack, 'mysql-0', ids), '1,2');
+  assert.match((await test.run('switchover', 'mysql-0')).stderr, /a downgrade is not supported/);
+  assert.match(await test.start().succeeded(), /POINT OF NO RETURN[^]*All members run MySQL 9\.7/);
+  await healthy();
+  assert.equal(await valueOn(stack, 'mysql-0', ids), '1,3');
+  assert.match(await events(stack), /1 errant transactions of mysql-0 are saved/);
+});
