@@ -80,7 +80,7 @@ const CLUSTER: readonly Panel[] = [
     title: 'Member problems',
     queries: {
       '{{member}} does not replicate': `${active('replication_stopped')} > 0`,
-      '{{member}} has errant transactions': `${active('errant')} > 0`,
+      'members with errant transactions': `sum(${active('errant')})`,
       '{{member}}: {{kind}}': `max by (member, kind) (holdfast_operator_blockers${OWN}) > 0`,
     },
   },

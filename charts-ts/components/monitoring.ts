@@ -49,10 +49,7 @@ function podMonitorSpec(settings: Settings): object {
 
 /** The objects that the settings under `monitoring` turn on. */
 export function monitoring(settings: Settings): readonly Manifest[] {
-  const { prometheusNamespace, podMonitor, prometheusRule } = settings.monitoring;
-  const labels = Object.fromEntries(
-    settings.monitoring.labels.map((label) => label.split('=') as [string, string]),
-  );
+  const { prometheusNamespace, podMonitor, prometheusRule, labels } = settings.monitoring;
   const metadata = { name: APP, labels };
   const rules = ruleFile(settings, settings.namespace);
   const dashboard = {

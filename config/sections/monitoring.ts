@@ -1,19 +1,7 @@
-import { Type, type Static } from '@sinclair/typebox';
+import type { Static } from '@sinclair/typebox';
 import { flag, section, text, type Platform } from '../kinds.ts';
+import { stringMap } from '../kubernetes-kinds.ts';
 import type { Violation } from '../rules.ts';
-import { isTree } from '../tree.ts';
-
-const DNS_LABEL = '[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?';
-const LABEL_PART = '[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?';
-
-/** Also accepts a map, as in a manifest, and a comma-separated list, as in a selector. */
-function toLabels(value: unknown): unknown {
-  if (typeof value === 'string') return value.split(/[\s,]+/).filter((label) => label !== '');
-  if (!isTree(value)) return value;
-  return Object.entries(value).map(([key, one]) =>
-    typeof one === 'object' ? one : `${key}=${one as string}`,
-  );
-}
 
 /** `monitoring`: objects for the Prometheus Operator and Grafana. */
 export const monitoring = section(
@@ -21,7 +9,7 @@ export const monitoring = section(
     prometheusNamespace: text('', {
       description:
         'The namespace of Prometheus. The network policies let its pods reach the metrics ports.',
-      pattern: `^(${DNS_LABEL})?$`,
+      pattern: '^([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)?$',
       expected: 'the name of a namespace',
     }),
     podMonitor: flag(false, {
@@ -33,18 +21,10 @@ export const monitoring = section(
     grafanaDashboard: flag(false, {
       description: "Adds a ConfigMap with the dashboard, for Grafana's sidecar.",
     }),
-    labels: Type.Unsafe<string[]>({
-      type: 'array',
-      items: {
-        type: 'string',
-        pattern: `^(${DNS_LABEL}(\\.${DNS_LABEL})*/)?${LABEL_PART}=${LABEL_PART}$`,
-      },
-      default: [],
-      expected: 'a list of labels such as release=prometheus',
-      normalize: toLabels,
-      description:
-        'Labels of those three objects, each as `KEY=VALUE`, for the selectors of Prometheus and Grafana.',
-    }),
+    labels: stringMap(
+      'labels',
+      'Labels of the PodMonitor, the PrometheusRule and the dashboard, for the selectors of Prometheus and Grafana.',
+    ),
   },
   'kubernetes',
 );

@@ -1,0 +1,108 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { V1NetworkPolicySpec, V1PodTemplateSpec } from '@kubernetes/client-node';
+import { DEFAULTS, settingsFrom } from '../../config/settings.ts';
+import type { Manifest } from '../objects.ts';
+import { manifestsOf } from '../synth.ts';
+import { monitoring } from './monitoring.ts';
+
+const ON = {
+  backup: { repository: 's3:https://store.example/backups' },
+  monitoring: {
+    prometheusNamespace: 'observability',
+    podMonitor: true,
+    prometheusRule: true,
+    grafanaDashboard: true,
+    labels: { release: 'prometheus' },
+  },
+};
+
+const objects = (...layers: object[]) =>
+  Object.values(manifestsOf(settingsFrom([ON, ...layers]))).flat() as readonly Manifest[];
+
+interface PodMonitorSpec {
+  readonly selector: {
+    readonly matchLabels: Record<string, string>;
+    readonly matchExpressions: readonly { key: string; values: string[] }[];
+  };
+  readonly podMetricsEndpoints: readonly { port: string }[];
+}
+
+const matches = (labels: Record<string, string> = {}, wanted: Record<string, string> = {}) =>
+  Object.entries(wanted).every(([key, value]) => labels[key] === value);
+
+/** Resolves the PodMonitor against the pod templates, as `WORKLOAD:PORT`. */
+function scraped(all: readonly Manifest[]): readonly string[] {
+  const monitor = all.find(({ kind }) => kind === 'PodMonitor')?.['spec'] as PodMonitorSpec;
+  const { matchLabels, matchExpressions } = monitor.selector;
+  return all.flatMap(({ metadata, spec }) => {
+    const pod = (spec as { template?: V1PodTemplateSpec } | undefined)?.template;
+    const labels = pod?.metadata?.labels ?? {};
+    const isSelected =
+      matches(labels, matchLabels) &&
+      matchExpressions.every(({ key, values }) => values.includes(labels[key] ?? ''));
+    return (isSelected ? (pod?.spec?.containers ?? []) : [])
+      .flatMap(({ ports = [] }) => ports)
+      .filter(({ name }) => monitor.podMetricsEndpoints.some(({ port }) => port === name))
+      .map(({ containerPort }) => `${metadata?.name}:${containerPort}`);
+  });
+}
+
+/** What the policies open to Prometheus's namespace, in the same form. */
+const admitted = (all: readonly Manifest[]): readonly string[] =>
+  all
+    .filter(({ kind }) => kind === 'NetworkPolicy')
+    .flatMap(({ spec }) => {
+      const { podSelector, ingress = [] } = spec as V1NetworkPolicySpec;
+      const workload = podSelector?.matchLabels?.['app.kubernetes.io/component'];
+      return ingress
+        .filter((rule) => JSON.stringify(rule).includes('metadata.name":"observability"'))
+        .flatMap(({ ports = [] }) => ports.map(({ port }) => `${workload}:${port}`));
+    });
+
+test('there are no monitoring objects by default', () => {
+  assert.deepEqual(monitoring(DEFAULTS), []);
+});
+
+for (const [what, layer, expected] of [
+  ['all components', {}, ['backup:8080', 'gateway:9090', 'operator:8080', 'web:9090']],
+  ['databaseOnly', { databaseOnly: true }, ['backup:8080', 'gateway:9090', 'operator:8080']],
+  [
+    'no backups and no gateway',
+    { backup: { repository: '' }, gateway: { replicas: 0 } },
+    ['operator:8080', 'web:9090'],
+  ],
+] as const) {
+  test(`with ${what}, the PodMonitor and the policies cover exactly the metrics ports`, () => {
+    const all = objects(layer);
+    assert.deepEqual(scraped(all).toSorted(), expected);
+    assert.deepEqual(admitted(all).toSorted(), expected);
+  });
+}
+
+test('the objects that Prometheus and Grafana select have the labels', () => {
+  const labeled = objects().filter(
+    ({ metadata }) => metadata?.labels?.['release'] === 'prometheus',
+  );
+  assert.deepEqual(
+    labeled.map(({ kind, metadata }) => [kind, metadata?.labels?.['grafana_dashboard']]),
+    [
+      ['ConfigMap', '1'],
+      ['PodMonitor', undefined],
+      ['PrometheusRule', undefined],
+    ],
+  );
+});
+
+test("the rules select the installation's own namespace", () => {
+  const rule = objects({ namespace: 'shop' }).find(({ kind }) => kind === 'PrometheusRule');
+  const selectors = JSON.stringify(rule).match(/namespace=\\"\w+/g);
+  assert.deepEqual(new Set(selectors), new Set([String.raw`namespace=\"shop`]));
+});
+
+test('a PodMonitor that the policies would block is refused', () => {
+  assert.throws(
+    () => settingsFrom([{ monitoring: { podMonitor: true } }]),
+    /set monitoring\.prometheusNamespace to the namespace of Prometheus/,
+  );
+});

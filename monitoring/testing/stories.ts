@@ -1,0 +1,220 @@
+/*
+ * Time series in promtool's notation, one sample a minute for an hour. `0x9 1x50` is 0 until minute
+ * 9, and 1 from minute 10. Operator `a` is active, and `b` is on standby.
+ */
+
+/** What differs from a healthy installation, and the alerts that follow. */
+export interface Story {
+  readonly name: string;
+  /** Default: with backups. */
+  readonly settings?: object;
+  /** An empty value removes a series. */
+  readonly series: Readonly<Record<string, string>>;
+  /** All firing alerts by time, each without the prefix Holdfast and with its own labels. */
+  readonly firing: Readonly<Record<string, readonly string[]>>;
+}
+
+const [ZERO, ONE] = ['0x60', '1x60'];
+/** Changes at minute 10. */
+const [RISES, FALLS, ENDS] = ['0x9 1x50', '1x9 0x50', '1x9 stale'];
+const COUNTS_SECONDS = '0x9 0+60x50';
+
+const on = (instance: string, metric: string, more = ''): string =>
+  `holdfast_operator_${metric}{instance="${instance}"${more}}`;
+const both = (metric: string, values: string, more = ''): Story['series'] => ({
+  [on('a', metric, more)]: values,
+  [on('b', metric, more)]: values,
+});
+const MEMBER = ',member="mysql-1"';
+const up = (job: string, instance: string): string =>
+  `up{job="holdfast-${job}",instance="${instance}"}`;
+const requests = (status: number): string =>
+  `holdfast_http_request_seconds_count{instance="web-0",status="${status}"}`;
+const redis = (instance: string): string => `holdfast_cache_redis_usable{instance="${instance}"}`;
+const backup = (metric: string): string => `holdfast_backup_${metric}{instance="backup-0"}`;
+
+const OPERATORS = {
+  [up('operator', 'a')]: ONE,
+  [up('operator', 'b')]: ONE,
+  [on('a', 'acting')]: ONE,
+  [on('b', 'acting')]: ZERO,
+  ...both('paused', ZERO),
+  ...both('writes_blocked', ZERO),
+  ...both('needs_administrator', ZERO),
+  ...both('failovers_total', ZERO, ',situation="crashed"'),
+  ...both('last_contact_seconds', ZERO, MEMBER),
+  ...both('replication_stopped', ZERO, MEMBER),
+  ...both('replication_lag_seconds', ZERO, MEMBER),
+};
+const OTHERS = {
+  [up('gateway', 'gateway-0')]: ONE,
+  [up('gateway', 'gateway-1')]: ONE,
+  [up('web', 'web-0')]: ONE,
+  [up('backup', 'backup-0')]: ONE,
+  [requests(200)]: '0+6000x60',
+  [redis('web-0')]: ONE,
+  [redis('web-1')]: ONE,
+  [backup('failing')]: ZERO,
+  [backup('last_upload_age_seconds')]: '5x60',
+  [backup('proven_copy_age_seconds')]: '80000+60x60',
+};
+export const HEALTHY: Story['series'] = { ...OPERATORS, ...OTHERS };
+
+const without = (series: Story['series']): Story['series'] =>
+  Object.fromEntries(Object.keys(series).map((name) => [name, '']));
+const SILENT = { '12m': [], '15m': [], '20m': [], '60m': [] };
+const DOWN = 'MemberDown member="mysql-1"';
+
+export const STORIES: readonly Story[] = [
+  { name: 'a healthy installation is silent', series: {}, firing: SILENT },
+  {
+    name: 'components that are turned off cause no alert',
+    settings: { databaseOnly: true, gateway: { replicas: 0 } },
+    series: without(OTHERS),
+    firing: SILENT,
+  },
+  {
+    name: 'a standby that is cut off from the members causes no alert',
+    series: {
+      [on('b', 'writes_blocked')]: RISES,
+      [on('b', 'needs_administrator')]: RISES,
+      [on('b', 'last_contact_seconds', MEMBER)]: COUNTS_SECONDS,
+      [on('b', 'replication_stopped', MEMBER)]: RISES,
+      [on('b', 'replication_lag_seconds', MEMBER)]: COUNTS_SECONDS,
+    },
+    firing: SILENT,
+  },
+  {
+    name: 'a standby that takes over reports lag in place of the former leader',
+    series: {
+      [on('a', 'acting')]: FALLS,
+      [on('b', 'acting')]: RISES,
+      [on('b', 'replication_lag_seconds', MEMBER)]: '0x9 90x50',
+    },
+    firing: { '14m': [], '15m': ['ReplicationLag member="mysql-1"'] },
+  },
+  {
+    name: 'blocked writes alert once after a minute, and resolve',
+    series: both('writes_blocked', '0x9 1x4 0x45'),
+    firing: { '10m': [], '11m': ['WritesUnavailable'], '15m': [] },
+  },
+  {
+    name: 'a lost quorum alerts although no operator is active',
+    series: {
+      [on('a', 'acting')]: FALLS,
+      ...both('writes_blocked', RISES),
+      ...both('needs_administrator', RISES),
+      ...both('last_contact_seconds', COUNTS_SECONDS, MEMBER),
+    },
+    firing: {
+      '12m': ['WritesUnavailable'],
+      '13m': ['WritesUnavailable', 'AdministratorNeeded', 'OperatorInactive'],
+      '16m': ['WritesUnavailable', 'AdministratorNeeded', 'OperatorInactive', DOWN],
+    },
+  },
+  {
+    name: 'an installation that is not scraped at all alerts',
+    settings: { databaseOnly: true },
+    series: without(HEALTHY),
+    firing: { '3m': ['OperatorInactive', 'EndpointDown job="holdfast-gateway"'] },
+  },
+  {
+    name: 'a pause alerts after half an hour',
+    series: both('paused', RISES),
+    firing: { '39m': [], '40m': ['OperatorPaused'] },
+  },
+  {
+    name: 'a failover alerts at once, and for ten minutes',
+    series: { [on('b', 'failovers_total', ',situation="crashed"')]: RISES },
+    firing: {
+      '9m': [],
+      '10m': ['Failover situation="crashed"'],
+      '18m': ['Failover situation="crashed"'],
+      '20m': [],
+    },
+  },
+  {
+    name: "a rollout's primary change and a restarted operator are no failover",
+    series: {
+      [on('a', 'failovers_total', ',situation="leaving"')]: RISES,
+      [on('a', 'failovers_total', ',situation="crashed"')]: FALLS,
+    },
+    firing: SILENT,
+  },
+  {
+    name: 'a member that is down does not also alert for its last lag',
+    series: {
+      ...both('last_contact_seconds', COUNTS_SECONDS, MEMBER),
+      ...both('replication_lag_seconds', '0x9 90x50', MEMBER),
+    },
+    firing: { '15m': [], '16m': [DOWN], '60m': [DOWN] },
+  },
+  {
+    name: 'stopped replication does not also alert for lag',
+    series: {
+      ...both('replication_stopped', RISES, MEMBER),
+      ...both('replication_lag_seconds', COUNTS_SECONDS, MEMBER),
+    },
+    firing: { '19m': [], '20m': ['ReplicationStopped member="mysql-1"'] },
+  },
+  {
+    name: 'one gateway that is down is a warning only',
+    series: { [up('gateway', 'gateway-0')]: FALLS },
+    firing: { '14m': [], '15m': ['InstanceDown job="holdfast-gateway" instance="gateway-0"'] },
+  },
+  {
+    name: 'endpoints alert when their pods are gone',
+    series: {
+      [up('gateway', 'gateway-0')]: ENDS,
+      [up('gateway', 'gateway-1')]: ENDS,
+      [up('web', 'web-0')]: ENDS,
+    },
+    firing: {
+      '11m': [],
+      '12m': ['EndpointDown job="holdfast-gateway"', 'EndpointDown job="holdfast-web"'],
+    },
+  },
+  {
+    name: 'lasting server errors alert',
+    series: { [requests(503)]: '0x9 600+600x50' },
+    firing: { '15m': [], '16m': ['ApiErrors'] },
+  },
+  {
+    name: 'client errors and one burst of server errors do not alert',
+    series: { [requests(503)]: '0x9 3000x50', [requests(404)]: '0+6000x60' },
+    firing: { ...SILENT, '14m': [], '16m': [] },
+  },
+  {
+    name: 'one API process without Redis alerts',
+    series: { [redis('web-1')]: FALLS },
+    firing: { '14m': [], '15m': ['CacheUnavailable'] },
+  },
+  {
+    name: 'failing backups alert',
+    series: { [backup('failing')]: RISES },
+    firing: { '19m': [], '20m': ['BackupFailing'] },
+  },
+  {
+    name: 'uploads that stall without an error alert',
+    series: { [backup('last_upload_age_seconds')]: COUNTS_SECONDS },
+    firing: { '25m': [], '26m': ['BackupFailing'] },
+  },
+  {
+    name: 'a long upload interval is no stall',
+    settings: { backup: { repository: 's3:https://store.example/backups', uploadSeconds: 3600 } },
+    series: { [backup('last_upload_age_seconds')]: '0+60x60' },
+    firing: SILENT,
+  },
+  {
+    name: 'a backup pod that never starts alerts',
+    series: Object.fromEntries(
+      Object.keys(OTHERS).flatMap((name) => (name.includes('backup') ? [[name, '']] : [])),
+    ),
+    firing: { '9m': [], '10m': ['BackupFailing'], '30m': ['BackupFailing', 'BackupOverdue'] },
+  },
+  {
+    name: 'a full backup that is two days old alerts',
+    series: { [backup('proven_copy_age_seconds')]: '172200+60x60' },
+    firing: { '39m': [], '40m': ['BackupOverdue'] },
+  },
+];
