@@ -84,14 +84,25 @@ rules:
       - persistentvolumeclaims
     verbs:
       - list
-      - patch
       - delete
+  - apiGroups:
+      - ""
+    resourceNames:
+      - data-mysql-0
+      - data-mysql-1
+      - data-mysql-2
+      - archive-backup-0
+    resources:
+      - persistentvolumeclaims
+    verbs:
+      - patch
   - apiGroups:
       - apps
     resourceNames:
       - mysql
       - redis
       - sentinel
+      - backup
     resources:
       - statefulsets
     verbs:

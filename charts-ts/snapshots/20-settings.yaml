@@ -83,6 +83,8 @@ data:
     binlog_expire_logs_seconds = 259200
     max_binlog_size = 128M
     replica_net_timeout = 10
+    # MiB/s. A re-seed must leave its donor enough of the disk to commit or acknowledge.
+    loose_clone_max_data_bandwidth = 100
     # The applier retries after each lock wait timeout. After the default of 10 retries it would stop,
     # and a replica with one forgotten locking read would be re-seeded.
     replica_transaction_retries = 1000000

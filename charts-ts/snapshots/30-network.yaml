@@ -26,6 +26,10 @@ spec:
           protocol: UDP
         - port: 53
           protocol: TCP
+        - port: 5353
+          protocol: UDP
+        - port: 5353
+          protocol: TCP
     - ports:
         - port: 3306
           protocol: TCP
@@ -106,6 +110,10 @@ spec:
           protocol: UDP
         - port: 53
           protocol: TCP
+        - port: 5353
+          protocol: UDP
+        - port: 5353
+          protocol: TCP
     - ports:
         - port: 6379
           protocol: TCP
@@ -169,6 +177,10 @@ spec:
         - port: 53
           protocol: UDP
         - port: 53
+          protocol: TCP
+        - port: 5353
+          protocol: UDP
+        - port: 5353
           protocol: TCP
     - ports:
         - port: 6379
@@ -242,6 +254,10 @@ spec:
           protocol: UDP
         - port: 53
           protocol: TCP
+        - port: 5353
+          protocol: UDP
+        - port: 5353
+          protocol: TCP
     - ports:
         - port: 3306
           protocol: TCP
@@ -314,6 +330,10 @@ spec:
           protocol: UDP
         - port: 53
           protocol: TCP
+        - port: 5353
+          protocol: UDP
+        - port: 5353
+          protocol: TCP
     - ports:
         - port: 8080
           protocol: TCP
@@ -357,6 +377,10 @@ spec:
           protocol: UDP
         - port: 53
           protocol: TCP
+        - port: 5353
+          protocol: UDP
+        - port: 5353
+          protocol: TCP
     - ports:
         - port: 3306
           protocol: TCP
@@ -396,6 +420,10 @@ spec:
           protocol: TCP
         - port: 6443
           protocol: TCP
+        - port: 8443
+          protocol: TCP
+        - port: 16443
+          protocol: TCP
   ingress:
     - from:
         - namespaceSelector: {}
@@ -427,6 +455,10 @@ spec:
         - port: 53
           protocol: UDP
         - port: 53
+          protocol: TCP
+        - port: 5353
+          protocol: UDP
+        - port: 5353
           protocol: TCP
     - ports:
         - port: 3306

@@ -66,12 +66,23 @@ spec:
             - -c
             - bash /etc/holdfast-hosts/hosts.sh watch /etc/hosts & exec "$@"
             - sh
+            - sh
+            - -c
+            - 'case $POD_IP in *:*) HOST=:: ;; esac; exec "$@"'
+            - sh
             - node
             - --max-semi-space-size=1
             - --optimize-for-size
             - --max-old-space-size=96
             - operator/main.ts
           env:
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: status.podIP
+            - name: HOST
+              value: 0.0.0.0
             - name: PLATFORM
               value: kubernetes
             - name: UV_THREADPOOL_SIZE
@@ -91,6 +102,8 @@ spec:
                 fieldRef:
                   apiVersion: v1
                   fieldPath: metadata.namespace
+            - name: HOLDFAST_CLUSTER_DOMAIN
+              value: cluster.local
             - name: POD_UID
               valueFrom:
                 fieldRef:
@@ -101,8 +114,6 @@ spec:
                 fieldRef:
                   apiVersion: v1
                   fieldPath: spec.nodeName
-            - name: HOST
-              value: 0.0.0.0
             - name: OPERATOR_PORT
               value: "8080"
             - name: LOG_LEVEL
@@ -126,6 +137,12 @@ spec:
                 secretKeyRef:
                   key: ca.crt
                   name: holdfast-tls
+                  optional: true
+            - name: MYSQL_ALLOW_PLAINTEXT
+              valueFrom:
+                configMapKeyRef:
+                  key: allow-plaintext
+                  name: holdfast-state
                   optional: true
           image: holdfast:dev
           imagePullPolicy: IfNotPresent
@@ -179,6 +196,12 @@ spec:
                 secretKeyRef:
                   key: ca.crt
                   name: holdfast-tls
+            - name: MYSQL_ALLOW_PLAINTEXT
+              valueFrom:
+                configMapKeyRef:
+                  key: allow-plaintext
+                  name: holdfast-state
+                  optional: true
             - name: MYSQL_SERVICE_PASSWORD
               valueFrom:
                 secretKeyRef:
@@ -277,6 +300,16 @@ spec:
           nodeTaintsPolicy: Honor
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+        - labelSelector:
+            matchLabels:
+              app.kubernetes.io/component: operator
+              app.kubernetes.io/name: holdfast
+          matchLabelKeys:
+            - pod-template-hash
+          maxSkew: 1
+          nodeTaintsPolicy: Honor
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
       volumes:
         - emptyDir:
             sizeLimit: 64Mi

@@ -101,12 +101,23 @@ spec:
   template:
     metadata:
       annotations:
+        holdfast/cluster-domain: cluster.local
         holdfast/configuration: (digest)
       labels:
         app.kubernetes.io/component: mysql
         app.kubernetes.io/name: holdfast
         holdfast/in-service: yes
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/component: mysql
+                    app.kubernetes.io/name: holdfast
+                topologyKey: topology.kubernetes.io/zone
+              weight: 100
       automountServiceAccountToken: false
       containers:
         - command:
@@ -142,6 +153,12 @@ spec:
               value: holdfast_supervisor
             - name: MYSQL_REPLICATION_USER
               value: holdfast_replication
+            - name: MYSQL_ALLOW_PLAINTEXT
+              valueFrom:
+                configMapKeyRef:
+                  key: allow-plaintext
+                  name: holdfast-state
+                  optional: true
           image: mysql:9.7
           imagePullPolicy: IfNotPresent
           lifecycle:
@@ -254,6 +271,14 @@ spec:
           nodeTaintsPolicy: Honor
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+        - labelSelector:
+            matchLabels:
+              app.kubernetes.io/component: mysql
+              app.kubernetes.io/name: holdfast
+          maxSkew: 1
+          nodeTaintsPolicy: Honor
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
       volumes:
         - configMap:
             name: mysql

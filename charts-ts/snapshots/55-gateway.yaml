@@ -76,6 +76,13 @@ spec:
                     holdfast/role: primary
                 topologyKey: kubernetes.io/hostname
               weight: 100
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/component: gateway
+                    app.kubernetes.io/name: holdfast
+                topologyKey: topology.kubernetes.io/zone
+              weight: 100
       automountServiceAccountToken: false
       containers:
         - command:
@@ -85,15 +92,24 @@ spec:
             - sh
             - sh
             - -c
+            - 'case $POD_IP in *:*) HOST=:: ;; esac; exec "$@"'
+            - sh
+            - sh
+            - -c
             - export GATEWAY_INDEX="${POD_NAME##*-}"; exec node --max-semi-space-size=4 gateway/main.ts
           env:
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: status.podIP
+            - name: HOST
+              value: 0.0.0.0
             - name: POD_NAME
               valueFrom:
                 fieldRef:
                   apiVersion: v1
                   fieldPath: metadata.name
-            - name: HOST
-              value: 0.0.0.0
             - name: GATEWAY_PORT
               value: "3306"
             - name: GATEWAY_READ_PORT
@@ -270,6 +286,14 @@ spec:
           nodeTaintsPolicy: Honor
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+        - labelSelector:
+            matchLabels:
+              app.kubernetes.io/component: gateway
+              app.kubernetes.io/name: holdfast
+          maxSkew: 1
+          nodeTaintsPolicy: Honor
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
       volumes:
         - name: certificate
           secret:

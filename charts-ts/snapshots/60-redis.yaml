@@ -459,6 +459,16 @@ spec:
         app.kubernetes.io/component: redis
         app.kubernetes.io/name: holdfast
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/component: redis
+                    app.kubernetes.io/name: holdfast
+                topologyKey: topology.kubernetes.io/zone
+              weight: 100
       automountServiceAccountToken: false
       containers:
         - command:
@@ -480,7 +490,7 @@ spec:
               value: "26379"
             - name: MASTER_NAME
               value: holdfast
-          image: redis:8
+          image: redis:8.10
           imagePullPolicy: IfNotPresent
           lifecycle:
             preStop:
@@ -556,6 +566,14 @@ spec:
           nodeTaintsPolicy: Honor
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+        - labelSelector:
+            matchLabels:
+              app.kubernetes.io/component: redis
+              app.kubernetes.io/name: holdfast
+          maxSkew: 1
+          nodeTaintsPolicy: Honor
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
       volumes:
         - configMap:
             name: redis
@@ -633,6 +651,16 @@ spec:
         app.kubernetes.io/component: sentinel
         app.kubernetes.io/name: holdfast
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/component: sentinel
+                    app.kubernetes.io/name: holdfast
+                topologyKey: topology.kubernetes.io/zone
+              weight: 100
       automountServiceAccountToken: false
       containers:
         - command:
@@ -652,7 +680,7 @@ spec:
               value: "26379"
             - name: MASTER_NAME
               value: holdfast
-          image: redis:8
+          image: redis:8.10
           imagePullPolicy: IfNotPresent
           name: sentinel
           ports:
@@ -711,6 +739,14 @@ spec:
           nodeTaintsPolicy: Honor
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+        - labelSelector:
+            matchLabels:
+              app.kubernetes.io/component: sentinel
+              app.kubernetes.io/name: holdfast
+          maxSkew: 1
+          nodeTaintsPolicy: Honor
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
       volumes:
         - configMap:
             name: redis

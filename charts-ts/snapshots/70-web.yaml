@@ -89,9 +89,20 @@ spec:
             - -c
             - bash /etc/holdfast-hosts/hosts.sh watch /etc/hosts & exec "$@"
             - sh
+            - sh
+            - -c
+            - 'case $POD_IP in *:*) HOST=:: ;; esac; exec "$@"'
+            - sh
             - node
             - service/main.ts
           env:
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: status.podIP
+            - name: HOST
+              value: 0.0.0.0
             - name: NAME
               valueFrom:
                 fieldRef:
@@ -99,8 +110,6 @@ spec:
                   fieldPath: metadata.name
             - name: UV_THREADPOOL_SIZE
               value: "16"
-            - name: HOST
-              value: 0.0.0.0
             - name: PORT
               value: "8080"
             - name: METRICS_PORT
@@ -120,6 +129,12 @@ spec:
                 secretKeyRef:
                   key: ca.crt
                   name: holdfast-tls
+            - name: MYSQL_ALLOW_PLAINTEXT
+              valueFrom:
+                configMapKeyRef:
+                  key: allow-plaintext
+                  name: holdfast-state
+                  optional: true
             - name: REDIS_CA
               valueFrom:
                 secretKeyRef:
@@ -266,6 +281,16 @@ spec:
           nodeTaintsPolicy: Honor
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+        - labelSelector:
+            matchLabels:
+              app.kubernetes.io/component: web
+              app.kubernetes.io/name: holdfast
+          matchLabelKeys:
+            - pod-template-hash
+          maxSkew: 1
+          nodeTaintsPolicy: Honor
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
       volumes:
         - emptyDir:
             sizeLimit: 64Mi

@@ -80,6 +80,12 @@ spec:
         - command:
             - sh
             - /etc/holdfast/edge.sh
+          env:
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: status.podIP
           image: nginx:1.30
           imagePullPolicy: IfNotPresent
           lifecycle:
@@ -88,7 +94,7 @@ spec:
                 command:
                   - sh
                   - -c
-                  - touch /run/nginx/leaving; sleep 8; nginx -p /run/nginx -c /etc/holdfast/nginx.conf -e stderr -s quit; while [ -e /run/nginx/nginx.pid ]; do sleep 0.2; done
+                  - sleep 0; touch /run/nginx/leaving; sleep 8; nginx -p /run/nginx -c /etc/holdfast/nginx.conf -e stderr -s quit; while [ -e /run/nginx/nginx.pid ]; do sleep 0.2; done
           livenessProbe:
             failureThreshold: 6
             httpGet:
@@ -169,6 +175,16 @@ spec:
           nodeTaintsPolicy: Ignore
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+        - labelSelector:
+            matchLabels:
+              app.kubernetes.io/component: edge
+              app.kubernetes.io/name: holdfast
+          matchLabelKeys:
+            - pod-template-hash
+          maxSkew: 1
+          nodeTaintsPolicy: Ignore
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
       volumes:
         - configMap:
             name: edge

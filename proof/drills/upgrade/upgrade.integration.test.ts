@@ -32,7 +32,6 @@ async function ownStack(t: TestContext, repository = ''): Promise<OwnStack> {
   t.after(async () => {
     await own.end();
     // KEEP
-
   });
   return own;
 }
