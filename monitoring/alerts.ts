@@ -1,5 +1,12 @@
 import type { Settings } from '../config/settings.ts';
-import { componentsOf, jobOf, ofActiveOperator, selector } from './targets.ts';
+import {
+  componentsOf,
+  jobOf,
+  NO_PROBES,
+  ofActiveOperator,
+  selector,
+  writablePrimary,
+} from './targets.ts';
 
 /*
  * All alerts, each with a section in docs/guides/monitoring.md.
@@ -31,18 +38,30 @@ export interface Scope {
 
 function operatorAlerts({ namespace, minutes }: Scope): readonly Alert[] {
   const own = selector(namespace);
+  const rowLocks = `holdfast_operator_blockers${selector(namespace, 'kind="row-lock"')}`;
+  // A failover that is refused after fencing is not in the gauge. It is retried every few seconds.
+  const refusals = `holdfast_operator_refusals_total${selector(namespace, 'situation="failover"')}`;
   return [
     {
       name: 'HoldfastWritesUnavailable',
       severity: 'critical',
-      expr: `min(holdfast_operator_writes_blocked${own}) == 1`,
+      expr: `min(holdfast_operator_writes_blocked${own}) == 1 unless on () (${writablePrimary(namespace)})`,
       forSeconds: minutes(1),
       summary: 'MySQL has no writable primary, or writes on it are blocked.',
     },
     {
+      name: 'HoldfastRowLockHeld',
+      severity: 'warning',
+      expr: `max by (member) (${rowLocks} and on (instance, member) holdfast_operator_primary${own} == 1) > 0`,
+      forSeconds: minutes(5),
+      summary: 'Writes on {{ $labels.member }} wait for the row locks of an open transaction.',
+    },
+    {
       name: 'HoldfastAdministratorNeeded',
       severity: 'critical',
-      expr: `min(holdfast_operator_needs_administrator${own}) == 1`,
+      expr:
+        `min(holdfast_operator_needs_administrator${own}) == 1 or ` +
+        `sum(increase(${refusals}[${minutes(2)}s])) > 0`,
       forSeconds: minutes(3),
       summary: 'The operator cannot recover the cluster without an administrator.',
     },
@@ -112,6 +131,7 @@ function processAlerts({ settings, namespace, minutes }: Scope): readonly Alert[
   // Pods that are pending or deleted are no targets, so their `up` is absent rather than 0.
   const allDown = (job: string): string =>
     `label_replace(absent(up${selector(namespace, `job="${job}"`)} == 1), "job", "${job}", "", "")`;
+  const up = `up${selector(namespace, `job=~"${jobs.join('|')}"`)}`;
   const endpointDown: Alert = {
     name: 'HoldfastEndpointDown',
     severity: 'critical',
@@ -124,16 +144,17 @@ function processAlerts({ settings, namespace, minutes }: Scope): readonly Alert[
     {
       name: 'HoldfastInstanceDown',
       severity: 'warning',
-      expr: `max by (job, instance) (up${selector(namespace, `job=~"${jobs.join('|')}"`)}) == 0`,
-      forSeconds: minutes(5),
-      summary: 'Prometheus cannot scrape {{ $labels.instance }}.',
+      // A crash loop has successful scrapes, which would reset `up == 0`. `and` drops deleted pods.
+      expr: `max by (job, instance) (avg_over_time(${up}[${minutes(3)}s]) and ${up}) < 0.5`,
+      forSeconds: minutes(4),
+      summary: '{{ $labels.instance }} is down, keeps restarting, or cannot be scraped.',
     },
   ];
 }
 
 function apiAlerts({ namespace, minutes }: Scope): readonly Alert[] {
   const requests = (...more: readonly string[]): string =>
-    `sum(rate(holdfast_http_request_seconds_count${selector(namespace, ...more)}[${minutes(5)}s]))`;
+    `sum(rate(holdfast_http_request_seconds_count${selector(namespace, NO_PROBES, ...more)}[${minutes(5)}s]))`;
   return [
     {
       name: 'HoldfastApiErrors',

@@ -1,4 +1,4 @@
-import { jobOf, ofActiveOperator, selector } from './targets.ts';
+import { jobOf, NO_PROBES, ofActiveOperator, selector, writablePrimary } from './targets.ts';
 
 /* The content of the Grafana dashboard. grafana.ts has its format. */
 
@@ -26,15 +26,18 @@ const JOBS = selector(NAMESPACE, `job=~"${jobOf('.+')}"`);
 
 const active = (metric: string): string =>
   `max by (member) (${ofActiveOperator(`holdfast_operator_${metric}`, NAMESPACE)})`;
-const rate = (metric: string): string => `rate(holdfast_${metric}${OWN}[$__rate_interval])`;
+const rate = (metric: string, ...more: readonly string[]): string =>
+  `rate(holdfast_${metric}${selector(NAMESPACE, ...more)}[$__rate_interval])`;
 const recent = (metric: string): string => `increase(holdfast_${metric}${OWN}[5m])`;
 const latency = (quantile: number): string =>
-  `histogram_quantile(${quantile}, sum by (le) (${rate('http_request_seconds_bucket')}))`;
+  `histogram_quantile(${quantile}, sum by (le) (${rate('http_request_seconds_bucket', NO_PROBES)}))`;
 
 const OVERVIEW: readonly Panel[] = [
   {
     title: 'Writes',
-    queries: { writes: `1 - min(holdfast_operator_writes_blocked${OWN})` },
+    queries: {
+      writes: `max(${writablePrimary(NAMESPACE)}) or 1 - min(holdfast_operator_writes_blocked${OWN})`,
+    },
     stat: { words: ['unavailable', 'available'], goodFrom: 1 },
   },
   {
@@ -112,7 +115,7 @@ const API: readonly Panel[] = [
   {
     title: 'Requests by status',
     unit: 'reqps',
-    queries: { '{{status}}': `sum by (status) (${rate('http_request_seconds_count')})` },
+    queries: { '{{status}}': `sum by (status) (${rate('http_request_seconds_count', NO_PROBES)})` },
   },
   { title: 'Latency', unit: 's', queries: { p50: latency(0.5), p99: latency(0.99) } },
   {

@@ -40,3 +40,11 @@ export const selector = (namespace: string, ...more: readonly string[]): string 
  */
 export const ofActiveOperator = (metric: string, namespace: string): string =>
   `${metric}${selector(namespace)} and on (instance) holdfast_operator_acting${selector(namespace)} == 1`;
+
+/** The primary, from each operator that sees nothing but row locks blocking its writes. */
+export const writablePrimary = (namespace: string): string =>
+  `holdfast_operator_primary${selector(namespace)} == 1 unless on (instance, member) ` +
+  `holdfast_operator_blockers${selector(namespace, 'kind!="row-lock"')} > 0`;
+
+/** Excludes health checks, which outnumber the requests of a quiet API. */
+export const NO_PROBES = 'route!~"/(healthz|readyz|startupz)"';

@@ -28,8 +28,9 @@ const both = (metric: string, values: string, more = ''): Story['series'] => ({
 const MEMBER = ',member="mysql-1"';
 const up = (job: string, instance: string): string =>
   `up{job="holdfast-${job}",instance="${instance}"}`;
-const requests = (status: number): string =>
-  `holdfast_http_request_seconds_count{instance="web-0",status="${status}"}`;
+const PRIMARY = ',member="mysql-0"';
+const requests = (status: number, route = '/api/properties'): string =>
+  `holdfast_http_request_seconds_count{instance="web-0",route="${route}",status="${status}"}`;
 const redis = (instance: string): string => `holdfast_cache_redis_usable{instance="${instance}"}`;
 const backup = (metric: string): string => `holdfast_backup_${metric}{instance="backup-0"}`;
 
@@ -39,6 +40,7 @@ const OPERATORS = {
   [on('a', 'acting')]: ONE,
   [on('b', 'acting')]: ZERO,
   ...both('paused', ZERO),
+  ...both('primary', ONE, PRIMARY),
   ...both('writes_blocked', ZERO),
   ...both('needs_administrator', ZERO),
   ...both('failovers_total', ZERO, ',situation="crashed"'),
@@ -77,6 +79,7 @@ export const STORIES: readonly Story[] = [
     name: 'a standby that is cut off from the members causes no alert',
     series: {
       [on('b', 'writes_blocked')]: RISES,
+      [on('b', 'primary', PRIMARY)]: FALLS,
       [on('b', 'needs_administrator')]: RISES,
       [on('b', 'last_contact_seconds', MEMBER)]: COUNTS_SECONDS,
       [on('b', 'replication_stopped', MEMBER)]: RISES,
@@ -95,13 +98,36 @@ export const STORIES: readonly Story[] = [
   },
   {
     name: 'blocked writes alert once after a minute, and resolve',
-    series: both('writes_blocked', '0x9 1x4 0x45'),
+    series: {
+      ...both('writes_blocked', '0x9 1x4 0x45'),
+      ...both('blockers', '0x9 1x4 0x45', `${PRIMARY},kind="metadata-lock"`),
+    },
     firing: { '10m': [], '11m': ['WritesUnavailable'], '15m': [] },
+  },
+  {
+    name: 'a row lock on the primary is a warning, not an outage',
+    series: {
+      ...both('writes_blocked', RISES),
+      ...both('blockers', RISES, `${PRIMARY},kind="row-lock"`),
+      ...both('blockers', RISES, `${MEMBER},kind="row-lock"`),
+    },
+    firing: { '14m': [], '15m': ['RowLockHeld member="mysql-0"'] },
+  },
+  {
+    name: 'a failover that is refused again and again after fencing needs an administrator',
+    series: { [on('a', 'refusals_total', ',situation="failover"')]: '0x9 12+12x50' },
+    firing: { '12m': [], '13m': ['AdministratorNeeded'] },
+  },
+  {
+    name: 'a failover that succeeds after a few refusals needs no administrator',
+    series: { [on('a', 'refusals_total', ',situation="failover"')]: '0x9 3x50' },
+    firing: { ...SILENT, '13m': [] },
   },
   {
     name: 'a lost quorum alerts although no operator is active',
     series: {
       [on('a', 'acting')]: FALLS,
+      ...both('primary', FALLS, PRIMARY),
       ...both('writes_blocked', RISES),
       ...both('needs_administrator', RISES),
       ...both('last_contact_seconds', COUNTS_SECONDS, MEMBER),
@@ -160,7 +186,17 @@ export const STORIES: readonly Story[] = [
   {
     name: 'one gateway that is down is a warning only',
     series: { [up('gateway', 'gateway-0')]: FALLS },
-    firing: { '14m': [], '15m': ['InstanceDown job="holdfast-gateway" instance="gateway-0"'] },
+    firing: { '14m': [], '16m': ['InstanceDown job="holdfast-gateway" instance="gateway-0"'] },
+  },
+  {
+    name: 'a crash loop alerts although some scrapes succeed',
+    series: { [up('gateway', 'gateway-0')]: `1x9 ${'0 0 0 1 '.repeat(10)}` },
+    firing: { '20m': ['InstanceDown job="holdfast-gateway" instance="gateway-0"'] },
+  },
+  {
+    name: 'a pod that is deleted after a slow shutdown causes no alert',
+    series: { [up('gateway', 'gateway-0')]: '1x9 0x4 stale' },
+    firing: { ...SILENT, '16m': [] },
   },
   {
     name: 'endpoints alert when their pods are gone',
@@ -178,6 +214,20 @@ export const STORIES: readonly Story[] = [
     name: 'lasting server errors alert',
     series: { [requests(503)]: '0x9 600+600x50' },
     firing: { '15m': [], '16m': ['ApiErrors'] },
+  },
+  {
+    name: 'health checks do not hide the errors of a quiet API',
+    series: {
+      [requests(200)]: ZERO,
+      [requests(200, '/readyz')]: '0+600x60',
+      [requests(503)]: '0x9 1+1x50',
+    },
+    firing: { '16m': ['ApiErrors'] },
+  },
+  {
+    name: 'a process that fails its startup probe causes no API errors',
+    series: { [requests(503, '/startupz')]: '0+600x60' },
+    firing: SILENT,
   },
   {
     name: 'client errors and one burst of server errors do not alert',

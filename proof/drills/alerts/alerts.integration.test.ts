@@ -8,7 +8,7 @@ import { resolveSettings } from '../../../config/settings.ts';
 import { sharedNow } from '../../../dashboard/server/clock.ts';
 import { Recording } from '../../../dashboard/server/recording.ts';
 import { slowTest } from '../../../local/testing/tiers.ts';
-import { ruleFile } from '../../../monitoring/rules.ts';
+import { ruleFile, type RuleFile } from '../../../monitoring/rules.ts';
 import { localScrapeConfig } from '../../../monitoring/scrape.ts';
 import { dashboardQueries } from '../../../monitoring/testing/dashboard.ts';
 import { startPrometheus, type Prometheus } from '../../../monitoring/testing/prometheus.ts';
@@ -18,7 +18,7 @@ import { NOTHING_FAILS, type Fault, type Stage } from '../scenario.ts';
 import { OwnStack } from '../stack/own.ts';
 import { CAUSES, faultOf, type Cause } from './testing/causes.ts';
 
-/** A minute of the rules lasts two seconds. */
+/** A minute of the shortened rules lasts two seconds. */
 const SPEEDUP = 30;
 /** Longer than the longest `for`, so that a false alarm has time to fire. */
 const NO_FAULT_MS = 65_000;
@@ -28,7 +28,16 @@ const BACKUP_ALERTS = ['HoldfastBackupFailing', 'HoldfastBackupOverdue'];
 
 const settingsOf = (values: object) =>
   resolveSettings([{ source: 'test', values }], 'local').settings;
-const RULES = ruleFile(settingsOf({ backup: { repository: '/backups' } }), NAMESPACE, SPEEDUP);
+
+/** The rules with a label `durations`, so that one Prometheus can evaluate both kinds. */
+const groupsOf = (durations: 'shipped' | 'shortened', speedup: number): RuleFile['groups'] =>
+  ruleFile(settingsOf({ backup: { repository: '/backups' } }), NAMESPACE, speedup).groups.map(
+    ({ rules }) => ({
+      name: durations,
+      rules: rules.map((rule) => ({ ...rule, labels: { ...rule.labels, durations } })),
+    }),
+  );
+const RULES = { groups: [...groupsOf('shipped', 1), ...groupsOf('shortened', SPEEDUP)] };
 
 test('every alert has a cause among the drills', () => {
   const shipped = RULES.groups.flatMap(({ rules }) => rules.map(({ alert }) => alert));
@@ -41,13 +50,14 @@ test('every alert has a cause among the drills', () => {
 /** Runs `inject`, and checks which alerts fire from now until all have resolved. */
 async function expectAlerts(
   { query }: Prometheus,
-  { fires, mayFire = [] }: Pick<Cause, 'fires' | 'mayFire'>,
+  { fires, mayFire = [], isBrief }: Omit<Cause, 'name' | 'fault'>,
   inject: (fired: () => Promise<string>) => Promise<void>,
 ): Promise<string> {
   const startedAt = Date.now();
+  const firing = `ALERTS{alertstate="firing", durations="${isBrief ? 'shipped' : 'shortened'}"}`;
   const firedSoFar = async (): Promise<readonly string[]> => {
     const range = `${Date.now() - startedAt + 1}ms`;
-    const series = await query(`last_over_time(ALERTS{alertstate="firing"}[${range}])`);
+    const series = await query(`last_over_time(${firing}[${range}])`);
     return [...new Set(series.map(({ metric }) => metric['alertname'] ?? ''))];
   };
   const fired = async (): Promise<string> => {
@@ -60,7 +70,7 @@ async function expectAlerts(
   await inject(fired);
   await fired();
   await until({ what: 'The resolution of all alerts', ...WAIT }, async () => {
-    assert.deepEqual(await query('ALERTS'), []);
+    assert.deepEqual(await query('ALERTS{durations="shortened"}'), []);
     return true;
   });
   const all = await firedSoFar();
@@ -117,6 +127,8 @@ slowTest(
     await t.test('is silent during no-fault', async (sub) => {
       const inject = () => drill(stage(), faultOf('no-fault'), history, NO_FAULT_MS);
       sub.diagnostic(await expectAlerts(prometheus, { fires: [] }, inject));
+      const shipped = 'last_over_time(ALERTS{alertstate="firing", durations="shipped"}[1h])';
+      assert.deepEqual(await prometheus.query(shipped), []);
     });
 
     for (const cause of CAUSES) {

@@ -1,3 +1,5 @@
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { DATABASE, TABLES } from '../../../../common/names.ts';
 import { signalProcess } from '../../../../common/processes.ts';
 import { stopApplying } from '../../faults/failovers.ts';
@@ -19,6 +21,11 @@ export interface Cause {
   readonly fires: readonly string[];
   /** Alerts that are true too, if the fault lasts long enough or ends in a certain order. */
   readonly mayFire?: readonly string[];
+  /**
+   * A fault of seconds would count as minutes with the shortened rules, so the shipped ones judge it.
+   * Such causes come first, since a shipped alert outlasts its drill.
+   */
+  readonly isBrief?: true;
   /** The stack heals most faults too quickly for an alert, so they are held until it fires. */
   readonly fault: (fired: Fired) => Fault;
 }
@@ -48,13 +55,49 @@ const keptDown =
       for (const victim of victims) steps.saw(await restarted(stage, victim));
     });
 
+const TABLE = `${DATABASE}.${TABLES.property}`;
+
 const tableLocked = (fired: Fired): Fault =>
   inSteps(async (stage, steps) => {
     await withSql(stage.stack, (await primary(stage)).name, async (sql) => {
       steps.did('A session locked the table on the primary.');
-      await sql.query(`LOCK TABLES ${DATABASE}.${TABLES.property} READ`);
+      await sql.query(`LOCK TABLES ${TABLE} READ`);
       steps.saw(await fired());
     });
+  });
+
+/** The first row is from an earlier drill, so the load does not wait for it. */
+const rowLocked = (fired: Fired): Fault =>
+  inSteps(async (stage, steps) => {
+    const { name } = await primary(stage);
+    const lock = `SELECT id FROM ${TABLE} ORDER BY id LIMIT 1 FOR UPDATE`;
+    await withSql(stage.stack, name, (holder) =>
+      withSql(stage.stack, name, async (waiter) => {
+        await waiter.query('SET SESSION innodb_lock_wait_timeout = 300');
+        await holder.query('BEGIN');
+        await holder.query(lock);
+        steps.did('A transaction locked a row on the primary, and another one waits for it.');
+        const released = fired().finally(() => holder.query('ROLLBACK'));
+        const [seen] = await Promise.all([released, waiter.query(lock)]);
+        steps.saw(seen);
+      }),
+    );
+  });
+
+const repositoryLost = (fired: Fired): Fault =>
+  inSteps(async ({ own }, steps) => {
+    const repository = own?.env['BACKUP_REPOSITORY'];
+    if (repository === undefined) throw new Error('This drill needs its own stack with backups.');
+    const disk = dirname(repository);
+    renameSync(disk, `${disk}-away`);
+    writeFileSync(disk, '');
+    steps.did("A file replaced the backup repository's parent directory.");
+    try {
+      steps.saw(await fired());
+    } finally {
+      rmSync(disk);
+      renameSync(`${disk}-away`, disk);
+    }
   });
 
 const applierBlocked = (fired: Fired): Fault =>
@@ -72,12 +115,16 @@ const receiverStopped = (fired: Fired): Fault =>
   });
 
 export const CAUSES: readonly Cause[] = [
-  { name: 'mysql-primary-switchover', fires: [], fault: () => faultOf('mysql-primary-switchover') },
+  {
+    name: 'mysql-primary-switchover',
+    fires: [],
+    isBrief: true,
+    fault: () => faultOf('mysql-primary-switchover'),
+  },
   {
     name: 'mysql-primary-kill',
     fires: ['HoldfastFailover'],
-    // At 30 times the speed, a restart of mysqld counts as minutes.
-    mayFire: ['HoldfastMemberDown'],
+    isBrief: true,
     fault: () => faultOf('mysql-primary-kill'),
   },
   {
@@ -96,7 +143,18 @@ export const CAUSES: readonly Cause[] = [
     mayFire: ['HoldfastReplicationLag'],
     fault: receiverStopped,
   },
-  { name: 'a lock blocks writes', fires: ['HoldfastWritesUnavailable'], fault: tableLocked },
+  {
+    name: 'a table lock blocks writes',
+    fires: ['HoldfastWritesUnavailable'],
+    mayFire: ['HoldfastApiErrors'],
+    fault: tableLocked,
+  },
+  { name: 'a transaction holds a row lock', fires: ['HoldfastRowLockHeld'], fault: rowLocked },
+  {
+    name: 'the backup repository disappears',
+    fires: ['HoldfastBackupFailing'],
+    fault: repositoryLost,
+  },
   {
     name: 'the primary and a replica stay down',
     fires: [
