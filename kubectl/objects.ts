@@ -1,3 +1,4 @@
+import type { V1PodSpec, V1Taint } from '@kubernetes/client-node';
 import { LABELS } from '../common/kubernetes.ts';
 
 /** The parts of Kubernetes' objects that are looked at, as the API gives them. */
@@ -48,7 +49,7 @@ export interface Node {
   readonly metadata: Meta;
   readonly spec: {
     readonly unschedulable?: boolean;
-    readonly taints?: readonly { readonly effect: string }[];
+    readonly taints?: readonly V1Taint[];
   };
   readonly status: {
     readonly conditions?: readonly Condition[];
@@ -56,11 +57,17 @@ export interface Node {
   };
 }
 
+/** What the `scheduling` settings add to a pod. */
+export type NodeChoice = Pick<V1PodSpec, 'nodeSelector' | 'tolerations'>;
+
 /** A Deployment or a StatefulSet. */
 export interface WorkloadObject {
   readonly kind?: string;
   readonly metadata: Meta;
-  readonly spec: { readonly replicas?: number };
+  readonly spec: {
+    readonly replicas?: number;
+    readonly template?: { readonly spec?: NodeChoice };
+  };
   readonly status: {
     readonly observedGeneration?: number;
     readonly replicas?: number;

@@ -11,7 +11,7 @@ const node = (name: string, labels = {}, spec: Node['spec'] = {}): Node => ({
   status: { conditions },
 });
 const NODES = [
-  node('control', {}, { taints: [{ effect: 'NoSchedule' }] }),
+  node('control', {}, { taints: [{ key: 'control-plane', effect: 'NoSchedule' }] }),
   node('a', EDGE),
   node('b', EDGE),
   node('c'),
@@ -32,6 +32,19 @@ test('refuses a count of Sentinels that loses its majority with one node', () =>
   assert.deepEqual(refused, [4]);
   assert.equal(whyNotSentinels(4, [...NODES, node('d')]), undefined);
   assert.equal(whyNotSentinels(5, [node('a')]), undefined);
+});
+
+test('counts the nodes that the tolerations and the node selector allow', () => {
+  const taints = [{ key: 'dedicated', value: 'database', effect: 'NoSchedule' }];
+  const nodes = [...NODES, node('d', EDGE, { taints })];
+  const tolerating = (value: string) => ({ tolerations: [{ key: 'dedicated', value }] });
+  assert.equal(whyNotEdges(3, nodes, tolerating('database')), undefined);
+  assert.match(whyNotEdges(3, nodes, tolerating('other')) ?? '', /has 2/);
+  assert.equal(whyNotSentinels(4, nodes, tolerating('database')), undefined);
+  assert.match(
+    whyNotSentinels(4, nodes, { ...tolerating('database'), nodeSelector: EDGE }) ?? '',
+    /on 3 nodes/,
+  );
 });
 
 test('the pods that remain are ready, and on different nodes', () => {

@@ -1,21 +1,44 @@
+import type { V1Taint, V1Toleration } from '@kubernetes/client-node';
 import { EDGE_NODE_LABEL, WORKLOADS } from '../common/kubernetes.ts';
 import type { PlacementWarning } from '../local/view/status-lines.ts';
 import { quorumOf } from '../servers/redis/sentinel-group.ts';
-import { has, podsOf, type Node, type Pod } from './objects.ts';
+import { has, podsOf, type Node, type NodeChoice, type Pod } from './objects.ts';
 
 /* Which counts fit the nodes of a cluster, which pods to remove, and which members fail together. */
 
-export const ZONE_LABEL = 'topology.kubernetes.io/zone';
+const tolerates = ({ key, operator, value = '', effect }: V1Toleration, taint: V1Taint): boolean =>
+  (effect ?? taint.effect) === taint.effect &&
+  (key ?? taint.key) === taint.key &&
+  (operator === 'Exists' || value === (taint.value ?? ''));
 
-const takesPods = (node: Node): boolean =>
-  has(node, 'Ready') &&
-  node.spec.unschedulable !== true &&
-  !(node.spec.taints ?? []).some(({ effect }) => effect !== 'PreferNoSchedule');
+/** The first of a node's taints that keeps a pod away. */
+export const blockingTaint = (
+  taints: readonly V1Taint[] | undefined,
+  { tolerations = [] }: NodeChoice,
+): V1Taint | undefined =>
+  taints?.find(
+    (one) => one.effect !== 'PreferNoSchedule' && !tolerations.some((own) => tolerates(own, one)),
+  );
+
+const usableFor = (pod: NodeChoice, nodes: readonly Node[]): readonly Node[] =>
+  nodes.filter(
+    (node) =>
+      has(node, 'Ready') &&
+      node.spec.unschedulable !== true &&
+      blockingTaint(node.spec.taints, pod) === undefined &&
+      Object.entries(pod.nodeSelector ?? {}).every(
+        ([key, value]) => node.metadata.labels?.[key] === value,
+      ),
+  );
 
 /** Why this many edge pods cannot run behind a NodePort; undefined when they can. */
-export function whyNotEdges(count: number, nodes: readonly Node[]): string | undefined {
+export function whyNotEdges(
+  count: number,
+  nodes: readonly Node[],
+  pod: NodeChoice = {},
+): string | undefined {
   const { key, value } = EDGE_NODE_LABEL;
-  const usable = nodes.filter(takesPods);
+  const usable = usableFor(pod, nodes);
   const labeled = usable.filter(({ metadata }) => metadata.labels?.[key] === value);
   if (count <= labeled.length) return undefined;
   const others = usable
@@ -34,8 +57,12 @@ export function whyNotEdges(count: number, nodes: readonly Node[]): string | und
 }
 
 /** Why this many Sentinels would lose their majority with one node; undefined when they would not. */
-export function whyNotSentinels(count: number, nodes: readonly Node[]): string | undefined {
-  const usable = nodes.filter(takesPods).length;
+export function whyNotSentinels(
+  count: number,
+  nodes: readonly Node[],
+  pod: NodeChoice = {},
+): string | undefined {
+  const usable = usableFor(pod, nodes).length;
   const together = Math.ceil(count / usable);
   // With fewer than three nodes, no count survives the loss of one.
   if (usable < 3 || count - together >= quorumOf(count)) return undefined;
@@ -92,7 +119,7 @@ export function placementWarnings(
       code: kind === 'node' ? 'MEMBERS_SHARE_NODE' : 'MEMBERS_SHARE_ZONE',
       members,
       reason: `${new Intl.ListFormat('en').format(members)} share the ${kind} ${name}, whose loss stops writes.`,
-      remedy: `Provide a schedulable ${kind} for each member, then see "Move a member" in docs/guides/troubleshooting.md.`,
+      remedy: `Provide a schedulable ${kind} for each member, then see "Move a member" in docs/guides/scheduling.md.`,
     };
   };
   return [

@@ -8,6 +8,7 @@ import {
   PORTS,
   SECRET,
   WORKLOADS,
+  ZONE_LABEL,
 } from '../common/kubernetes.ts';
 import { DATABASE, USERS } from '../common/names.ts';
 import type { OperatorAnswer, Order } from '../common/operator-api.ts';
@@ -19,7 +20,7 @@ import type { StatusView } from '../local/view/status-lines.ts';
 import type { TableRow } from '../local/view/table.ts';
 import { Kubectl } from './kubectl.ts';
 import { componentOf, isOver, stateOf, type Pod } from './objects.ts';
-import { placementWarnings, ZONE_LABEL } from './placement.ts';
+import { placementWarnings } from './placement.ts';
 import { observeVirtualIp, readWith } from './virtual-ip.ts';
 
 const LOG_LINES = '100';

@@ -133,12 +133,15 @@ async function whyRefused(
   if (sentinel !== undefined) {
     if (view.workloads.sentinel.metadata.annotations?.[ANNOTATIONS.initialReplicas] === '0')
       return 'Cannot scale sentinel: this Redis topology has no Sentinels. Set redis.layer to sentinel first.';
-    const why = nodes && whyNotSentinels(sentinel, nodes);
+    const why =
+      nodes && whyNotSentinels(sentinel, nodes, view.workloads.sentinel.spec.template?.spec);
     if (why !== undefined) return why;
   }
   if (edge === undefined || edge <= countIn(view, 'edge') || nodes === undefined) return undefined;
   const type = await kubectl.run(['get', 'service', WORKLOADS.edge, '-o', 'jsonpath={.spec.type}']);
-  return type === 'NodePort' ? whyNotEdges(edge, nodes) : undefined;
+  return type === 'NodePort'
+    ? whyNotEdges(edge, nodes, view.workloads.edge.spec.template?.spec)
+    : undefined;
 }
 
 /** One change of one count. */

@@ -1,16 +1,11 @@
-import type { V1Node, V1PodSpec, V1Taint, V1Toleration } from '@kubernetes/client-node';
-import { COUNTS, EDGE_NODE_LABEL, WORKLOADS } from '../../common/kubernetes.ts';
+import type { V1Node, V1PodSpec } from '@kubernetes/client-node';
+import { COUNTS, EDGE_NODE_LABEL, WORKLOADS, ZONE_LABEL } from '../../common/kubernetes.ts';
 import { error, ok, orOk, warning, type Finding } from '../../local/doctor/finding.ts';
-import { ZONE_LABEL } from '../placement.ts';
+import { blockingTaint } from '../placement.ts';
 import { listed, nameOf, replicasOf, type Workload } from './objects.ts';
 
 const isReady = ({ status }: V1Node): boolean =>
   status?.conditions?.some((one) => one.type === 'Ready' && one.status === 'True') ?? false;
-
-const tolerates = ({ key, operator, value = '', effect }: V1Toleration, taint: V1Taint): boolean =>
-  (effect ?? taint.effect) === taint.effect &&
-  (key ?? taint.key) === taint.key &&
-  (operator === 'Exists' || value === (taint.value ?? ''));
 
 /** The labels that a pod's node must have. The manifests require them only with `In`. */
 const requiredLabels = ({
@@ -37,11 +32,7 @@ const zoneOf = ({ metadata }: V1Node): string | undefined => metadata?.labels?.[
 function whyExcluded(node: V1Node, pod: V1PodSpec): string | undefined {
   if (!isReady(node)) return 'not ready';
   if (node.spec?.unschedulable === true) return 'cordoned';
-  const taint = node.spec?.taints?.find(
-    (one) =>
-      one.effect !== 'PreferNoSchedule' &&
-      !(pod.tolerations ?? []).some((own) => tolerates(own, one)),
-  );
+  const taint = blockingTaint(node.spec?.taints, pod);
   if (taint !== undefined) return `with the taint ${taint.key}`;
   const labels = node.metadata?.labels ?? {};
   const lacking = requiredLabels(pod).find(

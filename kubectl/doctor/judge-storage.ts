@@ -8,7 +8,7 @@ import { lastEvent, listed, nameOf, type Workload } from './objects.ts';
 type Claim = V1PersistentVolumeClaim;
 
 const DEFAULT_CLASS = 'storageclass.kubernetes.io/is-default-class';
-const GUIDE = '"Expand a volume" in docs/guides/scaling.md';
+const GUIDE = '"Expand a volume" in docs/guides/kubernetes.md';
 
 const requestOf = (claim: Claim | undefined): string =>
   claim?.spec?.resources?.requests?.['storage'] ?? '0';
