@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createConnection, type Connection } from 'mysql2';
 import { LOOPBACK } from '../../../common/names.ts';
-import { peakRss } from '../large/observer.ts';
+import { peakRss } from '../large/usage.ts';
 import { rowOf, type Row } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
 import { APPLICATION, application, startLoneGateway } from '../servers/application.ts';

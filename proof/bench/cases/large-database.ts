@@ -1,20 +1,30 @@
 import { rm } from 'node:fs/promises';
-import { loadavg, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { freeBytes } from '../../../common/folders.ts';
-import { median } from '../../../common/median.ts';
 import { Problem } from '../../../common/problem.ts';
 import { newMarker } from '../../drills/run.ts';
 import { OwnStack } from '../../drills/stack/own.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { DRILL_LOAD, type LoadOptions, startLoad } from '../../load/load.ts';
 import { fill } from '../large/fill.ts';
-import { type UploadGap, backupStatus, longestUploadGap, peakRss } from '../large/observer.ts';
-import { backupIdle, eventually, holdfast, purgeBinlogs, reseed } from '../large/operations.ts';
-import { type RatioGoal, type Row, type Unit, rowOf } from '../results.ts';
+import { type Observed, Observer, backupStatus } from '../large/observer.ts';
+import {
+  LIMIT_MS,
+  backupIdle,
+  eventually,
+  holdfast,
+  purgeBinlogs,
+  reseed,
+} from '../large/operations.ts';
+import { peakRss } from '../large/usage.ts';
+import { type RatioGoal, type Row, type Unit, figure, rowOf } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
 
 /** The baseline has so many times less data. */
 const SCALE = 10;
+/** Peak RSS may grow by this factor. */
+const FLAT = 1.25;
 /** Disk space for each byte of data: three members, one copy, binlogs and the repository. */
 const SPACE = { perByte: 6, bytes: 4e9 };
 /** At most 20 writes and 10 reads a second. */
@@ -28,17 +38,19 @@ const LOAD: LoadOptions = {
 };
 const NODE_PROCESSES = new Set(['operator', 'backup', 'web', 'gateway']);
 
-/** What came of one size. */
+/** The uploads under the load alone are the baseline for those during an operation. */
+const [LOAD_ONLY, LOAD_ONLY_MS] = ['load only', 30_000];
+
+/** The results for one size. */
 interface Figures {
-  /** By operation. */
-  readonly seconds: ReadonlyMap<string, number>;
+  readonly operations: ReadonlyMap<string, Observed>;
   /** Peak RSS by process. */
   readonly megabytes: ReadonlyMap<string, number>;
-  readonly gap: UploadGap;
   readonly failovers: number;
+  /** Of Node.js processes. A restart hides their peak RSS. */
+  readonly restarts: number;
   readonly requests: number;
   readonly failed: number;
-  readonly loadAverage: number;
 }
 
 export const largeDatabase: Case = {
@@ -78,18 +90,22 @@ async function withStack(context: BenchContext, gigabytes: number): Promise<Figu
       return ((await backupStatus(stack)).restorableUntil ?? '') > filledAt;
     });
     await purgeBinlogs(stack);
-    await stack.waitForHealth(LOAD.timeoutMs * 3, signal);
+    await stack.waitForHealth(LIMIT_MS, signal);
     const figures = await underLoad({ ...context, say }, own, stack);
     const { pid, processes, operator } = await stack.status();
-    const megabytes = new Map([['supervisor', peakRss(pid) ?? NaN], ...figures.megabytes]);
-    for (const { name, kind, pid: now } of processes.filter((p) => NODE_PROCESSES.has(p.kind))) {
-      // A restart would hide the peak.
-      const isSame = before.processes.some((one) => one.name === name && one.pid === now);
-      if (!isSame) throw new Error(`The ${kind} process ${name} was restarted.`);
-      megabytes.set(name, peakRss(now ?? 0) ?? NaN);
-    }
-    const failovers = (operator?.epoch ?? NaN) - (before.operator?.epoch ?? NaN);
-    return { ...figures, megabytes, failovers };
+    const ours = processes.filter(({ kind }) => NODE_PROCESSES.has(kind));
+    const peaks = [{ name: 'supervisor', pid }, ...ours].map(
+      (one) => [one.name, peakRss(one.pid ?? 0) ?? NaN] as const,
+    );
+    const pids = new Set(before.processes.map((one) => one.pid));
+    const megabytes = new Map([...peaks, ...figures.megabytes]);
+    say(`peak RSS: ${[...megabytes].map(([name, mb]) => `${name} ${figure(mb)} MB`).join(', ')}`);
+    return {
+      ...figures,
+      megabytes,
+      failovers: (operator?.epoch ?? NaN) - (before.operator?.epoch ?? NaN),
+      restarts: ours.filter((one) => !pids.has(one.pid)).length,
+    };
   } finally {
     await own.end();
     own.remove();
@@ -101,48 +117,38 @@ async function underLoad(
   { signal, say }: BenchContext,
   own: OwnStack,
   stack: Stack,
-): Promise<Omit<Figures, 'failovers'>> {
+): Promise<Omit<Figures, 'failovers' | 'restarts'>> {
   const now = (): number => performance.now();
   const notes = () => (): void => undefined;
   const load = startLoad({ urls: stack.urls, marker: newMarker(), now, notes }, LOAD);
-  const [seconds, loads, over] = [new Map<string, number>(), [] as number[], new AbortController()];
-  let phase = '';
-  const gap = longestUploadGap(stack, () => phase, over.signal);
-  const sampling = setInterval(() => loads.push(loadavg()[0] ?? 0), 1000);
-  const timed = async <T>(what: string, work: () => Promise<T>): Promise<T> => {
-    const startMs = now();
-    phase = what;
-    const result = await work();
-    seconds.set(what, (now() - startMs) / 1000);
-    say(`${what} took ${seconds.get(what)?.toFixed(0)} s`);
-    return result;
+  const [observer, operations] = [new Observer(stack), new Map<string, Observed>()];
+  const observe = async (what: string, operation: () => Promise<unknown>): Promise<void> => {
+    const observed = await observer.during(operation);
+    operations.set(what, observed);
+    say(`${what}: ${progressText(observed)}`);
   };
-  const restored = `${own.dataDir}-restored`;
+  const { dataDir } = own;
+  const restored = `${dataDir}-restored`;
   try {
-    await timed('re-seed', () => reseed(stack, signal));
-    await timed('verified backup', () => holdfast(own, ['backup', '--data', own.dataDir], signal));
-    await timed('prune and check', () => backupIdle(stack, signal));
-    const restore = ['restore', '--data', restored, '--of', own.dataDir];
-    const peak = await timed('restore', () => holdfast(own, restore, signal));
-    over.abort();
+    await observe(LOAD_ONLY, () => sleep(LOAD_ONLY_MS, undefined, { signal }));
+    await observe('re-seed', () => reseed(stack, signal));
+    await observe('verified backup', () => holdfast(own, ['backup', '--data', dataDir], signal));
+    await observe('prune and check', () => backupIdle(stack, signal));
+    const restore = ['restore', '--data', restored, '--of', dataDir];
+    await observe('restore', () => holdfast(own, restore, signal));
     const { all } = await load.stop();
     const failures = all.flatMap(({ failure }) => failure ?? []);
     if (failures.length > 0) say(`the first failed request: ${failures[0]}`);
-    return {
-      seconds,
-      megabytes: new Map([['restore command', peak]]),
-      gap: await gap,
-      requests: all.length,
-      failed: failures.length,
-      loadAverage: median(loads),
-    };
+    return { operations, megabytes: observer.peaks, requests: all.length, failed: failures.length };
   } finally {
-    over.abort();
-    clearInterval(sampling);
     await load.stop();
     await rm(restored, { recursive: true, force: true });
   }
 }
+
+const progressText = ({ seconds, cpuSeconds, gapSeconds, loadAverage }: Observed): string =>
+  `${figure(seconds)} s, ${figure(cpuSeconds)} s of CPU time, longest upload interval ` +
+  `${figure(gapSeconds)} s, load average ${figure(loadAverage)}`;
 
 function rowsFor(large: Figures, small: Figures, gigabytes: number): readonly Row[] {
   const [size, smaller] = [sizeText(gigabytes), sizeText(gigabytes / SCALE)];
@@ -152,19 +158,38 @@ function rowsFor(large: Figures, small: Figures, gigabytes: number): readonly Ro
       values: [Number(of(small))],
       ...(target && { target }),
     });
-  const total = (of: (one: Figures) => number): number => of(large) + of(small);
+  const total = (of: (one: Figures) => number): number[] => [of(large) + of(small)];
+  const rowsOfOperation = (what: string): readonly Row[] => {
+    const of = (key: keyof Observed) => (one: Figures) => one.operations.get(what)?.[key];
+    const times = [
+      row(`${what}, ${size}`, 's', of('seconds'), ['≤', SCALE]),
+      row(`${what}, CPU time`, 's', of('cpuSeconds'), ['≤', SCALE]),
+    ];
+    return [
+      ...(what === LOAD_ONLY ? [] : times),
+      row(`${what}, longest upload interval`, 's', of('gapSeconds')),
+      row(`${what}, load average`, 'count', of('loadAverage')),
+    ];
+  };
   return [
-    ...[...large.seconds.keys()].map((what) =>
-      row(`${what}, ${size}`, 's', ({ seconds }) => seconds.get(what), ['≤', SCALE]),
-    ),
+    ...[...large.operations.keys()].flatMap(rowsOfOperation),
     ...[...large.megabytes.keys()].map((name) =>
-      row(`peak RSS of ${name}`, 'MB', ({ megabytes }) => megabytes.get(name), ['≤', 1.25]),
+      row(`peak RSS of ${name}`, 'MB', ({ megabytes }) => megabytes.get(name), ['≤', FLAT]),
     ),
-    row(`longest upload gap (${large.gap.during})`, 's', ({ gap }) => gap.seconds),
-    row('median load average', 'count', ({ loadAverage }) => loadAverage),
-    rowOf('failovers, both sizes', 'count', [total(({ failovers }) => failovers)]),
-    rowOf(`failed requests of ${total(({ requests }) => requests)}, both sizes`, 'count', [
-      total(({ failed }) => failed),
-    ]),
+    rowOf(
+      'failovers, both sizes',
+      'count',
+      total((one) => one.failovers),
+    ),
+    rowOf(
+      'restarts of Node.js processes, both sizes',
+      'count',
+      total((one) => one.restarts),
+    ),
+    rowOf(
+      `failed requests of ${large.requests + small.requests}, both sizes`,
+      'count',
+      total((one) => one.failed),
+    ),
   ];
 }

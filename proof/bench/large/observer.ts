@@ -1,49 +1,67 @@
-import { readFileSync } from 'node:fs';
+import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BackupView } from '../../../backup/status.ts';
 import { fetchJson } from '../../../common/http.ts';
+import { median } from '../../../common/median.ts';
 import { portsFrom } from '../../../local/stack/layout.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
+import { cpuSeconds, noteTransientPeaks } from './usage.ts';
 
-const POLL_MS = 250;
+const POLL_MS = 500;
 const STATUS_MS = 10_000;
-
-/** The highest RSS that a process has had, in MB; undefined when it has exited. Linux only. */
-export function peakRss(pid: number): number | undefined {
-  try {
-    const [, kibibytes] = /VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8')) ?? [];
-    return kibibytes === undefined ? undefined : (Number(kibibytes) * 1024) / 1e6;
-  } catch {
-    return undefined;
-  }
-}
 
 export const backupStatus = async ({ basePort }: Stack): Promise<BackupView> =>
   (await fetchJson(portsFrom(basePort).backup, '/status', STATUS_MS)) as BackupView;
 
-/** The longest time without an upload, and what the benchmark was doing at its end. */
-export interface UploadGap {
+/** What was observed during one operation. */
+export interface Observed {
   readonly seconds: number;
-  readonly during: string;
+  readonly cpuSeconds: number;
+  /** The longest time since the last upload. */
+  readonly gapSeconds: number;
+  /** The median of the machine's one-minute load average. */
+  readonly loadAverage: number;
 }
 
-/**
- * Measures the intervals between uploads until the signal. Only an upload that advances the latest
- * restorable time counts, so a stalled stream of binlogs is a gap too.
- */
-export async function longestUploadGap(
-  stack: Stack,
-  phase: () => string,
-  signal: AbortSignal,
-): Promise<UploadGap> {
-  let longest: UploadGap = { seconds: 0, during: phase() };
-  let [last, lastMs] = ['', performance.now()];
-  while (!signal.aborted) {
-    const until = (await backupStatus(stack).catch(() => undefined))?.restorableUntil ?? last;
-    const seconds = (performance.now() - lastMs) / 1000;
-    if (seconds > longest.seconds) longest = { seconds, during: phase() };
-    if (until > last) [last, lastMs] = [until, performance.now()];
-    await sleep(POLL_MS);
+/** Watches a stack during operations that follow each other. */
+export class Observer {
+  /** Peak RSS of the short-lived processes, MB. */
+  readonly peaks = new Map<string, number>();
+  readonly #stack: Stack;
+  #restorableUntil = '';
+  #uploadedMs = performance.now();
+
+  constructor(stack: Stack) {
+    this.#stack = stack;
   }
-  return longest;
+
+  async during(operation: () => Promise<unknown>): Promise<Observed> {
+    const [startMs, cpuBefore, loads] = [performance.now(), cpuSeconds(), [] as number[]];
+    const ended = operation().then(() => true);
+    // The loop below rethrows it.
+    ended.catch(() => undefined);
+    let gapSeconds = 0;
+    do {
+      gapSeconds = Math.max(gapSeconds, await this.#secondsSinceUpload());
+      loads.push(loadavg()[0] ?? 0);
+      noteTransientPeaks(this.peaks);
+    } while (!(await Promise.race([ended, sleep(POLL_MS, false)])));
+    const seconds = (performance.now() - startMs) / 1000;
+    return {
+      seconds,
+      cpuSeconds: cpuSeconds() - cpuBefore,
+      gapSeconds,
+      loadAverage: median(loads),
+    };
+  }
+
+  /** Only an upload that advances the latest restorable time counts: a stalled stream is a gap. */
+  async #secondsSinceUpload(): Promise<number> {
+    const until = (await backupStatus(this.#stack).catch(() => undefined))?.restorableUntil ?? '';
+    const seconds = (performance.now() - this.#uploadedMs) / 1000;
+    if (until > this.#restorableUntil) {
+      [this.#restorableUntil, this.#uploadedMs] = [until, performance.now()];
+    }
+    return seconds;
+  }
 }

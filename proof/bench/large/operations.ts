@@ -9,13 +9,13 @@ import { memberFolder } from '../../../servers/mysql/files.ts';
 import type { OwnStack } from '../../drills/stack/own.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { primaryOf, withSql } from '../../drills/stack/table.ts';
-import { backupStatus, peakRss } from './observer.ts';
+import { backupStatus } from './observer.ts';
 
 /* What the benchmark `large-database` times. */
 
 /** Only ends a benchmark that hangs. */
-const LIMIT_MS = 4 * 3600 * 1000;
-const EVERY_MS = 250;
+export const LIMIT_MS = 4 * 3600 * 1000;
+const EVERY_MS = 500;
 
 export const eventually = (
   what: string,
@@ -63,20 +63,17 @@ export const backupIdle = (stack: Stack, signal: AbortSignal): Promise<true> =>
     return provenAt !== null && work === null;
   });
 
-/** Runs a command of the CLI. @returns its peak RSS in MB */
+/** Runs a command of the CLI. */
 export async function holdfast(
   own: OwnStack,
   args: readonly string[],
   signal: AbortSignal,
-): Promise<number> {
+): Promise<void> {
   signal.throwIfAborted();
   const { child, ended } = startCli(args, own.env);
-  let peak = 0;
-  const watch = setInterval(() => {
-    peak = peakRss(child.pid ?? 0) ?? peak;
-    if (signal.aborted) child.kill('SIGINT');
-  }, EVERY_MS);
-  const { code, stdout, stderr } = await ended.finally(() => clearInterval(watch));
+  const interrupt = (): boolean => child.kill('SIGINT');
+  signal.addEventListener('abort', interrupt);
+  const { code, stdout, stderr } = await ended;
+  signal.removeEventListener('abort', interrupt);
   if (code !== 0) throw new Error(`holdfast ${args[0]} failed: ${stderr || stdout}`);
-  return peak;
 }
