@@ -1,6 +1,6 @@
 import type { V1EnvVar } from '@kubernetes/client-node';
 import { STATE_CONFIG_MAP } from '../common/kubernetes.ts';
-import { ALLOW_PLAINTEXT_SETTING, PLAINTEXT_KEY } from '../common/plaintext.ts';
+import { ALLOW_PLAINTEXT_SETTING, PLAINTEXT_KEY } from '../config/plaintext.ts';
 import { requirementStatement } from '../servers/mysql/accounts.ts';
 
 const { variable: name } = ALLOW_PLAINTEXT_SETTING;

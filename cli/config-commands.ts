@@ -20,7 +20,7 @@ export function addConfigCommands(program: Command): void {
     .option('--json', 'print JSON')
     .action(does(async () => (await import('./config.ts')).config));
   withSettings(program.command('reload'))
-    .description('Apply changed settings to the local stack, one process at a time')
+    .description('Apply changed settings to the local stack, without downtime')
     .action(does(async () => (await import('../local/commands/reload.ts')).reload));
   program
     .command('scale')

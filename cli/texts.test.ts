@@ -23,7 +23,7 @@ test('every command and script that a text names is there', () => {
   const commands = new Set(
     createProgram().commands.flatMap((one) => [one.name(), ...one.aliases()]),
   );
-  const named = found(/(?:npx|kubectl) holdfast (?:--\w+ \w+ )?([a-z]+)/g);
+  const named = found(/(?:npx|kubectl) holdfast (?:--\w+ \w+ )?([a-z][a-z-]*)/g);
   assert.ok(named.length > 30);
   assert.deepEqual(
     named.filter(([, word]) => !commands.has(word)),

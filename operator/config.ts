@@ -1,6 +1,6 @@
 import { MEMBERS_SETTING } from '../common/members.ts';
-import { ALLOW_PLAINTEXT_SETTING } from '../common/plaintext.ts';
 import { oneOf, port, readConfig, text, type Config } from '../config/environment.ts';
+import { ALLOW_PLAINTEXT_SETTING } from '../config/plaintext.ts';
 
 const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const;
 const PLATFORMS = ['local', 'kubernetes'] as const;

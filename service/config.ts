@@ -1,5 +1,4 @@
 import { type Endpoint, parseEndpoints, MEMBERS_SETTING } from '../common/members.ts';
-import { ALLOW_PLAINTEXT_SETTING } from '../common/plaintext.ts';
 import {
   type Config,
   ConfigError,
@@ -11,6 +10,7 @@ import {
   readConfig,
   text,
 } from '../config/environment.ts';
+import { ALLOW_PLAINTEXT_SETTING } from '../config/plaintext.ts';
 import { ACCESS_SETTINGS } from './access/access.ts';
 import { TUNING_SETTINGS } from './compat.ts';
 

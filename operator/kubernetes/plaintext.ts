@@ -1,5 +1,5 @@
 import { APP, LABELS } from '../../common/kubernetes.ts';
-import { PLAINTEXT_KEY } from '../../common/plaintext.ts';
+import { PLAINTEXT_KEY } from '../../config/plaintext.ts';
 import { servingPrimary } from '../decide/roles.ts';
 import { requireTls } from '../mysql/require-tls.ts';
 import type { Operator } from '../operator.ts';

@@ -1,4 +1,4 @@
-import { oneOf } from '../config/environment.ts';
+import { oneOf } from './environment.ts';
 
 /**
  * The entry of the operator's ConfigMap that is `yes` during an upgrade from 0.1.0, which had no
