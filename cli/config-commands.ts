@@ -45,5 +45,8 @@ export function addConfigCommands(program: Command): void {
       ]),
     )
     .option('--name <name>', 'namespace label of a local installation (default: local)')
+    .hook('preAction', (command) => {
+      command.setOptionValue('hasNamespace', program.getOptionValueSource('namespace') === 'cli');
+    })
     .action(does(async () => (await import('../monitoring/main.ts')).monitoring));
 }
