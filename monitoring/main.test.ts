@@ -40,13 +40,19 @@ test('rules for Kubernetes follow the namespace and the components of the settin
   assert.doesNotMatch(stdout, /holdfast-web|HoldfastApiErrors|HoldfastBackup/);
 });
 
+test('--namespace selects the installation on Kubernetes', async () => {
+  const { stdout } = await cli('scrape-config', '--target', 'kubernetes', '-n', 'shop');
+  assert.match(stdout, /names:\s+- shop\n/);
+});
+
 test('dashboard prints JSON', async () => {
   assert.equal((JSON.parse((await cli('dashboard')).stdout) as { uid: string }).uid, 'holdfast');
 });
 
 for (const [args, message] of [
   [['--name', 'my "shop"'], /is not valid\. Use letters/],
-  [['--name', 'shop', '--target', 'kubernetes'], /Replace --name with --set namespace=NAME/],
+  [['--name', 'shop', '--target', 'kubernetes'], /Replace --name with --namespace/],
+  [['-n', 'shop'], /--target kubernetes/],
 ] as const) {
   test(`refuses ${args.join(' ')}`, async () => {
     const { code, stdout, stderr } = await cli('rules', ...args);

@@ -10,17 +10,24 @@ import { kubernetesScrapeConfig, localScrapeConfig } from './scrape.ts';
 interface Options extends Where, Sources {
   /** The `namespace` label of a local installation. */
   readonly name?: string;
+  /** Whether `--namespace` was given. It then overrides the setting. */
+  readonly hasNamespace: boolean;
 }
 
 type File = 'rules' | 'scrape-config' | 'dashboard';
 
 const yamlOf = (value: object): string => stringify(value, { lineWidth: 0 });
 
-function checkName({ name, target }: Options): void {
+function checkName({ name, target, hasNamespace }: Options): void {
+  if (hasNamespace && target === 'local') {
+    throw new UsageError(
+      '--namespace requires --target kubernetes. To label a local installation, use --name.',
+    );
+  }
   if (name === undefined) return;
   if (target === 'kubernetes') {
     throw new UsageError(
-      'On Kubernetes the namespace names the installation. Replace --name with --set namespace=NAME.',
+      'On Kubernetes the namespace names the installation. Replace --name with --namespace.',
     );
   }
   if (!/^[A-Za-z0-9][\w.-]*$/.test(name)) {
@@ -32,8 +39,11 @@ function checkName({ name, target }: Options): void {
 
 function textOf(options: Options, file: File): string {
   if (file === 'dashboard') return grafanaDashboard();
-  const { target, data, name = 'local' } = options;
-  const sources = { settings: options.settings, set: options.set };
+  const { target, data, name = 'local', set = [], hasNamespace, namespace } = options;
+  const sources = {
+    settings: options.settings,
+    set: hasNamespace ? [...set, `namespace=${namespace}`] : set,
+  };
   const isLocal = target === 'local';
   const { settings, warnings } = isLocal
     ? withScaledCounts(loadLocalConfig(sources), data)
