@@ -119,6 +119,8 @@ interface ScaledParts {
   readonly replicas: number;
   /** How many new pods a rollout may start before old ones end. */
   readonly maxSurge: number | string;
+  /** How long a new pod must be ready before a rollout ends an old one. */
+  readonly minReadySeconds?: number;
   /** Of the pods. */
   readonly annotations?: Record<string, string>;
   readonly pod: V1PodSpec;
@@ -127,7 +129,7 @@ interface ScaledParts {
 /** A Deployment that an administrator may scale: see {@link scaledMetaOf}. */
 export const scaledDeployment = (
   workload: 'web' | 'edge',
-  { replicas, maxSurge, annotations, pod }: ScaledParts,
+  { replicas, maxSurge, minReadySeconds = 2, annotations, pod }: ScaledParts,
 ): Manifest =>
   ({
     apiVersion: 'apps/v1',
@@ -136,7 +138,7 @@ export const scaledDeployment = (
     spec: {
       selector: { matchLabels: selectorOf(workload) },
       strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge, maxUnavailable: 0 } },
-      minReadySeconds: 2,
+      minReadySeconds,
       template: {
         metadata: {
           labels: { ...selectorOf(workload), [LABELS.inService]: 'yes' },

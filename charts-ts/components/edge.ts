@@ -47,6 +47,12 @@ const LEAVING_S = 8;
 const drainSeconds = ({ edge }: Settings): number =>
   edge.service === 'LoadBalancer' ? edge.drainSeconds : 0;
 
+/**
+ * Seconds by which the new edge of one node may start later than that of another. For the first
+ * available pod, a rollout ends an old one on any node, also where its successor is not yet ready.
+ */
+const START_SKEW_S = 20;
+
 const conf = (settings: Settings): string =>
   nginxConf({
     folder: RUN,
@@ -136,6 +142,7 @@ export function edge(settings: Settings): readonly Manifest[] {
     scaledDeployment('edge', {
       replicas,
       maxSurge: '100%',
+      minReadySeconds: START_SKEW_S,
       annotations: checksum(edgeFiles(settings)),
       pod: withHttps(settings, podOf(settings)),
     }),
