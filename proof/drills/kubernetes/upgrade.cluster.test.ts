@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
+import { podNames } from '../../../common/kubernetes.ts';
 import { Kubectl, runProgram } from '../../../kubectl/kubectl.ts';
 import { slowTest } from '../../../local/testing/tiers.ts';
 import { waitFor } from '../../../local/testing/wait.ts';
 import { startLoad } from '../../../service/testing/load.ts';
 import { Application } from './testing/application.ts';
 import { IMAGE, Installation, URLS } from './testing/installation.ts';
-import { assertOnlyTls } from './testing/tls.ts';
+import { asRoot, assertOnlyTls } from './testing/tls.ts';
 
 /*
  * HOLDFAST_PREVIOUS is a checkout of release 0.2.0 with its packages installed, and
@@ -29,8 +30,22 @@ const WORKLOADS = [
   'statefulset/gateway',
 ];
 
+/** Each member has each acknowledged write of the load exactly once, and no other. */
+async function assertStored(kubectl: Kubectl, acknowledged: readonly string[]): Promise<void> {
+  const expected = acknowledged.toSorted();
+  const query = "SELECT address FROM holdfast.property WHERE address LIKE 'load %'";
+  assert.ok(expected.length > 0);
+  for (const pod of podNames('mysql')) {
+    const stored = async (): Promise<readonly string[]> =>
+      (await asRoot(kubectl, pod, query)).trimEnd().split('\n').toSorted();
+    const hasAll = async (): Promise<boolean> => (await stored()).length >= expected.length;
+    await waitFor(`all writes on ${pod}`, hasAll, 60_000, 1000);
+    assert.deepEqual(await stored(), expected, pod);
+  }
+}
+
 slowTest(
-  'an upgrade from 0.2.0 keeps changed passwords, and removes them from annotations',
+  'an upgrade from 0.2.0 under load keeps data and passwords, and ends with TLS required',
   {
     skip,
     timeout: 1_200_000,
@@ -87,6 +102,7 @@ slowTest(
     );
     assert.equal(await passwords(), before);
     assert.deepEqual(failures, []);
+    await assertStored(kubectl, acknowledged);
     await assertOnlyTls(kubectl);
     const application = await Application.start(t, NAMESPACE);
     assert.deepEqual(await application.query('SELECT CURRENT_USER()'), [['shop@%']]);

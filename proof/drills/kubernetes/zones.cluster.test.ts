@@ -23,10 +23,12 @@ slowTest(
       return t.skip(`needs the settings ${commands.join(' and ')}`);
     const installation = await Installation.prepare(NAMESPACE, IMAGE, t.signal);
     t.after(() => installation.remove());
+    await installation.synth(['scheduling.zones=required'], t.signal);
     await installation.install(t.signal);
 
     const pods = list('pods') as readonly Pod[];
-    const expected = { mysql: 3, redis: 3, sentinel: 3, web: 3, operator: 2, gateway: 2, edge: 2 };
+    // Redis only prefers separate zones.
+    const expected = { mysql: 3, sentinel: 3, web: 3, operator: 2, gateway: 2, edge: 2 };
     const zoneCounts = Object.keys(expected).map((workload) => [
       workload,
       new Set(podsOf(pods, workload).map(({ spec }) => zones.get(spec.nodeName ?? ''))).size,
