@@ -3,7 +3,7 @@ import { chooseWinner } from '../decide/election.ts';
 import { followersOf, mayChangeSource } from '../decide/followers.ts';
 import { answering, type AnsweringMember } from '../decide/observation.ts';
 import { needsDemotion } from '../decide/roles.ts';
-import { planHandBack, type HandBack } from '../decide/series.ts';
+import { planHandOver, seriesModel } from '../decide/series.ts';
 import { controlOf, RefusedError, type Context } from './context.ts';
 import { demote } from './demote.ts';
 import type { Fenced } from './fence.ts';
@@ -22,8 +22,8 @@ const [LOOK_MS, LATER_LOOK_MS] = [5, 25];
 const LATER_MS = 200;
 /** How often an election that waits looks for what holds it up, ms. */
 const SLOW_MS = 1000;
-/** How long writes wait so that an older MySQL series stays the primary's, ms. */
-const HAND_BACK_MS = 3000;
+/** During an upgrade: how long writes wait for a member of the wanted MySQL series, ms. */
+const HAND_OVER_MS = 3000;
 
 /**
  * Step 4: chooses the next primary. Usually a member has already applied all that any of them has,
@@ -36,11 +36,13 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
   const began = clock.now();
   const progress = new Progress();
   const returning = new ReturningMembers(context, epoch);
+  const { prefer, accept } = plan;
+  const model = accept === undefined ? seriesModel(context.watch.known(), prefer) : undefined;
   let { members } = fenced;
   let helpAt = began + SLOW_MS;
   for (;;) {
     const stuck = progress.stuck(clock.now());
-    const election = chooseWinner(members, { prefer: plan.prefer, accept: plan.accept, stuck });
+    const election = chooseWinner(members, { prefer, model, accept, stuck });
     if (election.kind === 'refused') {
       members = await revealHungCommits(context, members, election);
       continue;
@@ -51,11 +53,11 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
       // Those that still apply cannot follow yet. The epoch row may need them.
       const hasEnough = winner.followers.length >= context.acknowledgements;
       waitingFor = hasEnough ? [] : namesOfBusy(members, stuck);
-      const back = handBack(context, plan, members, winner.name);
-      if (back.kind === 'wait' && clock.now() - began < HAND_BACK_MS) waitingFor = [back.member];
+      const next = planHandOver(winner, members, model);
+      if (next.kind === 'wait' && clock.now() - began < HAND_OVER_MS) waitingFor = [next.member];
       if (waitingFor.length === 0) {
-        const isRelay = back.kind === 'relay' && plan.isRelayed !== true;
-        return confirm(context, { ...winner, isRelay }, election.reason, began);
+        const relayTo = next.kind === 'relay' && plan.isRelayed !== true ? next.member : undefined;
+        return confirm(context, { ...winner, relayTo }, election.reason, began);
       }
     }
     journal.note(
@@ -73,17 +75,6 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
     members = await lookAgain(context, [...members, ...returning.fenceReturning(members)]);
     progress.note(members, clock.now());
   }
-}
-
-function handBack(
-  { watch }: Context,
-  { accept }: Failover,
-  members: readonly AnsweringMember[],
-  name: string,
-): HandBack {
-  const winner = members.find((member) => member.name === name);
-  if (winner === undefined || accept !== undefined) return { kind: 'none' };
-  return planHandBack(winner, members, watch.known());
 }
 
 /**

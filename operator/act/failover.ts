@@ -19,7 +19,8 @@ export async function failover(context: Context, plan: Failover): Promise<string
   const fenced = await fence(context, plan, answering);
   const winner = await elect(context, plan, fenced);
   await promote(context, winner);
-  if (winner.isRelay === true) return failover(context, await afterRelay(context, plan, winner));
+  if (winner.relayTo !== undefined)
+    return failover(context, await afterRelay(context, plan, winner));
   const ms = Math.round(context.clock.now() - began);
   context.journal.note('PRIMARY_PROMOTED', `${winner.name} promoted to primary after ${ms} ms`, {
     durationMs: ms,
@@ -27,14 +28,15 @@ export async function failover(context: Context, plan: Failover): Promise<string
   return winner.name;
 }
 
-/** During an upgrade: an older member now has all transactions, and can win the next election. */
+/** During an upgrade: a member of the wanted series can now win the next election. */
 async function afterRelay(context: Context, plan: Failover, relay: Promotion): Promise<Failover> {
   const followers = relay.followers.map(({ name }) => name);
   for (const name of followers) await context.followings.get(name);
   context.journal.note(
     'PRIMARY_CHANGE_STARTED',
-    `A new primary is needed: ${relay.name} runs a newer MySQL than the other members, and has ` +
-      'only passed its transactions on',
+    `A new primary is needed: ${relay.name} runs another MySQL series than ${relay.relayTo}, ` +
+      'and has only passed its transactions on',
   );
-  return { ...plan, drain: false, fence: [relay.name, ...followers], isRelayed: true };
+  const members = [relay.name, ...followers];
+  return { ...plan, drain: false, fence: members, prefer: relay.relayTo, isRelayed: true };
 }

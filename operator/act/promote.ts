@@ -25,8 +25,8 @@ export interface Promotion extends Member {
    * since there may be no follower left.
    */
   readonly acknowledgements: number;
-  /** It only passes its transactions on to an older member, and lets no client write. */
-  readonly isRelay?: boolean;
+  /** It only passes its transactions on to this member, and lets no client write. */
+  readonly relayTo?: string | undefined;
 }
 
 /**
@@ -72,7 +72,7 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
     if (!context.platform.initialised()) await context.platform.markInitialised();
     // The next answer of any member may come after its data is lost.
     context.watch.knowEpoch(epoch);
-    if (promotion.isRelay === true) return;
+    if (promotion.relayTo !== undefined) return;
     await control.openAsPrimary();
     journal.note('PRIMARY_WRITABLE', `${name} now accepts writes`, {
       durationMs: clock.now() - recordedAt,

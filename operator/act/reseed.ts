@@ -1,8 +1,8 @@
 import { contains, count, formatGtidSet, subtract, type GtidSet } from '../../common/gtid.ts';
 import { compare } from '../decide/compare.ts';
-import { pickDonor } from '../decide/donor.ts';
+import { pickDonors } from '../decide/donor.ts';
 import { answering, type MemberStatus } from '../decide/observation.ts';
-import { donorDuringUpgrade, whyNotWipe } from '../decide/wipe.ts';
+import { whyNotWipe } from '../decide/wipe.ts';
 import { clone, isDonorBusy } from '../mysql/clone.ts';
 import { controlOf, type Context } from './context.ts';
 import { whyHold } from './hold.ts';
@@ -29,12 +29,12 @@ export async function reseed(context: Context, task: Reseeding): Promise<void> {
   const { clock, journal } = context;
   const { member } = task;
   const began = clock.now();
-  const preferred = await context.wiping.run(() => giveUpData(context, task));
+  const [preferred, other] = await context.wiping.run(() => giveUpData(context, task));
   if (preferred === undefined) return controlOf(context, member).restart();
   const donor = await cloneFrom(context, task, preferred).catch((error: unknown) => {
     // A server gives one clone at a time, and a full backup may need this replica for hours.
-    if (!isDonorBusy(error) || preferred === task.primary) throw error;
-    return cloneFrom(context, task, task.primary);
+    if (!isDonorBusy(error) || other === undefined) throw error;
+    return cloneFrom(context, task, other);
   });
   const durationMs = clock.now() - began;
   const seconds = (durationMs / 1000).toFixed(1);
@@ -74,9 +74,9 @@ async function started(
 
 /**
  * Lets the member count no more, if its data may go.
- * @returns the member to copy from; undefined when this member must be restarted first
+ * @returns the members to copy from, best first; none when this member must be restarted first
  */
-async function giveUpData(context: Context, task: Reseeding): Promise<string | undefined> {
+async function giveUpData(context: Context, task: Reseeding): Promise<readonly string[]> {
   const { journal, tally } = context;
   const { member, primary, signal, errant, before } = task;
   await checkWipe(context, task);
@@ -94,13 +94,14 @@ async function giveUpData(context: Context, task: Reseeding): Promise<string | u
       'RESEED_RESTART',
       `${member} is restarted before its re-seed, to preserve its last binary log`,
     );
-    return undefined;
+    return [];
   }
   const members = context.watch.known();
   const primaryStatus = await controlOf(context, primary).status();
-  const donor =
-    donorDuringUpgrade({ members, victim: member, primary }) ??
-    pickDonor({ members, recipient: member, primary, primaryStatus });
+  const donors = pickDonors({ members, recipient: member, primary, primaryStatus });
+  if (donors.length === 0) {
+    throw new MustWaitError('no member of its MySQL series is healthy enough to be cloned');
+  }
   await copyPromise(context, member);
   if (logged.size > 0) {
     const kept = `${count(logged)} errant transactions of ${member} are saved`;
@@ -111,7 +112,7 @@ async function giveUpData(context: Context, task: Reseeding): Promise<string | u
     tally.errantSaved(member, count(logged));
   }
   await controlOf(context, member).giveUp();
-  return donor;
+  return donors;
 }
 
 /**

@@ -78,7 +78,7 @@ export interface Failover extends Base {
   readonly prefer: string | undefined;
   /** A person wants this member, and accepts that transactions are lost. */
   readonly accept?: string;
-  /** The second round, after an upgraded member has passed its transactions on: see `series.ts`. */
+  /** The second round, after a member of another series has passed its transactions on: see `series.ts`. */
   readonly isRelayed?: boolean;
 }
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { pickDonor } from './donor.ts';
+import { pickDonors } from './donor.ts';
 import { closed, member, primary, type Sketch } from './fixtures.ts';
 
-function donorWith(replica: Sketch): string {
+function donorsWith(replica: Sketch, recipient: Sketch = {}): readonly string[] {
   const source = primary(0, { executed: '0:1-20000', purged: '0:1-100' });
-  return pickDonor({
-    members: [source, member(1, replica), closed(2)],
+  return pickDonors({
+    members: [source, member(1, replica), closed(2, recipient)],
     recipient: 'mysql-2',
     primary: 'mysql-0',
     primaryStatus: source.status,
@@ -14,8 +14,11 @@ function donorWith(replica: Sketch): string {
 }
 
 test('prefers a replica, also one that lags slightly', () => {
-  assert.equal(donorWith({ executed: '0:1-20000' }), 'mysql-1');
-  assert.equal(donorWith({ executed: '0:1-19000', received: '0:1-19990' }), 'mysql-1');
+  assert.deepEqual(donorsWith({ executed: '0:1-20000' }), ['mysql-1', 'mysql-0']);
+  assert.deepEqual(donorsWith({ executed: '0:1-19000', received: '0:1-19990' }), [
+    'mysql-1',
+    'mysql-0',
+  ]);
 });
 
 for (const [name, sketch] of Object.entries<Sketch>({
@@ -29,5 +32,17 @@ for (const [name, sketch] of Object.entries<Sketch>({
   'does not respond': { contact: { kind: 'refused' } },
 }))
   test(`clones the primary if the replica ${name}`, () => {
-    assert.equal(donorWith({ executed: '0:1-19000', ...sketch }), 'mysql-0');
+    assert.deepEqual(donorsWith({ executed: '0:1-19000', ...sketch }), ['mysql-0']);
   });
+
+test('never clones across MySQL series', () => {
+  const old = { executed: '0:1-20000', version: '8.4.2' };
+  assert.deepEqual(donorsWith(old), ['mysql-0']);
+  assert.deepEqual(donorsWith(old, old), ['mysql-1']);
+  assert.deepEqual(donorsWith({ executed: '0:1-20000' }, old), []);
+});
+
+test('does not clone an errant replica, even if no other member has the series', () => {
+  const old = { version: '8.4.2' };
+  assert.deepEqual(donorsWith({ ...old, executed: '0:1-20000,1:1' }, old), []);
+});

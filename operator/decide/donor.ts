@@ -7,12 +7,13 @@ import {
   type MemberObservation,
   type MemberStatus,
 } from './observation.ts';
+import { isSameSeries } from './series.ts';
 import { isEquivalent } from './unlogged.ts';
 
 /** A replica that lags by more transactions is no donor: its clone would lag as much. */
 const MAX_LAG = 10_000;
 
-/** What {@link pickDonor} needs. */
+/** What {@link pickDonors} needs. */
 export interface DonorQuestion {
   readonly members: readonly MemberObservation[];
   /** The member whose data is replaced. */
@@ -22,16 +23,23 @@ export interface DonorQuestion {
   readonly primaryStatus: MemberStatus;
 }
 
-/** The member to clone: a replica if one is suitable, so that the primary has no extra load. */
-export function pickDonor({ members, recipient, primary, primaryStatus }: DonorQuestion): string {
-  const replica = answering(members).find(
+/**
+ * The members that may be cloned, best first: a replica before the primary, so that the primary has
+ * no extra load. The list is empty only during an upgrade, since CLONE does not cross MySQL series.
+ */
+export function pickDonors(question: DonorQuestion): readonly string[] {
+  const { members, recipient, primary, primaryStatus } = question;
+  const own = { name: recipient, status: members.find(({ name }) => name === recipient)?.status };
+  const replicas = answering(members).filter(
     (member) =>
       member.name !== recipient &&
       member.name !== primary &&
       member.status.promise?.epoch === highestPromise(members) &&
       canStandIn(member, primaryStatus),
   );
-  return replica?.name ?? primary;
+  return [...replicas, { name: primary, status: primaryStatus }]
+    .filter((donor) => isSameSeries(donor, own))
+    .map(({ name }) => name);
 }
 
 /** Whether a clone of the replica can replicate from the primary, and will then equal it. */

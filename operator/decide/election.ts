@@ -12,7 +12,7 @@ import { isApplying } from './backlog.ts';
 import { ACCEPT_LOSS } from './decision.ts';
 import { everything, type AnsweringMember } from './observation.ts';
 import { counts } from './quorum.ts';
-import { hasOnlyOlderFollowers } from './series.ts';
+import { isSameSeries, type Member } from './series.ts';
 
 type Members = readonly AnsweringMember[];
 
@@ -27,6 +27,8 @@ export type Election =
 export interface ElectionOptions {
   /** Wins among equals. */
   readonly prefer?: string | undefined;
+  /** Among equals, the winner has the MySQL series of this member. */
+  readonly model?: Member | undefined;
   /**
    * Members that have finished no transaction for a long time. One that is in the middle of a
    * transaction is still waited for when the only alternative is a refusal.
@@ -78,23 +80,21 @@ function withErrantFound(member: AnsweringMember, fenced: Members): AnsweringMem
  *    and to ask for the most might choose that one.
  * @param members at least N − A members that count, with their status as read after the fence
  */
-export function chooseWinner(
-  members: Members,
-  { prefer, stuck = [], accept }: ElectionOptions = {},
-): Election {
+export function chooseWinner(members: Members, options: ElectionOptions = {}): Election {
+  const { stuck = [], accept } = options;
   if (accept !== undefined) return acceptedByPerson(members, accept);
   const fenced = members.map((member) => withErrantFound(member, members));
   const voters = fenced.filter(counts);
   const complete = voters
     .filter(isEligible)
     .filter(({ status }) => fenced.every((other) => contains(status.executed, everything(other))));
-  if (complete.length > 0) return bestOf(complete, fenced, prefer);
+  if (complete.length > 0) return bestOf(complete, fenced, options);
   const applying = voters.filter((member) => count(leftToApply(member)) > 0);
   const waiting = applying.filter(
     ({ name, status }) => status.applier.error === '' && !stuck.includes(name),
   );
   if (waiting.length > 0) return waitFor(waiting);
-  const election = byEpoch(voters, fenced, prefer);
+  const election = byEpoch(voters, fenced, options);
   const slow = applying.filter(({ status }) => isApplying(status));
   return election.kind === 'refused' && slow.length > 0 ? waitFor(slow) : election;
 }
@@ -125,7 +125,7 @@ function acceptedByPerson(members: Members, name: string): Election {
   };
 }
 
-function byEpoch(voters: Members, fenced: Members, prefer: string | undefined): Election {
+function byEpoch(voters: Members, fenced: Members, options: ElectionOptions): Election {
   const top = Math.max(...voters.map(epochOf));
   const contenders = voters.filter((member) => epochOf(member) === top);
   const complete = contenders
@@ -141,7 +141,7 @@ function byEpoch(voters: Members, fenced: Members, prefer: string | undefined): 
   const holdingBack = voters.filter(
     (member) => !contains(best.status.executed, leftToApply(member)),
   );
-  return holdingBack.length > 0 ? refuseUnapplied(holdingBack) : bestOf(winners, fenced, prefer);
+  return holdingBack.length > 0 ? refuseUnapplied(holdingBack) : bestOf(winners, fenced, options);
 }
 
 /**
@@ -165,16 +165,15 @@ function withWholeHistory(contenders: Members): Members {
 }
 
 /**
- * Among equals: first one whose binlogs serve all others, then one that needs no follower of an
- * older MySQL series, then the preferred one, then one without unlogged data, then one that is half
- * promoted.
+ * Among equals: first one whose binlogs serve all others, then one of the wanted MySQL series, then
+ * the preferred one, then one without unlogged data, then one that is half promoted.
  */
-function bestOf(equals: Members, fenced: Members, prefer: string | undefined): Election {
+function bestOf(equals: Members, fenced: Members, { prefer, model }: ElectionOptions): Election {
   const servesAll = ({ status }: AnsweringMember): boolean =>
     fenced.every((other) => contains(everything(other), status.purged));
   const rank = (member: AnsweringMember): number =>
     (servesAll(member) ? 0 : 16) +
-    (hasOnlyOlderFollowers(member, fenced) ? 8 : 0) +
+    (isSameSeries(member, model ?? member) ? 0 : 8) +
     (member.name === prefer ? 0 : 4) +
     (member.status.mark.state === 'none' ? 0 : 2) +
     (member.status.superReadOnly ? 1 : 0);

@@ -1,5 +1,5 @@
 import { contains } from '../../common/gtid.ts';
-import { acknowledgements, quorum } from '../../common/members.ts';
+import { acknowledgements } from '../../common/members.ts';
 import { compareSeries, seriesOf } from '../../common/mysql-series.ts';
 import {
   answering,
@@ -7,6 +7,8 @@ import {
   type AnsweringMember,
   type MemberObservation,
 } from './observation.ts';
+import { counts } from './quorum.ts';
+import { lastPrimary } from './roles.ts';
 
 /*
  * Who may be the primary while the members run different MySQL series, during an upgrade. MySQL
@@ -14,7 +16,8 @@ import {
  * that have every acknowledged write.
  */
 
-type Member = Pick<MemberObservation, 'name' | 'status'>;
+/** A member, with its last status if it ever had one. */
+export type Member = Pick<MemberObservation, 'name' | 'status'>;
 
 /** A member that has never answered is neither older nor newer. */
 export const isOlder = ({ status: a }: Member, { status: b }: Member): boolean =>
@@ -26,50 +29,52 @@ export const isSameSeries = (a: Member, b: Member): boolean => !isOlder(a, b) &&
 export const seriesName = ({ status }: Member): string =>
   `MySQL ${seriesOf(status?.version ?? '')}`;
 
-/** Whether, as the primary, it could get acknowledgements only from members of an older series. */
-export function hasOnlyOlderFollowers(member: Member, members: readonly Member[]): boolean {
-  const others = members.filter(({ name }) => name !== member.name);
-  return others.length > 0 && others.every((other) => isOlder(other, member));
-}
-
 /**
- * Whether too few members have the series of this one to form a quorum. The cluster should then
- * stay on the older series.
+ * The member whose series the next primary should have: the target of a switchover, or else the last
+ * primary. So a failover neither passes the point of no return nor goes back behind it, if it can
+ * avoid that.
  * @param known all N members, with their last status
  */
-export const isAheadOfQuorum = (member: Member, known: readonly Member[]): boolean =>
-  known.some((other) => isOlder(other, member)) &&
-  known.filter((other) => other.status !== undefined && !isOlder(other, member)).length <
-    quorum(known.length);
+export const seriesModel = (
+  known: readonly MemberObservation[],
+  prefer: string | undefined,
+): Member | undefined => known.find(({ name }) => name === prefer) ?? lastPrimary(known);
 
-/** How the winner of an election gets out of the way of an older member. */
-export type HandBack =
+/** How the winner of an election makes way for a member of the wanted series. */
+export type HandOver =
   | { readonly kind: 'none' }
-  /** This older member has received everything. It wins once it has applied that. */
+  /** That member has received everything. It wins once it has applied that. */
   | { readonly kind: 'wait'; readonly member: string }
-  /** The winner is promoted without clients, to pass on what the older members lack. */
-  | { readonly kind: 'relay' };
+  /** The winner is promoted without clients, to pass on what that member lacks. */
+  | { readonly kind: 'relay'; readonly member: string };
 
 /**
- * What to do when the only upgraded member wins an election.
- * @param fenced the members that took part
- * @param known all N members, with their last status
+ * @param fenced the members that took part in the election
+ * @param model see {@link seriesModel}
  */
-export function planHandBack(
-  winner: AnsweringMember,
+export function planHandOver(
+  winner: Pick<AnsweringMember, 'name' | 'status'>,
   fenced: readonly AnsweringMember[],
-  known: readonly Member[],
-): HandBack {
-  if (!isAheadOfQuorum(winner, known)) return { kind: 'none' };
-  const older = fenced.filter((member) => isOlder(member, winner));
-  const isSound = ({ status }: AnsweringMember): boolean =>
-    status.promise?.own === true && !status.isMarkedErrant && status.applier.error === '';
-  const complete = older.filter((member) => contains(everything(member), winner.status.executed));
-  if (complete.length === 0) return { kind: older.some(isSound) ? 'relay' : 'none' };
-  const applying = complete
-    .filter(isSound)
-    .find(({ status }) => !contains(status.executed, winner.status.executed));
-  return applying === undefined ? { kind: 'none' } : { kind: 'wait', member: applying.name };
+  model: Member | undefined,
+): HandOver {
+  if (model === undefined || isSameSeries(winner, model)) return { kind: 'none' };
+  const { executed } = winner.status;
+  const wanted = fenced.filter(
+    (member) =>
+      isSameSeries(member, model) &&
+      counts(member) &&
+      !member.status.isMarkedErrant &&
+      member.status.applier.error === '' &&
+      contains(executed, everything(member)) &&
+      contains(everything(member), winner.status.purged),
+  );
+  const complete = wanted.find((member) => contains(everything(member), executed));
+  if (complete !== undefined) {
+    const hasLost = contains(complete.status.executed, executed);
+    return hasLost ? { kind: 'none' } : { kind: 'wait', member: complete.name };
+  }
+  const [behind] = wanted;
+  return behind === undefined ? { kind: 'none' } : { kind: 'relay', member: behind.name };
 }
 
 /**

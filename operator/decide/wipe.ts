@@ -1,7 +1,7 @@
 import { contains, type GtidSet } from '../../common/gtid.ts';
 import { acknowledgements } from '../../common/members.ts';
 import { hasHungCommits } from './compare.ts';
-import { highestPromise, highestRow } from './epoch.ts';
+import { highestRow } from './epoch.ts';
 import {
   answering,
   everything,
@@ -10,10 +10,8 @@ import {
   type MemberObservation,
 } from './observation.ts';
 import { counts } from './quorum.ts';
-import { whyRejoin } from './repair.ts';
 import { isOpen } from './roles.ts';
 import { isSameSeries, seriesName } from './series.ts';
-import { isEquivalent } from './unlogged.ts';
 
 /** What {@link whyNotWipe} asks. */
 export interface WipeQuestion {
@@ -74,45 +72,12 @@ function whyLastCopy({ members, victim, primary, primarySet }: WipeQuestion): st
   );
 }
 
-type Reseed = Omit<WipeQuestion, 'primarySet'>;
-
-/**
- * The members that CLONE can copy to this one: it does not cross MySQL series. The primary is one
- * of them if it has that series.
- */
-function donorsOfSeries({ members, victim, primary }: Reseed): readonly AnsweringMember[] {
+function whyNoDonor({ members, victim }: WipeQuestion): string | undefined {
   const own = members.find(({ name }) => name === victim);
-  const source = answering(members).find(({ name }) => name === primary);
-  if (own === undefined || source === undefined) return [];
-  const isGoodReplica = (member: AnsweringMember): boolean =>
-    whyRejoin(member, source) === undefined &&
-    contains(member.status.executed, source.status.purged) &&
-    isEquivalent(member.status, source.status) &&
-    member.status.promise?.epoch === highestPromise(members);
-  return answering(members).filter(
-    (member) =>
-      member.name !== victim &&
-      isSameSeries(member, own) &&
-      (member === source || isGoodReplica(member)),
-  );
-}
-
-/**
- * The donor for a member that {@link whyNotWipe} allows to be replaced, during an upgrade.
- * @returns undefined when all members have the same series
- */
-export function donorDuringUpgrade(reseed: Reseed): string | undefined {
-  const { members, primary } = reseed;
-  if (members.every((one) => members.every((other) => isSameSeries(one, other)))) return undefined;
-  const donors = donorsOfSeries(reseed).map(({ name }) => name);
-  return donors.includes(primary) ? primary : donors[0];
-}
-
-function whyNoDonor(question: Reseed): string | undefined {
-  const own = question.members.find(({ name }) => name === question.victim);
-  if (own === undefined || donorsOfSeries(question).length > 0) return undefined;
+  const peers = answering(members).filter(({ name }) => name !== victim);
+  if (own === undefined || peers.some((peer) => isSameSeries(peer, own))) return undefined;
   return (
-    `no healthy member runs its ${seriesName(own)}, and CLONE does not cross series. ` +
+    `no other reachable member runs ${seriesName(own)}, and CLONE does not cross series. ` +
     'Finish the upgrade with npx holdfast upgrade-mysql, or undo it with --rollback'
   );
 }

@@ -9,6 +9,7 @@ import {
   type ServerSession,
   ModelError,
 } from './protocol.ts';
+import { Violation } from './violation.ts';
 
 /** How long it takes to copy all files, ms. */
 const FILES_MS = [300, 3000] as const;
@@ -39,6 +40,11 @@ export const clone: Handler = (mysqld, session, { values, done }) => {
   else if (from === undefined || from.stopping || world.network.isCut(member.index, donor.index))
     done(donorError('Connect failed'));
   else {
+    if (member.version !== donor.version)
+      throw new Violation(
+        'no clone across MySQL series',
+        `${member.name} (${member.version}) is cloned from ${donor.name} (${donor.version})`,
+      );
     // Checked even if the donor refuses because it is giving another copy. That one may break off,
     // and then the donor would not refuse.
     world.checks.wiped(member);

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runAll } from './pool.ts';
+import { outside, run } from './run.ts';
+import type { Fault } from './schedule.ts';
 import { seededSchedules } from './seeds.ts';
 
 const COUNT = Number(process.env['SIMULATION_SEEDS'] ?? 200);
@@ -17,3 +19,39 @@ for (const older of [[0, 1], [0]]) {
     },
   );
 }
+
+/** The members that have accepted writes, in order. */
+async function primaries(older: readonly number[], faults: readonly Fault[]): Promise<string[]> {
+  const opened: string[] = [];
+  const load = { writers: 2, pauseMs: 150 };
+  const { violation } = await outside(() =>
+    run({ seed: 1, operators: 1, lease: false, load, faults, older }, (_, __, what) => {
+      opened.push(...(/mysql-\d(?= now accepts writes$)/.exec(what) ?? []));
+    }),
+  );
+  assert.equal(violation, undefined);
+  return opened;
+}
+
+/** mysql-0 dies, and only mysql-2 has its last writes. */
+const ONLY_THE_LAST_HAS_ALL: readonly Fault[] = [
+  { at: 4000, kind: 'isolate-from-members', target: 1, operator: 0, forMs: 1000 },
+  { at: 4900, kind: 'kill', target: 0, operator: 0, forMs: 8000 },
+];
+
+test('a failover keeps the series, although another member has more transactions', async () => {
+  assert.deepEqual(await primaries([], ONLY_THE_LAST_HAS_ALL), ['mysql-0', 'mysql-2']);
+  assert.deepEqual(await primaries([0, 1], ONLY_THE_LAST_HAS_ALL), ['mysql-0', 'mysql-1']);
+  assert.deepEqual(await primaries([2], ONLY_THE_LAST_HAS_ALL), ['mysql-0', 'mysql-1']);
+});
+
+test('the simulation notices a clone across series', { timeout: 900_000 }, async () => {
+  const edit = {
+    file: 'operator/decide/donor.ts',
+    find: 'isSameSeries(donor, own)',
+    replace: 'true',
+  };
+  const schedules = [...seededSchedules(1, 1000)].map((one) => ({ ...one, older: [0, 1] }));
+  const { violations } = await runAll(schedules, { edits: [edit], stopAtFirst: true });
+  assert.equal(violations[0]?.rule, 'no clone across MySQL series');
+});

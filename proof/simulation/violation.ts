@@ -13,6 +13,7 @@ export type Rule =
   | 'errant transactions are saved'
   | 'no last copy is wiped'
   | 'errant transactions are not cloned'
+  | 'no clone across MySQL series'
   | 'writes resume'
   | 'all members converge';
 

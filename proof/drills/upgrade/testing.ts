@@ -22,6 +22,9 @@ import { untilHealthy, type StackUnderTest } from '../stack/under-test.ts';
 const STEP_MS = 420_000;
 const LOAD = slowed(CLUSTER_LOAD, 5);
 
+/** The rows that {@link UpgradeTest.upgradeUnderLoad} leaves: `3`. */
+export const CHILDREN = '(SELECT GROUP_CONCAT(id) FROM shop.child)';
+
 /** An installation of MySQL 8.4. */
 export interface Installed {
   readonly stack: StackUnderTest;
@@ -159,6 +162,51 @@ export class UpgradeTest {
     if (outcome.kind === 'judged')
       this.#t.diagnostic(`${name}: ${JSON.stringify(outcome.verdict.figures)}`);
     rmSync(directory, { recursive: true });
+  }
+
+  /**
+   * The whole upgrade of an installation with backups, without a fault. A downgrade is then refused.
+   * @param old the value of `--to` for MySQL 8.4
+   * @returns a time that only a full backup of 8.4 can restore, with binary logs of both series
+   */
+  async upgradeUnderLoad(old: string): Promise<string> {
+    const { stack } = this.#installed;
+    await this.sql(`CREATE DATABASE shop; USE shop; CREATE TABLE parent (id INT PRIMARY KEY);
+      CREATE TABLE child (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES parent (id) ON DELETE CASCADE);
+      INSERT INTO parent VALUES (1), (2), (3); INSERT INTO child VALUES (1), (2), (3)`);
+    let at = '';
+    await this.underLoad('the upgrade', 'none', async () => {
+      const command = this.start();
+      await command.printed(/mysql-2: runs MySQL 9\.7/);
+      // 8.4 does not log the rows of a cascade, and 9.7 does.
+      await this.sql('DELETE FROM shop.parent WHERE id = 1');
+      await command.printed(/POINT OF NO RETURN/);
+      await this.sql('DELETE FROM shop.parent WHERE id = 2');
+      at = new Date(Date.now() + 1000).toISOString();
+      const output = await command.succeeded();
+      this.#t.diagnostic(output);
+      const verified = [...output.matchAll(/backup of (\S+) .* was verified by a test restore/g)];
+      assert.deepEqual(
+        verified.map(([, takenAt = '']) => takenAt < at),
+        [true, false],
+      );
+    });
+    assert.deepEqual(await this.series(), ['9.7', '9.7', '9.7']);
+    for (const name of stack.memberNames) assert.equal(await valueOn(stack, name, CHILDREN), '3');
+    const downgrade = await this.run('upgrade-mysql', '--yes', '--to', old);
+    assert.match(downgrade.stderr, /cannot be downgraded from 9\.7 to 8\.4/);
+    assert.match(await this.holdfast('upgrade-mysql', '--yes'), /already run/);
+    return at;
+  }
+
+  /** Undoes the upgrade of both replicas. */
+  async rollBackUnderLoad(): Promise<void> {
+    assert.deepEqual(await this.series(), ['8.4', '9.7', '9.7']);
+    await this.underLoad('the rollback', 'none', async () =>
+      this.#t.diagnostic(await this.start('--rollback').succeeded()),
+    );
+    assert.deepEqual(await this.series(), ['8.4', '8.4', '8.4']);
+    assert.match((await this.run('upgrade-mysql', '--rollback')).stderr, /No upgrade is under way/);
   }
 
   /**

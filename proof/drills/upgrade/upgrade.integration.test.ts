@@ -11,7 +11,7 @@ import { waitFor } from '../../../local/testing/wait.ts';
 import { OwnStack } from '../stack/own.ts';
 import type { Stack } from '../stack/stack.ts';
 import { valueOn, withSql } from '../stack/table.ts';
-import { UpgradeTest } from './testing.ts';
+import { CHILDREN, UpgradeTest } from './testing.ts';
 
 // MYSQL_84_DIR is an installation of MySQL 8.4, with its programs in bin/.
 const OLD = process.env['MYSQL_84_DIR'] ?? '';
@@ -31,7 +31,7 @@ async function ownStack(t: TestContext, repository = ''): Promise<OwnStack> {
   const own = await OwnStack.create({ repository });
   t.after(async () => {
     await own.end();
-    // KEEP
+    own.remove();
   });
   return own;
 }
@@ -57,32 +57,8 @@ slowTest(
   async (t) => {
     const repository = mkdtempSync(join(tmpdir(), 'holdfast-repository-'));
     t.after(() => rmSync(repository, { recursive: true, force: true }));
-    const { own, stack, test } = await install(t, repository);
-    await test.sql(`CREATE DATABASE shop; USE shop; CREATE TABLE parent (id INT PRIMARY KEY);
-    CREATE TABLE child (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES parent (id) ON DELETE CASCADE);
-    INSERT INTO parent VALUES (1), (2), (3); INSERT INTO child VALUES (1), (2), (3)`);
-    let at = '';
-    await test.underLoad('the upgrade', 'none', async () => {
-      const command = test.start();
-      await command.printed(/mysql-2: runs MySQL 9\.7/);
-      // 8.4 does not log the rows of a cascade, and 9.7 does.
-      await test.sql('DELETE FROM shop.parent WHERE id = 1');
-      await command.printed(/POINT OF NO RETURN/);
-      await test.sql('DELETE FROM shop.parent WHERE id = 2');
-      at = new Date(Date.now() + 1000).toISOString();
-      const output = await command.succeeded();
-      t.diagnostic(output);
-      assert.match(
-        output,
-        /verified by a test restore[^]*mysql-2: restarting[^]*verified by a test restore/,
-      );
-    });
-    assert.deepEqual(await test.series(), ['9.7', '9.7', '9.7']);
-    const children = '(SELECT GROUP_CONCAT(id) FROM shop.child)';
-    for (const name of stack.memberNames) assert.equal(await valueOn(stack, name, children), '3');
-    const downgrade = await test.run('upgrade-mysql', '--yes', '--to', OLD);
-    assert.match(downgrade.stderr, /cannot be downgraded from 9\.7 to 8\.4/);
-    assert.match(await test.holdfast('upgrade-mysql', '--yes'), /already run/);
+    const { own, test } = await install(t, repository);
+    const at = await test.upgradeUnderLoad(OLD);
     await own.end();
 
     const restored = await ownStack(t);
@@ -91,7 +67,7 @@ slowTest(
     assert.equal(code, 0, stdout + stderr);
     t.diagnostic(stdout);
     const copy = await restored.start(t.signal);
-    assert.equal(await valueOn(copy, 'mysql-1', children), '3');
+    assert.equal(await valueOn(copy, 'mysql-1', CHILDREN), '3');
     assert.match(await valueOn(copy, 'mysql-1', '@@version'), /^9\.7/);
     await restored.end();
 
@@ -145,13 +121,8 @@ slowTest('rolls back under load after a restart of the stack', OPTIONS, async (t
   await own.end();
   // With 9.7 on PATH.
   await own.start(t.signal);
-  assert.deepEqual(await test.series(), ['8.4', '9.7', '9.7']);
   assert.equal(await test.primary(), 'mysql-0');
-  await test.underLoad('the rollback', 'none', async () =>
-    t.diagnostic(await test.start('--rollback').succeeded()),
-  );
-  assert.deepEqual(await test.series(), ['8.4', '8.4', '8.4']);
-  assert.match((await test.run('upgrade-mysql', '--rollback')).stderr, /No upgrade is under way/);
+  await test.rollBackUnderLoad();
 });
 
 slowTest('fails over and re-seeds while the members have different series', OPTIONS, async (t) => {
@@ -192,7 +163,10 @@ slowTest('fails over and re-seeds while the members have different series', OPTI
   await healthy();
   assert.equal(await test.primary(), 'mysql-1');
   assert.equal(await valueOn(stack, 'mysql-1', ids), '1');
-  assert.match(await events(stack), /mysql-2 runs a newer MySQL .* passed its transactions on/);
+  assert.match(
+    await events(stack),
+    /mysql-2 runs another MySQL series .* passed its transactions on/,
+  );
   assert.doesNotMatch(await events(stack), /mysql-2 now accepts writes/);
 
   // An upgraded replica is re-seeded from the other one.

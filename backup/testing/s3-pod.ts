@@ -1,0 +1,50 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { kubectl } from '../../charts-ts/testing/namespace.ts';
+import { BACKUP_SECRET } from '../../common/kubernetes.ts';
+
+const PORT = 9000;
+
+/**
+ * Starts the S3 server of `s3.ts` in a new namespace, which the caller deletes.
+ * @param image any image with Node.js
+ * @returns the address of a backup repository
+ */
+export function startS3Pod(namespace: string, image: string): string {
+  const metadata = { name: 'store', namespace, labels: { app: 'store' } };
+  const code = readFileSync(join(import.meta.dirname, 's3.ts'), 'utf8');
+  const container = {
+    name: 'store',
+    image,
+    command: ['node', '-e', `import('/s3/s3.ts').then((s3) => s3.startS3(${PORT}, '0.0.0.0'))`],
+    volumeMounts: [{ name: 'code', mountPath: '/s3' }],
+  };
+  const pod = {
+    containers: [container],
+    volumes: [{ name: 'code', configMap: { name: 'store' } }],
+    terminationGracePeriodSeconds: 0,
+  };
+  const service = { selector: metadata.labels, ports: [{ port: PORT }] };
+  kubectl(
+    ['apply', '-f', '-'],
+    [
+      { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } },
+      { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { 's3.ts': code } },
+      { apiVersion: 'v1', kind: 'Service', metadata, spec: service },
+      { apiVersion: 'v1', kind: 'Pod', metadata, spec: pod },
+    ],
+  );
+  return `s3:http://store.${namespace}.svc.cluster.local:${PORT}/backups`;
+}
+
+/** The Secret with which an installation opens that repository. */
+export const backupSecretIn = (namespace: string): object => ({
+  apiVersion: 'v1',
+  kind: 'Secret',
+  metadata: { name: BACKUP_SECRET, namespace },
+  stringData: {
+    BACKUP_PASSWORD: 'correct horse',
+    AWS_ACCESS_KEY_ID: 'any',
+    AWS_SECRET_ACCESS_KEY: 'any',
+  },
+});

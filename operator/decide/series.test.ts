@@ -1,0 +1,99 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { chooseWinner } from './election.ts';
+import { closed, fenced, gone, gtids, member, primary, type Sketch } from './fixtures.ts';
+import { followersOf } from './followers.ts';
+import { planHandOver, seriesModel, whyNotSwitchTo } from './series.ts';
+import { whyNotWipe } from './wipe.ts';
+
+const OLD = { version: '8.4.2' };
+
+test('among equals, the winner has the series of the last primary', () => {
+  const members = [fenced(1, OLD), fenced(2)];
+  const winner = (last: Sketch, order = members): unknown => {
+    const model = seriesModel([gone(0, last), ...members], undefined);
+    const election = chooseWinner(order, { model });
+    return election.kind === 'elected' && election.member;
+  };
+  assert.equal(winner(OLD, members.toReversed()), 'mysql-1');
+  assert.equal(winner({}), 'mysql-2');
+});
+
+test('the target of a switchover decides the series', () => {
+  const members = [primary(0, OLD), member(1), member(2)];
+  assert.equal(seriesModel(members, 'mysql-2')?.name, 'mysql-2');
+});
+
+test('the series never outweighs a transaction', () => {
+  const members = [fenced(1, OLD), fenced(2, { executed: '0:1-11' })];
+  assert.partialDeepStrictEqual(chooseWinner(members, { model: gone(0, OLD) }), {
+    member: 'mysql-2',
+  });
+});
+
+for (const [name, sketch, expected] of [
+  ['lacks a transaction', {}, { kind: 'relay', member: 'mysql-1' }],
+  ['has not applied it yet', { received: '0:1-11' }, { kind: 'wait', member: 'mysql-1' }],
+  ['has lost for another reason', { executed: '0:1-11' }, { kind: 'none' }],
+  ['cannot apply', { applier: { error: 'broken' } }, { kind: 'none' }],
+  ['has an errant transaction', { executed: '0:1-10,1:1' }, { kind: 'none' }],
+  ['is marked as errant', { isMarkedErrant: true }, { kind: 'none' }],
+  ['does not count', { promise: -2 }, { kind: 'none' }],
+  ['needs purged binary logs', { executed: '0:1-2' }, { kind: 'none' }],
+] as const)
+  test(`the hand-over is "${expected.kind}" if the member of the wanted series ${name}`, () => {
+    const winner = fenced(2, { executed: '0:1-11', purged: '0:1-5' });
+    const members = [fenced(1, { ...OLD, ...sketch }), winner];
+    assert.deepEqual(planHandOver(winner, members, gone(0, OLD)), expected);
+  });
+
+test('an older winner hands over to the newer series after the point of no return', () => {
+  const winner = fenced(0, { ...OLD, executed: '0:1-11' });
+  assert.deepEqual(planHandOver(winner, [winner, fenced(2)], gone(1)), {
+    kind: 'relay',
+    member: 'mysql-2',
+  });
+});
+
+test('there is no hand-over within a series, or when the last series is unknown', () => {
+  const winner = fenced(2, { executed: '0:1-11' });
+  const none = { kind: 'none' };
+  assert.deepEqual(planHandOver(winner, [fenced(1), winner], gone(0, { version: '9.7.1' })), none);
+  assert.deepEqual(
+    planHandOver(winner, [fenced(1, OLD), winner], gone(0, { unknown: true })),
+    none,
+  );
+});
+
+test('an older member follows a new primary only if no other can', () => {
+  const [old, next, other] = [fenced(0, OLD), fenced(1), fenced(2)];
+  const followers = (...known: (typeof old)[]): readonly string[] =>
+    followersOf(known, { primary: next, needed: 1, known }).map(({ name }) => name);
+  assert.deepEqual(followers(old, next, other), ['mysql-2']);
+  assert.deepEqual(followers(old, next), ['mysql-0']);
+});
+
+test('a switchover to the newer series needs a second upgraded member, and none leads back', () => {
+  const [source, next] = [primary(0, OLD), member(2)];
+  assert.equal(whyNotSwitchTo(next, source, [source, member(1), next]), undefined);
+  assert.equal(
+    whyNotSwitchTo(next, source, [source, member(1, OLD), next]),
+    'mysql-2 runs MySQL 9.7, and only older members could replicate from it',
+  );
+  assert.equal(
+    whyNotSwitchTo(member(1, OLD), primary(0), [primary(0), member(1, OLD), next]),
+    'mysql-1 runs MySQL 8.4, and the primary MySQL 9.7: a downgrade is not supported',
+  );
+});
+
+test('the only member of its series is not wiped', () => {
+  const reason = (victim: Sketch): string | undefined =>
+    whyNotWipe({
+      members: [primary(0, OLD), member(1, OLD), closed(2, victim)],
+      victim: 'mysql-2',
+      primary: 'mysql-0',
+      primarySet: gtids('0:1-10'),
+    });
+  assert.equal(reason(OLD), undefined);
+  assert.match(reason({}) ?? '', /^no other reachable member runs MySQL 9\.7, and CLONE/);
+});

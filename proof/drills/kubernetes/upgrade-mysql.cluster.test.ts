@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
+import { backupSecretIn, startS3Pod } from '../../../backup/testing/s3-pod.ts';
+import { kubectl } from '../../../charts-ts/testing/namespace.ts';
+import { killScript, SERVERS } from '../../../kubectl/processes.ts';
+import { slowTest } from '../../../local/testing/tiers.ts';
+import { valueOn } from '../stack/table.ts';
+import { CHILDREN, UpgradeTest } from '../upgrade/testing.ts';
+import { Cluster } from './cluster.ts';
+import { IMAGE, Installation, URLS } from './testing/installation.ts';
+
+// HOLDFAST_MYSQL_84_IMAGE is an image of MySQL 8.4 that the nodes have or can pull.
+const OLD = process.env['HOLDFAST_MYSQL_84_IMAGE'] ?? '';
+const OPTIONS = {
+  skip: OLD === '' && 'needs the setting HOLDFAST_MYSQL_84_IMAGE',
+  timeout: 1_800_000,
+};
+const NAMESPACE = 'holdfast-upgrade-mysql';
+const STORE = `${NAMESPACE}-store`;
+const HEALTH_MS = 300_000;
+
+async function install(t: TestContext, settings: readonly string[]) {
+  const { signal } = t;
+  const installation = await Installation.prepare(NAMESPACE, IMAGE, signal);
+  let stack: Cluster | undefined;
+  let removal: Promise<void> | undefined;
+  const remove = (): Promise<void> => {
+    stack?.close();
+    return (removal ??= installation.remove());
+  };
+  t.after(remove);
+  await installation.synth(settings, signal);
+  await installation.apply(signal);
+  kubectl(['apply', '-f', '-'], [backupSecretIn(NAMESPACE)]);
+  await installation.install(signal);
+  const cluster = await Cluster.find({ namespace: NAMESPACE, urls: URLS, commands: {} }, signal);
+  stack = cluster;
+  await cluster.waitForHealth(HEALTH_MS, signal);
+  const kill = async (pod: string): Promise<void> => {
+    const { container, process } = SERVERS.mysql;
+    await cluster.kubectl.exec({ pod, container }, killScript(process), { signal });
+  };
+  const where = ['--target', 'kubernetes', '--namespace', NAMESPACE];
+  return { stack: cluster, remove, test: new UpgradeTest(t, { stack: cluster, where, kill }) };
+}
+
+slowTest(
+  'upgrades MySQL under load without a failed request, and an earlier backup restores',
+  OPTIONS,
+  async (t) => {
+    const repository = startS3Pod(STORE, IMAGE);
+    t.after(() => void kubectl(['delete', 'namespace', '--wait=false', STORE]));
+    const old = await install(t, [`images.mysql=${OLD}`, `backup.repository=${repository}`]);
+    const at = await old.test.upgradeUnderLoad(OLD);
+    await old.remove();
+
+    const { stack } = await install(t, [`restore.repository=${repository}`, `restore.until=${at}`]);
+    assert.equal(await valueOn(stack, 'mysql-1', CHILDREN), '3');
+    assert.match(await valueOn(stack, 'mysql-1', '@@version'), /^9\.7/);
+  },
+);
+
+slowTest(
+  'loses nothing and finishes the upgrade of MySQL when the primary is killed at each step',
+  OPTIONS,
+  async (t) => {
+    await (await install(t, [`images.mysql=${OLD}`])).test.killAtEachStep();
+  },
+);
+
+slowTest('rolls the upgrade of MySQL back under load', OPTIONS, async (t) => {
+  const { test } = await install(t, [`images.mysql=${OLD}`]);
+  await test.start('--replicas-only').succeeded();
+  await test.rollBackUnderLoad();
+});
