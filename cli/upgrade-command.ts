@@ -4,7 +4,7 @@ import { does } from './arguments.ts';
 export function addUpgradeCommand(program: Command): void {
   program
     .command('upgrade-mysql')
-    .description('Upgrade MySQL from 8.4 to 9.7 without downtime, or continue an upgrade')
+    .description('Upgrade MySQL from 8.4 to 9.7 without downtime')
     .option('--to <mysql>', 'directory of the new MySQL, or its image on Kubernetes')
     .option('--check', 'only check whether the upgrade is possible')
     .option('--replicas-only', 'stop before the switchover, which is the point of no return')
