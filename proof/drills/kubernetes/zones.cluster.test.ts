@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
 import { kubectl } from '../../../charts-ts/testing/namespace.ts';
+import { Kubectl } from '../../../kubectl/kubectl.ts';
 import { podsOf, type Node, type Pod } from '../../../kubectl/objects.ts';
+import { kubernetesStack } from '../../../kubectl/running-stack.ts';
 import { slowTest } from '../../../local/testing/tiers.ts';
+import { waitFor } from '../../../local/testing/wait.ts';
 import { COMMANDS } from './commands.ts';
+import { primaryPod } from './testing/application.ts';
 import { drill, NAMESPACE } from './testing/drill.ts';
 import { IMAGE, Installation } from './testing/installation.ts';
 import { zonesOf } from './zones.ts';
@@ -10,6 +14,24 @@ import { zonesOf } from './zones.ts';
 const list = (kind: string): unknown =>
   (JSON.parse(kubectl(['-n', NAMESPACE, 'get', kind, '-o', 'json']).out) as { items: unknown })
     .items;
+
+/** Follows "Move a member" in docs/guides/scheduling.md. */
+async function moveReplica(): Promise<void> {
+  const client = new Kubectl(NAMESPACE);
+  const replica = (await primaryPod(client)) === 'mysql-2' ? 'mysql-1' : 'mysql-2';
+  const volume = (): Promise<string> =>
+    client.run(['get', 'pvc', `data-${replica}`, '-o', 'jsonpath={.spec.volumeName}']);
+  const before = await volume();
+  await client.run(['delete', 'pvc', `data-${replica}`, '--wait=false']);
+  await client.run(['delete', 'pod', replica], { limitMs: 180_000 });
+  const isBack = async (): Promise<boolean> => {
+    await client.run(['wait', '--for=condition=Ready', `pod/${replica}`, '--timeout=5s']);
+    return (await kubernetesStack(NAMESPACE).status()).operator?.situation === 'healthy';
+  };
+  await waitFor(`the re-seed of ${replica}`, isBack, 300_000, 2000);
+  assert.notEqual(await volume(), before);
+  assert.deepEqual((await kubernetesStack(NAMESPACE).status()).warnings, []);
+}
 
 slowTest(
   'six nodes in three zones, and a whole zone lost: one member per zone; writes resume; nothing lost',
@@ -34,6 +56,7 @@ slowTest(
       new Set(podsOf(pods, workload).map(({ spec }) => zones.get(spec.nodeName ?? ''))).size,
     ]);
     assert.deepEqual(Object.fromEntries(zoneCounts), expected);
-    await drill(t, 'zone-kill');
+    await t.test('the loss of a zone', (sub) => drill(sub, 'zone-kill'));
+    await t.test('a replica with a new volume returns to the free zone', moveReplica);
   },
 );
