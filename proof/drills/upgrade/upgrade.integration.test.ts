@@ -201,3 +201,26 @@ slowTest('fails over and re-seeds while the members have different series', OPTI
   assert.equal(await valueOn(stack, 'mysql-0', ids), '1,3');
   assert.match(await events(stack), /1 errant transactions of mysql-0 are saved/);
 });
+
+slowTest(
+  'an older member acknowledges while no other can, and ends up equal',
+  OPTIONS,
+  async (t) => {
+    const { stack, test, signal } = await install(t);
+    await test.sql(`CREATE DATABASE shop; USE shop; CREATE TABLE parent (id INT PRIMARY KEY);
+    CREATE TABLE child (id INT PRIMARY KEY,
+      FOREIGN KEY (id) REFERENCES parent (id) ON DELETE CASCADE ON UPDATE CASCADE);
+    INSERT INTO parent VALUES (1), (2); INSERT INTO child VALUES (1), (2)`);
+    await test.start('--replicas-only').succeeded();
+    await test.holdfast('switchover', 'mysql-1');
+    await signal('mysql-2', 'SIGSTOP');
+    // 9.7 logs the rows of a cascade, which 8.4 does not expect.
+    await test
+      .sql('DELETE FROM shop.parent WHERE id = 1; UPDATE shop.parent SET id = 3')
+      .finally(() => signal('mysql-2', 'SIGCONT'));
+    await test.start().succeeded();
+    await stack.waitForHealth(HEALTH_MS, t.signal);
+    t.diagnostic(await events(stack));
+    for (const name of stack.memberNames) assert.equal(await valueOn(stack, name, CHILDREN), '3');
+  },
+);
