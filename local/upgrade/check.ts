@@ -1,12 +1,14 @@
 import { compareSeries } from '../../common/mysql-series.ts';
 import { Problem } from '../../common/problem.ts';
 import { rootOn } from '../../import/cluster.ts';
+import type { StatusView } from '../view/status-lines.ts';
 import { findIncompatible } from './incompatible.ts';
 import { primaryIn, runs, whyNotHealthy, whyUnsupported } from './plan.ts';
 import type { Candidate } from './platform.ts';
-import type { Upgrading } from './watch.ts';
+import { waitUntil, type Upgrading } from './watch.ts';
 
 const QUERIES_MS = 600_000;
+const SETTLE_MS = 30_000;
 
 /** An upgrade that has passed all checks. */
 export interface Checked {
@@ -40,6 +42,14 @@ async function incompatibleOnPrimary({ stack }: Upgrading): Promise<readonly str
 export const checkData = async (upgrading: Upgrading): Promise<void> =>
   refuse(await incompatibleOnPrimary(upgrading));
 
+/** The first healthy status, or else the last one. One slow poll is no reason to refuse. */
+async function settledStatus(upgrading: Upgrading): Promise<StatusView> {
+  const deadline = performance.now() + SETTLE_MS;
+  return await waitUntil(upgrading, ({ operator }) =>
+    operator?.paused === true || performance.now() > deadline ? undefined : whyNotHealthy(operator),
+  );
+}
+
 /**
  * Checks an upgrade that has not begun. Changes nothing.
  * @param wanted the value of `--to`
@@ -50,8 +60,8 @@ export async function check(
   upgrading: Upgrading,
   wanted: string | undefined,
 ): Promise<Checked | undefined> {
-  const { stack, platform, progress } = upgrading;
-  const { operator, backup } = await stack.status();
+  const { platform, progress } = upgrading;
+  const { operator, backup } = await settledStatus(upgrading);
   const unhealthy = whyNotHealthy(operator);
   if (unhealthy !== undefined)
     refuse([`The cluster is not healthy: ${unhealthy}. Check npx holdfast status.`]);

@@ -23,12 +23,13 @@ export const RESUME = 'Run npx holdfast upgrade-mysql again to continue';
 /**
  * Looks at the status until there is nothing more to wait for. A look that fails is repeated.
  * @param whyWait returns undefined to end the wait
+ * @returns the status that ended it
  * @throws Problem when nothing changes for a long time; NotRunningError; what `whyWait` throws
  */
 export async function waitUntil(
   { stack, progress }: Upgrading,
   whyWait: (status: StatusView) => string | undefined | Promise<string | undefined>,
-): Promise<void> {
+): Promise<StatusView> {
   let last = { reason: '', at: 0 };
   for (;;) {
     const status = await stack.status().catch((error: unknown) => {
@@ -36,7 +37,7 @@ export async function waitUntil(
       throw error;
     });
     const reason = status instanceof Problem ? status.message : await whyWait(status);
-    if (reason === undefined) return;
+    if (reason === undefined) return status as StatusView;
     if (reason !== last.reason) last = { reason, at: performance.now() };
     if (performance.now() - last.at > NO_PROGRESS_MS) {
       throw new Problem(
