@@ -13,6 +13,7 @@ import { localScrapeConfig } from '../../../monitoring/scrape.ts';
 import { dashboardQueries } from '../../../monitoring/testing/dashboard.ts';
 import { startPrometheus, type Prometheus } from '../../../monitoring/testing/prometheus.ts';
 import { DRILL_LOAD, slowed } from '../../load/load.ts';
+import type { Figures } from '../../load/requests.ts';
 import { newMarker, runOnce } from '../run.ts';
 import { NOTHING_FAILS, type Fault, type Stage } from '../scenario.ts';
 import { OwnStack } from '../stack/own.ts';
@@ -47,11 +48,20 @@ test('every alert has a cause among the drills', () => {
   );
 });
 
+/**
+ * The alerts that the clients confirm. On a busy machine any drill can stall for seconds, which the
+ * shortened rules take for minutes.
+ */
+const confirmedBy = ({ failed, slowestWriteMs }: Figures): readonly string[] => [
+  ...(failed > 0 ? ['HoldfastApiErrors'] : []),
+  ...(slowestWriteMs > 60_000 / SPEEDUP ? ['HoldfastWritesUnavailable'] : []),
+];
+
 /** Runs `inject`, and checks which alerts fire from now until all have resolved. */
 async function expectAlerts(
   { query }: Prometheus,
   { fires, mayFire = [], isBrief }: Omit<Cause, 'name' | 'fault'>,
-  inject: (fired: () => Promise<string>) => Promise<void>,
+  inject: (fired: () => Promise<string>) => Promise<Figures | void>,
 ): Promise<string> {
   const startedAt = Date.now();
   const firing = `ALERTS{alertstate="firing", durations="${isBrief ? 'shipped' : 'shortened'}"}`;
@@ -67,7 +77,8 @@ async function expectAlerts(
     });
     return `${fires.join(', ')} fired.`;
   };
-  await inject(fired);
+  const figures = await inject(fired);
+  const allowed = [...fires, ...mayFire, ...(figures && !isBrief ? confirmedBy(figures) : [])];
   await fired();
   await until({ what: 'The resolution of all alerts', ...WAIT }, async () => {
     assert.deepEqual(await query('ALERTS{durations="shortened"}'), []);
@@ -75,7 +86,7 @@ async function expectAlerts(
   });
   const all = await firedSoFar();
   assert.deepEqual(
-    all.filter((name) => !fires.includes(name) && !mayFire.includes(name)),
+    all.filter((name) => !allowed.includes(name)),
     [],
     'false alarms',
   );
@@ -83,7 +94,7 @@ async function expectAlerts(
 }
 
 /** Runs a fault as a drill, under load. Its limits on time and failed requests are not the subject. */
-async function drill(stage: Stage, fault: Fault, file: string, afterMs = 3000): Promise<void> {
+async function drill(stage: Stage, fault: Fault, file: string, afterMs = 3000): Promise<Figures> {
   const scenario = {
     name: 'alerts',
     says: 'a cause of alerts',
@@ -95,6 +106,7 @@ async function drill(stage: Stage, fault: Fault, file: string, afterMs = 3000): 
   } as const;
   const { outcome } = await runOnce(scenario, stage, { run: 1, marker: newMarker(), file });
   if (outcome.kind === 'broken') assert.fail(outcome.reason);
+  return outcome.verdict.figures;
 }
 
 slowTest(
@@ -116,6 +128,11 @@ slowTest(
     const stage = (): Stage => ({ ...common, own, stack, recording: new Recording() });
     const settings = settingsOf({ local: { basePort: stack.basePort }, backup: { repository } });
     await using prometheus = await startPrometheus(localScrapeConfig(settings, NAMESPACE), RULES);
+    // Prometheus evaluates rules for some seconds before it has targets, so all seem absent.
+    await until({ what: 'The first scrape of all targets', ...WAIT }, async () => {
+      assert.deepEqual(await prometheus.query('ALERTS{alertname!~"HoldfastBackup.+"}'), []);
+      return true;
+    });
 
     await t.test('alerts when the backup repository is unwritable', async (sub) => {
       const result = await expectAlerts(prometheus, { fires: BACKUP_ALERTS }, async (fired) => {
@@ -125,7 +142,10 @@ slowTest(
     });
 
     await t.test('is silent during no-fault', async (sub) => {
-      const inject = () => drill(stage(), faultOf('no-fault'), history, NO_FAULT_MS);
+      // Without the figures, so that no alert is excused.
+      const inject = async () => {
+        await drill(stage(), faultOf('no-fault'), history, NO_FAULT_MS);
+      };
       sub.diagnostic(await expectAlerts(prometheus, { fires: [] }, inject));
       const shipped = 'last_over_time(ALERTS{alertstate="firing", durations="shipped"}[1h])';
       assert.deepEqual(await prometheus.query(shipped), []);

@@ -77,9 +77,11 @@ const rowLocked = (fired: Fired): Fault =>
         await holder.query('BEGIN');
         await holder.query(lock);
         steps.did('A transaction locked a row on the primary, and another one waits for it.');
-        const released = fired().finally(() => holder.query('ROLLBACK'));
-        const [seen] = await Promise.all([released, waiter.query(lock)]);
-        steps.saw(seen);
+        const hold = async (): Promise<void> => {
+          steps.saw(await fired());
+          await holder.query('ROLLBACK');
+        };
+        await Promise.all([waiter.query(lock), hold()]);
       }),
     );
   });
@@ -146,7 +148,6 @@ export const CAUSES: readonly Cause[] = [
   {
     name: 'a table lock blocks writes',
     fires: ['HoldfastWritesUnavailable'],
-    mayFire: ['HoldfastApiErrors'],
     fault: tableLocked,
   },
   { name: 'a transaction holds a row lock', fires: ['HoldfastRowLockHeld'], fault: rowLocked },
