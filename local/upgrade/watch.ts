@@ -32,6 +32,7 @@ export async function waitUntil(
 ): Promise<StatusView> {
   let last = { reason: '', at: 0 };
   for (;;) {
+    const began = performance.now();
     const status = await stack.status().catch((error: unknown) => {
       if (error instanceof Problem && !(error instanceof NotRunningError)) return error;
       throw error;
@@ -46,7 +47,8 @@ export async function waitUntil(
       );
     }
     progress.busy('waiting', reason);
-    await sleep(LOOK_MS);
+    // On Kubernetes a look starts several processes, which must not compete with the upgrade.
+    await sleep(Math.max(LOOK_MS, performance.now() - began));
   }
 }
 
