@@ -146,9 +146,9 @@ test('verifies a backup of all databases, with changes since the clone', LIMIT, 
 });
 
 slowTest('a checksum gives way to replicated DDL, and is repeated alone', LIMIT, async (t) => {
-  // The checksum computes a virtual column for each row, which makes this table slow to read.
+  // The checksum computes a virtual column for each row, so reading this table takes minutes.
   await replicated(`CREATE DATABASE slow; USE slow; CREATE TABLE large (id INT PRIMARY KEY);
-    INSERT INTO large WITH RECURSIVE n (id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM n WHERE id < 500)
+    INSERT INTO large WITH RECURSIVE n (id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM n WHERE id < 999)
       SELECT id FROM n;
     ALTER TABLE large ADD digest CHAR(64) AS (SHA2(REPEAT(id, 20000000), 256)) VIRTUAL`);
   const watcher = await replica.connect('operator');
@@ -162,7 +162,8 @@ slowTest('a checksum gives way to replicated DDL, and is repeated alone', LIMIT,
   const backup = backUp(t.signal, (text) => reported.push(text));
   await waitFor('the checksum', isChecksumming, 300_000, 100);
   const before = reported.length;
-  await replicated('ALTER TABLE slow.large DROP digest');
+  await asRoot(primary, 'ALTER TABLE slow.large DROP digest');
+  await waitFor('the checksum to give way', async () => !(await isChecksumming()));
   await backup;
   const again = reported.slice(before).filter((text) => text.startsWith('computing'));
   // Had the DDL waited for the checksum, the table would have been compared in the first round.
