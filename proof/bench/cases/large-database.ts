@@ -39,7 +39,7 @@ const LOAD: LoadOptions = {
 const NODE_PROCESSES = new Set(['operator', 'backup', 'web', 'gateway']);
 
 /** The uploads under the load alone are the baseline for those during an operation. */
-const [LOAD_ONLY, LOAD_ONLY_MS] = ['load only', 30_000];
+const [LOAD_ONLY, LOAD_ONLY_MS] = ['load only', 20_000];
 
 /** The results for one size. */
 interface Figures {

@@ -16,6 +16,20 @@ const insertInto = (table: number): string => `INSERT INTO bulk.t${table} (noise
   WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${BATCH_ROWS})
   SELECT RANDOM_BYTES(1000), REPEAT(UUID(), 75) FROM n`;
 
+/** Saves page writes while the data is loaded, which is not measured. */
+const FOR_LOADING = { innodb_doublewrite: 'DETECT_ONLY', innodb_redo_log_capacity: 2 ** 30 };
+
+/** @returns a function that sets the previous values again */
+async function tuneForLoading(sql: Connection): Promise<() => Promise<void>> {
+  const set = async (values: object): Promise<void> => {
+    for (const pair of Object.entries(values)) await sql.query('SET GLOBAL ?? = ?', pair);
+  };
+  const columns = Object.keys(FOR_LOADING).map((name) => `@@global.${name} AS ${name}`);
+  const [[before = {}]] = await sql.query<RowDataPacket[]>(`SELECT ${columns.join()}`);
+  await set(FOR_LOADING);
+  return () => set(before);
+}
+
 /** Fills the database `bulk` until its tables have about so many bytes of pages. */
 export async function fill(
   stack: Stack,
@@ -25,6 +39,7 @@ export async function fill(
   const primary = await stack.root(await primaryOf(stack, signal));
   const members = await Promise.all(stack.memberNames.map((name) => stack.root(name)));
   try {
+    const resets = await Promise.all(members.map(tuneForLoading));
     await primary.query('CREATE DATABASE bulk');
     for (let table = 0; table < TABLES; table += 1) {
       await primary.query(`CREATE TABLE bulk.t${table}
@@ -37,6 +52,7 @@ export async function fill(
       if (batch % WAIT_EVERY === 0 || batch === batches) await replicated(primary, members);
       if (batch % 100 === 0) say(`inserted ${Math.round((100 * batch) / batches)} %`);
     }
+    await Promise.all(resets.map((reset) => reset()));
   } finally {
     for (const sql of [primary, ...members]) sql.destroy();
   }
