@@ -50,7 +50,9 @@ export function recordUpgrade(
     }
   }
   writeUpgrade(parts.dataDir, upgrade);
-  return { ...parts, upgrade };
+  // The start may have found the new series, which no member may run after a rollback.
+  const programs = record === null ? { ...parts.programs, ...mysqlOf(parts) } : parts.programs;
+  return { ...parts, programs, upgrade };
 }
 
 /** Restarts the members, and the backup process, whose MySQL has changed. */
