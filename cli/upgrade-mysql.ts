@@ -2,6 +2,8 @@ import { EXIT, print, UsageError, type Where } from '../common/command.ts';
 import { compareSeries, seriesOf } from '../common/mysql-series.ts';
 import { Problem } from '../common/problem.ts';
 import { plainProgress } from '../common/terminal/progress.ts';
+import { Kubectl } from '../kubectl/kubectl.ts';
+import { StatusPoller } from '../kubectl/upgrade-mysql-status.ts';
 import { KubernetesUpgrade } from '../kubectl/upgrade-mysql.ts';
 import { isConfirmed } from '../local/commands/reset.ts';
 import { check, checkData, type Checked } from '../local/upgrade/check.ts';
@@ -24,7 +26,16 @@ interface Options extends Where {
 /** `holdfast upgrade-mysql`. */
 export async function upgradeMysql(options: Options): Promise<number> {
   if (options.to?.trim() === '') throw new UsageError('--to needs a directory or an image.');
-  const upgrading = await upgradingAt(options);
+  const isKubernetes = options.target === 'kubernetes';
+  const poller = isKubernetes ? new StatusPoller(new Kubectl(options.namespace)) : undefined;
+  try {
+    return await carryOut(await upgradingAt(options, poller), options);
+  } finally {
+    poller?.close();
+  }
+}
+
+async function carryOut(upgrading: Upgrading, options: Options): Promise<number> {
   const pending = await upgrading.platform.pending();
   if (options.rollback === true) return await undo(upgrading, pending, options);
   if (pending !== undefined) return await resume(upgrading, pending, options);
@@ -39,12 +50,14 @@ export async function upgradeMysql(options: Options): Promise<number> {
   return EXIT.ok;
 }
 
-async function upgradingAt(where: Where): Promise<Upgrading> {
+async function upgradingAt(where: Where, poller: StatusPoller | undefined): Promise<Upgrading> {
   const progress = plainProgress(print);
   const { target, namespace, data } = where;
+  const stack = await stackAt(where);
   return {
     progress,
-    stack: await stackAt(where),
+    stack,
+    poll: () => poller?.poll() ?? stack.status(),
     platform:
       target === 'kubernetes' ? new KubernetesUpgrade(namespace) : upgradeHere(data, progress),
     async backUp() {

@@ -1,11 +1,10 @@
 import { compareSeries } from '../../common/mysql-series.ts';
 import { Problem } from '../../common/problem.ts';
 import { rootOn } from '../../import/cluster.ts';
-import type { StatusView } from '../view/status-lines.ts';
 import { findIncompatible } from './incompatible.ts';
 import { primaryIn, runs, whyNotHealthy, whyUnsupported } from './plan.ts';
 import type { Candidate } from './platform.ts';
-import { waitUntil, type Upgrading } from './watch.ts';
+import { waitUntil, type UpgradeStatus, type Upgrading } from './watch.ts';
 
 const QUERIES_MS = 600_000;
 const SETTLE_MS = 30_000;
@@ -43,7 +42,7 @@ export const checkData = async (upgrading: Upgrading): Promise<void> =>
   refuse(await incompatibleOnPrimary(upgrading));
 
 /** The first healthy status, or else the last one. One slow poll is no reason to refuse. */
-async function settledStatus(upgrading: Upgrading): Promise<StatusView> {
+async function settledStatus(upgrading: Upgrading): Promise<UpgradeStatus> {
   const deadline = performance.now() + SETTLE_MS;
   return await waitUntil(upgrading, ({ operator }) =>
     operator?.paused === true || performance.now() > deadline ? undefined : whyNotHealthy(operator),

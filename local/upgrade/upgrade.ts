@@ -2,11 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { seriesOf } from '../../common/mysql-series.ts';
 import { OPERATOR_API } from '../../common/operator-api.ts';
 import { Problem } from '../../common/problem.ts';
-import type { StatusView } from '../view/status-lines.ts';
 import { checkData, type Checked } from './check.ts';
 import { nextStep, primaryIn, runs, whyNotHealthy, whyNotReady, type Step } from './plan.ts';
 import type { Upgrade } from './platform.ts';
-import { problemOf, RESUME, waitUntil, type Upgrading } from './watch.ts';
+import { problemOf, RESUME, waitUntil, type UpgradeStatus, type Upgrading } from './watch.ts';
 
 /** Longer than the operator's own timeout. */
 const SWITCHOVER_MS = 45_000;
@@ -106,7 +105,7 @@ async function nextAction(
 /** Reports each upgraded member and the point of no return, once, whatever has caused it. */
 function tellNews(
   { progress }: Upgrading,
-  { operator }: StatusView,
+  { operator }: UpgradeStatus,
   { version, told }: { readonly version: string; readonly told: Set<string> },
 ): void {
   const tell = (topic: string, text: string): void => {
@@ -129,7 +128,7 @@ function tellNews(
 /** @throws Problem when a member keeps failing with the new release */
 async function checkStarts(
   { platform }: Upgrading,
-  status: StatusView,
+  status: UpgradeStatus,
   version: string,
 ): Promise<void> {
   const failing = (status.operator?.members ?? [])
@@ -168,8 +167,8 @@ async function carryOut(
 }
 
 async function finish(upgrading: Upgrading, series: string): Promise<string> {
-  const { stack, platform } = upgrading;
-  const hasBackups = (await stack.status()).backup !== undefined;
+  const { poll, platform } = upgrading;
+  const hasBackups = (await poll()).backup !== undefined;
   const summary = `All members run MySQL ${series}. ${await platform.finish()}`;
   if (!hasBackups) return summary;
   await backUp(upgrading).catch((cause: unknown) => {

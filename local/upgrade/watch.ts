@@ -2,12 +2,21 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { NotRunningError, Problem } from '../../common/problem.ts';
 import type { Progress } from '../../common/terminal/progress.ts';
 import type { RunningStack } from '../running-stack.ts';
-import type { StatusView } from '../view/status-lines.ts';
+import type { OperatorView } from '../stack/status.ts';
 import type { UpgradePlatform } from './platform.ts';
+
+/** The part of the status that an upgrade needs. */
+export interface UpgradeStatus {
+  readonly operator: OperatorView | null;
+  /** Undefined without backups; null while their process is not running. */
+  readonly backup?: object | null | undefined;
+  readonly processes: readonly { readonly name: string; readonly problem?: string | undefined }[];
+}
 
 /** What the steps of an upgrade work with. */
 export interface Upgrading {
   readonly stack: RunningStack;
+  readonly poll: () => Promise<UpgradeStatus>;
   readonly platform: UpgradePlatform;
   readonly progress: Progress;
   /** Takes a full backup and verifies it. */
@@ -27,18 +36,17 @@ export const RESUME = 'Run npx holdfast upgrade-mysql again to continue';
  * @throws Problem when nothing changes for a long time; NotRunningError; what `whyWait` throws
  */
 export async function waitUntil(
-  { stack, progress }: Upgrading,
-  whyWait: (status: StatusView) => string | undefined | Promise<string | undefined>,
-): Promise<StatusView> {
+  { poll, progress }: Upgrading,
+  whyWait: (status: UpgradeStatus) => string | undefined | Promise<string | undefined>,
+): Promise<UpgradeStatus> {
   let last = { reason: '', at: 0 };
   for (;;) {
-    const began = performance.now();
-    const status = await stack.status().catch((error: unknown) => {
+    const status = await poll().catch((error: unknown) => {
       if (error instanceof Problem && !(error instanceof NotRunningError)) return error;
       throw error;
     });
     const reason = status instanceof Problem ? status.message : await whyWait(status);
-    if (reason === undefined) return status as StatusView;
+    if (reason === undefined) return status as UpgradeStatus;
     if (reason !== last.reason) last = { reason, at: performance.now() };
     if (performance.now() - last.at > NO_PROGRESS_MS) {
       throw new Problem(
@@ -47,11 +55,10 @@ export async function waitUntil(
       );
     }
     progress.busy('waiting', reason);
-    // On Kubernetes a look starts several processes, which must not compete with the upgrade.
-    await sleep(Math.max(LOOK_MS, performance.now() - began));
+    await sleep(LOOK_MS);
   }
 }
 
 /** Why a member's mysqld keeps failing, to follow its name. */
-export const problemOf = ({ processes }: StatusView, member: string): string | undefined =>
+export const problemOf = ({ processes }: UpgradeStatus, member: string): string | undefined =>
   processes.find(({ name }) => name === member)?.problem;

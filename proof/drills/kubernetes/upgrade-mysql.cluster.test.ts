@@ -22,19 +22,15 @@ const HEALTH_MS = 300_000;
 async function install(t: TestContext, settings: readonly string[]) {
   const { signal } = t;
   const installation = await Installation.prepare(NAMESPACE, IMAGE, signal);
-  let stack: Cluster | undefined;
   let removal: Promise<void> | undefined;
-  const remove = (): Promise<void> => {
-    stack?.close();
-    return (removal ??= installation.remove());
-  };
+  const remove = (): Promise<void> => (removal ??= installation.remove());
   t.after(remove);
   await installation.synth(settings, signal);
   await installation.apply(signal);
   kubectl(['apply', '-f', '-'], [backupSecretIn(NAMESPACE)]);
   await installation.install(signal);
   const cluster = await Cluster.find({ namespace: NAMESPACE, urls: URLS, commands: {} }, signal);
-  stack = cluster;
+  t.after(() => cluster.close());
   await cluster.waitForHealth(HEALTH_MS, signal);
   const kill = async (pod: string): Promise<void> => {
     const { container, process } = SERVERS.mysql;

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { seriesOf } from '../../../common/mysql-series.ts';
+import { signalGroup } from '../../../common/processes.ts';
 import { until } from '../../../common/wait.ts';
 import { Recording } from '../../../dashboard/server/recording.ts';
 import type { MemberView } from '../../../local/stack/status.ts';
@@ -69,7 +70,11 @@ export class UpgradeTest {
   start(...options: readonly string[]): Command {
     const args = [...this.#installed.where, 'upgrade-mysql', '--yes', ...options];
     const { child, output, ended } = startCli(args);
-    this.#t.after(() => void child.kill('SIGKILL'));
+    // With its kubectl processes.
+    const kill = (): void => {
+      if (child.pid !== undefined) signalGroup(child.pid, 'SIGKILL');
+    };
+    this.#t.after(() => (child.exitCode ?? child.signalCode) === null && kill());
     const succeeded = async (): Promise<string> => {
       const { code, stdout, stderr } = await ended;
       assert.equal(code, 0, stdout + stderr);
@@ -86,7 +91,7 @@ export class UpgradeTest {
         assert.match(output(), line);
       },
       interrupt: async () => {
-        child.kill('SIGKILL');
+        kill();
         await ended;
       },
     };

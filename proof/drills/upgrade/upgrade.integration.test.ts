@@ -215,9 +215,11 @@ slowTest(
     await test.holdfast('switchover', 'mysql-1');
     await signal('mysql-2', 'SIGSTOP');
     // 9.7 logs the rows of a cascade, which 8.4 does not expect.
-    await test
-      .sql('DELETE FROM shop.parent WHERE id = 1; UPDATE shop.parent SET id = 3')
-      .finally(() => signal('mysql-2', 'SIGCONT'));
+    try {
+      await test.sql('DELETE FROM shop.parent WHERE id = 1; UPDATE shop.parent SET id = 3');
+    } finally {
+      await signal('mysql-2', 'SIGCONT');
+    }
     await test.start().succeeded();
     await stack.waitForHealth(HEALTH_MS, t.signal);
     t.diagnostic(await events(stack));
