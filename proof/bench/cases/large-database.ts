@@ -8,11 +8,11 @@ import { OwnStack } from '../../drills/stack/own.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { DRILL_LOAD, type LoadOptions, startLoad } from '../../load/load.ts';
 import { fill } from '../large/fill.ts';
-import { type Observed, Observer, backupStatus } from '../large/observer.ts';
+import { type Observed, Observer } from '../large/observer.ts';
 import {
   LIMIT_MS,
   backupIdle,
-  eventually,
+  binlogsUploaded,
   holdfast,
   purgeBinlogs,
   reseed,
@@ -84,11 +84,10 @@ async function withStack(context: BenchContext, gigabytes: number): Promise<Figu
     // The first full backup starts by itself.
     await backupIdle(stack, signal);
     const before = await stack.status();
+    say('inserting the data');
     await fill(stack, gigabytes * 1e9, { signal, say });
-    const filledAt = new Date().toISOString();
-    await eventually('The upload of the binary logs', signal, async () => {
-      return ((await backupStatus(stack)).restorableUntil ?? '') > filledAt;
-    });
+    say('waiting for the upload of the binary logs');
+    await binlogsUploaded(stack, signal);
     await purgeBinlogs(stack);
     await stack.waitForHealth(LIMIT_MS, signal);
     const figures = await underLoad({ ...context, say }, own, stack);

@@ -17,12 +17,27 @@ import { backupStatus } from './observer.ts';
 export const LIMIT_MS = 4 * 3600 * 1000;
 const EVERY_MS = 500;
 
-export const eventually = (
+const eventually = (
   what: string,
   signal: AbortSignal,
   look: () => Promise<boolean>,
 ): Promise<true> =>
   until({ what, limitMs: LIMIT_MS, everyMs: EVERY_MS, signal }, async () => (await look()) || null);
+
+/** Waits until all that has been written so far can be restored. */
+export async function binlogsUploaded(stack: Stack, signal: AbortSignal): Promise<void> {
+  const now = new Date().toISOString();
+  const primary = await stack.root(await primaryOf(stack, signal));
+  try {
+    await eventually('The upload of the binary logs', signal, async () => {
+      // Without a new transaction, the next upload would be a minute later.
+      await primary.query('CREATE DATABASE IF NOT EXISTS bulk');
+      return ((await backupStatus(stack)).restorableUntil ?? '') > now;
+    });
+  } finally {
+    primary.destroy();
+  }
+}
 
 /** As after three days. Otherwise an empty member could replay them instead of being cloned. */
 export async function purgeBinlogs(stack: Stack): Promise<void> {
