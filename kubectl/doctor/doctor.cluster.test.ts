@@ -118,6 +118,15 @@ test('a user with few permissions gets no pass for what cannot be read', async (
     assert.match(text, new RegExp(`^unknown ${check}: .*forbidden`, 'im'));
   assert.match(text, /^warning permissions: You cannot apply .*statefulsets \(create, patch\)/m);
   assert.match(text, /^error pods: operator-/m);
+  // The status needs the Lease, but not the nodes.
+  inNamespace('create', 'role', 'leases', '--verb=get', '--resource=leases');
+  inNamespace(
+    'create',
+    'rolebinding',
+    'leases',
+    '--role=leases',
+    `--serviceaccount=${namespace}:viewer`,
+  );
   const status = await runCli(['status', '--target', 'kubernetes', '-n', namespace, '--json'], {
     KUBECONFIG,
   });

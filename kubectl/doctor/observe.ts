@@ -71,6 +71,8 @@ export interface ClusterObservation {
 
 const OURS = ['-l', `${LABELS.name}=${APP}`];
 const LOG_LINES = 5;
+/** kubectl sends one request after the other for each permission. */
+const REVIEWS_MS = 120_000;
 
 const raw = async <T>(kubectl: Kubectl, path: string): Promise<T> =>
   JSON.parse(await kubectl.run(['get', '--raw', path])) as T;
@@ -131,7 +133,7 @@ async function deniedOf(kubectl: Kubectl, needed: Permissions): Promise<Permissi
   }));
   const text = await kubectl.run(
     ['create', '--validate=false', '-f', '-', '-o', 'jsonpath={.status.allowed}{"\\n"}'],
-    { input: JSON.stringify({ apiVersion: 'v1', kind: 'List', items }) },
+    { input: JSON.stringify({ apiVersion: 'v1', kind: 'List', items }), limitMs: REVIEWS_MS },
   );
   const allowed = text.split('\n');
   const isDenied = (one: Permission): boolean => allowed[all.indexOf(one)] !== 'true';

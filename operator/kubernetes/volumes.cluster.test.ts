@@ -57,7 +57,7 @@ function claim(name: string, component: string, storage: string): void {
   });
 }
 
-async function bind(name: string, storage: string): Promise<void> {
+function volume(name: string, storage: string): void {
   apply({
     apiVersion: 'v1',
     kind: 'PersistentVolume',
@@ -70,6 +70,9 @@ async function bind(name: string, storage: string): Promise<void> {
       csi: { driver: 'holdfast.invalid', volumeHandle: name },
     },
   });
+}
+
+async function bound(name: string): Promise<void> {
   await until(
     `${name} is bound`,
     () => run('get', 'pvc', name, '-o', 'jsonpath={.status.phase}') === 'Bound',
@@ -95,8 +98,10 @@ before(async () => {
     ['archive-backup-0', 'backup', '8Gi'],
     ['copy-of-mysql-0', 'mysql', '2Gi'],
   ] as const) {
+    // A claim that comes first is bound only at the controller's next resync.
+    volume(name, size);
     claim(name, component, size);
-    await bind(name, size);
+    await bound(name);
   }
   claim('data-mysql-2', 'mysql', '2Gi');
 });
@@ -138,7 +143,8 @@ test('expands the smaller bound claims once the class allows it, and no others',
 });
 
 test('expands a claim that is bound later, and never shrinks one', async () => {
-  await bind('data-mysql-2', '2Gi');
+  volume('data-mysql-2', '2Gi');
+  await bound('data-mysql-2');
   apply(statefulSet('mysql', '3Gi'));
   await expander.expand();
   assert.match(requests(), /data-mysql-0=5Gi data-mysql-1=9Gi data-mysql-2=3Gi$/);
