@@ -92,7 +92,9 @@ export async function programsIn(
   for (const name of names) {
     const file = findIn(folders, name);
     if (file === undefined || isConfined(file)) return undefined;
-    const program: Program = { version: '', command: [file], extraArgs: [], env: {} };
+    // mysqld derives its basedir from the path that it is started with, without following links.
+    const path = name === 'mysqld' ? realpathSync(file) : file;
+    const program: Program = { version: '', command: [path], extraArgs: [], env: {} };
     const version = await askVersion(product, program, signal);
     if (version === undefined || !isNewEnough(product, version)) return undefined;
     found[name] = { ...program, version };
