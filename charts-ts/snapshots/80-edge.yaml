@@ -47,7 +47,7 @@ metadata:
   name: edge
   namespace: holdfast
 spec:
-  minReadySeconds: 2
+  minReadySeconds: 20
   selector:
     matchLabels:
       app.kubernetes.io/component: edge
