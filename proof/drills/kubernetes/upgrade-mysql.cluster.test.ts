@@ -37,7 +37,11 @@ async function install(t: TestContext, settings: readonly string[]) {
     await cluster.kubectl.exec({ pod, container }, killScript(process), { signal });
   };
   const where = ['--target', 'kubernetes', '--namespace', NAMESPACE];
-  return { stack: cluster, remove, test: new UpgradeTest(t, { stack: cluster, where, kill }) };
+  return {
+    stack: cluster,
+    remove,
+    test: new UpgradeTest(t, { stack: cluster, where, kill, hasPartition: true }),
+  };
 }
 
 slowTest(

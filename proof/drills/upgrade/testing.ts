@@ -31,6 +31,8 @@ export interface Installed {
   readonly stack: StackUnderTest;
   /** The options of the CLI that name it. */
   readonly where: readonly string[];
+  /** Its health check fails in the middle of an upgrade, since some pods are not up to date. */
+  readonly hasPartition?: boolean;
   /** Kills a member's mysqld with SIGKILL. */
   readonly kill: (member: string) => Promise<void>;
 }
@@ -154,7 +156,7 @@ export class UpgradeTest {
       }),
     } as const;
     const stage = {
-      stack: withoutDetached(this.#installed.stack),
+      stack: withoutDetached(this.#installed),
       own: null,
       now: () => performance.now(),
       signal: this.#t.signal,
@@ -264,7 +266,7 @@ export class UpgradeTest {
 }
 
 /** The same stack, in which an 8.4 member beside a 9.7 primary must be closed instead of equal. */
-function withoutDetached(stack: StackUnderTest): StackUnderTest {
+function withoutDetached({ stack, hasPartition }: Installed): StackUnderTest {
   let { memberNames } = stack;
   const look = async (signal: AbortSignal): Promise<readonly string[]> => {
     const { members = [], primary } = (await stack.operator(signal)) ?? {};
@@ -272,7 +274,9 @@ function withoutDetached(stack: StackUnderTest): StackUnderTest {
     const hasNewPrimary = members.some((member) => member.name === primary && isNew(member));
     const detached = members.filter((member) => hasNewPrimary && !isNew(member));
     memberNames = stack.memberNames.filter((name) => detached.every((one) => one.name !== name));
-    if (detached.length === 0) return await stack.waitForHealth(0, signal).then(() => []);
+    const isRolling = hasPartition === true && members.some(isNew) && !members.every(isNew);
+    if (detached.length === 0 && !isRolling)
+      return await stack.waitForHealth(0, signal).then(() => []);
     const rolesOf = (member: MemberView): readonly string[] =>
       detached.includes(member) ? ['closed', 'fenced'] : ['primary', 'replica'];
     return members
