@@ -60,6 +60,7 @@ function problems(change: Partial<Cluster>, settings: object = {}): string {
     domain: { value: 'cluster.local' },
     nodePorts: { value: new Map([['holdfast/edge', [30_080]]]) },
     secrets: { value: [] },
+    absent: { value: [] },
     kindHost: undefined,
     installation: { value: undefined },
     ...change,

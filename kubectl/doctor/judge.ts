@@ -29,6 +29,7 @@ import { judgeWorkloads } from './judge-workloads.ts';
 import { nameOf, workloadsIn } from './objects.ts';
 import type { Cluster, ClusterObservation, Installation } from './observe.ts';
 import { judgePermissions } from './permissions.ts';
+import { judgePrerequisites } from './prerequisites.ts';
 
 /** Whether the objects fit the cluster. */
 function judgeFit(cluster: Cluster, namespace: string): readonly Finding[] {
@@ -41,10 +42,10 @@ function judgeFit(cluster: Cluster, namespace: string): readonly Finding[] {
   return [
     judgeVersion(cluster.version),
     ...judged('permissions', cluster.denied, (denied) => judgePermissions(denied, isInstalled)),
-    ...judged('nodes', nodes, (all) => judgeNodes(workloads, all)),
     ...judged('zones', nodes, (all) =>
       named(WORKLOADS.mysql).map((mysql) => judgeZones(mysql, all)),
     ),
+    ...judged('nodes', nodes, (all) => judgeNodes(workloads, all)),
     ...judged('capacity', both(nodes, cluster.tenants), ([all, tenants]) =>
       judgeCapacity(
         workloads,
@@ -64,6 +65,7 @@ function judgeFit(cluster: Cluster, namespace: string): readonly Finding[] {
       named(WORKLOADS.mysql).map((mysql) => judgeDomain(mysql, domain)),
     ),
     ...judged('node-port', cluster.nodePorts, (taken) => judgeNodePorts(objects, taken)),
+    ...judged('prerequisites', cluster.absent, judgePrerequisites),
     ...judgeKindHost(cluster.kindHost),
     ...judged('secrets', cluster.secrets, (names) =>
       judgeSecrets(workloads, names, { namespace, isInstalled }),

@@ -17,6 +17,7 @@ import { kubernetesStack } from '../running-stack.ts';
 import { failingContainers } from './judge-pods.ts';
 import { nameOf, workloadsIn, type KubernetesObject } from './objects.ts';
 import { neededPermissions, type Permission, type Permissions } from './permissions.ts';
+import { prerequisitesOf, type Prerequisite } from './prerequisites.ts';
 
 /* Reads a cluster with the user's permissions. It stores nothing there, and reads no Secret's values. */
 
@@ -57,6 +58,8 @@ export interface Cluster {
   readonly nodePorts: Observed<ReadonlyMap<string, readonly number[]>>;
   /** The names of those in the namespace. */
   readonly secrets: Observed<readonly string[]>;
+  /** What the settings need, and the cluster lacks. */
+  readonly absent: Observed<readonly Prerequisite[]>;
   /** Only where the cluster is kind's. */
   readonly kindHost: KindHost | undefined;
   /** Undefined: there is none. */
@@ -163,6 +166,18 @@ async function domainOf(kubectl: Kubectl, nodes: readonly V1Node[]): Promise<str
   return kubeletconfig.clusterDomain.replace(/\.$/, '');
 }
 
+async function absentOf(
+  kubectl: Kubectl,
+  needed: readonly Prerequisite[],
+): Promise<readonly Prerequisite[]> {
+  const found = await Promise.all(
+    needed.map(({ kind, name }) =>
+      kubectl.run(['get', kind, name, '--ignore-not-found', '-o', 'name']),
+    ),
+  );
+  return needed.filter((_, index) => found[index]?.trim() === '');
+}
+
 async function logsOf(kubectl: Kubectl, pods: readonly V1Pod[]): Promise<Installation['logs']> {
   const logs = new Map<string, string>();
   for (const pod of pods) {
@@ -220,6 +235,7 @@ async function clusterOf(settings: Settings, prefersSettings: boolean): Promise<
     ),
   ]);
   const installed = prefersSettings ? undefined : valueOr(installation, undefined)?.objects;
+  const needed = installed === undefined ? prerequisitesOf(manifests, settings.namespace) : [];
   const isKind = valueOr(nodes, []).some(({ spec }) => spec?.providerID?.startsWith('kind://'));
   return {
     version: gitVersion,
@@ -234,6 +250,7 @@ async function clusterOf(settings: Settings, prefersSettings: boolean): Promise<
     domain,
     nodePorts,
     secrets,
+    absent: await observe(() => absentOf(kubectl, needed)),
     kindHost: isKind ? await observeKindHost() : undefined,
     installation,
   };

@@ -79,6 +79,12 @@ test("passes on the operator's reason and remedy", () => {
     }),
     ['error: The cluster is emptied: no data. Restore.'],
   );
+  const members = ['8.4.2', '9.7.4'].map((version) => ({
+    name: version,
+    role: 'replica',
+    version,
+  }));
+  assert.match(judged({ situation: 'healthy', members }).join(), /^warning: .*8\.4 and 9\.7/);
   assert.match(judged({ situation: 'degraded' }).join(), /^warning: The cluster is degraded\./);
   assert.match(
     judged({ situation: 'healthy', paused: true }).join(),

@@ -1,3 +1,4 @@
+import { seriesOf } from '../../common/mysql-series.ts';
 import type { OperatorView } from '../stack/status.ts';
 import type { StatusView } from '../view/status-lines.ts';
 import { error, ok, orOk, sentence, warning, type Finding } from './finding.ts';
@@ -6,6 +7,13 @@ import { error, ok, orOk, sentence, warning, type Finding } from './finding.ts';
 
 const DETAILS =
   'npx holdfast status shows each member, and npx holdfast logs operator the history.';
+
+function judgeSeries(members: OperatorView['members']): readonly Finding[] {
+  const series = new Set(members.flatMap(({ version }) => version ?? []).map(seriesOf));
+  if (series.size < 2) return [];
+  const cause = `The members run MySQL ${[...series].toSorted().join(' and ')}: an upgrade is not finished.`;
+  return [warning('mysql', cause, 'Run npx holdfast upgrade-mysql to continue it.')];
+}
 
 /** The operator's own diagnosis. */
 export function judgeOperator(operator: OperatorView | null): readonly Finding[] {
@@ -24,6 +32,7 @@ export function judgeOperator(operator: OperatorView | null): readonly Finding[]
     situation === 'healthy'
       ? ok('mysql', `The cluster is healthy, and the primary is ${primary ?? 'changing'}.`)
       : level('mysql', cause, sentence(remedy)),
+    ...judgeSeries(members),
     ...members.flatMap(({ name, blockers = [], problem }) => [
       ...blockers
         // The decision quotes the first blocker.

@@ -203,6 +203,7 @@ export class UpgradeTest {
     const downgrade = await this.run('upgrade-mysql', '--yes', '--to', old);
     assert.match(downgrade.stderr, /cannot be downgraded from 9\.7 to 8\.4/);
     assert.match(await this.holdfast('upgrade-mysql', '--yes'), /already run/);
+    assert.match((await this.run('upgrade-mysql', '--rollback', '-y')).stderr, /cannot be rolled/);
     return at;
   }
 
