@@ -81,7 +81,8 @@ test('mysql.config may override only these of the options that holdfast sets', (
     auto_generate_certs tls_version character_set_server collation_server default_time_zone
     log_timestamps log_error_verbosity log_error_suppression_list
     log_bin_trust_function_creators binlog_expire_logs_seconds
-    max_binlog_size max_connections thread_cache_size table_open_cache table_definition_cache
+    max_binlog_size loose_clone_max_data_bandwidth
+    max_connections thread_cache_size table_open_cache table_definition_cache
     table_open_cache_instances innodb_log_buffer_size innodb_redo_log_capacity
     innodb_use_native_aio innodb_read_io_threads innodb_write_io_threads innodb_page_cleaners
     innodb_purge_threads innodb_buffer_pool_dump_at_shutdown
