@@ -80,7 +80,7 @@ export class Archiver {
   readonly #problems = new Map<Part, string>();
   #events: BackupView['events'] = [];
   #work: string | null = null;
-  /** What is done with the repository after a full copy. */
+  /** Repository maintenance after a full backup. */
   #upkeep: string | null = null;
   #running: Promise<unknown> = Promise.resolve();
   #cleared: Promise<unknown> = Promise.resolve();

@@ -15,7 +15,7 @@ export interface BackupView {
    * the first one, when the process started. Absent in the status of releases before 0.3.
    */
   readonly uploadedAt?: string;
-  /** What is done for a full copy now, or in the prune and check that follow it. */
+  /** The current step of a full backup, or of the prune and check that follow it. */
   readonly work: string | null;
   /** What fails, and what to do. */
   readonly problem: string | null;

@@ -87,7 +87,7 @@ async function confirmed({ yes }: Options, consequence: string): Promise<boolean
 
 async function resume(upgrading: Upgrading, pending: Upgrade, options: Options): Promise<number> {
   const { from, to } = pending;
-  const what = `An upgrade from MySQL ${from} to ${to.version} (${to.name}) is under way`;
+  const what = `An upgrade from MySQL ${from} to ${to.version} (${to.name}) is in progress`;
   const other = options.to === undefined ? to : await upgrading.platform.inspect(options.to);
   if (other.name !== to.name) {
     const code =
@@ -114,7 +114,7 @@ async function undo(
 ): Promise<number> {
   if (pending === undefined) {
     throw new Problem(
-      'No upgrade is under way. A finished one cannot be rolled back: restore a backup from before it.',
+      'No upgrade is in progress. A finished one cannot be rolled back: restore a backup from before it.',
       { code: 'OPERATION_REFUSED' },
     );
   }

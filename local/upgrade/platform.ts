@@ -25,7 +25,7 @@ export interface Candidate extends Release {
 
 /** What `holdfast upgrade-mysql` needs from a platform. Every change may be repeated. */
 export interface UpgradePlatform {
-  /** @returns undefined when no upgrade is under way */
+  /** @returns undefined when no upgrade is in progress */
   readonly pending: () => Promise<Upgrade | undefined>;
   /**
    * Runs the new mysqld, without data.

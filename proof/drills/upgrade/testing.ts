@@ -214,7 +214,10 @@ export class UpgradeTest {
       this.#t.diagnostic(await this.start('--rollback').succeeded()),
     );
     assert.deepEqual(await this.series(), ['8.4', '8.4', '8.4']);
-    assert.match((await this.run('upgrade-mysql', '--rollback')).stderr, /No upgrade is under way/);
+    assert.match(
+      (await this.run('upgrade-mysql', '--rollback')).stderr,
+      /No upgrade is in progress/,
+    );
   }
 
   /**
