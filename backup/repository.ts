@@ -300,8 +300,11 @@ export class Repository {
 
   async #run(args: readonly string[], options: Omit<RunOptions, 'env'> = {}): Promise<string> {
     const { restic, location } = this.#options;
+    // Older versions, such as Debian's 0.14, ignore the variable.
+    const { RESTIC_CACERT: ca = '' } = this.#env;
+    const argv = argvOf(restic, ca === '' ? args : [`--cacert=${ca}`, ...args]);
     try {
-      return (await run(argvOf(restic, args), { ...options, env: this.#env })).stdout;
+      return (await run(argv, { ...options, env: this.#env })).stdout;
     } catch (error) {
       options.signal?.throwIfAborted();
       throw explained(error, location);
