@@ -294,7 +294,9 @@ async function catchUp(
   await receiveBacklog(context, task);
   const status = await waitFor(context, task, async () => {
     const now = await control.status();
-    if (contains(now.executed, target)) return { done: now };
+    // Otherwise a login that is refused again would be repaired again and again, without backoff.
+    const isAdmitted = !task.before.receiver.isRefused || now.receiver.state === 'on';
+    if (isAdmitted && contains(now.executed, target)) return { done: now };
     if (now.receiver.error !== '' && now.receiver.state === 'off') {
       throw new Error(`its replication receiver thread stopped: ${now.receiver.error}`);
     }

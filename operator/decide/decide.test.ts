@@ -223,6 +223,11 @@ const REPAIRS: readonly Case[] = [
     'nothing (degraded)',
   ],
   [
+    'the primary refuses the login of a replica',
+    [primary(0), member(1, { receiver: { state: 'connecting', isRefused: true } }), member(2)],
+    'rejoin mysql-1',
+  ],
+  [
     'a commit hangs though a replica has it: its acknowledgement was lost',
     [primary(0, { stalledMs: 400 }), member(1, { received: '0:1-11' }), member(2)],
     'release commits mysql-0',

@@ -38,6 +38,8 @@ export interface Receiver {
   /** It asks for missing transactions by GTID. */
   readonly autoPosition: boolean;
   readonly error: string;
+  /** The source refuses its login. MySQL retries forever with the same password and TLS mode. */
+  readonly isRefused?: true;
   /** Since the last heartbeat or transaction, by the member's own clock, ms; undefined: never. */
   readonly heardMs: number | undefined;
   /** Since it began to receive a transaction that is not complete or not synced yet, ms. */

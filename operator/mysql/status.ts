@@ -286,11 +286,14 @@ const STATES: Readonly<Record<string, MemberStatus['receiver']['state']>> = {
   OFF: 'off',
 };
 
+const ER_ACCESS_DENIED = 1045;
+
 function readReceiver({
   state,
   host,
   port,
   auto,
+  errorNumber,
   error,
   heartbeat,
   queued,
@@ -305,6 +308,7 @@ function readReceiver({
     port,
     autoPosition: auto === '1',
     error,
+    ...(state === 'CONNECTING' && errorNumber === ER_ACCESS_DENIED && { isRefused: true }),
     heardMs,
     queueingMs: toMs(queueing) ?? (writing ? heardMs : undefined),
   };
