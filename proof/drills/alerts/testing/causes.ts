@@ -148,6 +148,8 @@ export const CAUSES: readonly Cause[] = [
   {
     name: 'a table lock blocks writes',
     fires: ['HoldfastWritesUnavailable'],
+    // A blocked write returns to nginx with 503 every second, before any client sees an error.
+    mayFire: ['HoldfastApiErrors'],
     fault: tableLocked,
   },
   { name: 'a transaction holds a row lock', fires: ['HoldfastRowLockHeld'], fault: rowLocked },
