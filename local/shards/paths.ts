@@ -1,0 +1,17 @@
+import { join } from 'node:path';
+import { isDataFolder } from '../stack/data-folder.ts';
+
+/** A shard's own data directory. That of shard 0 is the installation's. */
+export const shardDirectory = (dataDir: string, shard: number): string =>
+  shard === 0 ? dataDir : join(dataDir, `shard-${shard}`);
+
+/** A shard's own backup repository. restic ignores further directories in that of shard 0. */
+export const shardRepository = (repository: string, shard: number): string =>
+  shard === 0 ? repository : `${repository.replace(/\/+$/, '')}/shard-${shard}`;
+
+/** How many shards a data directory has; at least 1. */
+export function storedShards(dataDir: string): number {
+  let count = 1;
+  while (isDataFolder(shardDirectory(dataDir, count))) count += 1;
+  return count;
+}
