@@ -114,6 +114,8 @@ export interface Place {
   readonly mysqld: Program;
   /** Of the new cluster. */
   readonly passwords: Passwords;
+  /** Reads the restored data, before its temporary server stops. */
+  readonly inspect?: (server: PrivateMysqld) => Promise<void>;
   readonly report: (text: string) => void;
   readonly signal: AbortSignal;
 }
@@ -179,6 +181,7 @@ async function restoreFiles(planned: PlannedRestore, place: Place): Promise<CutB
   try {
     await replay({ server, directory, binlogs, undone, signal, report });
     await introduce(server, planned, place);
+    await place.inspect?.(server);
     await server.stop();
   } catch (error) {
     await server.kill();

@@ -21,6 +21,13 @@ export function listLines(catalogue: Catalogue): readonly string[] {
   ];
 }
 
+/** What `holdfast backup list --json` shows of a cluster. */
+export const listEntry = (catalogue: Catalogue) => ({
+  cluster: catalogue.cluster,
+  ranges: rangesOf(catalogue),
+  copies: catalogue.copies,
+});
+
 /** `holdfast backup list`. */
 export async function list(
   repository: Repository,
@@ -28,11 +35,7 @@ export async function list(
 ): Promise<number> {
   const catalogues = (await repository.archived()).map(({ catalogue }) => catalogue);
   if (json) {
-    const known = catalogues.map((one) => {
-      const { cluster, copies } = one;
-      return { cluster, ranges: rangesOf(one), copies };
-    });
-    print(JSON.stringify(known, undefined, 2));
+    print(JSON.stringify(catalogues.map(listEntry), undefined, 2));
   } else if (catalogues.length === 0) {
     print(`There are no backups in ${repository.location} yet.`);
   } else {

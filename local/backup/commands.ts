@@ -1,14 +1,60 @@
 import { changes as changesIn } from '../../backup/commands/changes.ts';
-import { list as listIn } from '../../backup/commands/list.ts';
+import { list as listIn, listEntry } from '../../backup/commands/list.ts';
 import { copyNow } from '../../backup/commands/now.ts';
+import type { Repository } from '../../backup/repository.ts';
+import { EXIT, print } from '../../common/command.ts';
 import { Problem } from '../../common/problem.ts';
 import { requireStatus } from '../commands/running.ts';
-import { readSecrets } from '../stack/data-folder.ts';
+import { shardDirectory, storedShards } from '../shards/paths.ts';
+import { isDataFolder, readSecrets } from '../stack/data-folder.ts';
 import { pathsIn } from '../stack/layout.ts';
-import { openRepository } from './repository.ts';
+import { exists, openRepository } from './repository.ts';
+
+interface Scope {
+  readonly data: string;
+  /** Only this shard, whose own directory `data` is. Default: all shards. */
+  readonly shard?: number | undefined;
+}
+
+const directoriesIn = ({ data, shard }: Scope): readonly string[] =>
+  shard === undefined
+    ? Array.from({ length: storedShards(data) }, (_, number) => shardDirectory(data, number))
+    : [data];
+
+/**
+ * Runs a command for each shard in turn, under a heading if there are several.
+ * @throws Problem that names the shards on which it failed, after it has run on all
+ */
+async function onEach<T>(
+  shards: readonly T[],
+  run: (one: T, shard: number) => Promise<number>,
+): Promise<number> {
+  const [first] = shards;
+  if (first !== undefined && shards.length === 1) return await run(first, 0);
+  const failures: { readonly shard: number; readonly error: Problem }[] = [];
+  for (const [shard, one] of shards.entries()) {
+    print(`Shard ${shard}`);
+    await run(one, shard).catch((error: unknown) => {
+      if (!(error instanceof Problem)) throw error;
+      failures.push({ shard, error });
+    });
+  }
+  const cause = failures[0]?.error;
+  if (cause === undefined) return EXIT.ok;
+  const lines = failures.map(({ shard, error }) => `Shard ${shard}: ${error.message}`);
+  throw new Problem(lines.join('\n'), { code: cause.code, cause });
+}
 
 /** `holdfast backup`: a full copy now, shown until it is proven. */
-export async function now({ data }: { readonly data: string }): Promise<number> {
+export async function now(scope: Scope): Promise<number> {
+  // Reports a stopped stack, or one without backups, once instead of for every shard.
+  await backupPort(scope.data);
+  return await onEach(directoriesIn(scope), async (data) =>
+    copyNow(await backupPort(data), readSecrets(pathsIn(data).secrets).mysql.replication),
+  );
+}
+
+async function backupPort(data: string): Promise<number> {
   const { processes } = await requireStatus(data);
   const port = processes.find(({ kind }) => kind === 'backup')?.port;
   if (port === undefined) {
@@ -18,28 +64,53 @@ export async function now({ data }: { readonly data: string }): Promise<number> 
       { code: 'BACKUP_NOT_CONFIGURED' },
     );
   }
-  return await copyNow(port, readSecrets(pathsIn(data).secrets).mysql.replication);
+  return port;
+}
+
+/** Without the data directory, the repository shows how many shards there are. */
+async function repositoriesIn(scope: Scope): Promise<readonly Repository[]> {
+  const { repository, ofShard } = await openRepository(scope.data, scope.shard);
+  const found = directoriesIn(scope).map((_, shard) => (shard === 0 ? repository : ofShard(shard)));
+  if (scope.shard !== undefined || isDataFolder(scope.data)) return found;
+  await repository.find();
+  while (await exists(ofShard(found.length))) found.push(ofShard(found.length));
+  return found;
 }
 
 /** `holdfast backup list`. */
-export const list = async (options: {
-  readonly data: string;
-  readonly json?: boolean;
-}): Promise<number> => listIn((await openRepository(options.data)).repository, options);
+export async function list(options: Scope & { readonly json?: boolean }): Promise<number> {
+  const repositories = await repositoriesIn(options);
+  if (repositories.length === 1 || options.json !== true)
+    return await onEach(repositories, (repository) => listIn(repository, options));
+  const entries = [];
+  for (const [shard, repository] of repositories.entries()) {
+    const archived = await repository.archived();
+    entries.push(...archived.map(({ catalogue }) => ({ shard, ...listEntry(catalogue) })));
+  }
+  print(JSON.stringify(entries, undefined, 2));
+  return EXIT.ok;
+}
+
+/** A restore of several shards does not take a GTID. */
+const BY_TIME = { remedy: 'npx holdfast restore --data NEW_DIRECTORY --at TIME_JUST_BEFORE_IT' };
 
 /** `holdfast backup changes`. */
-export const changes = ({
-  data,
-  from,
-  to,
-}: {
-  readonly data: string;
-  readonly from: number;
-  readonly to: number;
-}): Promise<number> =>
-  changesIn({
-    from,
-    to,
-    directory: pathsIn(data).backup,
-    openRepository: async () => (await openRepository(data)).repository,
-  });
+export async function changes(
+  options: Scope & { readonly from: number; readonly to: number },
+): Promise<number> {
+  const { data, from, to } = options;
+  // With the data directory, its archives are enough: the repository is opened only on demand.
+  const openers = isDataFolder(data)
+    ? directoriesIn(options).map((one) => async () => (await openRepository(one)).repository)
+    : (await repositoriesIn(options)).map((one) => () => Promise.resolve(one));
+  const isSharded = openers.length > 1 || (options.shard ?? 0) > 0 || storedShards(data) > 1;
+  return await onEach(openers, (open, shard) =>
+    changesIn({
+      from,
+      to,
+      directory: pathsIn(shardDirectory(data, shard)).backup,
+      openRepository: open,
+      ...(isSharded && BY_TIME),
+    }),
+  );
+}

@@ -1,25 +1,44 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { NOTED, Repository } from '../../backup/repository.ts';
+import { MissingError } from '../../backup/restic-errors.ts';
 import { UsageError } from '../../common/command.ts';
 import { CACHE_DIR } from '../../common/paths.ts';
 import { findRestic } from '../programs/programs.ts';
+import { shardRepository } from '../shards/paths.ts';
 import { localConfig } from '../stack/config.ts';
+import { isDataFolder } from '../stack/data-folder.ts';
 import { pathsIn } from '../stack/layout.ts';
 
 const textOf = (path: string): string | undefined =>
   existsSync(path) ? readFileSync(path, 'utf8') : undefined;
 
+/** The backups of an installation. */
+export interface Repositories {
+  /** Of the shard whose data directory was given. */
+  readonly repository: Repository;
+  /** Of every shard. */
+  readonly password: string;
+  readonly ofShard: (shard: number) => Repository;
+}
+
+/** Which shard of an installation a data directory belongs to. */
+function shardIn(dataDir: string): number {
+  const [, number] = /^shard-([1-9]\d*)$/.exec(basename(dataDir)) ?? [];
+  return number !== undefined && isDataFolder(dirname(dataDir)) ? Number(number) : 0;
+}
+
 /**
  * The repository that the settings name, or else the one that a stack of this machine uses.
- * @param dataDir of that stack; it may be gone
+ * @param dataDir of that stack, or of one of its shards; it may be gone
  * @throws UsageError that says which setting is missing
  */
 export async function openRepository(
   dataDir: string,
-): Promise<{ readonly repository: Repository; readonly password: string }> {
+  shard: number = shardIn(dataDir),
+): Promise<Repositories> {
   const { backupRepository, backupPassword } = localConfig();
-  const { backup, secrets } = pathsIn(dataDir);
+  const { backup, secrets } = pathsIn(shard === 0 ? dataDir : dirname(dataDir));
   const location = backupRepository ?? textOf(join(backup, NOTED));
   if (location === undefined) {
     const places = 'a directory, s3:… or sftp:…';
@@ -39,5 +58,18 @@ export async function openRepository(
   }
   const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => {} });
   const cacheDir = join(CACHE_DIR, 'restic');
-  return { repository: new Repository({ restic, location, password, cacheDir }), password };
+  const ofShard = (number: number): Repository =>
+    new Repository({ restic, location: shardRepository(location, number), password, cacheDir });
+  return { repository: ofShard(shard), password, ofShard };
+}
+
+/** @throws Problem when that cannot be determined */
+export async function exists(repository: Repository): Promise<boolean> {
+  try {
+    await repository.find();
+    return true;
+  } catch (error) {
+    if (error instanceof MissingError) return false;
+    throw error;
+  }
 }

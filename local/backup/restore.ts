@@ -6,16 +6,25 @@ import { EXIT, print, UsageError } from '../../common/command.ts';
 import { CACHE_DIR } from '../../common/paths.ts';
 import { diskProblem, Problem } from '../../common/problem.ts';
 import { progressDisplay } from '../../common/terminal/display.ts';
-import { memberFolder } from '../../servers/mysql/files.ts';
+import { type MemberFolder, memberFolder } from '../../servers/mysql/files.ts';
 import { findMysql } from '../programs/programs.ts';
+import { shardDirectory, storedShards } from '../shards/paths.ts';
 import { backupPassword, openDataFolder, readSecrets } from '../stack/data-folder.ts';
 import { numbered, pathsIn } from '../stack/layout.ts';
-import { openRepository } from './repository.ts';
+import { exists, openRepository } from './repository.ts';
+import {
+  type ShardSource,
+  announcedShards,
+  planShard,
+  refuseGtid,
+  shardProblem,
+} from './restore-shards.ts';
 
 interface Options {
   readonly data: string;
   readonly at?: number;
   readonly before?: string;
+  /** One ID for each shard, separated by commas. */
   readonly cluster?: string;
   /** Data directory of the stack that made the backups, where its settings may still be. */
   readonly of: string;
@@ -24,28 +33,32 @@ interface Options {
 /** The member that gets the data. */
 const FIRST = numbered('mysql')[0]?.name ?? '';
 
+/** A restore in progress. */
+interface Job extends ShardSource {
+  /** The new data directory, under its temporary name. */
+  readonly partial: string;
+  readonly signal: AbortSignal;
+}
+
 /** `holdfast restore`. */
 export async function restore(options: Options): Promise<number> {
   const { data, of, cluster } = options;
   refuseData(data);
   const target = targetOf(options);
-  const { repository, password } = await openRepository(of);
-  const planned = await findRestore(repository, target, cluster);
-  for (const line of announcement(planned)) print(line);
-  const { progress, close } = progressDisplay(process.stdout);
+  refuseGtid(target, storedShards(of));
+  const repositories = await openRepository(of);
+  const clusters = cluster?.split(',').map((id) => id.trim()) ?? [];
+  const first = await findRestore(repositories.repository, target, clusters[0]);
   // It has its name once it is whole. What a killed restore has left goes.
   const partial = `${data}.being-restored`;
   try {
-    endLeftMysqld(memberFolder(pathsIn(partial).process(FIRST)));
+    for (let shard = 0; shard < storedShards(partial); shard += 1)
+      endLeftMysqld(memberOf(shardDirectory(partial, shard)));
     rmSync(partial, { recursive: true, force: true });
-    openDataFolder(partial);
-    const reached = await fill(partial, planned, (text) => progress.busy('restore', text));
-    backupPassword(pathsIn(partial).secrets, password);
+    await restoreShards(first, { repositories, target, clusters, partial, signal: interruption() });
     renameSync(partial, data);
-    progress.done('restore', reached);
   } finally {
     rmSync(partial, { recursive: true, force: true });
-    close();
   }
   print(`Start the restored installation with: npx holdfast start --data ${data}`);
   print(
@@ -55,29 +68,79 @@ export async function restore(options: Options): Promise<number> {
   return EXIT.ok;
 }
 
-/** Gives a new data directory one member with data. */
-async function fill(
-  dataDir: string,
-  planned: PlannedRestore,
-  report: (text: string) => void,
-): Promise<string> {
+const memberOf = (dataDir: string): MemberFolder => memberFolder(pathsIn(dataDir).process(FIRST));
+
+function interruption(): AbortSignal {
   const over = new AbortController();
   process.once('SIGINT', () =>
     over.abort(
       new Problem('The restore was interrupted. Nothing was restored.', { code: 'RESTORE_FAILED' }),
     ),
   );
-  const { signal } = over;
-  const paths = pathsIn(dataDir);
-  const finding = ({ text }: { readonly text: string }): void => report(text);
-  const { mysqld } = await findMysql({ cacheDir: CACHE_DIR, report: finding, signal });
-  return await carryOut(planned, {
-    report,
-    signal,
-    mysqld,
-    member: { name: FIRST, directory: memberFolder(paths.process(FIRST)) },
-    passwords: readSecrets(paths.secrets).mysql,
-  });
+  return over.signal;
+}
+
+/** Restores shard 0, and then every shard that a restored one announces. */
+async function restoreShards(first: PlannedRestore, job: Job): Promise<void> {
+  const plans = [first];
+  let isSharded = false;
+  // The list grows during the loop. A missing shard is noticed before the next download.
+  for (const [shard, planned] of plans.entries()) {
+    if (shard > 0) print(`\nShard ${shard}`);
+    const announced = await restoreShard(shard, planned, job).catch((error: unknown) => {
+      throw shard === 0 || job.signal.aborted ? error : shardProblem(shard, error);
+    });
+    if (announced === undefined) continue;
+    isSharded = true;
+    refuseGtid(job.target, announced);
+    while (plans.length < announced) plans.push(await planShard(plans.length, job));
+  }
+  if (plans.length > 1) print(`\nRestored ${plans.length} shards.`);
+  if (
+    isSharded &&
+    job.target === 'newest' &&
+    (await exists(job.repositories.ofShard(plans.length)))
+  )
+    print(
+      `Shard ${plans.length} has a backup repository, but is left out: the restored data does not use it yet.`,
+    );
+}
+
+/**
+ * Gives the new data directory of a shard one member with data.
+ * @returns as {@link announcedShards}
+ */
+async function restoreShard(
+  shard: number,
+  planned: PlannedRestore,
+  { partial, repositories, signal }: Job,
+): Promise<number | undefined> {
+  for (const line of announcement(planned)) print(line);
+  const dataDir = shardDirectory(partial, shard);
+  const { secrets } = pathsIn(dataDir);
+  const { progress, close } = progressDisplay(process.stdout);
+  const report = (text: string): void => progress.busy('restore', text);
+  let announced: number | undefined;
+  try {
+    openDataFolder(dataDir);
+    const finding = ({ text }: { readonly text: string }): void => report(text);
+    const { mysqld } = await findMysql({ cacheDir: CACHE_DIR, report: finding, signal });
+    const reached = await carryOut(planned, {
+      report,
+      signal,
+      mysqld,
+      member: { name: FIRST, directory: memberOf(dataDir) },
+      passwords: readSecrets(secrets).mysql,
+      inspect: async (server) => {
+        announced = await announcedShards(server, shard);
+      },
+    });
+    backupPassword(secrets, repositories.password);
+    progress.done('restore', reached);
+    return announced;
+  } finally {
+    close();
+  }
 }
 
 function refuseData(data: string): void {
