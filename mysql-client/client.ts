@@ -75,6 +75,14 @@ export interface WriteOptions extends ReadOptions {
   readonly returning?: Returning;
 }
 
+export interface InsertOptions extends WriteOptions {
+  /**
+   * Statements without placeholders or result sets that run first, in the insert's transaction. If
+   * MySQL refuses them, so is the insert, unless its idempotency key is already stored.
+   */
+  readonly guard?: string;
+}
+
 /** The number of changed rows, and the first generated AUTO_INCREMENT value. */
 export interface Changed {
   readonly affectedRows: number;
@@ -198,13 +206,15 @@ export class Client {
   async insert<T = { readonly id: number }>(
     table: string,
     row: object,
-    options: WriteOptions = {},
+    options: InsertOptions = {},
   ): Promise<Written<T>> {
-    const { once, request = [table, row], returning, signal } = options;
+    const { once, request = [table, row], returning, signal, guard } = options;
+    if (guard !== undefined) checkStatements(guard, 'write');
     const insert = {
       table,
       row: toRow(row),
       returning,
+      guard,
       claim: claim(once, request, options.alias),
     };
     return this.#confirmed(

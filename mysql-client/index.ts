@@ -3,6 +3,7 @@ export {
   type Changed,
   Client,
   type ClientOptions,
+  type InsertOptions,
   type ReadOptions,
   type WriteOptions,
   connect,

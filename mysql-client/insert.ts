@@ -36,10 +36,12 @@ export interface Insert {
   readonly claim: Claim;
   /** An SQL condition that finds the new row. Default: by a generated `id`. */
   readonly where?: string;
+  /** Statements that run before it. */
+  readonly guard?: string | undefined;
 }
 
 /** As the caller asks for it. By default it returns the row's key. */
-type Requested = Pick<Insert, 'table' | 'row' | 'claim'> & {
+type Requested = Pick<Insert, 'table' | 'row' | 'claim' | 'guard'> & {
   readonly returning: Returning | undefined;
 };
 
@@ -106,11 +108,11 @@ export class Inserts {
 
   /** Rows go together when they are for the same columns of the same table. */
   #batchesFor(
-    { table, row, returning }: Insert,
+    { table, row, returning, guard }: Insert,
     generated: string,
     primary: Primary,
   ): Batches<Insert, Answer> {
-    const shape = JSON.stringify([table, generated, Object.keys(row), returning]);
+    const shape = JSON.stringify([table, generated, Object.keys(row), returning, guard]);
     const known = this.#batches.get(primary) ?? new Map<string, Batches<Insert, Answer>>();
     this.#batches.set(primary, known);
     const batches =
@@ -179,7 +181,7 @@ export class Inserts {
     const [first] = inserts;
     if (first === undefined) return [];
     this.#writer.options.events.sent?.(inserts.length);
-    const { table, row, returning } = first;
+    const { table, row, returning, guard } = first;
     const result = toJsonObject(returning);
     // In the order of their keys: two batches that take the same locks must not block each other.
     const keys = inserts
@@ -188,7 +190,7 @@ export class Inserts {
       )
       .toSorted(([a], [b]) => Buffer.compare(a, b));
     const packet = `${BEGIN};
-      INSERT INTO ?? (${columnsOf(row)}) VALUES ?;
+      ${before(guard)}INSERT INTO ?? (${columnsOf(row)}) VALUES ?;
       INSERT INTO idempotency_key (key_hash, body_hash, result)
         SELECT once_key, once_request, IF(${id} IS NULL, NULL, ${result})
         FROM (VALUES ${keys.map(() => 'ROW(?)').join(', ')})
@@ -214,6 +216,10 @@ export class Inserts {
   }
 }
 
+/** The semicolon has a line of its own, since the guard may end with a comment. */
+const before = (guard: string | undefined): string =>
+  guard === undefined ? '' : `${guard.replace(/;\s*$/, '')}\n; `;
+
 const columnsOf = (row: Insert['row']): string => Object.keys(row).map(quoted).join(', ');
 
 /** An insert that shares its transaction with no other. */
@@ -222,9 +228,10 @@ export const toWrite = ({
   row,
   returning,
   claim,
+  guard,
   where = 'id = LAST_INSERT_ID()',
 }: Insert): Write => ({
-  sql: `INSERT INTO ?? (${columnsOf(row)}) VALUES (?)`,
+  sql: `${before(guard)}INSERT INTO ?? (${columnsOf(row)}) VALUES (?)`,
   values: [table, Object.values(row)],
   result: `(SELECT ${toJsonObject(returning)} FROM ${escapeId(table)} WHERE ${where})`,
   claim,

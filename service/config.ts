@@ -159,7 +159,7 @@ export const readMigrationConfig = (env: Environment): Config<typeof MIGRATION_S
   readConfig(MIGRATION_SETTINGS, env);
 
 /** The exit code for wrong settings. */
-const WRONG_SETTINGS = 78;
+export const WRONG_SETTINGS = 78;
 
 /** Reads the settings of this process. Wrong ones are told, and end it. */
 export function orExit<T>(read: (env: Environment) => T): T {

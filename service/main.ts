@@ -2,15 +2,14 @@ import './v8-flags.ts';
 import { createServer } from 'node:http';
 import { createLog } from '../common/log.ts';
 import { acknowledgements } from '../common/members.ts';
-import { DATABASE, USERS } from '../common/names.ts';
 import { environment } from '../config/environment.ts';
-import { connect, systemClock } from '../mysql-client/index.ts';
+import { type ClientOptions, connect, systemClock } from '../mysql-client/index.ts';
 import { createAccess } from './access/access.ts';
 import { Feed } from './cache/feed.ts';
 import { Pages } from './cache/pages.ts';
 import { createStore } from './cache/redis.ts';
 import { deprecationHint } from './compat.ts';
-import { orExit, readServiceConfig } from './config.ts';
+import { WRONG_SETTINGS, orExit, readServiceConfig } from './config.ts';
 import { createApp } from './http/app.ts';
 import { createApiServer, listen, stop } from './http/server.ts';
 import {
@@ -22,6 +21,9 @@ import {
 } from './metrics.ts';
 import { MIGRATIONS } from './migrations.ts';
 import * as resources from './resources.ts';
+import { type Shard, createShardedApp } from './shards/app.ts';
+import { readShards } from './shards/config.ts';
+import { readRouting } from './shards/routing-row.ts';
 
 const FAILURE = 1;
 /** Milliseconds between two looks at the schema. */
@@ -41,51 +43,50 @@ for (const event of ['uncaughtException', 'unhandledRejection'] as const) {
 }
 
 const metrics = createMetrics();
-const db = connect({
-  members: config.members,
-  user: USERS.service,
-  password: config.servicePassword,
-  database: DATABASE,
-  ca: config.ca,
-  allowPlaintext: config.allowPlaintext,
-  poolSize: config.poolSize,
-  shareConnections: (environment()['MYSQL_POOL_SIZE'] ?? '') === '',
-  log,
-  events: { ...metrics.writes, failover: metrics.failoverSeen },
-});
-const { topology, reader } = db;
-watchTopology(metrics.registry, topology);
-
 const all = Object.values(resources);
 const tables = all.map(({ resource }) => resource.followed);
 const clock = systemClock;
-const replicas = acknowledgements(config.members.length);
-const feed = new Feed({ tables, topology, acknowledgements: replicas, clock, log });
+const store = createStore(config, log);
+watchRedis(metrics.registry, () => store.isUsable());
+
+function open(cluster: ClientOptions): Shard {
+  const db = connect({
+    ...cluster,
+    allowPlaintext: config.allowPlaintext,
+    poolSize: config.poolSize,
+    shareConnections: (environment()['MYSQL_POOL_SIZE'] ?? '') === '',
+    log,
+    events: { ...metrics.writes, failover: metrics.failoverSeen },
+  });
+  const { topology, reader } = db;
+  const replicas = acknowledgements(cluster.members.length);
+  const feed = new Feed({ tables, topology, acknowledgements: replicas, clock, log });
+  return { db, feed, reader, store, ttlS: config.cacheTtlS, clock, metrics: metrics.cache };
+}
+
+const shards = orExit(readShards).map(open) as [Shard, ...Shard[]];
+const [{ db }] = shards;
+watchTopology(metrics.registry, db.topology);
 watchCoverage(
   metrics.registry,
   tables.map(({ table }) => table),
-  (table) => feed.covers(table),
+  (table) => shards.every(({ feed }) => feed.covers(table)),
 );
-const store = createStore(config, log);
-watchRedis(metrics.registry, () => store.isUsable());
-const ttlS = config.cacheTtlS;
-const cache = new Pages({ feed, reader, store, ttlS, clock, metrics: metrics.cache });
 
 const stopping = new AbortController();
-const api = createApiServer(
-  createApp({
-    resources: all,
-    db,
-    cache,
-    memorySize: config.cacheMemoryMb * 1e6,
-    secret: config.cookieSecret,
-    stopping: stopping.signal,
-    log,
-    metrics,
-    tuning: config,
-    access: createAccess(config, log),
-  }),
-);
+const parts = {
+  resources: all,
+  db,
+  cache: new Pages(shards[0]),
+  memorySize: config.cacheMemoryMb * 1e6,
+  secret: config.cookieSecret,
+  stopping: stopping.signal,
+  log,
+  metrics,
+  tuning: config,
+  access: createAccess(config, log),
+};
+const api = createApiServer(shards.length > 1 ? createShardedApp(parts, shards) : createApp(parts));
 const scraped = createServer(metricsHandler(metrics.registry));
 for (const signal of ['SIGTERM', 'SIGINT'] as const) {
   process.on(signal, () => {
@@ -103,6 +104,7 @@ while (performance.now() < MIGRATIONS_MS && (await isOld())) {
   log.debug('Waiting for the migrations');
   await clock.sleep(LOOK_MS);
 }
+await requireAllShards();
 try {
   await listen(api, config.host, config.port);
   await listen(scraped, config.host, config.metricsPort);
@@ -113,5 +115,19 @@ try {
 log.info({ port: config.port, metricsPort: config.metricsPort }, 'The service is listening');
 
 // Until the schema is up to date, writes wait, and pages may be old.
-while ((await db.isMigrated(MIGRATIONS)) !== true) await clock.sleep(LOOK_MS);
-void feed.follow();
+for (const shard of shards) void followWhenMigrated(shard);
+
+async function followWhenMigrated(shard: Shard): Promise<never> {
+  while ((await shard.db.isMigrated(MIGRATIONS)) !== true) await clock.sleep(LOOK_MS);
+  await requireAllShards();
+  return shard.feed.follow();
+}
+
+/** With one shard nothing else reads the routing row, and lists would silently lack rows. */
+async function requireAllShards(): Promise<void> {
+  if (shards.length > 1) return;
+  const { shards: announced = 1 } = (await readRouting(db).catch(() => undefined)) ?? {};
+  if (announced === 1) return;
+  log.fatal(`The data has ${announced} shards. Set MYSQL_SHARDS, and the addresses of each`);
+  process.exit(WRONG_SETTINGS);
+}

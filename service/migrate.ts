@@ -5,9 +5,11 @@ import { createLog } from '../common/log.ts';
  */
 import { DATABASE, USERS } from '../common/names.ts';
 import { connect } from '../mysql-client/index.ts';
-import { orExit, readMigrationConfig } from './config.ts';
+import { WRONG_SETTINGS, orExit, readMigrationConfig } from './config.ts';
 import { MIGRATIONS } from './migrations.ts';
 import { triggerRepairs } from './repair-triggers.ts';
+import { readShardNumber } from './shards/config.ts';
+import { NotThisShard, shardMigrations } from './shards/prepare.ts';
 
 // The program that has started this one is gone: nobody else would end it.
 process.once('disconnect', () => process.exit());
@@ -15,6 +17,7 @@ process.channel?.unref();
 
 const { members, servicePassword, migrationPassword, ca, allowPlaintext, logLevel } =
   orExit(readMigrationConfig);
+const shard = orExit(readShardNumber);
 const db = connect({
   members,
   user: USERS.service,
@@ -32,4 +35,12 @@ const options = {
 await db.migrate(MIGRATIONS, options);
 const repairs = await triggerRepairs(db.topology, options.signal);
 if (repairs.length > 0) await db.migrate(repairs, options);
+try {
+  if (shard !== undefined)
+    await db.migrate(await shardMigrations(db, shard, options.signal), options);
+} catch (error) {
+  if (!(error instanceof NotThisShard)) throw error;
+  process.stderr.write(`${error.message}\n`);
+  process.exitCode = WRONG_SETTINGS;
+}
 await db.close();

@@ -51,7 +51,6 @@ const variable = (prefix: string, name: string): string =>
   `$${prefix}_${name.replaceAll('-', '_')}`;
 
 const upstreamFreshness = variable('upstream_http', HTTP.freshness);
-const seenCookie = variable('cookie', HTTP.seenCookie);
 
 /** Some modules need a directory for temporary files, even when they are not used. */
 export const temporaryPaths = ({ folder, cluster }: Pick<NginxSettings, 'folder' | 'cluster'>) => {
@@ -79,7 +78,7 @@ function cacheLines({ cacheSeconds }: NginxSettings): string {
       # These headers are for browsers.
       proxy_ignore_headers Cache-Control Expires${ignored};
       # A client that has just written must see its write. An answer that may be old is not cached.
-      proxy_cache_bypass ${seenCookie} $wants_newest;
+      proxy_cache_bypass $has_written $wants_newest;
       proxy_no_cache ${upstreamFreshness};
       # Koa answers 304 for a page that has expired and is still the same.
       proxy_cache_revalidate on;
@@ -270,6 +269,10 @@ ${DOLLAR}${settings.tls === undefined ? '' : TLS_MAP}${accessMaps(settings.acces
   map $http_host $asked_host {
     "" localhost;
     default $http_host;
+  }
+  # Each further shard has a cookie with its number.
+  map $http_cookie $has_written {
+    "~(^|[;, ])${HTTP.seenCookie}(_[0-9]+)?=[^;]" 1;
   }
   map $http_cache_control $wants_newest {
     ~*no-cache 1;

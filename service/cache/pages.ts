@@ -177,10 +177,10 @@ async function makePage(
 }
 
 /** A line of JSON that says what the page rests on, then its body. */
-const writePage = ({ body, headers, extent, position }: PageRead): string =>
+export const writePage = ({ body, headers, extent, position }: PageRead): string =>
   `${JSON.stringify({ headers, extent, position })}\n${body}`;
 
-function readPage(stored: string | undefined): PageRead | undefined {
+export function readPage(stored: string | undefined): PageRead | undefined {
   if (stored === undefined) return undefined;
   const end = stored.indexOf('\n');
   const head = JSON.parse(stored.slice(0, end)) as Omit<PageRead, 'body' | 'source'>;

@@ -52,6 +52,8 @@ export interface AppParts {
   readonly tuning: Tuning;
   /** Default: anyone may do anything. */
   readonly access?: Access;
+  /** Default: `holdfast_seen`. */
+  readonly cookie?: Pick<SeenCookie, 'read' | 'write'>;
 }
 
 declare module 'koa' {
@@ -79,7 +81,7 @@ declare module 'koa' {
 /** The way of every request, from the top to the bottom of this file. */
 export function createApp(parts: AppParts): RequestListener {
   const { resources, db, cache, memorySize, secret, stopping, log, tuning } = parts;
-  const { access = OPEN_ACCESS } = parts;
+  const { access = OPEN_ACCESS, cookie = new SeenCookie(secret) } = parts;
   const app = new Koa();
   // Errors are answered and logged below; the framework's own way prints them.
   app.silent = true;
@@ -87,7 +89,6 @@ export function createApp(parts: AppParts): RequestListener {
   app.use(withErrors(log));
   app.use(access.guard);
   app.use(together);
-  const cookie = new SeenCookie(secret);
   app.use(forReads(responseCache({ cache, cookie, memorySize })));
   app.use(forReads(inTurn(new Semaphore(READS_AT_ONCE))));
   // Paths are taken as they are: no other case, no slash at the end.

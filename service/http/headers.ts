@@ -137,22 +137,27 @@ const SEEN = /^(\d{1,15})\.(\d{1,15})\.([0-9a-f-]{36})\.([\w-]{22})$/;
  */
 export class SeenCookie {
   readonly #key: string;
+  readonly #name: string;
 
-  /** @param secret the same in all processes of the service */
-  constructor(secret: string) {
-    this.#key = `seen:${secret}`;
+  /**
+   * @param secret the same in all processes of the service
+   * @param suffix of the cookie's name
+   */
+  constructor(secret: string, suffix = '') {
+    this.#key = `seen${suffix}:${secret}`;
+    this.#name = HTTP.seenCookie + suffix;
   }
 
   /** The value of `Set-Cookie`. */
   write({ epoch, n, serverUuid }: Position, isHttps = false): string {
     const text = `${epoch}.${n}.${serverUuid}`;
-    const value = `${HTTP.seenCookie}=${text}.${this.#sign(text)}`;
+    const value = `${this.#name}=${text}.${this.#sign(text)}`;
     return `${value}; Path=/; Max-Age=${SEEN_S}; HttpOnly; SameSite=Lax${isHttps ? '; Secure' : ''}`;
   }
 
   /** Reads a `Cookie` header; whatever is not ours counts as absent. */
   read(header: string | undefined): Position | undefined {
-    const name = `${HTTP.seenCookie}=`;
+    const name = `${this.#name}=`;
     const pairs = header?.split(';').map((pair) => pair.trim());
     const value = pairs?.find((pair) => pair.startsWith(name))?.slice(name.length);
     const [, epoch, n, serverUuid, signature] = SEEN.exec(value ?? '') ?? [];

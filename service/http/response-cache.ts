@@ -14,7 +14,7 @@ const HAND_ON_MS = 6000;
 
 export interface ResponseCacheParts {
   readonly cache: PageCache;
-  readonly cookie: SeenCookie;
+  readonly cookie: Pick<SeenCookie, 'read'>;
   /** Characters of all answers together that this process keeps. */
   readonly memorySize: number;
 }

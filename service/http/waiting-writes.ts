@@ -12,6 +12,8 @@ const LAST_MS = 1500;
 export interface WriteLimits {
   readonly once: string;
   readonly alias?: string;
+  /** Only for an insert into a sharded table. */
+  readonly guard?: string;
   readonly signal: AbortSignal;
 }
 
@@ -26,7 +28,7 @@ export type Write = <T>(
 
 export interface WriteParts {
   readonly db: Client;
-  readonly cookie: SeenCookie;
+  readonly cookie: Pick<SeenCookie, 'write'>;
   /** Aborted when this process stops. */
   readonly stopping: AbortSignal;
   readonly tuning: Pick<Tuning, 'writeDeadlineMs' | 'writeAgainMs'>;

@@ -45,10 +45,13 @@ export const fillList =
     return { body, headers: { etag: tag, ...(link && { link }) }, extent: extentOf(page, rows) };
   };
 
-function linkBehind({ id, [sortedBy]: value }: Row, limit: number, cursors: Cursors): string {
-  const place = { sortedBy: value === null ? null : `${value as string | number}`, id: Number(id) };
-  return `<${path}?limit=${limit}&after=${cursors.write(place)}>; rel="next"`;
-}
+export const cursorAt = ({ id, [sortedBy]: value }: Row): Cursor => ({
+  sortedBy: value === null ? null : `${value as string | number}`,
+  id: Number(id),
+});
+
+const linkBehind = (row: Row, limit: number, cursors: Cursors): string =>
+  `<${path}?limit=${limit}&after=${cursors.write(cursorAt(row))}>; rel="next"`;
 
 /** Makes the page of one row; an empty one when there is none. */
 export const fillRow =
@@ -91,17 +94,18 @@ const fromOffset = (select: Select, start: number, count: number): Promise<reado
  * Reads the other rows with the cursor's value, then those with higher values: two ranges of one
  * index, so that MySQL sorts nothing and reads no further than the page. NULL comes first.
  */
-function behind(
+export function behind(
   select: Select,
   { sortedBy: value, id }: Cursor,
   count: number,
+  selected = columns,
 ): Promise<readonly Row[]> {
   const [same, later, values] =
     value === null
       ? [`${BY} IS NULL`, `${BY} IS NOT NULL`, []]
       : [`${BY} = ?`, `${BY} > ?`, [value]];
   return select(
-    `SELECT ${columns} FROM ${INDEX} WHERE (${same} AND id > ?) OR ${later} ${ORDER} LIMIT ?`,
+    `SELECT ${selected} FROM ${INDEX} WHERE (${same} AND id > ?) OR ${later} ${ORDER} LIMIT ?`,
     [...values, id, ...values, count],
   );
 }

@@ -1,0 +1,52 @@
+import { MEMBERS_SETTING } from '../../common/members.ts';
+import { DATABASE, USERS } from '../../common/names.ts';
+import { type Variables, integer, readConfig, text } from '../../config/environment.ts';
+import type { ClientOptions } from '../../mysql-client/index.ts';
+import { MAX_SHARDS } from './map.ts';
+
+const COUNT = {
+  variable: 'MYSQL_SHARDS',
+  parse: integer({ min: 1, max: MAX_SHARDS }),
+  fallback: 1,
+  meaning: 'number of shards',
+} as const;
+
+const SHARD = {
+  variable: 'SHARD',
+  parse: integer({ min: 0, max: MAX_SHARDS - 1 }),
+  fallback: -1,
+  meaning: 'the shard that MYSQL_MEMBERS is prepared as',
+} as const;
+
+/** @returns undefined in an installation with one shard */
+export function readShardNumber(env: Variables): number | undefined {
+  const { shard } = readConfig({ shard: SHARD }, env);
+  return shard < 0 ? undefined : shard;
+}
+
+/**
+ * How the service's account reaches each shard. The variables of shard 0 have no suffix, and the
+ * others end in `_1`, `_2` and so on.
+ * @throws ConfigError
+ */
+export const readShards = (env: Variables): readonly ClientOptions[] =>
+  Array.from({ length: readConfig({ count: COUNT }, env).count }, (_, shard) => {
+    const suffix = shard === 0 ? '' : `_${shard}`;
+    const settings = {
+      members: { ...MEMBERS_SETTING, variable: MEMBERS_SETTING.variable + suffix },
+      password: {
+        variable: `MYSQL_SERVICE_PASSWORD${suffix}`,
+        parse: text,
+        secret: true,
+        meaning: `password of holdfast_service on shard ${shard}`,
+      },
+      ca: {
+        variable: `MYSQL_CA${suffix}`,
+        parse: text,
+        // Without one of its own, a shard must not fall back to plaintext.
+        fallback: env['MYSQL_CA'] ?? '',
+        meaning: `CA certificate (PEM) that verifies the members of shard ${shard}`,
+      },
+    } as const;
+    return { ...readConfig(settings, env), user: USERS.service, database: DATABASE };
+  });

@@ -1,0 +1,26 @@
+import type { Client } from '../../mysql-client/index.ts';
+import { generationOf, handoversFor } from './map.ts';
+import { advance } from './routing-row.ts';
+
+/**
+ * Gives every shard its keys. All must be prepared, and all web processes must know them. It waits
+ * through failovers, and can be interrupted and repeated at any time.
+ */
+export async function grow(
+  clients: readonly Client[],
+  report: (step: string) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  const shards = clients.length;
+  const onAll = async (generation: number): Promise<boolean> =>
+    (await Promise.all(clients.map((db) => advance(db, { shards, generation }, signal)))).includes(
+      true,
+    );
+  if (await onAll(0)) report(`announced ${shards} shards`);
+  for (const { generation, from, to } of handoversFor(shards)) {
+    const db = clients[from];
+    if (db !== undefined && (await advance(db, { shards, generation }, signal)))
+      report(`shard ${from} has handed a share of new rows over to shard ${to}`);
+  }
+  await onAll(generationOf(shards));
+}

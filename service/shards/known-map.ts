@@ -1,0 +1,102 @@
+import { type Client, Unavailable, systemClock } from '../../mysql-client/index.ts';
+import { type Routing, type RoutingRow, advance, readRouting } from './routing-row.ts';
+
+/** The map is read again after this. With nginx's second, lists stay within their two seconds. */
+const FRESH_MS = 500;
+const RECONCILE_MS = 3000;
+const RETRY_MS = 100;
+
+/** What this process knows of the routing rows: the highest of them. */
+export class ShardMap {
+  readonly #shards: readonly Client[];
+  #known: Routing = { shards: 1, generation: 0 };
+  #lookupsEndAt = Infinity;
+  #readAt = -Infinity;
+  #reading: Promise<void> | undefined;
+  readonly #reconciling = new Set<number>();
+
+  constructor(shards: readonly Client[]) {
+    this.#shards = shards;
+  }
+
+  get generation(): number {
+    return this.#known.generation;
+  }
+
+  /** Whether previous owners may still have idempotency keys. */
+  get hasMovedKeys(): boolean {
+    return performance.now() < this.#lookupsEndAt;
+  }
+
+  /** False when a shard was announced for which this process has no addresses. */
+  get isComplete(): boolean {
+    return this.#known.shards <= this.#shards.length;
+  }
+
+  /** @throws Unavailable unless {@link isComplete}; nginx then tries another process */
+  requireComplete(): void {
+    if (this.isComplete) return;
+    throw new Unavailable(
+      `This process knows ${this.#shards.length} of ${this.#known.shards} shards. Restart it`,
+    );
+  }
+
+  /** Waits until a primary confirms {@link isComplete}. @throws the signal's reason */
+  async untilComplete(signal: AbortSignal): Promise<void> {
+    const isConfirmed = (): Promise<boolean> =>
+      this.reload().then(
+        () => this.isComplete,
+        () => false,
+      );
+    while (!(await isConfirmed())) await systemClock.sleep(RETRY_MS, signal);
+  }
+
+  /** Reads the rows, unless that was done a moment ago. Never rejects. */
+  async refresh(): Promise<void> {
+    if (performance.now() - this.#readAt < FRESH_MS) return;
+    this.#reading ??= this.reload()
+      .catch(() => undefined)
+      .finally(() => (this.#reading = undefined));
+    await this.#reading;
+  }
+
+  /**
+   * Reads the rows, and waits for the first: each shard is announced in all of them.
+   * @throws Unavailable when no primary responds
+   */
+  async reload(): Promise<void> {
+    const startedAt = performance.now();
+    await Promise.any(this.#shards.map((_, shard) => this.read(shard))).catch((cause: unknown) => {
+      throw new Unavailable('No primary responded with the shard map', { cause });
+    });
+    this.#readAt = Math.max(this.#readAt, startedAt);
+  }
+
+  /** Reads one shard's row. @throws when its primary does not respond */
+  async read(shard: number): Promise<void> {
+    const db = this.#shards[shard];
+    const row = db && (await readRouting(db));
+    if (db === undefined || row?.shard !== shard)
+      throw new Error(`The members of shard ${shard} are not prepared as that shard`);
+    this.#learn(row);
+    if (row.generation < this.#known.generation) void this.#reconcile(shard, db);
+  }
+
+  #learn({ shards, generation, lookupMs }: RoutingRow): void {
+    const known = this.#known;
+    const isFirst = generation === known.generation && this.#lookupsEndAt === Infinity;
+    if (isFirst || generation > known.generation) this.#lookupsEndAt = performance.now() + lookupMs;
+    this.#known = {
+      shards: Math.max(shards, known.shards),
+      generation: Math.max(generation, known.generation),
+    };
+  }
+
+  /** Copies the highest row. This also repeats a handover that a restore or a loss has undone. */
+  async #reconcile(shard: number, db: Client): Promise<void> {
+    if (this.#reconciling.has(shard)) return;
+    this.#reconciling.add(shard);
+    await advance(db, this.#known, AbortSignal.timeout(RECONCILE_MS)).catch(() => undefined);
+    this.#reconciling.delete(shard);
+  }
+}

@@ -1,0 +1,55 @@
+import type { Row } from '../../mysql-client/index.ts';
+import { START } from '../cache/changes.ts';
+import type { Fill, Select } from '../cache/pages.ts';
+import { resource } from '../property/fields-and-order.ts';
+import { behind, cursorAt, fillList } from '../property/sql.ts';
+import type { Cursor, Cursors, PageRequest } from '../resource/parameters.ts';
+
+/** Index entries that are read from each shard at once, to skip an offset. */
+const CHUNK = 5000;
+const INDEX_COLUMNS = `id, \`${resource.sortedBy}\``;
+/** NULL comes first, and no id is 0. */
+const BEFORE_ALL: Cursor = { sortedBy: null, id: 0 };
+
+/** Keeps the first rows of all shards, in the order of the list. */
+const first =
+  (count: number, selectOnAll: Select): Select =>
+  async (sql, values) =>
+    (await selectOnAll(sql, values))
+      .map((row: Row) => ({
+        row,
+        order: resource.orderOf(row[resource.sortedBy] as string | null),
+      }))
+      .sort((a, b) => a.order - b.order || Number(a.row['id']) - Number(b.row['id']))
+      .slice(0, count)
+      .map(({ row }) => row);
+
+/**
+ * Finds the cursor for an offset. It reads that many index entries on each shard.
+ * @returns undefined when there are fewer rows
+ */
+async function skip(selectOnAll: Select, offset: number): Promise<Cursor | undefined> {
+  let cursor = BEFORE_ALL;
+  for (let left = offset; left > 0; left -= CHUNK) {
+    const count = Math.min(left, CHUNK);
+    const rows = await behind(first(count, selectOnAll), cursor, count, INDEX_COLUMNS);
+    const last = rows[count - 1];
+    if (last === undefined) return undefined;
+    cursor = cursorAt(last);
+  }
+  return cursor;
+}
+
+/** Makes a page of the list from all shards. A cursor page reads `limit + 1` rows on each. */
+export const fillMergedList =
+  (page: PageRequest, cursors: Cursors): Fill =>
+  async (selectOnAll) => {
+    const { limit } = page;
+    const select = first(limit + 1, selectOnAll);
+    if ('after' in page || page.start === 0) return fillList(page, cursors)(select);
+    const after = await skip(selectOnAll, page.start);
+    if (after === undefined) return fillList(page, cursors)(() => Promise.resolve([]));
+    const made = await fillList({ limit, after }, cursors)(select);
+    // Any earlier row that comes or goes moves the page.
+    return { ...made, extent: { ...made.extent, first: START } };
+  };

@@ -1,0 +1,59 @@
+import { hash } from 'node:crypto';
+import { type Client, type Row, endOfTurn } from '../../mysql-client/index.ts';
+
+const QUERY_MS = 500;
+
+/** One statement, so that the generation and the keys come from one snapshot. */
+const LOOKUP = `SELECT generation, LOWER(HEX(key_hash)) AS hex FROM shard_routing
+  LEFT JOIN idempotency_key ON key_hash IN (?) WHERE id = 1`;
+
+interface Batch {
+  readonly hashes: Buffer[];
+  readonly rows: Promise<readonly Row[]>;
+}
+
+/** Asks a previous owner for idempotency keys. Lookups that arrive together share a query. */
+export class KeyLookups {
+  readonly #db: Client;
+  #next: Batch | undefined;
+
+  constructor(db: Client) {
+    this.#db = db;
+  }
+
+  /**
+   * Whether the shard has one of the keys. A replica can tell, so this works during a failover.
+   * @param generation of the handover after which the shard accepts these keys no more
+   * @returns undefined when no member that responded shows that handover
+   */
+  async has(keys: readonly string[], generation: number): Promise<boolean | undefined> {
+    const hashes = keys.map((key) => hash('sha256', key, 'buffer'));
+    const showsHandover = ([row]: readonly Row[]): boolean =>
+      Number(row?.['generation']) >= generation;
+    const batch = (this.#next ??= this.#begin());
+    batch.hashes.push(...hashes);
+    let rows = await batch.rows;
+    if (!showsHandover(rows)) rows = await this.#onPrimary(hashes);
+    if (!showsHandover(rows)) return undefined;
+    const wanted = new Set(hashes.map((one) => one.toString('hex')));
+    return rows.some(({ hex }) => wanted.has(String(hex)));
+  }
+
+  #begin(): Batch {
+    const hashes: Buffer[] = [];
+    const rows = endOfTurn().then(() => {
+      this.#next = undefined;
+      const signal = AbortSignal.timeout(QUERY_MS);
+      return this.#db.read(LOOKUP, [hashes], { signal }).catch(() => []);
+    });
+    return { hashes, rows };
+  }
+
+  async #onPrimary(hashes: readonly Buffer[]): Promise<readonly Row[]> {
+    const result = await this.#db.topology
+      .primary()
+      ?.pool.run(LOOKUP, [hashes], { deadlineMs: QUERY_MS })
+      .catch(() => undefined);
+    return result?.sets[0] ?? [];
+  }
+}

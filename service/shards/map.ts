@@ -1,0 +1,57 @@
+import { shardOf } from '../cache/shards.ts';
+
+/*
+ * Which shard owns an id or an idempotency key. Adding shard T takes T handovers, in which the shards
+ * 0 to T - 1 give it some of their keys. The generation counts the handovers of all additions, so it
+ * identifies the whole map. Stored keys depend on these functions: they must never change.
+ */
+
+/** With this many ids each, 512 shards stay below 2^53. */
+const IDS = 2 ** 44;
+
+export const MAX_SHARDS = 512;
+
+export const shardOfId = (id: number): number => Math.floor(id / IDS);
+
+/** Both ends are included. */
+export const idRange = (shard: number): { readonly first: number; readonly last: number } => ({
+  first: shard * IDS + 1,
+  last: (shard + 1) * IDS - 1,
+});
+
+/** The generation at which this many shards have all their keys. */
+export const generationOf = (shards: number): number => (shards * (shards - 1)) / 2;
+
+/** A shard gives keys to a new one. */
+export interface Handover {
+  readonly generation: number;
+  readonly from: number;
+  readonly to: number;
+}
+
+const handover = (from: number, to: number): Handover => ({
+  generation: generationOf(to) + from + 1,
+  from,
+  to,
+});
+
+/** All handovers that lead to this many shards, in order. */
+export const handoversFor = (shards: number): readonly Handover[] =>
+  Array.from({ length: shards }, (_, to) =>
+    Array.from({ length: to }, (__, from) => handover(from, to)),
+  ).flat();
+
+/** The shard that creates rows for a key, and the handovers that brought the key there. */
+export function routeOf(
+  key: string,
+  generation: number,
+): { readonly owner: number; readonly moves: readonly Handover[] } {
+  const moves: Handover[] = [];
+  let owner = 0;
+  for (let to = 1; handover(owner, to).generation <= generation; to += 1) {
+    if (shardOf(key, to + 1) !== to) continue;
+    moves.push(handover(owner, to));
+    owner = to;
+  }
+  return { owner, moves };
+}

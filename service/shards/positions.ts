@@ -1,0 +1,61 @@
+import { HTTP } from '../../common/names.ts';
+import { LOWEST, type Position } from '../../mysql-client/index.ts';
+import { SeenCookie } from '../http/headers.ts';
+
+/**
+ * A position on each of several shards. The request path hands it from the cookie to the cache, and
+ * from a write to the cookie, without looking into it.
+ */
+interface Positions extends Position {
+  readonly byShard?: readonly (Position | undefined)[];
+}
+
+export const combined = (byShard: readonly (Position | undefined)[]): Positions => ({
+  ...LOWEST,
+  byShard,
+});
+
+/** The inverse of {@link combined}. */
+export const byShard = (positions: Positions | undefined): readonly (Position | undefined)[] =>
+  positions?.byShard ?? [];
+
+export const onShard = (shard: number, position: Position): Positions =>
+  combined([...Array.from({ length: shard }, () => undefined), position]);
+
+/** One cookie for each shard, so that simultaneous writes to two do not overwrite each other's. */
+export const cookieOf = (secret: string, shard: number): SeenCookie =>
+  new SeenCookie(secret, shard === 0 ? '' : `_${shard}`);
+
+const NUMBERED = new RegExp(String.raw`${HTTP.seenCookie}_(\d{1,3})=`, 'g');
+
+/** The cookies of all shards as one. */
+export class AllCookies {
+  readonly #secret: string;
+  readonly #shards: number;
+
+  constructor(secret: string, shards: number) {
+    this.#secret = secret;
+    this.#shards = shards;
+  }
+
+  /** The result also has the positions of shards that this process does not know. */
+  read(header: string | undefined): Position | undefined {
+    if (header === undefined) return undefined;
+    const positions: (Position | undefined)[] = [];
+    const named = header.matchAll(NUMBERED).map(([, shard]) => Number(shard));
+    for (const shard of new Set([0, ...named.take(this.#shards)])) {
+      const position = cookieOf(this.#secret, shard).read(header);
+      if (position !== undefined) positions[shard] = position;
+    }
+    return combined(positions);
+  }
+
+  /** @param position made by {@link onShard}, or a position of shard 0 */
+  write(position: Position, isHttps: boolean): string {
+    const all = byShard(position);
+    return cookieOf(this.#secret, Math.max(0, all.length - 1)).write(
+      all.at(-1) ?? position,
+      isHttps,
+    );
+  }
+}

@@ -1,0 +1,76 @@
+import { TABLES } from '../../common/names.ts';
+import { type Client, type Migration, systemClock } from '../../mysql-client/index.ts';
+import { LIST_TRIGGERS } from '../cache/coverage.ts';
+import { idRange } from './map.ts';
+import { readRouting, routingMigration } from './routing-row.ts';
+
+const TABLE = TABLES.property;
+const QUERY_MS = 5000;
+const RETRY_MS = 200;
+
+const NEXT_ID = `SET information_schema_stats_expiry = 0;
+  SELECT COALESCE(auto_increment, 1) AS next FROM information_schema.tables
+  WHERE table_schema = DATABASE() AND table_name = '${TABLE}'`;
+
+/** The data of a cluster does not allow it to be that shard. */
+export class NotThisShard extends Error {
+  override name = 'NotThisShard';
+}
+
+/** A row outside the range would be in lists, but never be found by its id. */
+function rangeTriggers(shard: number): Readonly<Record<string, string>> {
+  const { first, last } = idRange(shard);
+  const refuse = (condition: string): string =>
+    `ON ${TABLE} FOR EACH ROW BEGIN IF ${condition}NEW.id NOT BETWEEN ${first} AND ${last} THEN
+      SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT =
+        'Shard ${shard} has the ids ${first} to ${last}. After TRUNCATE, restart holdfast';
+    END IF; END`;
+  return {
+    // After the insert, a given id would already have moved AUTO_INCREMENT out of the range.
+    [`${TABLE}_range_given`]: `BEFORE INSERT ${refuse('NEW.id <> 0 AND ')}`,
+    [`${TABLE}_range_generated`]: `AFTER INSERT ${refuse('')}`,
+    [`${TABLE}_range_update`]: `BEFORE UPDATE ${refuse('')}`,
+  };
+}
+
+async function inspect(db: Client, signal: AbortSignal) {
+  for (;;) {
+    const { pool } = await db.topology.waitForPrimary(signal);
+    try {
+      const { sets } = await pool.run(`${NEXT_ID}; ${LIST_TRIGGERS}`, [], { deadlineMs: QUERY_MS });
+      const triggers = new Set(sets[1]?.map(({ name }) => String(name)));
+      return { nextId: Number(sets[0]?.[0]?.['next']), triggers, row: await readRouting(db) };
+    } catch {
+      await systemClock.sleep(RETRY_MS, signal);
+    }
+  }
+}
+
+/**
+ * The migrations that make a migrated cluster a shard, or restore its id range after a TRUNCATE.
+ * @throws NotThisShard
+ */
+export async function shardMigrations(
+  db: Client,
+  shard: number,
+  signal: AbortSignal,
+): Promise<readonly Migration[]> {
+  const { first, last } = idRange(shard);
+  const { nextId, triggers, row } = await inspect(db, signal);
+  if (row !== undefined && row.shard !== shard)
+    throw new NotThisShard(`Shard ${shard} has the data of shard ${row.shard}. Swap them back.`);
+  if (nextId > last)
+    throw new NotThisShard(
+      `Table ${TABLE} has used ids up to ${nextId - 1}, but those of shard ${shard} end at ${last}. ` +
+        'Give those rows smaller ids, and lower AUTO_INCREMENT.',
+    );
+  const statements = [
+    ...(nextId < first ? [`ALTER TABLE ${TABLE} AUTO_INCREMENT = ${first}`] : []),
+    ...Object.entries(rangeTriggers(shard))
+      .filter(([name]) => !triggers.has(name))
+      .map(([name, body]) => `CREATE TRIGGER IF NOT EXISTS ${name} ${body}`),
+  ];
+  const range = { name: `${TABLE}-range-${new Date().toISOString()}`, statements };
+  // The routing row is last, since inserts wait for it.
+  return [...(statements.length > 0 ? [range] : []), routingMigration(shard)];
+}

@@ -1,0 +1,103 @@
+import type { Client, DriverError, Migration } from '../../mysql-client/index.ts';
+
+/* Each shard has one routing row, which says how far the handovers have come. */
+
+/** The content of a routing row. Both numbers only grow. */
+export interface Routing {
+  /** How many shards were announced. A shard has no rows before that. */
+  readonly shards: number;
+  /** See `map.ts`. */
+  readonly generation: number;
+}
+
+const STALE_MAP = 'The shard map has changed';
+const ER_NO_SUCH_TABLE = 1146;
+const QUERY_MS = 500;
+
+/** An hour longer than idempotency keys are kept. */
+const LOOKUP_HOURS = 25;
+
+export const routingMigration = (shard: number): Migration => ({
+  name: 'shard-routing-1',
+  statements: [
+    `CREATE TABLE IF NOT EXISTS shard_routing (
+      id TINYINT UNSIGNED NOT NULL PRIMARY KEY,
+      shard SMALLINT UNSIGNED NOT NULL COMMENT 'the number of this shard',
+      shards SMALLINT UNSIGNED NOT NULL DEFAULT 1,
+      generation INT UNSIGNED NOT NULL DEFAULT 0,
+      changed_at DATETIME NOT NULL DEFAULT CURRENT_TIMESTAMP
+    )`,
+    `INSERT IGNORE INTO shard_routing (id, shard) VALUES (1, ${shard})`,
+    `CREATE PROCEDURE IF NOT EXISTS check_routing_v1(IN the_shard INT, IN the_generation INT)
+    BEGIN
+      DECLARE is_current BOOLEAN DEFAULT FALSE;
+      SELECT shard = the_shard AND generation <= the_generation INTO is_current
+        FROM shard_routing WHERE id = 1 FOR SHARE;
+      IF NOT is_current THEN SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = '${STALE_MAP}'; END IF;
+    END`,
+  ],
+});
+
+/**
+ * The guard of an insert that was routed by the map of this generation. Its lock makes a handover
+ * wait for the insert's commit. A shard with an older row accepts: it has given nothing away since.
+ */
+export const guardFor = (shard: number, generation: number): string =>
+  `CALL check_routing_v1(${shard}, ${generation})`;
+
+/** Whether {@link guardFor} has refused an insert. */
+export const isStaleMap = (error: unknown): boolean =>
+  error instanceof Error && error.message === STALE_MAP;
+
+export interface RoutingRow extends Routing {
+  readonly shard: number;
+  /** For how long previous owners may still have keys. */
+  readonly lookupMs: number;
+}
+
+/**
+ * Reads the row on the primary, which shows only commits that a replica has.
+ * @returns undefined when the cluster is not prepared as a shard
+ * @throws when no primary responds
+ */
+export async function readRouting({ topology }: Client): Promise<RoutingRow | undefined> {
+  const primary = topology.primary();
+  if (primary === undefined) throw new Error('No primary is reachable');
+  const sql = `SELECT shard, shards, generation,
+    TIMESTAMPDIFF(SECOND, NOW(), changed_at + INTERVAL ${LOOKUP_HOURS} HOUR) AS seconds
+    FROM shard_routing WHERE id = 1`;
+  const result = await primary.pool
+    .run(sql, [], { deadlineMs: QUERY_MS })
+    .catch((error: unknown) => {
+      if ((error as DriverError).errno !== ER_NO_SUCH_TABLE) throw error;
+    });
+  const row = result?.sets[0]?.[0];
+  return (
+    row && {
+      shard: Number(row['shard']),
+      shards: Number(row['shards']),
+      generation: Number(row['generation']),
+      lookupMs: Number(row['seconds']) * 1000,
+    }
+  );
+}
+
+/**
+ * Raises a shard's row. On the shard that gives keys away, this is the commit point of a handover.
+ * All earlier handovers must be committed.
+ * @returns whether the row has changed
+ */
+export async function advance(
+  db: Client,
+  { shards, generation }: Routing,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { result } = await db.write(
+    `UPDATE shard_routing SET changed_at = IF(generation < ?, NOW(), changed_at),
+      generation = GREATEST(generation, ?), shards = GREATEST(shards, ?)
+    WHERE id = 1 AND (generation < ? OR shards < ?)`,
+    [generation, generation, shards, generation, shards],
+    { signal },
+  );
+  return result.affectedRows > 0;
+}
