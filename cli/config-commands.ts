@@ -24,10 +24,10 @@ export function addConfigCommands(program: Command): void {
     .action(does(async () => (await import('../local/commands/reload.ts')).reload));
   program
     .command('scale')
-    .description('Change the number of web, edge, Redis or Sentinel processes')
+    .description('Change the number of processes in a tier, or add MySQL shards')
     .argument(
       '[counts...]',
-      'such as web=5 redis=4 sentinel=5 edge=3; omit them to print the counts',
+      'such as web=5 redis=4 sentinel=5 edge=3 shards=2; omit them to print the counts',
     )
     .option('--json', 'print the result as JSON')
     .action(does(async () => (await import('./scale.ts')).scale));

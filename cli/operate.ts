@@ -1,4 +1,5 @@
 import { EXIT, print, UsageError, type Where } from '../common/command.ts';
+import { withShard } from '../common/hints.ts';
 import {
   OPERATOR_API,
   type FailoverOffer,
@@ -29,7 +30,12 @@ const DATA_MS = 3_600_000;
 export async function status(where: Where & { readonly json?: boolean }): Promise<number> {
   const found = await (await stackAt(where)).status();
   if (where.json === true) print(JSON.stringify(found, undefined, 2));
-  else print(statusLines(found, { events: EVENTS_SHOWN, members: 'shown' }).join('\n'));
+  else {
+    const { shards: _all, ...own } = found;
+    const shown = where.shard === undefined ? found : own;
+    const lines = statusLines(shown, { events: EVENTS_SHOWN, members: 'shown' });
+    print(withShard(lines.join('\n'), where.shard));
+  }
   return EXIT.ok;
 }
 
@@ -55,10 +61,11 @@ export async function mysql(where: Where, options: readonly string[]): Promise<n
 }
 
 /** The operator's responses can contain the names of users' tables and accounts. */
-const show = ({ text }: { readonly text: string }): void => print(printableLines(text));
+const show = ({ shard }: Where, { text }: { readonly text: string }): void =>
+  print(printableLines(withShard(text, shard)));
 
 async function tellOperator(where: Where, order: Order): Promise<number> {
-  show(await (await stackAt(where)).tellOperator(order));
+  show(where, await (await stackAt(where)).tellOperator(order));
   return EXIT.ok;
 }
 
@@ -88,7 +95,7 @@ export async function failover(where: Where & { readonly yes?: boolean }): Promi
   const { text, plan, lostCount, away } = offerIn(
     await stack.tellOperator({ path: OPERATOR_API.failover, limitMs: PLAN_MS }),
   );
-  show({ text });
+  show(where, { text });
   const consequence =
     lostCount === 0 && away.length === 0
       ? 'This promotes another member to primary.'
@@ -98,7 +105,7 @@ export async function failover(where: Where & { readonly yes?: boolean }): Promi
     return EXIT.failed;
   }
   const order = { path: OPERATOR_API.failover, body: { plan }, limitMs: FAILOVER_MS };
-  show(await stack.tellOperator(order));
+  show(where, await stack.tellOperator(order));
   return EXIT.ok;
 }
 
@@ -107,13 +114,13 @@ const decideOnData =
   (path: string) =>
   async (where: Where & { readonly yes?: boolean }, member?: string): Promise<number> => {
     const stack = await stackAt(where);
-    show(await stack.tellOperator({ path, body: { member }, limitMs: PAUSE_MS }));
+    show(where, await stack.tellOperator({ path, body: { member }, limitMs: PAUSE_MS }));
     if (where.yes !== true && !(await isConfirmed('This cannot be undone.'))) {
       print('Canceled. Nothing was changed.');
       return EXIT.failed;
     }
     const body = { member, confirm: 'yes' };
-    show(await stack.tellOperator({ path, body, limitMs: DATA_MS }));
+    show(where, await stack.tellOperator({ path, body, limitMs: DATA_MS }));
     return EXIT.ok;
   };
 

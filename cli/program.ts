@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { Argument, Command, Option } from 'commander';
-import { endWithReader, UsageError } from '../common/command.ts';
+import { endWithReader, UsageError, type Where } from '../common/command.ts';
 import { DEFAULT_NAMESPACE, podNames } from '../common/kubernetes.ts';
 import { IS_CHECKOUT, WORK_DIR } from '../common/paths.ts';
 import { printableLines } from '../common/terminal/printable.ts';
@@ -10,6 +10,7 @@ import { addConfigCommands, withSettings } from './config-commands.ts';
 import { addDatabaseCommands } from './database-commands.ts';
 import { addDoctorCommand } from './doctor-command.ts';
 import { failureOf } from './failure.ts';
+import { directoryFor } from './shard-option.ts';
 import { addTestingCommands } from './testing-commands.ts';
 import { addUpgradeCommand } from './upgrade-command.ts';
 
@@ -231,7 +232,10 @@ function addBackups(program: Command): void {
       '--before <transaction>',
       'stop just before this GTID; find it with holdfast backup changes',
     )
-    .option('--cluster <id>', 'ID of the cluster to restore, if the repository contains several')
+    .option(
+      '--cluster <id>',
+      'cluster to restore if the repository has several: one ID for each shard, comma-separated',
+    )
     .addOption(
       new Option(
         '--of <dir>',
@@ -281,11 +285,12 @@ const subcommandTerm = (command: Command): string => {
 const helpWidth = (): number => Math.min(process.stdout.columns || 100, 100);
 
 /** What no single option can check. */
-function prepare({ target }: { readonly target: string }, command: Command): void {
+function prepare(program: Command, command: Command): void {
+  const where = command.optsWithGlobals<Where>();
   const { parent } = command;
   const isNested = parent !== null && parent.parent !== null;
   const name = isNested ? `${parent.name()} ${command.name()}` : command.name();
-  if (target === 'kubernetes' && !ON_KUBERNETES.has(name)) {
+  if (where.target === 'kubernetes' && !ON_KUBERNETES.has(name)) {
     throw new UsageError(
       `holdfast ${name} does not support Kubernetes. Omit --target kubernetes.`,
       {
@@ -306,6 +311,8 @@ function prepare({ target }: { readonly target: string }, command: Command): voi
       `npm did not pass --data on to holdfast. Run: npx holdfast ${name} --data DIR`,
     );
   }
+  if (where.shard !== undefined || name === 'upgrade-mysql')
+    program.setOptionValue('data', directoryFor(name, where));
   // A stack and an import continue when nobody reads their output.
   if (name !== 'start' && name !== 'import') endWithReader();
 }
@@ -339,7 +346,8 @@ export function createProgram(): Command {
         .default('local'),
     )
     .option('-n, --namespace <name>', 'Kubernetes namespace of the installation', DEFAULT_NAMESPACE)
-    .hook('preAction', (_program, command) => prepare(command.optsWithGlobals(), command));
+    .option('--shard <k>', 'MySQL cluster to act on, if there are several', whole(0, 999))
+    .hook('preAction', prepare);
   addStack(program);
   addDatabaseCommands(program);
   addImport(program);

@@ -1,9 +1,16 @@
 import { EXIT, print, type Where } from '../common/command.ts';
-import { COUNT_PATHS, parseCounts, TIERS, type Counts } from '../config/sections/counts.ts';
+import {
+  COUNT_PATHS,
+  parseCounts,
+  TIERS,
+  type Counts,
+  type WantedCounts,
+} from '../config/sections/counts.ts';
 import { stackAt } from './running-stack.ts';
 
-const countsText = (counts: Counts): string =>
-  TIERS.filter((tier) => counts[tier] > 0)
+const countsText = (counts: WantedCounts): string =>
+  [...TIERS, 'shards' as const]
+    .filter((tier) => (counts[tier] ?? 0) > 0)
     .map((tier) => `${tier}=${counts[tier]}`)
     .join(' ');
 
@@ -24,7 +31,9 @@ export async function scale(
   where: Where & { readonly json?: boolean },
   words: readonly string[],
 ): Promise<number> {
-  const wanted = parseCounts(words, where.target);
+  const { shards, ...tiers } = parseCounts(words, where.target);
+  // Kubernetes only accepts the one shard that it has.
+  const wanted = where.target === 'local' && shards !== undefined ? { ...tiers, shards } : tiers;
   const stack = await stackAt(where);
   const isChange = Object.keys(wanted).length > 0;
   const isJson = where.json === true;
@@ -32,10 +41,10 @@ export async function scale(
     await stack.scale(wanted, isJson ? (step) => process.stderr.write(`${step}\n`) : print);
   const counts = await stack.counts();
   print(isJson ? JSON.stringify(counts, undefined, 2) : countsText(counts));
-  if (isChange && !isJson) {
+  if (Object.keys(tiers).length > 0 && !isJson) {
     print('\nThese counts apply until their settings change. To record them in holdfast.yaml:\n');
     if (where.target === 'local') print('  platforms: [local, kubernetes]');
-    for (const line of settingLines(wanted)) print(`  ${line}`);
+    for (const line of settingLines(tiers)) print(`  ${line}`);
   }
   return EXIT.ok;
 }

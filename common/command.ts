@@ -77,4 +77,6 @@ export interface Where {
   readonly data: string;
   readonly target: 'local' | 'kubernetes';
   readonly namespace: string;
+  /** With `--shard`. `data` is then the directory of that shard. */
+  readonly shard?: number;
 }

@@ -7,6 +7,7 @@ import { countViolations } from './sections/counts.ts';
 import { gatewayViolations } from './sections/gateway.ts';
 import { httpsViolations } from './sections/https.ts';
 import { monitoringViolations } from './sections/monitoring.ts';
+import { shardViolations } from './sections/shards.ts';
 import { storageViolations } from './sections/storage.ts';
 import { virtualIpViolations } from './sections/virtual-ip.ts';
 import { valueAt } from './tree.ts';
@@ -78,6 +79,7 @@ function* onThisMachine({ local: { port, basePort } }: Settings): Generator<Viol
 export const violations = (settings: Settings, platform: Platform): readonly Violation[] => [
   ...(platform === 'local' ? onThisMachine(settings) : onKubernetes(settings)),
   ...countViolations(settings, platform),
+  ...shardViolations(settings, platform),
   ...httpsViolations(settings, platform, PORT_SPAN),
   ...gatewayViolations(settings, platform, PORT_SPAN),
   ...apiViolations(settings, platform),

@@ -21,6 +21,7 @@ import { gateway } from './sections/gateway.ts';
 import { https } from './sections/https.ts';
 import { monitoring } from './sections/monitoring.ts';
 import { scheduling } from './sections/scheduling.ts';
+import { shards } from './sections/shards.ts';
 import { expandableStorage, storage } from './sections/storage.ts';
 import { virtualIp } from './sections/virtual-ip.ts';
 
@@ -70,6 +71,7 @@ const mysql = section({
     description:
       'Options for the `[mysqld]` section of `my.cnf`, by name. Protected options are refused.',
   }),
+  shards,
   bufferPoolMiB: integer(128, [32, MAX_MIB], {
     description: 'Size of the InnoDB buffer pool, MiB.',
     localDefault: 96,

@@ -1,6 +1,6 @@
 import { needsApi } from '../common/database-only.ts';
 import type { OperatorAnswer, Order } from '../common/operator-api.ts';
-import type { Counts } from '../config/sections/counts.ts';
+import type { Counts, WantedCounts } from '../config/sections/counts.ts';
 import type { Cluster } from '../import/cluster.ts';
 import { logs } from './commands/logs.ts';
 import { requireStatus, tellOperator } from './commands/running.ts';
@@ -25,13 +25,13 @@ export interface RunningStack {
   ) => Promise<number>;
   /** Runs a MySQL client on the primary, on this terminal. @returns the exit code */
   readonly mysql: (options: readonly string[]) => Promise<number>;
-  /** How many processes or pods each tier is meant to have. */
-  readonly counts: () => Promise<Counts>;
+  /** How many processes or pods each tier is meant to have, and the shards if there are several. */
+  readonly counts: () => Promise<Counts & WantedCounts>;
   /**
    * Changes the given counts, and resolves when the stack has them. Repeating it completes one that
    * was interrupted.
    */
-  readonly scale: (counts: Partial<Counts>, report: (step: string) => void) => Promise<void>;
+  readonly scale: (counts: WantedCounts, report: (step: string) => void) => Promise<void>;
   /** The members, for an import. The caller closes it. */
   readonly cluster: () => Promise<Cluster>;
 }
@@ -43,7 +43,7 @@ export function localStack(data: string): RunningStack {
     tellOperator: (order) => tellOperator(data, order),
     logs: (name, options) => logs(data, name, options),
     counts: async () => {
-      const { processes, databaseOnly } = await requireStatus(data);
+      const { processes, databaseOnly, shards } = await requireStatus(data);
       if (databaseOnly === true) throw needsApi('holdfast scale');
       const count = (kind: string): number =>
         processes.filter((one) => one.kind === kind && one.state !== 'stopping').length;
@@ -52,6 +52,7 @@ export function localStack(data: string): RunningStack {
         edge: count('nginx'),
         redis: count('redis'),
         sentinel: count('sentinel'),
+        ...(shards && { shards: shards.length }),
       };
     },
     scale: async (counts, report) => {

@@ -5,6 +5,7 @@ import { integer, type Platform } from '../kinds.ts';
 import type { Violation } from '../rules.ts';
 import type { Settings } from '../schema.ts';
 import { nearest } from '../suggest.ts';
+import { whyNoShards } from './shards.ts';
 
 /* How many processes or pods each tier has. */
 
@@ -15,6 +16,9 @@ export type Tier = (typeof TIERS)[number];
 
 /** The size of each tier. Redis topologies other than `sentinel` have 0 Sentinels. */
 export type Counts = Readonly<Record<Tier, number>>;
+
+/** What `holdfast scale` is asked for. */
+export type WantedCounts = Partial<Counts> & { readonly shards?: number };
 
 /** The setting for each count. */
 export const COUNT_PATHS: Readonly<Record<Tier, string>> = {
@@ -100,13 +104,17 @@ const ALIASES = new Map([
   ['nginx', 'edge'],
   ['koa', 'web'],
   ['sentinels', 'sentinel'],
+  ['shard', 'shards'],
 ]);
 
-const isTier = (name: string): name is Tier => (TIERS as readonly string[]).includes(name);
+const NAMES = [...TIERS, 'shards'] as const;
+
+const isScalable = (name: string): name is keyof WantedCounts =>
+  (NAMES as readonly string[]).includes(name);
 
 function unknownTier(name: string): UsageError {
-  const meant = nearest(name, TIERS);
-  const remedy = meant === undefined ? `Expected ${TIERS.join(', ')}.` : `Did you mean ${meant}?`;
+  const meant = nearest(name, NAMES);
+  const remedy = meant === undefined ? `Expected ${NAMES.join(', ')}.` : `Did you mean ${meant}?`;
   return new UsageError(`Cannot scale "${name}". ${remedy}`);
 }
 
@@ -118,8 +126,8 @@ function unknownTier(name: string): UsageError {
 export function parseCounts(
   words: readonly string[],
   platform: Platform = 'kubernetes',
-): Partial<Counts> {
-  const counts: Partial<Record<Tier, number>> = {};
+): WantedCounts {
+  const counts: Partial<Record<keyof WantedCounts, number>> = {};
   for (const word of words) {
     const [, written, digits] = /^\s*([a-z]+)\s*=\s*(\d{1,9})\s*$/i.exec(word) ?? [];
     if (written === undefined)
@@ -136,8 +144,9 @@ export function parseCounts(
         `mysql=${count} is not supported: MySQL always has ${MYSQL_MEMBERS} members. Fewer cannot fail over without losing writes, and adding members is not implemented.`,
       );
     }
-    if (!isTier(name)) throw unknownTier(name);
-    const why = whyRefused(name, count, platform);
+    if (!isScalable(name)) throw unknownTier(name);
+    const why =
+      name === 'shards' ? whyNoShards(count, platform) : whyRefused(name, count, platform);
     if (why !== undefined) throw new UsageError(`${name}=${count} ${why}.`);
     if ((counts[name] ?? count) !== count)
       throw new UsageError(`${name} is given twice, as ${counts[name]} and ${count}. Remove one.`);

@@ -2,6 +2,7 @@ import { ask, fetchJson, type HttpAnswer } from '../../common/http.ts';
 import { operatorToken, type OperatorAnswer, type Order } from '../../common/operator-api.ts';
 import { NotRunningError, Problem } from '../../common/problem.ts';
 import { isAlive } from '../../common/processes.ts';
+import { shardDirectory, storedShards } from '../shards/paths.ts';
 import { readSecrets } from '../stack/data-folder.ts';
 import { baseOf, pathsIn, portsFrom } from '../stack/layout.ts';
 import type { StackStatus } from '../stack/status.ts';
@@ -11,7 +12,11 @@ const STATUS_TIMEOUT_MS = 5000;
 
 /** Names of the processes that a killed supervisor left running on a data folder. */
 export const leftoversOn = (dataDir: string): readonly string[] =>
-  (readRecord(pathsIn(dataDir).record)?.processes ?? []).filter(isAlive).map(({ name }) => name);
+  Array.from({ length: storedShards(dataDir) }, (_, shard) =>
+    (readRecord(pathsIn(shardDirectory(dataDir, shard)).record)?.processes ?? [])
+      .filter(isAlive)
+      .map(({ name }) => (shard === 0 ? name : `shard-${shard}/${name}`)),
+  ).flat();
 
 /** Says that no stack runs on a data folder, and what to do. */
 export function notRunning(dataDir: string): string {

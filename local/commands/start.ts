@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { builtInToken } from '../../common/api-token.ts';
 import { EXIT } from '../../common/command.ts';
@@ -11,6 +12,7 @@ import { createAtStart } from '../databases/declared.ts';
 import { gatewayAddress } from '../gateway.ts';
 import { linkPortFrom } from '../links/cuts.ts';
 import { Links } from '../links/links.ts';
+import { storedShards } from '../shards/paths.ts';
 import { bringUp, refuseSecond } from '../stack/bring-up.ts';
 import { localConfig } from '../stack/config.ts';
 import { readSecrets } from '../stack/data-folder.ts';
@@ -100,14 +102,30 @@ async function untilReady(stack: Stack, display: Display, signal: AbortSignal): 
   const watching = watchStart(stack, display.progress, over.signal);
   try {
     const { databaseOnly } = stack.config.settings;
+    const report = (step: string): void => display.progress.busy('shards', step);
+    await unlessAborted(stack.startShards(report), signal);
     if (!databaseOnly) await firstWrite(stack, signal);
     while (!stack.servesSql) await sleep(50, undefined, { signal });
+    await unlessAborted(stack.growShards(report), signal).catch((error: unknown) => {
+      // The shards that are in use must keep serving.
+      if (!(error instanceof Problem) || error.code !== 'BACKUP_FAILED') throw error;
+      stack.warnings.push(`Warning: ${error.message}`);
+    });
+    const shards = storedShards(stack.dataDir);
+    if (shards > 1) display.progress.done('shards', `${shards} MySQL clusters`);
     await createAtStart(stack, signal);
     display.ready(`${stack.ready()}: ${databaseOnly ? 'database only' : stack.url + API_PATH}`);
   } finally {
     over.abort();
     await watching;
   }
+}
+
+/** Stops waiting for work that only ends when the stack is stopped. */
+async function unlessAborted(work: Promise<void>, signal: AbortSignal): Promise<void> {
+  const aborted = signal.aborted ? Promise.resolve() : once(signal, 'abort');
+  await Promise.race([work, aborted]);
+  signal.throwIfAborted();
 }
 
 /** No property has this id, the largest that JSON carries exactly. */

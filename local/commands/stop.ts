@@ -3,6 +3,7 @@ import { EXIT, print } from '../../common/command.ts';
 import { Problem } from '../../common/problem.ts';
 import { isAlive, signalProcess } from '../../common/processes.ts';
 import { plainProgress } from '../../common/terminal/progress.ts';
+import { shardDirectory, storedShards } from '../shards/paths.ts';
 import { endLeft } from '../stack/bring-up.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { readRecord } from '../supervisor/record.ts';
@@ -13,7 +14,10 @@ const LIMIT_MS = 90_000;
 
 /** `holdfast stop`. */
 export async function stop({ data: dataDir }: { readonly data: string }): Promise<number> {
-  const record = readRecord(pathsIn(dataDir).record);
+  // A further shard may be the last to stop.
+  const record = Array.from({ length: storedShards(dataDir) }, (_, shard) =>
+    readRecord(pathsIn(shardDirectory(dataDir, shard)).record),
+  ).find((found) => found !== undefined);
   if (record === undefined) {
     print(notRunning(dataDir));
     return EXIT.ok;

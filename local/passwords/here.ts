@@ -20,8 +20,11 @@ const RESTART_MS = 60_000;
 /** The processes that know a password from their start. They are restarted in this order. */
 const KEEPERS: readonly ProcessKind[] = ['web', 'gateway', 'operator', 'backup'];
 
-/** The stack that runs on a data folder of this machine. */
-export function localPasswords(dataDir: string): PasswordHome {
+/**
+ * The stack that runs on a data folder of this machine.
+ * @param parent for a further shard: the installation, whose web processes use its password
+ */
+export function localPasswords(dataDir: string, parent?: string): PasswordHome {
   const { secrets: path, process: folderOf } = pathsIn(dataDir);
   const processes = async (kind: ProcessKind): Promise<readonly ProcessView[]> =>
     (await requireStatus(dataDir)).processes.filter((one) => one.kind === kind);
@@ -43,6 +46,10 @@ export function localPasswords(dataDir: string): PasswordHome {
       for (const { port } of await processes(kind)) await sendTo(port, commands, password);
     },
     restart: async () => {
+      if (parent !== undefined) {
+        for (const { name, kind } of (await requireStatus(parent)).processes)
+          if (kind === 'web') await restart(parent, name);
+      }
       for (const kind of KEEPERS)
         for (const { name } of await processes(kind)) await restart(dataDir, name);
     },

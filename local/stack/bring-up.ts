@@ -8,6 +8,8 @@ import { prepareEdge } from '../edge.ts';
 import { checkGateway } from '../gateway.ts';
 import { findMysql, findPrograms, findRestic, type FetchProgress } from '../programs/programs.ts';
 import { forgetMaster } from '../redis/start.ts';
+import { checkShards, furtherShards } from '../shards/config.ts';
+import { shardDirectory, storedShards } from '../shards/paths.ts';
 import {
   endLeftovers,
   readRecord,
@@ -42,9 +44,11 @@ export async function bringUp(options: BringUp): Promise<Stack> {
   const { dataDir, config, progress, signal } = options;
   await endLeft(dataDir, progress);
   signal.throwIfAborted();
+  const shards = storedShards(dataDir);
+  checkShards(dataDir, config, Math.max(shards, config.settings.mysql.shards));
   // Before the folder is made: of two first starts at the same moment only one makes passwords.
   const release = await claimPorts(config);
-  const stack = new Stack(config, dataDir);
+  const stack = new Stack(config, dataDir, bringUp);
   try {
     openDataFolder(dataDir);
     const secrets = readSecrets(pathsIn(dataDir).secrets);
@@ -71,7 +75,7 @@ export async function bringUp(options: BringUp): Promise<Stack> {
       forgetMaster(pathsIn(dataDir).process(name));
     await release();
     const backupPassword = prepareBackups(dataDir, config, (line) => stack.warnings.push(line));
-    stack.start({ dataDir, config, secrets, programs, upgrade, network, backupPassword });
+    stack.start({ dataDir, config, secrets, programs, upgrade, network, backupPassword, shards });
     return stack;
   } catch (error) {
     await release();
@@ -95,8 +99,20 @@ export function refuseSecond(dataDir: string): void {
   );
 }
 
-/** Ends the processes that a killed supervisor left running on a data folder. */
+/** Ends the processes that a killed supervisor left running on a data folder, in all shards. */
 export async function endLeft(dataDir: string, progress: Progress): Promise<void> {
+  await endLeftIn(dataDir, progress);
+  await Promise.all(
+    furtherShards(storedShards(dataDir)).map((shard) =>
+      endLeftIn(shardDirectory(dataDir, shard), {
+        busy: (topic, text) => progress.busy(`${topic} shard ${shard}`, text),
+        done: (topic, text) => progress.done(`${topic} shard ${shard}`, text),
+      }),
+    ),
+  );
+}
+
+async function endLeftIn(dataDir: string, progress: Progress): Promise<void> {
   const { record: path, secrets: secretsPath } = pathsIn(dataDir);
   const record = readRecord(path);
   if (record === undefined) return;

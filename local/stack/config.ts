@@ -38,7 +38,7 @@ export interface LocalConfig extends Topology, Loaded {
   readonly backupPassword: string | undefined;
 }
 
-const NO_API: Counts = { web: 0, edge: 0, redis: 0, sentinel: 0 };
+export const NO_API: Counts = { web: 0, edge: 0, redis: 0, sentinel: 0 };
 
 /** No shell expands these in a file. */
 const HOME = /^(?:~|\$HOME|\$\{HOME\})(?=\/|$)/;

@@ -6,7 +6,7 @@ import { UsageError } from '../../common/command.ts';
 import { LOOPBACK } from '../../common/names.ts';
 import { Problem } from '../../common/problem.ts';
 import { ConfigError } from '../../config/environment.ts';
-import { parseCounts, type Counts } from '../../config/sections/counts.ts';
+import { parseCounts, type WantedCounts } from '../../config/sections/counts.ts';
 import { takenText } from './free-ports.ts';
 import type { ReloadReport, ReloadRequest } from './reload.ts';
 import type { StackStatus } from './status.ts';
@@ -23,10 +23,7 @@ export interface Control {
     tell: (report: ReloadReport) => void,
   ) => Promise<string>;
   /** @returns a summary */
-  readonly scale: (
-    counts: Partial<Counts>,
-    tell: (report: ReloadReport) => void,
-  ) => Promise<string>;
+  readonly scale: (counts: WantedCounts, tell: (report: ReloadReport) => void) => Promise<string>;
   /** @returns a summary */
   readonly upgrade: (request: UpgradeRequest) => Promise<string>;
 }

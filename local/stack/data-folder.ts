@@ -54,10 +54,12 @@ const LONGEST_SOCKET_PATH = 103;
 
 /**
  * Refuses a folder whose path is too long for mysqld's socket in it.
+ * @param deepest the directory of its last shard
  * @throws Problem
  */
-export function checkPath(dataDir: string): void {
-  const most = LONGEST_SOCKET_PATH - Buffer.byteLength('/mysql-0/mysqld.sock.lock');
+export function checkPath(dataDir: string, deepest: string = dataDir): void {
+  const below = `${deepest.slice(dataDir.length)}/mysql-0/mysqld.sock.lock`;
+  const most = LONGEST_SOCKET_PATH - Buffer.byteLength(below);
   if (Buffer.byteLength(dataDir) <= most) return;
   throw new Problem(
     `The path ${dataDir} is too long for the Unix sockets in it. Use --data to choose a ` +

@@ -4,7 +4,7 @@ import { LOOPBACK } from '../../common/names.ts';
 import { OPERATOR_API, operatorToken } from '../../common/operator-api.ts';
 import { Problem } from '../../common/problem.ts';
 import { identify } from '../../common/processes.ts';
-import type { Counts } from '../../config/sections/counts.ts';
+import type { WantedCounts } from '../../config/sections/counts.ts';
 import { tellOperator } from '../commands/running.ts';
 import { createAtReload } from '../databases/declared.ts';
 import { followCertificate } from '../edge.ts';
@@ -12,16 +12,26 @@ import { gatewayAddress } from '../gateway.ts';
 import { Cuts } from '../links/cuts.ts';
 import type { Links } from '../links/links.ts';
 import { publishRedisAddresses } from '../redis/addresses.ts';
+import { shardDirectory, storedShards } from '../shards/paths.ts';
+import { Shards } from '../shards/shards.ts';
+import { hasJoined } from '../shards/status.ts';
 import type { SupervisorEventCode } from '../supervisor/events.ts';
 import type { ProcessKind } from '../supervisor/spec.ts';
 import { Supervisor } from '../supervisor/supervisor.ts';
+import type { BringUp } from './bring-up.ts';
 import type { LocalConfig } from './config.ts';
 import { serveControl } from './control-server.ts';
 import { openDashboard } from './dashboard.ts';
 import { readSecrets } from './data-folder.ts';
 import { pathsIn, portsFrom } from './layout.ts';
 import { migrate } from './migrate.ts';
-import { reloadedParts, type ReloadReport, type ReloadRequest } from './reload.ts';
+import {
+  prepareBackups,
+  reloadedParts,
+  validateForMembers,
+  type ReloadReport,
+  type ReloadRequest,
+} from './reload.ts';
 import { rollOut } from './rollout.ts';
 import { hasCounts, scale } from './scale.ts';
 import { storeCounts, validated, withCounts } from './scaled-counts.ts';
@@ -53,16 +63,21 @@ export class Stack {
   #server: Server | undefined;
   /** What the processes were last configured from. */
   #parts: StackParts | undefined;
-  #isChanging = false;
+  /** The reload, scale or upgrade that is in progress. */
+  #change: Promise<string> | undefined;
+  #isGrowing = false;
   #isSetUp = false;
   /** The status that is being put together, for all who ask at the same time. */
   #asked: Promise<StackStatus> | undefined;
   #readySeconds: number | null = null;
   readonly #stopping = new AbortController();
+  readonly #shards: Shards;
 
-  constructor(config: LocalConfig, dataDir: string) {
+  /** @param bringUp starts a further shard */
+  constructor(config: LocalConfig, dataDir: string, bringUp: (options: BringUp) => Promise<Stack>) {
     this.config = config;
     this.dataDir = dataDir;
+    this.#shards = new Shards(dataDir, bringUp, this.#stopping.signal);
   }
 
   /** The address of the service, without a path; empty with `databaseOnly`. */
@@ -104,7 +119,13 @@ export class Stack {
       token: () => operatorToken(readSecrets(pathsIn(this.dataDir).secrets).mysql.supervisor),
       reload: (request, tell) =>
         this.#exclusively((running) => this.#reload(running, request, tell)),
-      scale: (counts, tell) => this.#exclusively((running) => this.#scale(running, counts, tell)),
+      scale: async (counts, tell) => {
+        if (counts.shards !== undefined && this.#isGrowing && this.#change !== undefined) {
+          tell({ step: 'waiting for the shards that an earlier command is adding' });
+          await this.#change.catch(() => undefined);
+        }
+        return this.#exclusively((running) => this.#scale(running, counts, tell));
+      },
       upgrade: (request) => this.#exclusively((running) => this.#upgrade(running, request)),
     });
     const self = identify(process.pid);
@@ -151,47 +172,105 @@ export class Stack {
     return this.#isSetUp && isReachable;
   }
 
-  async #exclusively(change: (running: Running) => Promise<string>): Promise<string> {
+  get isReady(): boolean {
+    return this.#readySeconds !== null;
+  }
+
+  get #running(): Running {
     const [supervisor, parts] = [this.#supervisor, this.#parts];
-    if (this.#isChanging || this.#readySeconds === null || !parts || !supervisor) {
+    if (!parts || !supervisor) throw new Error('The stack has not been started.');
+    return { supervisor, parts };
+  }
+
+  /** Starts the processes of the further shards that the data directory has. */
+  startShards(report: (step: string) => void): Promise<void> {
+    return this.#shards.start(this.#running.parts, storedShards(this.dataDir), report);
+  }
+
+  /**
+   * Migrates all shards, adds those that are missing, and completes an interrupted addition.
+   * @param count default: what the settings ask for, or the stored shards if there are more
+   */
+  async growShards(report: (step: string) => void, count?: number): Promise<void> {
+    const { shards } = this.#running.parts.config.settings.mysql;
+    this.#isGrowing = true;
+    await this.#shards
+      .grow(count ?? Math.max(shards, storedShards(this.dataDir)), {
+        ...this.#running,
+        commit: (parts) => (this.#parts = parts),
+        report: (step) => {
+          this.say('SCALE', `shards: ${step}`);
+          report(step);
+        },
+      })
+      .finally(() => (this.#isGrowing = false));
+  }
+
+  /**
+   * The part of a reload that a further shard does.
+   * @returns the number of processes that changed
+   */
+  async reconfigure(config: LocalConfig, report: (step: string) => void): Promise<number> {
+    let count = 0;
+    await this.#exclusively(async ({ parts }) => {
+      await validateForMembers(parts, config);
+      const backupPassword = prepareBackups(this.dataDir, config, report);
+      count = await this.#rollOut({ ...parts, config, backupPassword }, report);
+      return 'Reloaded.';
+    });
+    return count;
+  }
+
+  async #exclusively(change: (running: Running) => Promise<string>): Promise<string> {
+    if (this.#change !== undefined || !this.isReady) {
       const text =
         'The stack is still starting, or another reload, scale or upgrade is in progress. Retry later.';
       throw new Problem(text, { code: 'OPERATION_REFUSED' });
     }
-    this.#isChanging = true;
-    try {
-      return await change({ supervisor, parts });
-    } finally {
-      this.#isChanging = false;
-    }
+    this.#change = change(this.#running).finally(() => (this.#change = undefined));
+    return await this.#change;
   }
 
   async #reload(running: Running, request: ReloadRequest, tell: Tell): Promise<string> {
     const { supervisor } = running;
     const parts = await reloadedParts(running.parts, request, tell);
+    const stored = storedShards(this.dataDir);
+    const { shards } = parts.config.settings.mysql;
+    this.#shards.check(parts, Math.max(shards, stored));
     // Counts first, with the old settings: only the rollout can take a bad setting back.
     const { counts, configuredCounts } = parts.config;
     const config = { ...withCounts(running.parts.config, counts), configuredCounts };
     const isScaled = !hasCounts({ ...running.parts, config }, supervisor);
     if (isScaled) await this.#scaleTo(running, config, tell);
+    const report = (step: string): void => tell({ step });
+    const count = (await this.#rollOut(parts, report)) + (await this.#shards.reload(parts, report));
+    const isGrown = shards > 1 && !hasJoined(shardDirectory(this.dataDir, shards - 1));
+    if (isGrown) await this.growShards(report);
+    await createAtReload(this.dataDir, parts.config.settings, tell, this.#stopping.signal);
+    if (count > 0) return `Reloaded. Processes updated: ${count}.`;
+    return isScaled || isGrown
+      ? 'Reloaded. The process counts changed.'
+      : 'All processes are up to date.';
+  }
+
+  async #rollOut(parts: StackParts, report: (step: string) => void): Promise<number> {
     const count = await rollOut(stackSpecs(parts), {
-      supervisor,
+      supervisor: this.#running.supervisor,
       status: () => this.status(),
       switchover: () => tellOperator(this.dataDir, SWITCHOVER),
       report: (step) => {
         this.say('CONFIG_RELOAD', `reload: ${step}`);
-        tell({ step });
+        report(step);
       },
       signal: this.#stopping.signal,
     });
     storeCounts(parts.config, this.dataDir);
     this.#parts = parts;
-    await createAtReload(this.dataDir, parts.config.settings, tell, this.#stopping.signal);
-    if (count > 0) return `Reloaded. Processes updated: ${count}.`;
-    return isScaled ? 'Reloaded. The process counts changed.' : 'All processes are up to date.';
+    return count;
   }
 
-  async #scale(running: Running, counts: Partial<Counts>, tell: Tell): Promise<string> {
+  async #scale(running: Running, wanted: WantedCounts, tell: Tell): Promise<string> {
+    const { shards, ...counts } = wanted;
     const { config } = running.parts;
     if (config.settings.databaseOnly) throw needsApi('holdfast scale');
     if (counts.sentinel !== undefined && config.cacheLayer !== 'sentinel')
@@ -199,7 +278,10 @@ export class Stack {
         `This stack has no Sentinels, because redis.layer is ${config.cacheLayer}. Omit sentinel=${counts.sentinel}.`,
         { code: 'OPERATION_REFUSED' },
       );
-    await this.#scaleTo(running, validated(withCounts(config, counts)), tell);
+    if (shards !== undefined) this.#shards.check(running.parts, shards);
+    if (shards === undefined || Object.keys(counts).length > 0)
+      await this.#scaleTo(running, validated(withCounts(config, counts)), tell);
+    if (shards !== undefined) await this.growShards((step) => tell({ step }), shards);
     return 'Scaled.';
   }
 
@@ -263,7 +345,9 @@ export class Stack {
       events: this.#supervisor?.events ?? [],
     };
     const { password } = readSecrets(pathsIn(this.dataDir).secrets).redis;
-    return wholeStatus(known, password, databaseOnly ? undefined : edge.virtualIp);
+    const own = wholeStatus(known, password, databaseOnly ? undefined : edge.virtualIp);
+    const [status, shards] = await Promise.all([own, this.#shards.views(own)]);
+    return { ...status, ...(shards && { shards }) };
   }
 
   /** Adds an event of the supervisor's own. */
@@ -274,7 +358,12 @@ export class Stack {
   /** Stops all processes in order. A second call joins the first. */
   async stop(onStop: (kind: ProcessKind) => void): Promise<void> {
     this.#stopping.abort(new Error('The stack stops'));
-    await this.#supervisor?.stop(onStop);
+    await this.#supervisor?.stop((kind) => {
+      // The web processes have drained by then.
+      if (kind === 'mysql') this.#shards.stop().catch(() => undefined);
+      onStop(kind);
+    });
+    await this.#shards.stop();
     this.#server?.close();
     this.#server?.closeAllConnections();
   }

@@ -8,6 +8,7 @@ import type { EventDetails } from '../../operator/journal.ts';
 import type { VirtualIpView } from '../../servers/keepalived/status.ts';
 import type { GatewayAddress } from '../gateway.ts';
 import { askRedis, type Question } from '../redis/ask.ts';
+import type { ShardView } from '../shards/status.ts';
 import type { ProcessStatus, SupervisorEvent } from '../supervisor/supervisor.ts';
 import { observeVirtualIp } from '../virtual-ip/status.ts';
 
@@ -117,6 +118,8 @@ export interface StackStatus {
   readonly backup?: BackupView | null;
   /** Undefined without a virtual IP. */
   readonly virtualIp?: VirtualIpView;
+  /** All shards, from shard 0, which the other fields describe. Undefined with one shard. */
+  readonly shards?: readonly ShardView[];
   /** The last events of all, oldest first. */
   readonly events: readonly EventView[];
 }

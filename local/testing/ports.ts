@@ -25,20 +25,37 @@ async function isFree(port: number): Promise<boolean> {
  * that is down for a moment, and its clients would talk to the wrong one.
  * @returns the first port
  */
-export async function reservePorts(): Promise<number> {
+export const reservePorts = (): Promise<number> => reserveBlocks(1);
+
+/**
+ * Like {@link reservePorts}, for several blocks in a row, as an installation with shards needs.
+ * @returns the first port
+ */
+export async function reserveBlocks(count: number): Promise<number> {
   const start = Math.floor(Math.random() * BLOCKS);
   for (let step = 0; step < BLOCKS; step += 1) {
-    const first = FIRST + SIZE * ((start + step) % BLOCKS);
-    const held = await hold(first + SIZE - 1);
-    if (held === undefined) continue;
-    const others = Array.from({ length: SIZE - 1 }, (_, index) => isFree(first + index));
-    if (!(await Promise.all(others)).includes(false)) {
-      held.unref();
-      return first;
-    }
-    held.close();
+    const block = (start + step) % BLOCKS;
+    if (block + count > BLOCKS) continue;
+    const first = FIRST + SIZE * block;
+    const held = await Promise.all(
+      Array.from({ length: count }, (_, index) => reserveBlock(first + SIZE * index)),
+    );
+    if (!held.includes(undefined)) return first;
+    for (const server of held) server?.close();
   }
-  throw new Error(`No ${SIZE} ports in a row are free from ${FIRST}: end what listens there.`);
+  throw new Error(
+    `No ${SIZE * count} ports in a row are free from ${FIRST}: end what listens there.`,
+  );
+}
+
+/** @returns the server on the block's last port; undefined when any of its ports is taken */
+async function reserveBlock(first: number): Promise<Server | undefined> {
+  const held = await hold(first + SIZE - 1);
+  if (held === undefined) return undefined;
+  const others = Array.from({ length: SIZE - 1 }, (_, index) => isFree(first + index));
+  if (!(await Promise.all(others)).includes(false)) return held.unref();
+  held.close();
+  return undefined;
 }
 
 /** Ports of the last block that nobody has got. */

@@ -8,6 +8,7 @@ import {
   type GtidSet,
 } from '../../common/gtid.ts';
 import type { EventView, MemberView, OperatorView, StackStatus } from '../stack/status.ts';
+import { shardLines } from './shard-lines.ts';
 import { processLines, type TableRow } from './table.ts';
 import { virtualIpLine } from './virtual-ip-line.ts';
 
@@ -22,7 +23,7 @@ export interface PlacementWarning {
 /** The status of a stack, here or on Kubernetes. */
 export interface StatusView
   extends
-    Pick<StackStatus, 'startedAt' | 'operator' | 'backup' | 'virtualIp' | 'events'>,
+    Pick<StackStatus, 'startedAt' | 'operator' | 'backup' | 'virtualIp' | 'shards' | 'events'>,
     Partial<Pick<StackStatus, 'url' | 'databaseOnly' | 'gateway' | 'readySeconds' | 'stopping'>> {
   /** On Kubernetes. */
   readonly namespace?: string;
@@ -57,6 +58,7 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
     ),
     processLines(processes, operator),
     members,
+    shardLines(status.shards),
     events.map((line) => styleText('dim', line)),
   ];
   return paragraphs.flatMap((lines, index) =>

@@ -27,7 +27,13 @@ export const runningStages = (dataDir: string, common: Common): Stages => ({
       throw new Problem(`${name} requires its own stack: omit --here.`);
     }
     const stack = await Stack.find(dataDir);
-    if ((await stack.status()).databaseOnly === true) throw needsApi(`The drill ${name}`);
+    const { databaseOnly, shards } = await stack.status();
+    if (databaseOnly === true) throw needsApi(`The drill ${name}`);
+    if (shards !== undefined)
+      throw new Problem(
+        `Drills verify one MySQL cluster, and this installation has ${shards.length} shards. Omit --here.`,
+        { code: 'OPERATION_REFUSED' },
+      );
     return { ...common, own: null, stack };
   },
   went: () => undefined,

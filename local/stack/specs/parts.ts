@@ -20,6 +20,8 @@ export interface StackParts {
   readonly upgrade?: UpgradeRecord | undefined;
   /** Undefined: there is no virtual IP. */
   readonly network?: VirtualNetwork | undefined;
+  /** How many shards the web processes know. Undefined: 1. */
+  readonly shards?: number;
   /** Undefined: there are no backups. */
   readonly backupPassword: string | undefined;
 }

@@ -5,12 +5,16 @@ import { LOOPBACK } from '../../../common/names.ts';
 import { CACHE_DIR, programPath, WORK_DIR } from '../../../common/paths.ts';
 import { Problem } from '../../../common/problem.ts';
 import { gatewayPort } from '../../../config/sections/gateway.ts';
+import { shardBasePort } from '../../../config/sections/shards.ts';
 import { MYSQL_PROGRAMS } from '../../../servers/programs/installed.ts';
 import { accessVariables } from '../../edge.ts';
 import { gatewayAddress, gatewayCertificate } from '../../gateway.ts';
 import { membersForOperator, membersForWeb, redisSettings } from '../../links/addresses.ts';
+import { shardVariables } from '../../shards/config.ts';
+import { shardDirectory } from '../../shards/paths.ts';
 import type { Launch, Patience, ProcessSpec } from '../../supervisor/spec.ts';
 import { mysqlOf } from '../../upgrade/record.ts';
+import { readSecrets } from '../data-folder.ts';
 import { inherited, membersFrom, pathsIn, portsFrom } from '../layout.ts';
 import { PATIENCE, type StackParts } from './parts.ts';
 
@@ -107,7 +111,8 @@ export function backupSpec(parts: StackParts): ProcessSpec {
   });
 }
 
-export function webSpec({ dataDir, config, secrets }: StackParts, index: number): ProcessSpec {
+export function webSpec(parts: StackParts, index: number): ProcessSpec {
+  const { dataDir, config, secrets, shards = 1 } = parts;
   const ports = portsFrom(config.basePort);
   const name = `web-${index}`;
   const port = ports.web(index);
@@ -125,8 +130,18 @@ export function webSpec({ dataDir, config, secrets }: StackParts, index: number)
     COOKIE_SECRET: secrets.cookie,
     ...accessVariables(config.settings),
   };
-  const file = 'service/main.ts';
-  return ownSpec(dataDir, { name, kind: 'web', port, file, env, stopLimitMs: 12_000 });
+  const program = {
+    name,
+    kind: 'web',
+    port,
+    file: 'service/main.ts',
+    stopLimitMs: 12_000,
+  } as const;
+  return {
+    ...ownSpec(dataDir, { ...program, env: { ...env, ...shardVariables(parts) } }),
+    // Without the passwords of the shards: their rotation restarts the process itself.
+    revision: JSON.stringify({ ...env, shards }),
+  };
 }
 
 export function gatewaySpec({ dataDir, config, secrets }: StackParts, index: number): ProcessSpec {
@@ -170,6 +185,25 @@ const migrationLaunch = (file: string, { config, secrets }: StackParts): Launch 
     LOG_LEVEL: config.settings.logLevel,
     MYSQL_MIGRATION_PASSWORD: secrets.mysql.migration,
   });
+
+/** The variables for a program that connects to one shard, with the current password. */
+function accessTo({ dataDir, config }: StackParts, shard: number): OwnProgram['env'] {
+  const { mysql } = readSecrets(pathsIn(shardDirectory(dataDir, shard)).secrets);
+  return {
+    MYSQL_MEMBERS: membersText(membersFrom(shardBasePort(config.basePort, shard))),
+    MYSQL_SERVICE_PASSWORD: mysql.service,
+    MYSQL_MIGRATION_PASSWORD: mysql.migration,
+    LOG_LEVEL: config.settings.logLevel,
+  };
+}
+
+/** The program that migrates a cluster and prepares it as that shard. */
+export const shardMigrationLaunch = (parts: StackParts, shard: number): Launch =>
+  ownLaunch('service/migrate.ts', { ...accessTo(parts, shard), SHARD: String(shard) });
+
+/** The program that makes the service write to all of `parts.shards`. */
+export const growLaunch = (parts: StackParts): Launch =>
+  ownLaunch('service/shards/grow-process.ts', { ...accessTo(parts, 0), ...shardVariables(parts) });
 
 /** The programs that prepare the database at each start and end, by what they do. */
 export function setupLaunches(parts: StackParts): Readonly<Record<string, Launch>> {

@@ -76,6 +76,7 @@ export class OwnStack implements Parts {
       // Whatever `.env` says.
       BACKUP_REPOSITORY: repository,
       HOLDFAST_DATABASE_ONLY: 'false',
+      HOLDFAST_MYSQL_SHARDS: '1',
       ...(needs === 'virtual IP' && { HOLDFAST_EDGE_VIRTUAL_IP_ENABLED: 'true' }),
       ...(linkPort !== undefined && { [LINK_SETTING]: String(linkPort) }),
       ...(clocks !== null && { LD_PRELOAD: clocks.library }),

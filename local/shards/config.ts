@@ -1,0 +1,70 @@
+import { membersText } from '../../common/members.ts';
+import { Problem } from '../../common/problem.ts';
+import { shardBasePort, shardConflict } from '../../config/sections/shards.ts';
+import { setAt } from '../../config/tree.ts';
+import { NO_API, type LocalConfig } from '../stack/config.ts';
+import { checkPath, readSecrets } from '../stack/data-folder.ts';
+import { membersFrom, pathsIn } from '../stack/layout.ts';
+import type { StackParts } from '../stack/specs/parts.ts';
+import { shardDirectory, shardRepository } from './paths.ts';
+
+/** The numbers of all shards but shard 0. */
+export const furtherShards = (count: number): readonly number[] =>
+  Array.from({ length: count - 1 }, (_, index) => index + 1);
+
+/**
+ * The configuration of a further shard: a database-only stack with the MySQL settings of shard 0.
+ * It keeps `configuredCounts`, which size `max_connections`.
+ */
+export function shardConfig(
+  { config, backupPassword }: Pick<StackParts, 'config' | 'backupPassword'>,
+  shard: number,
+): LocalConfig {
+  const basePort = shardBasePort(config.basePort, shard);
+  const settings = structuredClone(config.settings);
+  const effective = new Map(config.effective);
+  const overrides = {
+    databaseOnly: true,
+    databases: [],
+    'gateway.replicas': 0,
+    'local.basePort': basePort,
+    'mysql.shards': 1,
+  };
+  for (const [path, value] of Object.entries(overrides)) {
+    setAt(settings, path, value);
+    effective.set(path, { value, source: `shard ${shard}` });
+  }
+  const { backupRepository: repository } = config;
+  return {
+    ...config,
+    settings,
+    effective,
+    basePort,
+    linkPort: undefined,
+    counts: NO_API,
+    backupRepository: repository === undefined ? undefined : shardRepository(repository, shard),
+    backupPassword,
+  };
+}
+
+/** @throws Problem when the settings or the path of the data directory do not allow so many shards */
+export function checkShards(dataDir: string, { settings }: LocalConfig, count: number): void {
+  const conflict = shardConflict(settings, count);
+  if (conflict !== undefined)
+    throw new Problem(`${count} ${conflict}.`, { code: 'INVALID_CONFIG' });
+  checkPath(dataDir, shardDirectory(dataDir, count - 1));
+}
+
+/** The variables with which the service reaches the further shards, with the current passwords. */
+export function shardVariables(parts: StackParts): Readonly<Record<string, string>> {
+  const { dataDir, config, shards = 1 } = parts;
+  if (shards === 1) return {};
+  const numbered = furtherShards(shards).flatMap((shard): [string, string][] => [
+    [`MYSQL_MEMBERS_${shard}`, membersText(membersFrom(shardBasePort(config.basePort, shard)))],
+    [
+      `MYSQL_SERVICE_PASSWORD_${shard}`,
+      readSecrets(pathsIn(shardDirectory(dataDir, shard)).secrets).mysql.service,
+    ],
+  ]);
+  return { MYSQL_SHARDS: String(shards), ...Object.fromEntries(numbered) };
+}

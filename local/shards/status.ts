@@ -1,0 +1,56 @@
+import { existsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { diskProblem } from '../../common/problem.ts';
+import type { MemberView, StackStatus } from '../stack/status.ts';
+
+/** A shard in the status of its installation. `status --shard K` has the details. */
+export interface ShardView {
+  readonly shard: number;
+  readonly dataDir: string;
+  /** False until adding the shard has completed. */
+  readonly joined: boolean;
+  /** As its operator reports it; null while that does not respond. */
+  readonly situation: string | null;
+  readonly paused: boolean;
+  readonly primary: string | null;
+  readonly members: readonly Pick<MemberView, 'name' | 'role' | 'lagSeconds'>[];
+  /** Processes that do not run, and a failing backup. */
+  readonly problems: readonly string[];
+}
+
+const joinedMark = (directory: string): string => join(directory, 'joined');
+
+export const hasJoined = (directory: string): boolean => existsSync(joinedMark(directory));
+
+/** Records that the service writes to the shard in this directory. */
+export function markJoined(directory: string): void {
+  try {
+    writeFileSync(joinedMark(directory), '', { flush: true });
+  } catch (error) {
+    throw diskProblem(error, 'Recording the new shard', directory);
+  }
+}
+
+/** @param status undefined when the shard does not run */
+export function shardView(shard: number, dataDir: string, status?: StackStatus): ShardView {
+  const { operator, backup, processes = [] } = status ?? {};
+  const problems = [
+    status === undefined && 'not running',
+    ...processes.map(({ name, state }) => state !== 'running' && `${name} is ${state}`),
+    typeof backup?.problem === 'string' && `backup: ${backup.problem}`,
+  ];
+  return {
+    shard,
+    dataDir,
+    joined: shard === 0 || hasJoined(dataDir),
+    situation: operator?.situation ?? null,
+    paused: operator?.paused ?? false,
+    primary: operator?.primary ?? null,
+    members: (operator?.members ?? []).map(({ name, role, lagSeconds = null }) => ({
+      name,
+      role,
+      lagSeconds,
+    })),
+    problems: problems.filter((problem) => typeof problem === 'string'),
+  };
+}
