@@ -341,9 +341,7 @@ export function createProgram(): Command {
         .default(DATA, '.data'),
     )
     .addOption(
-      new Option('--target <where>', 'platform of the installation')
-        .choices(['local', 'kubernetes'])
-        .default('local'),
+      new Option('--target <where>', 'platform').choices(['local', 'kubernetes']).default('local'),
     )
     .option('-n, --namespace <name>', 'Kubernetes namespace of the installation', DEFAULT_NAMESPACE)
     .option('--shard <k>', 'MySQL cluster to act on, if there are several', whole(0, 999))

@@ -1,0 +1,138 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { signalProcess } from '../../../common/processes.ts';
+import { until } from '../../../common/wait.ts';
+import { leftoversOn, requireStatus } from '../../../local/commands/running.ts';
+import { shardDirectory } from '../../../local/shards/paths.ts';
+import { asEnvironment, runCli, startCli, type RunningCli } from '../../../local/testing/cli.ts';
+import { reserveBlocks } from '../../../local/testing/ports.ts';
+import { slowTest } from '../../../local/testing/tiers.ts';
+import { RepeatingClients } from './clients.ts';
+
+const IDS_PER_SHARD = 2 ** 44;
+
+const eventually = (what: string, holds: () => Promise<boolean> | boolean) =>
+  until({ what, limitMs: 180_000, everyMs: 200 }, async () => (await holds()) || null);
+
+async function untilPrinted({ output, child, ended }: RunningCli, line: RegExp): Promise<void> {
+  await eventually(`${line}`, () => line.test(output()) || child.exitCode !== null);
+  if (!line.test(output())) assert.fail(JSON.stringify(await ended));
+}
+
+async function installation(t: TestContext) {
+  const data = mkdtempSync(join(tmpdir(), 'holdfast-shards-'));
+  const basePort = await reserveBlocks(4);
+  const httpPort = basePort + 95;
+  const env = asEnvironment({ httpPort, basePort, cacheLayer: 'sentinel' });
+  const clients = new RepeatingClients(`http://127.0.0.1:${httpPort}`);
+  const run = (...args: string[]) => runCli(['--data', data, ...args], env);
+  t.after(async () => {
+    await clients.stop();
+    await run('stop');
+    rmSync(data, { recursive: true, force: true });
+  });
+  const holdfast = async (...args: string[]) => {
+    const { code, stdout, stderr } = await run(...args);
+    assert.equal(code, 0, stdout + stderr);
+    return stdout;
+  };
+  const spawn = (...args: string[]) => startCli(['--data', data, ...args], env);
+  return { data, clients, run, holdfast, spawn };
+}
+
+slowTest(
+  'shards are added under load, and fail over independently',
+  { timeout: 900_000 },
+  async (t) => {
+    const { data, clients, run, holdfast, spawn } = await installation(t);
+    const start = async () => {
+      const running = spawn('start');
+      await untilPrinted(running, /Dashboard: /);
+      return running;
+    };
+    const primaryOf = async (shard: number) => {
+      const { processes } = await requireStatus(shardDirectory(data, shard));
+      const pid = processes.find(({ kind, role }) => kind === 'mysql' && role === 'primary')?.pid;
+      assert.ok(typeof pid === 'number', `shard ${shard} has no primary`);
+      return pid;
+    };
+    const untilHealthy = () =>
+      eventually('Healthy shards', async () => {
+        const { shards = [] } = await requireStatus(data);
+        return shards.every((one) => one.situation === 'healthy' && one.problems.length === 0);
+      });
+    const untilWritten = async (...shards: number[]) => {
+      const before = clients.ids.size;
+      await eventually(`Writes to the shards ${shards.join()}`, () => {
+        const written = [...clients.ids.values()].slice(before);
+        const counts = Map.groupBy(written, (id) => Math.floor(id / IDS_PER_SHARD));
+        return (
+          clients.failures.length > 0 || shards.every((one) => (counts.get(one)?.length ?? 0) >= 10)
+        );
+      });
+      assert.deepEqual(clients.failures, []);
+    };
+    const checkTables = async () => {
+      const rows: string[] = [];
+      for (const shard of [0, 1, 2]) {
+        const sql = "SELECT CONCAT(address, ' ', id) FROM holdfast.property";
+        const own = (await holdfast('--shard', `${shard}`, 'mysql', '-NBe', sql))
+          .trim()
+          .split('\n');
+        for (const row of own)
+          assert.equal(Math.floor(Number(row.split(' ')[1]) / IDS_PER_SHARD), shard);
+        rows.push(...own);
+      }
+      assert.deepEqual(clients.failures, []);
+      assert.deepEqual(rows.sort(), [...clients.ids].map((entry) => entry.join(' ')).sort());
+    };
+
+    await start();
+    assert.equal((await requireStatus(data)).shards, undefined);
+    clients.start(4);
+    await untilWritten(0);
+
+    // The command is killed, and run again.
+    const killed = spawn('scale', 'shards=2');
+    await untilPrinted(killed, /starting shard 1/);
+    killed.child.kill('SIGKILL');
+    assert.match(await holdfast('scale', 'shards=2'), /sentinel=3 shards=2\n$/);
+    await untilWritten(0, 1);
+
+    // A primary is killed while the web processes restart.
+    const victim = await primaryOf(1);
+    const scaling = spawn('scale', 'shards=3');
+    await untilPrinted(scaling, /restarting web-1/);
+    signalProcess(victim, 'SIGKILL');
+    const scaled = await scaling.ended;
+    assert.equal(scaled.code, 0, scaled.stdout + scaled.stderr);
+    await untilWritten(0, 1, 2);
+    assert.match((await run('scale', 'shards=2')).stderr, /has 3 shards\. Rows are never moved/);
+
+    await untilHealthy();
+    for (const pid of [await primaryOf(0), await primaryOf(2)]) signalProcess(pid, 'SIGKILL');
+    await untilWritten(0, 1, 2);
+    await untilHealthy();
+    await clients.stop();
+    await checkTables();
+    assert.match(await holdfast('status'), /^shard 2 {2}healthy; primary mysql-\d/m);
+
+    // The setting is still 1.
+    await holdfast('stop');
+    assert.deepEqual(leftoversOn(data), []);
+    const supervisor = await start();
+    clients.start(4);
+    await untilWritten(0, 1, 2);
+    await clients.stop();
+    await checkTables();
+    t.diagnostic(`${clients.requests} requests, ${clients.ids.size} rows`);
+
+    supervisor.child.kill('SIGKILL');
+    await eventually('The end of the supervisor', () => supervisor.child.signalCode !== null);
+    assert.match((await run('reset', '--yes')).stderr, /shard-2\/mysql-0/);
+    assert.match(await holdfast('stop'), /cleaning up shard 2: stopped \d+ orphaned/);
+  },
+);
