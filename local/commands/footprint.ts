@@ -26,7 +26,12 @@ export async function footprint({
     );
   }
   const { supervisor } = requireRunning(dataDir);
-  const { processes } = await requireStatus(dataDir);
+  const { processes: own, shards = [] } = await requireStatus(dataDir);
+  const processes = [...own];
+  for (const { shard, dataDir: directory } of shards.slice(1)) {
+    for (const one of (await requireStatus(directory)).processes)
+      processes.push({ ...one, name: `shard-${shard}/${one.name}` });
+  }
   const groups = [
     ...processes.flatMap(({ name, kind, pid }) => (pid === null ? [] : [{ name, kind, pid }])),
     { name: 'supervisor', kind: 'supervisor', pid: supervisor.pid },
@@ -41,9 +46,10 @@ export async function footprint({
     pssBytes: sum(measured.map(({ pssBytes }) => pssBytes)),
     cpu: sum(measured.map(({ cpu }) => cpu)),
   };
+  const width = Math.max(12, ...measured.map(({ name }) => name.length));
   for (const { name, pssBytes, cpu } of [...measured, all]) {
     const memory = `${(pssBytes / MEBI).toFixed(0).padStart(6)} MiB`;
-    print(`${name.padEnd(12)} ${memory} ${(cpu * 100).toFixed(1).padStart(7)} % of a core`);
+    print(`${name.padEnd(width)} ${memory} ${(cpu * 100).toFixed(1).padStart(7)} % of a core`);
   }
   return EXIT.ok;
 }

@@ -55,6 +55,25 @@ function judgeBackup({ backup }: StatusView): readonly Finding[] {
     : [ok('backup', `The last full backup was verified at ${backup.provenAt}.`)];
 }
 
+/** The other checks cover shard 0. */
+const judgeShards = ({ shards = [] }: StatusView): readonly Finding[] =>
+  shards.slice(1).map(({ shard, joined, situation, paused, primary, problems }) => {
+    const faults = [
+      situation !== 'healthy' && (situation ?? 'its operator does not respond'),
+      paused && 'its operator is paused',
+      ...problems,
+    ].filter((fault) => typeof fault === 'string');
+    if (faults.length > 0) {
+      const level = primary === null || problems.length > 0 ? error : warning;
+      const cause = sentence(`Shard ${shard}: ${faults.join('; ')}`);
+      return level('shards', cause, `Run npx holdfast status --shard ${shard}.`);
+    }
+    const remedy = `Run npx holdfast scale shards=${shards.length}.`;
+    return joined
+      ? ok('shards', `Shard ${shard} is healthy.`)
+      : warning('shards', `Adding shard ${shard} is incomplete.`, remedy);
+  });
+
 /** Processes that do not run. Pods have a check of their own, which knows more. */
 export const judgeProcesses = ({ processes }: StatusView): readonly Finding[] =>
   orOk(
@@ -86,4 +105,5 @@ export const judgeStatus = (status: StatusView): readonly Finding[] => [
   ),
   ...(status.warnings ?? []).map(({ reason, remedy }) => warning('placement', reason, remedy)),
   ...judgeBackup(status),
+  ...judgeShards(status),
 ];

@@ -7,6 +7,8 @@ import { signalProcess } from '../../../common/processes.ts';
 import { until } from '../../../common/wait.ts';
 import { leftoversOn, requireStatus } from '../../../local/commands/running.ts';
 import { shardDirectory } from '../../../local/shards/paths.ts';
+import { storedSecrets } from '../../../local/stack/data-folder.ts';
+import { pathsIn } from '../../../local/stack/layout.ts';
 import { asEnvironment, runCli, startCli, type RunningCli } from '../../../local/testing/cli.ts';
 import { reserveBlocks } from '../../../local/testing/ports.ts';
 import { slowTest } from '../../../local/testing/tiers.ts';
@@ -134,5 +136,46 @@ slowTest(
     await eventually('The end of the supervisor', () => supervisor.child.signalCode !== null);
     assert.match((await run('reset', '--yes')).stderr, /shard-2\/mysql-0/);
     assert.match(await holdfast('stop'), /cleaning up shard 2: stopped \d+ orphaned/);
+  },
+);
+
+slowTest(
+  'a start completes an interrupted addition, and reload and passwords cover all shards',
+  { timeout: 900_000 },
+  async (t) => {
+    const { data, clients, holdfast, spawn } = await installation(t);
+    const repository = mkdtempSync(join(tmpdir(), 'holdfast-backups-'));
+    t.after(() => rmSync(repository, { recursive: true, force: true }));
+    const backups = ['--set', `backup.repository=${repository}`];
+    const killed = spawn('start', '--set', 'mysql.shards=2', ...backups);
+    await eventually('The members of shard 1', () => leftoversOn(data).includes('shard-1/mysql-2'));
+    killed.child.kill('SIGKILL');
+    await eventually('The end of the supervisor', () => killed.child.signalCode !== null);
+    await untilPrinted(spawn('start', ...backups), /Dashboard: /);
+    const second = shardDirectory(data, 1);
+    const { backup } = await requireStatus(second);
+    assert.equal(backup?.repository, join(repository, 'shard-1'));
+    assert.equal(typeof backup.provenAt, 'string');
+
+    clients.start(2);
+    const reloaded = await holdfast('reload', '--set', 'mysql.config.wait_timeout=3333');
+    assert.match(reloaded, /^shard 1: updating mysql-0$/m);
+    assert.equal(
+      await holdfast('--shard', '1', 'mysql', '-NBe', 'SELECT @@GLOBAL.wait_timeout'),
+      '3333\n',
+    );
+
+    const before = storedSecrets(pathsIn(second).secrets);
+    await holdfast('passwords', 'change');
+    assert.notEqual(storedSecrets(pathsIn(second).secrets)['root'], before['root']);
+    // The web processes must log in to the new primary.
+    await holdfast('--shard', '1', 'switchover');
+    const written = clients.ids.size;
+    await eventually('A write to shard 1', () =>
+      [...clients.ids.values()].slice(written).some((id) => id > IDS_PER_SHARD),
+    );
+    await clients.stop();
+    assert.deepEqual(clients.failures, []);
+    t.diagnostic(`${clients.requests} requests, ${clients.ids.size} rows`);
   },
 );
