@@ -37,7 +37,7 @@ export interface TestStack {
   /** Starts a process of the service; resolves when it answers, and all tables are there. */
   readonly startWeb: (name: string, settings?: Settings) => Promise<TestWeb>;
   /** Runs the migrations again, as a restart of the stack or of the operator's pod does. */
-  readonly migrate: () => Promise<void>;
+  readonly migrate: (settings?: Settings) => Promise<void>;
   /** Starts nginx in front of them, without a cache of its own; resolves with its URL. */
   readonly startEdge: (webs: readonly TestWeb[]) => Promise<string>;
   /** The environment that a process of the service gets. */
@@ -75,7 +75,7 @@ export async function startStack(): Promise<TestStack> {
       await migrated;
       return web;
     },
-    migrate: () => migrate(guardian, mysql, environment),
+    migrate: (settings = {}) => migrate(guardian, mysql, { ...environment, ...settings }),
     startEdge: (webs) => startEdge(guardian, webs),
   };
 }

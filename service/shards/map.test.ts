@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { readShards } from './config.ts';
+import { MAX_SHARDS, generationOf, handoversFor, idRange, routeOf, shardOfId } from './map.ts';
+
+const KEYS = Array.from({ length: 6000 }, (_, index) => `key ${index}`);
+
+test('the owners of keys never change between releases', () => {
+  assert.deepEqual(
+    KEYS.slice(0, 12).map((key) => routeOf(key, generationOf(4)).owner),
+    [3, 1, 1, 1, 1, 1, 0, 3, 3, 2, 2, 0],
+  );
+});
+
+test('a handover moves keys only from its shard to the new one', () => {
+  for (const { generation, from, to } of handoversFor(6)) {
+    const moved = KEYS.map((key) => [
+      routeOf(key, generation - 1).owner,
+      routeOf(key, generation).owner,
+    ])
+      .filter(([before, now]) => before !== now)
+      .map(String);
+    assert.deepEqual([...new Set(moved)], [`${from},${to}`]);
+  }
+});
+
+test('three shards get equal shares of the keys', () => {
+  const shares = Map.groupBy(KEYS, (key) => routeOf(key, generationOf(3)).owner);
+  assert.deepEqual(
+    [...shares.values()].map(({ length }) => Math.round(length / 200)),
+    [10, 10, 10],
+  );
+});
+
+test('id ranges belong to their shards, and are exact in JSON', () => {
+  assert.deepEqual(idRange(1), { first: 17_592_186_044_417, last: 35_184_372_088_831 });
+  assert.deepEqual([1, 17_592_186_044_415, 17_592_186_044_417].map(shardOfId), [0, 0, 1]);
+  assert.equal(idRange(MAX_SHARDS - 1).last, Number.MAX_SAFE_INTEGER);
+});
+
+test('a shard needs its own variables, and does not fall back to plaintext', () => {
+  const env = {
+    MYSQL_SHARDS: '2',
+    MYSQL_MEMBERS: 'mysql-0=a:1/2',
+    MYSQL_SERVICE_PASSWORD: 'x',
+    MYSQL_CA: 'the CA',
+  };
+  assert.throws(() => readShards(env), /MYSQL_MEMBERS_1 is not set/);
+  const more = { MYSQL_MEMBERS_1: 'mysql-0=b:1/2', MYSQL_SERVICE_PASSWORD_1: 'y' };
+  assert.deepEqual(
+    readShards({ ...env, ...more }).map(({ password, ca }) => [password, ca]),
+    [
+      ['x', 'the CA'],
+      ['y', 'the CA'],
+    ],
+  );
+});

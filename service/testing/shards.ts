@@ -1,0 +1,72 @@
+import { after } from 'node:test';
+import type { Connection } from 'mysql2/promise';
+import { membersText } from '../../common/members.ts';
+import { DATABASE } from '../../common/names.ts';
+import { openReplication } from '../../local/testing/replication.ts';
+import { type TestMember, startMembers } from '../../local/testing/servers.ts';
+import { type Client, connect } from '../../mysql-client/index.ts';
+import { readShards } from '../shards/config.ts';
+import { type TestWeb, startStack } from './stack.ts';
+
+/* Shard 0 has three members. The other clusters have one each, which keeps the tests light. */
+
+export const stack = await startStack();
+after(() => stack.stop());
+
+async function startCluster(): Promise<TestMember> {
+  const { members, stop } = await startMembers({ count: 1 });
+  after(stop);
+  await openReplication(members);
+  return members[0] as TestMember;
+}
+
+/** Shards 1 and 2, and a cluster that is no shard. */
+export const [second, third, single] = await Promise.all([
+  startCluster(),
+  startCluster(),
+  startCluster(),
+]);
+
+/** The variables that point a program at one cluster. */
+export const only = (member: TestMember): Record<string, string> => ({
+  MYSQL_MEMBERS: membersText([member]),
+});
+
+await Promise.all([
+  stack.migrate({ SHARD: '0' }),
+  stack.migrate({ SHARD: '1', ...only(second) }),
+  stack.migrate({ SHARD: '2', ...only(third) }),
+  stack.migrate(only(single)),
+]);
+
+const variablesOf = (shards: number): Record<string, string> => ({
+  ...stack.environment,
+  MYSQL_SHARDS: String(shards),
+  MYSQL_MEMBERS_1: membersText([second]),
+  MYSQL_MEMBERS_2: membersText([third]),
+  MYSQL_SERVICE_PASSWORD_1: stack.mysql.passwords.service,
+  MYSQL_SERVICE_PASSWORD_2: stack.mysql.passwords.service,
+});
+
+let webs = 0;
+
+/** Starts a process that knows this many shards. */
+export const startWeb = (shards: number, more: object = {}): Promise<TestWeb> =>
+  stack.startWeb(`web-${(webs += 1)}`, { ...variablesOf(shards), LOG_LEVEL: 'info', ...more });
+
+/** Clients of the first shards, each with a primary. */
+export async function clientsOf(shards: number): Promise<readonly Client[] & AsyncDisposable> {
+  const clients = readShards(variablesOf(shards)).map((options) => connect(options));
+  const signal = AbortSignal.timeout(30_000);
+  await Promise.all(clients.map(({ topology }) => topology.waitForPrimary(signal)));
+  const close = async (): Promise<void> =>
+    void (await Promise.all(clients.map((db) => db.close())));
+  return Object.assign(clients, { [Symbol.asyncDispose]: close });
+}
+
+/** A connection that may change the service's tables, and manage replication. */
+export async function sqlOn(member: TestMember | undefined): Promise<Connection & Disposable> {
+  if (member === undefined) throw new Error('There is no such member');
+  const connection = await member.connect('operator', { database: DATABASE });
+  return Object.assign(connection, { [Symbol.dispose]: () => connection.destroy() });
+}
