@@ -172,6 +172,8 @@ suite('the cache of nginx', { concurrency: true }, () => {
       undefined,
     ]);
     assert.deepEqual(await shown({}), ['version 5', 'HIT', undefined]);
+    assert.equal((await shown({ cookie: 'a=b; holdfast_seen_2=1' }))[1], 'BYPASS');
+    assert.notEqual((await shown({ cookie: 'not_holdfast_seen=1' }))[1], 'BYPASS');
   });
 
   test('when no Koa answers, a read gets an old page and a write a 502', LIMIT, async () => {
