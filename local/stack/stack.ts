@@ -203,6 +203,12 @@ export class Stack {
           report(step);
         },
       })
+      .catch((cause: unknown) => {
+        if (!this.#stopping.signal.aborted) throw cause;
+        const text =
+          'The stack stopped while shards were added. Start it, then run the command again.';
+        throw new Problem(text, { code: 'UNAVAILABLE', cause });
+      })
       .finally(() => (this.#isGrowing = false));
   }
 
