@@ -43,6 +43,7 @@ const insert = (db: Client, limits: WriteLimits) =>
 /** Creates a row as a newly started process does. */
 async function create(shards: number, once: string, work = insert): Promise<number> {
   await using clients = await clientsOf(shards);
+  await waitFor('a replica for lookups', () => (clients[0]?.topology.replicas().length ?? 0) > 0);
   const creates = new Creates(clients, new ShardMap(clients));
   return (await creates.run(work, { once, signal: signal() })).result.id;
 }
@@ -69,7 +70,8 @@ test('shard 1 is added while replicas lag and a process is frozen', LIMIT, async
   using a = await sqlOn(heir);
   using b = await sqlOn(follower);
   const onReplicas = (sql: string) => Promise.all([a.query(sql), b.query(sql)]);
-  await onReplicas("STOP REPLICA SQL_THREAD FOR CHANNEL ''");
+  // Unlike a stopped applier, a blocked one leaves the replica in use.
+  await onReplicas('LOCK TABLES property READ');
   const laggingId = await create(2, lagging);
 
   const [routed, thawed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
@@ -85,7 +87,7 @@ test('shard 1 is added while replicas lag and a process is frozen', LIMIT, async
   await t.test('a lookup does not trust a replica that lacks the handover', async () => {
     assert.equal(await create(2, lagging), laggingId);
   });
-  await onReplicas("START REPLICA SQL_THREAD FOR CHANNEL ''");
+  await onReplicas('UNLOCK TABLES');
 
   await t.test(
     'a process that wakes with the old map does not write to the old owner',
