@@ -340,6 +340,10 @@ data:
         "" localhost;
         default $http_host;
       }
+      # Each further shard has a cookie with its number.
+      map $http_cookie $has_written {
+        "~(^|[;, ])holdfast_seen(_[0-9]+)?=[^;]" 1;
+      }
       map $http_cache_control $wants_newest {
         ~*no-cache 1;
       }
@@ -423,7 +427,7 @@ data:
           # These headers are for browsers.
           proxy_ignore_headers Cache-Control Expires;
           # A client that has just written must see its write. An answer that may be old is not cached.
-          proxy_cache_bypass $cookie_holdfast_seen $wants_newest;
+          proxy_cache_bypass $has_written $wants_newest;
           proxy_no_cache $upstream_http_x_freshness;
           # Koa answers 304 for a page that has expired and is still the same.
           proxy_cache_revalidate on;
