@@ -23,7 +23,7 @@ import { MIGRATIONS } from './migrations.ts';
 import * as resources from './resources.ts';
 import { type Shard, createShardedApp } from './shards/app.ts';
 import { readShards } from './shards/config.ts';
-import { readRouting } from './shards/routing-row.ts';
+import { announcedShards } from './shards/routing-row.ts';
 
 const FAILURE = 1;
 /** Milliseconds between two looks at the schema. */
@@ -73,6 +73,17 @@ watchCoverage(
   (table) => shards.every(({ feed }) => feed.covers(table)),
 );
 
+/** With one shard nothing else reads the routing row, so no write may start before this check. */
+async function requireOneShard(): Promise<void> {
+  const announced = await announcedShards(db);
+  if (announced === 1) return;
+  log.fatal(`The data has ${announced} shards. Set MYSQL_SHARDS, and the addresses of each`);
+  process.exit(WRONG_SETTINGS);
+}
+
+let check: Promise<unknown> | undefined;
+if (shards.length === 1) check = requireOneShard().then(() => (check = undefined));
+
 const stopping = new AbortController();
 const parts = {
   resources: all,
@@ -85,6 +96,7 @@ const parts = {
   metrics,
   tuning: config,
   access: createAccess(config, log),
+  startupCheck: () => check,
 };
 const api = createApiServer(shards.length > 1 ? createShardedApp(parts, shards) : createApp(parts));
 const scraped = createServer(metricsHandler(metrics.registry));
@@ -104,7 +116,6 @@ while (performance.now() < MIGRATIONS_MS && (await isOld())) {
   log.debug('Waiting for the migrations');
   await clock.sleep(LOOK_MS);
 }
-await requireAllShards();
 try {
   await listen(api, config.host, config.port);
   await listen(scraped, config.host, config.metricsPort);
@@ -119,15 +130,5 @@ for (const shard of shards) void followWhenMigrated(shard);
 
 async function followWhenMigrated(shard: Shard): Promise<never> {
   while ((await shard.db.isMigrated(MIGRATIONS)) !== true) await clock.sleep(LOOK_MS);
-  await requireAllShards();
   return shard.feed.follow();
-}
-
-/** With one shard nothing else reads the routing row, and lists would silently lack rows. */
-async function requireAllShards(): Promise<void> {
-  if (shards.length > 1) return;
-  const { shards: announced = 1 } = (await readRouting(db).catch(() => undefined)) ?? {};
-  if (announced === 1) return;
-  log.fatal(`The data has ${announced} shards. Set MYSQL_SHARDS, and the addresses of each`);
-  process.exit(WRONG_SETTINGS);
 }

@@ -70,6 +70,28 @@ export async function planShard(shard: number, source: ShardSource): Promise<Pla
   }
 }
 
+/**
+ * Whether the latest state includes a shard that no restored one announces. It can have rows when
+ * the backups of the earlier shards were failing as it was added.
+ * @param say told of such a shard if it is left out
+ */
+export async function isUnannounced(
+  shard: number,
+  { repositories, target, clusters }: ShardSource,
+  say: (line: string) => void,
+): Promise<boolean> {
+  if (target !== 'newest') return false;
+  // Credentials for a repository without shards need not reach its subdirectories.
+  const archived = await repositories
+    .ofShard(shard)
+    .archived()
+    .catch(() => []);
+  if (!archived.some(({ catalogue }) => catalogue.copies.length > 0)) return false;
+  if (clusters.length !== shard) return true;
+  say(`Shard ${shard} has backups, but is left out: --cluster names no ID for it.`);
+  return false;
+}
+
 /** Nothing in the backups says which clusters formed one installation, so that is never guessed. */
 async function refuseAmbiguity(repositories: readonly Repository[]): Promise<void> {
   for (const repository of repositories) {

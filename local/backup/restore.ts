@@ -11,10 +11,11 @@ import { findMysql } from '../programs/programs.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
 import { backupPassword, openDataFolder, readSecrets } from '../stack/data-folder.ts';
 import { numbered, pathsIn } from '../stack/layout.ts';
-import { exists, openRepository } from './repository.ts';
+import { openRepository } from './repository.ts';
 import {
   type ShardSource,
   announcedShards,
+  isUnannounced,
   planShard,
   refuseGtid,
   shardProblem,
@@ -80,30 +81,21 @@ function interruption(): AbortSignal {
   return over.signal;
 }
 
-/** Restores shard 0, and then every shard that a restored one announces. */
+/** Restores shard 0, and then every other shard that may have rows. */
 async function restoreShards(first: PlannedRestore, job: Job): Promise<void> {
   const plans = [first];
-  let isSharded = false;
   // The list grows during the loop. A missing shard is noticed before the next download.
   for (const [shard, planned] of plans.entries()) {
     if (shard > 0) print(`\nShard ${shard}`);
     const announced = await restoreShard(shard, planned, job).catch((error: unknown) => {
       throw shard === 0 || job.signal.aborted ? error : shardProblem(shard, error);
     });
-    if (announced === undefined) continue;
-    isSharded = true;
-    refuseGtid(job.target, announced);
-    while (plans.length < announced) plans.push(await planShard(plans.length, job));
+    refuseGtid(job.target, announced ?? 1);
+    while (plans.length < (announced ?? 1)) plans.push(await planShard(plans.length, job));
+    if (shard + 1 === plans.length && (await isUnannounced(plans.length, job, print)))
+      plans.push(await planShard(plans.length, job));
   }
   if (plans.length > 1) print(`\nRestored ${plans.length} shards.`);
-  if (
-    isSharded &&
-    job.target === 'newest' &&
-    (await exists(job.repositories.ofShard(plans.length)))
-  )
-    print(
-      `Shard ${plans.length} has a backup repository, but is left out: the restored data does not use it yet.`,
-    );
 }
 
 /**

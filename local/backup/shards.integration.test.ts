@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
@@ -112,6 +112,8 @@ slowTest('restores all shards to one time, or refuses', { timeout: 900_000 }, as
   t.after(() => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
   const [old, data] = [join(directory, 'old'), join(directory, 'new')];
   const repository = join(directory, 'backups');
+  const outdated = mkdtempSync(join(tmpdir(), 'holdfast-'));
+  t.after(() => rmSync(outdated, { recursive: true, force: true }));
   const basePort = await reserveBlocks(4);
   const config = { basePort, httpPort: basePort + 95, cacheLayer: 'sentinel' } as const;
   const url = `http://127.0.0.1:${config.httpPort}`;
@@ -122,6 +124,7 @@ slowTest('restores all shards to one time, or refuses', { timeout: 900_000 }, as
   const { before, after } = await withStack(t, old, backedUp, async () => {
     await archived(old, backedUp, 1);
     const one = await momentAmidWrites(url, writes);
+    cpSync(repository, outdated, { recursive: true });
     await holdfast(['scale', 'shards=3', '--data', old], backedUp);
     const three = await momentAmidWrites(url, writes);
     await archived(old, backedUp, 3);
@@ -138,6 +141,13 @@ slowTest('restores all shards to one time, or refuses', { timeout: 900_000 }, as
   await holdfast(at(after), env);
   assert.equal(storedSecrets(pathsIn(join(data, 'shard-2')).secrets)['backup'], BACKUP_PASSWORD);
   assert.deepEqual(await withStack(t, data, plain, () => checkRows(url, writes, after)), [0, 1, 2]);
+  rmSync(data, { recursive: true });
+
+  // The backups of shard 0 end before it announced the others.
+  cpSync(join(repository, 'shard-1'), join(outdated, 'shard-1'), { recursive: true });
+  cpSync(join(repository, 'shard-2'), join(outdated, 'shard-2'), { recursive: true });
+  await holdfast(restore, { ...env, BACKUP_REPOSITORY: outdated });
+  assert.equal(storedShards(data), 3);
   rmSync(data, { recursive: true });
 
   renameSync(join(repository, 'shard-2'), join(repository, 'lost'));

@@ -52,6 +52,8 @@ export interface AppParts {
   readonly tuning: Tuning;
   /** Default: anyone may do anything. */
   readonly access?: Access;
+  /** Returns what writes must wait for, while it is pending. */
+  readonly startupCheck?: () => Promise<unknown> | undefined;
   /** Default: `holdfast_seen`. */
   readonly cookie?: Pick<SeenCookie, 'read' | 'write'>;
 }
@@ -80,7 +82,7 @@ declare module 'koa' {
 
 /** The way of every request, from the top to the bottom of this file. */
 export function createApp(parts: AppParts): RequestListener {
-  const { resources, db, cache, memorySize, secret, stopping, log, tuning } = parts;
+  const { resources, cache, memorySize, secret, stopping, log, tuning } = parts;
   const { access = OPEN_ACCESS, cookie = new SeenCookie(secret) } = parts;
   const app = new Koa();
   // Errors are answered and logged below; the framework's own way prints them.
@@ -93,7 +95,7 @@ export function createApp(parts: AppParts): RequestListener {
   app.use(forReads(inTurn(new Semaphore(READS_AT_ONCE))));
   // Paths are taken as they are: no other case, no slash at the end.
   const router = new Router({ strict: true, sensitive: true });
-  const write = createWrite({ db, cookie, stopping, tuning });
+  const write = createWrite({ ...parts, cookie });
   const api = {
     read: createRead(cache, tuning.readDeadlineMs),
     write,

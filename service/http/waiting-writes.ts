@@ -1,6 +1,12 @@
 import type { Context } from 'koa';
 import { HTTP } from '../../common/names.ts';
-import { type Client, Deadline, KeyReused, type Written } from '../../mysql-client/index.ts';
+import {
+  type Client,
+  Deadline,
+  KeyReused,
+  type Written,
+  unlessAborted,
+} from '../../mysql-client/index.ts';
 import type { Tuning } from '../compat.ts';
 import { Problem, notNow } from './errors.ts';
 import { type SeenCookie, readNginx, requestKeys } from './headers.ts';
@@ -32,11 +38,13 @@ export interface WriteParts {
   /** Aborted when this process stops. */
   readonly stopping: AbortSignal;
   readonly tuning: Pick<Tuning, 'writeDeadlineMs' | 'writeAgainMs'>;
+  readonly startupCheck?: () => Promise<unknown> | undefined;
 }
 
 export const createWrite =
-  ({ db, cookie, stopping, tuning: { writeDeadlineMs, writeAgainMs } }: WriteParts): Write =>
+  ({ db, cookie, stopping, tuning, startupCheck }: WriteParts): Write =>
   async (ctx, work) => {
+    const { writeDeadlineMs, writeAgainMs } = tuning;
     const keys = requestKeys(ctx);
     const nginx = readNginx(ctx.headers);
     const leftMs = writeDeadlineMs - (nginx?.waitedMs ?? 0);
@@ -48,6 +56,8 @@ export const createWrite =
     const timeoutError = (): Error => new Error('No primary confirmed the write in time');
     using deadline = new Deadline(goesBack ? writeAgainMs : leftMs, timeoutError, stop);
     try {
+      const check = startupCheck?.();
+      if (check !== undefined) await unlessAborted(check, deadline.signal);
       const { result, position } = await work(db, { ...keys, signal: deadline.signal });
       ctx.set('set-cookie', cookie.write(position, ctx.get('x-forwarded-proto') === 'https'));
       return result;

@@ -20,7 +20,7 @@ export async function grow(
   for (const { generation, from, to } of handoversFor(shards)) {
     const db = clients[from];
     if (db !== undefined && (await advance(db, { shards, generation }, signal)))
-      report(`shard ${from} has handed a share of new rows over to shard ${to}`);
+      report(`shard ${to} now takes a share of the POSTs that went to shard ${from}`);
   }
   await onAll(generationOf(shards));
 }

@@ -92,7 +92,7 @@ export class ShardMap {
     };
   }
 
-  /** Copies the highest row. This also repeats a handover that a restore or a loss has undone. */
+  /** Copies the highest row. This also repeats a handover that a restore or `--accept-loss` undid. */
   async #reconcile(shard: number, db: Client): Promise<void> {
     if (this.#reconciling.has(shard)) return;
     this.#reconciling.add(shard);

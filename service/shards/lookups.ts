@@ -12,7 +12,7 @@ interface Batch {
   readonly rows: Promise<readonly Row[]>;
 }
 
-/** Asks a previous owner for idempotency keys. Lookups that arrive together share a query. */
+/** Queries a previous owner for idempotency keys. Lookups that arrive together share a query. */
 export class KeyLookups {
   readonly #db: Client;
   #next: Batch | undefined;

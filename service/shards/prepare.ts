@@ -58,7 +58,9 @@ export async function shardMigrations(
   const { first, last } = idRange(shard);
   const { nextId, triggers, row } = await inspect(db, signal);
   if (row !== undefined && row.shard !== shard)
-    throw new NotThisShard(`Shard ${shard} has the data of shard ${row.shard}. Swap them back.`);
+    throw new NotThisShard(
+      `Shard ${shard} has the data of shard ${row.shard}. Correct its addresses or its data directory.`,
+    );
   if (nextId > last)
     throw new NotThisShard(
       `Table ${TABLE} has used ids up to ${nextId - 1}, but those of shard ${shard} end at ${last}. ` +

@@ -1,4 +1,9 @@
-import type { Client, DriverError, Migration } from '../../mysql-client/index.ts';
+import {
+  type Client,
+  type DriverError,
+  type Migration,
+  systemClock,
+} from '../../mysql-client/index.ts';
 
 /* Each shard has one routing row, which says how far the handovers have come. */
 
@@ -13,6 +18,7 @@ export interface Routing {
 const STALE_MAP = 'The shard map has changed';
 const ER_NO_SUCH_TABLE = 1146;
 const QUERY_MS = 500;
+const RETRY_MS = 50;
 
 /** An hour longer than idempotency keys are kept. */
 const LOOKUP_HOURS = 25;
@@ -80,6 +86,17 @@ export async function readRouting({ topology }: Client): Promise<RoutingRow | un
       lookupMs: Number(row['seconds']) * 1000,
     }
   );
+}
+
+/** How many shards the data announces. Waits until a primary has responded. */
+export async function announcedShards(db: Client): Promise<number> {
+  for (;;) {
+    try {
+      return (await readRouting(db))?.shards ?? 1;
+    } catch {
+      await systemClock.sleep(RETRY_MS);
+    }
+  }
 }
 
 /**
