@@ -3,9 +3,10 @@ import { join } from 'node:path';
 import { UsageError } from '../../../common/command.ts';
 import { DRILL_LOAD } from '../../load/load.ts';
 import type { Figures } from '../../load/requests.ts';
+import { get, trafficOf } from '../load/traffic.ts';
 import { rowOf } from '../results.ts';
 import { http, alternate, loadRow, type Case } from '../rounds.ts';
-import { stack } from '../servers/stack.ts';
+import { PAGE, stack } from '../servers/stack.ts';
 import { killPrimary } from './failover.ts';
 import { POST } from './writes.ts';
 
@@ -22,6 +23,23 @@ const post = (baseline: string, clients: number): Case => ({
       context,
     );
     return [loadRow('POST', posts, { what: 'baseline', results }), loadRow('baseline', results)];
+  },
+});
+
+const page = (baseline: string): Case => ({
+  name: 'page-redis',
+  says: 'GET from the service cache through nginx, compared with the baseline checkout',
+  run: async (context) => {
+    const [own, other] = [await stack(context.testBed), await stack(context.testBed, baseline)];
+    const traffic = trafficOf([get(PAGE)]);
+    const [pages, results] = await alternate(
+      [
+        http(context, 'GET', own.uncachedUrl, traffic),
+        http(context, 'baseline', other.uncachedUrl, traffic),
+      ],
+      context,
+    );
+    return [loadRow('GET', pages, { what: 'baseline', results }), loadRow('baseline', results)];
   },
 });
 
@@ -68,5 +86,9 @@ export function besideBaseline(baseline: string): readonly Case[] {
         'and run npm ci there.',
     );
   }
-  return [...[1, 16, 256].map((clients) => post(baseline, clients)), primaryKill(baseline)];
+  return [
+    ...[1, 16, 256].map((clients) => post(baseline, clients)),
+    page(baseline),
+    primaryKill(baseline),
+  ];
 }
