@@ -19,8 +19,9 @@ import {
 import { checkNothingLost, makeTable, sameEverywhere, startLoad } from './testing/load.ts';
 import { asRoot, clientAsRoot, valueOnEach } from './testing/root.ts';
 
-const LIMIT = { timeout: 170_000 };
-const WELL_MS = 60_000;
+const LIMIT = { timeout: 300_000 };
+/** Under load, a partially received transaction can delay each of two re-seeds by over a minute. */
+const WELL_MS = 180_000;
 const FOREIGN_GTIDS = 'aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1-7';
 let cluster: TestCluster;
 let operator: Operator;

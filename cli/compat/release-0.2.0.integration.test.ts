@@ -33,7 +33,8 @@ test('opens the data directory and restores the backups of 0.2.0', requiring(COM
     };
     return Date.parse(backup.restorableUntil) > createdAt;
   };
-  await waitFor('the last write to be archived', isArchived, 60_000, 500);
+  // An upload can have the row and still be dated before `createdAt`. The next is a minute later.
+  await waitFor('the last write to be archived', isArchived, 150_000, 500);
   await stop();
   assert.deepEqual(missingFields(await json('backup list', main), await json('backup list')), []);
   await succeed(['restore', '--data', restored, '--of', data], env);
