@@ -21,7 +21,7 @@ const RESTART_MS = 60_000;
 const KEEPERS: readonly ProcessKind[] = ['web', 'gateway', 'operator', 'backup'];
 
 /**
- * The stack that runs on a data folder of this machine.
+ * The stack that runs on a data directory of this machine.
  * @param parent for a further shard: the installation, whose web processes use its password
  */
 export function localPasswords(dataDir: string, parent?: string): PasswordHome {

@@ -99,7 +99,7 @@ export function refuseSecond(dataDir: string): void {
   );
 }
 
-/** Ends the processes that a killed supervisor left running on a data folder, in all shards. */
+/** Ends the processes that a killed supervisor left running on a data directory, in all shards. */
 export async function endLeft(dataDir: string, progress: Progress): Promise<void> {
   await endLeftIn(dataDir, progress);
   await Promise.all(
