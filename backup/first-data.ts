@@ -14,7 +14,7 @@ import { memberFolder } from '../servers/mysql/files.ts';
 import { backupPrograms } from '../servers/programs/installed.ts';
 import { type Target, stateBefore } from './catalogue.ts';
 import { Repository } from './repository.ts';
-import { announcement, carryOut, findRestore } from './restore.ts';
+import { announcement, carryOut, findRestore, hasBackupBefore } from './restore.ts';
 
 /*
  * Runs in each MySQL pod of an installation that begins with the data of a backup, before MySQL
@@ -58,6 +58,12 @@ const SETTINGS = {
     parse: text,
     fallback: undefined,
     meaning: 'ID of the cluster to restore, if the repository contains several',
+  },
+  optional: {
+    variable: 'RESTORE_OPTIONAL',
+    parse: text,
+    fallback: '',
+    meaning: 'yes for a further shard, which may have been added after the recovery target',
   },
 } as const;
 
@@ -120,6 +126,13 @@ async function restore(config: Config): Promise<void> {
     password,
     cacheDir: join(directory.root, 'cache'),
   });
+  if (
+    config.optional === 'yes' &&
+    !(await hasBackupBefore(repository, targetOf(config), cluster))
+  ) {
+    rmSync(directory.root, { recursive: true, force: true });
+    return print(`This shard starts empty: ${location} has no backup up to the recovery target.`);
+  }
   const planned = await findRestore(repository, targetOf(config), cluster);
   for (const line of announcement(planned)) print(line);
   let told = '';

@@ -17,7 +17,7 @@ import { type Plan, type Target, plansFor, rangeText, rangesOf, timeText } from 
 import { PRIVATE_FILES, type PrivateMysqld, startPrivateMysqld } from './private-mysqld.ts';
 import { type CutBinlogs, cutBinlogs, replay } from './replay.ts';
 import type { Archived, Repository } from './repository.ts';
-import { DamagedError } from './restic-errors.ts';
+import { DamagedError, MissingError } from './restic-errors.ts';
 
 /*
  * A restore, from top to bottom: on this machine (commands/restore.ts) and on Kubernetes
@@ -55,6 +55,25 @@ export async function findRestore(
       `continuous binary logs covers that point.${check} Restorable ranges: ${momentsOf(archived)}.`,
     { code: 'BACKUP_NOT_FOUND' },
   );
+}
+
+/**
+ * Whether a shard had a full backup at the target, and so can have had rows.
+ * @param cluster if it is named, it must be restored
+ * @throws Problem when the repository cannot be read
+ */
+export async function hasBackupBefore(
+  repository: Repository,
+  target: Target,
+  cluster?: string,
+): Promise<boolean> {
+  if (cluster !== undefined) return true;
+  const archived = await repository.archived().catch((error: unknown) => {
+    if (error instanceof MissingError) return [];
+    throw error;
+  });
+  const at = target !== 'newest' && 'at' in target ? target.at : Infinity;
+  return archived.some(({ catalogue }) => catalogue.copies.some(({ takenAt }) => takenAt <= at));
 }
 
 /**

@@ -5,11 +5,14 @@ import { parseAllDocuments } from 'yaml';
 import { EXIT, pathFrom, print } from '../common/command.ts';
 import { APP, LABELS, SECRET } from '../common/kubernetes.ts';
 import { diskProblem } from '../common/problem.ts';
+import { shardNamespace } from '../common/shards.ts';
 import { virtualIpNamespace } from '../common/virtual-ip-pods.ts';
 import { ConfigError } from '../config/environment.ts';
 import { loadSettings, printWarnings, type Sources } from '../config/load.ts';
 import { exposureWarnings } from '../config/sections/api.ts';
+import type { Settings } from '../config/settings.ts';
 import { apiRemovalHint, isForApi } from './database-only.ts';
+import type { Manifest } from './objects.ts';
 import { FIRST_FILES, manifestsOf, writeManifests } from './synth.ts';
 
 interface SynthOptions extends Sources {
@@ -30,6 +33,7 @@ export async function synth({ settings, set, out: directory }: SynthOptions): Pr
       const remedy = `${directory} was generated with the old values: keep those, or delete that directory if it was never applied or its installation was removed. To expand a volume, keep storage.size and set storage.growTo`;
       throw new ConfigError([...forbidden, remedy]);
     }
+    refuseFewerShards(previous, all, directory);
     // The first file allows that the directory is emptied, so it goes last.
     for (const name of readdirSync(directory).toSorted().toReversed())
       rmSync(join(directory, name));
@@ -50,6 +54,22 @@ export async function synth({ settings, set, out: directory }: SynthOptions): Pr
   if (!all.create.networkPolicies && previous.some(isKind('NetworkPolicy')))
     print(policiesHint(all.namespace));
   return EXIT.ok;
+}
+
+/** An apply with pruning would delete the other shards' volumes. */
+function refuseFewerShards(
+  previous: readonly unknown[],
+  { namespace, mysql: { shards } }: Settings,
+  directory: string,
+): void {
+  const dropped = shardNamespace(namespace, shards);
+  if (
+    !(previous as readonly (Manifest | null)[]).some((one) => one?.metadata?.namespace === dropped)
+  )
+    return;
+  throw new ConfigError([
+    `mysql.shards: ${directory} was generated with more than ${shards}, and shards cannot be removed, because rows are never moved. Keep the old value, or delete that directory if it was never applied or its installation was removed`,
+  ]);
 }
 
 const isKind =

@@ -1,5 +1,6 @@
 import type { V1ConfigMap, V1Container, V1PodSpec, V1VolumeMount } from '@kubernetes/client-node';
 import { PORTS, podNames } from '../common/kubernetes.ts';
+import { SHARDS_VARIABLE } from '../common/shards.ts';
 import type { Settings } from '../config/settings.ts';
 import { metaOf, podService, servicePort, type Manifest } from './objects.ts';
 import { domainOf, scratch, script } from './pods.ts';
@@ -56,6 +57,7 @@ export function withMemberHosts(pod: Plain<V1PodSpec>): V1PodSpec {
   if (first?.command === undefined) throw new Error('The first container needs a command.');
   const main: Plain<V1Container> = first;
   const { image, imagePullPolicy, resources, securityContext } = main;
+  const env = main.env?.filter(({ name }) => name === SHARDS_VARIABLE) ?? [];
   const create = {
     name: 'hosts',
     image,
@@ -63,6 +65,7 @@ export function withMemberHosts(pod: Plain<V1PodSpec>): V1PodSpec {
     resources,
     securityContext,
     command: ['bash', SCRIPT, 'create', '/hosts/hosts'],
+    ...(env.length === 0 ? {} : { env }),
     volumeMounts: [SCRIPT_MOUNT, { name: 'hosts', mountPath: '/hosts' }],
   } as V1Container;
   const watching = {

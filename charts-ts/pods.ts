@@ -104,7 +104,7 @@ export const containerBasics = (
   }) satisfies Partial<V1Container>;
 
 /** A variable from a Secret. Unless it is `optional`, the pod waits until it is there. */
-const fromSecret = (
+export const fromSecret = (
   variable: string,
   secret: { readonly name: string; readonly key: string },
   optional?: 'optional',

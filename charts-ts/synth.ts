@@ -2,6 +2,7 @@ import type { V1Namespace, V1PriorityClass } from '@kubernetes/client-node';
 import { ApiObject, App, Chart, JsonPatch, YamlOutputType } from 'cdk8s';
 import type { Construct } from 'constructs';
 import { APP, LABELS } from '../common/kubernetes.ts';
+import { SHARD_OF_LABEL, furtherShards } from '../common/shards.ts';
 import type { Settings } from '../config/settings.ts';
 import { backup } from './components/backup.ts';
 import { edge, edgeFiles } from './components/edge.ts';
@@ -10,28 +11,41 @@ import { monitoring } from './components/monitoring.ts';
 import { mysql, mysqlFiles } from './components/mysql.ts';
 import { operator, operatorAccount } from './components/operator.ts';
 import { redis, redisFiles } from './components/redis.ts';
+import { shardAccess } from './components/shards.ts';
 import { virtualIp } from './components/virtual-ip.ts';
 import { web } from './components/web.ts';
 import { connectionsInUse, isForApi } from './database-only.ts';
 import { memberHostsConfig, memberServices } from './member-hosts.ts';
 import { policiesFor } from './network.ts';
 import { configMap, type Manifest } from './objects.ts';
+import { recordedSettings } from './recorded-settings.ts';
 import { priorityOf } from './scheduling.ts';
+import { shardSettings } from './shards.ts';
 
 /** Every installation has one of them as its first file. */
 export const FIRST_FILES: readonly string[] = ['00-namespace.yaml', '10-accounts.yaml'];
 
 const CLUSTER_SCOPED = new Set(['Namespace', 'PriorityClass', 'ClusterRole', 'ClusterRoleBinding']);
 
-/** The objects of all files, in the order in which they are applied. */
-const filesOf = (settings: Settings): Readonly<Record<string, readonly Manifest[]>> => ({
-  '00-namespace': [namespace(settings), ...priorities(settings)],
+type Files = Readonly<Record<string, readonly Manifest[]>>;
+
+/** The file with all objects of a further shard, but for those of `monitoring`. */
+export const shardFile = (shard: number): string => `35-shard-${shard}`;
+
+/**
+ * The objects of one namespace, by file.
+ * @param shard the number of its MySQL cluster
+ * @param isSharded whether that cluster shares the API's rows with others
+ */
+const filesOf = (settings: Settings, shard: number, isSharded: boolean): Files => ({
+  '00-namespace': [namespace(settings, shard > 0), ...priorities(settings)],
   '10-accounts': operatorAccount(settings),
   '20-settings': [
     configMap('mysql', mysqlFiles(settings)),
     configMap('redis', redisFiles(settings)),
     configMap('edge', edgeFiles(settings)),
     memberHostsConfig(settings),
+    ...(shard > 0 ? [] : [recordedSettings(settings)]),
   ],
   // Before any pod looks the members up: DNS also caches that a name does not exist.
   '30-network': [
@@ -40,9 +54,9 @@ const filesOf = (settings: Settings): Readonly<Record<string, readonly Manifest[
   ],
   // Before the others: it creates the Secrets that they wait for. No manifest names those, so
   // that no apply can change them.
-  '40-operator': operator(settings),
-  '50-mysql': [...mysql(settings), ...backup(settings)],
-  '55-gateway': gateway(settings),
+  '40-operator': operator(settings, isSharded ? shard : undefined),
+  '50-mysql': [...mysql(settings, shard > 0), ...backup(settings)],
+  '55-gateway': shard > 0 ? [] : gateway(settings),
   '60-redis': redis(settings),
   '70-web': web(settings),
   '80-edge': edge(settings),
@@ -65,25 +79,53 @@ function isWanted({ create, databaseOnly }: Settings, manifest: Manifest): boole
   return (setting === undefined || create[setting]) && !(databaseOnly && isForApi(manifest));
 }
 
+/** Leaves out the objects that the settings do not want, and gives the others namespace and labels. */
+const complete = (
+  settings: Settings,
+  manifests: readonly Manifest[],
+  labels: Record<string, string> = {},
+): readonly Manifest[] =>
+  manifests
+    .filter((manifest) => isWanted(settings, manifest))
+    .map((manifest) => ({
+      ...manifest,
+      metadata: {
+        namespace: settings.namespace,
+        ...manifest.metadata,
+        labels: { [LABELS.name]: APP, ...labels, ...manifest.metadata?.labels },
+      },
+    }));
+
+/** All files, in the order in which they are applied. */
+function allFiles(settings: Settings): readonly (readonly [string, readonly Manifest[]])[] {
+  const { shards } = settings.mysql;
+  const isSharded = shards > 1 && !settings.databaseOnly;
+  const first = Object.entries(filesOf(settings, 0, isSharded)).map(
+    ([file, manifests]) => [file, complete(settings, manifests)] as const,
+  );
+  const further = furtherShards(shards).flatMap((shard) => {
+    const own = shardSettings(settings, shard);
+    const labels = { [SHARD_OF_LABEL]: settings.namespace };
+    const { '95-monitoring': monitors = [], ...files } = filesOf(own, shard, isSharded);
+    const objects = [...Object.values(files).flat(), ...shardAccess(settings, shard)];
+    return [
+      [shardFile(shard), complete(own, objects, labels)],
+      [`96-monitoring-shard-${shard}`, complete(own, monitors, labels)],
+    ] as const;
+  });
+  return [...first, ...further].toSorted(([a], [b]) => a.localeCompare(b));
+}
+
 /**
  * Creates all objects of an installation.
  * @param scopeOf returns the parent for the objects of one file, such as `50-mysql`
  */
 export function addObjects(settings: Settings, scopeOf: (file: string) => Construct): void {
-  for (const [file, all] of Object.entries(filesOf(settings))) {
-    const manifests = all.filter((manifest) => isWanted(settings, manifest));
+  for (const [file, manifests] of allFiles(settings)) {
     if (manifests.length === 0) continue;
     const scope = scopeOf(file);
     for (const manifest of manifests) {
-      const { name, labels } = manifest.metadata ?? {};
-      const object = new ApiObject(scope, `${manifest.kind}-${name}`, {
-        ...manifest,
-        metadata: {
-          namespace: settings.namespace,
-          ...manifest.metadata,
-          labels: { [LABELS.name]: APP, ...labels },
-        },
-      });
+      const object = new ApiObject(scope, `${manifest.kind}-${manifest.metadata?.name}`, manifest);
       // Left unset, the namespace would be that of the user's chart.
       if (CLUSTER_SCOPED.has(manifest.kind)) {
         object.addJsonPatch(JsonPatch.remove('/metadata/namespace'));
@@ -112,15 +154,22 @@ export const manifestsOf = (settings: Settings): Readonly<Record<string, readonl
 export const writeManifests = (settings: Settings, folder: string): void =>
   appOf(settings, folder).synth();
 
+/** A lower `mysql.shards` must not make Argo CD or Flux delete the volumes of a shard. */
+const NEVER_PRUNED = {
+  'argocd.argoproj.io/sync-options': 'Prune=false',
+  'kustomize.toolkit.fluxcd.io/prune': 'disabled',
+};
+
 /** The namespace. It admits no pod that asks for rights on its node. */
-function namespace({ namespace: name }: Settings): Manifest {
+function namespace({ namespace: name }: Settings, isFurtherShard: boolean): Manifest {
   const labels = Object.fromEntries(
     ['enforce', 'audit', 'warn'].map((mode) => [
       `pod-security.kubernetes.io/${mode}`,
       'restricted',
     ]),
   );
-  return { apiVersion: 'v1', kind: 'Namespace', metadata: { name, labels } } satisfies V1Namespace;
+  const metadata = { name, labels, ...(isFurtherShard && { annotations: NEVER_PRUNED }) };
+  return { apiVersion: 'v1', kind: 'Namespace', metadata } satisfies V1Namespace;
 }
 
 /** On a full node, pods with a higher priority replace others. */

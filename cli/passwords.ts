@@ -1,24 +1,29 @@
-import { EXIT, print, type Where } from '../common/command.ts';
+import { EXIT, print, UsageError, type Where } from '../common/command.ts';
+import { furtherShards } from '../common/shards.ts';
 import { Kubectl } from '../kubectl/kubectl.ts';
-import { kubernetesPasswords } from '../kubectl/passwords.ts';
+import { kubernetesPasswords, shardPasswords } from '../kubectl/passwords.ts';
+import { parentOf } from '../kubectl/shards.ts';
 import { changePasswords } from '../local/passwords/change.ts';
 import { localPasswords } from '../local/passwords/here.ts';
-import { localStack } from '../local/running-stack.ts';
-import { furtherShards } from '../local/shards/config.ts';
-import { shardDirectory, storedShards } from '../local/shards/paths.ts';
 import { stackAt } from './running-stack.ts';
+import { shardsAt, whereOf } from './shard-option.ts';
 
 /** `holdfast passwords change`. */
 export async function change(where: Where): Promise<number> {
-  const home =
-    where.target === 'kubernetes'
-      ? kubernetesPasswords(new Kubectl(where.namespace))
-      : localPasswords(where.data);
+  const kubectl = where.target === 'kubernetes' ? new Kubectl(where.namespace) : undefined;
+  const parent = kubectl ? await parentOf(kubectl) : '';
+  if (parent !== '')
+    throw new UsageError(
+      `${where.namespace} is a shard, and the pods in ${parent} use its passwords. Use --namespace ${parent}.`,
+    );
+  const home = kubectl ? kubernetesPasswords(kubectl) : localPasswords(where.data);
   await changePasswords(home, await stackAt(where), print);
-  for (const shard of furtherShards(where.target === 'local' ? storedShards(where.data) : 1)) {
-    const directory = shardDirectory(where.data, shard);
-    await changePasswords(localPasswords(directory, where.data), localStack(directory), (text) =>
-      print(`shard ${shard}: ${text}`),
+  for (const shard of furtherShards(await shardsAt(where))) {
+    const own = whereOf(where, shard);
+    await changePasswords(
+      kubectl ? shardPasswords(kubectl, shard) : localPasswords(own.data, where.data),
+      await stackAt(own),
+      (text) => print(`shard ${shard}: ${text}`),
     );
   }
   print('All passwords were changed.');

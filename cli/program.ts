@@ -10,7 +10,7 @@ import { addConfigCommands, withSettings } from './config-commands.ts';
 import { addDatabaseCommands } from './database-commands.ts';
 import { addDoctorCommand } from './doctor-command.ts';
 import { failureOf } from './failure.ts';
-import { directoryFor } from './shard-option.ts';
+import { selectShard } from './shard-option.ts';
 import { addTestingCommands } from './testing-commands.ts';
 import { addUpgradeCommand } from './upgrade-command.ts';
 
@@ -285,7 +285,7 @@ const subcommandTerm = (command: Command): string => {
 const helpWidth = (): number => Math.min(process.stdout.columns || 100, 100);
 
 /** What no single option can check. */
-function prepare(program: Command, command: Command): void {
+async function prepare(program: Command, command: Command): Promise<void> {
   const where = command.optsWithGlobals<Where>();
   const { parent } = command;
   const isNested = parent !== null && parent.parent !== null;
@@ -311,8 +311,9 @@ function prepare(program: Command, command: Command): void {
       `npm did not pass --data on to holdfast. Run: npx holdfast ${name} --data DIR`,
     );
   }
-  if (where.shard !== undefined || name === 'upgrade-mysql')
-    program.setOptionValue('data', directoryFor(name, where));
+  const { data, namespace } = await selectShard(name, where);
+  if (where.shard !== undefined)
+    program.setOptionValue('data', data).setOptionValue('namespace', namespace);
   // A stack and an import continue when nobody reads their output.
   if (name !== 'start' && name !== 'import') endWithReader();
 }

@@ -31,9 +31,8 @@ export async function scale(
   where: Where & { readonly json?: boolean },
   words: readonly string[],
 ): Promise<number> {
-  const { shards, ...tiers } = parseCounts(words, where.target);
-  // Kubernetes only accepts the one shard that it has.
-  const wanted = where.target === 'local' && shards !== undefined ? { ...tiers, shards } : tiers;
+  const wanted = parseCounts(words, where.target);
+  const { shards = 1, ...tiers } = wanted;
   const stack = await stackAt(where);
   const isChange = Object.keys(wanted).length > 0;
   const isJson = where.json === true;
@@ -46,5 +45,9 @@ export async function scale(
     if (where.target === 'local') print('  platforms: [local, kubernetes]');
     for (const line of settingLines(tiers)) print(`  ${line}`);
   }
+  if (shards > 1 && where.target === 'kubernetes' && !isJson)
+    print(
+      `\nBefore you generate manifests again, add this to holdfast.yaml:\n\n  mysql:\n    shards: ${shards}`,
+    );
   return EXIT.ok;
 }

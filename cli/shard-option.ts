@@ -1,4 +1,5 @@
 import { UsageError, type Where } from '../common/command.ts';
+import { shardNamespace } from '../common/shards.ts';
 import { shardDirectory, storedShards } from '../local/shards/paths.ts';
 
 /** Commands that act on one MySQL cluster, and so accept `--shard`. */
@@ -6,6 +7,11 @@ const FOR_ONE_SHARD = new Set([
   'status',
   'logs',
   'mysql',
+  'import',
+  'database create',
+  'database url',
+  'database list',
+  'database rotate',
   'switchover',
   'pause',
   'resume',
@@ -19,27 +25,39 @@ const FOR_ONE_SHARD = new Set([
   'upgrade-mysql',
 ]);
 
+/** How many shards an installation has. */
+export async function shardsAt({ target, data, namespace }: Where): Promise<number> {
+  if (target === 'local') return storedShards(data);
+  const { Kubectl } = await import('../kubectl/kubectl.ts');
+  return await (await import('../kubectl/shards.ts')).installedShards(new Kubectl(namespace));
+}
+
+/** The data directory and the namespace of one of its shards. */
+export const whereOf = <T extends Where>(where: T, shard: number): T => ({
+  ...where,
+  data: shardDirectory(where.data, shard),
+  namespace: shardNamespace(where.namespace, shard),
+});
+
 /**
- * The data directory that a command acts on.
+ * Where a command acts, given `--shard`.
  * @param name of the command, such as `backup list`
  * @throws UsageError when `--shard` is wrong for the command, or is missing
  */
-export function directoryFor(name: string, { data, target, shard }: Where): string {
+export async function selectShard(name: string, where: Where): Promise<Where> {
+  const { data, namespace, target, shard } = where;
   if (shard === undefined) {
-    const count = name === 'upgrade-mysql' && target === 'local' ? storedShards(data) : 1;
-    if (count === 1) return data;
+    const count = name === 'upgrade-mysql' ? await shardsAt(where) : 1;
+    if (count === 1) return where;
     throw new UsageError(
       `This installation has ${count} shards, and each needs its own run. Run the command with --shard 0, and so on up to --shard ${count - 1}.`,
     );
   }
-  if (target === 'kubernetes')
-    throw new UsageError('Shards are not supported on Kubernetes yet. Omit --shard.', {
-      code: 'UNSUPPORTED_PLATFORM',
-    });
   if (!FOR_ONE_SHARD.has(name))
     throw new UsageError(`holdfast ${name} cannot be pointed at one shard. Omit --shard.`);
-  const count = storedShards(data);
-  if (shard < count) return shardDirectory(data, shard);
+  const count = await shardsAt(where);
+  if (shard < count) return whereOf(where, shard);
   const known = count === 1 ? 'only shard 0' : `the shards 0 to ${count - 1}`;
-  throw new UsageError(`There is no shard ${shard}: ${data} has ${known}.`);
+  const place = target === 'local' ? data : `the namespace ${namespace}`;
+  throw new UsageError(`There is no shard ${shard}: ${place} has ${known}.`);
 }

@@ -77,6 +77,6 @@ export interface Where {
   readonly data: string;
   readonly target: 'local' | 'kubernetes';
   readonly namespace: string;
-  /** With `--shard`. `data` is then the directory of that shard. */
+  /** With `--shard`. `data` and `namespace` are then those of that shard. */
   readonly shard?: number;
 }

@@ -280,7 +280,10 @@ export const SCHEMA = section({
           'For point-in-time recovery: a time with its zone, or the GTID before which to stop. Empty: the latest state.',
         normalize: restorePoint,
       }),
-      cluster: text('', { description: 'ID of the cluster, if the repository holds several.' }),
+      cluster: text('', {
+        description:
+          'ID of the cluster, if the repository holds several. With shards, one for each, separated by commas.',
+      }),
       serviceAccount: objectName(
         'ServiceAccount',
         'An existing ServiceAccount whose cloud identity may use that repository. The MySQL pods have it while `restore.repository` is set.',

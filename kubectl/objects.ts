@@ -1,5 +1,6 @@
 import type { V1PodSpec, V1Taint } from '@kubernetes/client-node';
 import { LABELS } from '../common/kubernetes.ts';
+import type { WithEnvironment } from '../common/shards.ts';
 
 /** The parts of Kubernetes' objects that are looked at, as the API gives them. */
 
@@ -36,7 +37,7 @@ export interface ContainerStatus {
 
 export interface Pod {
   readonly metadata: Meta;
-  readonly spec: { readonly nodeName?: string };
+  readonly spec: WithEnvironment & { readonly nodeName?: string };
   readonly status: {
     readonly phase?: string;
     readonly startTime?: string;

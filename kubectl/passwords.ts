@@ -8,11 +8,14 @@ import {
   SECRET,
   WORKLOADS,
 } from '../common/kubernetes.ts';
+import { USERS } from '../common/names.ts';
 import { Problem } from '../common/problem.ts';
+import { shardSecret } from '../common/shards.ts';
 import { until } from '../common/wait.ts';
 import type { PasswordHome, Stored } from '../local/passwords/change.ts';
 import type { Kubectl } from './kubectl.ts';
 import { secretValues } from './objects.ts';
+import { kubectlOf } from './shards.ts';
 
 /** For a statement, ms. */
 const STATEMENT_MS = 15_000;
@@ -23,6 +26,13 @@ const [ROLLOUT_MS, RENEWED_MS] = [600_000, 180_000];
 const CHANGED_AT = 'holdfast/passwords-changed-at';
 
 const AS_HOLDFAST = `--field-manager=${FIELD_MANAGER}`;
+
+/** These have passwords in their environment, as has the backup pod of each shard. */
+const CLIENTS_OF_ALL_SHARDS = [
+  `deployment/${WORKLOADS.web}`,
+  `deployment/${WORKLOADS.operator}`,
+  `statefulset/${WORKLOADS.gateway}`,
+];
 
 // Passwords come by standard input: others can read arguments.
 const AS_ROOT = `MYSQL_PWD=$(cat ${PASSWORDS_PATH}/${SECRET.root}) \
@@ -48,8 +58,32 @@ export function kubernetesPasswords(kubectl: Kubectl): PasswordHome {
         await kubectl.exec({ pod, container: kind }, REDIS, options);
     },
     restart: async () => {
-      await restartClients(kubectl);
+      await restartClients(kubectl, [...CLIENTS_OF_ALL_SHARDS, `statefulset/${WORKLOADS.backup}`]);
       await renewed(kubectl, await read());
+    },
+  };
+}
+
+/** A further shard of that stack, whose pods also use the shard's passwords. */
+export function shardPasswords(kubectl: Kubectl, shard: number): PasswordHome {
+  const home = kubernetesPasswords(kubectlOf(kubectl, shard));
+  const name = shardSecret(shard);
+  const wait = {
+    what: `Waiting for the operator to update the Secret ${name}`,
+    limitMs: RENEWED_MS,
+    everyMs: 1000,
+  };
+  return {
+    ...home,
+    restart: async () => {
+      await home.restart();
+      const wanted = (await home.read())[USERS.service];
+      await until(
+        wait,
+        async () =>
+          secretValues((await getSecret(kubectl, name)).data)[USERS.service] === wanted || null,
+      );
+      await restartClients(kubectl, CLIENTS_OF_ALL_SHARDS);
     },
   };
 }
@@ -70,14 +104,7 @@ async function primaryPod(kubectl: Kubectl): Promise<string> {
 const namesOf = async (kubectl: Kubectl, what: readonly string[]): Promise<readonly string[]> =>
   (await kubectl.run(['get', ...what, '-o', 'name'])).split('\n').filter((name) => name !== '');
 
-/** What has passwords in its environment. */
-async function restartClients(kubectl: Kubectl): Promise<void> {
-  const wanted = [
-    `deployment/${WORKLOADS.web}`,
-    `deployment/${WORKLOADS.operator}`,
-    `statefulset/${WORKLOADS.gateway}`,
-    `statefulset/${WORKLOADS.backup}`,
-  ];
+async function restartClients(kubectl: Kubectl, wanted: readonly string[]): Promise<void> {
   const clients = await namesOf(kubectl, [...wanted, '--ignore-not-found']);
   await kubectl.run(['rollout', 'restart', AS_HOLDFAST, ...clients]);
   for (const one of clients) await kubectl.run(['rollout', 'status', one], { limitMs: ROLLOUT_MS });
@@ -88,8 +115,8 @@ interface Secret {
   readonly data?: Stored;
 }
 
-const getSecret = async (kubectl: Kubectl): Promise<Secret> =>
-  JSON.parse(await kubectl.run(['get', 'secret', SECRET.name, '-o', 'json'])) as Secret;
+const getSecret = async (kubectl: Kubectl, name: string = SECRET.name): Promise<Secret> =>
+  JSON.parse(await kubectl.run(['get', 'secret', name, '-o', 'json'])) as Secret;
 
 /** Fails when somebody else has changed the Secret meanwhile. */
 async function writeSecret(kubectl: Kubectl, secrets: Stored): Promise<void> {

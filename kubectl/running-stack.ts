@@ -14,6 +14,7 @@ import { DATABASE, USERS } from '../common/names.ts';
 import type { OperatorAnswer, Order } from '../common/operator-api.ts';
 import { NotRunningError, Problem } from '../common/problem.ts';
 import { attached } from '../common/run.ts';
+import { furtherShards } from '../common/shards.ts';
 import type { RunningStack } from '../local/running-stack.ts';
 import type { OperatorView } from '../local/stack/status.ts';
 import type { StatusView } from '../local/view/status-lines.ts';
@@ -21,6 +22,7 @@ import type { TableRow } from '../local/view/table.ts';
 import { Kubectl } from './kubectl.ts';
 import { componentOf, isOver, stateOf, type Pod } from './objects.ts';
 import { placementWarnings } from './placement.ts';
+import { kubectlOf, shardViews, shardsIn } from './shards.ts';
 import { observeVirtualIp, readWith } from './virtual-ip.ts';
 
 const LOG_LINES = '100';
@@ -45,7 +47,7 @@ const isWorkload = (name: string): name is keyof typeof SHOWN => Object.hasOwn(S
 export function kubernetesStack(namespace: string): RunningStack {
   const kubectl = new Kubectl(namespace);
   return {
-    status: () => status(kubectl),
+    status: () => statusOfAll(kubectl),
     tellOperator: (order) => tellOperator(kubectl, order),
     logs: (name, { follow = false }) => logs(kubectl, name, follow ? ['--follow'] : []),
     mysql: (options) => mysql(kubectl, options),
@@ -230,8 +232,18 @@ async function zonesIn(kubectl: Kubectl): Promise<ReadonlyMap<string, string>> {
   );
 }
 
-async function status(kubectl: Kubectl): Promise<StatusView> {
-  const found = podsIn(kubectl);
+async function statusOfAll(kubectl: Kubectl): Promise<StatusView> {
+  const pods = await podsIn(kubectl);
+  const further = furtherShards(shardsIn(pods)).map((shard) => kubectlOf(kubectl, shard));
+  const [first, ...others] = await Promise.all([
+    status(kubectl, Promise.resolve(pods)),
+    ...further.map((own) => status(own, podsIn(own)).catch(() => undefined)),
+  ]);
+  if (others.length === 0) return first;
+  return { ...first, shards: await shardViews(kubectl, [first, ...others]) };
+}
+
+async function status(kubectl: Kubectl, found: Promise<readonly Pod[]>): Promise<StatusView> {
   const [pods, problems, redisRoles, zones, backup, operator, leader, virtualIp] =
     await Promise.all([
       found,

@@ -12,7 +12,7 @@ import {
   generationsOf,
 } from '../common/kubernetes.ts';
 import { NotRunningError, Problem } from '../common/problem.ts';
-import { TIERS, type Counts, type Tier } from '../config/sections/counts.ts';
+import { TIERS, type Counts, type Tier, type WantedCounts } from '../config/sections/counts.ts';
 import { quorumOf } from '../servers/redis/sentinel-group.ts';
 import type { Kubectl } from './kubectl.ts';
 import {
@@ -26,6 +26,7 @@ import {
   type WorkloadObject,
 } from './objects.ts';
 import { surplusOf, whyNotEdges, whyNotSentinels } from './placement.ts';
+import { installedShards } from './shards.ts';
 
 /* `holdfast scale` on Kubernetes. The pods and the operator do the work, as after `kubectl scale`. */
 
@@ -85,10 +86,15 @@ async function observe(kubectl: Kubectl): Promise<View> {
 
 const countIn = ({ workloads }: View, tier: Tier): number => workloads[tier].spec.replicas ?? 1;
 
-/** The number of pods that each tier is meant to have. */
-export async function currentCounts(kubectl: Kubectl): Promise<Counts> {
-  const view = await observe(kubectl);
-  return Object.fromEntries(TIERS.map((tier) => [tier, countIn(view, tier)])) as Counts;
+/** The number of pods that each tier is meant to have, and of shards if there are several. */
+export async function currentCounts(kubectl: Kubectl): Promise<Counts & WantedCounts> {
+  const shards = await installedShards(kubectl);
+  const view = await observe(kubectl).catch((error: unknown) => {
+    // A database-only installation has shards, and no tiers.
+    if (shards === 1 || (error as Problem).code !== 'OPERATION_REFUSED') throw error;
+  });
+  const tiers = TIERS.map((tier) => [tier, view ? countIn(view, tier) : 0]);
+  return { ...(Object.fromEntries(tiers) as Counts), ...(shards > 1 && { shards }) };
 }
 
 /**
@@ -96,6 +102,17 @@ export async function currentCounts(kubectl: Kubectl): Promise<Counts> {
  * @throws Problem before any change when a count does not fit the cluster; later, when a step fails
  */
 export async function scale(
+  kubectl: Kubectl,
+  { shards, ...counts }: WantedCounts,
+  report: Report,
+): Promise<void> {
+  if (Object.keys(counts).length > 0) await scaleTiers(kubectl, counts, report);
+  if (shards === undefined) return;
+  const { addShards } = await import('./add-shards.ts');
+  await addShards(kubectl, shards, (text) => report(`shards: ${text}`));
+}
+
+async function scaleTiers(
   kubectl: Kubectl,
   counts: Partial<Counts>,
   report: Report,

@@ -176,6 +176,7 @@ const STATE_PATH = '/etc/holdfast-state';
 export function restoring(
   settings: Settings,
   data: V1VolumeMount,
+  isFurtherShard: boolean,
 ): { readonly initContainers: V1Container[]; readonly volumes: V1Volume[] } {
   const {
     restore: { repository, until, cluster },
@@ -193,7 +194,8 @@ export function restoring(
       variable('STATE', STATE_PATH),
       variable('BACKUP_REPOSITORY', repository),
       variable('RESTORE_UNTIL', until),
-      variable('RESTORE_CLUSTER', cluster),
+      variable('RESTORE_CLUSTER', cluster.split(',')[0] ?? ''),
+      ...(isFurtherShard ? [variable('RESTORE_OPTIONAL', 'yes')] : []),
     ],
     volumeMounts: [data, PASSWORDS_MOUNT, { name: 'state', mountPath: STATE_PATH }],
   });

@@ -191,8 +191,8 @@ const containerOf = (settings: Settings): V1Container => ({
 
 const DATA_MOUNT: V1VolumeMount = { name: 'data', mountPath: '/var/lib/mysql' };
 
-function podOf(settings: Settings): V1PodSpec {
-  const { initContainers, volumes } = restoring(settings, DATA_MOUNT);
+function podOf(settings: Settings, isFurtherShard: boolean): V1PodSpec {
+  const { initContainers, volumes } = restoring(settings, DATA_MOUNT, isFurtherShard);
   return {
     ...podBasics(settings, 'mysql', USER),
     ...identityOf(settings.restore).spec,
@@ -211,7 +211,7 @@ function podOf(settings: Settings): V1PodSpec {
   };
 }
 
-const statefulSet = (settings: Settings): Manifest =>
+const statefulSet = (settings: Settings, isFurtherShard: boolean): Manifest =>
   ({
     apiVersion: 'apps/v1',
     kind: 'StatefulSet',
@@ -235,7 +235,7 @@ const statefulSet = (settings: Settings): Manifest =>
             [ANNOTATIONS.clusterDomain]: settings.cluster.domain,
           },
         },
-        spec: withMemberHosts(podOf(settings)),
+        spec: withMemberHosts(podOf(settings, isFurtherShard)),
       },
       persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Retain', whenScaled: 'Retain' },
       volumeClaimTemplates: [claim('data', 'mysql', settings.mysql.storage)],
@@ -243,7 +243,7 @@ const statefulSet = (settings: Settings): Manifest =>
   }) satisfies V1StatefulSet;
 
 /** The members, and the Services for primary and replicas. */
-export function mysql(settings: Settings): readonly Manifest[] {
+export function mysql(settings: Settings, isFurtherShard = false): readonly Manifest[] {
   const sql = servicePort('mysql', PORTS.mysql);
   const inRole = (role: string) => ({ [LABELS.role]: role, [LABELS.inService]: 'yes' });
   return [
@@ -256,6 +256,6 @@ export function mysql(settings: Settings): readonly Manifest[] {
     }),
     service('mysql', [sql], { name: ROLE_SERVICES.replicas, selector: inRole('replica') }),
     disruptionBudget('mysql'),
-    statefulSet(settings),
+    statefulSet(settings, isFurtherShard),
   ];
 }

@@ -4,8 +4,6 @@ import type {
   V1EnvVar,
   V1PodSpec,
   V1PolicyRule,
-  V1Role,
-  V1RoleBinding,
   V1ServiceAccount,
 } from '@kubernetes/client-node';
 import {
@@ -45,22 +43,12 @@ import {
   secretVariable,
   variable,
 } from '../pods.ts';
+import { operatorRole, rule } from '../rbac.ts';
 import { databaseContainers, databaseRules } from './databases.ts';
+import { shardContainers } from './shards.ts';
 
 /** The image's own user. */
 const USER = 1000;
-
-const rule = (
-  apiGroup: string,
-  resource: string,
-  verbs: string[],
-  names?: string[],
-): V1PolicyRule => ({
-  apiGroups: [apiGroup],
-  resources: [resource],
-  ...(names === undefined ? {} : { resourceNames: names }),
-  verbs,
-});
 
 /**
  * The operator's rights in its namespace; docs/reference/rbac.md has the reasons. `create` cannot be
@@ -90,31 +78,18 @@ export const OPERATOR_RULES: V1PolicyRule[] = [
 ];
 
 /** The operator's account with its rights. */
-export function operatorAccount(settings: Settings): readonly Manifest[] {
-  const { namespace } = settings;
-  const [metadata, apiGroup] = [metaOf('operator'), 'rbac.authorization.k8s.io'];
-  return [
-    {
-      apiVersion: 'v1',
-      kind: 'ServiceAccount',
-      metadata,
-      automountServiceAccountToken: false,
-    } satisfies V1ServiceAccount,
-    {
-      apiVersion: `${apiGroup}/v1`,
-      kind: 'Role',
-      metadata,
-      rules: [...OPERATOR_RULES, ...databaseRules(settings)],
-    } satisfies V1Role,
-    {
-      apiVersion: `${apiGroup}/v1`,
-      kind: 'RoleBinding',
-      metadata,
-      roleRef: { apiGroup, kind: 'Role', name: 'operator' },
-      subjects: [{ kind: 'ServiceAccount', name: 'operator', namespace }],
-    } satisfies V1RoleBinding,
-  ];
-}
+export const operatorAccount = (settings: Settings): readonly Manifest[] => [
+  {
+    apiVersion: 'v1',
+    kind: 'ServiceAccount',
+    metadata: metaOf('operator'),
+    automountServiceAccountToken: false,
+  } satisfies V1ServiceAccount,
+  ...operatorRole(settings.namespace, metaOf('operator'), [
+    ...OPERATOR_RULES,
+    ...databaseRules(settings),
+  ]),
+];
 
 const environmentOf = (settings: Settings): V1EnvVar[] => [
   variable('PLATFORM', 'kubernetes'),
@@ -158,9 +133,9 @@ const containerOf = (settings: Settings): V1Container => ({
   volumeMounts: [{ name: 'tmp', mountPath: '/tmp' }],
 });
 
-const migrationScript = ({ databaseOnly }: Settings): string =>
+const migrationScript = ({ databaseOnly }: Settings, shard?: number): string =>
   [
-    ...(databaseOnly ? [] : ['node service/migrate.ts']),
+    ...(databaseOnly && shard === undefined ? [] : ['node service/migrate.ts']),
     // In an upgrade it fails until the primary is updated, which must not restart the container.
     'until node servers/mysql/time-zones-process.ts; do sleep 10; done',
     'exec env -i sleep infinity',
@@ -171,32 +146,41 @@ const migrationScript = ({ databaseOnly }: Settings): string =>
  * shell command holds no memory and no password. It is here, and not with the service, since no
  * client reaches this pod. A Job would have to be deleted before each change of its image.
  */
-const migrationsOf = (settings: Settings): V1Container => ({
+const migrationsOf = (settings: Settings, shard?: number): V1Container => ({
   ...containerBasics(settings, 'holdfast', settings.operator.migrationResources),
   name: 'migrations',
-  command: ['sh', '-c', migrationScript(settings)],
+  command: ['sh', '-c', migrationScript(settings, shard)],
   env: [
     membersVariable(settings),
     caVariable('mysql', settings),
     PLAINTEXT_VARIABLE,
     secretVariable('MYSQL_SERVICE_PASSWORD', USERS.service),
     secretVariable('MYSQL_MIGRATION_PASSWORD', USERS.migration),
+    ...(shard === undefined ? [] : [variable('SHARD', shard)]),
   ],
 });
 
-const podOf = (settings: Settings): V1PodSpec => ({
+const podOf = (settings: Settings, shard?: number): V1PodSpec => ({
   ...podBasics(settings, 'operator', USER),
   serviceAccountName: 'operator',
   automountServiceAccountToken: true,
   shareProcessNamespace: true,
   // A switchover that has begun is finished first.
   terminationGracePeriodSeconds: 45,
-  containers: [containerOf(settings), migrationsOf(settings), ...databaseContainers(settings)],
+  containers: [
+    containerOf(settings),
+    migrationsOf(settings, shard),
+    ...databaseContainers(settings),
+    ...shardContainers(settings),
+  ],
   volumes: [scratch('tmp', '64Mi')],
 });
 
-/** Two operators, of which one acts. */
-export const operator = (settings: Settings): readonly Manifest[] => [
+/**
+ * Two operators, of which one acts.
+ * @param shard the share of the API's rows that their cluster has, if there are several
+ */
+export const operator = (settings: Settings, shard?: number): readonly Manifest[] => [
   service('operator', [servicePort('operator', PORTS.operator)], HEADLESS),
   disruptionBudget('operator'),
   {
@@ -209,7 +193,7 @@ export const operator = (settings: Settings): readonly Manifest[] => [
       strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } },
       template: {
         metadata: { labels: selectorOf('operator') },
-        spec: withMemberHosts(podOf(settings)),
+        spec: withMemberHosts(podOf(settings, shard)),
       },
     },
   } satisfies V1Deployment,

@@ -35,6 +35,7 @@ import {
   secretVariable,
   variable,
 } from '../pods.ts';
+import { shardVariables } from '../shards.ts';
 import { withTokens } from './access.ts';
 
 /** The image's own user. */
@@ -89,6 +90,7 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
   secretVariable('MYSQL_SERVICE_PASSWORD', USERS.service),
   secretVariable('REDIS_PASSWORD', SECRET.redisService),
   secretVariable('COOKIE_SECRET', SECRET.cookie),
+  ...shardVariables(settings, 'service'),
 ];
 
 const containerOf = (settings: Settings): V1Container => ({
@@ -99,9 +101,10 @@ const containerOf = (settings: Settings): V1Container => ({
     { name: 'web', containerPort: PORTS.web },
     { name: 'metrics', containerPort: PORTS.webMetrics },
   ],
-  // Ready once it has answered from the database: a rollout waits for that.
+  // Ready once it has answered from the database: a rollout waits for that. A list would fail while
+  // any shard is down.
   startupProbe: httpProbe(
-    settings.api.auth === 'all' ? '/startupz' : `${API_PATH}?limit=1`,
+    settings.api.auth === 'all' || settings.mysql.shards > 1 ? '/startupz' : `${API_PATH}?limit=1`,
     'web',
     {
       periodSeconds: 1,

@@ -3,7 +3,7 @@
 # file. DNS has the pod's own IP for the name, which changes with every pod and may be cached.
 #   hosts.sh create FILE   copies kubelet's hosts file to FILE, and adds the members
 #   hosts.sh watch FILE    updates the members in FILE, in case a Service is recreated
-# `members` and `domain` are defined above this text.
+# `members` and `domain` are defined above this text. With MYSQL_SHARDS, it maps those of all shards.
 set -u
 file=$2
 marker='# holdfast'
@@ -18,10 +18,10 @@ peer_of() (
   done
 )
 
-# Sets `address` to the IPv4 or IPv6 address of a Service.
+# Sets `address` to the IPv4 or IPv6 address of a Service, given with its domain.
 resolve() {
   local peer word at
-  peer=$(peer_of "$1.$domain.")
+  peer=$(peer_of "$1.")
   [ -n "$peer" ] || return 1
   if [ ${#peer} -eq 8 ]; then
     printf -v address %d.%d.%d.%d "0x${peer:6:2}" "0x${peer:4:2}" "0x${peer:2:2}" "0x${peer:0:2}"
@@ -34,6 +34,16 @@ resolve() {
   done
 }
 
+# Prints the line of a member in a domain. Fails while DNS is down.
+entry() {
+  if ! resolve "$1.$2"; then
+    resolve "mysql.$domain" || return 1
+    # DNS works. A member without a Service is left to it.
+    resolve "$1.$2" || return 0
+  fi
+  echo "$address $1.mysql.$2 $marker"
+}
+
 # Prints the new content. Fails while DNS is down, so that the known addresses stay.
 content() {
   while IFS= read -r line; do
@@ -42,13 +52,10 @@ content() {
   read -r own </proc/sys/kernel/hostname
   for member in $members; do
     # kubelet has an entry for the pod itself.
-    [ "$member" != "$own" ] || continue
-    if ! resolve "$member"; then
-      resolve mysql || return 1
-      # DNS works. A member without a Service is left to it.
-      resolve "$member" || continue
-    fi
-    echo "$address $member.mysql.$domain $marker"
+    [ "$member" = "$own" ] || entry "$member" "$domain" || return 1
+    for ((shard = 1; shard < ${MYSQL_SHARDS:-1}; shard++)); do
+      entry "$member" "${domain/./-shard-$shard.}" || return 1
+    done
   done
 }
 

@@ -4,6 +4,8 @@ import type { Settings } from '../schema.ts';
 
 /** Each shard is three more MySQL servers on the same machine. */
 export const MAX_SHARDS = 8;
+/** Every web process and gateway is connected to every shard. */
+const MAX_ON_KUBERNETES = 32;
 
 const PORTS_PER_SHARD = 100;
 const LAST_PORT = 65_535;
@@ -13,25 +15,21 @@ export const shardBasePort = (basePort: number, shard: number): number =>
   shard === 0 ? basePort : basePort + PORTS_PER_SHARD * (shard + 1);
 
 /** `mysql.shards`. */
-export const shards = integer(1, [1, MAX_SHARDS], {
-  description:
-    'Number of MySQL clusters that share the rows of `/api/property`; more than 1 only locally. Shards are never removed, so a lower value has no effect.',
+export const shards = integer(1, [1, MAX_ON_KUBERNETES], {
+  description: `Number of MySQL clusters, which are called [shards](../guides/shards.md); locally at most ${MAX_SHARDS}. A shard cannot be removed.`,
 });
 
 /** Why a number of shards is refused, to follow the number; undefined when it is valid. */
 export function whyNoShards(count: number, platform: Platform): string | undefined {
   if (count < 1) return 'is too few: there is always at least 1 shard';
-  if (count > 1 && platform === 'kubernetes')
-    return 'is not supported on Kubernetes yet: only a local installation can have several shards';
-  return count > MAX_SHARDS ? `is too many: the maximum is ${MAX_SHARDS}` : undefined;
+  const most = platform === 'local' ? MAX_SHARDS : MAX_ON_KUBERNETES;
+  return count > most ? `is too many: the maximum is ${most}` : undefined;
 }
 
 /** Why the settings of a local stack do not allow so many shards, to follow the number. */
 export function shardConflict(settings: Settings, count: number): string | undefined {
   if (count === 1) return undefined;
-  const { databaseOnly, local, gateway, edge } = settings;
-  if (databaseOnly)
-    return 'shards need the API, which routes the rows of /api/property to them: unset databaseOnly';
+  const { local, gateway, edge } = settings;
   const first = shardBasePort(local.basePort, 1);
   const last = shardBasePort(local.basePort, count - 1) + PORTS_PER_SHARD - 1;
   const need = `shards need the ports ${first} to ${last}`;
@@ -47,6 +45,15 @@ export function shardConflict(settings: Settings, count: number): string | undef
 
 export function* shardViolations(settings: Settings, platform: Platform): Generator<Violation> {
   const count = settings.mysql.shards;
-  const why = whyNoShards(count, platform) ?? shardConflict(settings, count);
+  const isLocal = platform === 'local';
+  const why =
+    whyNoShards(count, platform) ?? (isLocal ? shardConflict(settings, count) : undefined);
   if (why !== undefined) yield ['mysql.shards', `${count} ${why}`];
+  // The setting is normalized to a GTID, or to a time that ends in Z.
+  const { repository, until } = settings.restore;
+  if (!isLocal && count > 1 && repository !== '' && /\d$/.test(until))
+    yield [
+      'restore.until',
+      `a GTID is a position in one shard, so it cannot restore ${count}: use a time just before the transaction, or remove the restore settings if the restore has finished`,
+    ];
 }

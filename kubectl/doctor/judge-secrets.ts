@@ -3,7 +3,8 @@ import { BACKUP_SECRET, CERTIFICATE_SECRET, SECRET } from '../../common/kubernet
 import { error, orOk, warning, type Finding } from '../../local/doctor/finding.ts';
 import { listed, nameOf, type Workload } from './objects.ts';
 
-const OF_OPERATOR: readonly string[] = [SECRET.name, CERTIFICATE_SECRET.name];
+const isOfOperator = (name: string): boolean =>
+  name === SECRET.name || name === CERTIFICATE_SECRET.name || /^holdfast-shard-\d+$/.test(name);
 
 /** The Secrets that a pod needs. */
 function secretsOf({
@@ -32,8 +33,8 @@ function secretsOf({
 }
 
 function remedyFor(name: string, namespace: string): string {
-  if (OF_OPERATOR.includes(name))
-    return `The operator creates it, so fix the findings about the operator, or read kubectl -n ${namespace} logs deployment/operator -c operator.`;
+  if (isOfOperator(name))
+    return `The operator creates it, so fix the findings about the operator, or read kubectl -n ${namespace} logs deployment/operator -c ${name.includes('shard') ? 'shards' : 'operator'}.`;
   const guide =
     name === BACKUP_SECRET
       ? ': see docs/guides/backup.md'
@@ -51,7 +52,7 @@ export function judgeSecrets(
     .flatMap((workload) =>
       secretsOf(workload.spec.template.spec).map((name) => ({ name, user: nameOf(workload) })),
     )
-    .filter(({ name }) => !existing.includes(name) && (isInstalled || !OF_OPERATOR.includes(name)));
+    .filter(({ name }) => !existing.includes(name) && (isInstalled || !isOfOperator(name)));
   const problems = [...Map.groupBy(missing, ({ name }) => name)].map(([name, uses]) =>
     (isInstalled ? error : warning)(
       'secrets',

@@ -1,4 +1,5 @@
 import { WORKLOADS } from '../../common/kubernetes.ts';
+import { SHARD_OF_LABEL } from '../../common/shards.ts';
 import {
   both,
   error,
@@ -33,8 +34,13 @@ import { judgePrerequisites } from './prerequisites.ts';
 
 /** Whether the objects fit the cluster. */
 function judgeFit(cluster: Cluster, namespace: string): readonly Finding[] {
-  const { objects, nodes, apiServer } = cluster;
-  const workloads = workloadsIn(objects);
+  const { nodes, apiServer } = cluster;
+  // Further shards repeat the workloads of shard 0, so only the capacity check needs them.
+  const objects = cluster.objects.filter(
+    (one) => one.metadata?.labels?.[SHARD_OF_LABEL] !== namespace,
+  );
+  const [workloads, withShards] = [workloadsIn(objects), workloadsIn(cluster.objects)];
+  const namespaces = new Set([namespace, ...withShards.map(({ metadata }) => metadata?.namespace)]);
   const named = (name: string) => workloads.filter((one) => nameOf(one) === name);
   const installation = valueOr(cluster.installation, undefined);
   const claims = installation === undefined ? [] : valueOr(installation.claims, []);
@@ -48,9 +54,9 @@ function judgeFit(cluster: Cluster, namespace: string): readonly Finding[] {
     ...judged('nodes', nodes, (all) => judgeNodes(workloads, all)),
     ...judged('capacity', both(nodes, cluster.tenants), ([all, tenants]) =>
       judgeCapacity(
-        workloads,
+        withShards,
         all,
-        tenants.filter((pod) => pod.namespace !== namespace),
+        tenants.filter((pod) => !namespaces.has(pod.namespace)),
       ),
     ),
     ...judged('storage-class', cluster.storageClasses, (classes) =>

@@ -2,7 +2,7 @@ import type { Target } from '../../backup/catalogue.ts';
 import type { PrivateMysqld } from '../../backup/private-mysqld.ts';
 import type { Repository } from '../../backup/repository.ts';
 import { MissingError } from '../../backup/restic-errors.ts';
-import { type PlannedRestore, findRestore } from '../../backup/restore.ts';
+import { type PlannedRestore, findRestore, hasBackupBefore } from '../../backup/restore.ts';
 import { UsageError } from '../../common/command.ts';
 import { DATABASE } from '../../common/names.ts';
 import { Problem } from '../../common/problem.ts';
@@ -71,8 +71,8 @@ export async function planShard(shard: number, source: ShardSource): Promise<Pla
 }
 
 /**
- * Whether the latest state includes a shard that no restored one announces. It can have rows when
- * the backups of the earlier shards were failing as it was added.
+ * Whether the target includes a shard that no restored one announces. It can have rows when the
+ * backups of the earlier shards were failing as it was added, and with `databaseOnly`.
  * @param say told of such a shard if it is left out
  */
 export async function isUnannounced(
@@ -80,15 +80,15 @@ export async function isUnannounced(
   { repositories, target, clusters }: ShardSource,
   say: (line: string) => void,
 ): Promise<boolean> {
-  if (target !== 'newest') return false;
   // Credentials for a repository without shards need not reach its subdirectories.
-  const archived = await repositories
-    .ofShard(shard)
-    .archived()
-    .catch(() => []);
-  if (!archived.some(({ catalogue }) => catalogue.copies.length > 0)) return false;
-  if (clusters.length !== shard) return true;
-  say(`Shard ${shard} has backups, but is left out: --cluster names no ID for it.`);
+  const exists = await hasBackupBefore(repositories.ofShard(shard), target).catch((error: Error) =>
+    say(`If the installation had a shard ${shard}, it is left out: ${error.message}`),
+  );
+  if (exists !== true) return false;
+  const isGtid = target !== 'newest' && 'before' in target;
+  if (!isGtid && clusters.length !== shard) return true;
+  const why = isGtid ? 'a GTID is a position in one shard' : '--cluster names no ID for it';
+  say(`Shard ${shard} has backups, but is left out: ${why}.`);
   return false;
 }
 

@@ -28,7 +28,7 @@ export async function footprint({
   const { supervisor } = requireRunning(dataDir);
   const { processes: own, shards = [] } = await requireStatus(dataDir);
   const processes = [...own];
-  for (const { shard, dataDir: directory } of shards.slice(1)) {
+  for (const { shard, dataDir: directory = dataDir } of shards.slice(1)) {
     for (const one of (await requireStatus(directory)).processes)
       processes.push({ ...one, name: `shard-${shard}/${one.name}` });
   }

@@ -1,16 +1,13 @@
 import { membersText } from '../../common/members.ts';
 import { Problem } from '../../common/problem.ts';
+import { furtherShards, shardRepository } from '../../common/shards.ts';
 import { shardBasePort, shardConflict } from '../../config/sections/shards.ts';
 import { setAt } from '../../config/tree.ts';
 import { NO_API, type LocalConfig } from '../stack/config.ts';
 import { checkPath, readSecrets } from '../stack/data-folder.ts';
 import { membersFrom, pathsIn } from '../stack/layout.ts';
 import type { StackParts } from '../stack/specs/parts.ts';
-import { shardDirectory, shardRepository } from './paths.ts';
-
-/** The numbers of all shards but shard 0. */
-export const furtherShards = (count: number): readonly number[] =>
-  Array.from({ length: count - 1 }, (_, index) => index + 1);
+import { shardDirectory } from './paths.ts';
 
 /**
  * The configuration of a further shard: a database-only stack with the MySQL settings of shard 0.

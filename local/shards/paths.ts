@@ -5,10 +5,6 @@ import { isDataFolder } from '../stack/data-folder.ts';
 export const shardDirectory = (dataDir: string, shard: number): string =>
   shard === 0 ? dataDir : join(dataDir, `shard-${shard}`);
 
-/** A shard's own backup repository. restic ignores further directories in that of shard 0. */
-export const shardRepository = (repository: string, shard: number): string =>
-  shard === 0 ? repository : `${repository.replace(/\/+$/, '')}/shard-${shard}`;
-
 /** How many shards a data directory has; at least 1. */
 export function storedShards(dataDir: string): number {
   let count = 1;

@@ -6,7 +6,6 @@ import { test } from 'node:test';
 import { withShard } from '../../common/hints.ts';
 import { parseCounts } from '../../config/sections/counts.ts';
 import { MAX_SHARDS, shardBasePort } from '../../config/sections/shards.ts';
-import { settingsFrom } from '../../config/settings.ts';
 import { linkPortFrom } from '../links/cuts.ts';
 import { loadLocalConfig } from '../stack/config.ts';
 import { pathsIn } from '../stack/layout.ts';
@@ -22,12 +21,11 @@ test('scale accepts a number of shards only where they are supported', () => {
   assert.throws(() => parseCounts(['shards=0'], 'local'), /at least 1 shard/);
   assert.throws(() => parseCounts(['shards=9'], 'local'), /the maximum is 8/);
   assert.throws(() => parseCounts(['shards=2', 'shards=3'], 'local'), /given twice/);
-  assert.throws(() => parseCounts(['shards=2'], 'kubernetes'), /not supported on Kubernetes/);
+  assert.throws(() => parseCounts(['shards=33'], 'kubernetes'), /the maximum is 32/);
 });
 
 test('mysql.shards is refused where shards cannot run', () => {
-  assert.throws(() => settingsFrom([{ mysql: { shards: 2 } }]), /not supported on Kubernetes/);
-  assert.throws(() => load('mysql.shards=2', 'databaseOnly=true'), /unset databaseOnly/);
+  assert.throws(() => load('mysql.shards=9'), /the maximum is 8/);
   assert.throws(() => load('mysql.shards=2', 'local.port=18250'), /another local\.port/);
   assert.throws(() => load('mysql.shards=3', 'local.basePort=65200'), /lower local\.basePort/);
 });
@@ -71,7 +69,6 @@ test('--shard selects a directory, and is refused where it would be wrong', asyn
     ['status --shard 2', /There is no shard 2: \S+ has the shards 0 to 1/],
     ['reset --yes --shard 1', /reset cannot be pointed at one shard/],
     ['passwords change --shard 0', /passwords change cannot be pointed at one shard/],
-    ['status --shard 1 --target kubernetes', /not supported on Kubernetes/],
     ['upgrade-mysql', /has 2 shards, and each needs its own run/],
   ] as const) {
     const { code, stderr } = await runCli(['--data', data, ...command.split(' ')]);

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { withShard } from '../../common/hints.ts';
 import { Problem } from '../../common/problem.ts';
+import { furtherShards } from '../../common/shards.ts';
 import { plainProgress } from '../../common/terminal/progress.ts';
 import type { BringUp } from '../stack/bring-up.ts';
 import { pathsIn } from '../stack/layout.ts';
@@ -10,7 +11,7 @@ import { growLaunch, shardMigrationLaunch } from '../stack/specs/programs.ts';
 import type { Stack } from '../stack/stack.ts';
 import type { StackStatus } from '../stack/status.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
-import { checkShards, furtherShards, shardConfig } from './config.ts';
+import { checkShards, shardConfig } from './config.ts';
 import { shardDirectory, storedShards } from './paths.ts';
 import { restartWeb } from './restart-web.ts';
 import { hasJoined, markJoined, shardView, type ShardView } from './status.ts';

@@ -6,9 +6,14 @@ import type { MemberView, StackStatus } from '../stack/status.ts';
 /** A shard in the status of its installation. `status --shard K` has the details. */
 export interface ShardView {
   readonly shard: number;
-  readonly dataDir: string;
+  /** Locally. */
+  readonly dataDir?: string;
+  /** On Kubernetes. */
+  readonly namespace?: string;
   /** False until adding the shard has completed. */
   readonly joined: boolean;
+  /** On Kubernetes: what adding it waits for. */
+  readonly pending?: string;
   /** As its operator reports it; null while that does not respond. */
   readonly situation: string | null;
   readonly paused: boolean;
@@ -32,7 +37,19 @@ export function markJoined(directory: string): void {
 }
 
 /** @param status undefined when the shard does not run */
-export function shardView(shard: number, dataDir: string, status?: StackStatus): ShardView {
+export const shardView = (shard: number, dataDir: string, status?: StackStatus): ShardView => ({
+  shard,
+  dataDir,
+  joined: shard === 0 || hasJoined(dataDir),
+  ...shardHealth(status),
+});
+
+/** What the status of a shard contributes to its view, on either platform. */
+export function shardHealth(
+  status?: Pick<StackStatus, 'operator' | 'backup'> & {
+    readonly processes: readonly { readonly name: string; readonly state: string }[];
+  },
+): Pick<ShardView, 'situation' | 'paused' | 'primary' | 'members' | 'problems'> {
   const { operator, backup, processes = [] } = status ?? {};
   const problems = [
     status === undefined && 'not running',
@@ -40,9 +57,6 @@ export function shardView(shard: number, dataDir: string, status?: StackStatus):
     typeof backup?.problem === 'string' && `backup: ${backup.problem}`,
   ];
   return {
-    shard,
-    dataDir,
-    joined: shard === 0 || hasJoined(dataDir),
     situation: operator?.situation ?? null,
     paused: operator?.paused ?? false,
     primary: operator?.primary ?? null,

@@ -1,5 +1,6 @@
 import { CACHE_DIR } from '../../common/paths.ts';
 import { Problem } from '../../common/problem.ts';
+import { furtherShards } from '../../common/shards.ts';
 import type { Progress } from '../../common/terminal/progress.ts';
 import { memberFolder } from '../../servers/mysql/files.ts';
 import { initialiseMembers } from '../../servers/mysql/initialise.ts';
@@ -8,7 +9,7 @@ import { prepareEdge } from '../edge.ts';
 import { checkGateway } from '../gateway.ts';
 import { findMysql, findPrograms, findRestic, type FetchProgress } from '../programs/programs.ts';
 import { forgetMaster } from '../redis/start.ts';
-import { checkShards, furtherShards } from '../shards/config.ts';
+import { checkShards } from '../shards/config.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
 import {
   endLeftovers,

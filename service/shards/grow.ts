@@ -1,6 +1,14 @@
 import type { Client } from '../../mysql-client/index.ts';
 import { generationOf, handoversFor } from './map.ts';
-import { advance } from './routing-row.ts';
+import { advance, type RoutingRow } from './routing-row.ts';
+
+/**
+ * Whether a shard was replaced by an empty one: shard 0 has given it keys, but it lacks the
+ * announcement that precedes that.
+ * @param first the row of shard 0, read before the other
+ */
+export const hasLostRows = (first: RoutingRow, { shard, shards }: RoutingRow): boolean =>
+  first.generation > generationOf(shard) && shards <= shard;
 
 /**
  * Gives every shard its keys. All must be prepared, and all web processes must know them. It waits

@@ -1,0 +1,51 @@
+import type { V1EnvVar } from '@kubernetes/client-node';
+import { CERTIFICATE_SECRET } from '../common/kubernetes.ts';
+import { USERS } from '../common/names.ts';
+import {
+  SHARDS_VARIABLE,
+  furtherShards,
+  shardNamespace,
+  shardRepository,
+  shardSecret,
+} from '../common/shards.ts';
+import type { Settings } from '../config/settings.ts';
+import { fromSecret, membersVariable, variable } from './pods.ts';
+
+/** The settings of a further shard: a database-only installation in a namespace of its own. */
+export function shardSettings(settings: Settings, shard: number): Settings {
+  const { namespace, mysql, gateway, monitoring, backup, restore } = settings;
+  const own = (repository: string): string => repository && shardRepository(repository, shard);
+  return {
+    ...settings,
+    namespace: shardNamespace(namespace, shard),
+    databaseOnly: true,
+    databases: [],
+    mysql: { ...mysql, shards: 1 },
+    gateway: { ...gateway, replicas: 0 },
+    monitoring: { ...monitoring, grafanaDashboard: false },
+    backup: { ...backup, repository: own(backup.repository) },
+    restore: {
+      ...restore,
+      repository: own(restore.repository),
+      cluster: restore.cluster.split(',')[shard]?.trim() ?? '',
+    },
+  };
+}
+
+/**
+ * The variables with which a container reaches the further shards. It does not start before they
+ * are ready, because their Secrets appear only then.
+ */
+export function shardVariables(settings: Settings, account: 'service' | 'operator'): V1EnvVar[] {
+  const { shards } = settings.mysql;
+  if (shards === 1) return [];
+  const ofShard = (shard: number): V1EnvVar[] => {
+    const name = shardSecret(shard);
+    return [
+      membersVariable(shardSettings(settings, shard)),
+      fromSecret('MYSQL_CA', { name, key: CERTIFICATE_SECRET.ca }),
+      fromSecret(`MYSQL_${account.toUpperCase()}_PASSWORD`, { name, key: USERS[account] }),
+    ].map((one) => Object.assign(one, { name: `${one.name}_${shard}` }));
+  };
+  return [variable(SHARDS_VARIABLE, shards), ...furtherShards(shards).flatMap(ofShard)];
+}
