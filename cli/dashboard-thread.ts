@@ -1,8 +1,11 @@
 import { join } from 'node:path';
 import { parentPort, workerData } from 'node:worker_threads';
 import { builtInToken } from '../common/api-token.ts';
+import { shardBasePort } from '../config/sections/shards.ts';
 import { openDashboard } from '../dashboard/server/open.ts';
+import type { ShardAccess } from '../dashboard/server/proof.ts';
 import { ThisMachine } from '../dashboard/server/this-machine.ts';
+import { shardDirectory, storedShards } from '../local/shards/paths.ts';
 import type { DashboardData, DashboardRequest } from '../local/stack/dashboard.ts';
 import { readSecrets } from '../local/stack/data-folder.ts';
 import { baseOf, numbered, pathsIn, portsFrom } from '../local/stack/layout.ts';
@@ -11,33 +14,60 @@ import { LOAD_WORKER } from './workers.ts';
 /* The dashboard of a stack on this machine: a thread of its supervisor. */
 
 const { dataDir, statusPort, dashboardPort, url, canCut } = workerData as DashboardData;
-const paths = pathsIn(dataDir);
-const ports = portsFrom(baseOf(statusPort));
-const members = numbered('mysql').map(({ name, index }) => [name, ports.mysqlAdmin(index)]);
+const pathsOf = (shard: number) => pathsIn(shardDirectory(dataDir, shard));
+const portsOf = (shard: number) => portsFrom(shardBasePort(baseOf(statusPort), shard));
 
-await openDashboard(
-  dashboardPort,
-  {
-    program: LOAD_WORKER,
-    urls: [url],
-    token: builtInToken(readSecrets(paths.secrets).cookie),
-    patience: 1,
-    operatorPort: ports.operator,
-    folder: join(paths.logs, 'page'),
+function accessTo(shard: number): ShardAccess {
+  const { operator, mysqlAdmin } = portsOf(shard);
+  const members = numbered('mysql').map(({ name, index }) => [name, mysqlAdmin(index)]);
+  return {
+    operatorPort: operator,
     sqlPorts: Object.fromEntries(members),
     // It can change while the dashboard runs.
     get sqlPassword() {
-      return readSecrets(paths.secrets).mysql.operator;
+      return readSecrets(pathsOf(shard).secrets).mysql.operator;
     },
-  },
+  };
+}
+
+const placeOf = (shard: number) => ({
+  statusPort: portsOf(shard).supervisor,
+  operatorPort: portsOf(shard).operator,
+  logOf: pathsOf(shard).log,
+});
+
+/** A shard from 1 has neither links nor an nginx. */
+const openShard = (shard: number) => ({
+  platform: new ThisMachine({
+    ...placeOf(shard),
+    shard,
+    canCut: false,
+    cut: () => undefined,
+    edgeBroken: () => undefined,
+  }),
+  access: accessTo(shard),
+});
+
+await openDashboard(
+  dashboardPort,
+  // Unlike a spread, this keeps the getter.
+  Object.assign(accessTo(0), {
+    program: LOAD_WORKER,
+    urls: [url],
+    token: builtInToken(readSecrets(pathsOf(0).secrets).cookie),
+    patience: 1,
+    folder: join(pathsOf(0).logs, 'page'),
+  }),
   (edgeBroken) =>
     new ThisMachine({
-      statusPort,
-      operatorPort: ports.operator,
+      ...placeOf(0),
       canCut,
       edgeBroken,
-      logOf: paths.log,
       cut: (part, isCut) => parentPort?.postMessage({ part, isCut } satisfies DashboardRequest, []),
     }),
+  {
+    count: () => Promise.resolve(storedShards(dataDir)),
+    open: (shard) => Promise.resolve(openShard(shard)),
+  },
 );
 parentPort?.postMessage('open', []);

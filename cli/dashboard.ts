@@ -3,20 +3,19 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { builtInToken } from '../common/api-token.ts';
 import { EXIT, pathFrom, print } from '../common/command.ts';
-import { podNames, PORTS, SECRET, WORKLOADS } from '../common/kubernetes.ts';
-import { API_PATH, USERS } from '../common/names.ts';
+import { PORTS, SECRET, WORKLOADS } from '../common/kubernetes.ts';
+import { API_PATH } from '../common/names.ts';
 import { WORK_DIR } from '../common/paths.ts';
-import type { Fault } from '../dashboard/protocol.ts';
 import { OnKubernetes } from '../dashboard/server/on-kubernetes.ts';
 import { openDashboard, type OpenDashboard } from '../dashboard/server/open.ts';
 import { readRecording, replayed } from '../dashboard/server/recording.ts';
 import { serveDashboard } from '../dashboard/server/server.ts';
 import { Cuts } from '../kubectl/cuts.ts';
 import { findStack, InstalledStack } from '../kubectl/installed-stack.ts';
-import { memberTls } from '../kubectl/member-tls.ts';
 import { readThrough, virtualIpStatus } from '../kubectl/virtual-ip.ts';
 import { requireRunning } from '../local/commands/running.ts';
 import { baseOf, portsFrom } from '../local/stack/layout.ts';
+import { accessTo, rightsOf, ShardsOnKubernetes } from './dashboard-shards.ts';
 import { LOAD_WORKER } from './workers.ts';
 
 interface Options {
@@ -106,7 +105,6 @@ async function openFor(
   let platform: OnKubernetes | undefined;
   const relay = (part: string, to: number): Promise<number> =>
     forwards.relay(() => platform?.podOf(part), to);
-  const members = podNames('mysql').map(async (name) => [name, await relay(name, PORTS.mysql)]);
   const virtualUrl = hasEdge ? await virtualUrlOf(stack) : undefined;
   const edges =
     hasEdge && virtualUrl === undefined ? await edgesOf(stack, relay) : new Map<string, string>();
@@ -116,12 +114,10 @@ async function openFor(
     token: hasEdge ? builtInToken(stack.password(SECRET.cookie)) : '',
     patience: PATIENCE,
     folder: join(WORK_DIR, 'drill-reports'),
-    operatorPort: await forwards.relay(() => platform?.leader, PORTS.operator),
-    sqlPorts: Object.fromEntries(await Promise.all(members)),
-    sqlPassword: stack.password(USERS.operator),
-    sqlTls: await memberTls(stack.kubectl),
+    ...(await accessTo(stack, () => platform)),
   };
   const rights = await rightsOf(stack, cuts);
+  const shards = new ShardsOnKubernetes(stack, cuts);
   const opened = await openDashboard(
     port,
     load,
@@ -134,9 +130,10 @@ async function openFor(
         ...rights,
         addressOf: (part, pod) => edges.get(pod.spec.nodeName ?? '') ?? edges.get(part) ?? '',
       })),
+    shards,
   );
   const close = async (signal: AbortSignal): Promise<void> => {
-    await Promise.all([platform?.close(), opened.close(signal)]);
+    await Promise.all([platform?.close(), opened.close(signal)]).finally(() => shards.close());
   };
   return { port: opened.port, close };
 }
@@ -160,31 +157,6 @@ async function virtualUrlOf(stack: InstalledStack): Promise<string | undefined> 
       'The test clients connect to each nginx directly.',
   );
   return undefined;
-}
-
-/** What this person may do to pods. */
-async function rightsOf({ kubectl }: InstalledStack, cuts: Cuts) {
-  const may = (...what: readonly string[]): Promise<boolean> =>
-    kubectl.run(['auth', 'can-i', ...what]).then(
-      () => true,
-      () => false,
-    );
-  const [exec, remove, cut] = await Promise.all([
-    may('create', 'pods/exec'),
-    may('delete', 'pods'),
-    cuts.isAllowed(),
-  ]);
-  const faults: readonly Fault[] = [
-    ...(exec ? (['kill', 'freeze'] as const) : []),
-    ...(cut ? (['cut'] as const) : []),
-    ...(remove ? (['delete'] as const) : []),
-  ];
-  const missing = [
-    ...(exec ? [] : ['Kill and freeze need the RBAC permission to create pods/exec.']),
-    ...(remove ? [] : ['Delete needs the RBAC permission to delete pods.']),
-    ...(cut ? [] : ['Network partitions need the permission to run privileged pods.']),
-  ];
-  return { faults, hint: missing.join(' ') };
 }
 
 /**

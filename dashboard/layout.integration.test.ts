@@ -96,6 +96,32 @@ for (const width of [1440, 390, ...(IS_FULL_TIER ? [1200] : [])]) {
   });
 }
 
+for (const width of [1440, 390, ...(IS_FULL_TIER ? [1200] : [])]) {
+  test(`nothing overlaps at ${width} px with 3 and 8 shards`, OPTIONS, async (context) => {
+    const [scene, page] = await visit(context, width);
+    await scale(scene, page, DEFAULT);
+    assert.equal(await page.isVisible('#shards'), false);
+    for (const count of [3, 8]) {
+      scene.addShards(count);
+      await page
+        .locator('.shard[data-health=healthy]')
+        .nth(count - 1)
+        .waitFor();
+      scene.tell({
+        kind: 'fault',
+        at: Date.now(),
+        shard: count - 1,
+        part: 'mysql-0',
+        fault: 'kill',
+      });
+      scene.tell({ kind: 'fault', at: Date.now(), shard: 1, part: 'mysql-2', fault: 'freeze' });
+      await page.click(`[data-shard="${count - 1}"][data-health=down]`);
+      await page.waitForSelector('#mysql-0[data-state=dead]');
+      await assertNoOverlap(page, `${count}-shards`);
+    }
+  });
+}
+
 test('the check finds overlapping cards and overflowing text', OPTIONS, async (context) => {
   const [scene, page] = await visit(context, 1440);
   await scale(scene, page, LARGE);

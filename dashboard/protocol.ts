@@ -77,6 +77,14 @@ export type Fault = 'kill' | 'freeze' | 'pause' | 'cut' | 'delete';
 /** Parts that can be cut off, where the stack goes over links. */
 export const canBeCut = (name: string): boolean => /^(mysql|web|operator|clients)/.test(name);
 
+/** Parts that each shard has for itself, under the same names. All others serve every shard. */
+export const isOfShard = (name: string): boolean => /^(mysql|operator|backup)/.test(name);
+
+/** The shard that news or an order is about; absent: shard 0, or none. */
+interface OfShard {
+  readonly shard?: number;
+}
+
 /** Steps of a failover, in their order. */
 export type Step = 'notice' | 'fence' | 'elect' | 'promote' | 'release';
 
@@ -150,11 +158,17 @@ export interface Hello {
 }
 
 /** One line of the stream. `at`: when it was so, ms since 1970 by the sender's clock. */
-export type News =
+export type News = OfShard & Content;
+
+type Content =
   /** The first line: all that came before it is void. */
   | Hello
   /** Nothing new. It comes at least once a second, so that silence means that the stream is cut. */
   | { readonly kind: 'beat'; readonly at: number }
+  /** How many shards there are. It is not sent while there is one. */
+  | { readonly kind: 'shards'; readonly at: number; readonly count: number }
+  /** What `hello` says of shard 0, for another shard. */
+  | ({ readonly kind: 'faults' } & Pick<Hello, 'at' | 'faults' | 'hint'>)
   /** Parts that are otherwise than they were told before; `gone`: those that are no more. */
   | {
       readonly kind: 'parts';
@@ -205,8 +219,8 @@ export type News =
 
 /** What a press of a button asks for. */
 export type Order =
-  | { readonly do: Fault | 'back'; readonly part: string }
-  | { readonly do: 'story'; readonly story: Story }
+  | ({ readonly do: Fault | 'back'; readonly part: string } & OfShard)
+  | ({ readonly do: 'story'; readonly story: Story } & OfShard)
   | { readonly do: 'load'; readonly load: Load };
 
 /** What an engineer asks next of a part. */

@@ -38,7 +38,7 @@ function buttonsFor(world: World, part: string): string {
     return button({ ...back, name: 'Recover it', how });
   }
   const isPossible = (fault: Fault): boolean =>
-    world.faults.includes(fault === 'pause' ? 'freeze' : fault) &&
+    world.homeOf(part).faults.includes(fault === 'pause' ? 'freeze' : fault) &&
     (fault !== 'pause' || (world.virtualIp !== null && part.startsWith('nginx'))) &&
     (fault !== 'kill' || part !== 'clients') &&
     (fault !== 'cut' ||
@@ -57,13 +57,13 @@ export type Ask = (part: string) => Promise<Details | null>;
 export function offer(world: World, name: string, detailsOf: Ask): void {
   const part = world.parts.get(name);
   if (part === undefined) return;
-  const actions = byId('actions');
-  actions.innerHTML = `<h2 id="actions-title">${name} <small id="actions-state"></small></h2>
+  const [actions, { hint }] = [byId('actions'), world.homeOf(name)];
+  actions.innerHTML = `<h2 id="actions-title">${world.withShard(name)} <small id="actions-state"></small></h2>
     <p id="actions-promise"></p>
     <menu id="actions-menu"></menu>
     <dl id="actions-facts"></dl>
     <pre id="actions-log" tabindex="0" aria-label="Last lines of its log"></pre>
-    ${world.hint === '' ? '' : `<p class="hint">${escaped(world.hint)}</p>`}`;
+    ${hint === '' ? '' : `<p class="hint">${escaped(hint)}</p>`}`;
   shown = name;
   refreshActions(world);
   if (!actions.matches(':popover-open')) actions.showPopover();

@@ -1,6 +1,7 @@
 import type { Part, State, Step, Verdict } from '../protocol.ts';
 import { FAULTS } from '../world/faults.ts';
 import { counted } from '../world/gateway.ts';
+import { isDown } from '../world/shards.ts';
 import type { Sample } from '../world/traffic.ts';
 import {
   backupText,
@@ -41,14 +42,16 @@ export function drawVerdict(world: World, { now, sample, isUnheard }: Now): void
   const failed = verdict === null ? '' : `, ${verdict.failed} failed`;
   const title = `holdfast: ${words.toLowerCase()}${failed}`;
   if (document.title !== title) document.title = title;
-  if (verdict !== null) drawFigures(verdict, now);
+  if (verdict !== null) drawFigures(verdict, now, world.shards.length > 0);
 }
 
 function servingOf(world: World): 'Serving' | 'Holding' | 'Not serving' {
   const isUp = (kind: string): boolean => world.names(kind).some((name) => world.is(name, 'up'));
   if (world.isDatabaseOnly) {
     if (world.names('gateway').length > 0 && !isUp('gateway')) return 'Not serving';
-    if (world.whoIs('primary') !== null) return 'Serving';
+    const { shards } = world;
+    if (shards.length > 0 ? !shards.some(isDown) : world.whoIs('primary') !== null)
+      return 'Serving';
     return isUp('gateway') ? 'Holding' : 'Not serving';
   }
   const layers = world.isSimulated ? ['mysql'] : ['nginx', 'web'];
@@ -65,15 +68,15 @@ function rateOf(sample: Sample | null): string {
   return `${number(reads + writes)} requests/s${held > 0 ? `, ${number(held)} waiting` : ''}`;
 }
 
-function drawFigures(verdict: Verdict, now: number): void {
+function drawFigures(verdict: Verdict, now: number, isSharded: boolean): void {
   const { failed, requests, endedWithEdge, lost, acknowledged, twice, longestPauseMs } = verdict;
   const ended = endedWithEdge > 0 ? `; ${endedWithEdge} lost with a failed nginx` : '';
   figure('failed', failed, `of ${number(requests)}${ended}`);
   figure('lost', lost, `of ${number(acknowledged)} acknowledged`);
   figure('twice', twice, comparisonOf(verdict, now));
   if (longestPauseMs === null) return;
-  const what = { what: 'longest pause in writes', more: 'between two acknowledgements' };
-  drawSpan('pause', longestPauseMs, what);
+  const more = isSharded ? 'on all shards at once' : 'between two acknowledgements';
+  drawSpan('pause', longestPauseMs, { what: 'longest pause in writes', more });
 }
 
 function comparisonOf({ wrongReads, comparedAt, comparedRows }: Verdict, now: number): string {
@@ -148,7 +151,8 @@ function drawQueue(held: number, writers: number): void {
   fill(byId('queue'), `${text}<svg viewBox="0 0 156 8" aria-hidden="true">${dots.join('')}</svg>`);
 }
 
-function drawFailover({ failover: run }: World, at: number): void {
+function drawFailover(world: World, at: number): void {
+  const run = world.failover;
   byId('failover').classList.toggle('none', run === null);
   if (run === null) {
     write('since', 'Steps of a failover');
@@ -160,7 +164,7 @@ function drawFailover({ failover: run }: World, at: number): void {
   const done = how === null ? 'was lost' : FAULTS[how].done;
   write('since', `Since ${from} ${done}${to === null ? '' : `, ${clock(beganAt)}`}`);
   const what = tookMs === null ? 'failing over' : 'last failover';
-  const more = `${from} → ${to ?? '…'}`;
+  const more = world.withShard(`${from} → ${to ?? '…'}`);
   drawSpan('failover', tookMs ?? Math.max(0, at - beganAt), { what, more });
 }
 

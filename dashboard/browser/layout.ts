@@ -17,7 +17,7 @@ export const poolOf = (name: string): Element | null =>
 /** Shows one card for each part. `index.html` has the first of each kind, and the others are copies. */
 export function arrangeCards(world: World): void {
   const { parts } = world;
-  if (parts.size === 0) return;
+  if (parts.size === 0 && world.shards.length === 0) return;
   for (const name of parts.keys()) if (document.getElementById(name) === null) addCard(name);
   for (const card of all('.part')) {
     if (!parts.has(card.id) && copies.has(card)) itemOf(card).remove();

@@ -1,8 +1,8 @@
 import type { Load, News, Order, Story } from '../protocol.ts';
 import { Playhead } from '../world/playhead.ts';
+import { Shards } from '../world/shards.ts';
 import { TrafficMemory } from '../world/traffic.ts';
 import { headlineOf } from '../world/words.ts';
-import { World } from '../world/world.ts';
 import { offer } from './actions.ts';
 import { all, byId, isUpright, loadInputs } from './elements.ts';
 import { draw, refuse } from './picture.ts';
@@ -15,11 +15,11 @@ const FRAME_MS = 75;
 const DEAF_MS = 1500;
 const LATE_MS = 200;
 
-const world = new World();
+const shards = new Shards();
 const traffic = new TrafficMemory();
 const playhead = new Playhead((news) => {
-  world.apply(news);
-  markNews(news);
+  shards.apply(news);
+  markNews(news, shards.view);
 });
 
 /** What the clock of whoever tells the news is ahead of the browser's, in milliseconds. */
@@ -37,14 +37,14 @@ function hear(news: News): void {
   if (news.kind === 'hello' || news.kind === 'beat') ahead = news.at - heardAt;
   if (news.kind === 'hello') isWelcome = true;
   if (news.kind === 'traffic') traffic.add(news.at, news.moments);
-  playhead.add(news);
+  playhead.add(news, shards.selected);
   // Who presses a button does not wait for the next frame.
   if (news.kind === 'fault' || news.kind === 'load') drawNow();
 }
 
 function drawNow(): void {
   const { at, isSlow } = playhead;
-  const since = deafSince();
+  const [world, since] = [shards.view, deafSince()];
   draw(world, {
     at,
     isSlow,
@@ -64,7 +64,7 @@ function frame(): void {
   // A busy machine draws fewer frames. Slow motion takes no longer for that.
   playhead.advance(playhead.isSlow ? passedMs : FRAME_MS, now(), () => {
     const { at, isSlow } = playhead;
-    record(world, traffic, { at, isSlow });
+    record(shards.view, traffic, { at, isSlow });
   });
   drawNow();
 }
@@ -77,14 +77,25 @@ const order = async (asked: Order): Promise<void> => {
   refuse(why);
 };
 
+function select(shard: number): void {
+  shards.selected = shard;
+  byId('actions').hidePopover();
+  playhead.toLive();
+  drawNow();
+}
+
 addEventListener('click', ({ target }) => {
   const button = (target as Element).closest('button');
   if (button === null) return;
-  const { do: action, part = '', story } = button.dataset;
-  if (button.matches('.part')) return offer(world, button.id, detailsOf);
+  const { do: action, part = '', story, shard: tile } = button.dataset;
+  if (tile !== undefined) return select(Number(tile));
+  const shard = shards.selected;
+  if (button.matches('.part'))
+    return offer(shards.view, button.id, (name) => detailsOf(name, shard));
   if (action === 'live') return playhead.toLive();
-  if (story !== undefined) void order({ do: 'story', story: story as Story });
-  else void order({ do: action as 'kill', part });
+  const where = shard === 0 ? {} : { shard };
+  if (story !== undefined) void order({ do: 'story', story: story as Story, ...where });
+  else void order({ do: action as 'kill', part, ...where });
   byId('actions').hidePopover();
   const isEdge = story === 'edge-pause' || /^(nginx|web)/.test(part);
   const scene = isEdge ? '#edges' : part.startsWith('gateway') ? '#gateways' : '.stores';

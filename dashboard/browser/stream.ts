@@ -59,7 +59,8 @@ export async function send(order: Order): Promise<string | undefined> {
 }
 
 /** @returns null when it is not known */
-export async function detailsOf(part: string): Promise<Details | null> {
-  const response = await fetch(`/part/${part}`, { headers }).catch(() => null);
+export async function detailsOf(part: string, shard: number): Promise<Details | null> {
+  const query = shard === 0 ? '' : `?shard=${shard}`;
+  const response = await fetch(`/part/${part}${query}`, { headers }).catch(() => null);
   return response?.ok === true ? ((await response.json()) as Details) : null;
 }

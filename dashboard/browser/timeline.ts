@@ -16,12 +16,17 @@ let marks: Mark[] = [];
 /** The last nginx that held the virtual IP. */
 let holder: string | undefined;
 
-/** Notes for the next column what is worth a mark. */
-export function markNews(news: News): void {
+/** Notes for the next column what is worth a mark. @param world names the shards, if it has several */
+export function markNews(news: News, world?: World): void {
+  const shard = news.shard ?? 0;
   if (news.kind === 'fault') {
-    marks.push({ kind: 'fault', text: `${news.part} ${FAULTS[news.fault].done}` });
+    const text = `${news.part} ${FAULTS[news.fault].done}`;
+    marks.push({ kind: 'fault', text: world?.withShard(text, shard) ?? text });
   }
-  if (news.kind === 'step') marks.push({ kind: 'step', text: news.step });
+  if (news.kind === 'step') {
+    const isShown = shard === (world?.shard ?? 0);
+    marks.push({ kind: 'step', text: isShown ? news.step : `Shard ${shard}: ${news.step}` });
+  }
   if (news.kind === 'gateway' && news.episode !== undefined) {
     const { held } = news.episode;
     marks.push({ kind: 'move', text: held > 0 ? `gateway held ${held}` : 'gateway recovery' });
@@ -42,8 +47,8 @@ export function record(
   { at, isSlow }: { readonly at: number; readonly isSlow: boolean },
 ): void {
   while ((columns.at(-1)?.at ?? 0) > at) columns.pop();
-  const run = world.failover;
-  if (run !== null && run.to === null) {
+  for (const { failover: run } of [world, ...world.shards]) {
+    if (run === null || run.to !== null) continue;
     run.waited = Math.max(run.waited, traffic.sample(at, 10)?.held ?? 0);
   }
   const forMs = isSlow ? SLOW_SPAN_MS : SPAN_MS;
@@ -60,5 +65,12 @@ export function drawTimeline(world: World): void {
   const lanes = !isDatabaseOnly ? 'clients' : gateways.length > 0 ? 'gateway' : 'none';
   const svg = byId('timeline');
   svg.style.height = `${heightFor({ names, lanes })}px`;
-  svg.innerHTML = timelineSvg(columns, { names, lanes, width: svg.clientWidth, tickMs: TICK_MS });
+  const shard = world.shards.length === 0 ? undefined : world.shard;
+  svg.innerHTML = timelineSvg(columns, {
+    names,
+    shard,
+    lanes,
+    width: svg.clientWidth,
+    tickMs: TICK_MS,
+  });
 }

@@ -3,7 +3,8 @@ import { Audience } from './audience.ts';
 import type { Platform } from './platform.ts';
 import { Proof, type EdgeFault, type LoadData, type LoadReport } from './proof.ts';
 import { serveDashboard } from './server.ts';
-import { WatchedStack } from './stack.ts';
+import { WatchedShards, type ShardSource } from './shards.ts';
+import type { WatchedStack } from './stack.ts';
 
 /** A dashboard that is served. */
 export interface OpenDashboard {
@@ -21,11 +22,13 @@ export interface OpenDashboard {
  * @param port 0: any that is free
  * @param load what the dashboard's clients are told
  * @param platformFor where the stack runs; it calls the given function just before an nginx is broken
+ * @param source finds the other shards
  */
 export async function openDashboard(
   port: number,
   load: LoadData,
   platformFor: (edgeBroken: (fault: EdgeFault) => void) => Platform,
+  source: ShardSource,
 ): Promise<OpenDashboard> {
   const listeners = new Set<(news: News) => void>();
   const tell = (news: News): void => {
@@ -43,19 +46,20 @@ export async function openDashboard(
     else proof.end();
   };
   const proof: Proof = new Proof(load, (said) => report(said, { tell, stack, proof }));
-  const stack: WatchedStack = new WatchedStack(
+  const shards: WatchedShards = new WatchedShards(
     platformFor((fault) => proof.edgeBroken(fault)),
-    tell,
+    { source, tell, opened: (shard, access) => proof.addShard(shard, access) },
   );
+  const stack = shards.first;
   // While somebody looks, the stack is watched, and clients use it.
   const audience = new Audience(
     () => {
-      stack.watch();
+      shards.watch();
       isWatched = true;
       followEdge();
     },
     () => {
-      stack.rest();
+      shards.rest();
       isWatched = false;
       followEdge();
     },
@@ -63,7 +67,7 @@ export async function openDashboard(
   const join = (listen: (news: News) => void) => {
     const leave = audience.join();
     listeners.add(listen);
-    const news = [...stack.news(), proof.news()];
+    const news = [...shards.news(), proof.news()];
     return {
       news,
       leave: () => {
@@ -73,17 +77,21 @@ export async function openDashboard(
     };
   };
   const obey = async (order: Order): Promise<string | undefined> => {
-    if (order.do !== 'load') return await stack.obey(order);
+    if (order.do !== 'load') return await shards.obey(order);
     proof.choose(order.load);
     tell(proof.news());
     return undefined;
   };
-  const served = await serveDashboard(port, { join, obey, details: (part) => stack.details(part) });
+  const served = await serveDashboard(port, {
+    join,
+    obey,
+    details: (part, shard) => shards.details(part, shard),
+  });
   const close = async (signal: AbortSignal): Promise<void> => {
     isWatched = false;
     served.close();
     await proof.close(signal);
-    stack.rest();
+    shards.rest();
   };
   return { port: served.port, close };
 }

@@ -3,27 +3,39 @@ import { Worker } from 'node:worker_threads';
 import type { TlsPeer } from '../../mysql-client/encryption.ts';
 import type { Load, Moment, News, Verdict } from '../protocol.ts';
 
-/** What the threads of the dashboard's load are told once. */
-export interface LoadData {
+/** How the checker reaches the primary of a shard. */
+export interface ShardAccess {
+  readonly operatorPort: number;
+  /** Port of each member for sessions with the rights of the operator, by name. */
+  readonly sqlPorts: Readonly<Record<string, number>>;
+  readonly sqlPassword: string;
+  readonly sqlTls?: TlsPeer | undefined;
+}
+
+/** What the threads of the dashboard's load are told once. It has the access to shard 0. */
+export interface LoadData extends ShardAccess {
   /** Path of the worker that generates the load. */
   readonly program: string;
   /** Scheme, host and port of each edge. */
   readonly urls: readonly string[];
   /** The bearer token of the clients. It is in no news and no history. */
   readonly token: string;
-  readonly operatorPort: number;
   /** Clients pause so many times longer: on a cluster, the same cores carry more. */
   readonly patience: number;
-  /** Port of each member for sessions with the rights of the operator, by name. */
-  readonly sqlPorts: Readonly<Record<string, number>>;
-  readonly sqlPassword: string;
-  readonly sqlTls?: TlsPeer | undefined;
   /** A history that shows something wrong is kept there. */
   readonly folder: string;
 }
 
+/** Tells the checker of a shard from 1. */
+export interface ShardOrder {
+  readonly kind: 'shard';
+  readonly shard: number;
+  readonly access: ShardAccess;
+}
+
 /** To the load. */
 export type LoadOrder =
+  | ShardOrder
   /** `isFresh`: new clients begin at once, even if the load is the same. */
   | { readonly kind: 'load'; readonly load: Load; readonly isFresh?: boolean }
   | { readonly kind: 'edge broken'; readonly fault: EdgeFault };
@@ -75,6 +87,7 @@ const refusalOf = (status: number): string =>
 export class Proof {
   readonly #data: LoadData;
   readonly #onReport: (report: LoadReport) => void;
+  readonly #shards: ShardOrder[] = [];
   #thread: Worker | undefined;
   #load: Load = 'gentle';
   /** Why the clients were turned off; undefined: they were not, or a load was chosen since. */
@@ -137,6 +150,13 @@ export class Proof {
     if (hasMoved && this.#isWanted) this.#order({ kind: 'load', load: this.#load, isFresh: true });
   }
 
+  /** A round with rows on a shard is not verified before the shard was added here. */
+  addShard(shard: number, access: ShardAccess): void {
+    const order = { kind: 'shard', shard, access } as const;
+    this.#shards.push(order);
+    this.#order(order);
+  }
+
   edgeBroken(fault: EdgeFault): void {
     this.#order({ kind: 'edge broken', fault });
   }
@@ -147,6 +167,7 @@ export class Proof {
 
   #start(): Worker {
     const thread = new Worker(this.#data.program, { workerData: this.#data });
+    for (const order of this.#shards) thread.postMessage(order, []);
     thread.on('message', (report: LoadReport) => {
       if (report.kind === 'refused') {
         if (this.#load === 'off') return;

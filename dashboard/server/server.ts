@@ -22,7 +22,7 @@ export interface World {
   /** @returns why it cannot be done; undefined: it was done */
   readonly obey: (order: Order) => Promise<string | undefined>;
   /** @returns undefined for a part that there is not */
-  readonly details: (part: string) => Promise<Details | undefined>;
+  readonly details: (part: string, shard: number) => Promise<Details | undefined>;
 }
 
 /** Of an order, and of news that a dashboard has not yet read. */
@@ -86,7 +86,7 @@ interface Exchange {
 }
 
 async function answer({ request, response, files, token, world }: Exchange): Promise<void> {
-  const path = (request.url ?? '').split('?')[0] ?? '';
+  const [path = '', query] = (request.url ?? '').split('?');
   const file = request.method === 'GET' ? files.get(path) : undefined;
   const why = refusal(request.headers, file === undefined ? token : null);
   if (why !== undefined) return reply(response, 403, why);
@@ -105,7 +105,8 @@ async function answer({ request, response, files, token, world }: Exchange): Pro
   if (request.method === 'GET' && path === '/stream') return stream(response, world);
   if (request.method === 'POST' && path === '/order') return order(request, response, world);
   const part = request.method !== 'GET' ? undefined : /^\/part\/([a-z]+(?:-\d+)?)$/.exec(path)?.[1];
-  const details = part === undefined ? undefined : await world.details(part);
+  const shard = Number(new URLSearchParams(query).get('shard'));
+  const details = part === undefined ? undefined : await world.details(part, shard);
   if (details === undefined) return reply(response, 404, `Not found: ${path}`);
   response
     .writeHead(200, { ...HEADERS, 'content-type': 'application/json' })

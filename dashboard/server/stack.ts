@@ -10,7 +10,7 @@ import { partOf } from './parts.ts';
 import type { Platform } from './platform.ts';
 import { Roster } from './roster.ts';
 import { stepOf, type FailoverStep } from './steps.ts';
-import { actionsOf } from './stories.ts';
+import { actionsOf, type Action } from './stories.ts';
 
 /**
  * Pauses between two polls of the platform, the operator and the gateway, in milliseconds: while
@@ -67,15 +67,26 @@ export class WatchedStack {
   news(): readonly News[] {
     const { where, faults, hint } = this.#platform;
     const [at, log] = [Date.now(), [...this.#eventLog.said]];
-    const parts = [...this.#parts.values()];
     return [
       { kind: 'hello', at, where, faults, hint, log },
-      { kind: 'parts', at, parts },
+      { kind: 'parts', at, parts: this.parts },
       this.#operatorNews(),
       this.#backupNews(),
       { kind: 'virtual-ip', at, virtualIp: this.#virtualIp },
       { kind: 'gateway', at, gateway: this.#gateway.view },
     ];
+  }
+
+  get parts(): readonly Part[] {
+    return [...this.#parts.values()];
+  }
+
+  get faults(): readonly Fault[] {
+    return this.#platform.faults;
+  }
+
+  get virtualIp(): VirtualIp | null {
+    return this.#virtualIp;
   }
 
   /** Whether an nginx has been seen. A database-only stack has none. */
@@ -103,16 +114,17 @@ export class WatchedStack {
   async obey(order: Exclude<Order, { do: 'load' }>): Promise<string | undefined> {
     this.#livelyUntil = performance.now() + LIVELY_MS;
     if (order.do === 'back') return await whyNot(this.#platform.bringBack(order.part));
-    const there = {
-      faults: this.#platform.faults,
-      random: Math.random,
-      virtualIp: this.#virtualIp,
-    };
+    const there = { faults: this.faults, random: Math.random, virtualIp: this.#virtualIp };
     const actions =
       order.do !== 'story'
         ? [{ part: order.part, fault: order.do }]
-        : actionsOf(order.story, [...this.#parts.values()], there);
-    if (typeof actions === 'string') return actions;
+        : actionsOf(order.story, this.parts, there);
+    return typeof actions === 'string' ? actions : await this.strikeAll(actions);
+  }
+
+  /** @returns why one of them cannot be done; undefined: all were done */
+  async strikeAll(actions: readonly Action[]): Promise<string | undefined> {
+    this.#livelyUntil = performance.now() + LIVELY_MS;
     const struck = Promise.all(actions.map(({ part, fault }) => whyNot(this.#strike(part, fault))));
     this.#striking = struck;
     return (await struck).find((why) => why !== undefined);

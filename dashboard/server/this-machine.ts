@@ -23,6 +23,8 @@ const SCALABLE: ReadonlySet<string> = new Set(['nginx', 'web', 'redis', 'sentine
 export interface MachineOptions {
   readonly statusPort: number;
   readonly operatorPort: number;
+  /** Absent: shard 0. */
+  readonly shard?: number;
   /** Whether the stack has links. */
   readonly canCut: boolean;
   /** Path of the log of a part. */
@@ -59,18 +61,20 @@ export class ThisMachine implements Platform {
   constructor(options: MachineOptions) {
     this.#options = options;
     this.faults = options.canCut ? ['kill', 'freeze', 'cut'] : ['kill', 'freeze'];
-    this.hint = options.canCut
-      ? ''
-      : 'To simulate network partitions, start with: npx holdfast start --links';
+    const noCuts =
+      options.shard === undefined
+        ? 'To simulate network partitions, start with: npx holdfast start --links'
+        : 'On one machine, only shard 0 can have network partitions.';
+    this.hint = options.canCut ? '' : noCuts;
   }
 
   readonly look = async (since: number): Promise<Happened> => {
-    const { statusPort } = this.#options;
+    const { statusPort, shard } = this.#options;
     const exited = this.#processes.filter(({ pid }) => pid !== null && stateOf(pid) === 'gone');
     const status = (await fetchJson(statusPort, '/status', TIMEOUT_MS)) as StackStatus;
     this.#exited = new Set(exited.map(({ pid }) => pid));
     [this.#virtualIp, this.#url] = [status.virtualIp ?? null, status.url];
-    const said = this.#processes.length === 0 ? isUp(status) : [];
+    const said = this.#processes.length === 0 && shard === undefined ? isUp(status) : [];
     this.#processes = status.processes;
     const pids = new Set(status.processes.map(({ pid }) => pid));
     for (const pid of this.#killed) if (!pids.has(pid)) this.#killed.delete(pid);

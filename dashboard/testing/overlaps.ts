@@ -3,13 +3,13 @@ import type { Page } from 'playwright-core';
 /** Runs in the browser. It is text because this directory is compiled without the DOM's types. */
 const SCRIPT = `(() => {
   const BOXES = '.part, .clients, .operator, .store, .pool, .stories button, .load label, ' +
-    '.vrrp b, .sessions, .serving, .proof > div, .teller, .layer, .verdict, .picture, .below';
+    '.shard, .shard i, .vrrp b, .sessions, .serving, .proof > div, .teller, .layer, .verdict, .picture, .below';
   const nameOf = (element) => element.id || element.className || element.textContent.trim();
   const isShown = (element) =>
     element.checkVisibility() && getComputedStyle(element).clipPath === 'none';
   const items = [...document.querySelectorAll(BOXES)].filter(isShown).map((node) => (
     { node, name: nameOf(node), box: node.getBoundingClientRect() }));
-  for (const root of document.querySelectorAll('.verdict, .picture')) {
+  for (const root of document.querySelectorAll('.verdict, .shards, .picture')) {
     const texts = document.createTreeWalker(root, NodeFilter.SHOW_TEXT);
     for (let node = texts.nextNode(); node !== null; node = texts.nextNode()) {
       if (node.data.trim() === '' || !isShown(node.parentElement)) continue;

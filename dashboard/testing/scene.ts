@@ -12,6 +12,8 @@ export interface Scene {
   readonly tell: (news: News) => void;
   /** Changes the numbers of processes. All of them are up afterward. */
   readonly scale: (counts: Counts) => void;
+  /** Raises the number of shards. Those from 1 are healthy afterward. */
+  readonly addShards: (count: number) => void;
   readonly close: () => void;
 }
 
@@ -61,6 +63,8 @@ const busyGateway = (count: number): GatewayView => ({
   },
 });
 
+const REASON = 'mysql-0 is the primary, and both replicas acknowledge its writes';
+
 const MOMENT: Moment = { reads: 2, writes: 1, held: 0, slowestRead: 3, slowestWrite: 12 };
 
 const VERDICT = {
@@ -88,8 +92,7 @@ export async function openScene(): Promise<Scene> {
     hint: '',
     log: [],
   });
-  const reason = 'mysql-0 is the primary, and both replicas acknowledge its writes';
-  tell({ kind: 'operator', at: Date.now(), epoch: 1, primary: 'mysql-0', reason });
+  tell({ kind: 'operator', at: Date.now(), epoch: 1, primary: 'mysql-0', reason: REASON });
   tell({ kind: 'verdict', at: Date.now(), verdict: { ...VERDICT, comparedAt: Date.now() } });
   const moments = Array.from({ length: 60 }, () => MOMENT);
   const traffic = setInterval(() => tell({ kind: 'traffic', at: Date.now() - 300, moments }), 250);
@@ -110,9 +113,21 @@ export async function openScene(): Promise<Scene> {
     const gateway = counts.gateway === 0 ? null : busyGateway(counts.gateway);
     tell({ kind: 'gateway', at: Date.now(), gateway });
   };
+  const addShards = (count: number): void => newsOfShards(count).forEach(tell);
   const close = (): void => {
     clearInterval(traffic);
     served.close();
   };
-  return { url: `http://127.0.0.1:${served.port}/`, orders, tell, scale, close };
+  return { url: `http://127.0.0.1:${served.port}/`, orders, tell, scale, addShards, close };
+}
+
+function* newsOfShards(count: number): Generator<News> {
+  const at = Date.now();
+  const none = { nginx: 0, web: 0, redis: 0, sentinel: 0, gateway: 0 };
+  yield { kind: 'shards', at, count };
+  for (let shard = 1; shard < count; shard += 1) {
+    yield { kind: 'faults', at, shard, faults: ['kill', 'freeze'], hint: '' };
+    yield { kind: 'parts', at, shard, parts: partsOf(none) };
+    yield { kind: 'operator', at, shard, epoch: 1, primary: 'mysql-0', reason: REASON };
+  }
 }

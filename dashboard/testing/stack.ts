@@ -5,7 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fetchJson } from '../../common/http.ts';
 import { portsFrom } from '../../local/stack/layout.ts';
 import type { ProcessView, StackStatus } from '../../local/stack/status.ts';
-import { asEnvironment, freeConfig, runCli, startCli } from '../../local/testing/cli.ts';
+import { asEnvironment, runCli, startCli } from '../../local/testing/cli.ts';
+import { reserveBlocks } from '../../local/testing/ports.ts';
 
 const READY_MS = 120_000;
 
@@ -22,10 +23,14 @@ export interface TestStack {
   readonly stop: () => Promise<void>;
 }
 
-/** Starts a stack with a new data folder, and waits for its page. */
-export async function startStack(args: readonly string[] = []): Promise<TestStack> {
+/**
+ * Starts a stack with a new data folder, and waits for its page.
+ * @param mostShards ports are reserved for so many shards
+ */
+export async function startStack(args: readonly string[] = [], mostShards = 1): Promise<TestStack> {
   const dataDir = mkdtempSync(join(tmpdir(), 'holdfast-page-'));
-  const config = await freeConfig();
+  const basePort = await reserveBlocks(mostShards === 1 ? 1 : mostShards + 1);
+  const config = { httpPort: basePort + 95, basePort, cacheLayer: 'sentinel' } as const;
   const ports = portsFrom(config.basePort);
   const cli = startCli(['start', '--data', dataDir, ...args], asEnvironment(config));
   const stop = async (): Promise<void> => {

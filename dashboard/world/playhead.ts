@@ -42,7 +42,8 @@ export class Playhead {
     return this.#slow !== undefined;
   }
 
-  add(news: News): void {
+  /** @param shard the one that the picture shows. Only its failovers are slowed. */
+  add(news: News, shard = 0): void {
     if (news.kind === 'hello') {
       this.#waiting = [];
       this.#slow = undefined;
@@ -57,7 +58,7 @@ export class Playhead {
     }
     this.#waiting.push(news);
     this.#waiting.sort((a, b) => a.at - b.at);
-    if (news.kind !== 'step') return;
+    if (news.kind !== 'step' || (news.shard ?? 0) !== shard) return;
     if (news.step === 'notice') this.#slowDown(news.at);
     if (news.step !== 'release' || this.#slow === undefined) return;
     this.#slow.endsAt = news.at + AFTERMATH_MS;

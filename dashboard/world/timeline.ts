@@ -1,3 +1,4 @@
+import { isOfShard } from '../protocol.ts';
 import { connectionsOf } from './gateway.ts';
 import type { TrafficMemory, Sample } from './traffic.ts';
 import { clock, lasting, number } from './words.ts';
@@ -47,7 +48,7 @@ export function columnOf(
   { forMs, ...moment }: Pick<Column, 'at' | 'isSlow' | 'marks'> & { readonly forMs: number },
 ): Column {
   const sample = traffic.sample(moment.at, forMs);
-  const { verdict, failover, load, holder, gateway, isDatabaseOnly } = world;
+  const { verdict, failover, load, holder, gateway, isDatabaseOnly, shards } = world;
   return {
     ...moment,
     ...(sample ?? NONE),
@@ -57,18 +58,25 @@ export function columnOf(
     beganAt: failover?.beganAt ?? moment.at,
     failed: (verdict?.failed ?? 0) + (verdict?.endedWithEdge ?? 0),
     rails: Object.fromEntries(
-      [...world.parts.values()].map(({ name, state, role }) => [
-        name,
-        name === holder ? 'holder' : state === 'up' ? role : state,
-      ]),
+      (shards.length === 0 ? [world] : shards).flatMap(({ parts }, shard) =>
+        [...parts.values()].map(({ name, state, role }) => [
+          railOf(name, shard),
+          name === holder ? 'holder' : state === 'up' ? role : state,
+        ]),
+      ),
     ),
   };
 }
+
+const railOf = (name: string, shard = 0): string =>
+  shard > 0 && isOfShard(name) ? `${shard}/${name}` : name;
 
 /** How a timeline is drawn. */
 export interface Frame {
   /** The parts that have a line of their own. */
   readonly names: readonly string[];
+  /** The shard of the members among them; absent: there is only one. */
+  readonly shard?: number | undefined;
   /** Whose figures are drawn: the test clients', or without those the gateway's, if there is one. */
   readonly lanes: 'clients' | 'gateway' | 'none';
   /** Pixels. */
@@ -231,9 +239,11 @@ function tickOf(
 }
 
 function drawRails({ drawing, frame, shown, x }: Sheet): void {
+  if (frame.shard !== undefined)
+    drawing.labelIfFree(0, 13, { text: `Shard ${frame.shard}`, name: 'said' });
   frame.names.forEach((name, row) => {
-    const y = 30 + row * ROW;
-    for (const { value, from, to } of stretches(shown, ({ rails }) => rails[name] ?? '')) {
+    const [y, rail] = [30 + row * ROW, railOf(name, frame.shard)];
+    for (const { value, from, to } of stretches(shown, ({ rails }) => rails[rail] ?? '')) {
       drawing.path(`rail ${value}`, `M${x(from)} ${y}H${x(Math.min(to + 1, shown.length - 1))}`);
     }
     drawing.label(0, y + 4, { text: name, name: 'over' });

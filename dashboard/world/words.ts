@@ -1,6 +1,7 @@
 import type { Part, State } from '../protocol.ts';
 import { FAULTS } from './faults.ts';
 import { SLOWED } from './playhead.ts';
+import { healthOf, isDown } from './shards.ts';
 import type { World } from './world.ts';
 
 /** Each state in a word or two; `up` is told by the role. */
@@ -48,6 +49,11 @@ export const clock = (at: number): string => new Date(at).toTimeString().slice(0
 
 /** The one sentence that says what there is to see, and a second one. */
 export function headlineOf(world: World, moment: Moment): Headline {
+  const headline = headlineOfShard(world, moment);
+  return { ...headline, title: world.withShard(headline.title) };
+}
+
+function headlineOfShard(world: World, moment: Moment): Headline {
   const { deafSince } = moment;
   if (deafSince !== null) {
     const text = 'This is the last known state. The dashboard is trying to reconnect.';
@@ -58,6 +64,11 @@ export function headlineOf(world: World, moment: Moment): Headline {
   if (blocked !== undefined) {
     const text = 'Select it to see the cause and the remedy.';
     return { title: `Writes are blocked on ${blocked.name}.`, text };
+  }
+  const other = world.shards.find((one, shard) => shard !== world.shard && isDown(one));
+  if (other !== undefined) {
+    const title = `Shard ${world.shards.indexOf(other)}: ${healthOf(other)}.`;
+    return { title, text: 'Its writes wait. Select it to see the cause.' };
   }
   const headline =
     world.fault === null && world.failover === null ? invitation(world) : aftermath(world);
@@ -76,7 +87,8 @@ function failingOver(world: World, { at, isSlow }: Moment): Headline {
   return { title, mark: `${SLOWED}× slow motion`, text, button };
 }
 
-function meanwhile({ isSimulated, isDatabaseOnly, gateway }: World): string {
+function meanwhile({ isSimulated, isDatabaseOnly, gateway, shards }: World): string {
+  if (shards.length > 0) return 'Its writes wait.';
   if (isDatabaseOnly && gateway !== null) return 'The gateway holds statements.';
   return isSimulated || isDatabaseOnly ? 'Writes wait.' : 'Writes wait, reads continue.';
 }
@@ -89,7 +101,8 @@ const INVITES = {
   ],
 } as const;
 
-function invitation({ where, faults, hint, isDatabaseOnly, gateway }: World): Headline {
+function invitation(world: World): Headline {
+  const { where, faults, hint, isDatabaseOnly, gateway } = world;
   // A drill is shown, and breaks things by itself.
   if (faults.length === 0) return { title: hint, text: '' };
   if (where === 'simulation') {
@@ -98,14 +111,17 @@ function invitation({ where, faults, hint, isDatabaseOnly, gateway }: World): He
       'clients are simulated.';
     return { title: 'A database that repairs itself. Go on, break it.', text };
   }
-  const actions = faults.includes('cut') ? 'Kill, freeze or isolate' : 'Kill or freeze';
+  const actions = world.homeOf('mysql').faults.includes('cut')
+    ? 'Kill, freeze or isolate'
+    : 'Kill or freeze';
   const [title, more] = INVITES[where];
   const isUnused = gateway !== null && Object.values(gateway.connections).every((one) => one === 0);
   const connect = isUnused ? ' Connect an application to the gateway first.' : '';
   const text = isDatabaseOnly
     ? `${actions} any component with a click.${connect}`
     : `${actions} any component with a click: no client should notice. ${more}`;
-  return { title: `${title} Go on, break it.`, text };
+  const select = world.shards.length === 0 ? '' : `Shard ${world.shard} is selected. `;
+  return { title: `${title} Go on, break it.`, text: `${select}${text}` };
 }
 
 const GATEWAY_FAULT =

@@ -11,6 +11,7 @@ import type {
   Verdict,
   VirtualIp,
 } from '../protocol.ts';
+import { isOfShard } from '../protocol.ts';
 import { FAULTS } from './faults.ts';
 
 /** A failover as far as it is known. Times are milliseconds since it began. */
@@ -61,6 +62,9 @@ export class World {
   fault: { readonly part: string; readonly fault: Fault; readonly at: number } | null = null;
   failover: Failover | null = null;
   readonly log: (Said & { readonly at: number })[] = [];
+  /** In a view of several shards: the world of each, and the number of the one that is shown. */
+  readonly shards: readonly World[] = [];
+  readonly shard: number = 0;
   /** The operator has begun a failover, and the dashboard has heard all of it so far. */
   #followsSteps = false;
   /** The parts date from before the last `hello`. Some may have been removed since. */
@@ -77,6 +81,9 @@ export class World {
         this.#isStale = true;
         this.virtualIp = null;
         this.gateway = null;
+        return;
+      case 'faults':
+        Object.assign(this, { faults: news.faults, hint: news.hint });
         return;
       case 'parts':
         return this.#update(news);
@@ -107,6 +114,7 @@ export class World {
         this.log.push(news);
         return;
       case 'beat':
+      case 'shards':
       case 'traffic':
         return;
       default:
@@ -136,6 +144,16 @@ export class World {
     return name !== null && this.is(name, 'up', 'ending') ? name : null;
   }
 
+  /** The world whose `faults` and `hint` apply to a part. */
+  homeOf(name: string): World {
+    return (isOfShard(name) ? this.shards[this.shard] : undefined) ?? this;
+  }
+
+  /** With several shards, puts the shard before a text that begins with the name of its part. */
+  withShard(text: string, shard: number = this.shard): string {
+    return this.shards.length > 0 && isOfShard(text) ? `Shard ${shard}: ${text}` : text;
+  }
+
   get isSimulated(): boolean {
     return this.where === 'simulation';
   }
@@ -143,7 +161,8 @@ export class World {
   /** The stack has no HTTP service, and so the dashboard has no test clients. */
   get isDatabaseOnly(): boolean {
     const hasService = [...this.parts.keys()].some((name) => /^(nginx|web)/.test(name));
-    return !this.isSimulated && this.parts.size > 0 && !hasService;
+    const isKnown = (this.shards[0] ?? this).parts.size > 0;
+    return !this.isSimulated && isKnown && !hasService;
   }
 
   get isFailingOver(): boolean {

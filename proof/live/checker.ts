@@ -2,76 +2,59 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
-import type { Connection } from 'mysql2/promise';
-import { fetchJson } from '../../common/http.ts';
 import { sharedNow } from '../../dashboard/server/clock.ts';
-import type { LoadData } from '../../dashboard/server/proof.ts';
+import type { LoadData, ShardOrder } from '../../dashboard/server/proof.ts';
 import { checkHistory } from '../history/check.ts';
 import { textOf } from '../history/entry.ts';
 import { isMarked, shownIn, type StoredProperty } from '../history/notes.ts';
 import { countsOf, type Kind } from '../history/wrong.ts';
-import { markedRows, openSession, removeRows } from '../sql.ts';
+import { markedRows, removeRows } from '../sql.ts';
 import { beganAt, MARKER_PREFIX } from './load.ts';
 import type { CheckOrder, CheckReport } from './messages.ts';
+import { Primaries, TIMEOUT_MS } from './shards.ts';
 
 /*
- * Compares the rows of each round on the primary with what was acknowledged, checks its whole
+ * Compares the rows of each round on the primaries with what was acknowledged, checks its whole
  * history, and deletes the rows. It has a thread of its own: no client may wait meanwhile.
  */
 
-const AGAIN_MS = 1000;
-const TIMEOUT_MS = 3000;
 /** The operator looks at each member several times in this; a deposed primary is known by then. */
 const KNOWN_MS = 1000;
 /** Rows of an older round that nobody deletes are left of a load that was broken off. */
 const LEFT_MS = 300_000;
 
-const { operatorPort, sqlPorts, sqlPassword, sqlTls, folder } = workerData as LoadData;
+const data = workerData as LoadData;
+const { folder } = data;
 const report = (said: CheckReport): void => parentPort?.postMessage(said, []);
 /** Everything wrong that was found. */
 const kinds: Kind[] = [];
 
-/** The primary and its epoch, as the operator says. */
-interface Known {
-  readonly primary: string | null;
-  readonly epoch: number | null;
-}
+const primaries = new Primaries();
+primaries.add(0, data);
 
-const askOperator = async (): Promise<Known> =>
-  (await fetchJson(operatorPort, '/status', TIMEOUT_MS)) as Known;
-
-/** Does something on the primary. While there is none, or it dies meanwhile, it is tried again. */
-async function onPrimary<T>(act: (sql: Connection, known: Known) => Promise<T>): Promise<T> {
+/** Checks a round against the rows of all shards. It waits for a shard that has no primary. */
+async function compare({ marker, entries }: CheckOrder) {
   for (;;) {
-    let sql: Connection | undefined;
-    try {
-      const known = await askOperator();
-      const port = sqlPorts[known.primary ?? ''] ?? 0;
-      sql = await openSession(port, sqlPassword, undefined, sqlTls);
-      return await act(sql, known);
-    } catch {
-      await sleep(AGAIN_MS);
-    } finally {
-      sql?.destroy();
-    }
+    const reads = (await primaries.inUse(entries)).map((shard) =>
+      primaries.on(shard, async (sql, known) => {
+        return { shard, known, rows: await markedRows(sql, marker, TIMEOUT_MS) };
+      }),
+    );
+    const shards = await Promise.all(reads);
+    const rows = shards.flatMap((one) => one.rows);
+    const text = textOf(marker, entries, { time: sharedNow(), rows: shownIn(marker, rows) });
+    const checked = { shards, rows, text, wrong: checkHistory(text).wrong };
+    if (checked.wrong.length === 0) return checked;
+    // A deposed primary lacks the rows of its successor.
+    await sleep(KNOWN_MS);
+    const still = shards.map(({ shard, known }) => primaries.isStill(shard, known));
+    if ((await Promise.all(still)).every(Boolean)) return checked;
   }
 }
 
-async function check({ marker, entries }: CheckOrder): Promise<void> {
-  const checked = await onPrimary(async (sql, { primary, epoch }) => {
-    const rows = await markedRows(sql, marker, TIMEOUT_MS);
-    const text = textOf(marker, entries, { time: sharedNow(), rows: shownIn(marker, rows) });
-    const { wrong } = checkHistory(text);
-    if (wrong.length > 0) {
-      await sleep(KNOWN_MS);
-      const now = await askOperator();
-      const isDeposed = now.primary !== primary || now.epoch !== epoch;
-      if (isDeposed)
-        throw new Error('Cannot verify the rows: the primary changed during the check.');
-    }
-    return { rows, text, wrong };
-  });
-  const { rows, text, wrong } = checked;
+async function check(order: CheckOrder): Promise<void> {
+  const { marker } = order;
+  const { shards, rows, text, wrong } = await compare(order);
   kinds.push(...wrong.map(({ kind }) => kind));
   const file = join(folder, `${marker.replaceAll(' ', '-')}.jsonl`);
   if (wrong.length > 0) {
@@ -81,16 +64,25 @@ async function check({ marker, entries }: CheckOrder): Promise<void> {
   const { lost, duplicated: twice, wrongReads } = countsOf(kinds);
   const found = { lost, twice, wrongReads, comparedAt: Date.now(), comparedRows: rows.length };
   report({ kind: 'compared', found, wrong: wrong.map((one) => one.text), file });
-  await onPrimary((sql) => removeRows(sql, rows, TIMEOUT_MS));
+  await Promise.all(
+    shards.map((one) => primaries.on(one.shard, (sql) => removeRows(sql, one.rows, TIMEOUT_MS))),
+  );
   report({ kind: 'removed' });
 }
 
 const isLeft = ({ address }: StoredProperty): boolean =>
   isMarked(MARKER_PREFIX, address) && Date.now() - beganAt(address) > LEFT_MS;
 
-let last: Promise<unknown> = onPrimary(async (sql) =>
-  removeRows(sql, (await markedRows(sql, MARKER_PREFIX, TIMEOUT_MS)).filter(isLeft), TIMEOUT_MS),
-);
-parentPort?.on('message', (order: CheckOrder) => {
-  last = last.then(() => check(order));
+async function removeLeft(shard: number): Promise<void> {
+  await primaries.on(shard, async (sql) =>
+    removeRows(sql, (await markedRows(sql, MARKER_PREFIX, TIMEOUT_MS)).filter(isLeft), TIMEOUT_MS),
+  );
+}
+
+let last: Promise<unknown> = primaries
+  .inUse()
+  .then((shards) => Promise.all(shards.map(removeLeft)));
+parentPort?.on('message', (order: CheckOrder | ShardOrder) => {
+  if ('access' in order) primaries.add(order.shard, order.access);
+  else last = last.then(() => check(order));
 });

@@ -33,6 +33,7 @@ checker.on('message', (report: CheckReport) => {
 
 parentPort?.on('message', (order: LoadOrder) => {
   if (order.kind === 'load') load.set(order.load, order.isFresh);
+  else if (order.kind === 'shard') checker.postMessage(order, []);
   else traffic.edgeBroken(order.fault);
 });
 

@@ -1,0 +1,90 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { News, Part, State } from '../protocol.ts';
+import { Playhead } from './playhead.ts';
+import { healthOf, Shards } from './shards.ts';
+import { headlineOf } from './words.ts';
+
+const part = (name: string, role = '', state: State = 'up'): Part => ({
+  name,
+  role,
+  state,
+  lagSeconds: null,
+  missing: null,
+  clients: null,
+});
+const CLUSTER = [part('mysql-0', 'primary'), part('mysql-1', 'replica'), part('operator')];
+const OPERATOR = { kind: 'operator', at: 0, epoch: 1, primary: 'mysql-0', reason: '' } as const;
+const HELLO: News = { kind: 'hello', at: 0, where: 'machine', faults: ['cut'], hint: '', log: [] };
+const kill = (name: string, shard = 0, at = 1): News => ({
+  kind: 'fault',
+  at,
+  part: name,
+  fault: 'kill',
+  shard,
+});
+
+function after(...news: readonly News[]): Shards {
+  const shards = new Shards();
+  const start: readonly News[] = [
+    HELLO,
+    { kind: 'parts', at: 0, parts: [...CLUSTER, part('web-0')] },
+    OPERATOR,
+    { kind: 'faults', at: 0, shard: 1, faults: ['kill'], hint: 'No links.' },
+    { kind: 'parts', at: 0, shard: 1, parts: CLUSTER },
+    { ...OPERATOR, shard: 1 },
+  ];
+  for (const one of [...start, ...news]) shards.apply(one);
+  return shards;
+}
+
+const healths = (...news: readonly News[]): string =>
+  after(...news)
+    .view.shards.map(healthOf)
+    .join(', ');
+
+function titleOn(shards: Shards, selected: number): string {
+  shards.selected = selected;
+  return headlineOf(shards.view, { at: 9, isSlow: false, deafSince: null }).title;
+}
+
+test('a fault changes the health of its own shard only', () => {
+  assert.equal(healths(kill('web-0')), 'healthy, healthy');
+  assert.equal(healths(kill('mysql-1')), 'degraded, healthy');
+  assert.equal(healths(kill('operator', 1)), 'healthy, degraded');
+  assert.equal(healths(kill('mysql-0', 1)), 'healthy, failing over');
+});
+
+test('a new shard has no primary only once its operator has an epoch', () => {
+  const parts: News = { kind: 'parts', at: 1, shard: 2, parts: [part('mysql-0', '', 'starting')] };
+  assert.equal(healths({ kind: 'shards', at: 1, count: 3 }), 'healthy, healthy, unknown');
+  assert.equal(healths(parts), 'healthy, healthy, starting');
+  assert.equal(healths(parts, { ...OPERATOR, shard: 2 }), 'healthy, healthy, no primary');
+});
+
+test('the headline reports a shard that is down, whichever is selected', () => {
+  const shards = after(kill('mysql-0', 1));
+  assert.equal(titleOn(shards, 0), 'Shard 1: failing over.');
+  assert.equal(titleOn(shards, 1), 'Shard 1: mysql-0 is dead. Its writes wait.');
+});
+
+test("a shard's view has the faults of shared parts, but not those of another shard", () => {
+  assert.match(titleOn(after(kill('mysql-1')), 1), /Go on, break it/);
+  assert.match(titleOn(after(kill('mysql-1', 1), kill('web-0', 0, 2)), 1), /^web-0 was killed/);
+});
+
+test('each shard offers its own faults, also after a reconnect', () => {
+  const shards = after(HELLO);
+  shards.selected = 1;
+  const offered = ['mysql-0', 'web-0'].map((name) => shards.view.homeOf(name).faults);
+  assert.deepEqual(offered, [['kill'], ['cut']]);
+});
+
+test('only a failover of the selected shard is slowed', () => {
+  const playhead = new Playhead(() => undefined);
+  const notice: News = { kind: 'step', at: 1, shard: 1, step: 'notice', members: [], text: '' };
+  playhead.add(notice, 0);
+  assert.equal(playhead.isSlow, false);
+  playhead.add(notice, 1);
+  assert.equal(playhead.isSlow, true);
+});

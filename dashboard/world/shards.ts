@@ -1,0 +1,65 @@
+import { isOfShard, type News } from '../protocol.ts';
+import { isAway, World } from './world.ts';
+
+/** The worlds of all shards. That of shard 0 also has everything that belongs to no shard. */
+export class Shards {
+  /** The shard that the picture shows. */
+  selected = 0;
+  readonly #first = new World();
+  readonly #all = [this.#first];
+
+  apply(news: News): void {
+    const count = news.kind === 'shards' ? news.count : (news.shard ?? 0) + 1;
+    while (this.#all.length < count) this.#all.push(new World());
+    this.#all[news.shard ?? 0]?.apply(news);
+    if (news.kind !== 'hello') return;
+    for (const world of this.#all.slice(1)) {
+      world.apply({ ...news, faults: world.faults, hint: world.hint, log: [] });
+    }
+  }
+
+  /** The installation with the database of the selected shard. It is only for reading. */
+  get view(): World {
+    const [first, own] = [this.#first, this.#all[this.selected]];
+    if (own === undefined || this.#all.length === 1) return first;
+    const view = Object.assign(new World(), first, { shards: this.#all, shard: this.selected });
+    if (own === first) return view;
+    const { epoch, primary, reason, backup, failover } = own;
+    const shared = [...first.parts].filter(([name]) => !isOfShard(name));
+    const [fault = null] = [own.fault, isOfShard(first.fault?.part ?? '') ? null : first.fault]
+      .filter((one) => one !== null)
+      .toSorted((a, b) => b.at - a.at);
+    const parts = new Map([...shared, ...own.parts]);
+    return Object.assign(view, { parts, epoch, primary, reason, backup, failover, fault });
+  }
+}
+
+export type Health =
+  | 'healthy'
+  | 'degraded'
+  | 'failing over'
+  | 'no primary'
+  | 'writes blocked'
+  | 'starting'
+  | 'unknown';
+
+/** @param shard one of {@link World.shards} */
+export function healthOf(shard: World): Health {
+  const parts = [...shard.parts.values()].filter(({ name }) => isOfShard(name));
+  if (parts.length === 0) return 'unknown';
+  if (shard.isFailingOver) return 'failing over';
+  if (shard.whoIs('primary') === null) {
+    if (parts.some((part) => part.name.startsWith('mysql') && isAway(part))) return 'no primary';
+    // Only the operator knows the roles. It has no epoch before the first election.
+    if (shard.epoch !== null && shard.epoch > 0) return 'no primary';
+    return parts.some(isAway) ? 'unknown' : 'starting';
+  }
+  if (parts.some(({ alert }) => alert === 'writes blocked')) return 'writes blocked';
+  const isWhole = parts.every(({ state, alert }) => state === 'up' && alert === undefined);
+  const isGuarded = shard.epoch !== null && (shard.backup?.problem ?? '') === '';
+  return isWhole && isGuarded ? 'healthy' : 'degraded';
+}
+
+/** Whether a shard is known to take no writes. */
+export const isDown = (shard: World): boolean =>
+  ['failing over', 'no primary', 'writes blocked'].includes(healthOf(shard));
