@@ -6,6 +6,7 @@ import { promisify } from 'node:util';
 import { API_PATH } from '../../../common/names.ts';
 import { freePorts } from '../../../local/testing/ports.ts';
 import { value } from '../../../local/testing/replication.ts';
+import type { TestMember } from '../../../local/testing/servers.ts';
 import { waitFor } from '../../../local/testing/wait.ts';
 import type { Client } from '../../../mysql-client/index.ts';
 import type { WriteLimits } from '../../http/waiting-writes.ts';
@@ -43,13 +44,36 @@ const insert = (db: Client, limits: WriteLimits) =>
 /** Creates a row as a newly started process does. */
 async function create(shards: number, once: string, work = insert): Promise<number> {
   await using clients = await clientsOf(shards);
-  await waitFor('a replica for lookups', () => (clients[0]?.topology.replicas().length ?? 0) > 0);
+  await waitFor(
+    'a replica for lookups',
+    async () => (clients[0]?.topology.replicas().length ?? 0) > 0,
+  );
   const creates = new Creates(clients, new ShardMap(clients));
   return (await creates.run(work, { once, signal: signal() })).result.id;
 }
 
 const post = (url: string, key: string, address = key) =>
   ask(url, API_PATH, { method: 'POST', body: { address }, headers: { 'idempotency-key': key } });
+
+async function generationOn(member: TestMember | undefined): Promise<number> {
+  using connection = await sqlOn(member);
+  return await value(connection, 'SELECT generation FROM shard_routing');
+}
+
+/** Clients that run `hook` before they raise a routing row. */
+const beforeAdvance = (
+  clients: readonly Client[],
+  hook: (shard: number, generation: unknown) => Promise<void>,
+): readonly Client[] =>
+  clients.map((db, shard) =>
+    Object.assign(Object.create(null) as Client, {
+      topology: db.topology,
+      write: async (...args: Parameters<Client['write']>) => {
+        await hook(shard, args[1]?.[0]);
+        return db.write(...args);
+      },
+    }),
+  );
 
 const KEYS = Array.from({ length: 30 }, (_, index) => `before ${index}`);
 const movesTwice = keyThrough('twice', '1,2');
@@ -112,19 +136,16 @@ test('shard 2 is added while the primary of shard 0 dies in its handover', LIMIT
   await using clients = await clientsOf(3);
   using inFlight = await sqlOn(first);
   await inFlight.query('UPDATE shard_routing SET shards = 3');
-  const write = clients[0]?.write.bind(clients[0]);
   const reached = Promise.withResolvers<void>();
-  const pausing = Object.assign(Object.create(null) as Client, {
-    write: async (...args: Parameters<Client['write']>) => {
-      if (args[1]?.[0] === 2) {
-        await inFlight.query('BEGIN');
-        await inFlight.query('SELECT * FROM shard_routing FOR SHARE');
-        reached.resolve();
-      }
-      return write?.(...args);
-    },
+  let atNextHandover: number | undefined;
+  const observed = beforeAdvance(clients, async (shard, generation) => {
+    if (shard === 1 && generation === 3) atNextHandover ??= await generationOn(heir);
+    if (shard !== 0 || generation !== 2) return;
+    await inFlight.query('BEGIN');
+    await inFlight.query('SELECT * FROM shard_routing FOR SHARE');
+    reached.resolve();
   });
-  const growing = grow([pausing, ...clients.slice(1)], quietly, signal());
+  const growing = grow(observed, quietly, signal());
   await reached.promise;
   const blocked = `SELECT COUNT(*) FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT'`;
   using observer = await sqlOn(first);
@@ -138,8 +159,8 @@ test('shard 2 is added while the primary of shard 0 dies in its handover', LIMIT
   assert.ok(heir && follower);
   await promote(heir, [follower], 2);
   await growing;
-  using successor = await sqlOn(heir);
-  assert.equal(await value(successor, 'SELECT generation FROM shard_routing'), 3);
+  assert.equal(atNextHandover, 2, 'the next handover began before the successor had this one');
+  assert.equal(await generationOn(heir), 3);
 
   await t.test('a retry gets its first response from a previous owner', async () => {
     const again = await Promise.all(KEYS.map((key) => post(current.url, key)));
@@ -194,6 +215,5 @@ test('a handover that a loss has undone is repeated', LIMIT, async () => {
   const { result } = await new Creates(clients, map).run(insert, { once: key, signal: signal() });
   assert.equal(result.id, id);
   await map.read(0);
-  const generation = (): Promise<number> => value(primary, 'SELECT generation FROM shard_routing');
-  await waitFor('the routing row to be reconciled', async () => (await generation()) === 3);
+  await waitFor('the routing row to be reconciled', async () => (await generationOn(heir)) === 3);
 });
