@@ -23,6 +23,7 @@ import { MIGRATIONS } from './migrations.ts';
 import * as resources from './resources.ts';
 import { type Shard, createShardedApp } from './shards/app.ts';
 import { readShards } from './shards/config.ts';
+import { checkPlacements, homeOf, resourcesOn } from './shards/placement.ts';
 import { announcedShards } from './shards/routing-row.ts';
 
 const FAILURE = 1;
@@ -42,35 +43,42 @@ for (const event of ['uncaughtException', 'unhandledRejection'] as const) {
   });
 }
 
-const metrics = createMetrics();
 const all = Object.values(resources);
-const tables = all.map(({ resource }) => resource.followed);
+const clusters = orExit(readShards);
+orExit((env) => checkPlacements(all, clusters.length, env));
+const metrics = createMetrics(clusters.length);
 const clock = systemClock;
 const store = createStore(config, log);
 watchRedis(metrics.registry, () => store.isUsable());
 
-function open(cluster: ClientOptions): Shard {
+function open(cluster: ClientOptions, shard: number): Shard {
   const db = connect({
     ...cluster,
     allowPlaintext: config.allowPlaintext,
     poolSize: config.poolSize,
     shareConnections: (environment()['MYSQL_POOL_SIZE'] ?? '') === '',
     log,
-    events: { ...metrics.writes, failover: metrics.failoverSeen },
+    events: metrics.eventsOf(shard),
   });
   const { topology, reader } = db;
   const replicas = acknowledgements(cluster.members.length);
+  const tables = resourcesOn(shard, all).map(({ followed }) => followed);
   const feed = new Feed({ tables, topology, acknowledgements: replicas, clock, log });
   return { db, feed, reader, store, ttlS: config.cacheTtlS, clock, metrics: metrics.cache };
 }
 
-const shards = orExit(readShards).map(open) as [Shard, ...Shard[]];
+const shards = clusters.map(open) as [Shard, ...Shard[]];
 const [{ db }] = shards;
-watchTopology(metrics.registry, db.topology);
+watchTopology(
+  metrics.registry,
+  shards.map((shard) => shard.db.topology),
+);
 watchCoverage(
   metrics.registry,
-  tables.map(({ table }) => table),
-  (table) => shards.every(({ feed }) => feed.covers(table)),
+  shards.map(({ feed }, shard) => ({
+    tables: resourcesOn(shard, all).map(({ name }) => name),
+    feed,
+  })),
 );
 
 /** With one shard nothing else reads the routing row, so no write may start before this check. */
@@ -98,7 +106,8 @@ const parts = {
   access: createAccess(config, log),
   startupCheck: () => check,
 };
-const api = createApiServer(shards.length > 1 ? createShardedApp(parts, shards) : createApp(parts));
+const isSharded = shards.length > 1 || all.some(({ resource }) => homeOf(resource) > 0);
+const api = createApiServer(isSharded ? createShardedApp(parts, shards) : createApp(parts));
 const scraped = createServer(metricsHandler(metrics.registry));
 for (const signal of ['SIGTERM', 'SIGINT'] as const) {
   process.on(signal, () => {

@@ -1,6 +1,7 @@
 import type { RequestListener } from 'node:http';
 import { Counter, Gauge, Histogram, Registry, collectDefaultMetrics } from 'prom-client';
-import type { Topology, WriteEvents } from '../mysql-client/index.ts';
+import type { ClientOptions, Topology } from '../mysql-client/index.ts';
+import type { Feed } from './cache/feed.ts';
 import { collectEventLoopUtilization } from './event-loop-metrics.ts';
 
 /** Counts what the cache does. */
@@ -19,16 +20,63 @@ export interface Answered {
 /** What the parts of the service tell the metrics. */
 export interface ServiceMetrics {
   readonly registry: Registry;
-  readonly writes: Required<WriteEvents>;
+  /** For the MySQL client of a shard. */
+  readonly eventsOf: (shard: number) => NonNullable<ClientOptions['events']>;
   readonly cache: CacheMetrics;
-  readonly failoverSeen: () => void;
   readonly answered: (seconds: number, request: Answered) => void;
 }
 
 const SECONDS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
+/** The label `shard`, which exists only when there are several. */
+const shardLabel = (
+  shards: number,
+): { readonly names: readonly string[]; readonly of: (shard: number) => Record<string, number> } =>
+  shards === 1 ? { names: [], of: () => ({}) } : { names: ['shard'], of: (shard) => ({ shard }) };
+
+function clientEvents(registry: Registry, shards: number): ServiceMetrics['eventsOf'] {
+  const label = shardLabel(shards);
+  const common = { labelNames: label.names, registers: [registry] };
+  const held = new Histogram({
+    ...common,
+    name: 'holdfast_write_held_seconds',
+    help: 'Duration in seconds of writes that waited for a primary or were retried',
+    buckets: SECONDS,
+  });
+  const together = new Histogram({
+    ...common,
+    name: 'holdfast_writes_per_transaction',
+    help: 'Number of writes batched into one transaction',
+    buckets: [1, 2, 4, 8, 16, 32, 64],
+  });
+  const retries = new Counter({
+    ...common,
+    name: 'holdfast_write_retries_total',
+    help: 'Write retries, by reason',
+    labelNames: ['reason', ...label.names],
+  });
+  const failovers = new Counter({
+    ...common,
+    name: 'holdfast_failovers_seen_total',
+    help: 'Primary changes (failovers and switchovers) that this process observed',
+  });
+  return (shard) => {
+    const labels = label.of(shard);
+    // Without a first sample of 0, increase() would miss the first event.
+    failovers.inc(labels, 0);
+    held.zero(labels);
+    together.zero(labels);
+    return {
+      retried: (reason) => retries.inc({ reason, ...labels }),
+      held: (seconds) => held.observe(labels, seconds),
+      sent: (writes) => together.observe(labels, writes),
+      failover: () => failovers.inc(labels),
+    };
+  };
+}
+
 /** All metrics of one process. */
-export function createMetrics(): ServiceMetrics {
+export function createMetrics(shards = 1): ServiceMetrics {
   const registry = new Registry();
   const registers = [registry];
   // Every 10 ms by default, which is most of what a process does at rest.
@@ -36,31 +84,14 @@ export function createMetrics(): ServiceMetrics {
   collectEventLoopUtilization(registry);
   const counter = <L extends string>(name: string, help: string, ...labelNames: L[]): Counter<L> =>
     new Counter({ name, help, labelNames, registers });
-  const histogram = <L extends string>(
-    name: string,
-    help: string,
-    buckets: number[],
-    ...labelNames: L[]
-  ): Histogram<L> => new Histogram({ name, help, labelNames, buckets, registers });
-  const requests = histogram(
-    'holdfast_http_request_seconds',
-    'HTTP request duration in seconds',
-    SECONDS,
-    'method',
-    'route',
-    'status',
-  );
-  const held = histogram(
-    'holdfast_write_held_seconds',
-    'Duration in seconds of writes that waited for a primary or were retried',
-    SECONDS,
-  );
-  const together = histogram(
-    'holdfast_writes_per_transaction',
-    'Number of writes batched into one transaction',
-    [1, 2, 4, 8, 16, 32, 64],
-  );
-  const retries = counter('holdfast_write_retries_total', 'Write retries, by reason', 'reason');
+  const requests = new Histogram({
+    name: 'holdfast_http_request_seconds',
+    help: 'HTTP request duration in seconds',
+    buckets: SECONDS,
+    labelNames: ['method', 'route', 'status'],
+    registers,
+  });
+  const eventsOf = clientEvents(registry, shards);
   const hits = counter(
     'holdfast_cache_hits_total',
     'Response cache hits, by cache tier (memory or store)',
@@ -71,74 +102,68 @@ export function createMetrics(): ServiceMetrics {
     'Cache misses filled from MySQL, by source (primary or replica)',
     'source',
   );
-  const failovers = counter(
-    'holdfast_failovers_seen_total',
-    'Primary changes (failovers and switchovers) that this process observed',
-  );
   return {
     registry,
-    writes: {
-      retried: (reason) => retries.inc({ reason }),
-      held: (seconds) => held.observe(seconds),
-      sent: (writes) => together.observe(writes),
-    },
+    eventsOf,
     cache: { hit: (where) => hits.inc({ where }), filled: (source) => fills.inc({ source }) },
-    failoverSeen: () => failovers.inc(),
     answered: (seconds, labels) => requests.observe({ ...labels }, seconds),
   };
 }
 
-/** Returns a function that registers a gauge which is read at each scrape. */
-const gaugesIn =
-  (registry: Registry) =>
-  (name: string, help: string, read: () => number): Gauge =>
+/** Adds whether reads use Redis. */
+export const watchRedis = (registry: Registry, isUsable: () => boolean): Gauge =>
+  new Gauge({
+    name: 'holdfast_cache_redis_usable',
+    help: '1 while Redis is connected and responds in time, 0 while reads bypass it',
+    registers: [registry],
+    collect() {
+      this.set(Number(isUsable()));
+    },
+  });
+
+/** Adds the current primary and replicas of each shard. */
+export function watchTopology(registry: Registry, shards: readonly Topology[]): void {
+  const label = shardLabel(shards.length);
+  const gauge = (name: string, help: string, read: (topology: Topology) => number): Gauge =>
     new Gauge({
       name,
       help,
+      labelNames: label.names,
       registers: [registry],
       collect() {
-        this.set(read());
+        for (const [shard, topology] of shards.entries()) this.set(label.of(shard), read(topology));
       },
     });
-
-/** Adds whether reads use Redis. */
-export const watchRedis = (registry: Registry, isUsable: () => boolean): Gauge =>
-  gaugesIn(registry)(
-    'holdfast_cache_redis_usable',
-    '1 while Redis is connected and responds in time, 0 while reads bypass it',
-    () => Number(isUsable()),
-  );
-
-/** Adds the current primary and replicas. */
-export function watchTopology(registry: Registry, topology: Topology): void {
-  const gauge = gaugesIn(registry);
   gauge(
     'holdfast_primary_epoch',
     'Epoch of the primary that this process writes to; 0 if no primary is reachable',
-    () => topology.primary()?.epoch ?? 0,
+    (topology) => topology.primary()?.epoch ?? 0,
   );
   gauge(
     'holdfast_readable_replicas',
     'Number of replicas that replicate from the primary and can serve reads',
-    () => topology.replicas().length,
+    (topology) => topology.replicas().length,
   );
 }
 
-/** Adds which tables bypass the cache at the moment of each scrape. */
-export const watchCoverage = (
+/** Adds which tables of each shard bypass the cache at the moment of each scrape. */
+export function watchCoverage(
   registry: Registry,
-  tables: readonly string[],
-  covers: (table: string) => boolean,
-): Gauge =>
-  new Gauge({
+  shards: readonly { readonly tables: readonly string[]; readonly feed: Pick<Feed, 'covers'> }[],
+): Gauge {
+  const label = shardLabel(shards.length);
+  return new Gauge({
     name: 'holdfast_cache_table_bypassed',
-    labelNames: ['table'],
+    labelNames: ['table', ...label.names],
     registers: [registry],
     help: '1 while a table is not cached because the change feed may miss its changes',
     collect() {
-      for (const table of tables) this.set({ table }, covers(table) ? 0 : 1);
+      for (const [shard, { tables, feed }] of shards.entries())
+        for (const table of tables)
+          this.set({ table, ...label.of(shard) }, feed.covers(table) ? 0 : 1);
     },
   });
+}
 
 /** Answers `GET /metrics`. */
 export const metricsHandler =

@@ -20,8 +20,8 @@ const LOCAL = portsFrom(18_000);
 const unused = (): never => assert.fail('The reference page needs no values');
 
 const web = service.createMetrics().registry;
-service.watchTopology(web, { primary: unused, replicas: unused } as never);
-service.watchCoverage(web, [], unused);
+service.watchTopology(web, [{ primary: unused, replicas: unused } as never]);
+service.watchCoverage(web, [{ tables: [], feed: { covers: unused } }]);
 service.watchRedis(web, unused);
 const operator = operatorMetrics(unused).registry;
 const backup = backupMetrics(unused);
@@ -75,6 +75,8 @@ ${table(operator)}
 ## Web
 
 Each process also serves the default Node.js metrics of prom-client (\`process_*\`, \`nodejs_*\`).
+With several [shards](../guides/shards.md), the metrics of writes, failovers, the primary, replicas and
+bypassed tables also have the label \`shard\`.
 
 ${table(web)}
 
@@ -119,7 +121,7 @@ test('every metric in the alerts and the Grafana dashboard exists', () => {
       type === 'histogram' ? ['bucket', 'count', 'sum'].map((part) => `${name}_${part}`) : [name],
     );
   const settings = settingsFrom([{ backup: { repository: 's3:https://store.example/backups' } }]);
-  for (const source of [JSON.stringify(ruleFile(settings, 'shop')), grafanaDashboard()]) {
+  for (const source of [JSON.stringify(ruleFile(settings, 'shop')), grafanaDashboard(2)]) {
     const used = source.match(/holdfast_\w+/g) ?? [];
     assert.ok(used.length > 10);
     assert.deepEqual(

@@ -56,6 +56,10 @@ export interface AppParts {
   readonly startupCheck?: () => Promise<unknown> | undefined;
   /** Default: `holdfast_seen`. */
   readonly cookie?: Pick<SeenCookie, 'read' | 'write'>;
+  /** Replaces the check of `/startupz`, and rejects with a Problem. */
+  readonly startupProbe?: () => Promise<unknown>;
+  /** A step before the cache and the routes. */
+  readonly admit?: Middleware;
 }
 
 declare module 'koa' {
@@ -90,6 +94,7 @@ export function createApp(parts: AppParts): RequestListener {
   app.use(logged(parts));
   app.use(withErrors(log));
   app.use(access.guard);
+  if (parts.admit !== undefined) app.use(parts.admit);
   app.use(together);
   app.use(forReads(responseCache({ cache, cookie, memorySize })));
   app.use(forReads(inTurn(new Semaphore(READS_AT_ONCE))));
@@ -198,17 +203,22 @@ function addHealthRoutes(router: Router, stopping: AbortSignal): void {
   });
 }
 
+/** A query that fails until the resource's table has all its columns. */
+export const startupQuery = ({ columns, name }: Resource): string =>
+  `SELECT ${columns} FROM \`${name}\` LIMIT 1`;
+
 /** Succeeds from the first time that every table could be read. It needs no token. */
-function addStartupRoute(router: Router, { db, resources, tuning }: AppParts): void {
+function addStartupRoute(router: Router, { db, resources, tuning, startupProbe }: AppParts): void {
+  const readAll = (): Promise<unknown> => {
+    const signal = AbortSignal.timeout(tuning.readDeadlineMs);
+    const reads = resources.map(({ resource }) => db.read(startupQuery(resource), [], { signal }));
+    return Promise.all(reads).catch((cause: unknown) => {
+      throw notNow('This process has not read from the database yet', cause);
+    });
+  };
   let hasRead = false;
   router.get('/startupz', async (ctx) => {
-    const signal = AbortSignal.timeout(tuning.readDeadlineMs);
-    const read = ({ resource: { columns, name } }: Routes): Promise<unknown> =>
-      db.read(`SELECT ${columns} FROM \`${name}\` LIMIT 1`, [], { signal });
-    if (!hasRead)
-      await Promise.all(resources.map(read)).catch((cause: unknown) => {
-        throw notNow('This process has not read from the database yet', cause);
-      });
+    if (!hasRead) await (startupProbe ?? readAll)();
     hasRead = true;
     ctx.body = { status: 'started' };
   });

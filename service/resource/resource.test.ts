@@ -15,3 +15,8 @@ test('in a list that is sorted by a count, 0 comes behind those without one', ()
 test('a name that MySQL would not take is refused', () => {
   assert.throws(() => hotels('grand-hotel'), /^Error: grand-hotel is not a valid MySQL identifier/);
 });
+
+test('a shard that is no whole number from 0 is refused', () => {
+  for (const shard of [-1, 1.5, Number.NaN])
+    assert.throws(() => defineResource({ ...hotels('hotel'), shard }), /must be a whole number/);
+});

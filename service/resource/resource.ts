@@ -16,6 +16,8 @@ export interface Definition<F extends Fields> {
   readonly fields: F;
   /** The field by which the list is sorted, before the id: a time, a day or a count. */
   readonly sortedBy: string;
+  /** With several MySQL clusters, the one that has all its rows. Default: 0. */
+  readonly shard?: number;
 }
 
 /** All that follows from the list of a resource's fields. */
@@ -51,11 +53,11 @@ export interface Resource<F extends Fields = Fields> extends Definition<F> {
 /** Columns whose values have an order that is a whole number. */
 const SORTABLE = /^(?:DATE|INT)/;
 
-/** @throws Error when the list cannot be sorted as it is asked for */
+/** @throws Error when the list cannot be sorted as it is asked for, or the shard is no number */
 export function defineResource<const F extends Fields>(
   definition: Definition<F> & { readonly sortedBy: keyof F },
 ): Resource<F> {
-  const { name, fields, sortedBy } = definition;
+  const { name, fields, sortedBy, shard = 0 } = definition;
   if (!SORTABLE.test(fields[sortedBy]?.column ?? '')) {
     throw new Error(
       `The list of ${name} cannot be sorted by ${sortedBy}: sortedBy must` +
@@ -65,6 +67,9 @@ export function defineResource<const F extends Fields>(
   const unusable = [name, sortedBy].find((word) => !/^\w+$/.test(word));
   if (unusable !== undefined) {
     throw new Error(`${unusable} is not a valid MySQL identifier: use only letters, digits and _.`);
+  }
+  if (!Number.isInteger(shard) || shard < 0) {
+    throw new Error(`The shard of ${name} must be a whole number from 0, not ${shard}.`);
   }
   const shift = orderShift(definition);
   const converted = Object.entries<Field>(fields).filter(([, field]) => 'toAnswer' in field);

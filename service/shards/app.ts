@@ -1,6 +1,6 @@
 import type { RequestListener } from 'node:http';
 import type { Client } from '../../mysql-client/index.ts';
-import { Pages, type PagesOptions } from '../cache/pages.ts';
+import { Pages, type PageStore, type PagesOptions } from '../cache/pages.ts';
 import { type Api, type AppParts, type Routes, createApp } from '../http/app.ts';
 import { routes as property } from '../property/routes.ts';
 import { listKey } from '../property/sql.ts';
@@ -10,7 +10,10 @@ import { ShardMap } from './known-map.ts';
 import { fillMergedList } from './list.ts';
 import { shardOfId } from './map.ts';
 import { MergedPages } from './merged-pages.ts';
+import { PlacementGuard } from './placement-guard.ts';
+import { homeOf, isPlaced, placedByPath } from './placement.ts';
 import { AllCookies, cookieOf } from './positions.ts';
+import { checkShards } from './startup.ts';
 
 /** The connections to a MySQL cluster, and what caches its rows. */
 export interface Shard extends PagesOptions {
@@ -21,24 +24,32 @@ const { path, name: table } = property.resource;
 const ROW = new RegExp(`^${path}/([^/]+)$`);
 
 /**
- * Each shard has an app of its own for its rows, so no queue or limit is shared with a shard that is
- * down. One more app has the list and POST. Shard 0 also has all other resources and paths.
+ * Each shard has an app of its own for its rows and for the resources that are placed on it, so no
+ * queue or limit is shared with a shard that is down. One more app has the list and POST of `property`.
+ * Shard 0 also has all other paths.
  * @param parts those of an installation with only shard 0
  */
 export function createShardedApp(
   parts: AppParts,
   shards: readonly [Shard, ...Shard[]],
 ): RequestListener {
+  const { resources } = parts;
+  const clients = shards.map(({ db }) => db);
+  const guard = new PlacementGuard(parts, clients);
+  const admit = resources.some(({ resource }) => isPlaced(resource)) && { admit: guard.middleware };
+  // The shard of a resource is still being added.
+  if (shards.length === 1) return createApp({ ...parts, ...admit });
   const common = { ...parts, memorySize: parts.memorySize / (shards.length + 1) };
   const apps = shards.map((shard, index) =>
     createApp({
       ...common,
+      ...admit,
       db: shard.db,
-      cache: new Pages(shard),
+      cache: new Pages({ ...shard, store: storeOf(index, shard.store) }),
+      startupProbe: () => checkShards(clients, resources, guard),
       cookie: cookieOf(parts.secret, index),
     }),
   );
-  const clients = shards.map(({ db }) => db);
   const map = new ShardMap(clients);
   const ofAll = createApp({
     ...common,
@@ -46,12 +57,26 @@ export function createShardedApp(
     cache: new MergedPages({ ...shards[0], table, shards, map }),
     cookie: new AllCookies(parts.secret, shards.length),
   });
-  return (request, response) => (apps[shardFor(request.url ?? '')] ?? ofAll)(request, response);
+  const placedAt = placedByPath(resources);
+  return (request, response) => {
+    const { pathname = '' } = URL.parse(request.url ?? '', 'http://api') ?? {};
+    const placed = placedAt(pathname);
+    const app = placed ? (apps[homeOf(placed)] ?? apps[0]) : apps[shardFor(pathname)];
+    (app ?? ofAll)(request, response);
+  };
 }
 
+/** A page has a position of its shard, which says nothing once its resource is placed on another. */
+const storeOf = (shard: number, store: PageStore): PageStore =>
+  shard === 0
+    ? store
+    : {
+        get: (key) => store.get(`shard:${shard}:${key}`),
+        put: (key, text, seconds) => store.put(`shard:${shard}:${key}`, text, seconds),
+      };
+
 /** @returns -1 for the collection */
-function shardFor(url: string): number {
-  const { pathname = '' } = URL.parse(url, 'http://api') ?? {};
+function shardFor(pathname: string): number {
   if (pathname === path) return -1;
   // The router decodes the id, too.
   const id = Number(ROW.exec(pathname)?.[1]?.replaceAll(/%3(\d)/g, '$1'));

@@ -39,7 +39,8 @@ await Promise.all([
   stack.migrate(only(single)),
 ]);
 
-const variablesOf = (shards: number): Record<string, string> => ({
+/** The variables of a process that knows this many shards. */
+export const variablesOf = (shards: number): Record<string, string> => ({
   ...stack.environment,
   MYSQL_SHARDS: String(shards),
   MYSQL_MEMBERS_1: membersText([second]),
@@ -51,8 +52,12 @@ const variablesOf = (shards: number): Record<string, string> => ({
 let webs = 0;
 
 /** Starts a process that knows this many shards. */
-export const startWeb = (shards: number, more: object = {}): Promise<TestWeb> =>
-  stack.startWeb(`web-${(webs += 1)}`, { ...variablesOf(shards), LOG_LEVEL: 'info', ...more });
+export const startWeb = (shards: number, more: object = {}, source?: string): Promise<TestWeb> =>
+  stack.startWeb(
+    `web-${(webs += 1)}`,
+    { ...variablesOf(shards), LOG_LEVEL: 'info', ...more },
+    source,
+  );
 
 /** Clients of the first shards, each with a primary. */
 export async function clientsOf(shards: number): Promise<readonly Client[] & AsyncDisposable> {

@@ -35,9 +35,9 @@ export interface TestStack {
   readonly mysql: TestMembers;
   readonly redis: TestRedisCluster;
   /** Starts a process of the service; resolves when it answers, and all tables are there. */
-  readonly startWeb: (name: string, settings?: Settings) => Promise<TestWeb>;
+  readonly startWeb: (name: string, settings?: Settings, source?: string) => Promise<TestWeb>;
   /** Runs the migrations again, as a restart of the stack or of the operator's pod does. */
-  readonly migrate: (settings?: Settings) => Promise<void>;
+  readonly migrate: (settings?: Settings, source?: string) => Promise<void>;
   /** Starts nginx in front of them, without a cache of its own; resolves with its URL. */
   readonly startEdge: (webs: readonly TestWeb[]) => Promise<string>;
   /** The environment that a process of the service gets. */
@@ -46,6 +46,9 @@ export interface TestStack {
 }
 
 type Settings = Readonly<Record<string, string>>;
+
+/** The directory of the service. A test may run a changed copy as its `source`. */
+export const SOURCE = join(import.meta.dirname, '..');
 
 const COOKIE_SECRET = 'a secret for tests only';
 
@@ -69,13 +72,14 @@ export async function startStack(): Promise<TestStack> {
     redis,
     stop,
     environment,
-    startWeb: async (name, settings = {}) => {
+    startWeb: async (name, settings = {}, source = SOURCE) => {
       migrated ??= migrate(guardian, mysql, environment);
-      const web = await startWeb(guardian, name, { ...environment, ...settings });
+      const web = await startWeb(guardian, name, { ...environment, ...settings }, source);
       await migrated;
       return web;
     },
-    migrate: (settings = {}) => migrate(guardian, mysql, { ...environment, ...settings }),
+    migrate: (settings = {}, source = SOURCE) =>
+      migrate(guardian, mysql, { ...environment, ...settings }, source),
     startEdge: (webs) => startEdge(guardian, webs),
   };
 }
@@ -104,20 +108,26 @@ async function migrate(
   guardian: Guardian,
   { passwords }: TestMembers,
   settings: Settings,
+  source = SOURCE,
 ): Promise<void> {
   const server = new ServerProcess(guardian, join(guardian.folder, 'migrations.log'));
-  server.spawn([process.execPath, join(import.meta.dirname, '../migrate.ts')], {
+  server.spawn([process.execPath, join(source, 'migrate.ts')], {
     ...settings,
     MYSQL_MIGRATION_PASSWORD: passwords.migration,
   });
   await server.ended;
 }
 
-async function startWeb(guardian: Guardian, name: string, settings: Settings): Promise<TestWeb> {
+async function startWeb(
+  guardian: Guardian,
+  name: string,
+  settings: Settings,
+  source: string,
+): Promise<TestWeb> {
   const [port = 0, metricsPort] = await freePorts(2);
   const logFile = join(guardian.folder, `${name}.log`);
   const server = new ServerProcess(guardian, logFile);
-  server.spawn([process.execPath, join(import.meta.dirname, '../main.ts')], {
+  server.spawn([process.execPath, join(source, 'main.ts')], {
     NAME: name,
     PORT: String(port),
     METRICS_PORT: String(metricsPort),

@@ -1,0 +1,120 @@
+import type { Middleware } from 'koa';
+import type { Logger } from 'pino';
+import { type Client, type DriverError, systemClock } from '../../mysql-client/index.ts';
+import type { AppParts } from '../http/app.ts';
+import { notNow } from '../http/errors.ts';
+import type { Resource } from '../resource/resource.ts';
+import { homeOf, isPlaced, placedByPath } from './placement.ts';
+import { readRouting } from './routing-row.ts';
+
+const POLL_MS = 1000;
+const QUERY_MS = 1000;
+const RETRY_MS = 50;
+const ER_NO_SUCH_TABLE = 1146;
+
+/**
+ * Refuses a resource that has rows on another shard than its own, where it would seem to have lost
+ * them. It keeps polling, because a process with the previous definition may still be writing.
+ */
+export class PlacementGuard {
+  readonly #shards: readonly Client[];
+  readonly #placed: readonly Resource[];
+  readonly #log: Logger;
+  /** By resource and shard, whether the table had rows when the primary last responded. */
+  readonly #hasRows = new Map<Resource, (boolean | undefined)[]>();
+  #announced = 1;
+
+  readonly middleware: Middleware;
+
+  constructor(parts: Pick<AppParts, 'resources' | 'log' | 'tuning'>, shards: readonly Client[]) {
+    this.#shards = shards;
+    this.#log = parts.log;
+    this.#placed = parts.resources.map(({ resource }) => resource).filter(isPlaced);
+    const placedAt = placedByPath(parts.resources);
+    this.middleware = async (ctx, next) => {
+      const resource = placedAt(ctx.path);
+      if (resource !== undefined) await this.#admit(resource, parts.tuning.readDeadlineMs);
+      await next();
+    };
+    if (this.#placed.length > 0) for (const shard of shards.keys()) void this.#follow(shard);
+  }
+
+  /** Why resources are refused, as of the last poll. */
+  get refusals(): readonly string[] {
+    return this.#placed.flatMap((resource) => this.#refusal(resource) ?? []);
+  }
+
+  /** Queries a shard's primary: a lagging replica could show an empty table. Never rejects. */
+  async poll(shard: number): Promise<void> {
+    const db = this.#shards[shard];
+    if (db === undefined) return;
+    const before = this.refusals;
+    await this.#read(shard, db).catch(() => undefined);
+    for (const refusal of this.refusals) if (!before.includes(refusal)) this.#log.error(refusal);
+  }
+
+  async #follow(shard: number): Promise<never> {
+    for (;;) {
+      await this.#shards[shard]?.topology
+        .waitForPrimary(AbortSignal.timeout(POLL_MS))
+        .catch(() => undefined);
+      await this.poll(shard);
+      await systemClock.sleep(POLL_MS);
+    }
+  }
+
+  async #read(shard: number, db: Client): Promise<void> {
+    const pool = db.topology.primary()?.pool;
+    if (pool === undefined) return;
+    for (const resource of this.#placed) {
+      const result = await pool
+        .run(`SELECT 1 FROM \`${resource.name}\` LIMIT 1`, [], { deadlineMs: QUERY_MS })
+        .catch((error: unknown) => {
+          if ((error as DriverError).errno !== ER_NO_SUCH_TABLE) throw error;
+        });
+      const byShard = this.#hasRows.get(resource) ?? [];
+      byShard[shard] = result?.sets[0]?.length === 1;
+      this.#hasRows.set(resource, byShard);
+    }
+    if (this.#placed.every((resource) => homeOf(resource) < this.#announced)) return;
+    const { shards = 1 } = (await readRouting(db)) ?? {};
+    this.#announced = Math.max(this.#announced, shards);
+  }
+
+  /** @throws Problem 503 with the reason */
+  async #admit(resource: Resource, waitMs: number): Promise<void> {
+    const endsAt = performance.now() + waitMs;
+    for (;;) {
+      const refusal = this.#refusal(resource);
+      if (refusal !== undefined) throw notNow(refusal);
+      const doubt = this.#doubt(resource);
+      if (doubt === undefined) return;
+      if (performance.now() > endsAt) throw notNow(doubt);
+      await systemClock.sleep(RETRY_MS);
+    }
+  }
+
+  #refusal(resource: Resource): string | undefined {
+    const home = homeOf(resource);
+    const other = this.#hasRows.get(resource)?.findIndex((has, shard) => has && shard !== home);
+    if (other === undefined || other < 0) return undefined;
+    return (
+      `Resource ${resource.name} is placed on shard ${home}, but its table has rows on shard ${other}. ` +
+      `Rows are never moved: set "shard: ${other}" in its definition, or delete those rows`
+    );
+  }
+
+  #doubt(resource: Resource): string | undefined {
+    const { name } = resource;
+    const home = homeOf(resource);
+    // Until it is announced, a shard may have no backup.
+    if (home >= Math.min(this.#announced, this.#shards.length))
+      return `Resource ${name} is placed on shard ${home}, which is not in use yet. Retry the request`;
+    const hasRows = this.#hasRows.get(resource) ?? [];
+    // Its rows were admitted by this check before, so no other shard needs to respond.
+    if (hasRows[home] === true) return undefined;
+    const silent = this.#shards.findIndex((_, at) => at !== home && hasRows[at] === undefined);
+    if (silent < 0) return undefined;
+    return `Resource ${name} may have rows on shard ${silent}, which has no primary. Retry the request`;
+  }
+}

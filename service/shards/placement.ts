@@ -1,0 +1,58 @@
+import { Router } from '@koa/router';
+import { ConfigError, type Variables, integer, readConfig } from '../../config/environment.ts';
+import type { Api, Routes } from '../http/app.ts';
+import { resource as property } from '../property/fields-and-order.ts';
+import type { Resource } from '../resource/resource.ts';
+import { MAX_SHARDS } from './map.ts';
+
+/* `property` has rows on all shards. Every other resource is placed on one. */
+
+const WANTED = {
+  variable: 'MYSQL_SHARDS_WANTED',
+  parse: integer({ min: 1, max: MAX_SHARDS }),
+  fallback: 1,
+  meaning: 'number of shards once those that are being added have joined',
+} as const;
+
+export const isPlaced = ({ name }: Resource): boolean => name !== property.name;
+
+/** The shard of a placed resource. */
+export const homeOf = ({ shard = 0 }: Resource): number => shard;
+
+/** The resources that have rows on a shard. */
+export const resourcesOn = (shard: number, all: readonly Routes[]): readonly Resource[] =>
+  all.map(({ resource }) => resource).filter((one) => !isPlaced(one) || homeOf(one) === shard);
+
+/**
+ * @param shards how many this process knows
+ * @throws ConfigError when a resource names a shard that it cannot have
+ */
+export function checkPlacements(all: readonly Routes[], shards: number, env: Variables): void {
+  const count = Math.max(shards, readConfig({ wanted: WANTED }, env).wanted);
+  const known = count === 1 ? 'only shard 0' : `the shards 0 to ${count - 1}`;
+  const problems = all.flatMap(({ resource }) => {
+    const { name, shard } = resource;
+    if (shard === undefined) return [];
+    if (!isPlaced(resource))
+      return [`Resource ${name} has rows on all shards. Remove "shard" from its definition.`];
+    if (shard < count) return [];
+    return [
+      `Resource ${name} is placed on shard ${shard}, but the installation has ${known}. ` +
+        `Set mysql.shards to ${shard + 1}, or change "shard" in its definition.`,
+    ];
+  });
+  if (problems.length > 0) throw new ConfigError(problems);
+}
+
+/** Returns a function that finds the placed resource with a route for a path. */
+export function placedByPath(all: readonly Routes[]): (path: string) => Resource | undefined {
+  const layers = all
+    .filter(({ resource }) => isPlaced(resource))
+    .flatMap((routes) => {
+      // No handler of this router runs. A custom route need not begin with the resource's path.
+      const router = new Router({ strict: true, sensitive: true });
+      routes.add(router, {} as Api);
+      return router.stack.map((layer) => ({ layer, resource: routes.resource }));
+    });
+  return (path) => layers.find(({ layer }) => layer.match(path))?.resource;
+}

@@ -1,0 +1,70 @@
+import type { Client, DriverError, Row } from '../../mysql-client/index.ts';
+import { type Routes, startupQuery } from '../http/app.ts';
+import { notNow } from '../http/errors.ts';
+import type { PlacementGuard } from './placement-guard.ts';
+import { resourcesOn } from './placement.ts';
+
+/** For finding a shard's primary, and again for reading. The pods' probe waits three seconds. */
+const SHARD_MS = 1000;
+const ER_ACCESS_DENIED = 1045;
+/** ER_BAD_FIELD_ERROR and ER_NO_SUCH_TABLE. */
+const NOT_MIGRATED = new Set([1054, 1146]);
+
+const ROUTING = 'SELECT shard, shards FROM shard_routing WHERE id = 1';
+
+const errnoOf = (error: unknown): number => (error as DriverError | undefined)?.errno ?? 0;
+
+/**
+ * The check behind `/startupz`. A shard that is down does not fail it, so that processes for the other
+ * shards can start. Evidence of wrong settings does, so that a rollout stops.
+ * @throws Problem 503 with the reason
+ */
+export async function checkShards(
+  shards: readonly Client[],
+  resources: readonly Routes[],
+  guard: PlacementGuard,
+): Promise<void> {
+  const isRead = async (db: Client, shard: number): Promise<boolean> => {
+    await db.topology.waitForPrimary(AbortSignal.timeout(SHARD_MS)).catch(() => undefined);
+    const queries = [ROUTING, ...resourcesOn(shard, resources).map(startupQuery)];
+    const [results] = await Promise.all([queryShard(db, shard, queries), guard.poll(shard)]);
+    if (results === undefined) return false;
+    const row = results[0]?.[0];
+    if (Number(row?.['shard']) !== shard)
+      throw notNow(`The members of shard ${shard} are not that shard. Correct their addresses`);
+    const announced = Number(row?.['shards']);
+    if (announced > shards.length)
+      throw notNow(
+        `This process knows ${shards.length} of ${announced} shards. Set MYSQL_SHARDS, and the addresses of each`,
+      );
+    return true;
+  };
+  const areRead = await Promise.all(shards.map(isRead));
+  const [refusal] = guard.refusals;
+  if (refusal !== undefined) throw notNow(refusal);
+  if (!areRead.includes(true)) throw notNow('This process has not read from any shard yet');
+}
+
+/**
+ * Queries the primary, or without one any member. Only on the primary is a missing table an error.
+ * @returns undefined when the shard is down
+ */
+async function queryShard(
+  db: Client,
+  shard: number,
+  queries: readonly string[],
+): Promise<readonly (readonly Row[])[] | undefined> {
+  const pool = db.topology.primary()?.pool;
+  const signal = AbortSignal.timeout(SHARD_MS);
+  try {
+    if (pool === undefined)
+      return await Promise.all(queries.map((sql) => db.read(sql, [], { signal })));
+    return (await pool.run(queries.join('; '), [], { deadlineMs: SHARD_MS })).sets;
+  } catch (error) {
+    if (pool !== undefined && NOT_MIGRATED.has(errnoOf(error)))
+      throw notNow(`Shard ${shard} lacks a table or a column. Check its migrations`, error);
+    if (pool === undefined && errnoOf(db.topology.lastError) === ER_ACCESS_DENIED)
+      throw notNow(`Shard ${shard} refuses the password of this process. Correct it`, error);
+    return undefined;
+  }
+}
