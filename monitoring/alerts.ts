@@ -1,6 +1,6 @@
 import type { Settings } from '../config/settings.ts';
 import {
-  componentsOf,
+  type Component,
   jobOf,
   NO_PROBES,
   ofActiveOperator,
@@ -32,6 +32,7 @@ export interface Scope {
   readonly settings: Settings;
   /** The `namespace` label of the installation's targets. */
   readonly namespace: string;
+  readonly components: readonly Component[];
   /** Converts minutes to seconds. All durations pass through it, so that drills can shorten them. */
   readonly minutes: (count: number) => number;
 }
@@ -125,8 +126,8 @@ function memberAlerts({ namespace, minutes }: Scope): readonly Alert[] {
   ];
 }
 
-function processAlerts({ settings, namespace, minutes }: Scope): readonly Alert[] {
-  const jobs = componentsOf(settings).map(jobOf);
+function processAlerts({ components, namespace, minutes }: Scope): readonly Alert[] {
+  const jobs = components.map(jobOf);
   const endpoints = jobs.filter((job) => job === jobOf('gateway') || job === jobOf('web'));
   // Pods that are pending or deleted are no targets, so their `up` is absent rather than 0.
   const allDown = (job: string): string =>
@@ -198,12 +199,11 @@ function backupAlerts({ settings, namespace, minutes }: Scope): readonly Alert[]
   ];
 }
 
-/** The alerts for the components that an installation runs. */
+/** The alerts for the components of a scope. */
 export function alertsFor(scope: Scope): readonly Alert[] {
-  const components = componentsOf(scope.settings);
+  const { components } = scope;
   return [
-    ...operatorAlerts(scope),
-    ...memberAlerts(scope),
+    ...(components.includes('operator') ? [...operatorAlerts(scope), ...memberAlerts(scope)] : []),
     ...processAlerts(scope),
     ...(components.includes('web') ? apiAlerts(scope) : []),
     ...(components.includes('backup') ? backupAlerts(scope) : []),

@@ -1,5 +1,5 @@
 import { APP } from '../common/kubernetes.ts';
-import { ROWS, type Panel } from './panels.ts';
+import { ROWS, SHARDS, type Panel } from './panels.ts';
 import { jobOf } from './targets.ts';
 
 const DATASOURCE = { type: 'prometheus', uid: '${datasource}' };
@@ -54,10 +54,10 @@ const panelOf = ({ title, unit, queries, stat }: Panel): object => ({
   })),
 });
 
-function allPanels(): readonly object[] {
+function allPanels(rows: typeof ROWS): readonly object[] {
   const placed: object[] = [];
   let top = 0;
-  for (const [title, panels] of Object.entries(ROWS)) {
+  for (const [title, panels] of Object.entries(rows)) {
     placed.push({ type: 'row', title, gridPos: { x: 0, y: top, w: COLUMNS, h: 1 } });
     const [across, h] = panels.every(({ stat }) => stat !== undefined) ? [4, 4] : [3, 8];
     const w = COLUMNS / across;
@@ -70,8 +70,12 @@ function allPanels(): readonly object[] {
   return placed.map((panel, index) => ({ id: index + 1, ...panel }));
 }
 
-/** The JSON model of the Grafana dashboard. One serves all installations, which a variable selects. */
-export function grafanaDashboard(): string {
+/**
+ * The JSON model of the Grafana dashboard. One serves all installations and each of their shards,
+ * which a variable selects.
+ * @param shards with several, a first row compares them
+ */
+export function grafanaDashboard(shards = 1): string {
   const variables = [
     { name: 'datasource', label: 'Data source', type: 'datasource', query: 'prometheus' },
     {
@@ -93,7 +97,7 @@ export function grafanaDashboard(): string {
     refresh: '30s',
     graphTooltip: 1,
     templating: { list: variables },
-    panels: allPanels(),
+    panels: allPanels(shards > 1 ? { Shards: SHARDS, ...ROWS } : ROWS),
   };
   return `${JSON.stringify(model, undefined, 2)}\n`;
 }

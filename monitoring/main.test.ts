@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { parse } from 'yaml';
+import { openDataFolder } from '../local/stack/data-folder.ts';
 import { runCli } from '../local/testing/cli.ts';
 
 const data = mkdtempSync(join(tmpdir(), 'holdfast-monitoring-'));
@@ -31,6 +32,39 @@ test('scrape-config lists the local processes, including those that scale added'
       '127.0.0.1:24152 shop holdfast-web web-2',
     ],
   );
+});
+
+test('all three files cover a shard that only the data directory has', async (t) => {
+  openDataFolder(join(data, 'shard-1'));
+  t.after(() => rmSync(join(data, 'shard-1'), { recursive: true }));
+  const backups = ['--set', 'backup.repository=/backups'];
+  const { scrape_configs: jobs } = parse((await cli('scrape-config', ...backups)).stdout) as {
+    scrape_configs: { static_configs: { targets: string[]; labels: { namespace: string } }[] }[];
+  };
+  assert.deepEqual(
+    jobs[0]?.static_configs
+      .filter(({ labels }) => labels.namespace !== 'local')
+      .map(({ targets, labels }) => [...targets, ...Object.values(labels)].join(' ')),
+    [
+      '127.0.0.1:24360 local-shard-1 holdfast-operator operator',
+      '127.0.0.1:24372 local-shard-1 holdfast-backup backup',
+    ],
+  );
+  assert.match((await cli('rules')).stdout, /operator_acting\{namespace="local-shard-1"\}/);
+  assert.match((await cli('dashboard')).stdout, /"title": "Shards"/);
+});
+
+test('the scrape job for Kubernetes discovers the namespace of each shard', async () => {
+  const { stdout } = await cli(
+    'scrape-config',
+    '--target',
+    'kubernetes',
+    '-n',
+    'shop',
+    '--set',
+    'mysql.shards=2',
+  );
+  assert.match(stdout, /names:\s+- shop\s+- shop-shard-1\n/);
 });
 
 test('rules for Kubernetes follow the namespace and the components of the settings', async () => {

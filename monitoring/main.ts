@@ -1,6 +1,7 @@
 import { stringify } from 'yaml';
 import { EXIT, UsageError, type Where } from '../common/command.ts';
 import { loadSettings, printWarnings, type Sources } from '../config/load.ts';
+import { storedShards } from '../local/shards/paths.ts';
 import { loadLocalConfig } from '../local/stack/config.ts';
 import { withScaledCounts } from '../local/stack/scaled-counts.ts';
 import { grafanaDashboard } from './grafana.ts';
@@ -38,17 +39,20 @@ function checkName({ name, target, hasNamespace }: Options): void {
 }
 
 function textOf(options: Options, file: File): string {
-  if (file === 'dashboard') return grafanaDashboard();
   const { target, data, name = 'local', set = [], hasNamespace, namespace } = options;
   const sources = {
     settings: options.settings,
     set: hasNamespace ? [...set, `namespace=${namespace}`] : set,
   };
   const isLocal = target === 'local';
-  const { settings, warnings } = isLocal
+  const { settings: given, warnings } = isLocal
     ? withScaledCounts(loadLocalConfig(sources), data)
     : loadSettings(target, sources);
   printWarnings(warnings);
+  // Shards that `holdfast scale` has added are only in the data directory.
+  const shards = Math.max(given.mysql.shards, isLocal ? storedShards(data) : 1);
+  const settings = { ...given, mysql: { ...given.mysql, shards } };
+  if (file === 'dashboard') return grafanaDashboard(shards);
   if (file === 'rules') return yamlOf(ruleFile(settings, isLocal ? name : settings.namespace));
   const job = isLocal ? localScrapeConfig(settings, name) : kubernetesScrapeConfig(settings);
   return yamlOf({ scrape_configs: [job] });

@@ -146,6 +146,54 @@ const BACKUP: readonly Panel[] = [
   },
 ];
 
+const ALL_SHARDS = `namespace=~"${NAMESPACE}(-shard-[0-9]+)?"`;
+const ofShards = (metric: string, more = ''): string => `holdfast_${metric}{${ALL_SHARDS}${more}}`;
+const ACTING = `${ofShards('operator_acting')} == 1`;
+
+/** Compares the shards of an installation, each by its `namespace`. */
+export const SHARDS: readonly Panel[] = [
+  {
+    title: 'Writes are available',
+    queries: {
+      '{{namespace}}':
+        `max by (namespace) (${ofShards('operator_primary')} == 1 unless on (namespace, instance, member) ` +
+        `${ofShards('operator_blockers', ', kind!="row-lock"')} > 0) ` +
+        `or 1 - min by (namespace) (${ofShards('operator_writes_blocked')})`,
+    },
+  },
+  {
+    title: 'Reachable members',
+    queries: {
+      '{{namespace}}': `sum by (namespace) (min by (namespace, member) (${ofShards('operator_last_contact_seconds')}) < bool 10)`,
+    },
+  },
+  {
+    title: 'Highest replication lag',
+    unit: 's',
+    queries: {
+      '{{namespace}}': `max by (namespace) (${ofShards('operator_replication_lag_seconds')} and on (namespace, instance) ${ACTING})`,
+    },
+  },
+  {
+    title: 'API writes',
+    unit: 'reqps',
+    queries: { 'shard {{shard}}': `sum by (shard) (${rate('writes_per_transaction_sum')})` },
+  },
+  {
+    title: 'Time since the last binary log upload',
+    unit: 's',
+    queries: {
+      '{{namespace}}': `max by (namespace) (${ofShards('backup_last_upload_age_seconds')})`,
+    },
+  },
+  {
+    title: 'Firing alerts',
+    queries: {
+      '{{namespace}}: {{alertname}}': `count by (namespace, alertname) (ALERTS{${ALL_SHARDS}, alertname=~"Holdfast.+", alertstate="firing"})`,
+    },
+  },
+];
+
 /** All panels, by the title of their row. */
 export const ROWS: Readonly<Record<string, readonly Panel[]>> = {
   Overview: OVERVIEW,

@@ -6,10 +6,12 @@ import { after, test } from 'node:test';
 import { stringify } from 'yaml';
 import { CACHE_DIR } from '../common/paths.ts';
 import { argvOf, run, RunError } from '../common/run.ts';
-import { settingsFrom } from '../config/settings.ts';
+import { settingsFrom, type Settings } from '../config/settings.ts';
 import { findPrometheus } from '../local/programs/programs.ts';
+import { slowTest } from '../local/testing/tiers.ts';
 import { ruleFile } from './rules.ts';
 import { localScrapeConfig } from './scrape.ts';
+import { dashboardQueries } from './testing/dashboard.ts';
 import { HEALTHY, STORIES, type Story } from './testing/stories.ts';
 
 /* The rules with their real durations, in promtool. */
@@ -50,13 +52,13 @@ const seriesOf = (namespace: string, series: Story['series']): readonly object[]
     .map(([name, values]) => ({ series: name.replace('{', `{namespace="${namespace}",`), values }));
 
 /** Compares all firing alerts, so that each story also rules out every other one. */
-const checksOf = ({ firing }: Story): readonly object[] =>
+const checksOf = ({ firing }: Pick<Story, 'firing'>, namespace = 'shop'): readonly object[] =>
   Object.entries(firing).map(([time, alerts]) => ({
     expr: 'sum without (alertstate, severity) (ALERTS{alertstate="firing"})',
     eval_time: time,
     exp_samples: alerts.map((alert) => {
       const [name, ...labels] = alert.split(' ');
-      const all = ['namespace="shop"', `alertname="Holdfast${name}"`, ...labels];
+      const all = [`namespace="${namespace}"`, `alertname="Holdfast${name}"`, ...labels];
       return { labels: `{${all.join(',')}}`, value: 1 };
     }),
   }));
@@ -80,6 +82,82 @@ for (const story of STORIES) {
     await promtool('test', 'rules', file);
   });
 }
+
+const sharded = (given: object): Settings => {
+  const settings = settingsFrom([given]);
+  return { ...settings, mysql: { ...settings.mysql, shards: 3 } };
+};
+const NAMESPACES = ['shop', 'shop-shard-1', 'shop-shard-2'];
+/** Matches the series and the alerts of components that no further shard has. */
+const SHARED = /gateway|web|ApiErrors|CacheUnavailable/;
+
+/** The series of three shards, of which one has the story. */
+const shardSeries = ({ series }: Pick<Story, 'series'>, sick: number): readonly object[] =>
+  NAMESPACES.flatMap((namespace, shard) => {
+    const all = Object.entries({ ...HEALTHY, ...(shard === sick && series) });
+    const own = all.filter(([name]) => shard === 0 || !SHARED.test(name));
+    return seriesOf(namespace, Object.fromEntries(own));
+  });
+
+function shardChecks({ firing }: Story, sick: number): readonly object[] {
+  const labeled = (alert: string): readonly string[] => {
+    if (!SHARED.test(alert)) return [`${alert} shard="${sick}"`];
+    return sick === 0 ? [alert] : [];
+  };
+  const entries = Object.entries(firing).map(([time, alerts]) => [time, alerts.flatMap(labeled)]);
+  return checksOf({ firing: Object.fromEntries(entries) as Story['firing'] }, NAMESPACES[sick]);
+}
+
+for (const [settings, stories] of Map.groupBy(STORIES, (story) => story.settings ?? WITH_BACKUPS)) {
+  const names = stories.length === 1 ? stories[0]?.name : `${stories.length} stories`;
+  slowTest(`with three shards, only the one that is sick alerts: ${names}`, {}, async () => {
+    const tests = stories.flatMap((story) =>
+      [0, 2].map((sick) => ({
+        name: `${story.name}, on shard ${sick}`,
+        interval: '1m',
+        input_series: shardSeries(story, sick),
+        promql_expr_test: shardChecks(story, sick),
+      })),
+    );
+    const rules = write('shards.yml', ruleFile(sharded(settings), 'shop'));
+    await promtool('check', 'rules', '--lint-fatal', rules);
+    const file = write('test.yml', { rule_files: [rules], evaluation_interval: '1m', tests });
+    await promtool('test', 'rules', file);
+  });
+}
+
+test('a summary and the dashboard name the shard without a primary', async () => {
+  const story = STORIES.find(({ name }) => name.startsWith('a lost quorum'));
+  assert.ok(story);
+  const alert = {
+    exp_labels: { namespace: 'shop-shard-1', severity: 'critical', shard: '1' },
+    exp_annotations: {
+      summary: 'Shard 1: MySQL has no writable primary, or writes on it are blocked.',
+      runbook: 'docs/guides/monitoring.md#holdfastwritesunavailable',
+    },
+  };
+  const available = [1, 0, 1].map((value, shard) => ({
+    labels: `{namespace="${NAMESPACES[shard]}"}`,
+    value,
+  }));
+  const { expr } =
+    dashboardQueries('shop', 3).find(({ title }) => title.startsWith('Writes are available')) ?? {};
+  const eval_time = '12m';
+  const file = write('test.yml', {
+    rule_files: [write('shards.yml', ruleFile(sharded({}), 'shop'))],
+    tests: [
+      {
+        interval: '1m',
+        input_series: [...shardSeries(story, 1), ...seriesOf('shop-2', HEALTHY)],
+        alert_rule_test: [
+          { eval_time, alertname: 'HoldfastWritesUnavailable', exp_alerts: [alert] },
+        ],
+        promql_expr_test: [{ eval_time, expr, exp_samples: available }, ...shardChecks(story, 1)],
+      },
+    ],
+  });
+  await promtool('test', 'rules', file);
+});
 
 test('a summary names the member and its lag', async () => {
   const lag = 'holdfast_operator_replication_lag_seconds{instance="a",member="mysql-1"}';

@@ -1,8 +1,16 @@
 import { APP, LABELS } from '../common/kubernetes.ts';
 import { LOOPBACK } from '../common/names.ts';
+import { shardBasePort } from '../config/sections/shards.ts';
 import type { Settings } from '../config/settings.ts';
 import { portsFrom } from '../local/stack/layout.ts';
-import { componentsOf, jobOf, PORT_NAMES, SCRAPE_SECONDS, type Component } from './targets.ts';
+import {
+  componentsOf,
+  jobOf,
+  PORT_NAMES,
+  SCRAPE_SECONDS,
+  shardsOf,
+  type Component,
+} from './targets.ts';
 
 /** The name under which Prometheus's service discovery offers a label of a pod. */
 const podLabel = (key: string): string =>
@@ -28,9 +36,10 @@ const jobHeader = (namespace: string): object => ({
 export function kubernetesScrapeConfig(settings: Settings): object {
   const { namespace } = settings;
   const ports = componentsOf(settings).map((component) => `${component};${PORT_NAMES[component]}`);
+  const names = shardsOf(settings, namespace).map((shard) => shard.namespace);
   return {
     ...jobHeader(namespace),
-    kubernetes_sd_configs: [{ role: 'pod', namespaces: { names: [namespace] } }],
+    kubernetes_sd_configs: [{ role: 'pod', namespaces: { names } }],
     relabel_configs: [
       {
         action: 'keep',
@@ -48,27 +57,32 @@ export function kubernetesScrapeConfig(settings: Settings): object {
   };
 }
 
-/**
- * The entry of `scrape_configs` for a stack on the same machine.
- * @param namespace the label that distinguishes it from other installations
- */
-export function localScrapeConfig(settings: Settings, namespace: string): object {
-  const ports = portsFrom(settings.local.basePort);
-  const numbered = (name: string, length: number, portOf: (index: number) => number) =>
-    Array.from({ length }, (_, index) => [`${name}-${index}`, portOf(index)] as const);
-  const processes: Record<Component, readonly (readonly [name: string, port: number])[]> = {
+type Processes = readonly (readonly [name: string, port: number])[];
+
+function localProcesses(settings: Settings, shard: number): Record<Component, Processes> {
+  const ports = portsFrom(shardBasePort(settings.local.basePort, shard));
+  const numbered = (name: string, length: number, portOf: (index: number) => number): Processes =>
+    Array.from({ length }, (_, index) => [`${name}-${index}`, portOf(index)]);
+  return {
     operator: [['operator', ports.operator]],
     gateway: numbered('gateway', settings.gateway.replicas, ports.gatewayMetrics),
     web: numbered('web', settings.web.replicas, ports.webMetrics),
     backup: [['backup', ports.backup]],
   };
-  return {
-    ...jobHeader(namespace),
-    static_configs: componentsOf(settings).flatMap((component) =>
-      processes[component].map(([instance, port]) => ({
+}
+
+/**
+ * The entry of `scrape_configs` for a stack on the same machine.
+ * @param name the `namespace` label that distinguishes it from other installations
+ */
+export const localScrapeConfig = (settings: Settings, name: string): object => ({
+  ...jobHeader(name),
+  static_configs: shardsOf(settings, name).flatMap(({ shard, namespace, components }) =>
+    components.flatMap((component) =>
+      localProcesses(settings, shard)[component].map(([instance, port]) => ({
         targets: [`${LOOPBACK}:${port}`],
         labels: { namespace, job: jobOf(component), instance },
       })),
     ),
-  };
-}
+  ),
+});

@@ -1,9 +1,11 @@
 import { APP } from '../common/kubernetes.ts';
+import { shardNamespace } from '../common/shards.ts';
 import type { Settings } from '../config/settings.ts';
 
 /*
  * Every scrape configuration gives a target three labels, on which alerts and dashboard rely:
  * `namespace` names the installation, `job` the component, and `instance` the pod or process.
+ * On both platforms, a further shard has a `namespace` of its own.
  */
 
 /** A workload that serves metrics. */
@@ -29,6 +31,25 @@ export const componentsOf = ({ gateway, databaseOnly, backup }: Settings): reado
   ...(databaseOnly ? [] : (['web'] as const)),
   ...(backup.repository === '' ? [] : (['backup'] as const)),
 ];
+
+/** Whether each shard runs the component for itself. */
+export const isPerShard = (component: Component): boolean =>
+  component === 'operator' || component === 'backup';
+
+/** The targets that share a `namespace` label. */
+export interface ShardTargets {
+  readonly shard: number;
+  readonly namespace: string;
+  readonly components: readonly Component[];
+}
+
+/** The targets of each shard. Those of shard 0 include the gateway and the API. */
+export const shardsOf = (settings: Settings, namespace: string): readonly ShardTargets[] =>
+  Array.from({ length: settings.mysql.shards }, (_, shard) => ({
+    shard,
+    namespace: shardNamespace(namespace, shard),
+    components: componentsOf(settings).filter((one) => shard === 0 || isPerShard(one)),
+  }));
 
 /** The PromQL selector of an installation's series. @param more matchers, such as `job="x"` */
 export const selector = (namespace: string, ...more: readonly string[]): string =>

@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { V1NetworkPolicySpec, V1PodTemplateSpec } from '@kubernetes/client-node';
 import { DEFAULTS, settingsFrom } from '../../config/settings.ts';
+import type { RuleFile } from '../../monitoring/rules.ts';
 import type { Manifest } from '../objects.ts';
+import { shardSettings } from '../shards.ts';
 import { manifestsOf } from '../synth.ts';
 import { monitoring } from './monitoring.ts';
 
@@ -98,6 +100,21 @@ test("the rules select the installation's own namespace", () => {
   const rule = objects({ namespace: 'shop' }).find(({ kind }) => kind === 'PrometheusRule');
   const selectors = JSON.stringify(rule).match(/namespace=\\"\w+/g);
   assert.deepEqual(new Set(selectors), new Set([String.raw`namespace=\"shop`]));
+});
+
+test('each shard has rules that name it, and only shard 0 has the dashboard', () => {
+  const settings = settingsFrom([ON, { namespace: 'shop', mysql: { shards: 2 } }]);
+  const described = [settings, shardSettings(settings, 1)].map(monitoring).map((all) => {
+    const file = all.find(({ kind }) => kind === 'PrometheusRule')?.['spec'] as RuleFile;
+    const labels = file.groups.map(({ rules }) => [
+      ...new Set(rules.map((rule) => `${rule.labels['namespace']} ${rule.labels['shard'] ?? '-'}`)),
+    ]);
+    return { labels, hasDashboard: all.some(({ kind }) => kind === 'ConfigMap') };
+  });
+  assert.deepEqual(described, [
+    { labels: [['shop -'], ['shop 0']], hasDashboard: true },
+    { labels: [['shop-shard-1 1']], hasDashboard: false },
+  ]);
 });
 
 test('a PodMonitor that the policies would block is refused', () => {

@@ -1,7 +1,7 @@
 import { APP, LABELS } from '../../common/kubernetes.ts';
 import type { Settings } from '../../config/settings.ts';
 import { grafanaDashboard } from '../../monitoring/grafana.ts';
-import { ruleFile } from '../../monitoring/rules.ts';
+import { namespaceRules } from '../../monitoring/rules.ts';
 import { POD_RELABELINGS } from '../../monitoring/scrape.ts';
 import { componentsOf, PORT_NAMES, SCRAPE_SECONDS } from '../../monitoring/targets.ts';
 import { connectionsInUse } from '../database-only.ts';
@@ -47,20 +47,28 @@ function podMonitorSpec(settings: Settings): object {
   };
 }
 
+/** The number of the further shard whose settings these are; see ../shards.ts. */
+function furtherShard({ namespace, databaseOnly, gateway }: Settings): number | undefined {
+  const [, shard] = /-shard-([1-9]\d*)$/.exec(namespace) ?? [];
+  return shard !== undefined && databaseOnly && gateway.replicas === 0 ? Number(shard) : undefined;
+}
+
 /** The objects that the settings under `monitoring` turn on. */
 export function monitoring(settings: Settings): readonly Manifest[] {
   const { prometheusNamespace, podMonitor, prometheusRule, labels } = settings.monitoring;
   const metadata = { name: APP, labels };
-  const rules = ruleFile(settings, settings.namespace);
+  const shard = furtherShard(settings);
+  const rules = namespaceRules(settings, shard);
   const dashboard = {
     apiVersion: 'v1',
     kind: 'ConfigMap',
     metadata: { name: 'grafana-dashboard', labels: { grafana_dashboard: '1', ...labels } },
-    data: { [`${APP}.json`]: grafanaDashboard() },
+    data: { [`${APP}.json`]: grafanaDashboard(settings.mysql.shards) },
   };
   return [
     ...(prometheusNamespace === '' ? [] : policies(settings)),
-    ...(settings.monitoring.grafanaDashboard ? [dashboard] : []),
+    // That of shard 0 shows all shards.
+    ...(settings.monitoring.grafanaDashboard && shard === undefined ? [dashboard] : []),
     ...(podMonitor
       ? [{ apiVersion, kind: 'PodMonitor', metadata, spec: podMonitorSpec(settings) }]
       : []),
