@@ -1,7 +1,7 @@
-import { MEMBERS_SETTING } from '../common/members.ts';
 import { MAX_GATEWAYS } from '../common/names.ts';
 import {
   integer,
+  oneOf,
   port,
   readConfig,
   text,
@@ -9,14 +9,9 @@ import {
   type Variables,
 } from '../config/environment.ts';
 
+/* `service/shards/config.ts` reads the members, password and CA of each shard. */
+
 const SHARED = {
-  members: MEMBERS_SETTING,
-  ca: {
-    variable: 'MYSQL_CA',
-    parse: text,
-    meaning: "CA certificate (PEM) for verifying the members' TLS certificates",
-    fallback: '',
-  },
   logLevel: { variable: 'LOG_LEVEL', parse: text, meaning: 'log level', fallback: 'info' },
 } as const;
 
@@ -50,12 +45,6 @@ const SETTINGS = {
   },
   key: { variable: 'GATEWAY_KEY', parse: text, meaning: 'path of its private key', fallback: '' },
   ...SHARED,
-  password: {
-    variable: 'MYSQL_SERVICE_PASSWORD',
-    parse: text,
-    meaning: 'password of the service account',
-    secret: true,
-  },
 } as const;
 
 /** @throws ConfigError that names every invalid setting */
@@ -63,11 +52,11 @@ export const gatewayConfig = (env: Variables): Config<typeof SETTINGS> => readCo
 
 const INSTALLER_SETTINGS = {
   ...SHARED,
-  password: {
-    variable: 'MYSQL_OPERATOR_PASSWORD',
-    parse: text,
-    meaning: 'password of the operator account',
-    secret: true,
+  installer: {
+    variable: 'PROCEDURES_BY',
+    parse: oneOf(['self', 'operator']),
+    meaning: "operator: the operator's pods install the procedures, so this process only ends",
+    fallback: 'self',
   },
 } as const;
 

@@ -1,21 +1,16 @@
 import { randomInt } from 'node:crypto';
 import { createServer, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Log } from '../mysql-client/log.ts';
-import type { Topology } from '../mysql-client/topology.ts';
+import { unlessAborted } from '../mysql-client/async.ts';
 import type { ServedCertificate } from './certificate.ts';
 import { listenTogether } from './listen.ts';
 import { Authenticator } from './login/authenticator.ts';
-import type { GatewayMetrics } from './metrics.ts';
-import { StoredPrograms } from './programs.ts';
 import { Wire } from './protocol/wire.ts';
-import { Replays } from './replays.ts';
-import { FreshReplicas } from './replicas.ts';
+import { Router } from './router.ts';
 import { FIRST_CONNECTION_ID } from './session/commands.ts';
-import type { Context } from './session/context.ts';
+import type { Reception } from './session/context.ts';
 import { Session } from './session/session.ts';
-import { Slots } from './slots.ts';
-import { SwitchoverDrain } from './switchover.ts';
+import { Shard, type ShardOptions } from './shard.ts';
 
 /** Each gateway has so many connection IDs. */
 const IDS = 2 ** 24;
@@ -23,41 +18,32 @@ const IDS = 2 ** 24;
 const MAX_CONNECTIONS = 10_000;
 const POLL_MS = 50;
 
-export interface GatewayOptions extends Pick<Context, 'index' | 'ca' | 'holdMs'> {
-  readonly topology: Topology;
+export interface GatewayOptions extends Omit<ShardOptions, 'topology' | 'ca'> {
+  /** By number. */
+  readonly shards: readonly Pick<ShardOptions, 'topology' | 'ca' | 'log'>[];
   /** For clients. */
   readonly tls: ServedCertificate | undefined;
-  readonly metrics: GatewayMetrics;
-  readonly log: Log;
 }
 
-/** Accepts MySQL clients, and tells their sessions of each failover. */
+const byVersion = (a: string, b: string): number => a.localeCompare(b, 'en', { numeric: true });
+
+/** Accepts MySQL clients for all shards. */
 export class Gateway {
-  readonly #context: Context;
+  readonly #options: Omit<GatewayOptions, 'shards' | 'tls'>;
+  readonly #shards: readonly Shard[];
+  readonly #reception: Reception;
   readonly #sessions = new Map<number, Session>();
-  readonly #writers = new Set<Session>();
   readonly #stopping = new AbortController();
-  #version: string | undefined;
   #lastId = randomInt(IDS);
 
-  constructor({ tls, ...options }: GatewayOptions) {
-    const { topology } = options;
-    this.#context = {
+  constructor({ tls, shards, ...options }: GatewayOptions) {
+    this.#options = options;
+    this.#shards = shards.map((own) => new Shard({ ...options, ...own }, shards.length));
+    this.#reception = {
       ...options,
       authenticator: new Authenticator(tls),
-      replicas: new FreshReplicas(topology),
-      replays: new Replays(),
-      programs: new StoredPrograms(options),
-      slots: new Slots(),
-      switchover: new SwitchoverDrain(topology, options.index, {
-        exist: () => this.#writers.size > 0,
-        areQuiet: () => this.#writers.values().every((session) => session.isQuiet),
-      }),
+      router: new Router(this.#shards),
     };
-    topology.onChange(() => {
-      const epoch = topology.primary()?.epoch ?? 0;
-      for (const session of this.#sessions.values()) session.leaveBefore(epoch);
-    });
   }
 
   async listen(host: string, port: number, isReadOnly: boolean): Promise<void> {
@@ -77,44 +63,39 @@ export class Gateway {
   }
 
   async #serve(socket: Socket, isReadOnly: boolean): Promise<void> {
-    const { connections } = this.#context.metrics;
+    const { connections } = this.#options.metrics;
     const client = new Wire(socket);
-    const version = this.#version ?? (await this.#readVersion(client));
+    const version = this.#version() ?? (await this.#readVersion());
     if (version === undefined) return client.destroy();
     const id = this.#nextId();
-    const session = new Session(this.#context, { client, id, isReadOnly, version });
+    const session = new Session(this.#reception, { client, id, isReadOnly, version });
     this.#sessions.set(id, session);
-    if (!isReadOnly) this.#writers.add(session);
-    void this.#context.switchover.watch();
-    void this.#context.programs.watch(() => this.#sessions.size > 0);
     connections.inc();
     await session.run();
     connections.dec();
-    this.#writers.delete(session);
     return void this.#sessions.delete(id);
   }
 
   #nextId(): number {
     for (;;) {
       this.#lastId = (this.#lastId + 1) % IDS;
-      const id = FIRST_CONNECTION_ID + this.#context.index * IDS + this.#lastId;
+      const id = FIRST_CONNECTION_ID + this.#options.index * IDS + this.#lastId;
       if (!this.#sessions.has(id)) return id;
     }
   }
 
-  /** Drivers choose their SQL by the version in the greeting. */
-  async #readVersion(client: Wire): Promise<string | undefined> {
-    const { topology, holdMs } = this.#context;
-    const signal = AbortSignal.timeout(holdMs);
-    while (this.#version === undefined && !signal.aborted && !client.isClosed) {
-      try {
-        const { pool } = await topology.waitForPrimary(signal);
-        const { sets } = await pool.run('SELECT @@version AS version', [], { deadlineMs: 2000 });
-        this.#version = String(sets[0]?.[0]?.['version']);
-      } catch {
-        await sleep(POLL_MS);
-      }
-    }
-    return this.#version;
+  /**
+   * Drivers choose their SQL by the version in the greeting. It precedes the login that decides the
+   * shard, so it is the lowest known one.
+   */
+  #version(): string | undefined {
+    return this.#shards.flatMap(({ version }) => version ?? []).toSorted(byVersion)[0];
+  }
+
+  /** Waits for the first shard that responds. The others are read when they do. */
+  async #readVersion(): Promise<string | undefined> {
+    const first = Promise.race(this.#shards.map((shard) => shard.readVersion()));
+    await unlessAborted(first, AbortSignal.timeout(this.#options.holdMs)).catch(() => undefined);
+    return this.#version();
   }
 }

@@ -2,15 +2,13 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { setFlagsFromString } from 'node:v8';
 import { createLog } from '../common/log.ts';
-import { USERS } from '../common/names.ts';
-import { encryptionBy } from '../mysql-client/encryption.ts';
 import type { Log } from '../mysql-client/log.ts';
-import { WatchedTopology } from '../mysql-client/topology.ts';
 import type { PemFiles } from '../servers/certificate.ts';
 import { ServedCertificate } from './certificate.ts';
 import { gatewayConfig } from './config.ts';
 import { Gateway } from './gateway.ts';
 import { createMetrics } from './metrics.ts';
+import { watchShards } from './topologies.ts';
 
 const CERTIFICATE_POLL_MS = 10_000;
 
@@ -29,15 +27,13 @@ async function main(): Promise<void> {
   // V8 frees the buffers of a streamed result only when they reach a multiple of this: 90 MB by
   // default. On the command line, the flag would be fatal for a version of Node that lacks it.
   setFlagsFromString('--scavenger-max-new-space-capacity-mb=4');
-  const { index, host, ca, password } = config;
+  const { index, host } = config;
   const log = createLog(`gateway-${index}`, config.logLevel);
-  const login = { user: USERS.service, password, encryption: encryptionBy(ca) };
-  const targets = config.members.map((member) => ({ member, ...login }));
-  const topology = new WatchedTopology({ targets, poolSize: 2, log });
+  const shards = watchShards('service', 2, log);
   const metrics = createMetrics();
   const tls = followCertificate(config, log);
   const holdMs = config.holdSeconds * 1000;
-  const gateway = new Gateway({ index, ca, holdMs, topology, tls, metrics, log });
+  const gateway = new Gateway({ index, holdMs, shards, tls, metrics, log });
   await gateway.listen(host, config.port, false);
   await gateway.listen(host, config.readPort, true);
 

@@ -10,6 +10,7 @@ const qualified = (name: string): string => `${OPERATOR_DATABASE}.${name}`;
 export const ENTER = qualified('gateway_enter_1');
 export const CLEAR_INSERT_ID = qualified('gateway_clear_insert_id_1');
 export const LIST_PROGRAMS = qualified('gateway_list_programs_1');
+export const LIST_ACCOUNTS = qualified('gateway_list_accounts_1');
 export const ADMIT = qualified('gateway_admit_1');
 
 /**
@@ -70,6 +71,10 @@ BEGIN
   FROM information_schema.views WHERE table_schema ${OF_USERS};
 END`;
 
+/** The user names that can log in through a gateway, for routing between shards. */
+const CREATE_LIST_ACCOUNTS = `CREATE PROCEDURE ${LIST_ACCOUNTS}()
+  SELECT CONVERT(user USING utf8mb4) AS name FROM mysql.user WHERE host = '%'`;
+
 const grantTo = (procedure: string): string => `
   SET @holdfast_grant = CONCAT('GRANT EXECUTE ON PROCEDURE ${procedure} TO ', QUOTE(account), '@''%''');
   PREPARE holdfast_grant FROM @holdfast_grant;
@@ -87,9 +92,10 @@ export const PROCEDURES: Readonly<Record<string, string>> = {
   [CLEAR_INSERT_ID]: CREATE_CLEAR_INSERT_ID,
   [ADMIT]: CREATE_ADMIT,
   [LIST_PROGRAMS]: CREATE_LIST_PROGRAMS,
+  [LIST_ACCOUNTS]: CREATE_LIST_ACCOUNTS,
 };
 
 /** The gateway itself logs in with the service's account. */
-export const GRANTS_TO_GATEWAY: readonly string[] = [ADMIT, LIST_PROGRAMS].map(
+export const GRANTS_TO_GATEWAY: readonly string[] = [ADMIT, LIST_PROGRAMS, LIST_ACCOUNTS].map(
   (name) => `GRANT EXECUTE ON PROCEDURE ${name} TO '${USERS.service}'@'%'`,
 );

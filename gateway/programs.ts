@@ -34,6 +34,8 @@ export class StoredPrograms {
   #latest: { readonly epoch: number; readonly hazards: Promise<readonly Hazard[]> } | undefined;
   #analyzed: { readonly digest: string; readonly hazards: readonly Hazard[] } | undefined;
   #isWatching = false;
+  /** This shard's part of the gauge. */
+  #stateful = 0;
 
   constructor(options: Options) {
     this.#options = options;
@@ -115,6 +117,7 @@ export class StoredPrograms {
     const now = performance.now();
     for (const one of this.#seen.values()) one.goneAt = Math.min(one.goneAt, now);
     for (const hazard of hazards) this.#seen.set(hazard.schema, { hazard, goneAt: Infinity });
-    metrics.statefulDatabases.set(hazards.length);
+    metrics.statefulDatabases.inc(hazards.length - this.#stateful);
+    this.#stateful = hazards.length;
   }
 }

@@ -2,13 +2,18 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 /** New statements wait at most so long for replays, which may wait for a lock themselves. */
 const PRECEDENCE_MS = 2000;
-/** For the replay logs of all sessions together. */
+/** For the replay logs of all sessions together, in equal parts for the shards. */
 const TOTAL_BYTES = 64 * 2 ** 20;
 
-/** What the open transactions of all sessions share. */
+/** What the open transactions on one shard share. */
 export class Replays {
   #pending = 0;
   #bytes = 0;
+  readonly #maxBytes: number;
+
+  constructor(shards: number) {
+    this.#maxBytes = TOTAL_BYTES / shards;
+  }
 
   get pending(): number {
     return this.#pending;
@@ -27,7 +32,7 @@ export class Replays {
 
   /** @returns false when the logs are full */
   reserve(bytes: number): boolean {
-    if (this.#bytes + bytes > TOTAL_BYTES) return false;
+    if (this.#bytes + bytes > this.#maxBytes) return false;
     this.#bytes += bytes;
     return true;
   }

@@ -43,11 +43,11 @@ export class Connector {
   /** The client's choice of capabilities. COM_SET_OPTION changes it. */
   choices: number;
   readonly identity: Identity;
-  readonly #context: Context;
+  readonly context: Context;
   #slot: number | undefined;
 
   constructor(context: Context, identity: Identity, choices: number) {
-    [this.#context, this.identity, this.choices] = [context, identity, choices];
+    [this.context, this.identity, this.choices] = [context, identity, choices];
   }
 
   /**
@@ -56,7 +56,7 @@ export class Connector {
    * @throws ServerError when the login is refused; SessionEnded after the hold time
    */
   async open<T>(schema: Buffer, finish: (link: Link) => Promise<T> | T): Promise<T> {
-    const { topology, holdMs, metrics } = this.#context;
+    const { topology, holdMs, metrics } = this.context;
     using hold = new Deadline(
       holdMs,
       () => new SessionEnded(`no primary within ${holdMs / 1000} s`, 'hold_timeout'),
@@ -90,7 +90,7 @@ export class Connector {
 
   release(): void {
     if (this.#slot !== undefined)
-      this.#context.slots.release(this.identity.account.user, this.#slot);
+      this.context.slots.release(this.identity.account.user, this.#slot);
     this.#slot = undefined;
   }
 
@@ -100,7 +100,7 @@ export class Connector {
     schema: Buffer,
     finish: (link: Link) => Promise<T> | T,
   ): Promise<{ readonly value: T } | undefined> {
-    const { topology, replicas, ca } = this.#context;
+    const { topology, replicas, ca } = this.context;
     const { account, isReadOnly } = this.identity;
     const backend = new Backend((isReadOnly ? replicas.next() : undefined) ?? primary.pool.member);
     const timer = setTimeout(() => backend.destroy(), ATTEMPT_MS);
@@ -124,7 +124,7 @@ export class Connector {
   }
 
   async #call(backend: Backend, primary: Primary): Promise<Entry> {
-    const { index, slots } = this.#context;
+    const { index, slots } = this.context;
     const { account, isReadOnly } = this.identity;
     for (;;) {
       if (!isReadOnly) this.#slot ??= slots.take(account.user);
@@ -156,14 +156,14 @@ export class Connector {
     } catch (error) {
       const { errno } = error as { readonly errno?: number };
       if (errno === ERRNO.noSuchAccountToGrant) this.#refuse("it has no account for the host '%'");
-      this.#context.log.warn({ user, errno }, 'Granting the gateway procedures failed; retrying');
+      this.context.log.warn({ user, errno }, 'Granting the gateway procedures failed; retrying');
       await sleep(10 * RETRY_MS);
     }
   }
 
   #refuse(reason: string): never {
     const { user } = this.identity.account;
-    this.#context.log.warn({ user: user.toString() }, `Refused a user because ${reason}`);
+    this.context.log.warn({ user: user.toString() }, `Refused a user because ${reason}`);
     throw accessDenied(user);
   }
 }

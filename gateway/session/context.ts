@@ -5,10 +5,17 @@ import type { GatewayMetrics } from '../metrics.ts';
 import type { StoredPrograms } from '../programs.ts';
 import type { Replays } from '../replays.ts';
 import type { FreshReplicas } from '../replicas.ts';
+import type { Router } from '../router.ts';
 import type { Slots } from '../slots.ts';
 import type { SwitchoverDrain } from '../switchover.ts';
 
-/** What the sessions of one gateway share. */
+/** What the sessions of one gateway share, whatever their shard. */
+export interface Reception extends Pick<Context, 'metrics' | 'log'> {
+  readonly authenticator: Authenticator;
+  readonly router: Router;
+}
+
+/** What the sessions of one gateway on one shard share. */
 export interface Context {
   /** Unique among the gateways of an installation. */
   readonly index: number;
@@ -18,7 +25,6 @@ export interface Context {
   readonly holdMs: number;
   readonly topology: Topology;
   readonly replicas: FreshReplicas;
-  readonly authenticator: Authenticator;
   readonly slots: Slots;
   readonly replays: Replays;
   readonly programs: StoredPrograms;

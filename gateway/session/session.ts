@@ -4,9 +4,10 @@ import { CLIENT_CHOICES, COM, ERRNO } from '../protocol/constants.ts';
 import { DEFAULT_COLLATION, parseChangeUser } from '../protocol/handshake.ts';
 import { errorPacket, okPacket } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
+import type { Shard } from '../shard.ts';
 import { Commands } from './commands.ts';
 import { Connector, type Identity } from './connector.ts';
-import type { Context } from './context.ts';
+import type { Context, Reception } from './context.ts';
 import { Recoverer } from './recoverer.ts';
 import { Runner } from './runner.ts';
 import { SessionState } from './state.ts';
@@ -22,15 +23,17 @@ export interface Arrival extends Omit<Identity, 'account'> {
 
 /** One client connection, from its greeting to its end. */
 export class Session {
-  readonly #context: Context;
+  readonly #reception: Reception;
   readonly #arrival: Arrival;
   readonly #client: Wire;
+  /** That of the last login. */
+  #shard: Shard | undefined;
   #commands: Commands | undefined;
   #isIdle = false;
   #isDraining = false;
 
-  constructor(context: Context, arrival: Arrival) {
-    [this.#context, this.#arrival, this.#client] = [context, arrival, arrival.client];
+  constructor(reception: Reception, arrival: Arrival) {
+    [this.#reception, this.#arrival, this.#client] = [reception, arrival, arrival.client];
   }
 
   /** Never rejects. */
@@ -38,7 +41,9 @@ export class Session {
     const client = this.#client;
     const { version, id } = this.#arrival;
     try {
-      const handshake = await this.#inTime(this.#context.authenticator.greet(client, version, id));
+      const handshake = await this.#inTime(
+        this.#reception.authenticator.greet(client, version, id),
+      );
       let commands = await this.#logIn(handshake);
       while (!this.#isDrained()) {
         this.#isIdle = true;
@@ -57,6 +62,7 @@ export class Session {
     }
     client.end();
     await this.#leave();
+    this.#shard?.remove(this);
   }
 
   /** Whether the member can close its connection without interrupting anything. */
@@ -92,25 +98,39 @@ export class Session {
     const { id, isReadOnly } = this.#arrival;
     const { capabilities, schema } = handshake.request;
     await this.#leave();
-    const claim = await this.#inTime(this.#context.authenticator.claim(this.#client, handshake));
+    const claim = await this.#inTime(this.#reception.authenticator.claim(this.#client, handshake));
     const identity = { id, isReadOnly, account: claim.account };
-    const commands = await this.#connect(identity, capabilities & CLIENT_CHOICES, schema);
+    const shard = await this.#reception.router.shardOf(claim.account.user);
+    this.#shard?.remove(this);
+    this.#shard = shard;
+    shard.add(this, isReadOnly);
+    const choices = capabilities & CLIENT_CHOICES;
+    const commands = await this.#connect(shard.context, identity, choices, schema);
     this.#client.reply([...claim.accept(), okPacket(commands.recoverer.runner.state.status)]);
     return commands;
   }
 
   /** A new connection to the member is in the same state as one that was reset. */
   async #reset({ recoverer: { connector, runner } }: Commands): Promise<Commands> {
-    const { identity, choices } = connector;
+    const { context, identity, choices } = connector;
     await this.#leave();
     const account = { ...identity.account, collation: DEFAULT_COLLATION };
-    const commands = await this.#connect({ ...identity, account }, choices, runner.state.schema);
+    const commands = await this.#connect(
+      context,
+      { ...identity, account },
+      choices,
+      runner.state.schema,
+    );
     this.#client.reply([okPacket(commands.recoverer.runner.state.status)]);
     return commands;
   }
 
-  async #connect(identity: Identity, choices: number, schema: Buffer): Promise<Commands> {
-    const context = this.#context;
+  async #connect(
+    context: Context,
+    identity: Identity,
+    choices: number,
+    schema: Buffer,
+  ): Promise<Commands> {
     const connector = new Connector(context, identity, choices);
     const state = new SessionState(Buffer.from(schema), identity.account.collation);
     try {
@@ -148,7 +168,7 @@ export class Session {
 
   /** After a login, a client gets no error packet: it could take that for "nothing was written". */
   #fail(error: unknown): void {
-    const { log, metrics } = this.#context;
+    const { log, metrics } = this.#shard?.context ?? this.#reception;
     const connection = this.#arrival.id;
     if (error instanceof ConnectionLost || this.#client.isClosed) return;
     const isExpected = [ServerError, ProtocolError, SessionEnded].some(

@@ -31,7 +31,10 @@ const inTransaction: Write = async (connection, table, token) => {
  * Starts clients that never reconnect and never retry, each with a table of its own.
  * @returns stops them, and compares what they were told with the primary's rows
  */
-export async function startWriters(bed: GatewayBed, prefix: string): Promise<() => Promise<Tally>> {
+export async function startWriters(
+  bed: Pick<GatewayBed, 'connect' | 'asRoot'>,
+  prefix: string,
+): Promise<() => Promise<Tally>> {
   const told = new Map<string, number>();
   const errors: string[] = [];
   const stopping = new AbortController();

@@ -1,6 +1,7 @@
 import { MEMBERS_SETTING } from '../../common/members.ts';
 import { DATABASE, USERS } from '../../common/names.ts';
 import { type Variables, integer, readConfig, text } from '../../config/environment.ts';
+import type { Member } from '../../mysql-client/connections.ts';
 import type { ClientOptions } from '../../mysql-client/index.ts';
 import { MAX_SHARDS } from './map.ts';
 
@@ -24,21 +25,30 @@ export function readShardNumber(env: Variables): number | undefined {
   return shard < 0 ? undefined : shard;
 }
 
+/** The options of a client for one shard. */
+export interface ShardAccess extends ClientOptions {
+  readonly members: readonly Member[];
+  readonly ca: string;
+}
+
 /**
- * How the service's account reaches each shard. The variables of shard 0 have no suffix, and the
+ * How an account reaches each shard. The variables of shard 0 have no suffix, and the
  * others end in `_1`, `_2` and so on.
  * @throws ConfigError
  */
-export const readShards = (env: Variables): readonly ClientOptions[] =>
+export const readShards = (
+  env: Variables,
+  account: 'service' | 'operator' = 'service',
+): readonly ShardAccess[] =>
   Array.from({ length: readConfig({ count: COUNT }, env).count }, (_, shard) => {
     const suffix = shard === 0 ? '' : `_${shard}`;
     const settings = {
       members: { ...MEMBERS_SETTING, variable: MEMBERS_SETTING.variable + suffix },
       password: {
-        variable: `MYSQL_SERVICE_PASSWORD${suffix}`,
+        variable: `MYSQL_${account.toUpperCase()}_PASSWORD${suffix}`,
         parse: text,
         secret: true,
-        meaning: `password of holdfast_service on shard ${shard}`,
+        meaning: `password of ${USERS[account]} on shard ${shard}`,
       },
       ca: {
         variable: `MYSQL_CA${suffix}`,
@@ -48,5 +58,5 @@ export const readShards = (env: Variables): readonly ClientOptions[] =>
         meaning: `CA certificate (PEM) that verifies the members of shard ${shard}`,
       },
     } as const;
-    return { ...readConfig(settings, env), user: USERS.service, database: DATABASE };
+    return { ...readConfig(settings, env), user: USERS[account], database: DATABASE };
   });

@@ -1,0 +1,99 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SessionEnded } from './errors.ts';
+import { accessDenied } from './login/authenticator.ts';
+import { LIST_ACCOUNTS } from './procedures.ts';
+import type { Shard } from './shard.ts';
+
+const POLL_MS = 1000;
+/** Between two looks of a login that waits, and so between the lists that it causes. */
+const WAIT_MS = 50;
+const QUERY = { deadlineMs: 2000 };
+
+/** The user names of a shard. The last list remains in use while the shard is down. */
+class Accounts {
+  readonly shard: Shard;
+  names: ReadonlySet<unknown> = new Set();
+  /** `performance.now()` before the last list was read. */
+  listedAt = -Infinity;
+  #isListing = false;
+
+  constructor(shard: Shard) {
+    this.shard = shard;
+  }
+
+  /** Never rejects. */
+  async refresh(): Promise<void> {
+    const primary = this.shard.context.topology.primary();
+    if (primary === undefined || this.#isListing) return;
+    this.#isListing = true;
+    const at = performance.now();
+    try {
+      const { sets } = await primary.pool.run(`CALL ${LIST_ACCOUNTS}()`, [], QUERY);
+      [this.names, this.listedAt] = [new Set(sets[0]?.map((row) => row['name'])), at];
+    } catch {
+      // The primary has failed, or the procedures are still being installed.
+    }
+    this.#isListing = false;
+  }
+}
+
+/**
+ * Finds the shard of an account by where the account exists. No setting is involved, so none can
+ * send an application to a shard without its data.
+ */
+export class Router {
+  readonly #first: Shard;
+  readonly #lists: readonly Accounts[];
+
+  constructor(shards: readonly Shard[]) {
+    const [first] = shards;
+    if (first === undefined) throw new RangeError('A gateway needs at least one shard.');
+    this.#first = first;
+    this.#lists = shards.length === 1 ? [] : shards.map((shard) => new Accounts(shard));
+    for (const list of this.#lists) setInterval(() => void list.refresh(), POLL_MS).unref();
+  }
+
+  /**
+   * A known account waits for no shard. One that exists nowhere gets shard 0, so that MySQL refuses
+   * it in the same words as a wrong password.
+   * @throws ServerError when several shards have it; SessionEnded when one that may have it is down
+   */
+  async shardOf(user: Buffer): Promise<Shard> {
+    if (this.#lists.length === 0) return this.#first;
+    const { holdMs, metrics } = this.#first.context;
+    const beganAt = performance.now();
+    metrics.held.inc();
+    try {
+      for (;;) {
+        const found = this.#listedOn(user);
+        if (found !== undefined) return found;
+        const stale = this.#lists.filter(({ listedAt }) => listedAt < beganAt);
+        if (stale.length === 0) return this.#first;
+        if (performance.now() - beganAt > holdMs)
+          throw new SessionEnded(
+            `shard ${this.#numbers(stale)} did not respond within ${holdMs / 1000} s`,
+            'hold_timeout',
+          );
+        for (const list of stale) void list.refresh();
+        await sleep(WAIT_MS);
+      }
+    } finally {
+      metrics.held.dec();
+    }
+  }
+
+  #listedOn(user: Buffer): Shard | undefined {
+    const name = user.toString();
+    const found = this.#lists.filter(({ names }) => names.has(name));
+    if (found.length <= 1) return found[0]?.shard;
+    this.#first.context.log.warn(
+      { user: name },
+      `Refused a user because it has an account on each of the shards ${this.#numbers(found)}. Drop all but one`,
+    );
+    throw accessDenied(user);
+  }
+
+  #numbers(lists: readonly Accounts[]): string {
+    return lists.map((list) => this.#lists.indexOf(list)).join(', ');
+  }
+}

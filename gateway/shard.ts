@@ -1,0 +1,80 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { StoredPrograms } from './programs.ts';
+import { Replays } from './replays.ts';
+import { FreshReplicas } from './replicas.ts';
+import type { Context } from './session/context.ts';
+import { Slots } from './slots.ts';
+import { SwitchoverDrain } from './switchover.ts';
+
+const RETRY_MS = 50;
+
+export type ShardOptions = Pick<
+  Context,
+  'index' | 'ca' | 'holdMs' | 'topology' | 'metrics' | 'log'
+>;
+
+/** What a shard needs of a session. */
+export interface Guest {
+  readonly isQuiet: boolean;
+  readonly leaveBefore: (epoch: number) => void;
+}
+
+/** One MySQL cluster behind a gateway. It tells its own sessions, and no others, of each failover. */
+export class Shard {
+  readonly context: Context;
+  /** The members' MySQL version, once {@link readVersion} has resolved. */
+  version: string | undefined;
+  readonly #sessions = new Set<Guest>();
+  readonly #writers = new Set<Guest>();
+  #reading: Promise<void> | undefined;
+
+  /** @param count of all shards, which share the memory for replay logs */
+  constructor(options: ShardOptions, count: number) {
+    const { topology, index } = options;
+    this.context = {
+      ...options,
+      replicas: new FreshReplicas(topology),
+      replays: new Replays(count),
+      programs: new StoredPrograms(options),
+      slots: new Slots(),
+      switchover: new SwitchoverDrain(topology, index, {
+        exist: () => this.#writers.size > 0,
+        areQuiet: () => this.#writers.values().every((session) => session.isQuiet),
+      }),
+    };
+    topology.onChange(() => {
+      const epoch = topology.primary()?.epoch ?? 0;
+      for (const session of this.#sessions) session.leaveBefore(epoch);
+    });
+  }
+
+  add(session: Guest, isReadOnly: boolean): void {
+    this.#sessions.add(session);
+    if (!isReadOnly) this.#writers.add(session);
+    void this.context.switchover.watch();
+    void this.context.programs.watch(() => this.#sessions.size > 0);
+  }
+
+  remove(session: Guest): void {
+    this.#sessions.delete(session);
+    this.#writers.delete(session);
+  }
+
+  /** Waits for a primary for as long as it takes. Never rejects. */
+  readVersion(): Promise<void> {
+    return (this.#reading ??= this.#readVersion());
+  }
+
+  async #readVersion(): Promise<void> {
+    const { signal } = new AbortController();
+    while (this.version === undefined) {
+      try {
+        const { pool } = await this.context.topology.waitForPrimary(signal);
+        const { sets } = await pool.run('SELECT @@version AS version', [], { deadlineMs: 2000 });
+        this.version = String(sets[0]?.[0]?.['version']);
+      } catch {
+        await sleep(RETRY_MS);
+      }
+    }
+  }
+}
