@@ -3,18 +3,22 @@ import { checkDatabaseName, checkUserName, secretNameOf } from '../common/databa
 import { newSecret } from '../common/secrets.ts';
 import { printable } from '../common/terminal/printable.ts';
 import { checkCopyTarget } from '../kubectl/database-secrets.ts';
-import { kubernetesDatabases } from '../kubectl/databases.ts';
-import { Kubectl } from '../kubectl/kubectl.ts';
-import { localDatabases } from '../local/databases/home.ts';
-import { changeText, createDatabase } from '../servers/mysql/databases/create.ts';
-import { urlOf, type Address, type DatabaseHome } from '../servers/mysql/databases/home.ts';
-import { listDatabases } from '../servers/mysql/databases/observe.ts';
+import { changeText } from '../servers/mysql/databases/create.ts';
+import { urlOf, type Address } from '../servers/mysql/databases/home.ts';
+import { hasDatabase, listDatabases, type Database } from '../servers/mysql/databases/observe.ts';
 import {
   currentCredentials,
   discardOldPassword,
   rotatePassword,
 } from '../servers/mysql/databases/passwords.ts';
+import {
+  createOnShard,
+  hasAccount,
+  homeAt,
+  shardOf,
+} from '../servers/mysql/databases/placement.ts';
 import { onPrimary } from '../servers/mysql/databases/primary.ts';
+import { homesOf, installationOf, type Homes } from './database-homes.ts';
 
 interface Options extends Where {
   readonly json?: boolean;
@@ -32,10 +36,9 @@ interface Login {
 
 const SHOWN_ONCE = 'Save the password now: it is stored nowhere and cannot be shown again.';
 
-const homeOf = ({ target, data, namespace, copyTo }: Options): DatabaseHome & Disposable =>
-  target === 'kubernetes'
-    ? kubernetesDatabases(new Kubectl(namespace), copyTo)
-    : { ...localDatabases(data), [Symbol.dispose]: () => {} };
+const shardFor = async ({ shard }: Options, homes: Homes, database: string): Promise<number> =>
+  shard ??
+  (await shardOf(homes, `the database ${database}`, (query) => hasDatabase(query, database)));
 
 const command = ({ target, namespace }: Options): string =>
   `npx holdfast ${target === 'kubernetes' ? `--target kubernetes -n ${namespace} ` : ''}database`;
@@ -88,15 +91,17 @@ async function checkCopy(
 }
 
 /** `holdfast database create`. */
-export async function create(options: Options, database: string): Promise<number> {
+export async function create(given: Options, database: string): Promise<number> {
   checkDatabaseName(database);
-  using home = homeOf(options);
-  const stored = await home.store.read(database);
+  const options = installationOf(given);
+  using homes = await homesOf(options, options.copyTo);
+  const shard = await shardFor(options, homes, database);
+  const stored = await homeAt(homes, shard).store.read(database);
   const user = options.user ?? stored?.user ?? database;
   checkUserName(user, 'Choose another name with --user.');
   await checkCopy(options, database, stored !== undefined && stored.user !== user);
   const wanted = { database, user, isDeclared: false };
-  const created = await createDatabase(home, wanted);
+  const created = await createOnShard(homes, shard, wanted);
   const { password, isStored, address } = created;
   printUrl(options, { database, user, password }, address);
   hint(changeText(wanted, created) ?? `The database ${database} and its account ${user} exist.`);
@@ -108,11 +113,12 @@ export async function create(options: Options, database: string): Promise<number
 }
 
 /** `holdfast database url`. */
-export async function url(options: Options, database: string): Promise<number> {
+export async function url(given: Options, database: string): Promise<number> {
   checkDatabaseName(database);
-  using home = homeOf(options);
+  const options = installationOf(given);
+  using homes = await homesOf(options);
   const { login, address } = await onPrimary(
-    home,
+    homeAt(homes, await shardFor(options, homes, database)),
     `Reading the URL of ${database}`,
     async (primary) => ({
       login: await currentCredentials(primary, database),
@@ -124,39 +130,61 @@ export async function url(options: Options, database: string): Promise<number> {
   return EXIT.ok;
 }
 
+/** With several shards, each database has the number of its own. */
+async function listAll(
+  homes: Homes,
+  only?: number,
+): Promise<readonly (Database & { readonly shard?: number })[]> {
+  const all: Database[] = [];
+  for (const shard of only === undefined ? homes.keys() : [only]) {
+    const place = homes.length === 1 ? undefined : { shard };
+    const operation = `Listing the databases${place === undefined ? '' : ` of shard ${shard}`}`;
+    const own = await onPrimary(homeAt(homes, shard), operation, ({ query }) =>
+      listDatabases(query),
+    );
+    for (const database of own) all.push({ ...database, ...place });
+  }
+  return all;
+}
+
 /** `holdfast database list`. */
-export async function list(options: Options): Promise<number> {
-  using home = homeOf(options);
-  const databases = await onPrimary(home, 'Listing the databases', ({ query }) =>
-    listDatabases(query),
-  );
+export async function list(given: Options): Promise<number> {
+  const options = installationOf(given);
+  using homes = await homesOf(options);
+  const databases = await listAll(homes, options.shard);
   if (options.json === true) {
     // Escapes the control characters that JSON allows in strings.
     print(printable(JSON.stringify(databases)));
   } else if (databases.length === 0) {
     hint(`There are no application databases. Create one with ${command(options)} create NAME.`);
   } else {
-    const rows = databases.map(({ name, accounts }): readonly [string, string] => {
+    const rows = databases.map(({ name, shard, accounts }): readonly [string, string, string] => {
       const users = accounts.map(
         ({ user, host, hasOldPassword }) =>
           `${user}@${host}${hasOldPassword ? ' (old password still valid)' : ''}`,
       );
-      return [printable(name), printable(users.join(', ')) || '-'];
+      return [printable(name), String(shard), printable(users.join(', ')) || '-'];
     });
-    const all = [['DATABASE', 'ACCOUNTS'] as const, ...rows];
+    const all = [['DATABASE', 'SHARD', 'ACCOUNTS'] as const, ...rows];
     const width = Math.max(...all.map(([name]) => name.length));
-    for (const [name, users] of all) print(`${name.padEnd(width)}  ${users}`);
+    for (const [name, shard, users] of all)
+      print(`${name.padEnd(width)}  ${homes.length === 1 ? '' : shard.padEnd(7)}${users}`);
   }
   return EXIT.ok;
 }
 
 /** `holdfast database rotate`. */
-export async function rotate(options: Options, user: string): Promise<number> {
+export async function rotate(given: Options, user: string): Promise<number> {
   checkUserName(
     user,
     "Name an application's account. npx holdfast passwords change rotates holdfast's own.",
   );
-  using home = homeOf(options);
+  const options = installationOf(given);
+  using homes = await homesOf(options);
+  const shard =
+    options.shard ??
+    (await shardOf(homes, `the account ${user}`, (query) => hasAccount(query, user)));
+  const home = homeAt(homes, shard);
   const operation = `Rotating the password of ${user}`;
   if (options.discardOld === true) {
     await onPrimary(home, operation, (primary) => discardOldPassword(primary, user));

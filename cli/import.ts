@@ -2,10 +2,12 @@ import { EXIT, pathFrom, print, type Where } from '../common/command.ts';
 import { Problem } from '../common/problem.ts';
 import { printable } from '../common/terminal/printable.ts';
 import { plainProgress, type Progress } from '../common/terminal/progress.ts';
+import type { Cluster } from '../import/cluster.ts';
 import { DumpFile } from '../import/dump/file.ts';
 import { Refusal } from '../import/errors.ts';
 import { Import } from '../import/import.ts';
 import { check, type Plan } from '../import/plan.ts';
+import { importTarget } from './database-homes.ts';
 import { stackAt } from './running-stack.ts';
 
 interface ImportOptions extends Where {
@@ -43,13 +45,15 @@ async function checked(file: DumpFile, options: ImportOptions, progress: Progres
   }
 }
 
+const clusterAt = async (where: Where): Promise<Cluster> => (await stackAt(where)).cluster();
+
 /** `holdfast import`. @param path `-` for standard input */
 export async function importDump(options: ImportOptions, path: string): Promise<number> {
   const started = performance.now();
   // The import continues when the reader of its progress ends.
   process.stdout.on('error', () => undefined);
   const progress = plainProgress(print);
-  const cluster = options.check === true ? undefined : await (await stackAt(options)).cluster();
+  let cluster = options.check === true ? undefined : await clusterAt(options);
   try {
     // Reports a stack that is not running before a large file is read.
     await cluster?.primary();
@@ -59,12 +63,19 @@ export async function importDump(options: ImportOptions, path: string): Promise<
       for (const line of plan.notes.lines()) print(line);
       return EXIT.ok;
     }
+    const names = [...plan.databases.values()].map(({ target }) => target);
+    const where = await importTarget(options, names);
+    if ((where.shard ?? 0) !== (options.shard ?? 0)) {
+      cluster.close();
+      cluster = await clusterAt(where);
+    }
+    const place = where.shard === undefined ? '' : ` on shard ${where.shard}`;
     const replace = options.replace === true;
     const running = new Import({ file, plan, cluster, replace, progress, signal: interruption() });
     await running.run();
     for (const line of plan.notes.lines()) print(line);
     const seconds = ((performance.now() - started) / 1000).toFixed(1);
-    print(`Imported ${contents(plan)}: ${counted(running.rows, 'row')} in ${seconds} s.`);
+    print(`Imported ${contents(plan)}${place}: ${counted(running.rows, 'row')} in ${seconds} s.`);
     return EXIT.ok;
   } finally {
     cluster?.close();

@@ -2,7 +2,13 @@ import { secretNameOf } from '../common/database-names.ts';
 import { FIELD_MANAGER, LAST_APPLIED } from '../common/kubernetes.ts';
 import { Problem } from '../common/problem.ts';
 import type { CredentialStore } from '../servers/mysql/databases/home.ts';
-import { credentialsIn, updatedSecret, type Secret } from '../servers/mysql/databases/secret.ts';
+import {
+  checkShard,
+  credentialsIn,
+  shardAnnotations,
+  updatedSecret,
+  type Secret,
+} from '../servers/mysql/databases/secret.ts';
 import { Kubectl } from './kubectl.ts';
 
 /** On a Secret: the namespaces that have a copy, separated by commas. */
@@ -37,18 +43,28 @@ const copiesOf = (secret: Secret | undefined): readonly string[] =>
  * The Secrets of an installation's databases. A write also updates their copies in other namespaces,
  * except those that were deleted or that another installation has taken over.
  * @param copyTo a namespace that gets a copy
+ * @param shard that of the databases
  */
-export function secretStore(kubectl: Kubectl, copyTo?: string): CredentialStore {
+export function secretStore(
+  kubectl: Kubectl,
+  copyTo: string | undefined,
+  shard: number,
+): CredentialStore {
   const added = copyTo === undefined || copyTo === kubectl.namespace ? [] : [copyTo];
   return {
-    read: async (database) => credentialsIn(await getSecret(kubectl, database), database),
+    async read(database) {
+      const secret = await getSecret(kubectl, database);
+      checkShard(secret, shard);
+      return credentialsIn(secret, database);
+    },
     async write(credentials, address) {
       const { database } = credentials;
       const found = await getSecret(kubectl, database);
       const namespaces = [...new Set([...copiesOf(found), ...added])];
       // Listed before it exists, so that no rotation can miss a copy.
       const listed = namespaces.length === 0 ? {} : { [COPIES]: namespaces.join(',') };
-      await putSecret(kubectl, found, updatedSecret(found, credentials, address, listed));
+      const annotations = { ...listed, ...shardAnnotations(shard) };
+      await putSecret(kubectl, found, updatedSecret(found, credentials, address, annotations));
       for (const namespace of namespaces) {
         const other = new Kubectl(namespace);
         const copy = await getSecret(other, database);

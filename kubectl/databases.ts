@@ -2,12 +2,13 @@ import { connect } from 'node:net';
 import { ANNOTATIONS, LABELS, PORTS, SECRET, WORKLOADS } from '../common/kubernetes.ts';
 import { LOOPBACK, USERS } from '../common/names.ts';
 import { NotRunningError, Problem } from '../common/problem.ts';
+import { shardNamespace } from '../common/shards.ts';
 import { streamOptions } from '../mysql-client/encryption.ts';
 import type { DatabaseHome } from '../servers/mysql/databases/home.ts';
 import { serviceAddress, type Secret } from '../servers/mysql/databases/secret.ts';
 import { Forwards } from './access.ts';
 import { secretStore } from './database-secrets.ts';
-import type { Kubectl } from './kubectl.ts';
+import { Kubectl } from './kubectl.ts';
 import { memberTls } from './member-tls.ts';
 import { secretValues, type Pod, type WorkloadObject } from './objects.ts';
 
@@ -20,20 +21,25 @@ async function get<T>(kubectl: Kubectl, ...what: readonly string[]): Promise<T |
 }
 
 /**
- * The databases of the installation in kubectl's namespace, through `kubectl port-forward`. It logs
- * in as the operator, because root is restricted to the socket.
+ * The databases on one shard of an installation, through `kubectl port-forward`. It logs in as the
+ * operator, because root is restricted to the socket.
  * @param copyTo a namespace that gets a copy of each Secret that is written
  */
-export function kubernetesDatabases(kubectl: Kubectl, copyTo?: string): DatabaseHome & Disposable {
-  const { namespace } = kubectl;
+export function kubernetesDatabases(
+  installation: Kubectl,
+  copyTo: string | undefined,
+  shard: number,
+): DatabaseHome & Disposable {
+  const namespace = shardNamespace(installation.namespace, shard);
+  const kubectl = new Kubectl(namespace);
   const forwards = new Forwards(kubectl);
   return {
-    store: secretStore(kubectl, copyTo),
+    store: secretStore(installation, copyTo, shard),
     async primary() {
       const [secret, pods, gateway] = await Promise.all([
         get<Secret>(kubectl, 'secret', SECRET.name),
         get<{ readonly items: readonly Pod[] }>(kubectl, 'pods', '-l', PRIMARY),
-        get<WorkloadObject>(kubectl, 'statefulset', WORKLOADS.gateway),
+        get<WorkloadObject>(installation, 'statefulset', WORKLOADS.gateway),
       ]);
       const password = secretValues(secret?.data)[USERS.operator];
       if (password === undefined) {
@@ -58,8 +64,9 @@ export function kubernetesDatabases(kubectl: Kubectl, copyTo?: string): Database
       if (port === undefined) return undefined;
       return {
         address: serviceAddress(
-          namespace,
+          installation.namespace,
           (gateway?.spec.replicas ?? 0) > 0,
+          shard,
           pod.metadata.annotations?.[ANNOTATIONS.clusterDomain],
         ),
         login: { user: USERS.operator, password, ...streamOptions(await memberTls(kubectl)) },

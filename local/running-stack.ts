@@ -44,7 +44,7 @@ export function localStack(data: string): RunningStack {
     logs: (name, options) => logs(data, name, options),
     counts: async () => {
       const { processes, databaseOnly, shards } = await requireStatus(data);
-      if (databaseOnly === true) throw needsApi('holdfast scale');
+      if (databaseOnly === true && shards === undefined) throw needsApi('holdfast scale');
       const count = (kind: string): number =>
         processes.filter((one) => one.kind === kind && one.state !== 'stopping').length;
       return {

@@ -10,6 +10,8 @@ import {
   secretVariable,
   variable,
 } from '../pods.ts';
+import { shardVariables } from '../shards.ts';
+import { procedureContainers } from './gateway.ts';
 
 /** The options for which the image has compiled the Kubernetes client. */
 const NODE = 'node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96';
@@ -18,7 +20,7 @@ const NODE = 'node --max-semi-space-size=1 --optimize-for-size --max-old-space-s
  * The container of the operator's pods that creates the declared databases and their Secrets, and
  * then idles. A changed declaration rolls the pods out, and so runs it again.
  */
-export function databaseContainers(settings: Settings): V1Container[] {
+function declarationContainers(settings: Settings): V1Container[] {
   const { databases, gateway, operator } = settings;
   if (databases.length === 0) return [];
   // It loads the Kubernetes client, as the operator does.
@@ -36,12 +38,19 @@ export function databaseContainers(settings: Settings): V1Container[] {
         variable('HAS_GATEWAY', gateway.replicas > 0 ? 'yes' : 'no'),
         caVariable('mysql', settings),
         secretVariable('MYSQL_OPERATOR_PASSWORD', USERS.operator),
+        ...shardVariables(settings, 'operator'),
       ],
     },
   ];
 }
 
-/** What that container needs in addition to the operator's permission to create Secrets. */
+/** The containers of the operator's pods that prepare MySQL for applications. */
+export const databaseContainers = (settings: Settings): V1Container[] => [
+  ...declarationContainers(settings),
+  ...procedureContainers(settings),
+];
+
+/** What the container `databases` needs in addition to the operator's permission to create Secrets. */
 export function databaseRules({ databases }: Settings): V1PolicyRule[] {
   const resourceNames = databases.map(({ name }) => secretNameOf(name));
   // A rule without names would cover all Secrets.

@@ -66,3 +66,30 @@ test('any pod may connect, unless gateway.clients names some', () => {
   assert.throws(() => ruleOf({ podLabel: 'app' }), /expected one label such as app=shop/);
   assert.throws(() => ruleOf({ namespaces: ['*'] }), /gateway\.clients\.namespaces/);
 });
+
+test("with several shards, the operator's pods install the procedures of each", () => {
+  const settings = settingsFrom([{ mysql: { shards: 2 } }]);
+  const all = (Object.values(manifestsOf(settings)).flat() as V1StatefulSet[]).filter(
+    ({ metadata }) => metadata?.namespace !== 'holdfast-shard-1',
+  );
+  const variablesOf = (pod: string, container: string): readonly string[] => {
+    const { initContainers = [], containers = [] } =
+      all.find(({ metadata, spec }) => metadata?.name === pod && spec?.template)?.spec?.template
+        .spec ?? {};
+    const { env = [] } =
+      [...initContainers, ...containers].find(({ name }) => name === container) ?? {};
+    return env.map(({ name }) => name).filter((name) => /PASSWORD|PROCEDURES/.test(name));
+  };
+  assert.deepEqual(variablesOf('gateway', 'gateway'), [
+    'MYSQL_SERVICE_PASSWORD',
+    'MYSQL_SERVICE_PASSWORD_1',
+  ]);
+  assert.deepEqual(variablesOf('gateway', 'procedures'), [
+    'MYSQL_OPERATOR_PASSWORD',
+    'PROCEDURES_BY',
+  ]);
+  assert.deepEqual(variablesOf('operator', 'procedures'), [
+    'MYSQL_OPERATOR_PASSWORD',
+    'MYSQL_OPERATOR_PASSWORD_1',
+  ]);
+});

@@ -31,6 +31,7 @@ import {
   secretVariable,
   variable,
 } from '../pods.ts';
+import { shardVariables } from '../shards.ts';
 
 /** The image's own user. */
 const USER = 1000;
@@ -54,12 +55,38 @@ const membersOf = (settings: Settings): V1EnvVar[] => [
   variable('LOG_LEVEL', settings.logLevel),
 ];
 
-/** Creates the stored procedures. It has ended, with its password, before any client connects. */
+const installerVariables = (settings: Settings): V1EnvVar[] => [
+  ...membersOf(settings),
+  secretVariable('MYSQL_OPERATOR_PASSWORD', USERS.operator),
+];
+
+/**
+ * With several shards, the operator's pods create the stored procedures, and then idle. In the
+ * gateway's pod, a shard that is down would keep the gateway from serving the others.
+ */
+export function procedureContainers(settings: Settings): V1Container[] {
+  if (settings.mysql.shards === 1) return [];
+  const script =
+    'until node gateway/install-process.ts; do sleep 10; done && exec env -i sleep infinity';
+  return [
+    {
+      ...containerBasics(settings, 'holdfast', settings.operator.migrationResources),
+      name: 'procedures',
+      command: ['sh', '-c', script],
+      env: [...installerVariables(settings), ...shardVariables(settings, 'operator')],
+    },
+  ];
+}
+
+/** Creates them with one shard. It has ended, with its password, before any client connects. */
 const installerOf = (settings: Settings): V1Container => ({
   ...containerBasics(settings, 'holdfast', settings.gateway.resources),
   name: 'procedures',
   command: ['node', 'gateway/install-process.ts'],
-  env: [...membersOf(settings), secretVariable('MYSQL_OPERATOR_PASSWORD', USERS.operator)],
+  env: [
+    ...installerVariables(settings),
+    ...(settings.mysql.shards === 1 ? [] : [variable('PROCEDURES_BY', 'operator')]),
+  ],
   terminationMessagePolicy: 'FallbackToLogsOnError',
   volumeMounts: [{ ...HOSTS_MOUNT, readOnly: true }],
 });
@@ -80,6 +107,7 @@ const containerOf = (settings: Settings): V1Container => ({
       variable('GATEWAY_KEY', TLS_FILES.key),
       ...membersOf(settings),
       secretVariable('MYSQL_SERVICE_PASSWORD', USERS.service),
+      ...shardVariables(settings, 'service'),
     ],
   ),
   ports: [

@@ -17,6 +17,7 @@ for (const [value, expected] of [
   ['{shop: , blog: {user: writer}}', [SHOP, BLOG]],
   ['[shop, {blog: {user: writer}}]', [SHOP, BLOG]],
   ['[{name: shop}, {name: blog, user: writer}]', [SHOP, BLOG]],
+  ['{shop: {shard: 0}}', [{ ...SHOP, shard: 0 }]],
   ['{shop: {requireTls: true}}', [{ ...SHOP, requireTls: true }]],
   ['[{name: shop, requireTls: false}]', [{ ...SHOP, requireTls: false }]],
 ] as const) {
@@ -32,6 +33,11 @@ for (const [value, message] of [
   ['{shop: {usr: a}}', /unknown key "usr"/],
   ['{shop: {user: [a, b]}}', /must be one name/],
   ['{shop: {requireTls: always}}', /requireTls of shop must be true or false, not "always"/],
+  ['{shop: {shard: -1}}', /the shard of shop must be a whole number from 0, not "-1"/],
+  [
+    '{shop: {shard: 1}}',
+    /shop is on shard 1, but mysql\.shards is 1 .*set mysql\.shards to at least 2/,
+  ],
   ['[shop, shop]', /shop is declared twice/],
   ['{a: {user: u}, b: {user: u}}', /a and b both have the user u/],
   ['[My_Shop, my-shop]', /share the Kubernetes Secret database-my-shop/],

@@ -8,11 +8,35 @@ export interface Declaration {
   readonly user: string;
   /** Whether the account has `REQUIRE SSL`. Absent: it stays as it is. */
   readonly requireTls?: boolean;
+  /** Absent: 0. */
+  readonly shard?: number;
 }
 
 const FORMS = 'a list of names such as [shop, blog], or a map such as {shop: {user: writer}}';
 
 const quoted = (value: unknown): string => JSON.stringify(value);
+
+const KEYS = ['user', 'requireTls', 'shard'];
+
+/** The YAML is read without types, so a value may be its own text. */
+const textOf = (value: unknown): unknown =>
+  typeof value === 'boolean' || typeof value === 'number' ? String(value) : value;
+
+function requirementOf(name: string, requireTls: unknown): Pick<Declaration, 'requireTls'> {
+  if (requireTls === undefined) return {};
+  const word = textOf(requireTls);
+  if (word !== 'true' && word !== 'false')
+    throw new Error(`requireTls of ${name} must be true or false, not ${quoted(requireTls)}`);
+  return { requireTls: word === 'true' };
+}
+
+function placementOf(name: string, shard: unknown): Pick<Declaration, 'shard'> {
+  if (shard === undefined) return {};
+  const digits = textOf(shard);
+  if (typeof digits !== 'string' || !/^\d{1,9}$/.test(digits))
+    throw new Error(`the shard of ${name} must be a whole number from 0, not ${quoted(shard)}`);
+  return { shard: Number(digits) };
+}
 
 function declaration(name: unknown, options: unknown): Declaration {
   if (typeof name !== 'string') throw new Error(`expected ${FORMS}`);
@@ -21,10 +45,10 @@ function declaration(name: unknown, options: unknown): Declaration {
     throw new Error(`${quoted(name)} cannot be a database name: ${invalidName}`);
   const given = options ?? {};
   if (!isTree(given)) throw new Error(`after "${name}:", expected nothing or {user: NAME}`);
-  const unknown = Object.keys(given).find((key) => key !== 'user' && key !== 'requireTls');
+  const unknown = Object.keys(given).find((key) => !KEYS.includes(key));
   if (unknown !== undefined)
     throw new Error(
-      `${name} has the unknown key ${quoted(unknown)}; the keys are user and requireTls`,
+      `${name} has the unknown key ${quoted(unknown)}; the keys are user, requireTls and shard`,
     );
   const user = given['user'] ?? name;
   if (typeof user !== 'string') throw new Error(`the user of ${name} must be one name`);
@@ -33,13 +57,12 @@ function declaration(name: unknown, options: unknown): Declaration {
     throw new Error(
       `${quoted(user)} cannot be a user name: ${invalidUser}. Set another with {${name}: {user: NAME}}`,
     );
-  const { requireTls } = given;
-  if (requireTls === undefined) return { name, user };
-  // The YAML is read without types.
-  const word = typeof requireTls === 'boolean' ? String(requireTls) : requireTls;
-  if (word !== 'true' && word !== 'false')
-    throw new Error(`requireTls of ${name} must be true or false, not ${quoted(requireTls)}`);
-  return { name, user, requireTls: word === 'true' };
+  return {
+    name,
+    user,
+    ...requirementOf(name, given['requireTls']),
+    ...placementOf(name, given['shard']),
+  };
 }
 
 function declarationsIn(item: unknown): readonly Declaration[] {
@@ -71,6 +94,14 @@ function normalize(value: unknown): readonly Declaration[] {
   return all;
 }
 
+/** Why declarations name shards that an installation with `count` shards lacks. */
+export const missingShards = (all: readonly Declaration[], count: number): readonly string[] =>
+  all.flatMap(({ name, shard = 0 }) =>
+    shard < count
+      ? []
+      : `${name} is on shard ${shard}, but mysql.shards is ${count} and shards are numbered from 0: set mysql.shards to at least ${shard + 1}, or choose a lower shard`,
+  );
+
 /** `databases`: those that holdfast creates for applications. */
 export const databases = Type.Unsafe<Declaration[]>({
   type: ['array', 'object'],
@@ -83,6 +114,11 @@ export const databases = Type.Unsafe<Declaration[]>({
         description:
           'On Kubernetes, whether the account refuses logins without TLS. Default: unchanged.',
       },
+      shard: {
+        type: 'integer',
+        minimum: 0,
+        description: 'The shard that has the database. It cannot change later. Default: 0.',
+      },
     },
     additionalProperties: false,
   },
@@ -90,5 +126,5 @@ export const databases = Type.Unsafe<Declaration[]>({
   expected: FORMS,
   normalize,
   description:
-    '[Databases](../guides/databases.md) to create, each with an account: a list of names, or a map from a name to `{user: NAME, requireTls: true}`, where both keys are optional. Removing one drops nothing.',
+    '[Databases](../guides/databases.md) to create, each with an account: a list of names, or a map from a name to `{user: NAME, requireTls: true, shard: K}`, where all keys are optional. Removing one drops nothing.',
 });

@@ -3,6 +3,7 @@ import { MAX_GATEWAYS } from '../../common/names.ts';
 import { integer, objectName, resources, section, text, type Platform } from '../kinds.ts';
 import type { Violation } from '../rules.ts';
 import type { Settings } from '../schema.ts';
+import { missingShards } from './databases.ts';
 
 /** The port range of a local stack has room for so many. */
 const MAX_LOCAL = 3;
@@ -80,6 +81,8 @@ export function* gatewayViolations(
   portSpan: number,
 ): Generator<Violation> {
   const { gateway: given, local } = settings;
+  for (const reason of missingShards(settings.databases, settings.mysql.shards))
+    yield ['databases', reason];
   if (given.replicas === 1)
     yield ['gateway.replicas', '1 is not highly available: MySQL is unreachable while it restarts'];
   if (platform !== 'local' || given.replicas === 0) return;

@@ -3,7 +3,7 @@ import type { Settings } from '../../config/settings.ts';
 import { createDeclared } from '../../servers/mysql/databases/declared.ts';
 import type { ReloadReport } from '../stack/reload.ts';
 import type { Stack } from '../stack/stack.ts';
-import { localDatabases } from './home.ts';
+import { localHomes } from './home.ts';
 
 /** Creates the declared databases. A failure is a warning, because the other databases must run. */
 export async function createAtStart(
@@ -12,7 +12,7 @@ export async function createAtStart(
 ): Promise<void> {
   const { databases } = config.settings;
   const report = (line: string): void => void warnings.push(line);
-  const failures = await createDeclared(localDatabases(dataDir), databases, report, signal);
+  const failures = await createDeclared(localHomes(dataDir), databases, report, signal);
   for (const failure of failures.values()) report(`Warning: ${failure}`);
   if (failures.size > 0) report('npx holdfast reload tries again.');
   if (failures.size < databases.length)
@@ -30,7 +30,7 @@ export async function createAtReload(
   signal: AbortSignal,
 ): Promise<void> {
   const report = (step: string): void => tell({ step });
-  const failures = await createDeclared(localDatabases(dataDir), databases, report, signal);
+  const failures = await createDeclared(localHomes(dataDir), databases, report, signal);
   if (failures.size === 0) return;
   throw new Problem([...failures.values(), 'All other settings were applied.'].join('\n'), {
     code: 'DATABASE_COMMAND_FAILED',

@@ -2,20 +2,24 @@ import { connect } from 'node:net';
 import type { DatabaseHome } from '../../servers/mysql/databases/home.ts';
 import { memberFolder } from '../../servers/mysql/files.ts';
 import { requireStatus } from '../commands/running.ts';
+import { shardDirectory, storedShards } from '../shards/paths.ts';
 import { readSecrets } from '../stack/data-folder.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { addressOf } from './address.ts';
 import { fileStore } from './store.ts';
 
-/** The databases of the stack that runs on a data directory. */
-export const localDatabases = (dataDir: string): DatabaseHome => ({
-  store: fileStore(dataDir),
+/** The databases on one shard of the stack that runs on a data directory. */
+export const localDatabases = (dataDir: string, shard = 0): DatabaseHome => ({
+  // Each shard has its own file, because the lock that guards it is on that shard.
+  store: fileStore(shardDirectory(dataDir, shard)),
   async primary() {
-    const status = await requireStatus(dataDir);
+    const directory = shardDirectory(dataDir, shard);
+    const whole = await requireStatus(dataDir);
+    const status = shard === 0 ? whole : await requireStatus(directory);
     const primary = status.operator?.primary ?? undefined;
-    const address = addressOf(status);
+    const address = addressOf(whole.gateway === undefined ? status : whole);
     if (primary === undefined || address === undefined) return undefined;
-    const paths = pathsIn(dataDir);
+    const paths = pathsIn(directory);
     const { socket: socketPath } = memberFolder(paths.process(primary));
     return {
       address,
@@ -25,3 +29,7 @@ export const localDatabases = (dataDir: string): DatabaseHome => ({
     };
   },
 });
+
+/** {@link localDatabases} of each shard. */
+export const localHomes = (dataDir: string): readonly DatabaseHome[] =>
+  Array.from({ length: storedShards(dataDir) }, (_, shard) => localDatabases(dataDir, shard));

@@ -22,7 +22,7 @@ const KEEPERS: readonly ProcessKind[] = ['web', 'gateway', 'operator', 'backup']
 
 /**
  * The stack that runs on a data directory of this machine.
- * @param parent for a further shard: the installation, whose web processes use its password
+ * @param parent for a further shard: the installation, whose web processes and gateways use its password
  */
 export function localPasswords(dataDir: string, parent?: string): PasswordHome {
   const { secrets: path, process: folderOf } = pathsIn(dataDir);
@@ -48,7 +48,7 @@ export function localPasswords(dataDir: string, parent?: string): PasswordHome {
     restart: async () => {
       if (parent !== undefined) {
         for (const { name, kind } of (await requireStatus(parent)).processes)
-          if (kind === 'web') await restart(parent, name);
+          if (kind === 'web' || kind === 'gateway') await restart(parent, name);
       }
       for (const kind of KEEPERS)
         for (const { name } of await processes(kind)) await restart(dataDir, name);

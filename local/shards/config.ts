@@ -52,10 +52,13 @@ export function checkShards(dataDir: string, { settings }: LocalConfig, count: n
   checkPath(dataDir, shardDirectory(dataDir, count - 1));
 }
 
-/** The variables with which the service reaches the further shards, with the current passwords. */
+/** The variables with which a program reaches the further shards, with the current passwords. */
 export function shardVariables(parts: StackParts): Readonly<Record<string, string>> {
   const { dataDir, config, shards = 1 } = parts;
-  if (shards === 1) return {};
+  const wanted = config.settings.mysql.shards;
+  // At a first start, the web processes precede the shards that their resources are on.
+  const pending = wanted > shards && { MYSQL_SHARDS_WANTED: String(wanted) };
+  if (shards === 1) return { ...pending };
   const numbered = furtherShards(shards).flatMap((shard): [string, string][] => [
     [`MYSQL_MEMBERS_${shard}`, membersText(membersFrom(shardBasePort(config.basePort, shard)))],
     [
@@ -63,5 +66,5 @@ export function shardVariables(parts: StackParts): Readonly<Record<string, strin
       readSecrets(pathsIn(shardDirectory(dataDir, shard)).secrets).mysql.service,
     ],
   ]);
-  return { MYSQL_SHARDS: String(shards), ...Object.fromEntries(numbered) };
+  return { ...pending, MYSQL_SHARDS: String(shards), ...Object.fromEntries(numbered) };
 }

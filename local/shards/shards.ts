@@ -7,15 +7,15 @@ import type { BringUp } from '../stack/bring-up.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { stackSpecs } from '../stack/specs.ts';
 import type { StackParts } from '../stack/specs/parts.ts';
-import { growLaunch, shardMigrationLaunch } from '../stack/specs/programs.ts';
+import { gatewayInstallLaunch, growLaunch, shardMigrationLaunch } from '../stack/specs/programs.ts';
 import type { Stack } from '../stack/stack.ts';
 import type { StackStatus } from '../stack/status.ts';
+import { runStep } from '../stack/step.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
 import { checkShards, shardConfig } from './config.ts';
 import { shardDirectory, storedShards } from './paths.ts';
-import { restartWeb } from './restart-web.ts';
+import { restartClients } from './restart-clients.ts';
 import { hasJoined, markJoined, shardView, type ShardView } from './status.ts';
-import { runStep } from './step.ts';
 
 const POLL_MS = 100;
 /** For a new shard to elect a primary. One that has joined is waited for like shard 0. */
@@ -29,7 +29,7 @@ type Report = (step: string) => void;
 export interface Growth {
   readonly supervisor: Supervisor;
   readonly parts: StackParts;
-  /** Called when the new shards are ready, before the web processes restart. */
+  /** Called when the new shards are ready, before the gateways and the web processes restart. */
   readonly commit: (parts: StackParts) => void;
   readonly report: Report;
 }
@@ -83,10 +83,12 @@ export class Shards {
     if (count === 1) return;
     const signal = this.#signal;
     const step = { logFile: pathsIn(this.#dataDir).log('migrations'), report, signal };
-    const migrate = (shard: number): Promise<void> => {
+    const { databaseOnly, gateway } = parts.config.settings;
+    const migrate = async (shard: number): Promise<void> => {
+      if (databaseOnly) return;
       report(`migrating the schema of shard ${shard}`);
       const launch = () => shardMigrationLaunch(parts, shard);
-      return runStep({ ...step, what: `the migration of shard ${shard}`, launch });
+      await runStep({ ...step, what: `the migration of shard ${shard}`, launch });
     };
     // First: if shard 0 refuses, no directory may be left that counts as a shard.
     await migrate(0);
@@ -94,14 +96,19 @@ export class Shards {
     for (const [shard, stack] of this.#stacks) {
       await this.#untilServes(shard, stack);
       await migrate(shard);
+      const what = `installing the gateway's procedures on shard ${shard}`;
+      if (gateway.replicas > 0)
+        await runStep({ ...step, what, launch: () => gatewayInstallLaunch(parts, shard) });
     }
     for (const [shard, stack] of this.#stacks)
       if (!hasJoined(stack.dataDir)) await this.#untilBackedUp(shard, stack, report);
     const grown = { ...parts, shards: count };
     commit(grown);
-    await restartWeb(stackSpecs(grown), { supervisor, report, signal });
+    for (const kind of ['gateway', 'web'] as const)
+      await restartClients(kind, stackSpecs(grown), { supervisor, report, signal });
     const launch = () => growLaunch(grown);
-    await runStep({ ...step, what: 'announcing the shards', launch, onLine: report });
+    if (!databaseOnly)
+      await runStep({ ...step, what: 'announcing the shards', launch, onLine: report });
     for (const { dataDir } of this.#stacks.values()) markJoined(dataDir);
   }
 

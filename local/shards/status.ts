@@ -27,7 +27,7 @@ const joinedMark = (directory: string): string => join(directory, 'joined');
 
 export const hasJoined = (directory: string): boolean => existsSync(joinedMark(directory));
 
-/** Records that the service writes to the shard in this directory. */
+/** Records that the shard in this directory is in use. */
 export function markJoined(directory: string): void {
   try {
     writeFileSync(joinedMark(directory), '', { flush: true });

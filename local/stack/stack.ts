@@ -24,7 +24,6 @@ import { serveControl } from './control-server.ts';
 import { openDashboard } from './dashboard.ts';
 import { readSecrets } from './data-folder.ts';
 import { pathsIn, portsFrom } from './layout.ts';
-import { migrate } from './migrate.ts';
 import {
   prepareBackups,
   reloadedParts,
@@ -39,6 +38,7 @@ import { stackSpecs } from './specs.ts';
 import type { StackParts } from './specs/parts.ts';
 import { setupLaunches } from './specs/programs.ts';
 import { wholeStatus, type StackStatus } from './status.ts';
+import { runStep } from './step.ts';
 import { checkPrograms, recordUpgrade, restartChanged, type UpgradeRequest } from './upgrade.ts';
 
 /** Longer than the operator's own timeout. */
@@ -146,15 +146,17 @@ export class Stack {
     if (!parts.config.settings.databaseOnly) this.#prepareApi(parts);
     for (const spec of stackSpecs(parts)) this.#supervisor?.start(spec);
     const setups = Object.entries(setupLaunches(parts)).map(([what, launch]) =>
-      migrate({
+      runStep({
         what,
-        launch,
+        launch: () => launch,
+        isEndless: true,
         logFile: pathsIn(this.dataDir).log('migrations'),
-        say: (text) => this.say('SCHEMA_MIGRATION', text),
+        report: (text) => this.say('SCHEMA_MIGRATION', text),
         signal: this.#stopping.signal,
       }),
     );
-    void Promise.all(setups).then(() => (this.#isSetUp = true));
+    // They reject only when the stack stops.
+    void Promise.allSettled(setups).then(() => (this.#isSetUp = true));
   }
 
   #prepareApi(parts: StackParts): void {
@@ -278,15 +280,15 @@ export class Stack {
   async #scale(running: Running, wanted: WantedCounts, tell: Tell): Promise<string> {
     const { shards, ...counts } = wanted;
     const { config } = running.parts;
-    if (config.settings.databaseOnly) throw needsApi('holdfast scale');
+    const hasTiers = shards === undefined || Object.keys(counts).length > 0;
+    if (hasTiers && config.settings.databaseOnly) throw needsApi('holdfast scale');
     if (counts.sentinel !== undefined && config.cacheLayer !== 'sentinel')
       throw new Problem(
         `This stack has no Sentinels, because redis.layer is ${config.cacheLayer}. Omit sentinel=${counts.sentinel}.`,
         { code: 'OPERATION_REFUSED' },
       );
     if (shards !== undefined) this.#shards.check(running.parts, shards);
-    if (shards === undefined || Object.keys(counts).length > 0)
-      await this.#scaleTo(running, validated(withCounts(config, counts)), tell);
+    if (hasTiers) await this.#scaleTo(running, validated(withCounts(config, counts)), tell);
     if (shards !== undefined) await this.growShards((step) => tell({ step }), shards);
     return 'Scaled.';
   }

@@ -4,14 +4,18 @@ import { print } from '../../common/command.ts';
 import { secretNameOf } from '../../common/database-names.ts';
 import { PORTS, ROLE_SERVICES, serviceHost } from '../../common/kubernetes.ts';
 import { USERS } from '../../common/names.ts';
-import { oneOf, readConfig, text } from '../../config/environment.ts';
+import { shardNamespace, SHARDS_VARIABLE } from '../../common/shards.ts';
+import { integer, oneOf, readConfig, text } from '../../config/environment.ts';
 import type { Declaration } from '../../config/sections/databases.ts';
+import { MAX_SHARDS } from '../../config/sections/shards.ts';
 import { driverOptions, encryptionBy } from '../../mysql-client/encryption.ts';
 import { createDeclared } from '../../servers/mysql/databases/declared.ts';
 import type { CredentialStore, DatabaseHome } from '../../servers/mysql/databases/home.ts';
 import {
+  checkShard,
   credentialsIn,
   serviceAddress,
+  shardAnnotations,
   updatedSecret,
   type Secret,
 } from '../../servers/mysql/databases/secret.ts';
@@ -26,7 +30,7 @@ const RETRY_MS = 5000;
 const API_MS = 10_000;
 const NOT_FOUND = 404;
 
-const { namespace, declarations, hasGateway, password, ca } = readConfig(
+const { namespace, declarations, hasGateway, shards } = readConfig(
   {
     namespace: { variable: 'POD_NAMESPACE', parse: text, meaning: 'namespace of this pod' },
     declarations: {
@@ -39,18 +43,17 @@ const { namespace, declarations, hasGateway, password, ca } = readConfig(
       parse: oneOf(['yes', 'no']),
       meaning: 'whether the gateway runs',
     },
-    password: {
-      variable: 'MYSQL_OPERATOR_PASSWORD',
-      parse: text,
-      meaning: 'password of the operator account',
-      secret: true,
+    shards: {
+      variable: SHARDS_VARIABLE,
+      parse: integer({ min: 1, max: MAX_SHARDS }),
+      meaning: 'number of shards',
+      fallback: 1,
     },
-    ca: { variable: 'MYSQL_CA', parse: text, meaning: 'CA certificate of the members' },
   },
   process.env,
 );
 
-function secretStore(api: Api): CredentialStore {
+function secretStore(api: Api, shard: number): CredentialStore {
   const { secrets } = pathsOf(namespace);
   const get = (database: string): Promise<Secret | undefined> =>
     api
@@ -60,10 +63,14 @@ function secretStore(api: Api): CredentialStore {
         throw error;
       });
   return {
-    read: async (database) => credentialsIn(await get(database), database),
+    async read(database) {
+      const secret = await get(database);
+      checkShard(secret, shard);
+      return credentialsIn(secret, database);
+    },
     async write(credentials, address) {
       const found = await get(credentials.database);
-      const secret = updatedSecret(found, credentials, address);
+      const secret = updatedSecret(found, credentials, address, shardAnnotations(shard));
       if (secret === undefined) return;
       const call =
         found === undefined
@@ -74,20 +81,38 @@ function secretStore(api: Api): CredentialStore {
   };
 }
 
-const host = serviceHost(ROLE_SERVICES.primary, namespace);
-const home: DatabaseHome = {
-  store: secretStore(new Api(defaultKubeConfig())),
-  primary: () =>
-    Promise.resolve({
-      address: serviceAddress(namespace, hasGateway === 'yes'),
-      login: { host, user: USERS.operator, password, ...driverOptions(encryptionBy(ca)) },
-      connect: (signal) => connect({ host, port: PORTS.mysql, signal }),
-    }),
-};
+function homeOf(api: Api, shard: number): DatabaseHome {
+  const suffix = shard === 0 ? '' : `_${shard}`;
+  const { password, ca } = readConfig(
+    {
+      password: {
+        variable: `MYSQL_OPERATOR_PASSWORD${suffix}`,
+        parse: text,
+        meaning: 'password of the operator account',
+        secret: true,
+      },
+      ca: { variable: `MYSQL_CA${suffix}`, parse: text, meaning: 'CA certificate of the members' },
+    },
+    process.env,
+  );
+  const host = serviceHost(ROLE_SERVICES.primary, shardNamespace(namespace, shard));
+  return {
+    store: secretStore(api, shard),
+    primary: () =>
+      Promise.resolve({
+        address: serviceAddress(namespace, hasGateway === 'yes', shard),
+        login: { host, user: USERS.operator, password, ...driverOptions(encryptionBy(ca)) },
+        connect: (signal) => connect({ host, port: PORTS.mysql, signal }),
+      }),
+  };
+}
+
+const kubernetes = new Api(defaultKubeConfig());
+const homes = Array.from({ length: shards }, (_, shard) => homeOf(kubernetes, shard));
 
 const logged = new Set<string>();
 for (let pending = declarations; pending.length > 0;) {
-  const failures = await createDeclared(home, pending, print, new AbortController().signal);
+  const failures = await createDeclared(homes, pending, print, new AbortController().signal);
   for (const failure of failures.values()) {
     if (!logged.has(failure)) print(`${failure} It is retried automatically.`);
     logged.add(failure);

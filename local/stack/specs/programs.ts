@@ -61,6 +61,16 @@ function ownSpec(dataDir: string, program: OwnProgram): ProcessSpec {
   };
 }
 
+/** A program that connects to every shard. */
+function specForAllShards(parts: StackParts, { env, ...program }: OwnProgram): ProcessSpec {
+  const { dataDir, shards = 1 } = parts;
+  return {
+    ...ownSpec(dataDir, { ...program, env: { ...env, ...shardVariables(parts) } }),
+    // Without the passwords of the shards: their rotation restarts the process itself.
+    revision: JSON.stringify({ ...env, shards }),
+  };
+}
+
 export function operatorSpec({ dataDir, config, secrets }: StackParts): ProcessSpec {
   const port = portsFrom(config.basePort).operator;
   const env = {
@@ -112,7 +122,7 @@ export function backupSpec(parts: StackParts): ProcessSpec {
 }
 
 export function webSpec(parts: StackParts, index: number): ProcessSpec {
-  const { dataDir, config, secrets, shards = 1 } = parts;
+  const { config, secrets, dataDir } = parts;
   const ports = portsFrom(config.basePort);
   const name = `web-${index}`;
   const port = ports.web(index);
@@ -130,21 +140,18 @@ export function webSpec(parts: StackParts, index: number): ProcessSpec {
     COOKIE_SECRET: secrets.cookie,
     ...accessVariables(config.settings),
   };
-  const program = {
+  return specForAllShards(parts, {
     name,
     kind: 'web',
     port,
     file: 'service/main.ts',
+    env,
     stopLimitMs: 12_000,
-  } as const;
-  return {
-    ...ownSpec(dataDir, { ...program, env: { ...env, ...shardVariables(parts) } }),
-    // Without the passwords of the shards: their rotation restarts the process itself.
-    revision: JSON.stringify({ ...env, shards }),
-  };
+  });
 }
 
-export function gatewaySpec({ dataDir, config, secrets }: StackParts, index: number): ProcessSpec {
+export function gatewaySpec(parts: StackParts, index: number): ProcessSpec {
+  const { config, secrets } = parts;
   const { gateway, logLevel } = config.settings;
   const { certificate, key } = gatewayCertificate(config.settings);
   const port = portsFrom(config.basePort).gatewayMetrics(index);
@@ -160,7 +167,7 @@ export function gatewaySpec({ dataDir, config, secrets }: StackParts, index: num
     MYSQL_SERVICE_PASSWORD: secrets.mysql.service,
     LOG_LEVEL: logLevel,
   };
-  return ownSpec(dataDir, {
+  return specForAllShards(parts, {
     name: `gateway-${index}`,
     kind: 'gateway',
     port,
@@ -171,11 +178,12 @@ export function gatewaySpec({ dataDir, config, secrets }: StackParts, index: num
   });
 }
 
-/** The program that creates the gateway's stored procedures, and ends. */
-const gatewayInstallLaunch = ({ config, secrets }: StackParts): Launch =>
+/** The program that creates the gateway's stored procedures on a shard, and ends. */
+export const gatewayInstallLaunch = ({ dataDir, config }: StackParts, shard: number): Launch =>
   ownLaunch('gateway/install-process.ts', {
-    MYSQL_MEMBERS: membersText(membersFrom(config.basePort)),
-    MYSQL_OPERATOR_PASSWORD: secrets.mysql.operator,
+    MYSQL_MEMBERS: membersText(membersFrom(shardBasePort(config.basePort, shard))),
+    MYSQL_OPERATOR_PASSWORD: readSecrets(pathsIn(shardDirectory(dataDir, shard)).secrets).mysql
+      .operator,
   });
 
 const migrationLaunch = (file: string, { config, secrets }: StackParts): Launch =>
@@ -213,7 +221,7 @@ export function setupLaunches(parts: StackParts): Readonly<Record<string, Launch
       'the schema migrations': migrationLaunch('service/migrate.ts', parts),
     }),
     ...(gatewayAddress(settings) && {
-      "installing the gateway's procedures": gatewayInstallLaunch(parts),
+      "installing the gateway's procedures": gatewayInstallLaunch(parts, 0),
     }),
     'loading the time zones': migrationLaunch('servers/mysql/time-zones-process.ts', parts),
   };

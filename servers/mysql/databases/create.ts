@@ -2,7 +2,7 @@ import { Problem } from '../../../common/problem.ts';
 import { newSecret } from '../../../common/secrets.ts';
 import type { Address, DatabaseHome } from './home.ts';
 import { fingerprintOf, marked } from './marks.ts';
-import { accountsOf, type Account } from './observe.ts';
+import { accountsOf, hasDatabase, type Account } from './observe.ts';
 import { onPrimary, type Primary, type Query } from './primary.ts';
 
 /** A database and its account. The names must have passed common/database-names.ts. */
@@ -91,8 +91,7 @@ export async function ensureDatabase(
   const password = stored?.user === user ? stored.password : fresh;
   if (isStored) await store({ database, user, password });
 
-  const schemas = 'SELECT 1 FROM information_schema.schemata WHERE schema_name = ?';
-  if ((await query(schemas, [database])).length === 0)
+  if (!(await hasDatabase(query, database)))
     await query(`CREATE DATABASE IF NOT EXISTS \`${database}\``);
 
   const fingerprint = fingerprintOf(user, password);

@@ -58,6 +58,10 @@ export async function accountsOf(query: Query, user: string): Promise<readonly A
   }));
 }
 
+export const hasDatabase = async (query: Query, name: string): Promise<boolean> =>
+  (await query('SELECT 1 FROM information_schema.schemata WHERE schema_name = ?', [name])).length >
+  0;
+
 /** All databases except those of MySQL and holdfast, sorted by name. */
 export async function listDatabases(query: Query): Promise<readonly Database[]> {
   const schemas = await query<{ name: string }>(

@@ -110,16 +110,37 @@ async function attempt<T>(
  * @param operation such as `Creating the database shop`
  * @throws Problem, or the signal's reason
  */
-export async function onPrimary<T>(
+export const onPrimary = <T>(
   home: DatabaseHome,
   operation: string,
   work: (primary: Primary) => Promise<T>,
   signal: AbortSignal = new AbortController().signal,
+): Promise<T> => retried(operation, () => attempt(home, operation, work, signal), signal);
+
+/** Like {@link onPrimary}, with the locks of all shards. Their fixed order prevents a deadlock. */
+export function onPrimaries<T>(
+  homes: readonly DatabaseHome[],
+  operation: string,
+  work: (primaries: readonly Primary[]) => Promise<T>,
+  signal: AbortSignal,
+): Promise<T> {
+  const withRest = (primaries: readonly Primary[]): Promise<T> => {
+    const home = homes[primaries.length];
+    if (home === undefined) return work(primaries);
+    return attempt(home, operation, (primary) => withRest([...primaries, primary]), signal);
+  };
+  return retried(operation, () => withRest([]), signal);
+}
+
+async function retried<T>(
+  operation: string,
+  once: () => Promise<T>,
+  signal: AbortSignal,
 ): Promise<T> {
   const endMs = performance.now() + RETRY_FOR_MS;
   for (;;) {
     try {
-      return await attempt(home, operation, work, signal);
+      return await once();
     } catch (cause) {
       signal.throwIfAborted();
       if (!(cause instanceof NotReady)) throw cause;

@@ -8,6 +8,7 @@ import {
   WORKLOADS,
 } from '../../../common/kubernetes.ts';
 import { Problem } from '../../../common/problem.ts';
+import { shardNamespace } from '../../../common/shards.ts';
 import { urlOf, type Address, type Credentials } from './home.ts';
 
 /* The Secret of a database on Kubernetes, as the operator's pods and the CLI both write it. */
@@ -26,20 +27,41 @@ export interface Secret {
   readonly data?: Strings;
 }
 
-/** The Service for applications. */
+/** The Service for applications. The gateway serves all shards from the installation's namespace. */
 export const serviceAddress = (
   namespace: string,
   hasGateway: boolean,
+  shard: number,
   clusterDomain?: string,
 ): Address => ({
-  host: serviceHost(
-    hasGateway ? WORKLOADS.gateway : ROLE_SERVICES.primary,
-    namespace,
-    clusterDomain,
-  ),
+  host: hasGateway
+    ? serviceHost(WORKLOADS.gateway, namespace, clusterDomain)
+    : serviceHost(ROLE_SERVICES.primary, shardNamespace(namespace, shard), clusterDomain),
   port: hasGateway ? PORTS.gateway : PORTS.mysql,
   followsFailovers: true,
 });
+
+const SHARD = 'holdfast/shard';
+
+/** The annotations that record the shard of a database. Shard 0 needs none. */
+export const shardAnnotations = (shard: number): Strings =>
+  shard === 0 ? {} : { [SHARD]: String(shard) };
+
+/**
+ * Manifests with too few shards hide the others from the operator's pods, which would then create
+ * an empty copy of a database.
+ * @throws Problem when the Secret records another shard
+ */
+export function checkShard(secret: Secret | undefined, shard: number): void {
+  const recorded = secret?.metadata.annotations?.[SHARD];
+  if (secret === undefined || recorded === undefined || recorded === String(shard)) return;
+  throw new Problem(
+    `The Secret ${secret.metadata.name} belongs to a database on shard ${recorded}, not on shard ${shard}, ` +
+      `and data never moves between shards. Nothing was changed. Use shard ${recorded}, or delete ` +
+      'the Secret if you have dropped that database.',
+    { code: 'OPERATION_REFUSED' },
+  );
+}
 
 /**
  * @returns undefined without a Secret, or when it lacks the user or the password

@@ -1,16 +1,17 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { appendFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Problem } from '../../common/problem.ts';
-import { appendLine } from '../supervisor/log-file.ts';
+import { rotateLog } from '../supervisor/log-file.ts';
 import type { Launch } from '../supervisor/spec.ts';
 
 /** EX_CONFIG: another attempt would fail too. The reason is the last line on standard error. */
 const REFUSED = 78;
 const PAUSE_MS = 1000;
 
-/** An idempotent program of the service. */
+/** An idempotent program that prepares MySQL. */
 export interface Step {
   /** The subject of a sentence. */
   readonly what: string;
@@ -21,6 +22,8 @@ export interface Step {
   readonly report: (text: string) => void;
   /** Gets each line of its standard output. */
   readonly onLine?: (line: string) => void;
+  /** Retries even when the program refuses for good. */
+  readonly isEndless?: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -30,20 +33,36 @@ export interface Step {
  */
 export async function runStep(step: Step): Promise<void> {
   const { what, report, signal } = step;
-  for (let attempt = 1; ; attempt += 1) {
-    const { code, reason } = await runOnce(step);
-    if (code === 0) return;
-    if (code === REFUSED) throw new Problem(reason, { code: 'OPERATION_REFUSED' });
-    if (attempt === 1) report(`${what} failed and is retried; see npx holdfast logs migrations`);
+  let told: string | undefined;
+  for (;;) {
+    const problem = await runOnce(step).catch((error: unknown) => {
+      if (error instanceof Problem && step.isEndless !== true) throw error;
+      return (error as Error).message;
+    });
+    if (problem === undefined) return;
+    signal.throwIfAborted();
+    if (problem !== told)
+      report(`${what} failed (${problem}) and will be retried; see npx holdfast logs migrations`);
+    told = problem;
     await sleep(PAUSE_MS, undefined, { signal });
   }
 }
 
-async function runOnce(step: Step): Promise<{ code: number | null; reason: string }> {
+function log(path: string, line: string): void {
+  try {
+    appendFileSync(path, `${line}\n`, { mode: 0o640 });
+  } catch {
+    // A full disk costs the line, not the step.
+  }
+}
+
+/** @returns what went wrong */
+async function runOnce(step: Step): Promise<string | undefined> {
   const { launch, logFile, onLine, signal } = step;
   signal.throwIfAborted();
   const { argv, env } = launch();
   const [program = '', ...args] = argv;
+  rotateLog(logFile);
   // By the channel it notices when this process is killed.
   const stdio = ['ignore', 'pipe', 'pipe', 'ipc'] as const;
   const child = spawn(program, args, { env, detached: true, stdio: [...stdio], signal });
@@ -51,11 +70,12 @@ async function runOnce(step: Step): Promise<{ code: number | null; reason: strin
   for (const stream of [child.stdout, child.stderr]) {
     if (stream === null) continue;
     createInterface(stream).on('line', (line) => {
-      appendLine(logFile, line, Date.now());
+      log(logFile, line);
       if (stream === child.stderr) reason = line;
       else onLine?.(line);
     });
   }
   await once(child, 'close');
-  return { code: child.exitCode, reason };
+  if (child.exitCode === REFUSED) throw new Problem(reason, { code: 'OPERATION_REFUSED' });
+  return child.exitCode === 0 ? undefined : `exited with ${child.signalCode ?? child.exitCode}`;
 }

@@ -9,30 +9,31 @@ const START_MS = 120_000;
 const SETTLE_MS = 1000;
 
 /**
- * Restarts the web processes whose specs have changed, one at a time. Unlike the rollout of a
+ * Restarts the processes of one kind whose specs have changed, one at a time. Unlike the rollout of a
  * reload, it continues through a MySQL failover.
  * @throws Problem when a process does not start
  */
-export async function restartWeb(
+export async function restartClients(
+  clientKind: 'web' | 'gateway',
   specs: readonly ProcessSpec[],
   { supervisor, report, signal }: Pick<Rollout, 'supervisor' | 'report' | 'signal'>,
 ): Promise<void> {
   const down = (except?: string): string | undefined =>
     supervisor.processes.find(
-      ({ name, kind, state }) => kind === 'web' && name !== except && state !== 'running',
+      ({ name, kind, state }) => kind === clientKind && name !== except && state !== 'running',
     )?.name;
   const untilRunning = (except?: string): Promise<unknown> =>
     until({ what: 'The restart', limitMs: START_MS, signal }, () =>
       down(except) === undefined ? true : null,
     ).catch((cause: unknown) => {
       signal.throwIfAborted();
-      const name = down(except) ?? 'web-0';
+      const name = down(except) ?? `${clientKind}-0`;
       throw new Problem(
         `${name} does not start, so the new shards are not in use yet. See npx holdfast logs ${name}, then run the command again.`,
         { code: 'START_FAILED', cause },
       );
     });
-  for (const spec of specs.filter(({ kind }) => kind === 'web')) {
+  for (const spec of specs.filter(({ kind }) => kind === clientKind)) {
     const { name, revision } = spec;
     if (supervisor.specs.some((old) => old.name === name && old.revision === revision)) continue;
     await untilRunning(name);

@@ -1,0 +1,76 @@
+import { dirname } from 'node:path';
+import type { Where } from '../common/command.ts';
+import { DATABASE } from '../common/names.ts';
+import { Problem } from '../common/problem.ts';
+import { shardNamespace } from '../common/shards.ts';
+import { printable } from '../common/terminal/printable.ts';
+import { kubernetesDatabases } from '../kubectl/databases.ts';
+import { Kubectl } from '../kubectl/kubectl.ts';
+import { installedShards } from '../kubectl/shards.ts';
+import { localHomes } from '../local/databases/home.ts';
+import type { DatabaseHome } from '../servers/mysql/databases/home.ts';
+import { hasDatabase } from '../servers/mysql/databases/observe.ts';
+import { homeAt, shardsWith } from '../servers/mysql/databases/placement.ts';
+import { onPrimary } from '../servers/mysql/databases/primary.ts';
+import { whereOf } from './shard-option.ts';
+
+/** By shard. */
+export type Homes = readonly DatabaseHome[];
+
+/** Undoes what `--shard` has done to the data directory or the namespace. */
+export function installationOf<T extends Where>(where: T): T {
+  const { target, data, namespace, shard = 0 } = where;
+  if (shard === 0) return where;
+  return target === 'local'
+    ? { ...where, data: dirname(data) }
+    : { ...where, namespace: namespace.slice(0, -shardNamespace('', shard).length) };
+}
+
+/**
+ * @param where from {@link installationOf}
+ * @param copyTo a namespace that gets a copy of each Secret that is written
+ */
+export async function homesOf(where: Where, copyTo?: string): Promise<Homes & Disposable> {
+  const open = new DisposableStack();
+  const closing = { [Symbol.dispose]: () => open.dispose() };
+  if (where.target === 'local') return Object.assign(localHomes(where.data), closing);
+  const kubectl = new Kubectl(where.namespace);
+  const homes = Array.from({ length: await installedShards(kubectl) }, (_, shard) =>
+    open.use(kubernetesDatabases(kubectl, copyTo, shard)),
+  );
+  return Object.assign(homes, closing);
+}
+
+/** @returns the shards that have the database; only `wanted` if that one has it */
+async function holdersOf(homes: Homes, name: string, wanted?: number): Promise<readonly number[]> {
+  // Every shard can have the service's database.
+  if (name === DATABASE) return [wanted ?? 0];
+  const operation = `Finding the database ${printable(name)}`;
+  if (wanted !== undefined) {
+    const home = homeAt(homes, wanted);
+    if (await onPrimary(home, operation, ({ query }) => hasDatabase(query, name))) return [wanted];
+  }
+  return shardsWith(homes, operation, (query) => hasDatabase(query, name));
+}
+
+/**
+ * The shard into which databases are imported: that of `--shard`, or else the one that has them, or
+ * else shard 0.
+ * @throws Problem when a database would then exist on two shards
+ */
+export async function importTarget(given: Where, databases: readonly string[]): Promise<Where> {
+  const where = installationOf(given);
+  using homes = await homesOf(where);
+  if (homes.length === 1) return given;
+  const places: (readonly [string, number])[] = [];
+  for (const name of databases)
+    for (const shard of await holdersOf(homes, name, given.shard)) places.push([name, shard]);
+  const shard = given.shard ?? places[0]?.[1] ?? 0;
+  if (places.every(([, holder]) => holder === shard)) return { ...whereOf(where, shard), shard };
+  const facts = places.map(([name, holder]) => `${printable(name)} is on shard ${holder}`);
+  throw new Problem(
+    `Cannot import into shard ${shard}: ${facts.join(', ')}, and data never moves between shards. ` +
+      'Import the databases of each shard from a dump of their own, with that shard in --shard.\nNothing was imported.',
+    { code: 'IMPORT_REFUSED' },
+  );
+}

@@ -1,0 +1,146 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Problem } from '../../../common/problem.ts';
+import { newSecret } from '../../../common/secrets.ts';
+import { createDatabase, ensureDatabase, type Created, type Wanted } from './create.ts';
+import type { DatabaseHome } from './home.ts';
+import { accountsOf, hasDatabase } from './observe.ts';
+import { onPrimaries, onPrimary, type Query } from './primary.ts';
+
+/*
+ * A database and its account exist on one shard, and the gateway routes by that fact. Nothing else
+ * records it. `homes` has the home of each shard, by its number.
+ */
+
+/** How long a search that has a result still waits for the other shards. */
+const GRACE_MS = 2000;
+
+const NEVER = new AbortController().signal;
+
+export const hasAccount = async (query: Query, user: string): Promise<boolean> =>
+  (await accountsOf(query, user)).length > 0;
+
+/** @throws Problem when there is no such shard */
+export function homeAt<Home>(homes: readonly Home[], shard: number): Home {
+  const home = homes[shard];
+  if (home !== undefined) return home;
+  throw new Problem(
+    `There is no shard ${shard}. Add it with npx holdfast scale shards=${shard + 1}.`,
+    { code: 'OPERATION_REFUSED' },
+  );
+}
+
+/**
+ * The shards on which `test` holds. A shard that is down matters only if it holds on no other.
+ * @throws Problem in that case, or the signal's reason
+ */
+export async function shardsWith(
+  homes: readonly DatabaseHome[],
+  operation: string,
+  test: (query: Query, shard: number) => Promise<boolean>,
+  signal: AbortSignal = NEVER,
+): Promise<readonly number[]> {
+  const over = new AbortController();
+  const either = AbortSignal.any([signal, over.signal]);
+  const found: number[] = [];
+  const results = await Promise.allSettled(
+    homes.map(async (home, shard) => {
+      const where = `${operation} (checking shard ${shard})`;
+      if (!(await onPrimary(home, where, ({ query }) => test(query, shard), either))) return;
+      found.push(shard);
+      void sleep(GRACE_MS, undefined, { ref: false }).then(() => over.abort());
+    }),
+  );
+  const failed = results.find((result) => result.status === 'rejected');
+  if (found.length === 0 && failed !== undefined) throw failed.reason;
+  return found.toSorted((a, b) => a - b);
+}
+
+/**
+ * The shard that has something; 0 if none has.
+ * @param what such as `the database shop`
+ * @throws Problem when several have it, or when it may be on a shard that is down
+ */
+export async function shardOf(
+  homes: readonly DatabaseHome[],
+  what: string,
+  test: (query: Query) => Promise<boolean>,
+): Promise<number> {
+  if (homes.length === 1) return 0;
+  const found = await shardsWith(homes, `Finding ${what}`, test);
+  if (found.length <= 1) return found[0] ?? 0;
+  throw new Problem(`Found ${what} on the shards ${found.join(' and ')}. Add --shard.`, {
+    code: 'OPERATION_REFUSED',
+  });
+}
+
+/** @returns why another shard prevents the creation on `shard`, if it does */
+async function conflictOn(
+  query: Query,
+  other: number,
+  { database, user, isDeclared }: Wanted,
+  shard: number,
+): Promise<Problem | undefined> {
+  if (other === shard) return undefined;
+  if (await hasDatabase(query, database))
+    return new Problem(
+      `Cannot create the database ${database} on shard ${shard}: it exists on shard ${other}, and ` +
+        `data never moves between shards. Nothing was changed, and it is still served from shard ${other}. ` +
+        (isDeclared ? `Declare it with shard: ${other}.` : 'Omit --shard.'),
+      { code: 'OPERATION_REFUSED' },
+    );
+  if (!(await hasAccount(query, user))) return undefined;
+  return new Problem(
+    `Cannot create the account ${user} on shard ${shard}: that user name exists on shard ${other}, ` +
+      'and the gateway routes by user name. Nothing was changed. Choose another name ' +
+      `${isDeclared ? 'in the setting databases' : 'with --user'}.`,
+    { code: 'ACCOUNT_EXISTS' },
+  );
+}
+
+/**
+ * {@link createDatabase} on a shard. Unless the database and its account exist there, every shard
+ * must have a primary, because each could have the data.
+ * @throws Problem when another shard has the database or the user name
+ */
+export async function createOnShard(
+  homes: readonly DatabaseHome[],
+  shard: number,
+  wanted: Wanted,
+  signal: AbortSignal = NEVER,
+): Promise<Created> {
+  const home = homeAt(homes, shard);
+  const { database, user } = wanted;
+  const operation = `Creating the database ${database}`;
+  const exists = async ({ query }: { readonly query: Query }): Promise<boolean> =>
+    (await hasDatabase(query, database)) && (await hasAccount(query, user));
+  if (
+    homes.length === 1 ||
+    (await onPrimary(home, `${operation} on shard ${shard}`, exists, signal))
+  )
+    return createDatabase(home, wanted, signal);
+
+  // First one by one, so that no shard stays locked while another is down.
+  let conflict: Problem | undefined;
+  const conflicts = async (query: Query, other: number): Promise<boolean> => {
+    const found = await conflictOn(query, other, wanted, shard);
+    conflict ??= found;
+    return found !== undefined;
+  };
+  await shardsWith(homes, operation, conflicts, signal);
+  if (conflict !== undefined) throw conflict;
+
+  // Then with all locks, so that two commands cannot create it on two shards.
+  const fresh = newSecret();
+  return onPrimaries(
+    homes,
+    operation,
+    async (primaries) => {
+      for (const [other, { query }] of primaries.entries()) {
+        const found = await conflictOn(query, other, wanted, shard);
+        if (found !== undefined) throw found;
+      }
+      return ensureDatabase(homeAt(primaries, shard), wanted, fresh);
+    },
+    signal,
+  );
+}

@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { checkShard, serviceAddress, shardAnnotations, updatedSecret } from './secret.ts';
+
+test("the address is the installation's gateway, or else the primary of the shard", () => {
+  assert.match(serviceAddress('db', true, 1).host, /^gateway\.db\.svc/);
+  assert.match(serviceAddress('db', false, 1).host, /^mysql-primary\.db-shard-1\.svc/);
+  assert.match(serviceAddress('db', false, 0).host, /^mysql-primary\.db\.svc/);
+});
+
+test('the Secret of a database on shard 1 is refused for shard 0', () => {
+  const login = { database: 'blog', user: 'blog', password: 'secret' };
+  const secret = updatedSecret(
+    undefined,
+    login,
+    serviceAddress('db', true, 1),
+    shardAnnotations(1),
+  );
+  checkShard(secret, 1);
+  assert.throws(() => checkShard(secret, 0), /database-blog belongs to a database on shard 1/);
+});
