@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { type Connection, createConnection } from 'mysql2/promise';
 import { requireRunning, requireStatus } from '../../local/commands/running.ts';
+import { shardDirectory } from '../../local/shards/paths.ts';
 import type { LocalConfig } from '../../local/stack/config.ts';
 import { readSecrets } from '../../local/stack/data-folder.ts';
 import { pathsIn } from '../../local/stack/layout.ts';
@@ -17,19 +18,31 @@ export class TestStack {
   readonly config: LocalConfig;
   readonly #cli: RunningCli;
 
-  private constructor(dataDir: string, config: LocalConfig, options: readonly string[]) {
+  private constructor(dataDir: string, config: LocalConfig, cli: RunningCli) {
     this.dataDir = dataDir;
     this.config = config;
-    this.#cli = startCli(['start', '--data', dataDir, ...options], asEnvironment(config));
+    this.#cli = cli;
   }
 
   static async start(dataDir: string, ...options: readonly string[]): Promise<TestStack> {
-    const stack = new TestStack(dataDir, await freeConfig(), options);
-    const cli = stack.#cli;
+    return TestStack.startWith(await freeConfig(), dataDir, ...options);
+  }
+
+  static async startWith(
+    config: LocalConfig,
+    dataDir: string,
+    ...options: readonly string[]
+  ): Promise<TestStack> {
+    const cli = startCli(['start', '--data', dataDir, ...options], asEnvironment(config));
     const isOver = (): boolean => /^ready in /m.test(cli.output()) || cli.child.exitCode !== null;
     await waitFor('the stack', () => Promise.resolve(isOver()), WAIT_MS, POLL_MS);
     if (cli.child.exitCode !== null) assert.fail((await cli.ended).stderr);
-    return stack;
+    return new TestStack(dataDir, config, cli);
+  }
+
+  /** The members of a further shard. */
+  shard(shard: number): Pick<TestStack, 'primary' | 'signal' | 'query'> {
+    return new TestStack(shardDirectory(this.dataDir, shard), this.config, this.#cli);
   }
 
   async stop(): Promise<void> {

@@ -1,0 +1,234 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createConnection, type Connection, type ConnectionOptions } from 'mysql2/promise';
+import { TestStack } from '../import/testing/stack.ts';
+import { requireRunning, requireStatus } from '../local/commands/running.ts';
+import { loadLocalConfig } from '../local/stack/config.ts';
+import { asEnvironment } from '../local/testing/cli.ts';
+import { reserveBlocks } from '../local/testing/ports.ts';
+import { slowTest } from '../local/testing/tiers.ts';
+import { waitFor } from '../local/testing/wait.ts';
+import { startWriters } from './testing/writers.ts';
+
+const WAIT_MS = 120_000;
+const DENIED = { code: 'ER_ACCESS_DENIED_ERROR' };
+const MEMBERS = ['mysql-0', 'mysql-1', 'mysql-2'];
+const DECLARED = 'databases={blog: , shop: {shard: 1}}';
+const DUMP = 'CREATE TABLE imported (id INT PRIMARY KEY);\nINSERT INTO imported VALUES (7);\n';
+
+const valueOf = async (connection: Connection, sql: string): Promise<unknown> =>
+  Object.values(((await connection.query(sql))[0] as object[])[0] ?? {})[0];
+
+/** A database-only installation with `blog` on shard 0 and, once it is added, `shop` on shard 1. */
+async function startInstallation(t: TestContext) {
+  const directory = mkdtempSync(join(tmpdir(), 'holdfast-'));
+  const options = ['--set', 'databaseOnly=true', '--set', 'databases=[blog]'];
+  const basePort = await reserveBlocks(3);
+  const env = asEnvironment({ httpPort: basePort + 95, basePort, cacheLayer: 'sentinel' });
+  const config = loadLocalConfig({ env, directory });
+  const first = await TestStack.startWith(config, join(directory, 'data'), ...options);
+  const connections: Connection[] = [];
+  t.after(async () => {
+    for (const connection of connections) connection.destroy();
+    await first.stop();
+    rmSync(directory, { recursive: true, force: true });
+  });
+  const holdfast = async (...args: readonly string[]): Promise<string> => {
+    const { code, stdout, stderr } = await first.holdfast(...args).ended;
+    assert.equal(code, 0, stderr);
+    return stdout.trimEnd();
+  };
+  const loginOf = async (name: string) => {
+    const json = await holdfast('database', 'url', name, '--json');
+    const { host, port, user, password, database } = JSON.parse(json) as ConnectionOptions;
+    return { host, port, user, password, database } as ConnectionOptions;
+  };
+  const connect = async (login: ConnectionOptions): Promise<Connection> => {
+    const connection = await createConnection({
+      ...login,
+      allowPublicKeyRetrieval: true,
+      connectTimeout: WAIT_MS,
+    });
+    connections.push(connection.on('error', () => undefined));
+    return connection;
+  };
+  const refusal = async (...args: readonly string[]): Promise<string> => {
+    const { code, stderr } = await first.holdfast(...args).ended;
+    assert.notEqual(code, 0);
+    return stderr;
+  };
+  await holdfast('scale', 'shards=2');
+  await holdfast('reload', '--set', 'mysql.shards=2', '--set', DECLARED);
+  const [blog, shop] = await Promise.all([loginOf('blog'), loginOf('shop')]);
+  return {
+    directory,
+    first,
+    second: first.shard(1),
+    blog,
+    shop,
+    holdfast,
+    refusal,
+    loginOf,
+    connect,
+  };
+}
+
+type Installation = Awaited<ReturnType<typeof startInstallation>>;
+
+const shardOf = async ({ first }: Installation, connection: Connection): Promise<number> => {
+  const offset = Number(await valueOf(connection, 'SELECT @@port')) - first.config.basePort;
+  return offset < 100 ? 0 : Math.floor(offset / 100) - 1;
+};
+
+const named = (database: string): string => `SHOW DATABASES LIKE '${database}'`;
+
+async function routesByAccount(it: Installation): Promise<void> {
+  const { first, second, blog, shop, connect } = it;
+  assert.equal(blog.port, shop.port);
+  assert.deepEqual([await first.query(named('shop')), await second.query(named('blog'))], [[], []]);
+  const { readPort: port = 0 } = (await requireStatus(first.dataDir)).gateway ?? {};
+  const logins = [blog, shop, { ...blog, port }, { ...shop, port }];
+  const shards = logins.map(async (login) => shardOf(it, await connect(login)));
+  assert.deepEqual(await Promise.all(shards), [0, 1, 0, 1]);
+
+  const changing = await connect(blog);
+  await changing.changeUser(shop);
+  assert.equal(await shardOf(it, changing), 1);
+  await (await connect(shop)).query(`KILL ${changing.threadId}`);
+  await assert.rejects(changing.query('DO 0'));
+  const kill = `KILL ${(await connect(shop)).threadId}`;
+  await assert.rejects((await connect(blog)).query(kill), { code: 'ER_NO_SUCH_THREAD' });
+
+  await assert.rejects(connect({ ...shop, password: String(blog.password) }), DENIED);
+  await assert.rejects(connect({ ...shop, user: 'nobody' }), DENIED);
+  assert.match(await it.holdfast('database', 'list'), /^blog +0 +blog@%\nshop +1 +shop@%$/m);
+}
+
+async function refusesTwoAccounts({ first, second, shop, connect }: Installation): Promise<void> {
+  const twin = { ...shop, user: 'twin', password: 'twin', database: '' };
+  await second.query("CREATE USER twin IDENTIFIED BY 'twin'");
+  await connect(twin);
+  await first.query("CREATE USER twin IDENTIFIED BY 'twin'");
+  const isRefused = () =>
+    connect(twin).then(
+      () => false,
+      (error: { code: string }) => error.code === DENIED.code,
+    );
+  await waitFor('a refusal', isRefused, WAIT_MS, 500);
+}
+
+async function imports(it: Installation): Promise<void> {
+  const { first, holdfast, refusal, connect } = it;
+  const file = join(it.directory, 'dump.sql');
+  writeFileSync(file, DUMP);
+  assert.match(await holdfast('import', file, '--database', 'shop'), /into shop on shard 1: 1 row/);
+  assert.equal(await valueOf(await connect(it.shop), 'SELECT id FROM imported'), 7);
+  const toFirst = await refusal('import', file, '--database', 'shop', '--shard', '0');
+  assert.match(toFirst, /Cannot import into shard 0: shop is on shard 1/);
+  assert.deepEqual(await first.query(named('shop')), []);
+
+  await holdfast('import', file, '--database', 'wiki', '--shard', '1');
+  const wiki = await connect({ uri: await holdfast('database', 'create', 'wiki') });
+  assert.deepEqual(
+    [await shardOf(it, wiki), await valueOf(wiki, 'SELECT id FROM imported')],
+    [1, 7],
+  );
+}
+
+async function refusesMove(it: Installation): Promise<void> {
+  const { first, holdfast, refusal, connect } = it;
+  await (await connect(it.shop)).query('CREATE TABLE kept (id INT PRIMARY KEY) SELECT 7 AS id');
+  const read = async (login = it.shop) => valueOf(await connect(login), 'SELECT id FROM kept');
+  const moved = await refusal('reload', '--set', 'databases=[blog, shop]');
+  assert.match(moved, /shop on shard 0: it exists on shard 1.*Declare it with shard: 1/s);
+  assert.equal(await read(), 7);
+  assert.match(await refusal('database', 'create', 'news', '--user', 'shop'), /exists on shard 1/);
+  assert.deepEqual([await first.query(named('shop')), await first.query(named('news'))], [[], []]);
+
+  await holdfast('reload', '--set', 'databases=[blog]');
+  assert.equal(await read({ uri: await holdfast('database', 'rotate', 'shop') }), 7);
+  assert.equal(await read(await it.loginOf('shop')), 7);
+}
+
+async function survivesFailover(it: Installation): Promise<void> {
+  const { second, connect, holdfast } = it;
+  // A failover of its own shard would close this session, and a drain would wait for it.
+  const bystander = await connect(it.blog);
+  await bystander.query("DO GET_LOCK('own', 0)");
+  await bystander.query('BEGIN');
+  const asRoot = async (sql: string) =>
+    (await second.query(sql))
+      .map((row) => row.split(' '))
+      .map(([id, token]) => ({ id: Number(id), token }));
+  const stop = await startWriters({ connect: () => connect(it.shop), asRoot }, 'written');
+  await holdfast('switchover', '--shard', '1');
+  const killed = await second.primary();
+  second.signal(killed, 'SIGKILL');
+  await waitFor('a failover', async () => (await second.primary()) !== killed, WAIT_MS);
+  await sleep(500);
+  const { acknowledged, ...faults } = await stop();
+  assert.deepEqual(faults, { errors: [], lost: 0, duplicated: 0, wrongIds: 0 });
+  assert.ok(acknowledged > 0);
+  process.stderr.write(`${acknowledged} writes were acknowledged\n`);
+  assert.equal(await valueOf(bystander, "SELECT IS_USED_LOCK('own') = CONNECTION_ID()"), 1);
+  assert.match(
+    await holdfast('logs', 'operator', '--shard', '1'),
+    /The gateways hold new transactions/,
+  );
+  await bystander.end();
+}
+
+async function servesWithoutShard0(it: Installation): Promise<void> {
+  const { first, connect } = it;
+  const pidsOf = (prefix: string) =>
+    requireRunning(first.dataDir)
+      .processes.filter(({ name }) => name.startsWith(prefix))
+      .map(({ pid }) => pid);
+  const [frozen, gateways] = [pidsOf('mysql-'), pidsOf('gateway-')];
+  const before = await connect(it.shop);
+  for (const member of MEMBERS) first.signal(member, 'SIGSTOP');
+  let held: Promise<Connection>;
+  try {
+    assert.equal(await shardOf(it, before), 1);
+    assert.equal(await shardOf(it, await connect(it.shop)), 1);
+    // New gateways have never seen shard 0.
+    for (const pid of gateways) process.kill(pid, 'SIGKILL');
+    await waitFor(
+      'a new gateway',
+      async () => (await shardOf(it, await connect(it.shop))) === 1,
+      WAIT_MS,
+    );
+    held = connect(it.blog);
+    assert.equal(await Promise.race([held, sleep(500, 'held')]), 'held');
+    assert.deepEqual(pidsOf('mysql-'), frozen);
+  } finally {
+    for (const member of MEMBERS) first.signal(member, 'SIGCONT');
+  }
+  assert.equal(await shardOf(it, await held), 0);
+}
+
+async function followsPasswords(it: Installation): Promise<void> {
+  await Promise.all([it.first.primary(), it.second.primary()]);
+  await it.holdfast('passwords', 'change');
+  // The gateway's open connections would outlive its password.
+  const ids = "SELECT id FROM performance_schema.processlist WHERE user = 'holdfast_service'";
+  for (const id of await it.second.query(ids))
+    await it.second.query(`KILL ${id}`).catch(() => undefined);
+  const uri = await it.holdfast('database', 'create', 'later', '--shard', '1');
+  assert.equal(await shardOf(it, await it.connect({ uri })), 1);
+}
+
+slowTest('a gateway in front of two shards', { timeout: 900_000 }, async (t) => {
+  const it = await startInstallation(t);
+  await t.test('routes each session to the shard of its account', () => routesByAccount(it));
+  await t.test('refuses an account that exists on both', () => refusesTwoAccounts(it));
+  await t.test('imports into the shard that has the database', () => imports(it));
+  await t.test('keeps a database in place when its declaration changes', () => refusesMove(it));
+  await t.test('applies each write once when shard 1 fails over', () => survivesFailover(it));
+  await t.test('starts and serves shard 1 while shard 0 is frozen', () => servesWithoutShard0(it));
+  await t.test('gets the new passwords of shard 1', () => followsPasswords(it));
+});
