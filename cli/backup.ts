@@ -1,5 +1,5 @@
 import type { Where } from '../common/command.ts';
-import { runBackupCommand } from '../kubectl/running-stack.ts';
+import { runBackupCommand } from '../kubectl/backups.ts';
 import {
   changes as changesHere,
   list as listHere,
@@ -10,20 +10,20 @@ import {
 
 /** `holdfast backup`. */
 export const now = (where: Where): Promise<number> =>
-  where.target === 'kubernetes' ? runBackupCommand(where.namespace, 'copy') : nowHere(where);
+  where.target === 'kubernetes' ? runBackupCommand(where, 'copy') : nowHere(where);
 
 /** `holdfast backup list`. */
 export const list = (options: Where & { readonly json?: boolean }): Promise<number> =>
   options.target === 'kubernetes'
-    ? runBackupCommand(options.namespace, 'list', { json: options.json })
+    ? runBackupCommand(options, 'list', { json: options.json })
     : listHere(options);
 
 /** `holdfast backup changes`. */
 export const changes = (
   options: Where & { readonly from: number; readonly to: number },
 ): Promise<number> => {
-  const { target, namespace, from, to } = options;
+  const { target, from, to } = options;
   return target === 'kubernetes'
-    ? runBackupCommand(namespace, 'changes', { from, to })
+    ? runBackupCommand(options, 'changes', { from, to })
     : changesHere(options);
 };

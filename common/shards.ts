@@ -19,10 +19,14 @@ export const SHARD_OF_LABEL = 'holdfast/shard-of';
 export const shardSecret = (shard: number): string => `holdfast-shard-${shard}`;
 
 /**
- * The ConfigMap in which the operator's pods report on adding shards. A key is a number of shards,
- * and its value is what is awaited or what fails. It is empty when all of them are in use.
+ * The ConfigMap in which the operator's pods report on the shards. Its keys contain the number of
+ * shards that a pod knows, because that differs during a rollout.
  */
 export const SHARDS_CONFIG_MAP = 'holdfast-shards';
+/** What is awaited or what fails; empty when nothing is. */
+export const pendingKey = (shards: number): string => `pending-${shards}`;
+/** Exists once these shards have all been in use. */
+export const joinedKey = (shards: number): string => `joined-${shards}`;
 
 /** The variable with the number of shards, in each container that connects to all of them. */
 export const SHARDS_VARIABLE = 'MYSQL_SHARDS';

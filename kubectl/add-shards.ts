@@ -140,8 +140,8 @@ async function watch(
 ): Promise<void> {
   const seen = new Set<string>();
   for (let endMs = performance.now() + STEP_MS; ; await sleep(POLL_MS)) {
-    const pending = await shardProgress(kubectl).then(
-      (progress) => progress[count] ?? "waiting for the operator's pods to restart",
+    const pending = await shardProgress(kubectl, count).then(
+      (progress) => progress.pending ?? "waiting for the operator's pods to restart",
       (error: Error) => error.message,
     );
     if (await isDone(pending).catch(() => false)) return;

@@ -115,7 +115,7 @@ async function mysql(kubectl: Kubectl, options: readonly string[]): Promise<numb
 }
 
 /** All pods of the stack. @throws NotRunningError when there are none */
-async function podsIn(kubectl: Kubectl): Promise<readonly Pod[]> {
+export async function podsIn(kubectl: Kubectl): Promise<readonly Pod[]> {
   const selected = ['-l', `${LABELS.name}=${APP}`];
   const text = await kubectl.run(['get', 'pods', ...selected, '-o', 'json'], STATUS_LIMIT);
   const { items } = JSON.parse(text) as { readonly items: readonly Pod[] };
@@ -151,7 +151,7 @@ async function ask<T>(kubectl: Kubectl, { path, body, limitMs }: Order): Promise
 }
 
 /** What runs in the pod that makes backups. */
-const backupCommand = (order: string, options: object): readonly string[] => [
+export const backupCommand = (order: string, options: object): readonly string[] => [
   'exec',
   `${WORKLOADS.backup}-0`,
   '-c',
@@ -163,28 +163,8 @@ const backupCommand = (order: string, options: object): readonly string[] => [
   JSON.stringify(options),
 ];
 
-const hasBackups = (pods: readonly Pod[]): boolean =>
+export const hasBackups = (pods: readonly Pod[]): boolean =>
   pods.some((pod) => componentOf(pod) === WORKLOADS.backup);
-
-/**
- * Runs a command about backups, on this terminal.
- * @param order one of backup/in-pod.ts
- * @returns the exit code
- */
-export async function runBackupCommand(
-  namespace: string,
-  order: string,
-  options: object = {},
-): Promise<number> {
-  if (!hasBackups(await podsIn(new Kubectl(namespace)))) {
-    throw new Problem(
-      `Backups are not configured in the namespace ${namespace}. Generate the manifests ` +
-        'with --set backup.repository=s3:… and apply them (see docs/guides/backup.md).',
-      { code: 'BACKUP_NOT_CONFIGURED' },
-    );
-  }
-  return await attached(['kubectl', '-n', namespace, ...backupCommand(order, options)]);
-}
 
 /** @returns undefined without backups, null while their process does not answer */
 async function backupStatus(
@@ -237,7 +217,7 @@ async function statusOfAll(kubectl: Kubectl): Promise<StatusView> {
   const further = furtherShards(shardsIn(pods)).map((shard) => kubectlOf(kubectl, shard));
   const [first, ...others] = await Promise.all([
     status(kubectl, Promise.resolve(pods)),
-    ...further.map((own) => status(own, podsIn(own)).catch(() => undefined)),
+    ...further.map((own) => status(own, podsIn(own)).catch((error: Error) => error)),
   ]);
   if (others.length === 0) return first;
   return { ...first, shards: await shardViews(kubectl, [first, ...others]) };

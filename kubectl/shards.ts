@@ -1,7 +1,11 @@
 import { APP, LABELS, WORKLOADS } from '../common/kubernetes.ts';
+import { NotRunningError } from '../common/problem.ts';
 import {
   SHARDS_CONFIG_MAP,
   SHARD_OF_LABEL,
+  furtherShards,
+  joinedKey,
+  pendingKey,
   shardNamespace,
   shardsKnownTo,
 } from '../common/shards.ts';
@@ -35,31 +39,49 @@ export const parentOf = (kubectl: Kubectl): Promise<string> =>
     `jsonpath={.metadata.labels.${SHARD_OF_LABEL}}`,
   ]);
 
-/** The data of {@link SHARDS_CONFIG_MAP}. */
-export async function shardProgress(kubectl: Kubectl): Promise<Readonly<Record<string, string>>> {
-  const data = ['--ignore-not-found', '-o', 'jsonpath={.data}'];
-  const text = await kubectl.run(['get', 'configmap', SHARDS_CONFIG_MAP, ...data]);
-  return JSON.parse(text || '{}') as Readonly<Record<string, string>>;
+/** What the operator's pods report on a number of shards. */
+export interface ShardProgress {
+  /** How many shards are in use. */
+  readonly joined: number;
+  /** What is awaited or what fails; undefined until a pod that knows these shards has reported. */
+  readonly pending: string | undefined;
 }
 
-/** @param statuses of each shard's namespace; undefined where nothing runs */
+export async function shardProgress(kubectl: Kubectl, count: number): Promise<ShardProgress> {
+  const get = [
+    'get',
+    'configmap',
+    SHARDS_CONFIG_MAP,
+    '--ignore-not-found',
+    '-o',
+    'jsonpath={.data}',
+  ];
+  const data = JSON.parse((await kubectl.run(get)) || '{}') as Readonly<Record<string, string>>;
+  const joined = furtherShards(count).findLast((shard) => joinedKey(shard + 1) in data) ?? 0;
+  return { joined: joined + 1, pending: data[pendingKey(count)] };
+}
+
+const healthOf = (status: StatusView | Error): ReturnType<typeof shardHealth> => {
+  if (!(status instanceof Error)) return shardHealth(status);
+  const stopped = shardHealth();
+  return status instanceof NotRunningError ? stopped : { ...stopped, problems: [status.message] };
+};
+
+/** @param statuses of each shard's namespace, or why it could not be read */
 export async function shardViews(
   kubectl: Kubectl,
-  statuses: readonly (StatusView | undefined)[],
+  statuses: readonly (StatusView | Error)[],
 ): Promise<readonly ShardView[]> {
-  const progress: Readonly<Record<string, string>> = await shardProgress(kubectl).catch(
-    (error: Error) => ({
-      [statuses.length]: error.message,
-    }),
-  );
-  const complete = Object.entries(progress).filter(([, pending]) => pending === '');
-  const joined = Math.max(1, ...complete.map(([count]) => Number(count)));
-  const pending = progress[statuses.length] ?? '';
-  return statuses.map((status, shard) => ({
-    shard,
-    namespace: shardNamespace(kubectl.namespace, shard),
-    joined: shard < joined,
-    ...(pending !== '' && shard >= joined && { pending }),
-    ...shardHealth(status),
+  const count = statuses.length;
+  const { joined, pending = '' } = await shardProgress(kubectl, count).catch((error: Error) => ({
+    joined: count,
+    pending: error.message,
   }));
+  return statuses.map((status, shard) => {
+    const { problems, ...health } = healthOf(status);
+    // It can be about any shard, and names that one.
+    const own = shard === Math.min(joined, count - 1) && pending !== '' ? [pending] : [];
+    const namespace = shardNamespace(kubectl.namespace, shard);
+    return { shard, namespace, joined: shard < joined, ...health, problems: [...problems, ...own] };
+  });
 }

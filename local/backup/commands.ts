@@ -3,6 +3,7 @@ import { list as listIn, listEntry } from '../../backup/commands/list.ts';
 import { copyNow } from '../../backup/commands/now.ts';
 import type { Repository } from '../../backup/repository.ts';
 import { EXIT, print } from '../../common/command.ts';
+import { onEachShard } from '../../common/each-shard.ts';
 import { Problem } from '../../common/problem.ts';
 import { requireStatus } from '../commands/running.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
@@ -21,35 +22,11 @@ const directoriesIn = ({ data, shard }: Scope): readonly string[] =>
     ? Array.from({ length: storedShards(data) }, (_, number) => shardDirectory(data, number))
     : [data];
 
-/**
- * Runs a command for each shard in turn, under a heading if there are several.
- * @throws Problem that names the shards on which it failed, after it has run on all
- */
-async function onEach<T>(
-  shards: readonly T[],
-  run: (one: T, shard: number) => Promise<number>,
-): Promise<number> {
-  const [first] = shards;
-  if (first !== undefined && shards.length === 1) return await run(first, 0);
-  const failures: { readonly shard: number; readonly error: Problem }[] = [];
-  for (const [shard, one] of shards.entries()) {
-    print(`Shard ${shard}`);
-    await run(one, shard).catch((error: unknown) => {
-      if (!(error instanceof Problem)) throw error;
-      failures.push({ shard, error });
-    });
-  }
-  const cause = failures[0]?.error;
-  if (cause === undefined) return EXIT.ok;
-  const lines = failures.map(({ shard, error }) => `Shard ${shard}: ${error.message}`);
-  throw new Problem(lines.join('\n'), { code: cause.code, cause });
-}
-
 /** `holdfast backup`: a full copy now, shown until it is proven. */
 export async function now(scope: Scope): Promise<number> {
   // Reports a stopped stack, or one without backups, once instead of for every shard.
   await backupPort(scope.data);
-  return await onEach(directoriesIn(scope), async (data) =>
+  return await onEachShard(directoriesIn(scope), async (data) =>
     copyNow(await backupPort(data), readSecrets(pathsIn(data).secrets).mysql.replication),
   );
 }
@@ -81,7 +58,7 @@ async function repositoriesIn(scope: Scope): Promise<readonly Repository[]> {
 export async function list(options: Scope & { readonly json?: boolean }): Promise<number> {
   const repositories = await repositoriesIn(options);
   if (repositories.length === 1 || options.json !== true)
-    return await onEach(repositories, (repository) => listIn(repository, options));
+    return await onEachShard(repositories, (repository) => listIn(repository, options));
   const entries = [];
   for (const [shard, repository] of repositories.entries()) {
     const archived = await repository.archived();
@@ -104,7 +81,7 @@ export async function changes(
     ? directoriesIn(options).map((one) => async () => (await openRepository(one)).repository)
     : (await repositoriesIn(options)).map((one) => () => Promise.resolve(one));
   const isSharded = openers.length > 1 || (options.shard ?? 0) > 0 || storedShards(data) > 1;
-  return await onEach(openers, (open, shard) =>
+  return await onEachShard(openers, (open, shard) =>
     changesIn({
       from,
       to,

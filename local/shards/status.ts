@@ -12,14 +12,12 @@ export interface ShardView {
   readonly namespace?: string;
   /** False until adding the shard has completed. */
   readonly joined: boolean;
-  /** On Kubernetes: what adding it waits for. */
-  readonly pending?: string;
   /** As its operator reports it; null while that does not respond. */
   readonly situation: string | null;
   readonly paused: boolean;
   readonly primary: string | null;
   readonly members: readonly Pick<MemberView, 'name' | 'role' | 'lagSeconds'>[];
-  /** Processes that do not run, and a failing backup. */
+  /** Processes that do not run, a failing backup, and on Kubernetes what adding it waits for. */
   readonly problems: readonly string[];
 }
 

@@ -2,9 +2,9 @@ import { styleText } from 'node:util';
 import type { ShardView } from '../shards/status.ts';
 
 function shardLine(view: ShardView): string {
-  const { shard, joined, pending, situation, paused, primary, members, problems } = view;
+  const { shard, joined, situation, paused, primary, members, problems } = view;
   const facts = [
-    !joined && (pending === undefined ? 'being added' : `not in use: ${pending}`),
+    !joined && 'being added',
     paused && 'operator paused',
     situation ?? 'the operator is not responding',
     primary === null ? 'no primary' : `primary ${primary}`,

@@ -123,7 +123,9 @@ export class ShardKeeper {
   }
 
   async #routing(shard: number): Promise<RoutingRow> {
-    const row = await readRouting(await this.#withPrimary(shard)).catch(() => undefined);
+    const row = await readRouting(await this.#withPrimary(shard)).catch((cause: unknown) => {
+      throw new Error(`waiting for a primary of shard ${shard}`, { cause });
+    });
     if (row?.shard === shard) return row;
     const namespace = shardNamespace(this.#config.namespace, shard);
     throw new Error(

@@ -1,12 +1,11 @@
 import { APP, LABELS } from '../../../common/kubernetes.ts';
-import { SHARDS_CONFIG_MAP } from '../../../common/shards.ts';
+import { SHARDS_CONFIG_MAP, joinedKey, pendingKey } from '../../../common/shards.ts';
 import { hasStatus, pathsOf, type Api } from '../api.ts';
 
 const NOT_FOUND = 404;
 
 /**
- * Records what is pending for a number of shards, for `holdfast scale` and `status`. During a
- * rollout, pods with different numbers write different keys.
+ * Records what is pending, for `holdfast scale` and `status`.
  * @throws ApiError
  */
 export async function recordProgress(
@@ -15,7 +14,10 @@ export async function recordProgress(
   pending: string,
 ): Promise<void> {
   const { configMaps } = pathsOf(namespace);
-  const data = { [shards]: pending };
+  const data = {
+    [pendingKey(shards)]: pending,
+    ...(pending === '' && { [joinedKey(shards)]: 'yes' }),
+  };
   try {
     // A patch that changes nothing is not written.
     await api.call({ verb: 'patch', path: configMaps(SHARDS_CONFIG_MAP), body: { data } });

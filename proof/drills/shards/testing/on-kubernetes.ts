@@ -1,0 +1,145 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { backupSecretIn } from '../../../../backup/testing/s3-pod.ts';
+import { manifestsOf } from '../../../../charts-ts/synth.ts';
+import { kubectl } from '../../../../charts-ts/testing/namespace.ts';
+import { LABELS } from '../../../../common/kubernetes.ts';
+import { SHARD_OF_LABEL, shardNamespace } from '../../../../common/shards.ts';
+import { settingsFrom } from '../../../../config/settings.ts';
+import { Kubectl, runProgram } from '../../../../kubectl/kubectl.ts';
+import { SERVERS, signalScript } from '../../../../kubectl/processes.ts';
+import { kubernetesStack } from '../../../../kubectl/running-stack.ts';
+import { startCli, type RunningCli } from '../../../../local/testing/cli.ts';
+import { waitFor } from '../../../../local/testing/wait.ts';
+
+export const IMAGE = process.env['HOLDFAST_IMAGE'] ?? 'holdfast:dev';
+
+export const eventually = (what: string, holds: () => Promise<boolean> | boolean): Promise<void> =>
+  waitFor(what, async () => await holds(), 600_000, 3000);
+
+/** Three shards fit on three nodes with two cores each. */
+const SMALL = {
+  images: { holdfast: IMAGE },
+  mysql: { resources: { cpu: '100m' } },
+  operator: { resources: { cpu: '50m' } },
+  redis: { layer: 'double' },
+  web: { replicas: 2 },
+};
+
+/** An installation with shards, on the cluster of the current kubeconfig. */
+export class ShardedInstallation {
+  readonly namespace: string;
+  readonly #settings: object;
+
+  constructor(namespace: string, settings: object) {
+    [this.namespace, this.#settings] = [namespace, settings];
+  }
+
+  /** @param only a pattern for the files */
+  async apply(more: object = {}, only = /./): Promise<void> {
+    const { namespace } = this;
+    const files = manifestsOf(settingsFrom([SMALL, { namespace }, this.#settings, more]));
+    const objects = Object.entries(files).flatMap(([file, all]) => (only.test(file) ? all : []));
+    const list = { apiVersion: 'v1', kind: 'List', items: [...objects, backupSecretIn(namespace)] };
+    await runProgram(['kubectl', 'apply', '-f', '-'], {
+      input: JSON.stringify(list),
+      limitMs: 600_000,
+    });
+  }
+
+  /** Without the grace periods. */
+  remove(): void {
+    const shards = ['-l', `${SHARD_OF_LABEL}=${this.namespace}`];
+    const { out } = kubectl(['get', 'namespaces', ...shards, '-o', 'jsonpath={..metadata.name}']);
+    for (const namespace of [this.namespace, ...out.split(' ').filter(Boolean)])
+      removeNamespace(namespace);
+  }
+
+  kubectl(shard = 0): Kubectl {
+    return new Kubectl(shardNamespace(this.namespace, shard));
+  }
+
+  start(...args: readonly string[]): RunningCli {
+    return startCli(['--target', 'kubernetes', '-n', this.namespace, ...args]);
+  }
+
+  async holdfast(...args: readonly string[]): Promise<string> {
+    const { code, stdout, stderr } = await this.start(...args).ended;
+    assert.equal(code, 0, stdout + stderr);
+    return stdout;
+  }
+
+  /** Of nginx, once it is ready. */
+  async origin(): Promise<string> {
+    const get = (...what: readonly string[]): Promise<string> =>
+      this.kubectl().run(['get', ...what]);
+    for (const name of ['web', 'edge'])
+      await this.kubectl().run(['rollout', 'status', `deployment/${name}`], { limitMs: 600_000 });
+    const edges = ['pods', '-l', `${LABELS.component}=edge`];
+    const host = await get(...edges, '-o', 'jsonpath={.items[0].status.hostIP}');
+    return `http://${host}:${await get('service/edge', '-o', 'jsonpath={.spec.ports[0].nodePort}')}`;
+  }
+
+  async untilHealthy(count: number): Promise<void> {
+    await eventually(`${count} healthy shards`, async () => {
+      const { shards, operator } = await kubernetesStack(this.namespace).status();
+      if (count === 1) return operator?.situation === 'healthy';
+      assert.deepEqual(
+        shards?.map(({ joined, situation, problems }) => ({ joined, situation, problems })),
+        Array.from({ length: count }, () => ({ joined: true, situation: 'healthy', problems: [] })),
+      );
+      return true;
+    }).catch((error: unknown) => {
+      spawnSync('kubectl', ['get', 'pods', '-A'], { stdio: 'inherit', timeout: 30_000 });
+      throw error;
+    });
+  }
+
+  /** Sends a signal to the server in the first pod with these labels. @returns that pod */
+  async signal(
+    shard: number,
+    [server, labels]: readonly [keyof typeof SERVERS, string],
+    signal: 'KILL' | 'STOP',
+  ): Promise<string> {
+    const own = this.kubectl(shard);
+    const pod = await own.run([
+      'get',
+      'pods',
+      '-l',
+      labels,
+      '-o',
+      'jsonpath={.items[0].metadata.name}',
+    ]);
+    const { container, process: pattern } = SERVERS[server];
+    await own.exec({ pod, container }, signalScript(pattern, signal));
+    return pod;
+  }
+
+  /** `ADDRESS ID` of all rows, read from each primary. */
+  async rows(count: number): Promise<readonly string[]> {
+    const rows: string[] = [];
+    for (let shard = 0; shard < count; shard += 1) {
+      const sql = "SELECT CONCAT(address, ' ', id) FROM holdfast.property";
+      const text = await this.holdfast('--shard', `${shard}`, 'mysql', '-NBe', sql);
+      const own = text.split('\n').filter(Boolean);
+      for (const row of own) assert.equal(Math.floor(Number(row.split(' ')[1]) / 2 ** 44), shard);
+      rows.push(...own);
+    }
+    return rows.toSorted();
+  }
+}
+
+export function removeNamespace(namespace: string): void {
+  kubectl([
+    '-n',
+    namespace,
+    'delete',
+    'deployments,statefulsets,services',
+    '--all',
+    '--wait=false',
+  ]);
+  kubectl(['-n', namespace, 'delete', 'pods', '--all', '--now', '--wait=false']);
+  kubectl(['delete', 'namespace', '--ignore-not-found', '--wait=false', namespace]);
+  const classes = [`${namespace}-data`, `${namespace}-service`];
+  kubectl(['delete', 'priorityclass', '--ignore-not-found', ...classes]);
+}
