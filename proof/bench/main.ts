@@ -11,12 +11,14 @@ import {
 import { publish } from '../report.ts';
 import { backup } from './cases/backup.ts';
 import { besideBaseline } from './cases/baseline.ts';
+import { capacity, capacityOfShards } from './cases/capacity.ts';
 import { failover } from './cases/failover.ts';
 import { gatewayMemory } from './cases/gateway-memory.ts';
 import { gatewayReadWrite, gatewaySelect } from './cases/gateway.ts';
 import { largeDatabase } from './cases/large-database.ts';
 import { connections, pageCached, pageRedis } from './cases/pages.ts';
 import { deep, pageMysql } from './cases/reads.ts';
+import { shardDown } from './cases/shard-down.ts';
 import { mixed, post } from './cases/writes.ts';
 import { HEADS, rowsOf, type CaseResult } from './results.ts';
 import type { BenchContext, Case } from './rounds.ts';
@@ -38,6 +40,9 @@ export const CASES: readonly Case[] = [
   gatewayReadWrite,
   gatewayMemory,
   failover,
+  capacity,
+  capacityOfShards,
+  shardDown,
   deep,
   backup,
   largeDatabase,

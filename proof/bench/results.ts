@@ -1,6 +1,16 @@
 import { median, medianRatio } from '../../common/median.ts';
 
-export type Unit = 'requests/s' | 'ms' | 's' | 'MB/s' | 'transactions/s' | 'MB' | 'count';
+export type Unit =
+  | 'requests/s'
+  | 'µs'
+  | 'ms'
+  | 's'
+  | 'MB/s'
+  | 'transactions/s'
+  | 'bytes'
+  | 'MB'
+  | 'per 1,000'
+  | 'count';
 
 /** What a ratio must be, such as `['≥', 0.9]`. */
 export type RatioGoal = readonly ['≥' | '≤', number];

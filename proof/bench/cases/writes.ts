@@ -7,7 +7,7 @@ import { mixed as mix, type Asked } from '../load/traffic.ts';
 import { http, alternate, loadRow, type Case } from '../rounds.ts';
 import { stack } from '../servers/stack.ts';
 
-const PROPERTY = {
+export const PROPERTY = {
   address: '12 Station Street, Ironbark',
   suburb_name: 'Ironbark',
   property_type: 'house',

@@ -48,6 +48,12 @@ function processTree(): readonly Descendant[] {
 export const cpuSeconds = (): number =>
   processTree().reduce((sum, { ticks }) => sum + ticks, 0) / TICKS_PER_SECOND;
 
+/** The CPU time so far of the processes whose command line matches. */
+export const cpuSecondsOf = (pattern: RegExp): number =>
+  processTree()
+    .filter(({ pid }) => pattern.test(commandLine(pid)))
+    .reduce((sum, { ticks }) => sum + ticks, 0) / TICKS_PER_SECOND;
+
 /** The short-lived processes of backups and restores, by their command lines. */
 const TRANSIENT = {
   'the restore command': /main\.ts restore /,

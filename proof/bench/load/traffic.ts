@@ -2,7 +2,7 @@ import { randomFrom } from '../../../common/random.ts';
 
 /** One request of a load. */
 export interface Asked {
-  readonly method: 'GET' | 'POST';
+  readonly method: 'GET' | 'POST' | 'PUT';
   /** With the query. */
   readonly path: string;
   /** JSON on one line. */

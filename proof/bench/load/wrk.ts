@@ -23,7 +23,7 @@ export async function wrk(
   { wrk: program, directory }: Pick<TestBed, 'wrk' | 'directory'>,
   { url, traffic, clients, seconds }: LoadOrder,
   signal: AbortSignal,
-): Promise<LoadResult> {
+): Promise<LoadResult & { readonly requests: number }> {
   const file = join(directory('load'), 'requests.txt');
   writeFileSync(file, traffic.map(lineOf).join(''));
   // A third thread would take the core that the servers need.
@@ -50,7 +50,7 @@ export async function wrk(
   const line = stdout.split('\n').find((one) => one.startsWith('{"requests"'));
   if (line === undefined) throw new Error(`wrk printed no result: ${stdout.trim().slice(-500)}`);
   const { requests, microseconds, failed, p99 } = JSON.parse(line) as Printed;
-  return { perSecond: requests / (microseconds / 1e6), p99Ms: p99 / 1000, failed };
+  return { perSecond: requests / (microseconds / 1e6), p99Ms: p99 / 1000, failed, requests };
 }
 
 const lineOf = ({ method, path, body = '' }: Asked): string => `${method}\t${path}\t${body}\n`;

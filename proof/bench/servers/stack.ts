@@ -10,7 +10,7 @@ import type { Stack } from '../../drills/stack/stack.ts';
 import { startUncachedNginx } from './nginx.ts';
 import type { TestBed } from './test-bed.ts';
 
-const ROWS = 20_000;
+export const ROWS = 20_000;
 
 /** The first page of the list. */
 export const PAGE = `${API_PATH}?start=0&limit=10`;

@@ -10,7 +10,7 @@ import { LINK_SETTING } from '../../../local/stack/config.ts';
 import { openDataFolder } from '../../../local/stack/data-folder.ts';
 import { numbered } from '../../../local/stack/layout.ts';
 import { startCli, type RunningCli } from '../../../local/testing/cli.ts';
-import { freePorts, reservePorts } from '../../../local/testing/ports.ts';
+import { freePorts, reserveBlocks, reservePorts } from '../../../local/testing/ports.ts';
 import type { Scenario } from '../scenario.ts';
 import { Clocks } from './clocks.ts';
 import { Disks } from './disks.ts';
@@ -24,6 +24,10 @@ const STOP_MS = 45_000;
 export type Wishes = Partial<Pick<Scenario, 'needs' | 'cache'>> & {
   /** Where it makes backups; default: none. */
   readonly repository?: string;
+  /** Default: 1. */
+  readonly shards?: number;
+  /** For how many shards ports are reserved. Default: `shards`. */
+  readonly maxShards?: number;
 };
 
 interface Parts {
@@ -56,11 +60,11 @@ export class OwnStack implements Parts {
 
   /** Nothing runs yet. @param say gets each line that the stack prints */
   static async create(
-    { needs, cache, repository = '' }: Wishes,
+    { needs, cache, repository = '', shards = 1, maxShards = shards }: Wishes,
     say: (line: string) => void = () => undefined,
   ): Promise<OwnStack> {
     const dataDir = mkdtempSync(join(tmpdir(), 'holdfast-drill-'));
-    const basePort = await reservePorts();
+    const basePort = await reserveBlocks(maxShards === 1 ? 1 : maxShards + 1);
     const linkPort = needs === 'links' ? await reservePorts() : undefined;
     const [httpPort] = await freePorts(1);
     const members = numbered('mysql').map(({ name }) => name);
@@ -76,7 +80,7 @@ export class OwnStack implements Parts {
       // Whatever `.env` says.
       BACKUP_REPOSITORY: repository,
       HOLDFAST_DATABASE_ONLY: 'false',
-      HOLDFAST_MYSQL_SHARDS: '1',
+      HOLDFAST_MYSQL_SHARDS: String(shards),
       ...(needs === 'virtual IP' && { HOLDFAST_EDGE_VIRTUAL_IP_ENABLED: 'true' }),
       ...(linkPort !== undefined && { [LINK_SETTING]: String(linkPort) }),
       ...(clocks !== null && { LD_PRELOAD: clocks.library }),

@@ -1,0 +1,89 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { median } from '../../../common/median.ts';
+import { rowOf, type Row } from '../results.ts';
+import { alternate, loadRow, type BenchContext, type LoadResult } from '../rounds.ts';
+import type { Meter, Totals } from './meter.ts';
+
+/** InnoDB writes changed pages after the commit. */
+const FLUSH_MS = 1000;
+/** After this, the service polls the change feed at its idle rate. */
+const REST_MS = 5000;
+const IDLE_MS = 3000;
+
+type Load = LoadResult & { readonly requests: number };
+
+/** A load whose cost per request is measured. */
+export interface Workload {
+  readonly what: string;
+  /** The names of the meter's totals to report. */
+  readonly totals: readonly string[];
+  readonly run: (seconds: number) => Promise<Load>;
+}
+
+/** What the totals have gained during some work, and in how many milliseconds. */
+interface Usage<T> {
+  readonly used: Totals;
+  readonly ms: number;
+  readonly result: T;
+}
+
+async function during<T>(meter: Meter, work: () => Promise<T>): Promise<Usage<T>> {
+  const [before, startedAt] = [await meter.read(), performance.now()];
+  const result = await work();
+  const [after, ms] = [await meter.read(), performance.now() - startedAt];
+  const used: Totals = new Map(
+    [...after].map(([name, total]) => [name, total - (before.get(name) ?? NaN)]),
+  );
+  return { used, ms, result };
+}
+
+/** Runs the workloads in turn. @returns each tier's usage per request, less its idle usage */
+export async function costRows(
+  meter: Meter,
+  workloads: readonly Workload[],
+  context: BenchContext,
+): Promise<readonly Row[]> {
+  const { signal, pairs } = context;
+  const measured = workloads.map((workload) => ({ ...workload, runs: [] as Usage<Load>[] }));
+  const subjects = measured.map(({ what, run, runs }) => ({
+    what,
+    run: async (seconds: number) => {
+      const usage = await during(meter, async () => {
+        const load = await run(seconds);
+        await meter.untilApplied();
+        return await sleep(FLUSH_MS, load, { signal });
+      });
+      runs.push(usage);
+      return usage.result;
+    },
+  }));
+  await alternate(subjects, context);
+
+  // Not before the loads: a process that has just started uses more.
+  await sleep(REST_MS, undefined, { signal });
+  const idle: Usage<undefined>[] = [];
+  for (let round = 0; round < pairs; round += 1)
+    idle.push(await during(meter, () => sleep(IDLE_MS, undefined, { signal })));
+  const perRequest = (name: string, { used, ms, result }: Usage<Load>): number => {
+    const idlePerMs = median(idle.map((one) => (one.used.get(name) ?? NaN) / one.ms));
+    return ((used.get(name) ?? NaN) - idlePerMs * ms) / result.requests;
+  };
+
+  // The first run was the warm-up.
+  return measured.flatMap(({ what, totals, runs: [, ...runs] }) => [
+    loadRow(
+      what,
+      runs.map(({ result }) => result),
+    ),
+    ...totals.map((name) => {
+      const [unit, factor] = name.endsWith('CPU')
+        ? (['µs', 1] as const)
+        : (['per 1,000', 1000] as const);
+      return rowOf(
+        `${what}, ${name}`,
+        unit,
+        runs.map((run) => perRequest(name, run) * factor),
+      );
+    }),
+  ]);
+}

@@ -1,0 +1,96 @@
+import type { Connection, RowDataPacket } from 'mysql2/promise';
+import { cpuMsOf } from '../../../common/processes.ts';
+import type { ProcessView } from '../../../local/stack/status.ts';
+import type { Stack } from '../../drills/stack/stack.ts';
+import { cpuSecondsOf } from '../large/usage.ts';
+
+/** Running totals, by name: CPU time in microseconds, or fsyncs. */
+export type Totals = ReadonlyMap<string, number>;
+
+const RELAY_LOG = 'wait/io/file/sql/relaylog';
+
+/** A log's miscellaneous operations are its syncs, and a few more when it rotates. */
+const FSYNCS = `SELECT SUM(count_misc) + (
+    SELECT variable_value FROM performance_schema.global_status
+    WHERE variable_name = 'Innodb_data_fsyncs'
+  ) AS value FROM performance_schema.file_summary_by_event_name
+  WHERE event_name IN ('wait/io/file/sql/binlog', '${RELAY_LOG}')`;
+
+const APPLY_S = 120;
+
+export async function valueOf(sql: Connection, query: string): Promise<string> {
+  const [[row]] = await sql.query<RowDataPacket[]>(query);
+  return String(row?.['value']);
+}
+
+interface Member extends ProcessView {
+  readonly sql: Connection;
+}
+
+/** Reads what the tiers of an installation have used. Linux only. It must be closed. */
+export class Meter {
+  readonly #processes: readonly ProcessView[];
+  /** The members of each shard. */
+  readonly #shards: readonly (readonly Member[])[];
+
+  private constructor(processes: readonly ProcessView[], shards: readonly (readonly Member[])[]) {
+    [this.#processes, this.#shards] = [processes, shards];
+  }
+
+  static async open(shards: readonly [Stack, ...Stack[]]): Promise<Meter> {
+    const { processes } = await shards[0].status();
+    return new Meter(processes, await Promise.all(shards.map(membersOf)));
+  }
+
+  /** `primary` and `replica` are means over those members; the other tiers are sums. */
+  async read(): Promise<Totals> {
+    const cpu = (all: readonly ProcessView[]): number =>
+      sum(all.map(({ pid }) => cpuMsOf(pid ?? 0) * 1000));
+    const totals = new Map([['nginx CPU', cpuSecondsOf(/nginx/) * 1e6]]);
+    for (const tier of ['web', 'web-1', 'redis', 'gateway']) {
+      const processes = this.#processes.filter(({ kind, name }) => tier === kind || tier === name);
+      totals.set(`${tier} CPU`, cpu(processes));
+    }
+    for (const role of ['primary', 'replica']) {
+      const members = this.#shards.flat().filter((member) => member.role === role);
+      const fsyncs = await Promise.all(members.map(({ sql }) => valueOf(sql, FSYNCS)));
+      totals.set(`${role} CPU`, cpu(members) / members.length);
+      totals.set(`${role} fsyncs`, sum(fsyncs.map(Number)) / members.length);
+    }
+    return totals;
+  }
+
+  /** Waits until the replicas have applied all writes. @throws Error when one does not */
+  async untilApplied(): Promise<void> {
+    for (const members of this.#shards) {
+      const primary = members.find(({ role }) => role === 'primary');
+      if (primary === undefined) throw new Error('A shard has no primary.');
+      const executed = await valueOf(primary.sql, 'SELECT @@global.gtid_executed AS value');
+      const wait = `SELECT WAIT_FOR_EXECUTED_GTID_SET('${executed}', ${APPLY_S}) AS value`;
+      for (const { name, sql } of members)
+        if ((await valueOf(sql, wait)) !== '0') throw new Error(`${name} does not catch up.`);
+    }
+  }
+
+  close(): void {
+    for (const { sql } of this.#shards.flat()) sql.destroy();
+  }
+}
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
+
+async function membersOf(shard: Stack): Promise<readonly Member[]> {
+  const members = (await shard.status()).processes.filter(({ kind }) => kind === 'mysql');
+  return await Promise.all(
+    members.map(async (member) => {
+      const sql = await shard.root(member.name);
+      await sql.query(
+        "UPDATE performance_schema.setup_instruments SET enabled = 'YES' WHERE name = ?",
+        [RELAY_LOG],
+      );
+      // Only files that are opened from now on are counted.
+      await sql.query('FLUSH LOCAL RELAY LOGS');
+      return { ...member, sql };
+    }),
+  );
+}

@@ -1,0 +1,26 @@
+import { until } from '../../../common/wait.ts';
+import { OwnStack } from '../../drills/stack/own.ts';
+import { Stack } from '../../drills/stack/stack.ts';
+import type { TestBed } from './test-bed.ts';
+
+const SHARDS = 3;
+const JOIN_MS = 300_000;
+
+/** An empty installation with three shards. The first also runs the API. */
+export const threeShards = (testBed: TestBed): Promise<readonly [Stack, ...Stack[]]> =>
+  testBed.part('three shards', async () => {
+    const { signal } = testBed;
+    testBed.say(`starting a stack with ${SHARDS} shards`);
+    const own = await OwnStack.create({ shards: SHARDS });
+    testBed.atEnd(async () => {
+      await own.end();
+      own.remove();
+    });
+    const first = await own.start(signal);
+    const wait = { what: 'Adding the shards', limitMs: JOIN_MS, everyMs: 200, signal };
+    const [, ...further] = await until(wait, async () => {
+      const { shards = [] } = await first.status();
+      return shards.filter(({ joined }) => joined).length === SHARDS ? shards : null;
+    });
+    return [first, ...(await Promise.all(further.map(({ dataDir }) => Stack.find(dataDir))))];
+  });
