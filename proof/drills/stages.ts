@@ -20,6 +20,13 @@ export interface Stages<S extends Ground = Stage> {
   readonly end: () => Promise<void>;
 }
 
+/** A drill would report the rows of all shards but shard 0 as lost, and leave them behind. */
+export const refusalOfShards = (count: number, remedy: string): Problem =>
+  new Problem(
+    `Drills verify one MySQL cluster, and this installation has ${count} shards. ${remedy}`,
+    { code: 'OPERATION_REFUSED' },
+  );
+
 /** The stack that runs already. It is left running. */
 export const runningStages = (dataDir: string, common: Common): Stages => ({
   stageFor: async ({ name, needs, cache }) => {
@@ -29,11 +36,7 @@ export const runningStages = (dataDir: string, common: Common): Stages => ({
     const stack = await Stack.find(dataDir);
     const { databaseOnly, shards } = await stack.status();
     if (databaseOnly === true) throw needsApi(`The drill ${name}`);
-    if (shards !== undefined)
-      throw new Problem(
-        `Drills verify one MySQL cluster, and this installation has ${shards.length} shards. Omit --here.`,
-        { code: 'OPERATION_REFUSED' },
-      );
+    if (shards !== undefined) throw refusalOfShards(shards.length, 'Omit --here.');
     return { ...common, own: null, stack };
   },
   went: () => undefined,

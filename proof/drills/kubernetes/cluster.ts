@@ -9,12 +9,13 @@ import { Cuts } from '../../../kubectl/cuts.ts';
 import { findStack, InstalledStack, type Access } from '../../../kubectl/installed-stack.ts';
 import { memberTls } from '../../../kubectl/member-tls.ts';
 import type { Pod } from '../../../kubectl/objects.ts';
+import { installedShards } from '../../../kubectl/shards.ts';
 import type { OperatorView } from '../../../local/stack/status.ts';
 import type { TlsPeer } from '../../../mysql-client/encryption.ts';
 import { openSession } from '../../sql.ts';
 import type { Fault, Ground } from '../scenario.ts';
 import { untilHealthy, type StackUnderTest } from '../stack/under-test.ts';
-import type { Common, Stages } from '../stages.ts';
+import { refusalOfShards, type Common, type Stages } from '../stages.ts';
 import type { Commands } from './commands.ts';
 import { problemsOfCluster } from './health.ts';
 
@@ -36,11 +37,13 @@ export type ClusterFault = Fault<ClusterStage>;
 export function clusterStages(options: ClusterOptions, common: Common): Stages<ClusterStage> {
   let found: Cluster | undefined;
   return {
-    stageFor: async () => ({
-      ...common,
-      own: null,
-      stack: (found ??= await Cluster.find(options, common.signal)),
-    }),
+    stageFor: async () => {
+      found ??= await Cluster.find(options, common.signal);
+      const shards = await installedShards(found.kubectl);
+      if (shards > 1)
+        throw refusalOfShards(shards, 'Use --namespace of an installation with one shard.');
+      return { ...common, own: null, stack: found };
+    },
     went: () => undefined,
     end: () => Promise.resolve(found?.close()),
   };

@@ -1,0 +1,67 @@
+import { readdirSync } from 'node:fs';
+import type { RowDataPacket } from 'mysql2/promise';
+import { DATABASE } from '../../../../common/names.ts';
+import { commandLine, parentOf, signalProcess } from '../../../../common/processes.ts';
+import type { Stack } from '../../stack/stack.ts';
+import { primaryOf } from '../../stack/table.ts';
+
+/** Keeps a step from ending, from outside the product. */
+export interface Hold {
+  /** Whether something of the step waits for this hold now. */
+  readonly isBlocking: () => Promise<boolean>;
+  readonly release: () => void;
+}
+
+/** Takes a lock on a shard's primary. @param waiter part of the statement that is to wait for it */
+async function lock(shard: Stack, statement: string, waiter: string): Promise<Hold> {
+  const sql = await shard.root(await primaryOf(shard, AbortSignal.timeout(60_000)));
+  await sql.query('BEGIN');
+  await sql.query(statement);
+  const waiting = `SELECT id FROM information_schema.processlist
+    WHERE id <> CONNECTION_ID() AND LOCATE(?, info)`;
+  return {
+    isBlocking: async () => (await sql.query<RowDataPacket[]>(waiting, [waiter]))[0].length > 0,
+    release: () => sql.destroy(),
+  };
+}
+
+export const lockMigrations = (shard: Stack): Promise<Hold> =>
+  lock(shard, "SELECT GET_LOCK('holdfast.migrations', 60)", 'GET_LOCK');
+
+/** A shared lock, so that POSTs go on until the update arrives. */
+export const lockRoutingRow = (shard: Stack): Promise<Hold> =>
+  lock(shard, `SELECT id FROM ${DATABASE}.shard_routing FOR SHARE`, 'UPDATE shard_routing');
+
+function descendsFrom(ancestor: number, pid: number): boolean {
+  const parent = parentOf(pid) ?? 0;
+  return parent === ancestor || (parent > 1 && descendsFrom(ancestor, parent));
+}
+
+/** The processes of a supervisor whose command line has all these parts. */
+export const processesOf = (supervisor: number, parts: readonly string[]): readonly number[] =>
+  readdirSync('/proc')
+    .map(Number)
+    .filter(Number.isInteger)
+    .filter((pid) => {
+      const line = commandLine(pid);
+      return parts.every((part) => line.includes(part)) && descendsFrom(supervisor, pid);
+    });
+
+/** Suspends the processes that `find` returns, as soon as they appear. */
+export function suspend(find: () => readonly number[]): Hold {
+  const suspended = new Set<number>();
+  const looking = setInterval(() => {
+    for (const pid of find()) {
+      signalProcess(pid, 'SIGSTOP');
+      suspended.add(pid);
+    }
+  }, 100);
+  return {
+    isBlocking: () => Promise.resolve(find().some((pid) => suspended.has(pid))),
+    release: () => {
+      clearInterval(looking);
+      for (const pid of suspended) signalProcess(pid, 'SIGCONT');
+      suspended.clear();
+    },
+  };
+}

@@ -1,0 +1,143 @@
+import { readFileSync } from 'node:fs';
+import type { RowDataPacket } from 'mysql2/promise';
+import { DATABASE } from '../../../../common/names.ts';
+import { until } from '../../../../common/wait.ts';
+import { shardDirectory } from '../../../../local/shards/paths.ts';
+import { pathsIn } from '../../../../local/stack/layout.ts';
+import { Stack } from '../../stack/stack.ts';
+import { primaryOf, withSql } from '../../stack/table.ts';
+import { lockMigrations, lockRoutingRow, processesOf, suspend, type Hold } from './holds.ts';
+
+/** A step of adding a shard. */
+export interface Step {
+  readonly name: string;
+  /** The supervisor's last report while the step lasts. */
+  readonly report: string;
+  /** The shard whose primary the step needs most. */
+  readonly shard: number;
+  /** Called while the step before is still held. */
+  readonly hold: () => Promise<Hold>;
+  /** The web process that the step restarts. */
+  readonly restarting?: string;
+}
+
+export const eventually = <T>(what: string, look: () => Promise<T | null> | T | null): Promise<T> =>
+  until({ what, limitMs: 180_000, everyMs: 200 }, look);
+
+export const shardOf = ({ dataDir }: Stack, shard: number): Promise<Stack> =>
+  Stack.find(shardDirectory(dataDir, shard));
+
+/** The supervisor's last report of a step. It migrates earlier shards while a new one starts. */
+export function lastReport({ dataDir }: Stack, added: number): string {
+  const log = readFileSync(pathsIn(dataDir).log('supervisor'), 'utf8');
+  const reports = [...log.matchAll(/ shards: (?!shard \d+:|.* is retried)(.*)/g)];
+  const isOfEarlierShard = (report = ''): boolean =>
+    Number(/^migrating the schema of shard ([1-9])/.exec(report)?.[1]) < added;
+  return reports.findLast(([, report]) => !isOfEarlierShard(report))?.[1] ?? '';
+}
+
+async function untilAnnounced(shard: Stack, count: number): Promise<void> {
+  const primary = await primaryOf(shard, AbortSignal.timeout(60_000));
+  await eventually('The announcement', () =>
+    withSql(shard, primary, async (sql) => {
+      const query = `SELECT shards FROM ${DATABASE}.shard_routing`;
+      return (await sql.query<RowDataPacket[]>(query))[0][0]?.['shards'] === count || null;
+    }),
+  );
+}
+
+/** The migration is suspended until the shard has a primary to take the lock on. */
+function holdMigration(stack: Stack, shard: number, migration: () => readonly number[]): Hold {
+  const suspended = suspend(migration);
+  let locked: Hold | undefined;
+  return {
+    isBlocking: async () => {
+      if (locked === undefined && (await suspended.isBlocking())) {
+        locked = await lockMigrations(await shardOf(stack, shard));
+        suspended.release();
+      }
+      return (await locked?.isBlocking()) ?? false;
+    },
+    release: () => {
+      suspended.release();
+      locked?.release();
+    },
+  };
+}
+
+function variablesOf(pid: number): readonly string[] {
+  try {
+    return readFileSync(`/proc/${pid}/environ`, 'utf8').split('\0');
+  } catch {
+    // The process has exited.
+    return [];
+  }
+}
+
+/** The steps up to the announcement. */
+function preparation(stack: Stack, supervisor: number, added: number): readonly Step[] {
+  const find = (...parts: string[]): readonly number[] => processesOf(supervisor, parts);
+  const directory = shardDirectory(stack.dataDir, added);
+  const migrating = `migrating the schema of shard ${added}`;
+  const migration = () => (lastReport(stack, added) === migrating ? find('service/migrate.') : []);
+  // Not the one that drains, nor web-1.
+  const newWeb = (): readonly number[] =>
+    find('service/main.').filter((pid) => variablesOf(pid).includes(`MYSQL_SHARDS=${added + 1}`));
+  return [
+    {
+      name: 'migrate shard 0',
+      report: 'migrating the schema of shard 0',
+      shard: 0,
+      hold: () => lockMigrations(stack),
+    },
+    {
+      name: `start shard ${added}`,
+      report: `starting shard ${added}`,
+      shard: 0,
+      hold: async () => suspend(() => find('mysqld', directory)),
+    },
+    {
+      name: `migrate shard ${added}`,
+      report: migrating,
+      shard: added,
+      hold: async () => holdMigration(stack, added, migration),
+    },
+    {
+      name: 'first backup',
+      report: `waiting for the first verified backup of shard ${added}`,
+      shard: added,
+      hold: async () => suspend(() => find('private-mysqld', directory)),
+    },
+    {
+      name: 'restart web',
+      report: 'restarting web-0',
+      shard: 0,
+      restarting: 'web-0',
+      hold: async () => suspend(newWeb),
+    },
+  ];
+}
+
+/** All steps of adding the shard with this number to an installation with backups, in order. */
+export function stepsOf(stack: Stack, supervisor: number, added: number): readonly Step[] {
+  const announcement: Step = {
+    name: 'announce',
+    report: 'restarting web-1',
+    shard: added,
+    hold: async () => lockRoutingRow(await shardOf(stack, added)),
+  };
+  const handovers = Array.from({ length: added }, (_, from): Step => ({
+    name: `handover from shard ${from}`,
+    report:
+      from === 0
+        ? `announced ${added + 1} shards`
+        : `shard ${added} now takes a share of the POSTs that went to shard ${from - 1}`,
+    shard: from,
+    hold: async () => {
+      const shard = await shardOf(stack, from);
+      await untilAnnounced(shard, added + 1);
+      return await lockRoutingRow(shard);
+    },
+  }));
+  return [...preparation(stack, supervisor, added), announcement, ...handovers];
+}
