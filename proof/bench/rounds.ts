@@ -39,6 +39,8 @@ export interface LoadResult {
 export interface Subject {
   readonly what: string;
   readonly run: (seconds: number, signal: AbortSignal) => Promise<LoadResult>;
+  /** Another subject warms up the same servers. */
+  readonly isWarm?: boolean;
 }
 
 /** Enough to keep two cores busy. */
@@ -71,7 +73,7 @@ export async function alternate<const C extends readonly Subject[]>(
   { pairs, seconds, signal, say }: Omit<BenchContext, 'testBed' | 'gigabytes'>,
 ): Promise<Results<C>> {
   const all = subjects.map((subject) => ({ ...subject, results: [] as LoadResult[] }));
-  for (const { what, run } of all) {
+  for (const { what, run } of all.filter(({ isWarm }) => isWarm !== true)) {
     say(`${what}: warming up`);
     await run(warmUpFor(seconds), signal);
   }

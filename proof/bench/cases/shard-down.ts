@@ -115,6 +115,7 @@ export const shardDown: Case = {
     const ids = await createRows(url, context.signal);
     const down = (what: string, fault: 'SIGKILL' | 'SIGSTOP'): Subject => ({
       what,
+      isWarm: true,
       run: async (seconds, signal) => {
         const result = await whileDown(victim, fault, () => load(url, ids, seconds));
         await victim.waitForHealth(HEAL_MS, signal);

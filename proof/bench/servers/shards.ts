@@ -1,4 +1,5 @@
 import { until } from '../../../common/wait.ts';
+import { shardDirectory } from '../../../local/shards/paths.ts';
 import { OwnStack } from '../../drills/stack/own.ts';
 import { Stack } from '../../drills/stack/stack.ts';
 import type { TestBed } from './test-bed.ts';
@@ -22,5 +23,10 @@ export const threeShards = (testBed: TestBed): Promise<readonly [Stack, ...Stack
       const { shards = [] } = await first.status();
       return shards.filter(({ joined }) => joined).length === SHARDS ? shards : null;
     });
-    return [first, ...(await Promise.all(further.map(({ dataDir }) => Stack.find(dataDir))))];
+    return [
+      first,
+      ...(await Promise.all(
+        further.map(({ shard }) => Stack.find(shardDirectory(own.dataDir, shard))),
+      )),
+    ];
   });
