@@ -7,7 +7,8 @@ import { NO_API, type LocalConfig } from '../stack/config.ts';
 import { checkPath, readSecrets } from '../stack/data-folder.ts';
 import { membersFrom, pathsIn } from '../stack/layout.ts';
 import type { StackParts } from '../stack/specs/parts.ts';
-import { shardDirectory } from './paths.ts';
+import { shardDirectory, storedShards } from './paths.ts';
+import { hasJoined } from './status.ts';
 
 /**
  * The configuration of a further shard: a database-only stack with the MySQL settings of shard 0.
@@ -44,8 +45,14 @@ export function shardConfig(
   };
 }
 
-/** @throws Problem when the settings or the path of the data directory do not allow so many shards */
+/** @throws Problem when a shard is missing, or the settings or the path do not allow so many */
 export function checkShards(dataDir: string, { settings }: LocalConfig, count: number): void {
+  const next = shardDirectory(dataDir, storedShards(dataDir));
+  if (hasJoined(next))
+    throw new Problem(
+      `The shard in ${next} has had data, and is missing. Put that directory back, or see "A lost shard" in docs/guides/shards.md.`,
+      { code: 'INVALID_DATA_DIRECTORY' },
+    );
   const conflict = shardConflict(settings, count);
   if (conflict !== undefined)
     throw new Problem(`${count} ${conflict}.`, { code: 'INVALID_CONFIG' });

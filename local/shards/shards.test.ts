@@ -12,6 +12,7 @@ import { pathsIn } from '../stack/layout.ts';
 import { runCli } from '../testing/cli.ts';
 import { checkShards, shardConfig } from './config.ts';
 import { shardDirectory } from './paths.ts';
+import { markJoined } from './status.ts';
 
 const load = (...set: string[]) =>
   loadLocalConfig({ env: {}, set, directory: import.meta.dirname });
@@ -34,6 +35,19 @@ test('the directory of a shard counts toward the limit of a socket path', () => 
   const dataDir = `/${'d'.repeat(74)}`;
   checkShards(dataDir, load(), 1);
   assert.throws(() => checkShards(dataDir, load(), 2), /at most 70 bytes/);
+});
+
+test('a missing shard is not replaced by an empty one', (t) => {
+  const data = mkdtempSync(join(tmpdir(), 'holdfast-shards-'));
+  t.after(() => rmSync(data, { recursive: true }));
+  const directory = shardDirectory(data, 1);
+  mkdirSync(directory);
+  writeFileSync(pathsIn(directory).description, '{"format": 1}');
+  markJoined(directory);
+  checkShards(data, load(), 2);
+  rmSync(directory, { recursive: true });
+  for (const count of [1, 2])
+    assert.throws(() => checkShards(data, load(), count), /shard-1 has had data, and is missing/);
 });
 
 test('the port ranges of the shards and of the links do not overlap', () => {

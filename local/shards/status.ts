@@ -1,5 +1,4 @@
 import { existsSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { diskProblem } from '../../common/problem.ts';
 import type { MemberView, StackStatus } from '../stack/status.ts';
 
@@ -21,7 +20,8 @@ export interface ShardView {
   readonly problems: readonly string[];
 }
 
-const joinedMark = (directory: string): string => join(directory, 'joined');
+/** Beside the directory, so that its loss is noticed. */
+const joinedMark = (directory: string): string => `${directory}.joined`;
 
 export const hasJoined = (directory: string): boolean => existsSync(joinedMark(directory));
 

@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { after } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startS3Pod } from '../../../backup/testing/s3-pod.ts';
 import { kubectl } from '../../../charts-ts/testing/namespace.ts';
 import { shardNamespace } from '../../../common/shards.ts';
+import { Kubectl } from '../../../kubectl/kubectl.ts';
 import { kubernetesStack } from '../../../kubectl/running-stack.ts';
 import type { RunningCli } from '../../../local/testing/cli.ts';
 import { IS_FULL_TIER, slowTest } from '../../../local/testing/tiers.ts';
@@ -19,11 +23,13 @@ import {
 /* One story, in which each test continues the one before. Settings: HOLDFAST_IMAGE. */
 
 const LIMIT = { timeout: 1_800_000 };
+const SLOW = { limitMs: 600_000 };
+const SHARDED = { mysql: { shards: 3 }, databases: { shop: {}, blog: { shard: 1 } } };
 const STORE = 'shards-test-store';
 const repository = IS_FULL_TIER ? startS3Pod(STORE, IMAGE) : '';
 const live = new ShardedInstallation('shards-test', { backup: { repository } });
 const restored = ['early', 'late'].map(
-  (name) => new ShardedInstallation(`shards-test-${name}`, { mysql: { shards: 3 } }),
+  (name) => new ShardedInstallation(`shards-test-${name}`, SHARDED),
 ) as [ShardedInstallation, ShardedInstallation];
 const PRIMARY = ['mysql', 'holdfast/role=primary'] as const;
 
@@ -110,12 +116,43 @@ slowTest('shards are added under load, whatever is killed meanwhile', LIMIT, asy
 
 slowTest('older and newer manifests keep the shards', LIMIT, async () => {
   clients.start(2);
-  for (const shards of [1, 3]) {
-    await live.apply({ mysql: { shards } });
+  for (const settings of [{}, SHARDED]) {
+    await live.apply(settings);
     await live.origin();
     await live.untilHealthy(3);
   }
   await checkRows(3);
+});
+
+const CLIENT = `const [uri, sql] = process.argv.slice(1);
+  require('mysql2/promise').createConnection({ uri, allowPublicKeyRetrieval: true })
+    .then((connection) => connection.query(sql))
+    .then(([rows]) => JSON.stringify(rows), (error) => error.code)
+    .then((result) => process.stdout.write(result, () => process.exit()));`;
+
+/** Runs a statement through the gateway, from a pod in another namespace. */
+const runSql = (url: string, sql: string) =>
+  new Kubectl(STORE).run(['exec', 'store', '--', 'node', '-e', CLIENT, url, sql], SLOW);
+
+const query = async (database: string, sql: string) =>
+  runSql((await live.holdfast('database', 'url', database)).trim(), sql);
+
+slowTest('the gateway routes each account to its shard', LIMIT, async (t) => {
+  await eventually('the databases', async () =>
+    /blog.*\b1\b/.test(await live.holdfast('database', 'list')),
+  );
+  const directory = mkdtempSync(join(tmpdir(), 'holdfast-shards-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const dump = join(directory, 'blog.sql');
+  writeFileSync(dump, 'CREATE TABLE post (id INT PRIMARY KEY);\nINSERT INTO post VALUES (1);\n');
+  assert.match(await live.holdfast('import', dump, '--database', 'blog'), /on shard 1/);
+  assert.match(await query('blog', 'INSERT INTO post VALUES (2)'), /"affectedRows":1/);
+  assert.equal(
+    await live.holdfast('--shard', '1', 'mysql', '-NBe', 'SELECT id FROM blog.post'),
+    '1\n2\n',
+  );
+  assert.doesNotMatch(await live.holdfast('mysql', '-NBe', 'SHOW DATABASES'), /blog/);
+  assert.match(await query('shop', 'SELECT @@report_host'), /mysql\.shards-test\.svc/);
 });
 
 slowTest('the primaries of two shards are killed at once', LIMIT, async () => {
@@ -135,6 +172,8 @@ slowTest('commands reach each shard, and passwords change under load', LIMIT, as
   const inShard = live.start('-n', shardNamespace(live.namespace, 1), 'passwords', 'change');
   assert.match((await inShard.ended).stderr, /is a shard.*Use --namespace shards-test\./);
   assert.match(await live.holdfast('passwords', 'change'), /shard 2: revoking the old passwords/);
+  await live.holdfast('database', 'create', 'wiki', '--shard', '2');
+  assert.match(await query('wiki', 'SELECT @@report_host'), /shards-test-shard-2/);
   await checkRows(3);
   t.diagnostic(`${clients.requests} requests, ${clients.ids.size} rows`);
 });
@@ -154,6 +193,25 @@ slowTest('three shards are restored to before and after they were added', LIMIT,
     assert.deepEqual(await one.rows(3), rows);
     if (index === 0) one.remove();
   }
+});
+
+slowTest('new pods serve the other shards while shard 0 is down', LIMIT, async () => {
+  const [, one] = restored;
+  const own = one.kubectl();
+  const origin = await one.origin();
+  const url = (await one.holdfast('database', 'url', 'blog')).trim();
+  await own.run(['scale', 'statefulset/mysql', '--replicas=0']);
+  await own.run(['delete', 'pods', '-l', 'app.kubernetes.io/component=mysql', '--now'], SLOW);
+  for (const workload of ['deployment/web', 'statefulset/gateway']) {
+    await own.run(['rollout', 'restart', workload]);
+    await own.run(['rollout', 'status', workload], SLOW);
+  }
+  assert.equal(await runSql(url, 'SELECT COUNT(*) AS n FROM post'), '[{"n":2}]');
+  const ids = (moments[1]?.rows ?? []).map((row) => Number(row.split(' ')[1]));
+  assert.equal((await fetch(`${origin}/api/property/${Math.max(...ids)}`)).status, 200);
+  assert.equal((await fetch(`${origin}/api/property?limit=3`)).status, 503);
+  await own.run(['scale', 'statefulset/mysql', '--replicas=3']);
+  await one.untilHealthy(3);
 });
 
 slowTest('an empty cluster is not accepted in place of a lost shard', LIMIT, async () => {
