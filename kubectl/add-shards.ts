@@ -35,8 +35,9 @@ export async function addShards(kubectl: Kubectl, count: number, report: Report)
     throw new Problem(`shards=${count} is refused: ${text}.`, { code: 'OPERATION_REFUSED' });
   }
   if (count === 1) return;
-  const settingsWith = await installedSettings(kubectl);
-  const [single, wanted] = [manifestsOf(settingsWith(1)), manifestsOf(settingsWith(count))];
+  const settings = await installedSettings(kubectl, count);
+  const wanted = manifestsOf(settings);
+  const single = manifestsOf({ ...settings, mysql: { ...settings.mysql, shards: 1 } });
   for (const shard of furtherShards(count).filter((one) => one >= installed)) {
     report(`creating shard ${shard} in the namespace ${shardNamespace(kubectl.namespace, shard)}`);
     const files = Object.entries(wanted).filter(([file]) => file.endsWith(`-shard-${shard}.yaml`));
@@ -69,7 +70,7 @@ export async function addShards(kubectl: Kubectl, count: number, report: Report)
 }
 
 /** The settings of the last apply, with the images that run: `upgrade-mysql` changes one of them. */
-async function installedSettings(kubectl: Kubectl): Promise<(shards: number) => Settings> {
+async function installedSettings(kubectl: Kubectl, shards: number): Promise<Settings> {
   const get = (object: string, path: string): Promise<string> =>
     kubectl.run(['get', object, '--ignore-not-found', '-o', `jsonpath={${path}}`]);
   const text = await get(`configmap/${SETTINGS_CONFIG_MAP}`, '.data');
@@ -88,7 +89,7 @@ async function installedSettings(kubectl: Kubectl): Promise<(shards: number) => 
     mysql: await imageOf('statefulset', WORKLOADS.mysql),
     holdfast: await imageOf('deployment', WORKLOADS.operator),
   };
-  return (shards) => settingsFrom([JSON.parse(settings), { images, mysql: { shards } }]);
+  return settingsFrom([JSON.parse(settings), { images, mysql: { shards } }]);
 }
 
 /** Server-side, so that `kubectl apply --prune` of older manifests does not delete them. */

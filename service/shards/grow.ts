@@ -3,12 +3,14 @@ import { generationOf, handoversFor } from './map.ts';
 import { advance, type RoutingRow } from './routing-row.ts';
 
 /**
- * Whether a shard was replaced by an empty one: shard 0 has given it keys, but it lacks the
+ * Whether a shard was replaced by an empty one: another shows a handover, but it lacks the
  * announcement that precedes that.
- * @param first the row of shard 0, read before the other
+ * @param witness the other shard's row, which must be read first
  */
-export const hasLostRows = (first: RoutingRow, { shard, shards }: RoutingRow): boolean =>
-  first.generation > generationOf(shard) && shards <= shard;
+export const hasLostRows = (witness: RoutingRow, { shard, shards }: RoutingRow): boolean => {
+  const newer = Math.max(witness.shard, shard);
+  return witness.generation > generationOf(newer) && shards <= newer;
+};
 
 /**
  * Gives every shard its keys. All must be prepared, and all web processes must know them. It waits

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readShards } from './config.ts';
+import { hasLostRows } from './grow.ts';
 import { MAX_SHARDS, generationOf, handoversFor, idRange, routeOf, shardOfId } from './map.ts';
 
 const KEYS = Array.from({ length: 6000 }, (_, index) => `key ${index}`);
@@ -54,4 +55,25 @@ test('a shard needs its own variables, and does not fall back to plaintext', () 
       ['y', 'the CA'],
     ],
   );
+});
+
+test('a shard has lost its rows if it lacks the announcement of a handover that another shows', () => {
+  const row = (shard: number, shards: number, generation: number) => ({
+    shard,
+    shards,
+    generation,
+    lookupMs: 0,
+  });
+  for (const [witness, other, expected] of [
+    // Shard 2 is being added.
+    [row(0, 2, 1), row(2, 1, 0), false],
+    [row(0, 3, 1), row(2, 1, 0), false],
+    [row(2, 3, 0), row(0, 2, 1), false],
+    [row(0, 3, 2), row(2, 3, 0), false],
+    [row(1, 3, 3), row(0, 2, 1), false],
+    // One of them is new.
+    [row(0, 3, 2), row(2, 1, 0), true],
+    [row(1, 2, 1), row(0, 1, 0), true],
+  ] as const)
+    assert.equal(hasLostRows(witness, other), expected, JSON.stringify([witness, other]));
 });

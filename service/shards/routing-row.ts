@@ -88,12 +88,21 @@ export async function readRouting({ topology }: Client): Promise<RoutingRow | un
   );
 }
 
-/** How many shards the data announces. Waits until a primary has responded. */
+/**
+ * How many shards the data announces. The number only grows, so any member can show that there are
+ * several, but this waits for a primary to confirm that there is one.
+ */
 export async function announcedShards(db: Client): Promise<number> {
   for (;;) {
     try {
       return (await readRouting(db))?.shards ?? 1;
     } catch {
+      const signal = AbortSignal.timeout(QUERY_MS);
+      const rows = await db
+        .read('SELECT shards FROM shard_routing', [], { signal })
+        .catch(() => []);
+      const shards = Number(rows[0]?.['shards'] ?? 1);
+      if (shards > 1) return shards;
       await systemClock.sleep(RETRY_MS);
     }
   }

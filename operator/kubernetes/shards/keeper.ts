@@ -87,11 +87,15 @@ export class ShardKeeper {
   }
 
   async #checkRows(shard: number): Promise<void> {
-    if (!hasLostRows(await this.#routing(0), await this.#routing(shard))) return;
-    const namespace = shardNamespace(this.#config.namespace, shard);
-    throw new Error(
-      `shard ${shard} is not used, because it has had rows, and the namespace ${namespace} has a new, empty cluster. See "A lost shard" in docs/guides/shards.md`,
-    );
+    for (const [witness, suspect] of [
+      [0, shard],
+      [shard, 0],
+    ] as const) {
+      if (!hasLostRows(await this.#routing(witness), await this.#routing(suspect))) continue;
+      throw new Error(
+        `shard ${shard} is not used, because shard ${suspect} has had rows, and now has an empty or outdated cluster. See "A lost shard" in docs/guides/shards.md`,
+      );
+    }
   }
 
   async #grow(): Promise<void> {

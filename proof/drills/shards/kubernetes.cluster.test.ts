@@ -99,6 +99,8 @@ slowTest('shards are added under load, whatever is killed meanwhile', LIMIT, asy
   assert.equal((await again.ended).code, 0, JSON.stringify(await again.ended));
   t.diagnostic(again.output());
   await untilWritten(2);
+  await live.apply({ ...SHARDED, mysql: { shards: 2 } });
+  await live.origin();
   await live.untilHealthy(2);
 
   const scaling = live.start('scale', 'shards=3');
@@ -114,13 +116,22 @@ slowTest('shards are added under load, whatever is killed meanwhile', LIMIT, asy
   assert.match(refused.stderr, /has 3 shards\. Rows are never moved/);
 });
 
-slowTest('older and newer manifests keep the shards', LIMIT, async () => {
+slowTest('manifests with fewer shards stall the rollout, and omit no row', LIMIT, async () => {
+  const origin = await live.origin();
+  await live
+    .kubectl()
+    .run(['delete', '--raw', `/api/v1/namespaces/${live.namespace}/events`], SLOW);
   clients.start(2);
-  for (const settings of [{}, SHARDED]) {
-    await live.apply(settings);
-    await live.origin();
-    await live.untilHealthy(3);
-  }
+  await live.apply({ ...SHARDED, mysql: { shards: 2 } });
+  await eventually('a web pod that fails its probe', async () =>
+    /Pod\/web-.*Startup probe failed.*503/.test(
+      await live.kubectl().run(['events', '--types=Warning']),
+    ),
+  );
+  assert.equal((await fetch(`${origin}/api/property?limit=5`)).status, 200);
+  await live.apply(SHARDED);
+  await live.origin();
+  await live.untilHealthy(3);
   await checkRows(3);
 });
 
@@ -222,7 +233,7 @@ slowTest('an empty cluster is not accepted in place of a lost shard', LIMIT, asy
   await eventually('its removal', () => !kubectl(['get', 'namespaces']).out.includes(lost));
   await one.apply({}, /shard-2/);
   await eventually('the refusal', async () =>
-    /shard 2 is not used, because it has had rows/.test(await one.holdfast('status')),
+    /shard 2 is not used, because shard 2 has had rows/.test(await one.holdfast('status')),
   );
   assert.equal((await fetch(list)).status, 503);
 });

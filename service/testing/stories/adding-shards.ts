@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { membersText } from '../../../common/members.ts';
 import { API_PATH } from '../../../common/names.ts';
 import { freePorts } from '../../../local/testing/ports.ts';
 import { value } from '../../../local/testing/replication.ts';
@@ -198,10 +199,15 @@ test('a process with one shard refuses to run on sharded data', LIMIT, async () 
   const [port, metricsPort] = await freePorts(2);
   const env = { ...stack.environment, PORT: String(port), METRICS_PORT: String(metricsPort) };
   const main = join(import.meta.dirname, '../../main.ts');
-  await assert.rejects(promisify(execFile)(process.execPath, [main], { env, timeout: 30_000 }), {
-    code: 78,
-    stdout: /The data has 3 shards/,
-  });
+  const { members } = stack.mysql;
+  // The second process cannot reach the primary.
+  for (const known of [members, members.filter((member) => member !== heir)]) {
+    const options = { env: { ...env, MYSQL_MEMBERS: membersText(known) }, timeout: 30_000 };
+    await assert.rejects(promisify(execFile)(process.execPath, [main], options), {
+      code: 78,
+      stdout: /The data has 3 shards/,
+    });
+  }
 });
 
 test('a handover that a loss has undone is repeated', LIMIT, async () => {
