@@ -7,11 +7,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createConnection, type Connection, type ConnectionOptions } from 'mysql2/promise';
 import { TestStack } from '../import/testing/stack.ts';
 import { requireRunning, requireStatus } from '../local/commands/running.ts';
+import { localHomes } from '../local/databases/home.ts';
 import { loadLocalConfig } from '../local/stack/config.ts';
 import { asEnvironment } from '../local/testing/cli.ts';
 import { reserveBlocks } from '../local/testing/ports.ts';
 import { slowTest } from '../local/testing/tiers.ts';
 import { waitFor } from '../local/testing/wait.ts';
+import { createOnShard } from '../servers/mysql/databases/placement.ts';
 import { startWriters } from './testing/writers.ts';
 
 const WAIT_MS = 120_000;
@@ -23,10 +25,10 @@ const DUMP = 'CREATE TABLE imported (id INT PRIMARY KEY);\nINSERT INTO imported 
 const valueOf = async (connection: Connection, sql: string): Promise<unknown> =>
   Object.values(((await connection.query(sql))[0] as object[])[0] ?? {})[0];
 
-/** A database-only installation with `blog` on shard 0 and, once it is added, `shop` on shard 1. */
-async function startInstallation(t: TestContext) {
+/** A database-only installation, with ports for two shards. */
+async function startStack(t: TestContext, ...settings: readonly string[]) {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-'));
-  const options = ['--set', 'databaseOnly=true', '--set', 'databases=[blog]'];
+  const options = ['databaseOnly=true', ...settings].flatMap((one) => ['--set', one]);
   const basePort = await reserveBlocks(3);
   const env = asEnvironment({ httpPort: basePort + 95, basePort, cacheLayer: 'sentinel' });
   const config = loadLocalConfig({ env, directory });
@@ -61,25 +63,25 @@ async function startInstallation(t: TestContext) {
     assert.notEqual(code, 0);
     return stderr;
   };
+  return { directory, first, second: first.shard(1), holdfast, refusal, loginOf, connect };
+}
+
+/** Starts with `blog` on one shard, and adds a shard with `shop`. */
+async function startInstallation(t: TestContext) {
+  const stack = await startStack(t, 'databases=[blog]');
+  const { holdfast, loginOf } = stack;
   await holdfast('scale', 'shards=2');
   await holdfast('reload', '--set', 'mysql.shards=2', '--set', DECLARED);
   const [blog, shop] = await Promise.all([loginOf('blog'), loginOf('shop')]);
-  return {
-    directory,
-    first,
-    second: first.shard(1),
-    blog,
-    shop,
-    holdfast,
-    refusal,
-    loginOf,
-    connect,
-  };
+  return { ...stack, blog, shop };
 }
 
 type Installation = Awaited<ReturnType<typeof startInstallation>>;
 
-const shardOf = async ({ first }: Installation, connection: Connection): Promise<number> => {
+const shardOf = async (
+  { first }: Pick<Installation, 'first'>,
+  connection: Connection,
+): Promise<number> => {
   const offset = Number(await valueOf(connection, 'SELECT @@port')) - first.config.basePort;
   return offset < 100 ? 0 : Math.floor(offset / 100) - 1;
 };
@@ -154,7 +156,7 @@ async function refusesMove(it: Installation): Promise<void> {
   assert.equal(await read(await it.loginOf('shop')), 7);
 }
 
-async function survivesFailover(it: Installation): Promise<void> {
+async function survivesFailover(it: Installation, t: TestContext): Promise<void> {
   const { second, connect, holdfast } = it;
   // A failover of its own shard would close this session, and a drain would wait for it.
   const bystander = await connect(it.blog);
@@ -173,7 +175,7 @@ async function survivesFailover(it: Installation): Promise<void> {
   const { acknowledged, ...faults } = await stop();
   assert.deepEqual(faults, { errors: [], lost: 0, duplicated: 0, wrongIds: 0 });
   assert.ok(acknowledged > 0);
-  process.stderr.write(`${acknowledged} writes were acknowledged\n`);
+  t.diagnostic(`${acknowledged} writes were acknowledged`);
   assert.equal(await valueOf(bystander, "SELECT IS_USED_LOCK('own') = CONNECTION_ID()"), 1);
   assert.match(
     await holdfast('logs', 'operator', '--shard', '1'),
@@ -228,7 +230,31 @@ slowTest('a gateway in front of two shards', { timeout: 900_000 }, async (t) => 
   await t.test('refuses an account that exists on both', () => refusesTwoAccounts(it));
   await t.test('imports into the shard that has the database', () => imports(it));
   await t.test('keeps a database in place when its declaration changes', () => refusesMove(it));
-  await t.test('applies each write once when shard 1 fails over', () => survivesFailover(it));
+  await t.test('applies each write once when shard 1 fails over', () => survivesFailover(it, t));
   await t.test('starts and serves shard 1 while shard 0 is frozen', () => servesWithoutShard0(it));
   await t.test('gets the new passwords of shard 1', () => followsPasswords(it));
+});
+
+slowTest('two shards without a gateway', { timeout: 600_000 }, async (t) => {
+  const it = await startStack(t, 'mysql.shards=2', 'gateway.replicas=0', DECLARED);
+  await t.test("a URL leads to the primary of the database's shard", async () => {
+    const connection = await it.connect(await it.loginOf('shop'));
+    assert.deepEqual(
+      [await shardOf(it, connection), await valueOf(connection, 'SELECT @@read_only')],
+      [1, 0],
+    );
+  });
+  await t.test('concurrent commands create a database on only one shard', async () => {
+    const homes = localHomes(it.first.dataDir);
+    const wanted = { database: 'race', user: 'race', isDeclared: false };
+    const results = await Promise.allSettled(
+      [0, 1].map((shard) => createOnShard(homes, shard, wanted)),
+    );
+    assert.deepEqual(results.map(({ status }) => status).toSorted(), ['fulfilled', 'rejected']);
+    const found = [
+      ...(await it.first.query(named('race'))),
+      ...(await it.second.query(named('race'))),
+    ];
+    assert.deepEqual(found, ['race']);
+  });
 });
