@@ -5,7 +5,7 @@ import type { Settings } from '../schema.ts';
 /** Each shard is three more MySQL servers on the same machine. */
 export const MAX_SHARDS = 8;
 /** Every web process and gateway is connected to every shard. */
-const MAX_ON_KUBERNETES = 32;
+export const MAX_ON_KUBERNETES = 32;
 
 const PORTS_PER_SHARD = 100;
 const LAST_PORT = 65_535;

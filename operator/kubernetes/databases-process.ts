@@ -7,7 +7,7 @@ import { USERS } from '../../common/names.ts';
 import { shardNamespace, SHARDS_VARIABLE } from '../../common/shards.ts';
 import { integer, oneOf, readConfig, text } from '../../config/environment.ts';
 import type { Declaration } from '../../config/sections/databases.ts';
-import { MAX_SHARDS } from '../../config/sections/shards.ts';
+import { MAX_ON_KUBERNETES } from '../../config/sections/shards.ts';
 import { driverOptions, encryptionBy } from '../../mysql-client/encryption.ts';
 import { createDeclared } from '../../servers/mysql/databases/declared.ts';
 import type { CredentialStore, DatabaseHome } from '../../servers/mysql/databases/home.ts';
@@ -45,7 +45,7 @@ const { namespace, declarations, hasGateway, shards } = readConfig(
     },
     shards: {
       variable: SHARDS_VARIABLE,
-      parse: integer({ min: 1, max: MAX_SHARDS }),
+      parse: integer({ min: 1, max: MAX_ON_KUBERNETES }),
       meaning: 'number of shards',
       fallback: 1,
     },
