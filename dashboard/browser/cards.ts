@@ -75,8 +75,8 @@ function drawFigures(verdict: Verdict, now: number, isSharded: boolean): void {
   figure('lost', lost, `of ${number(acknowledged)} acknowledged`);
   figure('twice', twice, comparisonOf(verdict, now));
   if (longestPauseMs === null) return;
-  const more = isSharded ? 'on all shards at once' : 'between two acknowledgements';
-  drawSpan('pause', longestPauseMs, { what: 'longest pause in writes', more });
+  const what = isSharded ? 'pause of all shards at once' : 'longest pause in writes';
+  drawSpan('pause', longestPauseMs, { what, more: 'between two acknowledgements' });
 }
 
 function comparisonOf({ wrongReads, comparedAt, comparedRows }: Verdict, now: number): string {
