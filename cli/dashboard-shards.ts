@@ -1,16 +1,16 @@
-import { podNames, PORTS } from '../common/kubernetes.ts';
+import { podNames, PORTS, SECRET } from '../common/kubernetes.ts';
 import { USERS } from '../common/names.ts';
-import { shardNamespace } from '../common/shards.ts';
 import type { Fault, Hello } from '../dashboard/protocol.ts';
 import { OnKubernetes } from '../dashboard/server/on-kubernetes.ts';
 import type { ShardAccess } from '../dashboard/server/proof.ts';
 import type { ShardSource } from '../dashboard/server/shards.ts';
 import type { Cuts } from '../kubectl/cuts.ts';
-import { findStack, InstalledStack } from '../kubectl/installed-stack.ts';
+import { InstalledStack } from '../kubectl/installed-stack.ts';
 import { memberTls } from '../kubectl/member-tls.ts';
-import { shardsIn } from '../kubectl/shards.ts';
+import { secretValues } from '../kubectl/objects.ts';
+import { kubectlOf, shardsIn } from '../kubectl/shards.ts';
 
-const [TIMEOUT_MS, OPEN_MS] = [3000, 30_000];
+const TIMEOUT_MS = 3000;
 
 /** The shards from 1 on Kubernetes. Each has its own namespace, with its own RBAC permissions. */
 export class ShardsOnKubernetes implements ShardSource {
@@ -27,9 +27,16 @@ export class ShardsOnKubernetes implements ShardSource {
     shardsIn(await this.#first.pods(AbortSignal.timeout(TIMEOUT_MS)));
 
   readonly open: ShardSource['open'] = async (shard) => {
-    const namespace = shardNamespace(this.#first.kubectl.namespace, shard);
-    const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(OPEN_MS)]);
-    const stack = new InstalledStack(await findStack(namespace, signal));
+    // All shards share one `kubectl proxy`, which belongs to shard 0.
+    const [{ api }, kubectl] = [this.#first, kubectlOf(this.#first.kubectl, shard)];
+    const path = `/api/v1/namespaces/${kubectl.namespace}/secrets/${SECRET.name}`;
+    const { data } = await api.get<{ data?: Record<string, string> }>(path, this.#closing.signal);
+    const stack = new InstalledStack({
+      kubectl,
+      api,
+      passwords: secretValues(data),
+      edgeNodes: [],
+    });
     try {
       let platform: OnKubernetes | undefined = undefined;
       const access = await accessTo(stack, () => platform);
@@ -45,14 +52,14 @@ export class ShardsOnKubernetes implements ShardSource {
       this.#stacks.push(stack);
       return { platform, access };
     } catch (error) {
-      stack.close();
+      stack.forwards.close();
       throw error;
     }
   };
 
   close(): void {
     this.#closing.abort();
-    for (const stack of this.#stacks) stack.close();
+    for (const stack of this.#stacks) stack.forwards.close();
   }
 }
 
