@@ -1,6 +1,6 @@
 import type { RequestListener } from 'node:http';
 import type { Client } from '../../mysql-client/index.ts';
-import { Pages, type PageStore, type PagesOptions } from '../cache/pages.ts';
+import { Pages, type PagesOptions } from '../cache/pages.ts';
 import { type Api, type AppParts, type Routes, createApp } from '../http/app.ts';
 import { routes as property } from '../property/routes.ts';
 import { listKey } from '../property/sql.ts';
@@ -45,7 +45,7 @@ export function createShardedApp(
       ...common,
       ...admit,
       db: shard.db,
-      cache: new Pages({ ...shard, store: storeOf(index, shard.store) }),
+      cache: new Pages(shard),
       startupProbe: () => checkShards(clients, resources, guard),
       cookie: cookieOf(parts.secret, index),
     }),
@@ -65,15 +65,6 @@ export function createShardedApp(
     (app ?? ofAll)(request, response);
   };
 }
-
-/** A page has a position of its shard, which says nothing once its resource is placed on another. */
-const storeOf = (shard: number, store: PageStore): PageStore =>
-  shard === 0
-    ? store
-    : {
-        get: (key) => store.get(`shard:${shard}:${key}`),
-        put: (key, text, seconds) => store.put(`shard:${shard}:${key}`, text, seconds),
-      };
 
 /** @returns -1 for the collection */
 function shardFor(pathname: string): number {
