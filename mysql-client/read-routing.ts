@@ -51,6 +51,11 @@ export class Reader {
     this.#warnOfMissing = warnOfMissing(log);
   }
 
+  /** False while no member can be read, so that every read fails at once. */
+  hasMembers(): boolean {
+    return this.#topology.primary() !== undefined || this.#topology.lastResort().length > 0;
+  }
+
   /**
    * Reads rows that reflect every write up to a position. Tries a replica (round robin), then the
    * primary if the replica fails, is slow or lags. Without a primary, tries a replica of the last

@@ -264,6 +264,10 @@ export class WatchedTopology implements Topology {
   }
 
   #pauseMs(): number {
+    // Members respond long before one of them is promoted, and each refused connection costs CPU.
+    const isDown =
+      now() >= this.#hurryUntil && this.#watches.every(({ last }) => last === undefined);
+    if (isDown) return PACE.calm;
     if (this.#primary === undefined || now() < this.#hurryUntil) return between(PACE.hurry);
     if (now() < this.#slowUntil) return PACE.slow;
     return now() - this.#readAt < PACE.reading ? PACE.calm : PACE.idle;

@@ -102,7 +102,7 @@ export class Pages {
    * @throws Unavailable when no member can be read before the signal is aborted
    */
   async read(key: string, fill: Fill, { signal, ...must }: ReadContext): Promise<PageRead> {
-    const { feed, clock } = this.#options;
+    const { feed } = this.#options;
     const { seen = LOWEST } = must;
     let isSure = await feed.catchUp(must);
     const needed = feed.position;
@@ -117,11 +117,18 @@ export class Pages {
         if (!isSure || isEnough) return page;
       } catch (error) {
         if (!signal.aborted && !(error instanceof Unavailable)) throw error;
-        if (!isSure) await clock.sleep(AGAIN_MS, signal).catch(() => undefined);
+        if (!isSure) await this.#pause(signal);
         isSure = false;
       }
     }
     throw new Unavailable('No member responded to the read in time. Retry it');
+  }
+
+  /** Attempts without a member only build errors, which takes CPU from requests for other shards. */
+  async #pause(signal: AbortSignal): Promise<void> {
+    const { reader, clock } = this.#options;
+    do await clock.sleep(AGAIN_MS, signal).catch(() => undefined);
+    while (!signal.aborted && !reader.hasMembers());
   }
 
   #shared(key: string, search: () => Promise<PageRead>): Promise<PageRead> {
