@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { percentile } from '../../../common/median.ts';
 import { API_PATH } from '../../../common/names.ts';
-import { signalGroup } from '../../../common/processes.ts';
+import { cpuMsOf, signalGroup } from '../../../common/processes.ts';
 import { pathsIn } from '../../../local/stack/layout.ts';
 import { runningRecord } from '../../../local/supervisor/record.ts';
 import { shardOfId } from '../../../service/shards/map.ts';
@@ -17,6 +17,8 @@ const ROWS = 3000;
 const BURST = 50;
 const EVERY_MS = 6;
 const REQUEST_MS = 30_000;
+/** For the kernel to free the memory of killed members. */
+const EXIT_MS = 1000;
 const HEAL_MS = 180_000;
 /** For the writes that have waited for the shard. */
 const SETTLE_MS = 2000;
@@ -83,7 +85,10 @@ async function load(url: string, ids: readonly number[], seconds: number): Promi
   };
 }
 
-/** Signals all members of a shard, also those that the supervisor restarts meanwhile. */
+/**
+ * Signals all members of a shard. Those that the supervisor restarts are suspended before they
+ * listen: on a machine of their own, their starts would take no CPU time from the other shards.
+ */
 async function whileDown(
   shard: Stack,
   signal: 'SIGKILL' | 'SIGSTOP',
@@ -94,8 +99,9 @@ async function whileDown(
       if (shard.memberNames.includes(name)) signalGroup(pid, sent);
   };
   toMembers(signal);
-  const again = setInterval(() => toMembers(signal), 50);
+  const again = setInterval(() => toMembers('SIGSTOP'), 20);
   try {
+    await sleep(EXIT_MS);
     const result = await work();
     if (result.acknowledgedWrites > 0) throw new Error(`Shard ${DOWN} was not down.`);
     return result;
@@ -113,25 +119,38 @@ export const shardDown: Case = {
     const [url, victim] = [`${shards[0].urls[0]}${API_PATH}`, shards[DOWN]];
     if (victim === undefined) throw new Error(`There is no shard ${DOWN}.`);
     const ids = await createRows(url, context.signal);
+    const { processes } = await shards[0].status();
+    const webCpuMs = (): number =>
+      processes.reduce((sum, { kind, pid }) => sum + (kind === 'web' ? cpuMsOf(pid ?? 0) : 0), 0);
+    const cpu: Record<string, number[]> = { killed: [], frozen: [], 'no fault': [] };
+    const measure = async (what: string, seconds: number): Promise<Load> => {
+      const before = webCpuMs();
+      const result = await load(url, ids, seconds);
+      cpu[what]?.push(webCpuMs() - before);
+      return result;
+    };
     const down = (what: string, fault: 'SIGKILL' | 'SIGSTOP'): Subject => ({
       what,
       isWarm: true,
       run: async (seconds, signal) => {
-        const result = await whileDown(victim, fault, () => load(url, ids, seconds));
+        const result = await whileDown(victim, fault, () => measure(what, seconds));
         await victim.waitForHealth(HEAL_MS, signal);
         return await sleep(SETTLE_MS, result, { signal });
       },
     });
-    const noFault: Subject = { what: 'no fault', run: (seconds) => load(url, ids, seconds) };
+    const noFault: Subject = { what: 'no fault', run: (seconds) => measure('no fault', seconds) };
     const [killed, healthy, frozen] = await alternate(
       [down('killed', 'SIGKILL'), noFault, down('frozen', 'SIGSTOP')],
       context,
     );
     const p99s = (runs: readonly LoadResult[]): number[] => runs.map(({ p99Ms }) => p99Ms);
     const limit = { what: 'no fault', values: p99s(healthy), target: ['≤', 1.5] } as const;
-    return Object.entries({ killed, frozen, 'no fault': healthy }).map(([what, runs]) => ({
-      ...rowOf(`p99, ${what}`, 'ms', p99s(runs), runs === healthy ? undefined : limit),
-      failed: runs.reduce((sum, { failed }) => sum + failed, 0),
-    }));
+    return Object.entries({ killed, frozen, 'no fault': healthy }).flatMap(([what, runs]) => [
+      {
+        ...rowOf(`p99, ${what}`, 'ms', p99s(runs), runs === healthy ? undefined : limit),
+        failed: runs.reduce((sum, { failed }) => sum + failed, 0),
+      },
+      rowOf(`web CPU time, ${what}`, 'ms', cpu[what]?.slice(-runs.length) ?? []),
+    ]);
   },
 };
