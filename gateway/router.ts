@@ -55,7 +55,7 @@ export class Router {
 
   /**
    * A known account waits for no shard. One that exists nowhere gets shard 0, so that MySQL refuses
-   * it in the same words as a wrong password.
+   * it as it does with one shard.
    * @throws ServerError when several shards have it; SessionEnded when one that may have it is down
    */
   async shardOf(user: Buffer): Promise<Shard> {
