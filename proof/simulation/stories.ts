@@ -1,53 +1,6 @@
-import type { Fault, FaultKind, Schedule, Target } from './schedule.ts';
-
-/** How such systems lose data: one fixed schedule each. */
-export interface Story {
-  readonly name: string;
-  /** What happens; P is the primary, R1 and R2 its replicas. */
-  readonly text: string;
-  readonly schedule: Schedule;
-  /**
-   * How the story may end, if not with writes that go on. `refused`: it is right that the operator
-   * asks a person.
-   */
-  readonly ends?: 'refused' | 'healed or refused';
-}
-
-const fault = (at: number, kind: FaultKind, target: Target, forMs: number): Fault => ({
-  at,
-  kind,
-  target,
-  operator: 0,
-  forMs,
-});
-const at = (
-  from: number,
-  [when, statement]: readonly ['before' | 'after', string],
-  [kind, target, forMs]: readonly [FaultKind, Target, number],
-): Fault => ({ at: from, on: { statement, nth: 1, when }, kind, target, operator: 'there', forMs });
-
-/** One operator, a write about every tenth of a second. */
-const story = (
-  name: string,
-  text: string,
-  faults: readonly Fault[],
-  rest: Partial<Story & Schedule> = {},
-): Story => {
-  const { ends, ...schedule } = rest;
-  return {
-    name,
-    text,
-    ...(ends === undefined ? {} : { ends }),
-    schedule: {
-      seed: 1,
-      operators: 1,
-      lease: false,
-      load: { writers: 2, pauseMs: 150 },
-      faults,
-      ...schedule,
-    },
-  };
-};
+import type { Fault, Schedule } from './schedule.ts';
+import { BORN_AGAIN_EMPTY, LATE_APPLIERS, SLEEPY_OPERATOR } from './site-stories.ts';
+import { at, fault, story, type Story } from './story.ts';
 
 const PRIMARY_DIES: readonly Story[] = [
   story('crashed', 'P dies.', [fault(5000, 'kill', 0, 4000)], { gapMs: 1500 }),
@@ -125,11 +78,7 @@ const RELAY_LOGS: readonly Story[] = [
     'A replica that has not applied everything is fenced while its applier is stopped.',
     [fault(4000, 'lag', 1, 8000), fault(4000, 'lag', 2, 8000), fault(6500, 'outage', 0, 1500)],
   ),
-  story(
-    'late-appliers',
-    'R1 and R2 lag when P dies: what they have received is applied before one is elected.',
-    [fault(4000, 'lag', 1, 12_000), fault(4000, 'lag', 2, 12_000), fault(7000, 'kill', 0, 14_000)],
-  ),
+  LATE_APPLIERS,
   story(
     'recovered-away-by-setting',
     'R1 alone has acknowledged and not applied; its settings throw that away at its restart; P ' +
@@ -198,15 +147,7 @@ const HALF_DONE: readonly Story[] = [
     ],
     { operators: 2 },
   ),
-  story(
-    'sleepy-operator',
-    'An operator pauses in a failover; another takes over; the first wakes and goes on.',
-    [
-      fault(5000, 'kill', 0, 6000),
-      at(5000, ['before', 'INSERT INTO'], ['operator-pause', 'there', 14_000]),
-    ],
-    { operators: 2, lease: true, gapMs: 12_000 },
-  ),
+  SLEEPY_OPERATOR,
 ];
 
 const DEMOTED: readonly Story[] = [
@@ -368,17 +309,7 @@ const WIPED: readonly Story[] = [
     fault(5000, 'lose-disk', 0, 300),
     fault(12_000, 'kill', 'primary', 3000),
   ]),
-  story(
-    'born-again-empty',
-    'Two volumes are lost, the third member starts slowly; the operator remembers nothing.',
-    [
-      fault(5000, 'power', 2, 9000),
-      fault(5000, 'lose-disk', 0, 300),
-      fault(5000, 'lose-disk', 1, 300),
-      fault(5100, 'operator-kill', 0, 300),
-    ],
-    { ends: 'refused' },
-  ),
+  BORN_AGAIN_EMPTY,
 ];
 
 const ONE_COPY_LEFT: readonly Story[] = [

@@ -1,6 +1,6 @@
 import type { Step } from '../../dashboard/protocol.ts';
 import type { Schedule } from '../simulation/schedule.ts';
-import { STORIES } from '../simulation/stories.ts';
+import { BORN_AGAIN_EMPTY, LATE_APPLIERS, SLEEPY_OPERATOR } from '../simulation/site-stories.ts';
 import { CALM } from './start.ts';
 
 /**
@@ -23,12 +23,6 @@ interface ToldStory {
   readonly isUnfenced?: true;
   readonly sentences: readonly Sentence[];
 }
-
-const scheduleOf = (name: string): Schedule => {
-  const story = STORIES.find((one) => one.name === name);
-  if (story === undefined) throw new Error(`The simulation has no story ${name}.`);
-  return story.schedule;
-};
 
 /** The primary is alone for three seconds, and has clients that write. */
 const ALONE: Schedule = {
@@ -102,7 +96,7 @@ const UNFENCED: ToldStory = {
 
 const SLEEPER: ToldStory = {
   name: 'sleepy-operator',
-  schedule: scheduleOf('sleepy-operator'),
+  schedule: SLEEPY_OPERATOR.schedule,
   sentences: [
     {
       when: 5000,
@@ -134,7 +128,7 @@ const SLEEPER: ToldStory = {
 
 const LATE: ToldStory = {
   name: 'late-appliers',
-  schedule: scheduleOf('late-appliers'),
+  schedule: LATE_APPLIERS.schedule,
   sentences: [
     {
       when: 4000,
@@ -161,7 +155,7 @@ const LATE: ToldStory = {
 
 const EMPTY: ToldStory = {
   name: 'born-again-empty',
-  schedule: scheduleOf('born-again-empty'),
+  schedule: BORN_AGAIN_EMPTY.schedule,
   sentences: [
     {
       when: 5000,
