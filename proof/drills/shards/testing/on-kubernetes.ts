@@ -7,23 +7,25 @@ import { LABELS } from '../../../../common/kubernetes.ts';
 import { SHARD_OF_LABEL, shardNamespace } from '../../../../common/shards.ts';
 import { settingsFrom } from '../../../../config/settings.ts';
 import { Kubectl, runProgram } from '../../../../kubectl/kubectl.ts';
-import { SERVERS, signalScript } from '../../../../kubectl/processes.ts';
+import { SERVERS, killScript } from '../../../../kubectl/processes.ts';
 import { kubernetesStack } from '../../../../kubectl/running-stack.ts';
 import { startCli, type RunningCli } from '../../../../local/testing/cli.ts';
 import { waitFor } from '../../../../local/testing/wait.ts';
+import { shardOfId } from '../../../../service/shards/map.ts';
+import type { RepeatingClients } from '../clients.ts';
 
 export const IMAGE = process.env['HOLDFAST_IMAGE'] ?? 'holdfast:dev';
 
 export const eventually = (what: string, holds: () => Promise<boolean> | boolean): Promise<void> =>
   waitFor(what, async () => await holds(), 600_000, 3000);
 
-/** Three shards fit on three nodes with two cores each. */
+/** The test cluster's nodes share two cores. */
 const SMALL = {
   images: { holdfast: IMAGE },
-  mysql: { resources: { cpu: '100m' } },
-  operator: { resources: { cpu: '50m' } },
+  mysql: { resources: { cpu: '300m' } },
+  operator: { replicas: 1 },
   redis: { layer: 'double' },
-  web: { replicas: 2 },
+  web: { replicas: 2, resources: { cpu: '250m' } },
 };
 
 /** An installation with shards, on the cluster of the current kubeconfig. */
@@ -95,24 +97,35 @@ export class ShardedInstallation {
     });
   }
 
-  /** Sends a signal to the server in the first pod with these labels. @returns that pod */
-  async signal(
-    shard: number,
-    [server, labels]: readonly [keyof typeof SERVERS, string],
-    signal: 'KILL' | 'STOP',
-  ): Promise<string> {
+  async killPrimary(shard: number): Promise<void> {
     const own = this.kubectl(shard);
-    const pod = await own.run([
-      'get',
-      'pods',
-      '-l',
-      labels,
-      '-o',
-      'jsonpath={.items[0].metadata.name}',
-    ]);
-    const { container, process: pattern } = SERVERS[server];
-    await own.exec({ pod, container }, signalScript(pattern, signal));
-    return pod;
+    const pod = await own.run(['get', 'pods', '-l', `${LABELS.role}=primary`, '-o', 'name']);
+    await own.exec({ pod: pod.trim(), container: 'mysql' }, killScript(SERVERS.mysql.process));
+  }
+
+  async untilBackedUp(shard: number, until = '0'): Promise<void> {
+    await eventually(`the backups of shard ${shard}`, async () => {
+      const { backup } = await kubernetesStack(shardNamespace(this.namespace, shard)).status();
+      return (backup?.restorableUntil ?? '') > until;
+    });
+  }
+
+  /**
+   * Stops the clients once all shards have taken more of their writes, and compares the tables.
+   * @returns as {@link rows}
+   */
+  async verify(clients: RepeatingClients, count: number): Promise<readonly string[]> {
+    const before = clients.ids.size;
+    await eventually(`writes to ${count} shards`, () => {
+      const written = [...clients.ids.values()].slice(before);
+      const shards = new Set(written.map(shardOfId));
+      return clients.failures.length > 0 || (written.length > 20 && shards.size === count);
+    });
+    await clients.stop();
+    assert.deepEqual(clients.failures, []);
+    const rows = await this.rows(count);
+    assert.deepEqual(rows, [...clients.ids].map((entry) => entry.join(' ')).toSorted());
+    return rows;
   }
 
   /** `ADDRESS ID` of all rows, read from each primary. */
@@ -122,7 +135,7 @@ export class ShardedInstallation {
       const sql = "SELECT CONCAT(address, ' ', id) FROM holdfast.property";
       const text = await this.holdfast('--shard', `${shard}`, 'mysql', '-NBe', sql);
       const own = text.split('\n').filter(Boolean);
-      for (const row of own) assert.equal(Math.floor(Number(row.split(' ')[1]) / 2 ** 44), shard);
+      for (const row of own) assert.equal(shardOfId(Number(row.split(' ')[1])), shard);
       rows.push(...own);
     }
     return rows.toSorted();

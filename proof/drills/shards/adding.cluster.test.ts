@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict';
+import { LABELS } from '../../../common/kubernetes.ts';
+import type { RunningCli } from '../../../local/testing/cli.ts';
+import { slowTest } from '../../../local/testing/tiers.ts';
+import { waitFor } from '../../../local/testing/wait.ts';
+import { RepeatingClients } from './clients.ts';
+import { ShardedInstallation } from './testing/on-kubernetes.ts';
+
+const LIMIT = { timeout: 1_800_000 };
+
+async function untilPrinted({ output, child, ended }: RunningCli, line: RegExp) {
+  const isOver = () => Promise.resolve(line.test(output()) || child.exitCode !== null);
+  await waitFor(`${line}`, isOver, 900_000, 100);
+  if (!line.test(output())) assert.fail(JSON.stringify(await ended));
+}
+
+slowTest('shards are added under load, whatever is killed meanwhile', LIMIT, async (t) => {
+  // With backups, three shards saturate two cores, and writes time out.
+  const live = new ShardedInstallation('shards-test', {});
+  let clients = new RepeatingClients('');
+  t.after(async () => {
+    await clients.stop();
+    live.remove();
+  });
+  await live.apply();
+  await live.untilHealthy(1);
+  clients = new RepeatingClients(await live.origin());
+  clients.start(1);
+
+  const killed = live.start('scale', 'shards=2');
+  await untilPrinted(killed, /waiting for/);
+  killed.child.kill('SIGKILL');
+  const again = live.start('scale', 'shards=2');
+  await untilPrinted(again, /restarting the pods/);
+  await live
+    .kubectl()
+    .run(['delete', 'pods', '-l', `${LABELS.component}=operator`, '--wait=false']);
+  assert.equal((await again.ended).code, 0, JSON.stringify(await again.ended));
+  await live.apply({ mysql: { shards: 2 }, databases: { blog: { shard: 1 } } });
+  await live.untilHealthy(2);
+
+  const scaling = live.start('scale', 'shards=3');
+  await untilPrinted(scaling, /restarting the pods/);
+  await live.killPrimary(1);
+  assert.equal((await scaling.ended).code, 0, JSON.stringify(await scaling.ended));
+  assert.match(scaling.output(), /shards=3\n[^]*mysql:\n +shards: 3/);
+  await live.verify(clients, 3);
+  t.diagnostic(`${clients.requests} requests, ${clients.ids.size} rows`);
+
+  const refused = await live.start('scale', 'shards=2').ended;
+  assert.match(refused.stderr, /has 3 shards\. Rows are never moved/);
+});

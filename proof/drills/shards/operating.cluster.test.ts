@@ -1,0 +1,140 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after } from 'node:test';
+import { startS3Pod } from '../../../backup/testing/s3-pod.ts';
+import { kubectl } from '../../../charts-ts/testing/namespace.ts';
+import { shardNamespace } from '../../../common/shards.ts';
+import { Kubectl } from '../../../kubectl/kubectl.ts';
+import { IS_FULL_TIER, slowTest } from '../../../local/testing/tiers.ts';
+import { RepeatingClients } from './clients.ts';
+import {
+  IMAGE,
+  ShardedInstallation,
+  eventually,
+  removeNamespace,
+} from './testing/on-kubernetes.ts';
+
+/* One story, in which each test continues the one before. */
+
+const LIMIT = { timeout: 1_800_000 };
+const SLOW = { limitMs: 600_000 };
+const STORE = 'shards-two-store';
+const repository = IS_FULL_TIER ? startS3Pod(STORE, IMAGE) : '';
+const live = new ShardedInstallation('shards-two', {
+  mysql: { shards: 2 },
+  databases: { shop: {}, blog: { shard: 1 } },
+  backup: { repository },
+});
+const restored = new ShardedInstallation('shards-two-restored', { mysql: { shards: 3 } });
+
+let clients = new RepeatingClients('');
+let moment = { until: '', rows: [] as readonly string[] };
+
+if (IS_FULL_TIER)
+  after(async () => {
+    await clients.stop();
+    if (process.env['KEEP']) return;
+    for (const one of [live, restored]) one.remove();
+    removeNamespace(STORE);
+  });
+
+const CLIENT = `const [uri, sql] = process.argv.slice(1);
+  require('mysql2/promise').createConnection({ uri, allowPublicKeyRetrieval: true })
+    .then((connection) => connection.query(sql))
+    .then(([rows]) => JSON.stringify(rows), (error) => error.code)
+    .then((result) => process.stdout.write(result, () => process.exit()));`;
+
+/** Runs a statement through the gateway, from a pod in another namespace. */
+const runSql = (url: string, sql: string) =>
+  new Kubectl(STORE).run(['exec', 'store', '--', 'node', '-e', CLIENT, url, sql], SLOW);
+
+const query = async (database: string, sql: string) =>
+  runSql((await live.holdfast('database', 'url', database)).trim(), sql);
+
+slowTest('the gateway routes each account to its shard', LIMIT, async (t) => {
+  await live.apply();
+  await live.untilHealthy(2);
+  await eventually('the databases', async () =>
+    /blog.*\b1\b/.test(await live.holdfast('database', 'list')),
+  );
+  const directory = mkdtempSync(join(tmpdir(), 'holdfast-shards-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const dump = join(directory, 'blog.sql');
+  writeFileSync(dump, 'CREATE TABLE post (id INT PRIMARY KEY);\nINSERT INTO post VALUES (1);\n');
+  assert.match(await live.holdfast('import', dump, '--database', 'blog'), /on shard 1/);
+  assert.match(await query('blog', 'INSERT INTO post VALUES (2)'), /"affectedRows":1/);
+  assert.equal(
+    await live.holdfast('--shard', '1', 'mysql', '-NBe', 'SELECT id FROM blog.post'),
+    '1\n2\n',
+  );
+  assert.doesNotMatch(await live.holdfast('mysql', '-NBe', 'SHOW DATABASES'), /blog/);
+  assert.match(await query('shop', 'SELECT @@report_host'), /mysql\.shards-two\.svc/);
+});
+
+slowTest('the primaries of two shards are killed at once', LIMIT, async () => {
+  clients = new RepeatingClients(await live.origin());
+  clients.start(1);
+  await live.verify(clients, 2);
+  clients.start(1);
+  await Promise.all([0, 1].map((shard) => live.killPrimary(shard)));
+  const rows = await live.verify(clients, 2);
+  moment = { until: new Date().toISOString(), rows };
+  await live.untilHealthy(2);
+});
+
+slowTest('commands reach each shard, and passwords change under load', LIMIT, async (t) => {
+  assert.match(await live.holdfast('status'), /^shard 1 +healthy; primary mysql-\d/m);
+  const backups = JSON.parse(await live.holdfast('backup', 'list', '--json')) as {
+    shard: number;
+  }[];
+  assert.deepEqual(
+    backups.map(({ shard }) => shard),
+    [0, 1],
+  );
+  const inShard = live.start('-n', shardNamespace(live.namespace, 1), 'passwords', 'change');
+  assert.match((await inShard.ended).stderr, /is a shard.*Use --namespace shards-two\./);
+  clients.start(1);
+  assert.match(await live.holdfast('passwords', 'change'), /shard 1: revoking the old passwords/);
+  await live.holdfast('database', 'create', 'wiki', '--shard', '1');
+  assert.match(await query('wiki', 'SELECT @@report_host'), /shards-two-shard-1/);
+  await live.verify(clients, 2);
+  t.diagnostic(`${clients.requests} requests, ${clients.ids.size} rows`);
+  for (const shard of [0, 1]) await live.untilBackedUp(shard, moment.until);
+});
+
+slowTest('new pods serve shard 1 while shard 0 is down', LIMIT, async () => {
+  const own = live.kubectl();
+  const origin = await live.origin();
+  const url = (await live.holdfast('database', 'url', 'blog')).trim();
+  await own.run(['scale', 'statefulset/mysql', '--replicas=0']);
+  await own.run(['delete', 'pods', '-l', 'app.kubernetes.io/component=mysql', '--now'], SLOW);
+  const clientsOfAll = ['deployment/web', 'statefulset/gateway'];
+  await own.run(['rollout', 'restart', ...clientsOfAll]);
+  for (const workload of clientsOfAll) await own.run(['rollout', 'status', workload], SLOW);
+  assert.equal(await runSql(url, 'SELECT COUNT(*) AS n FROM post'), '[{"n":2}]');
+  const id = Math.max(...clients.ids.values());
+  assert.equal((await fetch(`${origin}/api/property/${id}`)).status, 200);
+  assert.equal((await fetch(`${origin}/api/property?limit=3`)).status, 503);
+  await own.run(['scale', 'statefulset/mysql', '--replicas=3']);
+});
+
+slowTest('an empty cluster is not accepted in place of a lost shard', LIMIT, async () => {
+  const list = `${await live.origin()}/api/property?limit=7`;
+  const lost = shardNamespace(live.namespace, 1);
+  removeNamespace(lost);
+  await eventually('its removal', () => !kubectl(['get', 'namespaces']).out.includes(lost));
+  await live.apply({ backup: { repository: '' } }, /shard-1/);
+  await eventually('the refusal', async () =>
+    /shard 1 is not used, because shard 1 has had rows/.test(await live.holdfast('status')),
+  );
+  assert.equal((await fetch(list)).status, 503);
+});
+
+slowTest('a restore fills the shards that existed, and adds the others', LIMIT, async () => {
+  live.remove();
+  await restored.apply({ restore: { repository, until: moment.until } });
+  await restored.untilHealthy(3);
+  assert.deepEqual(await restored.rows(3), moment.rows);
+});
