@@ -505,3 +505,14 @@ metadata:
     app.kubernetes.io/name: holdfast
   name: member-hosts
   namespace: holdfast
+---
+apiVersion: v1
+data:
+  settings: "{}"
+  version: 0.3.0
+kind: ConfigMap
+metadata:
+  labels:
+    app.kubernetes.io/name: holdfast
+  name: holdfast-settings
+  namespace: holdfast
