@@ -53,6 +53,7 @@ test('paths and holdfast.yaml are those of the folder where the person is', asyn
   );
   writeFileSync(join(folder, 'holdfast.yaml'), 'namespace: usual\n');
   assert.match(await print(), /the namespace usual, with the settings in holdfast\.yaml/);
+  assert.match(await print('-n', 'given'), /the namespace given,/);
 });
 
 test('warns about pruning when the earlier manifests had the Secret', async () => {

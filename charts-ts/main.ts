@@ -18,10 +18,15 @@ import { FIRST_FILES, manifestsOf, writeManifests } from './synth.ts';
 interface SynthOptions extends Sources {
   /** The directory for the manifests. */
   readonly out: string;
+  readonly namespace?: string;
+  /** Whether `namespace` overrides the setting. */
+  readonly hasNamespace?: boolean;
 }
 
 /** `holdfast synth`: writes the manifests for Kubernetes. */
-export async function synth({ settings, set, out: directory }: SynthOptions): Promise<number> {
+export async function synth(options: SynthOptions): Promise<number> {
+  const { settings, out: directory, namespace, hasNamespace = false } = options;
+  const set = [...(options.set ?? []), ...(hasNamespace ? [`namespace=${namespace}`] : [])];
   const { settings: all, file, warnings } = loadSettings('kubernetes', { settings, set });
   printWarnings([...warnings, ...(all.databaseOnly ? [] : exposureWarnings(all))]);
   let previous: readonly unknown[];

@@ -12,6 +12,13 @@ export const withSettings = (command: Command): Command =>
       [],
     );
 
+/** Lets an explicit `--namespace` override the setting; its default does not. */
+export const withNamespace = (command: Command): Command =>
+  command.hook('preAction', () => {
+    const isGiven = command.parent?.getOptionValueSource('namespace') === 'cli';
+    command.setOptionValue('hasNamespace', isGiven);
+  });
+
 /** Declares the commands that show and apply the configuration. */
 export function addConfigCommands(program: Command): void {
   program.commandsGroup('Configuration:');
@@ -31,7 +38,7 @@ export function addConfigCommands(program: Command): void {
     )
     .option('--json', 'print the result as JSON')
     .action(does(async () => (await import('./scale.ts')).scale));
-  withSettings(program.command('synth'))
+  withNamespace(withSettings(program.command('synth')))
     .description('Generate the Kubernetes manifests')
     .option('--out <dir>', 'a new directory, or one that contains only manifests', path, 'dist')
     .action(does(async () => (await import('../charts-ts/main.ts')).synth));

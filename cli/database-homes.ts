@@ -42,7 +42,11 @@ export async function homesOf(where: Where, copyTo?: string): Promise<Homes & Di
 }
 
 /** @returns the shards that have the database; only `wanted` if that one has it */
-async function holdersOf(homes: Homes, name: string, wanted?: number): Promise<readonly number[]> {
+export async function holdersOf(
+  homes: Homes,
+  name: string,
+  wanted?: number,
+): Promise<readonly number[]> {
   // Every shard can have the service's database.
   if (name === DATABASE) return [wanted ?? 0];
   const operation = `Finding the database ${printable(name)}`;

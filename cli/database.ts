@@ -18,7 +18,7 @@ import {
   shardOf,
 } from '../servers/mysql/databases/placement.ts';
 import { onPrimary } from '../servers/mysql/databases/primary.ts';
-import { homesOf, installationOf, type Homes } from './database-homes.ts';
+import { holdersOf, homesOf, installationOf, type Homes } from './database-homes.ts';
 
 interface Options extends Where {
   readonly json?: boolean;
@@ -39,6 +39,15 @@ const SHOWN_ONCE = 'Save the password now: it is stored nowhere and cannot be sh
 const shardFor = async ({ shard }: Options, homes: Homes, database: string): Promise<number> =>
   shard ??
   (await shardOf(homes, `the database ${database}`, (query) => hasDatabase(query, database)));
+
+/** @throws UsageError when `--shard` names another shard than the one that has the database */
+async function holderOf(options: Options, homes: Homes, database: string): Promise<number> {
+  const { shard } = options;
+  if (shard === undefined) return shardFor(options, homes, database);
+  const [holder = shard] = await holdersOf(homes, database, shard);
+  if (holder === shard) return shard;
+  throw new UsageError(`The database ${database} is on shard ${holder}. Omit --shard.`);
+}
 
 const command = ({ target, namespace }: Options): string =>
   `npx holdfast ${target === 'kubernetes' ? `--target kubernetes -n ${namespace} ` : ''}database`;
@@ -118,7 +127,7 @@ export async function url(given: Options, database: string): Promise<number> {
   const options = installationOf(given);
   using homes = await homesOf(options);
   const { login, address } = await onPrimary(
-    homeAt(homes, await shardFor(options, homes, database)),
+    homeAt(homes, await holderOf(options, homes, database)),
     `Reading the URL of ${database}`,
     async (primary) => ({
       login: await currentCredentials(primary, database),

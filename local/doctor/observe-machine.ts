@@ -9,8 +9,9 @@ import type { Product } from '../../servers/programs/version.ts';
 import { leftoversOn, requireStatus } from '../commands/running.ts';
 import { checkGateway } from '../gateway.ts';
 import { canFetch } from '../programs/fetch.ts';
+import { checkShards } from '../shards/config.ts';
 import type { LocalConfig } from '../stack/config.ts';
-import { checkContents, checkPath, isDataFolder } from '../stack/data-folder.ts';
+import { checkContents, isDataFolder } from '../stack/data-folder.ts';
 import { claimPorts, requireFree } from '../stack/free-ports.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { runningRecord } from '../supervisor/record.ts';
@@ -127,7 +128,7 @@ export const observeMachine = async (dataDir: string, config: LocalConfig): Prom
   dataDir,
   hasData: isDataFolder(dataDir),
   directory: await refusals(
-    () => checkPath(dataDir),
+    () => checkShards(dataDir, config),
     () => checkDirectory(dataDir),
   ),
   freeDiskBytes: await observe(() => freeBytes(nearestExisting(dataDir))),

@@ -45,8 +45,15 @@ export function shardConfig(
   };
 }
 
-/** @throws Problem when a shard is missing, or the settings or the path do not allow so many */
-export function checkShards(dataDir: string, { settings }: LocalConfig, count: number): void {
+/**
+ * @param count default: as many as a start runs
+ * @throws Problem when a shard is missing, or the settings or the path do not allow so many
+ */
+export function checkShards(
+  dataDir: string,
+  { settings }: LocalConfig,
+  count = Math.max(storedShards(dataDir), settings.mysql.shards),
+): void {
   const next = shardDirectory(dataDir, storedShards(dataDir));
   if (hasJoined(next))
     throw new Problem(

@@ -37,7 +37,7 @@ test('the directory of a shard counts toward the limit of a socket path', () => 
   assert.throws(() => checkShards(dataDir, load(), 2), /at most 70 bytes/);
 });
 
-test('a missing shard is not replaced by an empty one', (t) => {
+test('a missing shard is not replaced by an empty one', async (t) => {
   const data = mkdtempSync(join(tmpdir(), 'holdfast-shards-'));
   t.after(() => rmSync(data, { recursive: true }));
   const directory = shardDirectory(data, 1);
@@ -48,6 +48,7 @@ test('a missing shard is not replaced by an empty one', (t) => {
   rmSync(directory, { recursive: true });
   for (const count of [1, 2])
     assert.throws(() => checkShards(data, load(), count), /shard-1 has had data, and is missing/);
+  assert.match((await runCli(['--data', data, 'doctor'])).stdout, /shard-1\s+has\s+had\s+data/);
 });
 
 test('the port ranges of the shards and of the links do not overlap', () => {

@@ -46,7 +46,7 @@ export async function bringUp(options: BringUp): Promise<Stack> {
   await endLeft(dataDir, progress);
   signal.throwIfAborted();
   const shards = storedShards(dataDir);
-  checkShards(dataDir, config, Math.max(shards, config.settings.mysql.shards));
+  checkShards(dataDir, config);
   // Before the folder is made: of two first starts at the same moment only one makes passwords.
   const release = await claimPorts(config);
   const stack = new Stack(config, dataDir, bringUp);

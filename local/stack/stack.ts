@@ -245,6 +245,8 @@ export class Stack {
     const stored = storedShards(this.dataDir);
     const { shards } = parts.config.settings.mysql;
     this.#shards.check(parts, Math.max(shards, stored));
+    if (shards < Math.min(stored, running.parts.config.settings.mysql.shards))
+      tell({ warning: `mysql.shards is ${shards}, but all ${stored} stay: none can be removed.` });
     // Counts first, with the old settings: only the rollout can take a bad setting back.
     const { counts, configuredCounts } = parts.config;
     const config = { ...withCounts(running.parts.config, counts), configuredCounts };

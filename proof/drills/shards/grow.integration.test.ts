@@ -29,7 +29,8 @@ async function installation(t: TestContext) {
   const basePort = await reserveBlocks(4);
   const httpPort = basePort + 95;
   const env = asEnvironment({ httpPort, basePort, cacheLayer: 'sentinel' });
-  const clients = new RepeatingClients(`http://127.0.0.1:${httpPort}`);
+  const origin = `http://127.0.0.1:${httpPort}`;
+  const clients = new RepeatingClients(origin);
   const run = (...args: string[]) => runCli(['--data', data, ...args], env);
   t.after(async () => {
     await clients.stop();
@@ -42,7 +43,7 @@ async function installation(t: TestContext) {
     return stdout;
   };
   const spawn = (...args: string[]) => startCli(['--data', data, ...args], env);
-  return { data, clients, run, holdfast, spawn };
+  return { data, origin, clients, run, holdfast, spawn };
 }
 
 slowTest(
@@ -179,3 +180,38 @@ slowTest(
     t.diagnostic(`${clients.requests} requests, ${clients.ids.size} rows`);
   },
 );
+
+slowTest('a lost shard is replaced only as the guide says', { timeout: 900_000 }, async (t) => {
+  const { data, origin, run, holdfast, spawn } = await installation(t);
+  const start = (...args: string[]) => untilPrinted(spawn('start', ...args), /Dashboard: /);
+  let onShard0 = 0;
+  const write = async () => {
+    const clients = new RepeatingClients(origin);
+    const own = () => [...clients.ids.values()].filter((id) => id < IDS_PER_SHARD).length;
+    t.after(() => clients.stop());
+    clients.start(2);
+    await eventually('Writes to both shards', () => own() > 0 && own() < clients.ids.size);
+    await clients.stop();
+    assert.deepEqual(clients.failures, []);
+    onShard0 += own();
+  };
+  await start('--set', 'mysql.shards=2');
+  await write();
+  const lowered = await run('reload', '--set', 'mysql.shards=1');
+  assert.match(lowered.stderr, /mysql\.shards is 1, but all 2 stay/);
+  await holdfast('database', 'create', 'blog', '--shard', '1');
+  assert.match((await run('database', 'url', 'blog', '--shard', '0')).stderr, /is on shard 1/);
+  await holdfast('stop');
+  rmSync(shardDirectory(data, 1), { recursive: true });
+  assert.match((await run('start')).stderr, /has had data, and is missing/);
+
+  rmSync(`${shardDirectory(data, 1)}.joined`);
+  await start('--set', 'databaseOnly=true', '--set', 'mysql.shards=2');
+  await holdfast('stop');
+  await start();
+  await write();
+  assert.equal(
+    await holdfast('mysql', '-NBe', 'SELECT COUNT(*) FROM holdfast.property'),
+    `${onShard0}\n`,
+  );
+});

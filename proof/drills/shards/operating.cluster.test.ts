@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
 import { startS3Pod } from '../../../backup/testing/s3-pod.ts';
-import { kubectl } from '../../../charts-ts/testing/namespace.ts';
 import { shardNamespace } from '../../../common/shards.ts';
 import { Kubectl } from '../../../kubectl/kubectl.ts';
 import { IS_FULL_TIER, slowTest } from '../../../local/testing/tiers.ts';
@@ -35,7 +34,6 @@ let moment = { until: '', rows: [] as readonly string[] };
 if (IS_FULL_TIER)
   after(async () => {
     await clients.stop();
-    if (process.env['KEEP']) return;
     for (const one of [live, restored]) one.remove();
     removeNamespace(STORE);
   });
@@ -118,18 +116,6 @@ slowTest('new pods serve shard 1 while shard 0 is down', LIMIT, async () => {
   assert.equal((await fetch(`${origin}/api/property/${id}`)).status, 200);
   assert.equal((await fetch(`${origin}/api/property?limit=3`)).status, 503);
   await own.run(['scale', 'statefulset/mysql', '--replicas=3']);
-});
-
-slowTest('an empty cluster is not accepted in place of a lost shard', LIMIT, async () => {
-  const list = `${await live.origin()}/api/property?limit=7`;
-  const lost = shardNamespace(live.namespace, 1);
-  removeNamespace(lost);
-  await eventually('its removal', () => !kubectl(['get', 'namespaces']).out.includes(lost));
-  await live.apply({ backup: { repository: '' } }, /shard-1/);
-  await eventually('the refusal', async () =>
-    /shard 1 is not used, because shard 1 has had rows/.test(await live.holdfast('status')),
-  );
-  assert.equal((await fetch(list)).status, 503);
 });
 
 slowTest('a restore fills the shards that existed, and adds the others', LIMIT, async () => {

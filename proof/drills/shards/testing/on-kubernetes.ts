@@ -37,11 +37,10 @@ export class ShardedInstallation {
     [this.namespace, this.#settings] = [namespace, settings];
   }
 
-  /** @param only a pattern for the files */
-  async apply(more: object = {}, only = /./): Promise<void> {
+  async apply(more: object = {}): Promise<void> {
     const { namespace } = this;
     const files = manifestsOf(settingsFrom([SMALL, { namespace }, this.#settings, more]));
-    const objects = Object.entries(files).flatMap(([file, all]) => (only.test(file) ? all : []));
+    const objects = Object.values(files).flat();
     const list = { apiVersion: 'v1', kind: 'List', items: [...objects, backupSecretIn(namespace)] };
     await runProgram(['kubectl', 'apply', '-f', '-'], {
       input: JSON.stringify(list),
