@@ -17,7 +17,7 @@ const ASSET = /\.(sh|sql|lua|c|cjs|go|java|py|html|css|svg)$/;
 const BROWSER_CODE = /^dashboard\/(browser\/.*|world\/.*|protocol)\.ts$/;
 
 function assetsIn(directory) {
-  return readdirSync(path.join(ROOT, directory), { recursive: true })
+  return readdirSync(path.join(ROOT, directory), { recursive: true, encoding: 'utf8' })
     .map((name) => `${directory}/${name}`)
     .filter((file) => !TEST_CODE.test(file) && (ASSET.test(file) || BROWSER_CODE.test(file)));
 }
