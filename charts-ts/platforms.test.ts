@@ -90,7 +90,7 @@ test('required zones apply to all but Redis, and edges on labeled nodes', () => 
 test('objects that an administrator provides are left out, and nothing refers to them', () => {
   const create = { namespace: false, priorityClasses: false, networkPolicies: false };
   const text = JSON.stringify(objectsOf({ create }));
-  assert.doesNotMatch(text, /"Namespace"|[pP]riorityClass|"NetworkPolicy"/);
+  assert.doesNotMatch(text, /"Namespace"|"PriorityClass"|priorityClassName|"NetworkPolicy"/);
   for (const [name, pod] of podsOf({ create, scheduling: { priorityClass: 'high' } }))
     assert.equal(pod.priorityClassName, 'high', name);
 });

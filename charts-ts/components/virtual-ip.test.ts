@@ -5,6 +5,7 @@ import { Testing } from 'cdk8s';
 import { settingsFrom } from '../../config/settings.ts';
 import { agentConfig } from '../../operator/virtual-ip/config.ts';
 import { Holdfast } from '../index.ts';
+import { SETTINGS_CONFIG_MAP } from '../recorded-settings.ts';
 import { manifestsOf } from '../synth.ts';
 
 const FILE = '90-virtual-ip.yaml';
@@ -13,10 +14,15 @@ const filesWith = (edge: object) => manifestsOf(settingsFrom([{ edge }]));
 const podWith = (edge: object) =>
   (filesWith(edge)[FILE]?.at(-1) as V1DaemonSet | undefined)?.spec?.template.spec ?? assert.fail();
 
-test('the virtual IP adds one file, and changes no other', () => {
+const withoutRecord = (files: object) =>
+  (Object.values(files).flat() as KubernetesObject[]).filter(
+    ({ metadata }) => metadata?.name !== SETTINGS_CONFIG_MAP,
+  );
+
+test('the virtual IP adds one file, and changes only the record of the settings', () => {
   const { [FILE]: added, ...others } = filesWith({ virtualIp });
   assert.notEqual(added, undefined);
-  assert.deepEqual(others, filesWith({}));
+  assert.deepEqual(withoutRecord(others), withoutRecord(filesWith({})));
 });
 
 test("the construct keeps keepalived out of the chart's namespace", () => {
