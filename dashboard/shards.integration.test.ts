@@ -26,22 +26,28 @@ let page: Page;
 let visitor: Visitor;
 const errors: string[] = [];
 
-before(async () => {
-  if (OPTIONS.skip !== false || !IS_FULL_TIER) return;
-  [stack, browser] = await Promise.all([startStack([], 2), openBrowser()]);
-  page = await browser.newPage({ viewport: { width: 1440, height: 900 }, reducedMotion: 'reduce' });
-  page.setDefaultTimeout(WAIT_MS);
-  page.on('pageerror', ({ message }) => errors.push(message));
-  await page.goto(stack.dashboardUrl);
-  visitor = await Visitor.at(stack.dashboardUrl);
-});
+// With --test-force-exit, a file that has hooks but no tests never ends.
+if (IS_FULL_TIER)
+  before(async () => {
+    if (OPTIONS.skip !== false) return;
+    [stack, browser] = await Promise.all([startStack([], 2), openBrowser()]);
+    page = await browser.newPage({
+      viewport: { width: 1440, height: 900 },
+      reducedMotion: 'reduce',
+    });
+    page.setDefaultTimeout(WAIT_MS);
+    page.on('pageerror', ({ message }) => errors.push(message));
+    await page.goto(stack.dashboardUrl);
+    visitor = await Visitor.at(stack.dashboardUrl);
+  });
 
-after(async () => {
-  visitor?.leave();
-  await browser?.close();
-  await stack?.stop();
-  assert.deepEqual(errors, []);
-});
+if (IS_FULL_TIER)
+  after(async () => {
+    visitor?.leave();
+    await browser?.close();
+    await stack?.stop();
+    assert.deepEqual(errors, []);
+  });
 
 const logged = (text: string): Promise<unknown> =>
   page.waitForSelector(`#log span:has-text("${text}")`);
