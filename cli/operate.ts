@@ -34,7 +34,8 @@ export async function status(where: Where & { readonly json?: boolean }): Promis
     const { shards: _all, ...own } = found;
     const shown = where.shard === undefined ? found : own;
     const lines = statusLines(shown, { events: EVENTS_SHOWN, members: 'shown' });
-    print(withShard(lines.join('\n'), where.shard));
+    const which = where.shard === undefined ? '' : `shard ${where.shard}  `;
+    print(which + withShard(lines.join('\n'), where.shard));
   }
   return EXIT.ok;
 }

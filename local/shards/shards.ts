@@ -52,11 +52,13 @@ export class Shards {
     for (const shard of furtherShards(count).filter((one) => !this.#stacks.has(one))) {
       this.#signal.throwIfAborted();
       report(`starting shard ${shard}`);
+      const isNew = shard >= storedShards(this.#dataDir);
       const starting = this.#bringUp({
         dataDir: shardDirectory(this.#dataDir, shard),
         config: shardConfig(parts, shard),
         progress: plainProgress((line) => report(`shard ${shard}: ${line}`)),
         signal: this.#signal,
+        inherited: isNew && parts.upgrade?.isFinished === true ? parts.upgrade : undefined,
       }).then((stack) => this.#stacks.set(shard, stack));
       this.#starting = starting.catch(() => undefined);
       await starting;

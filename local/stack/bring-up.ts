@@ -18,7 +18,7 @@ import {
   runningRecord,
   type HowToStop,
 } from '../supervisor/record.ts';
-import { mysqlOf, upgradeAtStart } from '../upgrade/record.ts';
+import { mysqlOf, upgradeAtStart, writeUpgrade, type UpgradeRecord } from '../upgrade/record.ts';
 import { openVirtualNetwork } from '../virtual-ip/network.ts';
 import type { LocalConfig } from './config.ts';
 import { openDataFolder, readSecrets } from './data-folder.ts';
@@ -35,6 +35,8 @@ export interface BringUp {
   readonly config: LocalConfig;
   readonly progress: Progress;
   readonly signal: AbortSignal;
+  /** For a new shard: the finished upgrade of shard 0, whose series may not be the one on PATH. */
+  readonly inherited?: UpgradeRecord | undefined;
 }
 
 /**
@@ -52,6 +54,7 @@ export async function bringUp(options: BringUp): Promise<Stack> {
   const stack = new Stack(config, dataDir, bringUp);
   try {
     openDataFolder(dataDir);
+    if (options.inherited !== undefined) writeUpgrade(dataDir, options.inherited);
     const secrets = readSecrets(pathsIn(dataDir).secrets);
     if (!config.settings.databaseOnly) await prepareEdge(dataDir, config.settings);
     await checkGateway(config.settings);

@@ -2,49 +2,16 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { TestContext } from 'node:test';
 import { signalProcess } from '../../../common/processes.ts';
-import { until } from '../../../common/wait.ts';
 import { leftoversOn, requireStatus } from '../../../local/commands/running.ts';
 import { shardDirectory } from '../../../local/shards/paths.ts';
 import { storedSecrets } from '../../../local/stack/data-folder.ts';
 import { pathsIn } from '../../../local/stack/layout.ts';
-import { asEnvironment, runCli, startCli, type RunningCli } from '../../../local/testing/cli.ts';
-import { reserveBlocks } from '../../../local/testing/ports.ts';
 import { slowTest } from '../../../local/testing/tiers.ts';
 import { RepeatingClients } from './clients.ts';
+import { eventually, installation, untilPrinted } from './testing/on-this-machine.ts';
 
 const IDS_PER_SHARD = 2 ** 44;
-
-const eventually = (what: string, holds: () => Promise<boolean> | boolean) =>
-  until({ what, limitMs: 180_000, everyMs: 200 }, async () => (await holds()) || null);
-
-async function untilPrinted({ output, child, ended }: RunningCli, line: RegExp): Promise<void> {
-  await eventually(`${line}`, () => line.test(output()) || child.exitCode !== null);
-  if (!line.test(output())) assert.fail(JSON.stringify(await ended));
-}
-
-async function installation(t: TestContext) {
-  const data = mkdtempSync(join(tmpdir(), 'holdfast-shards-'));
-  const basePort = await reserveBlocks(4);
-  const httpPort = basePort + 95;
-  const env = asEnvironment({ httpPort, basePort, cacheLayer: 'sentinel' });
-  const origin = `http://127.0.0.1:${httpPort}`;
-  const clients = new RepeatingClients(origin);
-  const run = (...args: string[]) => runCli(['--data', data, ...args], env);
-  t.after(async () => {
-    await clients.stop();
-    await run('stop');
-    rmSync(data, { recursive: true, force: true });
-  });
-  const holdfast = async (...args: string[]) => {
-    const { code, stdout, stderr } = await run(...args);
-    assert.equal(code, 0, stdout + stderr);
-    return stdout;
-  };
-  const spawn = (...args: string[]) => startCli(['--data', data, ...args], env);
-  return { data, origin, clients, run, holdfast, spawn };
-}
 
 slowTest(
   'shards are added under load, and fail over independently',
