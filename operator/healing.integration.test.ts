@@ -1,13 +1,9 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
 import { after, before, beforeEach, test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
 import { parseGtidSet, subtract } from '../common/gtid.ts';
 import { FENCED_HOST, promisedEpochHost } from '../common/names.ts';
-import { argvOf } from '../common/run.ts';
-import { testPrograms, type TestMember } from '../local/testing/servers.ts';
+import type { TestMember } from '../local/testing/servers.ts';
 import type { Operator } from './operator.ts';
 import {
   anotherPrimary,
@@ -19,6 +15,7 @@ import {
   wellAgain,
   type TestCluster,
 } from './testing/cluster.ts';
+import { readKeptBinlogs } from './testing/kept-binlogs.ts';
 import {
   checkNothingLost,
   clientOf,
@@ -70,21 +67,7 @@ const writeInto = (member: TestMember, ...statements: readonly string[]): Promis
 
 /** GTIDs that mysqlbinlog reads in a member's kept binlogs. */
 async function keptBy(member: TestMember): Promise<string> {
-  const { mysqlbinlog } = await testPrograms();
-  const files = readdirSync(member.folder.binlogsKept, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && /binlog\.\d+/.test(entry.name))
-    .map(({ parentPath, name }) => join(parentPath, name));
-  const [program = '', ...args] = argvOf(mysqlbinlog, [
-    '--no-defaults',
-    '--base64-output=decode-rows',
-    ...files,
-  ]);
-  const text = execFileSync(program, args, {
-    env: { ...process.env, ...mysqlbinlog.env },
-    maxBuffer: 1e9,
-    encoding: 'utf8',
-    stdio: ['ignore', 'pipe', 'ignore'],
-  });
+  const text = await readKeptBinlogs(member);
   return [...text.matchAll(/GTID_NEXT= '([^']+:\d+)'/g)].map(([, gtid]) => gtid).join(',');
 }
 

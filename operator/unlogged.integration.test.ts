@@ -6,7 +6,6 @@ import { lastPrimary } from './decide/roles.ts';
 import type { Operator } from './operator.ts';
 import { ordersOf } from './orders.ts';
 import {
-  anotherPrimary,
   eventually,
   primaryOf,
   purgeBinlogs,
@@ -156,38 +155,11 @@ test('an errant transaction whose binlog was purged is not reported as kept', LI
   assert.doesNotMatch(textsOf(operator), /are saved/);
 });
 
-test('RESET BINARY LOGS AND GTIDS on the primary leads to a failover', LIMIT, async () => {
-  const load = startLoad(cluster, 2);
-  await load.more(20);
-  const old = primary();
-  await asRoot(old, 'RESET BINARY LOGS AND GTIDS');
-  await anotherPrimary(operator, old.name);
-  await load.more(20);
-  await well();
-  await checkNothingLost(cluster, operator, load);
-});
-
-test(
-  'so does a reset while no client writes, and it marks no replica as errant',
-  LIMIT,
-  async () => {
-    // A new operator has no events of earlier tests.
-    await operator.stop();
-    operator = cluster.operate();
-    const old = cluster.member(await well());
-    await asRoot(old, 'INSERT INTO shop.item VALUES (20)');
-    await asRoot(old, 'RESET BINARY LOGS AND GTIDS');
-    await anotherPrimary(operator, old.name);
-    await well();
-    assert.doesNotMatch(textsOf(operator), new RegExp(`that ${old.name} never had`));
-    assert.deepEqual(await everywhere(countOf(20)), [1, 1, 1]);
-  },
-);
-
 test('after a reset on all members, the remedy in the status works', LIMIT, async () => {
   const source = primary();
   await order('/pause', {});
-  for (const member of cluster.members) await asRoot(member, 'RESET BINARY LOGS AND GTIDS');
+  for (const member of cluster.members)
+    await asRoot(member, 'SET ROLE ALL; RESET BINARY LOGS AND GTIDS');
   await order('/resume', {});
   await reported(new RegExp(`data keep ${source.name}`));
   await decideOn('keep', source);

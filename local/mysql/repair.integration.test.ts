@@ -83,6 +83,7 @@ async function sql(name: string, text: string): Promise<unknown> {
   const root = await createConnection({ socketPath, user: 'root', password });
   root.on('error', () => undefined);
   try {
+    await root.query('SET ROLE ALL');
     return await value(root, text);
   } finally {
     root.destroy();

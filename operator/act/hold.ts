@@ -1,7 +1,7 @@
 import { formatGtidSet, intersection } from '../../common/gtid.ts';
 import { compare } from '../decide/compare.ts';
 import { remedyFor } from '../decide/findings.ts';
-import type { MemberStatus } from '../decide/observation.ts';
+import { answering, type MemberStatus } from '../decide/observation.ts';
 import {
   declaredOnly,
   isHeld,
@@ -11,6 +11,7 @@ import {
 } from '../decide/unlogged.ts';
 import { writeMark } from '../mysql/unlogged-mark.ts';
 import { controlOf, type Context } from './context.ts';
+import { readPrimary } from './read-primary.ts';
 
 /** A commit is visible a moment before its GTID is, so a gap must last this long, ms. */
 const GAP_MS = 200;
@@ -69,8 +70,7 @@ export async function whyHold(
   { member, primary }: Pair,
 ): Promise<string | undefined> {
   let own = await holdIfNeeded(context, member);
-  const theirs = await controlOf(context, primary).status();
-  if (theirs.gap !== undefined || theirs.isGivenUp) return `${primary} has lost its GTID history`;
+  const theirs = await readPrimary(context, primary);
   const comparison = compare(own, theirs);
   const unsaved = comparison.kind === 'errant' && intersection(comparison.errant, own.purged);
   if (unsaved !== false && unsaved.size > 0 && own.mark.state === 'none' && !own.isGivenUp) {
@@ -88,7 +88,8 @@ export async function whyHold(
 export async function giveUpForGap(context: Context, member: string): Promise<void> {
   await context.clock.sleep(GAP_MS);
   await context.locks.of(member).take();
-  const { gap } = await controlOf(context, member).status();
+  await context.watch.refresh([member]);
+  const gap = answering(context.watch.known()).find(({ name }) => name === member)?.status.gap;
   if (gap === undefined) return;
   await controlOf(context, member).giveUp();
   context.journal.warn(

@@ -19,7 +19,15 @@ import { setAcknowledging } from '../mysql/acknowledging.ts';
 import { receiveBacklog } from './backlog.ts';
 import { controlOf, type Context } from './context.ts';
 import { demote } from './demote.ts';
-import { checkWipe, isOnlyAwaitingCopy, MustWaitError, reseed, type Reseeding } from './reseed.ts';
+import { readPrimary } from './read-primary.ts';
+import {
+  checkWipe,
+  isOnlyAwaitingCopy,
+  isResetPrimary,
+  MustWaitError,
+  reseed,
+  type Reseeding,
+} from './reseed.ts';
 
 /** Between two looks at a member that applies or catches up, ms. */
 const LOOK_MS = 20;
@@ -66,7 +74,7 @@ export async function rejoin(context: Context, task: Rejoining): Promise<void> {
   if (source !== undefined) return catchUp(context, reseeding, source);
   const own = await stopAndApply(context, task, before);
   if (own.promise === undefined) await checkNoLaterEpoch(context, task);
-  const theirs = await controlOf(context, primary).status();
+  const theirs = await readPrimary(context, primary);
   const comparison = compare(own, theirs);
   switch (comparison.kind) {
     case 'errant':
@@ -106,7 +114,7 @@ async function compareConnected(
   const isConnected =
     receiver.state === 'on' && follows(status, controlOf(context, primary).address);
   if (!isConnected) return undefined;
-  const theirs = await controlOf(context, primary).status();
+  const theirs = await readPrimary(context, primary);
   const comparison = compare(status, theirs);
   if (comparison.kind === 'errant') await controlOf(context, member).markErrant(status);
   if (comparison.kind === 'errant' || mustBeCopied(status, theirs)) {
@@ -133,6 +141,7 @@ async function stopAndApply(
   const control = controlOf(context, task.member);
   await control.stopReceiver();
   const stopped = await control.status();
+  if (await isResetPrimary(context, task, stopped)) return stopped;
   // Start the applier only if it has work. It may find an incomplete transaction in the relay log.
   // STOP REPLICA then hangs for a minute, and a re-seed times out.
   if (!hasAppliedAll(stopped)) await control.startApplier(stopped);

@@ -128,6 +128,19 @@ export const isOnlyAwaitingCopy = async (
   status.applier.running &&
   compare(status, await controlOf(context, primary).status()).kind !== 'errant';
 
+/**
+ * Whether a member was reset as the primary, and its relay log has nothing to save. Its applier must
+ * stay as it is: a start counts as a write, so the member would be restarted again and again.
+ */
+export const isResetPrimary = async (
+  context: Context,
+  { member, primary }: Rejoining,
+  { isGivenUp, row, received, executed }: MemberStatus,
+): Promise<boolean> =>
+  isGivenUp &&
+  row?.member === member &&
+  contains((await controlOf(context, primary).status()).executed, subtract(received, executed));
+
 /** An administrator can write to a member that the operator has never let write. */
 const wasWritable = ({ watch }: Context, member: string): boolean =>
   watch.known().find(({ name }) => name === member)?.inspection?.wasWritable === true;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { gtids, uuidOf } from '../decide/fixtures.ts';
-import { gapIn } from './gap.ts';
+import { gtids, primary, uuidOf } from '../decide/fixtures.ts';
+import { gapIn, wasResetBetween } from './gap.ts';
 import type { RawStatus } from './status.ts';
 
 test('detects a GTID reset although tagged transactions followed it', () => {
@@ -9,4 +9,14 @@ test('detects a GTID reset although tagged transactions followed it', () => {
   assert.match(gapIn(status, gtids('0:a:1-5')) ?? '', /was reset/);
   assert.equal(gapIn(status, gtids('0:1-3:a:1-5')), undefined);
   assert.equal(gapIn(status, gtids('1:a:1-5')), undefined);
+});
+
+test('a set that shrinks is a reset only while the same mysqld stays the primary', () => {
+  const before = primary(0, { executed: '0:1-100', wroteSinceStart: true }).status;
+  const after = { ...before, executed: gtids('0:1-3') };
+  assert.equal(wasResetBetween(before, after), true);
+  assert.equal(wasResetBetween(after, before), false);
+  assert.equal(wasResetBetween(before, { ...after, wroteSinceStart: false }), false);
+  assert.equal(wasResetBetween(before, { ...after, serverUuid: uuidOf(1) }), false);
+  assert.equal(wasResetBetween(before, { ...after, row: { ...after.row, epoch: 2 } }), false);
 });

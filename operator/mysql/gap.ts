@@ -1,5 +1,9 @@
-import { type GtidSet, ofServer } from '../../common/gtid.ts';
+import { contains, type GtidSet, ofServer } from '../../common/gtid.ts';
+import type { MemberStatus } from '../decide/observation.ts';
 import type { RawStatus } from './status.ts';
+
+/** The gap of a member whose GTID set was reset. */
+export const WAS_RESET = 'its GTID set was reset (RESET BINARY LOGS AND GTIDS)';
 
 /** The number of replication filters, as part of the status statement. */
 export const FILTERS = `(SELECT COUNT(*) FROM performance_schema.replication_applier_filters
@@ -20,7 +24,18 @@ export function gapIn(
   const writer = row.serverUuid;
   const isReset =
     executed.get(writer)?.[0]?.first !== 1 && ofServer(executed, writer).size === executed.size;
-  if (isReset) return 'its GTID set was reset (RESET BINARY LOGS AND GTIDS)';
+  if (isReset) return WAS_RESET;
   // A filtered transaction is committed without its rows.
   return filters > 0 && writer !== serverUuid ? 'it has a replication filter' : undefined;
 }
+
+/**
+ * Whether a primary's GTID set was reset between two of its statuses. {@link gapIn} misses that as
+ * soon as a new commit has taken the number 1. A set that shrank across a restart is not reported:
+ * that is an older copy of the data, whose GTIDs are still right.
+ */
+export const wasResetBetween = (before: MemberStatus, after: MemberStatus): boolean =>
+  after.wroteSinceStart &&
+  after.serverUuid === before.serverUuid &&
+  after.row?.epoch === before.row?.epoch &&
+  !contains(after.executed, before.executed);

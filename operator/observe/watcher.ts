@@ -1,5 +1,6 @@
 import type { MemberAddress } from '../../common/members.ts';
 import type { Contact, MemberStatus } from '../decide/observation.ts';
+import { WAS_RESET, wasResetBetween } from '../mysql/gap.ts';
 import {
   codeOf,
   DeadlineError,
@@ -57,6 +58,8 @@ export class MemberWatcher {
   #polling: Promise<void> | undefined;
   #trouble: Trouble | undefined;
   #status: MemberStatus | undefined;
+  /** The `server_uuid` under which it was seen to be reset, until the member records that. */
+  #resetUuid: string | undefined;
   #isFresh = false;
   #askedAt = 0;
   #answeredAt: number;
@@ -141,8 +144,12 @@ export class MemberWatcher {
     }
   }
 
-  #answered(status: MemberStatus, askedAt: number): void {
+  #answered(answer: MemberStatus, askedAt: number): void {
     const before = this.#status;
+    if (answer.isGivenUp) this.#resetUuid = undefined;
+    else if (before !== undefined && wasResetBetween(before, answer))
+      this.#resetUuid = answer.serverUuid;
+    const status = answer.serverUuid === this.#resetUuid ? { ...answer, gap: WAS_RESET } : answer;
     const isNews =
       this.#trouble !== undefined ||
       !this.#isFresh ||

@@ -58,3 +58,10 @@ export function resetGtids({ disk, mysqld }: Member): void {
   disk.purgedUntil = disk.log.length;
   for (const stream of mysqld.replication.streams.values()) stream.sent = Infinity;
 }
+
+/** The old position is ahead of all new ones, so commits no longer wait for a replica. */
+export function receiveStaleAck({ mysqld }: Member): void {
+  if (mysqld === undefined) return;
+  mysqld.hasStaleAck = true;
+  mysqld.release();
+}

@@ -1,5 +1,5 @@
 import { discard, keep } from '../../operator/data-orders.ts';
-import { declareGtids, resetGtids, writeUnlogged } from './bypass.ts';
+import { declareGtids, receiveStaleAck, resetGtids, writeUnlogged } from './bypass.ts';
 import { emptyDisk } from './disk.ts';
 import type { Member } from './member.ts';
 import { HOST } from './network.ts';
@@ -154,6 +154,7 @@ export class Faults {
     'unlogged-write': ({ member }) => writeUnlogged(member),
     'declare-gtids': ({ member }) => declareGtids(member),
     'reset-gtids': ({ member }) => resetGtids(member),
+    'stale-ack': ({ member }) => receiveStaleAck(member),
     'keep-data': ({ member, operator }) => {
       this.#world.checks.unlogged = 'kept';
       operator?.decideOnData(keep, member.name);

@@ -514,6 +514,11 @@ const BYPASSES: readonly Mutant[] = [
     rule: 'A member whose GTID set was reset gives up its data.',
     edits: [mysql('gap', 'if (isReset)', 'if (isReset && filters > 0)')],
   },
+  {
+    name: 'reset-hidden-by-commits',
+    rule: 'A primary whose GTID set shrinks gives up its data, whatever it has committed since.',
+    edits: [mysql('gap', 'after.wroteSinceStart &&', 'after.isGivenUp &&')],
+  },
 ];
 
 /** Each rule's mutant. */

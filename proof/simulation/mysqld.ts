@@ -46,6 +46,8 @@ export class Mysqld {
   waitCount = 1;
   trace = 32;
   stopping = false;
+  /** Commits succeed without a replica. Such a commit may be lost, so the checks leave it out. */
+  hasStaleAck = false;
   /** Rows of performance_schema.variables_info for what an administrator has set, newest first. */
   readonly variablesInfo: Readonly<Record<string, string>>[] = [];
   readonly sessions = new Map<number, ServerSession>();
@@ -234,7 +236,7 @@ export class Mysqld {
       const told = first.session?.alive === true && !first.session.killed && !this.stopping;
       // An operator believes its row only with the lock in its hand: that is looked at when the
       // member opens.
-      if (first.session?.user === USERS.service && told)
+      if (first.session?.user === USERS.service && told && !this.hasStaleAck)
         this.world.checks.acknowledged(this.member, first);
       first.finished('committed');
     }
@@ -242,7 +244,7 @@ export class Mysqld {
   }
 
   #isReleased({ acks }: HungCommit): boolean {
-    return !this.source || this.stopping || countOf(acks) >= this.waitCount;
+    return !this.source || this.stopping || this.hasStaleAck || countOf(acks) >= this.waitCount;
   }
 
   // Waiting

@@ -48,6 +48,8 @@ export type FaultKind =
   | 'declare-gtids'
   /** root runs RESET BINARY LOGS AND GTIDS. */
   | 'reset-gtids'
+  /** An acknowledgement of a position from before that reset arrives. */
+  | 'stale-ack'
   /** `holdfast data keep` and `holdfast data discard`. */
   | 'keep-data'
   | 'discard-data';

@@ -721,6 +721,12 @@ export const BYPASSES: readonly Story[] = [
     'P is reset, and dies when the failover begins. Its recovered commits have old GTIDs.',
     [fault(5000, 'reset-gtids', 0, 1), at(5000, ['before', 'STOP REPLICA IO'], ['kill', 0, 100])],
   ),
+  story(
+    'reset-primary-and-commits',
+    'P is reset, and a late acknowledgement lets its next commits succeed with the GTIDs 1, 2, …',
+    [fault(5000, 'reset-gtids', 0, 1), fault(5001, 'stale-ack', 0, 1)],
+    { gapMs: 2500, load: { writers: 2, pauseMs: 40 } },
+  ),
   story('reset-replica', 'root resets the GTIDs of R1. Then P dies.', [
     fault(5000, 'reset-gtids', 1, 1),
     fault(15_000, 'kill', 0, 3000),

@@ -118,6 +118,9 @@ const UNSAFE_PRIVILEGES = [
   'SYSTEM_USER',
   // Allows attaching a replica. If it acknowledges commits, a failover can lose them.
   'REPLICATION SLAVE',
+  // Allows RESET BINARY LOGS AND GTIDS, after which MySQL can acknowledge commits that no replica
+  // has, and RESET REPLICA, which deletes acknowledged transactions that are not yet applied.
+  'RELOAD',
 ].join(', ');
 
 const WRITE_PRIVILEGES = 'INSERT, UPDATE, DELETE, CREATE, DROP, ALTER, INDEX, TRIGGER, CREATE VIEW';

@@ -1,0 +1,102 @@
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { TestMember } from '../local/testing/servers.ts';
+import type { Operator } from './operator.ts';
+import {
+  anotherPrimary,
+  startCluster,
+  textsOf,
+  wellAgain,
+  type TestCluster,
+} from './testing/cluster.ts';
+import { readKeptBinlogs } from './testing/kept-binlogs.ts';
+import { checkNothingLost, makeTable, rowsOn, sameEverywhere, startLoad } from './testing/load.ts';
+import { asRoot, clientAsRoot } from './testing/root.ts';
+
+const LIMIT = { timeout: 300_000 };
+/** Under load, a partially received transaction can delay a re-seed by over a minute. */
+const WELL_MS = 180_000;
+const RESET = 'RESET BINARY LOGS AND GTIDS';
+let cluster: TestCluster;
+let operator: Operator;
+
+const healthyPrimary = async (): Promise<TestMember> =>
+  cluster.member(await wellAgain(operator, WELL_MS));
+
+before(async () => {
+  cluster = await startCluster();
+  operator = cluster.operate();
+  await makeTable(await healthyPrimary());
+}, LIMIT);
+after(() => cluster.stop(), LIMIT);
+
+test('root cannot reset a log without its role, and no write is lost', LIMIT, async () => {
+  const load = startLoad(cluster, 2);
+  await load.more(20);
+  for (const member of cluster.members) {
+    for (const statement of [RESET, 'RESET REPLICA']) {
+      await assert.rejects(asRoot(member, statement), { errno: 1227, message: /RELOAD/ });
+    }
+  }
+  await load.more(20);
+  await checkNothingLost(cluster, operator, load);
+});
+
+test('root can still flush tables and privileges, and logs with its role', LIMIT, async () => {
+  const primary = await healthyPrimary();
+  await asRoot(primary, 'FLUSH PRIVILEGES; FLUSH STATUS; FLUSH TABLES WITH READ LOCK');
+  await asRoot(primary, "PURGE BINARY LOGS BEFORE '2000-01-01'");
+  for (const flags of [['--source-data'], ['--flush-logs', '--init-command=SET ROLE ALL']]) {
+    const args = ['--single-transaction', ...flags, 'holdfast'];
+    const { stdout, stderr } = await clientAsRoot('mysqldump', primary, args);
+    assert.match(stdout, /Dump completed/, stderr);
+  }
+});
+
+test('a reset of an idle primary leads to a failover, and loses nothing', LIMIT, async () => {
+  const old = await healthyPrimary();
+  const load = startLoad(cluster, 1);
+  await load.more(20);
+  await load.stop();
+  await asRoot(old, `SET ROLE ALL; ${RESET}`);
+  await anotherPrimary(operator, old.name);
+  await healthyPrimary();
+  assert.doesNotMatch(textsOf(operator), new RegExp(`that ${old.name} never had`));
+  await checkNothingLost(cluster, operator, load);
+});
+
+test('a reset is detected although commits follow it, and those are saved', LIMIT, async () => {
+  const old = await healthyPrimary();
+  const slow = cluster.members.find((member) => member !== old) ?? assert.fail();
+  const root = await old.connectAsRoot();
+  await root.query('SET ROLE ALL; FLUSH BINARY LOGS');
+  const load = startLoad(cluster, 12);
+  await load.more(100);
+
+  // Its acknowledgements arrive after the reset, with positions that are ahead of all new ones.
+  await slow.freeze();
+  await sleep(100);
+  const earlier = [...load.acknowledged];
+  await root.query(RESET);
+  await slow.thaw();
+  root.destroy();
+
+  await anotherPrimary(operator, old.name);
+  await healthyPrimary();
+  const failedOverAt = load.acknowledged.length;
+  await load.more(20);
+  await load.stop();
+  await sameEverywhere(cluster.members);
+
+  const [rows, ...others] = await Promise.all(cluster.members.map(rowsOn));
+  for (const other of others) assert.deepEqual(other, rows);
+  const missing = (values: readonly string[]): string[] =>
+    values.filter((value) => rows.get(value) !== 1);
+  assert.deepEqual(missing([...earlier, ...load.acknowledged.slice(failedOverAt)]), []);
+  const kept = await readKeptBinlogs(old);
+  assert.deepEqual(
+    missing(load.acknowledged).filter((value) => !kept.includes(`'${value}'`)),
+    [],
+  );
+});
