@@ -727,6 +727,12 @@ export const BYPASSES: readonly Story[] = [
     [fault(5000, 'reset-gtids', 0, 1), fault(5001, 'stale-ack', 0, 1)],
     { gapMs: 2500, load: { writers: 2, pauseMs: 40 } },
   ),
+  story(
+    'reset-primary-unwatched',
+    'P is reset while no operator runs, so none sees its GTID set shrink.',
+    [fault(4900, 'operator-kill', 0, 200), fault(5000, 'reset-gtids', 0, 1)],
+    { gapMs: 2500 },
+  ),
   story('reset-replica', 'root resets the GTIDs of R1. Then P dies.', [
     fault(5000, 'reset-gtids', 1, 1),
     fault(15_000, 'kill', 0, 3000),
