@@ -25,9 +25,10 @@ put_broken_data_aside() {
 }
 
 # Files of CLONE itself. #status_error is there from before the old data is removed until the
-# statement ends; #status_fix from its success until mysqld starts with the new data.
+# statement ends; #status_fix from its success until mysqld starts with the new data. For a moment
+# both exist, and mysqld rolls such a clone back.
 clone_is_complete() { [ -e "$data/#clone/#status_fix" ]; }
-clone_was_interrupted() { [ -e "$data/#clone/#status_error" ] && ! clone_is_complete; }
+clone_was_interrupted() { [ -e "$data/#clone/#status_error" ]; }
 
 # --- before each start of mysqld ---
 

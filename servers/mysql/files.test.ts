@@ -192,11 +192,10 @@ for (const shell of SHELLS) {
 
     test('the data of an interrupted CLONE is put aside, that of a complete one is not', () => {
       run('put_broken_data_aside');
-      mark('#status_error');
       mark('#status_fix');
       run('put_broken_data_aside');
       assert.ok(existsSync(inData('auto.cnf')));
-      rmSync(inData('#clone/#status_fix'));
+      mark('#status_error');
       mkdirSync(join(volume, 'data-broken-off'));
       assert.equal(
         run('put_broken_data_aside'),

@@ -186,11 +186,27 @@ test('a CLONE gives a new server_uuid, and the old binlogs are kept', LIMIT, asy
 test('reissued-gtid: a kill right after a CLONE leaves a new server_uuid', LIMIT, async () => {
   const before = await uuid(replica);
   const cloned = clone().catch(() => undefined);
-  await waitFor('CLONE to be whole', () => Promise.resolve(cloneMark('#status_fix')));
+  const isComplete = (): boolean => cloneMark('#status_fix') && !cloneMark('#status_error');
+  await waitFor('CLONE to be complete', () => Promise.resolve(isComplete()));
   await replica.kill('SIGKILL');
   await cloned;
   await replica.start();
   assert.notEqual(await uuid(replica), before);
+  assert.equal(await executed(replica), await executed(primary));
+});
+
+test('half-cloned: a CLONE that left both of its markers is discarded', LIMIT, async () => {
+  const before = await uuid(replica);
+  await clone();
+  await replica.ended;
+  writeFileSync(join(replica.dataDir, '#clone', '#status_error'), '');
+  await replica.start();
+  assert.match(replica.prepared.events.join(), /a CLONE was interrupted/);
+  assert.notEqual(await uuid(replica), before);
+  assert.equal(await executed(replica), '');
+  await clone();
+  await replica.ended;
+  await replica.start();
   assert.equal(await executed(replica), await executed(primary));
 });
 
