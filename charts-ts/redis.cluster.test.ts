@@ -23,21 +23,33 @@ const redis = (pod: string, command: string): string => sh(pod, 'redis', `${ASK}
 const roleOf = (pod: string): string => redis(pod, 'ROLE').split('\n')[0] ?? '';
 const host = (pod: string): string => `${pod}.${space.name}.svc.cluster.local`;
 
-/** The one master that all Sentinels name, with two replicas that have caught up. */
-function whole(): string | undefined {
-  // One exec for all, and one line for each: kubectl takes much longer than the queries.
+/** One line for each server's role, then each Sentinel's master, then the replicas it has seen. */
+function views(): readonly string[] {
+  const sentinel = (pod: string): string => `-h ${host(pod)} -p 26379 SENTINEL`;
   const queries = [
     ...PODS.map((pod) => `-h ${host(pod)} ROLE`),
-    ...SENTINELS.map((pod) => `-h ${host(pod)} -p 26379 SENTINEL GET-MASTER-ADDR-BY-NAME holdfast`),
+    ...SENTINELS.map((pod) => `${sentinel(pod)} GET-MASTER-ADDR-BY-NAME holdfast`),
+    ...SENTINELS.map(
+      (pod) => `${sentinel(pod)} REPLICAS holdfast | sed -n '/^\\(flags\\|role-reported\\)$/{n;p}'`,
+    ),
   ];
+  // One exec for all: kubectl takes much longer than the queries.
   const script = queries.map((query) => `echo reply $(${ASK} ${query})`).join('; ');
-  const replies = sh('redis-2', 'redis', script).split('\n');
+  return sh('redis-2', 'redis', script).split('\n');
+}
+
+/**
+ * The one master that all Sentinels name, with two replicas that have caught up. A Sentinel that
+ * still takes a replica for a stray master would undo its promotion.
+ */
+function masterIn(replies: readonly string[]): string | undefined {
   const master = PODS.find((_, index) => replies[index]?.startsWith('reply master '));
   if (master === undefined) return undefined;
   const address = `${host(master)} 6379`;
   const expected = [
     ...PODS.map((pod) => (pod === master ? 'master' : `slave ${address} connected`)),
     ...SENTINELS.map(() => address),
+    ...SENTINELS.map(() => 'slave slave slave slave'),
   ];
   return expected.every((text, index) => replies[index]?.startsWith(`reply ${text}`))
     ? master
@@ -45,9 +57,13 @@ function whole(): string | undefined {
 }
 
 async function settled(): Promise<string> {
-  let master: string | undefined;
-  await until('one master, and everybody knows it', () => (master = whole()) !== undefined);
-  return master ?? assert.fail();
+  let master = '';
+  await until('one master, and everybody knows it', () => {
+    const replies = views();
+    master = masterIn(replies) ?? assert.fail(replies.join('\n'));
+    return true;
+  });
+  return master;
 }
 
 before(async () => {
@@ -103,6 +119,17 @@ if (IS_FULL_TIER)
     kubectl('delete', 'pod', ...SENTINELS);
     assert.equal(await settled(), master);
   });
+
+test('a master that was demoted by mistake takes its role back', LIMIT, async (t) => {
+  const master = await settled();
+  redis(master, 'SET kept again');
+  // Leaves the Sentinels no replica to promote.
+  for (const pod of PODS) redis(pod, 'CONFIG SET replica-priority 0');
+  t.after(() => PODS.forEach((pod, n) => redis(pod, `CONFIG SET replica-priority ${100 + n}`)));
+  assert.equal(redis(master, `REPLICAOF ${host('redis-8')} 6379`), 'OK');
+  assert.equal(await settled(), master);
+  assert.equal(redis(master, 'GET kept'), 'again');
+});
 
 test('after the end of all pods there is one master again', LIMIT, async () => {
   kubectl('delete', 'pod', ...PODS, ...SENTINELS, '--force', '--grace-period=0');

@@ -37,7 +37,8 @@ find_master() {
 leave_data_alone() {
   [ "$master" = "$self" ] && others_hold_data || return 0
   say "waiting for Sentinel to promote another master, because this server restarted empty"
-  give_up_after 8
+  # Long enough for a second election after a split vote.
+  give_up_after 15
   while [ "$master" = "$self" ] && is_time; do
     sleep 0.2
     ask_sentinels
@@ -72,18 +73,26 @@ is_astray() {
     *) return 1 ;;
   esac
   ask_sentinels
-  [ "$most" -ge 2 ] && [ "$master" != "$followed" ] && [ "$master" != "$self" ]
+  [ "$most" -ge 2 ] && [ "$master" != "$followed" ]
 }
 
-# Sentinel discovers a replica through the master, within 10 s. After a failover in that time, nobody
-# would reconfigure this server. The second check lets a failover in progress finish.
+# Changes whenever this server is promoted, or synchronizes with another master.
+replication_id() { redis_cli -p "$REDIS_PORT" INFO replication | grep '^master_replid:'; }
+
+# Corrects this server's role where Sentinel does not:
+# - Sentinel discovers a replica through the master, within 10 s, and misses it in a failover before then.
+# - A Sentinel that last saw this server as a stray master can demote it just after its promotion.
+# The second check lets a failover in progress finish. With another replication ID, it has found a new one.
 rejoin_when_astray() {
   while sleep 10; do
     is_astray || continue
+    first_id=$(replication_id)
     sleep 5
     is_astray || continue
-    say "following $master, because Sentinel has not reconfigured this server"
-    redis_cli -p "$REDIS_PORT" REPLICAOF "$master" "$REDIS_PORT" >/dev/null
+    [ "$(replication_id)" = "$first_id" ] || continue
+    say "the master is $master, and Sentinel has not reconfigured this server"
+    if [ "$master" = "$self" ]; then set -- NO ONE; else set -- "$master" "$REDIS_PORT"; fi
+    redis_cli -p "$REDIS_PORT" REPLICAOF "$@" >/dev/null
   done
 }
 

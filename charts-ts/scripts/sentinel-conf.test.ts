@@ -44,7 +44,7 @@ for (const shell of SHELLS) {
         'sentinel announce-ip sentinel-1.svc',
         'sentinel monitor holdfast redis-0.svc 6379 2',
         'sentinel config-epoch holdfast 0',
-        'sentinel down-after-milliseconds holdfast 1000',
+        'sentinel down-after-milliseconds holdfast 2000',
         'sentinel auth-pass holdfast "secret-redis"',
         'sentinel sentinel-pass "secret-redis"',
         'requirepass "secret-redis"',

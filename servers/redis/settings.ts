@@ -116,8 +116,12 @@ export interface SentinelSettings extends RedisPasswords, Listening {
 export const sentinelId = (name: string): string =>
   createHash('sha1').update(`holdfast ${name}`).digest('hex');
 
-/** A Sentinel's timeouts on both platforms. Each follows the word `sentinel` in its settings. */
-export const sentinelTimeouts = (downAfterMs = 1000): readonly string[] => [
+/**
+ * A Sentinel's timeouts on both platforms. Each follows the word `sentinel` in its settings.
+ * @param downAfterMs must be well above a second. Sentinel can take that long to connect to a new
+ *   master, and would then start another failover.
+ */
+export const sentinelTimeouts = (downAfterMs = 2000): readonly string[] => [
   `down-after-milliseconds ${REDIS_MASTER} ${downAfterMs}`,
   // A failover that failed is tried again after twice this.
   `failover-timeout ${REDIS_MASTER} 3000`,
