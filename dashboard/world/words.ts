@@ -224,7 +224,7 @@ export function promiseOf({ where, virtualIp }: World, { name, role, state }: Pa
   }
   if (role === 'master') {
     return (
-      'It is restarted, or the Sentinels elect a new master after a second. Reads go ' +
+      'It is restarted, or the Sentinels elect a new master after two seconds. Reads go ' +
       'to MySQL in the meantime.'
     );
   }
