@@ -23,7 +23,7 @@ export const PROTECTED_OPTIONS: readonly ProtectedOptions[] = [
     binlog_checksum binlog_do_db binlog_format binlog_ignore_db binlog_row_image default_storage_engine
     disabled_storage_engines enforce_gtid_consistency group_replication* gtid_mode gtid_purged init_replica log_bin log_bin_index
     log_replica_updates replica_exec_mode replica_preserve_commit_order replica_skip_errors
-    replica_transaction_retries replica_type_conversions replicate_* sql_generate_invisible_primary_key sql_log_bin sql_replica_skip_counter`,
+    replica_transaction_retries replica_type_conversions replicate_* sql_log_bin sql_replica_skip_counter`,
   ),
   group(
     'failover and fencing depend on it',

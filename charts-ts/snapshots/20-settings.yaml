@@ -47,8 +47,6 @@ data:
 
     # CLONE copies only InnoDB tables, and only InnoDB commits atomically with the binary log.
     disabled_storage_engines = MyISAM,MRG_MYISAM,MEMORY,CSV,ARCHIVE,BLACKHOLE,FEDERATED
-    # Without a primary key, a replica may scan the table for each changed row.
-    sql_generate_invisible_primary_key = ON
     # Lets root write to every schema except those with the accounts and the epoch row.
     partial_revokes = ON
 

@@ -28,7 +28,6 @@ const PROTECTED = [
   'replica_preserve_commit_order',
   'replica_skip_errors',
   'skip_replica_start',
-  'sql_generate_invisible_primary_key',
   'super_read_only',
   'sync_binlog',
   'sync_relay_log',
