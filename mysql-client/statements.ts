@@ -1,3 +1,5 @@
+import { BYTE } from '../common/sql/spans.ts';
+import { DEFAULT_DIALECT, Tokenizer } from '../common/sql/tokenizer.ts';
 import { InvalidInput } from './errors.ts';
 
 /*
@@ -6,36 +8,58 @@ import { InvalidInput } from './errors.ts';
  * or after WITH are refused by MySQL, since the sessions for reads are read-only.
  */
 
-const STRINGS_AND_COMMENTS = new RegExp(
-  [
-    /'[^'\\]*(?:\\.[^'\\]*)*'/,
-    /"[^"\\]*(?:\\.[^"\\]*)*"/,
-    /`[^`]*`/,
-    // MySQL executes what is inside /*! */, so only the markers are removed.
-    /\/\*!\d*/,
-    /\/\*.*?\*\//,
-    /\*\/(?!\*)/,
-    /(?:#|--(?=\s|$))[^\n]*/,
-  ]
-    .map(({ source }) => source)
-    .join('|'),
-  'gs',
-);
+/** The tokens of a statement in upper case: all those of a SET, otherwise the first few. */
+type Words = readonly string[];
 
-/** The statements without strings and comments. Of quoted names, only simple ones are kept. */
-const statementsOf = (sql: string): readonly string[] =>
-  sql
-    .replaceAll(STRINGS_AND_COMMENTS, (text) => (/^`\w+`$/.test(text) ? text : ' '))
-    .split(';')
-    .map((statement) => statement.trim());
+const HEAD_WORDS = 3;
+
+/** A quoted name keeps a backtick before it, since it is no keyword. Values are empty. */
+function wordOf(tokens: Tokenizer): string {
+  const { kind } = tokens;
+  if (kind === 'identifier') return `\`${tokens.name().toUpperCase()}`;
+  return kind === 'word' || kind === 'symbol' ? tokens.name().toUpperCase() : '';
+}
+
+/** Reads through the next semicolon. */
+function readStatement(sql: Buffer, tokens: Tokenizer): Words {
+  const words: string[] = [];
+  while (tokens.next() !== 'end' && sql[tokens.start] !== BYTE.semicolon) {
+    if (tokens.kind === 'hint' || tokens.kind === 'invalid') continue;
+    if (words.length < HEAD_WORDS || words[0] === 'SET') words.push(wordOf(tokens));
+  }
+  return words;
+}
+
+const EXCERPT_LENGTH = 60;
+
+/** The beginning of a statement, without strings and comments: they may hold secrets. */
+function excerptOf(sql: Buffer, tokens: Tokenizer): string {
+  let [text, end] = ['', 0];
+  while (text.length <= EXCERPT_LENGTH && tokens.next() !== 'end') {
+    if (sql[tokens.start] === BYTE.semicolon) break;
+    if (['string', 'hint', 'invalid'].includes(tokens.kind)) continue;
+    text += (tokens.start > end ? ' ' : '') + sql.toString('utf8', tokens.start, tokens.end);
+    end = tokens.end;
+  }
+  return text.trim().split(' ', HEAD_WORDS).join(' ').slice(0, EXCERPT_LENGTH);
+}
+
+type Pattern = (words: Words) => boolean;
 
 interface Rule {
-  readonly pattern: RegExp;
+  readonly pattern: Pattern;
+  readonly unless?: Pattern;
   readonly reason: string;
 }
 
-const startsWith = (...words: readonly string[]): RegExp =>
-  new RegExp(String.raw`^(?:${words.join('|')})\b`, 'i');
+function startsWith(...beginnings: readonly string[]): Pattern {
+  const byFirst = new Map<string | undefined, readonly Words[]>();
+  for (const words of beginnings.map((beginning) => beginning.split(' ')))
+    byFirst.set(words[0], [...(byFirst.get(words[0]) ?? []), words]);
+  return (words) =>
+    byFirst.get(words[0])?.some((wanted) => wanted.every((word, at) => words[at] === word)) ??
+    false;
+}
 
 const SESSION_VARIABLES = [
   'autocommit',
@@ -45,24 +69,37 @@ const SESSION_VARIABLES = [
   'sql_log_bin',
   'gtid_next',
   'character_set_client',
-].join('|');
+].flatMap((name) => [name.toUpperCase(), `\`${name.toUpperCase()}`]);
+
+const hasPair = (words: Words, firsts: Words, seconds: Words): boolean =>
+  words.some((word, at) => firsts.includes(word) && seconds.includes(words[at + 1] ?? ''));
+
+const setsTransaction = startsWith(
+  'SET TRANSACTION',
+  'SET SESSION TRANSACTION',
+  'SET LOCAL TRANSACTION',
+);
+const SET_CHARSET = ['SET NAMES', 'SET CHARSET', 'SET CHARACTER SET'];
+const setsCharset = startsWith(...SET_CHARSET);
+const keepsCharset = startsWith(...SET_CHARSET.map((beginning) => `${beginning} UTF8MB4`));
+
+function changesSession(words: Words): boolean {
+  if (words[0] !== 'SET') return words[0] === 'USE';
+  if (setsTransaction(words)) return hasPair(words, ['READ'], ['WRITE', 'ONLY']);
+  if (setsCharset(words) && !keepsCharset(words)) return true;
+  return hasPair(words, SESSION_VARIABLES, ['=', ':=']);
+}
 
 const ALWAYS: readonly Rule[] = [
   {
-    pattern: startsWith(
-      'BEGIN',
-      'START',
-      'COMMIT',
-      String.raw`ROLLBACK(?!\s+(?:WORK\s+)?TO\b)`,
-      'XA',
-      'LOCK',
-      'UNLOCK',
-    ),
+    pattern: startsWith('BEGIN', 'START', 'COMMIT', 'ROLLBACK', 'XA', 'LOCK', 'UNLOCK'),
+    unless: startsWith('ROLLBACK TO', 'ROLLBACK WORK TO'),
     reason: 'the client begins and ends transactions itself. Use transaction()',
   },
   {
     pattern: startsWith(
-      String.raw`(?:CREATE|DROP)(?!\s+TEMPORARY\b)`,
+      'CREATE',
+      'DROP',
       'ALTER',
       'RENAME',
       'TRUNCATE',
@@ -79,8 +116,13 @@ const ALWAYS: readonly Rule[] = [
       'STOP',
       'CHANGE',
       'IMPORT',
-      String.raw`SET\s+(?:PASSWORD|DEFAULT\s+ROLE|GLOBAL|PERSIST\w*)`,
+      'SET PASSWORD',
+      'SET DEFAULT ROLE',
+      'SET GLOBAL',
+      'SET PERSIST',
+      'SET PERSIST_ONLY',
     ),
+    unless: startsWith('CREATE TEMPORARY', 'DROP TEMPORARY'),
     reason: 'it cannot be rolled back, so a retry would run it twice. Use migrate()',
   },
   {
@@ -88,12 +130,7 @@ const ALWAYS: readonly Rule[] = [
     reason: 'the client cannot check what it runs. Send the statement itself, with placeholders',
   },
   {
-    pattern: startsWith(
-      'USE',
-      String.raw`SET\s+(?:(?:SESSION|LOCAL)\s+)?TRANSACTION\b[^]*\bREAD\s+(?:WRITE|ONLY)`,
-      String.raw`SET\s+(?:NAMES|CHARSET|CHARACTER\s+SET)\b(?!\s+utf8mb4)`,
-      String.raw`SET\b[^]*(?<![^@]@)\b(?:${SESSION_VARIABLES})(?=\W?\s*:?=)`,
-    ),
+    pattern: changesSession,
     reason: 'it changes a session setting that the client depends on. Remove it',
   },
 ];
@@ -110,13 +147,25 @@ const IN_WRITES: readonly Rule[] = [
   { pattern: startsWith('CHECK', 'CACHE'), reason: 'it commits implicitly. Use read()' },
 ];
 
+/** The server's version is unknown here. The first of these runs every versioned comment. */
+const DIALECTS = [999_999, DEFAULT_DIALECT.version, 80_499].map((version) => ({
+  ...DEFAULT_DIALECT,
+  version,
+}));
+
 /** @throws InvalidInput for a statement that this method must not run */
 export function checkStatements(sql: string, method: 'read' | 'write' | 'query'): void {
   const rules = method === 'read' ? IN_READS : IN_WRITES;
-  for (const statement of statementsOf(sql)) {
-    const broken = rules.find(({ pattern }) => pattern.test(statement));
-    if (broken === undefined) continue;
-    const start = statement.split(/\s+/, 3).join(' ').slice(0, 60);
-    throw new InvalidInput(`${method}() cannot run "${start}": ${broken.reason}`);
+  const bytes = Buffer.from(sql);
+  for (const dialect of DIALECTS) {
+    const tokens = new Tokenizer(bytes, dialect);
+    for (let start = 0; start < bytes.length; start = tokens.end) {
+      const words = readStatement(bytes, tokens);
+      const broken = rules.find(({ pattern, unless }) => pattern(words) && !unless?.(words));
+      if (broken === undefined) continue;
+      const excerpt = excerptOf(bytes, new Tokenizer(bytes, dialect, start));
+      throw new InvalidInput(`${method}() cannot run "${excerpt}": ${broken.reason}`);
+    }
+    if (!tokens.dependsOnVersion) return;
   }
 }

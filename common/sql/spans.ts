@@ -6,6 +6,7 @@ export const UNTERMINATED = -1;
 export const BYTE = {
   nul: 0x00,
   newline: 0x0a,
+  carriageReturn: 0x0d,
   space: 0x20,
   exclamation: 0x21,
   doubleQuote: 0x22,
@@ -19,6 +20,7 @@ export const BYTE = {
   slash: 0x2f,
   zero: 0x30,
   colon: 0x3a,
+  semicolon: 0x3b,
   equals: 0x3d,
   at: 0x40,
   backslash: 0x5c,
@@ -54,8 +56,9 @@ export const letterAt = (sql: Buffer, at: number): number => byteAt(sql, at) | 0
 export const isAt = (sql: Buffer, at: number, set: ByteSet): boolean => set[byteAt(sql, at)] === 1;
 
 export function runEnd(sql: Buffer, start: number, set: ByteSet): number {
+  const { length } = sql;
   let at = start;
-  while (isAt(sql, at, set)) at += 1;
+  while (at < length && set[sql[at] ?? 0] === 1) at += 1;
   return at;
 }
 
@@ -134,8 +137,10 @@ export function isLineComment(sql: Buffer, at: number): boolean {
 
 /** The position of the newline or NUL that ends the comment at `start`, or the end of the text. */
 export function lineCommentEnd(sql: Buffer, start: number): number {
+  const { length } = sql;
+  const { newline, nul } = BYTE;
   let at = start;
-  while (at < sql.length && sql[at] !== BYTE.newline && sql[at] !== BYTE.nul) at += 1;
+  while (at < length && sql[at] !== newline && sql[at] !== nul) at += 1;
   return at;
 }
 
@@ -148,9 +153,11 @@ export const closesComment = (sql: Buffer, at: number): boolean =>
 /** The end of the skipped comment at `start`. A versioned one may contain one level of comments. */
 export function blockCommentEnd(sql: Buffer, start: number): number {
   const maxDepth = byteAt(sql, start + 2) === BYTE.exclamation ? 2 : 1;
-  for (let at = start + 2, depth = 1; at < sql.length; at += 1) {
-    if (closesComment(sql, at)) depth -= 1;
-    else if (depth < maxDepth && opensComment(sql, at)) depth += 1;
+  const { star, slash } = BYTE;
+  for (let at = start + 2, depth = 1, last = sql.length - 1; at < last; at += 1) {
+    const byte = sql[at];
+    if (byte === star && sql[at + 1] === slash) depth -= 1;
+    else if (byte === slash && depth < maxDepth && sql[at + 1] === star) depth += 1;
     else continue;
     at += 1;
     if (depth === 0) return at + 1;

@@ -1,5 +1,17 @@
+import {
+  blockCommentEnd,
+  BYTE,
+  commentVersion,
+  isAt,
+  isLineComment,
+  opensComment,
+  quoteEnd,
+  QUOTES,
+  UNTERMINATED,
+} from '../../common/sql/spans.ts';
+import { DEFAULT_DIALECT } from '../../common/sql/tokenizer.ts';
 import { excerpt, Refusal } from '../errors.ts';
-import { commentEnd, isExecutableComment, type Quoting, quoteEnd } from './tokens.ts';
+import { dialectOf, type Quoting } from './tokens.ts';
 
 /** One statement, without its delimiter and the comments before it. */
 export interface Statement {
@@ -14,20 +26,22 @@ export const MAX_STATEMENT_BYTES = 64 * 1024 * 1024 - 1024;
 
 /** Bytes that must be available to recognize what begins at a position. */
 const LOOKAHEAD = 1024;
-const BLANK = /(?:[ \t\r\n\f\v]|\xef\xbb\xbf)*/y;
+const BLANK = /^(?:[ \t\r\n\f\v]|\xef\xbb\xbf)*/;
 /** mysqldump's standard error, which `2>&1` and `docker exec -t` mix into the dump. */
 const WARNING =
-  /Enter password: *|(?:mysqldump: \[Warning\]|Warning: |In order to ensure ).*\r?\n/y;
-const DELIMITER = /delimiter[ \t]+(\S+)[^\n]*(?:\n|$)/iy;
+  /^Enter password: *|^(?:mysqldump: \[Warning\]|Warning: |In order to ensure ).*\r?\n/;
+const DELIMITER = /^delimiter[ \t]+(\S+)[^\n]*(?:\n|$)/i;
 
-const matchAt = (pattern: RegExp, text: string, index: number): RegExpExecArray | null => {
-  pattern.lastIndex = index;
-  return pattern.exec(text);
-};
-
-/** Finds the next delimiter, quote or comment. */
-const marksFor = (delimiter: string): RegExp =>
-  new RegExp(`${delimiter.replaceAll(/\W/g, '\\$&')}|['"\`#\\\\]|--(?=\\s)|/\\*`, 'g');
+/** The end of the comment at `at`; `at` itself if there is none, or if the server runs it. */
+function commentEnd(bytes: Buffer, at: number): number {
+  if (isLineComment(bytes, at)) {
+    const newline = bytes.indexOf(BYTE.newline, at);
+    return newline === -1 ? UNTERMINATED : newline + 1;
+  }
+  if (!opensComment(bytes, at)) return at;
+  const isCode = (commentVersion(bytes, at) ?? Infinity) <= DEFAULT_DIALECT.version;
+  return isCode ? at : blockCommentEnd(bytes, at);
+}
 
 /**
  * Splits SQL text as the `mysql` client does, but knows no client command except DELIMITER. It
@@ -36,11 +50,10 @@ const marksFor = (delimiter: string): RegExp =>
 export class Splitter {
   readonly #chunks: AsyncIterator<string>;
   readonly #quoting: () => Quoting;
-  #text = '';
+  #bytes = Buffer.alloc(0);
   #isComplete = false;
   #line = 1;
-  #delimiter = ';';
-  #marks = marksFor(';');
+  #delimiter = Buffer.from(';');
   #isCrlf: boolean | undefined;
 
   /** @param quoting as the statements so far have set it */
@@ -54,7 +67,7 @@ export class Splitter {
     try {
       while (await this.#skipToStatement()) {
         const end = await this.#statementEnd();
-        const [sql, line] = [this.#text.slice(0, end), this.#line];
+        const [sql, line] = [this.#bytes.toString('latin1', 0, end), this.#line];
         this.#consume(end + this.#delimiter.length);
         yield { sql: this.#isCrlf === true ? sql.replaceAll('\r\n', '\n') : sql, line };
       }
@@ -63,30 +76,29 @@ export class Splitter {
     }
   }
 
+  get #head(): string {
+    return this.#bytes.toString('latin1', 0, LOOKAHEAD);
+  }
+
   /** @returns false at the end of the text */
   async #skipToStatement(): Promise<boolean> {
     for (;;) {
-      if (this.#text.length < LOOKAHEAD && (await this.#readMore())) continue;
-      const text = this.#text;
+      if (this.#bytes.length < LOOKAHEAD && (await this.#readMore())) continue;
+      const text = this.#head;
       if (text === '') return false;
-      const command = matchAt(DELIMITER, text, 0);
-      if (command?.[1] !== undefined) {
-        this.#delimiter = command[1];
-        this.#marks = marksFor(command[1]);
-      }
-      const noise = (command ?? matchAt(WARNING, text, 0) ?? matchAt(BLANK, text, 0))?.[0] ?? '';
-      const isComment = /^(?:#|--(?:\s|$)|\/\*)/.test(text) && !isExecutableComment(text, 0);
-      if (noise === '' && !isComment) return true;
-      const end = isComment ? commentEnd(text, 0) : noise.length;
-      if (end !== undefined) this.#consume(end);
+      const command = DELIMITER.exec(text);
+      if (command?.[1] !== undefined) this.#delimiter = Buffer.from(command[1], 'latin1');
+      const noise = (command ?? WARNING.exec(text) ?? BLANK.exec(text))?.[0] ?? '';
+      const end = noise === '' ? commentEnd(this.#bytes, 0) : noise.length;
+      if (end === 0) return true;
+      if (end !== UNTERMINATED) this.#consume(end);
       else if (!(await this.#readMore())) return text.startsWith('/*') ? this.#truncated() : false;
     }
   }
 
   async #statementEnd(): Promise<number> {
     for (let position = 0; ;) {
-      const text = this.#text;
-      const limit = this.#isComplete ? text.length : text.length - LOOKAHEAD;
+      const limit = this.#bytes.length - (this.#isComplete ? 0 : LOOKAHEAD);
       const scanned = this.#scan(position, limit);
       if (scanned.isEnd && scanned.position > MAX_STATEMENT_BYTES) this.#oversized();
       if (scanned.isEnd) return scanned.position;
@@ -98,26 +110,22 @@ export class Splitter {
 
   /** @returns the position of the delimiter, or where to continue with more text */
   #scan(from: number, limit: number): { readonly position: number; readonly isEnd: boolean } {
-    const [text, quoting] = [this.#text, this.#quoting()];
-    for (let position = from; ;) {
-      const found = matchAt(this.#marks, text, position);
-      if (found === null || found.index >= limit)
-        return { position: Math.max(position, limit), isEnd: false };
-      const { 0: mark, index } = found;
-      if (mark === this.#delimiter) return { position: index, isEnd: true };
-      const end = this.#markEnd(mark, index, quoting);
-      if (end === undefined) return { position: index, isEnd: false };
-      position = end;
+    const [bytes, delimiter, dialect] = [this.#bytes, this.#delimiter, dialectOf(this.#quoting())];
+    let at = from;
+    while (at < limit) {
+      if (bytes[at] === delimiter[0] && delimiter.equals(bytes.subarray(at, at + delimiter.length)))
+        return { position: at, isEnd: true };
+      if (bytes[at] === BYTE.backslash) this.#clientCommand(bytes.toString('latin1', at, at + 2));
+      const end = isAt(bytes, at, QUOTES) ? quoteEnd(bytes, at, dialect) : commentEnd(bytes, at);
+      if (end === UNTERMINATED) break;
+      at = Math.max(end, at + 1);
     }
+    return { position: at, isEnd: false };
   }
 
-  #markEnd(mark: string, index: number, quoting: Quoting): number | undefined {
-    const text = this.#text;
-    if (mark === "'" || mark === '"' || mark === '`') return quoteEnd(text, index, quoting);
-    if (mark !== '\\')
-      return isExecutableComment(text, index) ? index + 3 : commentEnd(text, index);
+  #clientCommand(command: string): never {
     throw new Refusal(
-      `Line ${this.#line}: "${excerpt(text.slice(index, index + 2))}" outside a ` +
+      `Line ${this.#line}: "${excerpt(command)}" outside a ` +
         'string is a command of the mysql client, which an import never runs. Remove it.',
     );
   }
@@ -125,35 +133,39 @@ export class Splitter {
   /** Doubles the text, so that a long statement is not scanned once for each chunk. */
   async #readMore(): Promise<boolean> {
     if (this.#isComplete) return false;
-    if (this.#text.length > MAX_STATEMENT_BYTES + 2 * LOOKAHEAD) this.#oversized();
-    const wanted = Math.min(2 * this.#text.length, MAX_STATEMENT_BYTES + 4 * LOOKAHEAD);
+    if (this.#bytes.length > MAX_STATEMENT_BYTES + 2 * LOOKAHEAD) this.#oversized();
+    const wanted = Math.min(2 * this.#bytes.length, MAX_STATEMENT_BYTES + 4 * LOOKAHEAD);
+    let more = '';
     do {
       const next = await this.#chunks.next();
       if (next.done === true) this.#isComplete = true;
-      else this.#text += next.value;
-    } while (!this.#isComplete && this.#text.length < wanted);
+      else more += next.value;
+    } while (!this.#isComplete && this.#bytes.length + more.length < wanted);
+    const bytes = Buffer.allocUnsafe(this.#bytes.length + more.length);
+    bytes.write(more, this.#bytes.copy(bytes), 'latin1');
+    this.#bytes = bytes;
     return true;
   }
 
   #consume(length: number): void {
-    const gone = this.#text.slice(0, length);
-    for (let at = gone.indexOf('\n'); at !== -1; at = gone.indexOf('\n', at + 1)) {
-      this.#isCrlf ??= gone[at - 1] === '\r';
+    const gone = this.#bytes.subarray(0, length);
+    for (let at = gone.indexOf(BYTE.newline); at !== -1; at = gone.indexOf(BYTE.newline, at + 1)) {
+      this.#isCrlf ??= gone[at - 1] === BYTE.carriageReturn;
       this.#line += 1;
     }
-    this.#text = this.#text.slice(length);
+    this.#bytes = this.#bytes.subarray(length);
   }
 
   #truncated(): never {
     throw new Refusal(
       `The file is truncated or is not SQL: it ends inside the statement that ` +
-        `begins on line ${this.#line} ("${excerpt(this.#text)}"). Copy or create the dump again.`,
+        `begins on line ${this.#line} ("${excerpt(this.#head)}"). Copy or create the dump again.`,
     );
   }
 
   #oversized(): never {
     throw new Refusal(
-      `Line ${this.#line}: the statement "${excerpt(this.#text)}" exceeds ` +
+      `Line ${this.#line}: the statement "${excerpt(this.#head)}" exceeds ` +
         'max_allowed_packet (64 MiB). Dump with --net-buffer-length=1M, and without --hex-blob if ' +
         'a single row is that large.',
     );

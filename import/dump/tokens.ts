@@ -1,4 +1,6 @@
-/* MySQL's lexical rules. All SQL text here has one character for each byte. */
+import { DEFAULT_DIALECT, type Dialect, Tokenizer } from '../../common/sql/tokenizer.ts';
+
+/* The tokens of a dump's statements, and edits of them. All SQL text here has one character for each byte. */
 
 /** The parts of `sql_mode` that change where a quoted string ends. */
 export interface Quoting {
@@ -6,36 +8,11 @@ export interface Quoting {
   readonly ansiQuotes: boolean;
 }
 
-/** The highest version in an executable comment that MySQL 9.7 runs. */
-const SERVER_VERSION = 90_799;
-
-/** Whether the comment at `index` is one of the form `/*!50003`, whose content the server runs. */
-export function isExecutableComment(sql: string, index: number): boolean {
-  if (!sql.startsWith('/*!', index)) return false;
-  return Number(/^\d{5,6}/.exec(sql.slice(index + 3, index + 9))?.[0] ?? 0) <= SERVER_VERSION;
-}
-
-/** The position after the comment at `index`; undefined if the text ends first. */
-export function commentEnd(sql: string, index: number): number | undefined {
-  const closing = sql[index] === '/' ? '*/' : '\n';
-  const found = sql.indexOf(closing, index + closing.length);
-  return found === -1 ? undefined : found + closing.length;
-}
-
-/** The position after the string or quoted name at `index`; undefined if the text ends first. */
-export function quoteEnd(sql: string, index: number, quoting: Quoting): number | undefined {
-  const quote = sql.charAt(index);
-  const escapes =
-    quoting.backslashEscapes && quote !== '`' && !(quote === '"' && quoting.ansiQuotes);
-  for (let at = sql.indexOf(quote, index + 1); at !== -1; at = sql.indexOf(quote, at + 1)) {
-    let backslashes = 0;
-    if (escapes) while (sql[at - 1 - backslashes] === '\\') backslashes += 1;
-    if (backslashes % 2 === 1) continue;
-    if (sql[at + 1] !== quote) return at + 1;
-    at += 1;
-  }
-  return undefined;
-}
+export const dialectOf = ({ backslashEscapes, ansiQuotes }: Quoting): Dialect => ({
+  ...DEFAULT_DIALECT,
+  hasEscapes: backslashEscapes,
+  hasAnsiQuotes: ansiQuotes,
+});
 
 export interface Token {
   /** As in the statement, with its quotes. */
@@ -48,37 +25,28 @@ export interface Token {
   readonly depth: number;
 }
 
-const WORD = /[\w$\x80-\xff]+|@@|:=|[^]/y;
-const IGNORED = /[ \t\r\n\f\v]+|\/\*!\d{0,6}|\*\//y;
-
-function lengthAt(pattern: RegExp, sql: string, index: number): number {
-  pattern.lastIndex = index;
-  return pattern.exec(sql)?.[0].length ?? 0;
-}
-
-function ignoredEnd(sql: string, index: number): number {
-  const isComment = /^(?:#|--\s|\/\*)/.test(sql.slice(index, index + 3));
-  if (isComment && !isExecutableComment(sql, index)) return commentEnd(sql, index) ?? sql.length;
-  return index + lengthAt(IGNORED, sql, index);
-}
-
-/** The tokens that the server sees, including those in executable comments. */
+/**
+ * The tokens that the server sees, including those in executable comments. The `@` of a variable
+ * and the `N` of `N'text'` are tokens of their own.
+ */
 export function* tokenize(sql: string, quoting: Quoting): Generator<Token> {
-  for (let start = 0, depth = 0; start < sql.length;) {
-    const skipped = ignoredEnd(sql, start);
-    if (skipped > start) {
-      start = skipped;
-      continue;
-    }
-    const isQuoted = '\'"`'.includes(sql.charAt(start));
-    const end = isQuoted
-      ? (quoteEnd(sql, start, quoting) ?? sql.length)
-      : start + lengthAt(WORD, sql, start);
+  const tokens = new Tokenizer(Buffer.from(sql, 'latin1'), dialectOf(quoting));
+  let depth = 0;
+  const tokenAt = (start: number, end: number): Token => {
     const text = sql.slice(start, end);
-    if (text === ')') depth -= 1;
-    yield { text, word: isQuoted ? '' : text.toUpperCase(), start, end, depth };
-    if (text === '(') depth += 1;
-    start = end;
+    const isQuoted = '\'"`'.includes(text.charAt(0));
+    return { text, word: isQuoted ? '' : text.toUpperCase(), start, end, depth };
+  };
+  while (tokens.next() !== 'end') {
+    const { kind, start, end } = tokens;
+    if (kind === 'hint') continue;
+    const first = sql.charAt(start);
+    const hasPrefix = kind === 'userVariable' || (kind === 'string' && 'nNxXbB'.includes(first));
+    const rest = hasPrefix ? start + 1 : start;
+    if (first === ')') depth -= 1;
+    if (hasPrefix) yield tokenAt(start, rest);
+    if (rest < end) yield tokenAt(rest, end);
+    if (first === '(') depth += 1;
   }
 }
 

@@ -1,3 +1,5 @@
+import { BYTE } from '../../common/sql/spans.ts';
+import { DEFAULT_DIALECT, Tokenizer } from '../../common/sql/tokenizer.ts';
 import type { Root } from '../../import/cluster.ts';
 
 /* What works in MySQL 8.4 and not in 9.7, as far as the database itself shows it. */
@@ -33,21 +35,39 @@ const DEFINITIONS = [
         AND LOWER(${text}) REGEXP '${[...RESERVED, ...REMOVED_FUNCTIONS].join('|').toLowerCase()}'`,
 );
 
-/** Strings, quoted identifiers and comments. */
-const NOT_CODE = /'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|`[^`]*`|\/\*.*?\*\/|(?:--\s|#)[^\n]*/gs;
+/** information_schema escapes the quotes of expressions, such as _utf8mb4\'text\'. */
+function unescaped(sql: string): Buffer {
+  const bytes = Buffer.from(sql);
+  const tokens = new Tokenizer(bytes, DEFAULT_DIALECT);
+  while (tokens.next() !== 'end')
+    if (bytes[tokens.start] === BYTE.backslash && bytes[tokens.end] === BYTE.quote)
+      return Buffer.from(sql.replaceAll(/\\(.)/gs, '$1'));
+  return bytes;
+}
+
+/** The unquoted words that are no part of a qualified name, and those of them that are called. */
+function wordsIn(sql: Buffer): Readonly<Record<'words' | 'calls', ReadonlySet<string>>> {
+  const [words, calls] = [new Set<string>(), new Set<string>()];
+  const tokens = new Tokenizer(sql, DEFAULT_DIALECT);
+  let word: string | undefined;
+  while (tokens.next() !== 'end') {
+    const { kind, start, end } = tokens;
+    if (word !== undefined && kind === 'symbol' && tokens.name() === '(') calls.add(word);
+    const isQualified = sql[start - 1] === BYTE.dot || sql[end] === BYTE.dot;
+    word = kind === 'word' && !isQualified ? tokens.name().toUpperCase() : undefined;
+    if (word !== undefined) words.add(word);
+  }
+  return { words, calls };
+}
 
 /** What 9.7 refuses in the SQL of a stored object, with the remedy. */
 export function refusedIn(sql: string): readonly string[] {
-  // information_schema escapes the quotes of expressions, such as _utf8mb4\'text\'.
-  const unescaped = /_\w+\\'/.test(sql) ? sql.replaceAll(/\\(.)/gs, '$1') : sql;
-  const code = unescaped.replaceAll(NOT_CODE, ' ');
-  const has = (word: string, after: string): boolean =>
-    new RegExp(`(?<![\\w$.@])${word}${after}`, 'i').test(code);
+  const { words, calls } = wordsIn(unescaped(sql));
   return [
-    ...REMOVED_FUNCTIONS.filter((name) => has(name, '\\s*\\(')).map(
+    ...REMOVED_FUNCTIONS.filter((name) => calls.has(name)).map(
       (name) => `calls ${name}(), which is no longer built in. Use SHA2(), or drop it`,
     ),
-    ...RESERVED.filter((word) => has(word, '(?![\\w$.])')).map(
+    ...RESERVED.filter((word) => words.has(word)).map(
       (word) => `uses the reserved word ${word} as a name. Quote it with backticks`,
     ),
   ];

@@ -50,6 +50,8 @@ test('a rollback keeps upgraded data until both other members have its transacti
 });
 
 test('finds removed functions and new reserved words in code, but not in strings or comments', () => {
+  assert.equal(refusedIn(String.raw`concat(_utf8mb4\'cube\',md5(a))`).length, 1);
+  assert.equal(refusedIn(String.raw`SELECT 'my_app\'s cube', @library`).length, 0);
   assert.equal(refusedIn('SELECT md5 (url) FROM library').length, 2);
   assert.deepEqual(
     refusedIn("SELECT 'md5(x)', sha2(a, 256), s.library FROM `library` -- cube"),

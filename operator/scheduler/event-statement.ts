@@ -1,3 +1,4 @@
+import { DEFAULT_DIALECT, Tokenizer, type TokenKind } from '../../common/sql/tokenizer.ts';
 import type { EventName } from './events.ts';
 
 /** What a CREATE, ALTER or DROP EVENT in a binlog does to the status of an event. */
@@ -9,57 +10,58 @@ export interface EventStatement {
   readonly enabled: boolean | undefined;
 }
 
-/** Comments and the markers of versioned comments, which are skipped; or a token, in group 1. */
-const TOKEN = new RegExp(
-  [
-    /\/\*!\d*|\*\/|\/\*[^]*?\*\/|(?:--\s|#).*/.source,
-    `(${[
-      /`(?:[^`]|``)*`/,
-      /'(?:[^'\\]|\\[^]|'')*'/,
-      /"(?:[^"\\]|\\[^]|"")*"/,
-      /[\w$\u0080-\uffff]+/,
-      /\S/,
-    ]
-      .map(({ source }) => source)
-      .join('|')})`,
-  ].join('|'),
-  'g',
-);
-
 /** The clauses of an event come before its body, and are shorter than this. */
 const HEAD_LENGTH = 20_000;
 
-const unquoted = (token = ''): string =>
-  /^[`"]/.test(token)
-    ? token.slice(1, -1).replaceAll(token.charAt(0).repeat(2), token.charAt(0))
-    : token;
+interface Token {
+  readonly kind: TokenKind;
+  /** Without its quotes. */
+  readonly text: string;
+}
+
+const isWord = (token: Token | undefined, word: string): boolean =>
+  (token?.kind === 'word' || token?.kind === 'symbol') && token.text.toUpperCase() === word;
 
 class Tokens {
-  readonly #rest: string[];
+  readonly #rest: Token[] = [];
 
   constructor(sql: string) {
-    this.#rest = [...sql.slice(0, HEAD_LENGTH).matchAll(TOKEN)].flatMap(([, token]) => token ?? []);
+    // The server logs a versioned comment that it has skipped as a plain comment.
+    const dialect = { ...DEFAULT_DIALECT, version: Infinity };
+    const tokens = new Tokenizer(Buffer.from(sql.slice(0, HEAD_LENGTH)), dialect);
+    while (tokens.next() !== 'end')
+      if (tokens.kind !== 'hint')
+        this.#rest.push({ kind: tokens.kind, text: tokens.content('utf8') });
   }
 
   get isEmpty(): boolean {
     return this.#rest.length === 0;
   }
 
-  next(): string | undefined {
-    return this.#rest.shift();
+  next(): string {
+    return this.#rest.shift()?.text ?? '';
+  }
+
+  skipAccount(): void {
+    this.next();
+    this.take('(', ')');
+    if (this.#rest[0]?.kind !== 'userVariable') return;
+    // A host without quotes is several tokens if it has a hyphen.
+    do this.next();
+    while (this.take('.') || this.take('-'));
   }
 
   /** Consumes these words if they come next. */
   take(...words: readonly string[]): boolean {
-    const isNext = words.every((word, index) => this.#rest[index]?.toUpperCase() === word);
+    const isNext = words.every((word, index) => isWord(this.#rest[index], word));
     if (isNext) this.#rest.splice(0, words.length);
     return isNext;
   }
 
   name(defaultSchema: string): EventName {
-    const first = unquoted(this.next());
+    const first = this.next();
     return this.take('.')
-      ? { schema: first, name: unquoted(this.next()) }
+      ? { schema: first, name: this.next() }
       : { schema: defaultSchema, name: first };
   }
 }
@@ -70,10 +72,10 @@ class Tokens {
  */
 export function parseEventStatement(info: string): EventStatement | undefined {
   const tokens = new Tokens(info);
-  const schema = tokens.take('USE') ? unquoted(tokens.next()) : '';
+  const schema = tokens.take('USE') ? tokens.next() : '';
   tokens.take(';');
   const verb = (['CREATE', 'ALTER', 'DROP'] as const).find((word) => tokens.take(word));
-  if (tokens.take('DEFINER', '=')) skipAccount(tokens);
+  if (tokens.take('DEFINER', '=')) tokens.skipAccount();
   if (verb === undefined || !tokens.take('EVENT')) return undefined;
   const isConditional = tokens.take('IF', 'NOT', 'EXISTS');
   tokens.take('IF', 'EXISTS');
@@ -87,13 +89,4 @@ export function parseEventStatement(info: string): EventStatement | undefined {
     else tokens.next();
   }
   return { verb: isConditional ? 'CREATE IF NOT EXISTS' : verb, event, renamedTo, enabled };
-}
-
-function skipAccount(tokens: Tokens): void {
-  tokens.next();
-  tokens.take('(', ')');
-  if (!tokens.take('@')) return;
-  // A host without quotes, such as 10.0.0.1, is several tokens.
-  do tokens.next();
-  while (tokens.take('.') || tokens.take('-'));
 }
