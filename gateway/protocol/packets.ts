@@ -120,9 +120,34 @@ export function frame(payloads: readonly Buffer[], sequence: number): Buffer {
 
 /** Frames a command of any length. */
 export function frameCommand(command: Buffer): Buffer {
+  assertNotFreed(command);
   if (command.length < MAX_PAYLOAD) return frame([command], 0);
   const payloads: Buffer[] = [];
   for (let offset = 0; offset <= command.length; offset += MAX_PAYLOAD)
     payloads.push(command.subarray(offset, offset + MAX_PAYLOAD));
   return frame(payloads, 0);
+}
+
+/**
+ * Frames a command of any length in pieces, each of which overwrites the previous one in `scratch`.
+ * @throws Error if the command's memory has been freed
+ */
+export function* framedPieces(command: Buffer, scratch: Buffer): Generator<Buffer> {
+  const { length } = command;
+  for (let start = 0; start <= length; start += MAX_PAYLOAD) {
+    const end = Math.min(start + MAX_PAYLOAD, length);
+    scratch.writeUIntLE(end - start, 0, 3);
+    scratch[3] = start / MAX_PAYLOAD;
+    for (let offset = start, header = 4; header > 0 || offset < end; header = 0) {
+      assertNotFreed(command);
+      const copied = command.copy(scratch, header, offset, end);
+      offset += copied;
+      yield scratch.subarray(0, header + copied);
+    }
+  }
+}
+
+function assertNotFreed(command: Buffer): void {
+  if (command.length === 0 && (command.buffer as ArrayBuffer).detached)
+    throw new Error('A large command was used after its memory was freed');
 }

@@ -1,25 +1,48 @@
 import { connect, type Socket } from 'node:net';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Endpoint } from '../../common/members.ts';
 import { ConnectionLost, ProtocolError } from '../errors.ts';
 import { MAX_PAYLOAD } from './constants.ts';
-import { frame, frameCommand } from './packets.ts';
+import { LARGE_BYTES, LargeCommand } from './large-command.ts';
+import { frame, frameCommand, framedPieces } from './packets.ts';
 
 /** The socket is paused while so many bytes wait to be read. */
 const HIGH_WATER_BYTES = 128 * 1024;
 const KEEP_ALIVE_MS = 30_000;
+/** For a client that sends nothing in the middle of a large command, as `net_read_timeout`. */
+const STALL_MS = 30_000;
+const PROBE_MS = 250;
+const PIECE_BYTES = 256 * 1024;
 const READ_BUFFER = Buffer.alloc(64 * 1024);
 const EMPTY = Buffer.alloc(0);
+
+function within(length: number, limit: number): number {
+  if (length > limit) throw new ProtocolError('A packet exceeds its size limit');
+  return length;
+}
 
 /** The packets of one connection. It has one reader at a time. */
 export class Wire {
   /** The sequence ID of the last packet in either direction. */
   sequence = -1;
+  /**
+   * Also called while nobody reads. Behind more than {@link HIGH_WATER_BYTES} of unread data, only
+   * the reset of an unencrypted connection is noticed before that data is read.
+   */
   onClose: (() => void) | undefined;
   #socket: Socket;
   #head: Buffer = EMPTY;
   #offset = 0;
   #chunks: Buffer[] = [];
   #unread = 0;
+  #isReadingLarge = false;
+  #isEnding = false;
+  #isPaused = false;
+  #probe: NodeJS.Timeout | undefined;
+  /** The last command that was read, if it is large. */
+  #large: LargeCommand | undefined;
+  /** The commands that are being sent in pieces. */
+  #outbox: Buffer[] | undefined;
   #wake: (() => void) | undefined;
   readonly #onWake = (resolve: () => void): void => void (this.#wake = resolve);
 
@@ -35,7 +58,7 @@ export class Wire {
   }
 
   get hasUnread(): boolean {
-    return this.#unread > 0;
+    return this.#unread > 0 || this.#isReadingLarge;
   }
 
   /** Continues on a TLS socket. The first bytes of its handshake may have been read already. */
@@ -52,18 +75,11 @@ export class Wire {
    * @throws ProtocolError as soon as its header announces more than `limit` bytes
    */
   take(limit = MAX_PAYLOAD): Buffer | undefined {
-    if (!this.#has(4)) return undefined;
-    const length = this.#head.readUIntLE(this.#offset, 3);
-    if (length > limit) throw new ProtocolError('A packet exceeds its size limit');
-    if (!this.#has(4 + length)) return undefined;
+    const length = this.#nextLength(limit);
+    if (length === undefined || !this.#has(4 + length)) return undefined;
     const payload = this.#head.subarray(this.#offset + 4, this.#offset + 4 + length);
     this.sequence = this.#head[this.#offset + 3] ?? 0;
-    this.#offset += 4 + length;
-    this.#unread -= 4 + length;
-    if (this.#offset === this.#head.length) {
-      this.#head = EMPTY;
-      this.#offset = 0;
-    }
+    this.#consume(4 + length);
     return payload;
   }
 
@@ -79,21 +95,24 @@ export class Wire {
   /** Resolves when {@link take} is worth another try. @throws ConnectionLost */
   arrival(): Promise<void> {
     if (this.isClosed) throw new ConnectionLost();
-    if (this.#socket.isPaused()) this.#socket.resume();
+    if (this.#socket.isPaused()) this.#resume();
     return new Promise(this.#onWake);
   }
 
-  /** Reads a command, which may span several packets. @throws as {@link read} */
+  /**
+   * Reads a command, which may span several packets. A large one waits, unread, for the process's
+   * budget. This frees the previous command: see {@link LargeCommand.free}.
+   * @throws as {@link read}; SessionEnded if the budget stays exhausted
+   */
   async readCommand(limit: number): Promise<Buffer> {
-    let last;
-    while ((last = this.take(limit)) === undefined) await this.arrival();
-    if (last.length < MAX_PAYLOAD) return last;
-    const parts = [last];
-    while (last.length === MAX_PAYLOAD) {
-      last = await this.read(limit - parts.length * MAX_PAYLOAD);
-      parts.push(last);
+    this.#freeCommand();
+    for (;;) {
+      const length = this.#nextLength(limit) ?? 0;
+      if (length > LARGE_BYTES) return this.#readLarge(length < MAX_PAYLOAD ? length : limit);
+      const command = this.take(limit);
+      if (command !== undefined) return command;
+      await this.arrival();
     }
-    return Buffer.concat(parts);
   }
 
   /** Sends packets that continue the current sequence. */
@@ -103,14 +122,27 @@ export class Wire {
     this.sequence = (this.sequence + payloads.length) & 0xff;
   }
 
-  /** Sends commands in one write, without waiting for their responses. */
+  /**
+   * Sends commands in order, without waiting for their responses. Small ones take one write. With a
+   * large one, they must not change until their responses arrive.
+   */
   send(commands: readonly Buffer[]): void {
+    if (this.#outbox !== undefined) {
+      for (const command of commands) this.#outbox.push(command);
+      return;
+    }
+    let length = 0;
+    for (const command of commands) length += command.length;
+    if (length > LARGE_BYTES) {
+      void this.#sendInPieces([...commands]);
+      return;
+    }
     const framed = commands.map(frameCommand);
     this.#socket.write(framed.length === 1 ? (framed[0] ?? EMPTY) : Buffer.concat(framed));
   }
 
   get isCongested(): boolean {
-    return this.#socket.writableNeedDrain;
+    return this.#outbox !== undefined || this.#socket.writableNeedDrain;
   }
 
   /** Resolves when the peer has accepted what was sent, or is gone. */
@@ -118,13 +150,83 @@ export class Wire {
     while (this.isCongested) await new Promise<void>(this.#onWake);
   }
 
-  /** Closes after what was sent. */
+  /** Closes after what was sent, and frees the last command that was read. */
   end(): void {
-    this.#socket.destroySoon();
+    this.#freeCommand();
+    this.#isEnding = true;
+    if (this.#outbox === undefined) this.#socket.destroySoon();
   }
 
   destroy(): void {
     this.#socket.destroy();
+  }
+
+  async #readLarge(maxLength: number): Promise<Buffer> {
+    if (this.isClosed) throw new ConnectionLost();
+    const large = new LargeCommand();
+    this.#large = large;
+    this.#isReadingLarge = true;
+    try {
+      const bytes = await large.allocate(maxLength);
+      const header = Buffer.alloc(4);
+      for (let end = 0; ;) {
+        await this.#fill(header);
+        const length = within(header.readUIntLE(0, 3), maxLength - end);
+        this.sequence = header[3] ?? 0;
+        await this.#fill(bytes.subarray(end, end + length));
+        end += length;
+        if (length < MAX_PAYLOAD) return large.complete(end);
+      }
+    } catch (error) {
+      large.free();
+      this.#large = undefined;
+      throw error;
+    } finally {
+      this.#isReadingLarge = false;
+    }
+  }
+
+  /** Moves bytes into `target` as they arrive. @throws ConnectionLost */
+  async #fill(target: Buffer): Promise<void> {
+    const stall = setTimeout(() => this.destroy(), STALL_MS);
+    try {
+      for (let filled = 0; filled < target.length; stall.refresh()) {
+        while (!this.#has(1)) await this.arrival();
+        const copied = this.#head.copy(target, filled, this.#offset);
+        this.#consume(copied);
+        filled += copied;
+      }
+    } finally {
+      clearTimeout(stall);
+    }
+  }
+
+  #freeCommand(): void {
+    if (this.#large === undefined || this.#isReadingLarge) return;
+    this.#large.free();
+    this.#large = undefined;
+  }
+
+  /**
+   * TLS would encrypt a whole write into a second copy. The socket never gets the command's own
+   * memory, which can be freed during a write.
+   */
+  async #sendInPieces(outbox: Buffer[]): Promise<void> {
+    this.#outbox = outbox;
+    const scratch = Buffer.allocUnsafe(PIECE_BYTES);
+    try {
+      for (const piece of outbox.values().flatMap((command) => framedPieces(command, scratch))) {
+        if (this.isClosed) break;
+        await new Promise((resolve) => this.#socket.write(piece, resolve));
+        // Writes to a fast peer complete at once, and would keep the other sessions waiting.
+        await nextTurn();
+      }
+    } catch {
+      this.destroy();
+    }
+    this.#outbox = undefined;
+    if (this.#isEnding) this.#socket.destroySoon();
+    this.#notify();
   }
 
   #listen(): void {
@@ -132,6 +234,7 @@ export class Wire {
     socket.on('error', () => undefined);
     socket.on('drain', () => this.#notify());
     socket.on('close', () => {
+      this.#large?.leaveBudget();
       this.#notify();
       if (socket === this.#socket) this.onClose?.();
     });
@@ -154,8 +257,43 @@ export class Wire {
     else this.#chunks.push(chunk);
     this.#unread += chunk.length;
     // `arrival` resumes it for as long as a packet is incomplete.
-    if (this.#unread > HIGH_WATER_BYTES) this.#socket.pause();
+    if (this.#unread > HIGH_WATER_BYTES) this.#pause();
     this.#notify();
+  }
+
+  /** A paused socket does not report a reset, but a write to it fails, even an empty one. */
+  #pause(): void {
+    this.#isPaused = true;
+    this.#socket.pause();
+    // TLS discards the error of an empty write.
+    if ('encrypted' in this.#socket) return;
+    this.#probe ??= setInterval(() => {
+      const socket = this.#socket;
+      if (!this.#isPaused || !socket.writable) {
+        clearInterval(this.#probe);
+        this.#probe = undefined;
+      } else if (socket.writableLength === 0) socket.write(EMPTY);
+    }, PROBE_MS).unref();
+  }
+
+  #resume(): void {
+    this.#isPaused = false;
+    this.#socket.resume();
+  }
+
+  /** The length of the next payload, if its header has arrived. @throws ProtocolError */
+  #nextLength(limit: number): number | undefined {
+    return this.#has(4) ? within(this.#head.readUIntLE(this.#offset, 3), limit) : undefined;
+  }
+
+  #consume(length: number): void {
+    this.#offset += length;
+    this.#unread -= length;
+    if (this.#offset === this.#head.length) {
+      this.#head = EMPTY;
+      this.#offset = 0;
+    }
+    if (this.#isPaused && this.#unread <= HIGH_WATER_BYTES) this.#resume();
   }
 
   #notify(): void {

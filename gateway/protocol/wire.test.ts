@@ -1,0 +1,140 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { describe, test, type TestContext } from 'node:test';
+import { connect as connectTls, createSecureContext, TLSSocket } from 'node:tls';
+import { makeAuthority, makeCertificate } from '../../common/certificate.ts';
+import { waitFor } from '../../local/testing/wait.ts';
+import { ConnectionLost, ProtocolError } from '../errors.ts';
+import { COM, MAX_PAYLOAD } from './constants.ts';
+import { insertInto, KEEPABLE_BYTES, LARGE_BYTES } from './large-command.ts';
+import { join } from './packets.ts';
+import { Wire } from './wire.ts';
+
+const LIMIT = 64 * 2 ** 20;
+const PING = Buffer.of(COM.ping);
+const authority = makeAuthority();
+const { certificate: cert, key } = makeCertificate(authority, { names: ['localhost'], days: 1 });
+const secureContext = createSecureContext({ cert, key });
+
+const commandOf = (length: number, type: number = COM.query): Buffer =>
+  Buffer.alloc(length, 'abcdefghijk').fill(type, 0, 1);
+
+async function connected(t: TestContext, isEncrypted: boolean) {
+  const server = createServer();
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const raw = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  let [accepted] = (await once(server, 'connection')) as [Socket];
+  server.close();
+  const [sender, receiver] = [new Wire(raw), new Wire(accepted)];
+  t.after(() => [sender, receiver].forEach((wire) => wire.destroy()));
+  if (isEncrypted) {
+    sender.upgrade((socket) =>
+      connectTls({ socket, ca: authority.certificate, host: 'localhost' }),
+    );
+    receiver.upgrade(
+      (socket) => (accepted = new TLSSocket(socket, { isServer: true, secureContext })),
+    );
+  }
+  const closed = new Promise<void>((resolve) => (receiver.onClose = resolve));
+  const paused = () =>
+    waitFor('backpressure', async () => accepted.readableLength >= accepted.readableHighWaterMark);
+  return { raw, sender, receiver, closed, paused };
+}
+
+for (const isEncrypted of [false, true])
+  describe(isEncrypted ? 'over TLS' : 'over TCP', { timeout: 120_000 }, () => {
+    test('commands of any length arrive whole and in order', async (t) => {
+      const { sender, receiver } = await connected(t, isEncrypted);
+      const lengths = [
+        LARGE_BYTES,
+        LARGE_BYTES + 1,
+        MAX_PAYLOAD - 1,
+        MAX_PAYLOAD,
+        1,
+        2 * MAX_PAYLOAD + 1,
+        9,
+      ];
+      const commands = lengths.map((length) => commandOf(length));
+      for (const command of commands) sender.send([command]);
+      sender.end();
+      const sequences: number[] = [];
+      for (const command of commands) {
+        assert.ok(command.equals(await receiver.readCommand(LIMIT)));
+        sequences.push(receiver.sequence);
+      }
+      assert.deepEqual(sequences, [0, 0, 0, 1, 0, 2, 0]);
+    });
+
+    test('refuses a command whose packets together exceed the limit', async (t) => {
+      const { sender, receiver } = await connected(t, isEncrypted);
+      sender.send([commandOf(MAX_PAYLOAD + 2)]);
+      await assert.rejects(receiver.readCommand(MAX_PAYLOAD + 1), ProtocolError);
+    });
+
+    test('frees only the commands that no session keeps, and never sends those', async (t) => {
+      const { sender, receiver } = await connected(t, isEncrypted);
+      const types = [COM.query, COM.execute, COM.prepare, COM.sendLongData];
+      const sent = [
+        ...types.map((type) => commandOf(KEEPABLE_BYTES + 1, type)),
+        commandOf(KEEPABLE_BYTES),
+        PING,
+      ];
+      sender.send(sent);
+      const read: Buffer[] = [];
+      for (const _ of sent) read.push(await receiver.readCommand(LIMIT));
+      assert.deepEqual(
+        read.map(({ length }) => length),
+        [0, 0, 4_194_305, 4_194_305, 4_194_304, 1],
+      );
+      assert.throws(() => receiver.send(read.slice(0, 1)), /freed/);
+    });
+
+    test('inserts into a large command in place', async (t) => {
+      const { sender, receiver } = await connected(t, isEncrypted);
+      const sent = commandOf(LARGE_BYTES + 1);
+      sender.send([sent]);
+      const read = await receiver.readCommand(LIMIT);
+      const longer = insertInto(read, 3, Buffer.from('XY'));
+      assert.ok(longer.buffer === read.buffer && longer.equals(join('\x03bcXY', sent.subarray(3))));
+    });
+
+    test('a large command waits for the budget, and a small one does not', async (t) => {
+      const open = () => connected(t, isEncrypted);
+      const [stalled, waiting, small] = [await open(), await open(), await open()];
+      const command = commandOf(MAX_PAYLOAD);
+      stalled.sender.reply([command]);
+      await stalled.paused();
+      const lost = assert.rejects(stalled.receiver.readCommand(2 * LIMIT), ConnectionLost);
+      waiting.sender.send([command]);
+      const reading = waiting.receiver.readCommand(LIMIT);
+      await waiting.paused();
+      small.sender.send([PING]);
+      assert.deepEqual(await small.receiver.readCommand(LIMIT), PING);
+      assert.ok(stalled.receiver.hasUnread);
+      stalled.sender.destroy();
+      await lost;
+      assert.ok(command.equals(await reading));
+    });
+
+    test('reports a FIN or a reset while nobody reads', async (t) => {
+      for (const length of [1, LARGE_BYTES, 2 * LARGE_BYTES])
+        for (const isReset of [false, true]) {
+          const { raw, sender, receiver, closed } = await connected(t, isEncrypted);
+          sender.send([commandOf(length)]);
+          await receiver.readCommand(LIMIT);
+          sender.send([PING]);
+          if (isReset) raw.resetAndDestroy();
+          else sender.end();
+          await closed;
+        }
+    });
+  });
+
+test('reports a reset behind unread data, without TLS', async (t) => {
+  const { raw, sender, receiver, paused } = await connected(t, false);
+  sender.send([commandOf(LARGE_BYTES)]);
+  await paused();
+  raw.resetAndDestroy();
+  await waitFor('the close', async () => receiver.isClosed);
+});
