@@ -1,0 +1,124 @@
+import type { Random } from '../../random.ts';
+import { IDS } from '../script.ts';
+
+/** Keywords that name a kind of object or begin a statement, and names that need quotes. */
+const TABLE_NAMES = [
+  ...'event view user role server tablespace temporary transaction handler xa'.split(' '),
+  ...['procedure', 'trigger', 'select', 'a;b', "it's", 'a``b', '/*', 'größe'].map(
+    (name) => `\`${name}\``,
+  ),
+];
+const COLUMN_NAMES =
+  'n value status row_count found_rows warnings autocommit get_lock `into` `@n`'.split(' ');
+
+const KEYS = {
+  unique: 'id INT AUTO_INCREMENT PRIMARY KEY, k VARCHAR(12) UNIQUE',
+  serial: 'id INT AUTO_INCREMENT PRIMARY KEY, k VARCHAR(12)',
+  natural: 'id INT, k VARCHAR(12) PRIMARY KEY',
+  keyless: 'id INT, k VARCHAR(12)',
+};
+
+/** All tables have the columns `id`, `k`, a number, and `ref`. Only `id` and `ref` hold IDs. */
+export interface Schema {
+  readonly tables: readonly string[];
+  /** A name that no table has. */
+  readonly spare: string;
+  /** The name of the number column. */
+  readonly column: string;
+  readonly objects: readonly ObjectKind[];
+  readonly statements: readonly string[];
+}
+
+type Names = Pick<Schema, 'tables' | 'column'>;
+type ObjectKind = keyof typeof OBJECTS;
+
+/** A write that fails for no data, since triggers also fire when the rows are reset. */
+function write(random: Random, { tables, column }: Names, key: string, ref: string): string {
+  const table = random.pick(tables.slice(1));
+  const into = `INTO ${table} (k, ${column}, ref) VALUES (COALESCE(${key}, 'z'), 1, ${ref})`;
+  const increment = `${column} = ${column} + 1`;
+  return random.pick([
+    `INSERT IGNORE ${into}`,
+    `INSERT ${into} ON DUPLICATE KEY UPDATE ${increment}`,
+    `INSERT ${into} ON DUPLICATE KEY UPDATE ${increment}`,
+    `REPLACE ${into}`,
+    `UPDATE ${table} SET ${increment} WHERE k = ${key}`,
+  ]);
+}
+
+const OBJECTS = {
+  trigger(random: Random, names: Names): string {
+    const time = random.pick(['BEFORE', 'AFTER']);
+    const event = random.pick(['INSERT', 'INSERT', 'INSERT', 'UPDATE', 'DELETE']);
+    const row = event === 'DELETE' ? 'OLD' : 'NEW';
+    const body = write(random, names, `${row}.k`, time === 'AFTER' ? `${row}.id` : 'NULL');
+    const extra = random.pick([
+      'SET @a = COALESCE(@a, 0) + 1',
+      `SELECT ${row}.${names.column} INTO @b`,
+      `IF ${row}.k = 'e' AND ${row === 'NEW'} THEN SIGNAL SQLSTATE '45000'; END IF`,
+    ]);
+    const action = random.chance(0.3) ? `BEGIN ${body}; ${extra}; END` : body;
+    return `CREATE TRIGGER tr ${time} ${event} ON ${names.tables[0]} FOR EACH ROW ${action}`;
+  },
+  function(random: Random, names: Names): string {
+    const body = random.chance(0.75)
+      ? write(random, names, "CONCAT('f', arg)", random.pick(['NULL', 'NULL', 'LAST_INSERT_ID()']))
+      : random.pick(['SET @a = arg', 'DO @b := arg', 'DO GET_LOCK(DATABASE(), 0)']);
+    // With its binary log on, a stock server accepts only functions that claim to be deterministic.
+    return `CREATE FUNCTION f(arg INT) RETURNS INT DETERMINISTIC BEGIN ${body}; RETURN arg + 1; END`;
+  },
+  procedure(random: Random, names: Names): string {
+    const others = [
+      `SELECT COUNT(*) FROM ${names.tables[0]}`,
+      'SELECT ROW_COUNT(), LAST_INSERT_ID()',
+      'START TRANSACTION',
+      'COMMIT',
+      'SET @a = arg',
+      'SELECT arg INTO @b',
+      'SET div_precision_increment = 7',
+      `CREATE TEMPORARY TABLE IF NOT EXISTS ${names.tables[0]} SELECT * FROM ${names.tables[1]}`,
+    ];
+    const body = Array.from({ length: random.whole(1, 3) }, () =>
+      random.chance(0.55) ? write(random, names, "CONCAT('p', arg)", 'NULL') : random.pick(others),
+    );
+    return `CREATE PROCEDURE p(arg INT) BEGIN ${body.join('; ')}; END`;
+  },
+  view(random: Random, { tables, column }: Names): string {
+    const filter = random.pick(['', ` WHERE ${column} < 8 WITH CHECK OPTION`]);
+    return `CREATE VIEW v AS SELECT * FROM ${tables[0]}${filter}`;
+  },
+};
+
+export function generateSchema(random: Random): Schema {
+  const count = random.pick([2, 2, 3]);
+  const chosen = new Set<string>();
+  while (chosen.size <= count) chosen.add(random.pick(TABLE_NAMES));
+  const [spare = '', ...tables] = chosen;
+  const column = random.pick(COLUMN_NAMES);
+  const definitions = tables.map((name, index) => {
+    const keys = [
+      KEYS.unique,
+      KEYS.serial,
+      ...(index > 0 ? [KEYS.unique, KEYS.natural, KEYS.keyless] : []),
+    ];
+    const action = random.pick(['CASCADE', 'CASCADE', 'SET NULL', 'RESTRICT']);
+    const parent = `, FOREIGN KEY (ref) REFERENCES ${tables[0]} (id) ON DELETE ${action} ON UPDATE CASCADE`;
+    const constraint = index > 0 && random.chance(0.3) ? parent : '';
+    return `CREATE TABLE ${name} (${random.pick(keys)}, ${column} INT DEFAULT 0, ref INT${constraint})`;
+  });
+  const kinds = random.chance(0.6) ? (Object.keys(OBJECTS) as ObjectKind[]) : [];
+  const objects = kinds.filter((kind) => random.chance(kind === 'trigger' ? 0.65 : 0.45));
+  const programs = objects.map((kind) => OBJECTS[kind](random, { tables, column }));
+  return { tables, spare, column, objects, statements: [...definitions, ...programs] };
+}
+
+/** As in real schemas, the next ID of the first table is in use in the others. */
+export function seedRows({ tables }: Schema, idBase: number): readonly string[] {
+  const parent = idBase + IDS.lastSeeded;
+  return tables.map((table, index) => {
+    const last = parent + index * IDS.perTable;
+    const first = index === 0 ? last - 2 : parent + 1;
+    const rows = `(${first}, 'a', 1, NULL), (${last - 1}, 'b', 2, ${parent - 1}), (${last}, 'c', 3, ${parent})`;
+    return `DELETE FROM ${table}; INSERT INTO ${table} VALUES ${rows}`;
+  });
+}

@@ -1,0 +1,185 @@
+import type { Random } from '../../random.ts';
+import { CAPABILITY_NAMES } from '../client/login.ts';
+import { query, type Script, type Step } from '../script.ts';
+import { seedRows, type Schema } from './schema.ts';
+import { Sentences } from './sentences.ts';
+
+/** A few related commands. */
+type Feature = (sentences: Sentences) => readonly Step[];
+
+const sequence =
+  (...templates: readonly string[]): Feature =>
+  (sentences) =>
+    sentences.steps(...templates);
+
+const prepared =
+  (template: string): Feature =>
+  (sentences) => {
+    const { random } = sentences;
+    const name = sentences.statementName();
+    const executions = Array.from({ length: random.whole(1, 2) }, (): Step => {
+      const values = [random.pick(['a', 'p', 'k', "'", 'ß']), random.pick([1, 2, 5, '3', null])];
+      return { kind: 'execute', name, values };
+    });
+    const close: Step[] = random.chance(0.3) ? [{ kind: 'close', name }] : [];
+    return [{ kind: 'prepare', name, sql: sentences.sql(template) }, ...executions, ...close];
+  };
+
+/** Sends the queries of a feature in the binary protocol, and prepares them all in advance. */
+function binary(sentences: Sentences, steps: readonly Step[]): readonly Step[] {
+  const preparations: Step[] = [];
+  const executions = steps.map((step): Step => {
+    const sql = step.kind === 'query' ? step.statements.join('; ') : undefined;
+    if (sql === undefined) return step;
+    const name = sentences.statementName();
+    preparations.push({ kind: 'prepare', name, sql });
+    return { kind: 'execute', name, values: [] };
+  });
+  return [...preparations, ...executions];
+}
+
+const several =
+  (template: string): Feature =>
+  (sentences) => [
+    query(...Array.from({ length: sentences.random.whole(2, 3) }, () => sentences.sql(template))),
+  ];
+
+const snapshot: Feature = (sentences) => [
+  ...sentences.steps('START TRANSACTION WITH~CONSISTENT SNAPSHOT'),
+  { kind: 'other', sql: sentences.sql('UPDATE <first> SET <n> = <n> + 1') },
+  ...sentences.steps('SELECT * FROM <first> <order>', '<end>'),
+];
+
+const WRITE = sequence('<write>');
+const READS = [sequence('<read>'), prepared('<preparedRead>')];
+const DML = [
+  WRITE,
+  WRITE,
+  WRITE,
+  WRITE,
+  ...READS,
+  sequence('<lockingRead>'),
+  prepared('<preparedWrite>'),
+];
+const DDL = sequence('<create>', 'INSERT INTO <spare> (k, <n>) VALUES <row>', '<alter>');
+const SETTING = sequence('<setting>');
+
+const READ_FEATURES = [
+  SETTING,
+  sequence('<mode>'),
+  sequence('<inspect>'),
+  sequence('<assignment>'),
+  sequence('{<read>|<readError>}', '<diagnostics>'),
+  sequence('SELECT [SQL_CALC_FOUND_ROWS ]* FROM <table> <order> LIMIT 2', 'SELECT FOUND_ROWS()'),
+  sequence('SELECT {UUID()|NOW(6)|RAND()|CONNECTION_ID()} AS volatile'),
+  sequence('SELECT /*+ SET_VAR(div_precision_increment = 2) */ 1 / 3'),
+];
+
+const FEATURES = [
+  ...READ_FEATURES,
+  DDL,
+  snapshot,
+  several('<write>'),
+  several('{<write>|<upsert>|<read>|<control>|<assignment>|<setting>|<diagnostics>|<writeError>}'),
+  several('{<begin>|<write>|<write>|<end>|<implicitCommit>}'),
+  sequence('<upsert>'),
+  sequence('<upsert>', '{<upsert>|<diagnostics>|<dependentWrite>}'),
+  sequence('<bulk>'),
+  sequence('<bulk>', '<insert>'),
+  sequence('{<write>|<writeError>}', '<diagnostics>'),
+  sequence('<insert>', '<dependentWrite>', '<dependentWrite>'),
+  sequence('<assignment>', '<variableWrite>'),
+  sequence('<control>', '<write>'),
+  sequence('<write>', '<control>'),
+  sequence('<write>', '<implicitCommit>'),
+  sequence('SAVEPOINT `commit`', '<write>', '{ROLLBACK [WORK ]TO|RELEASE}~SAVEPOINT `commit`'),
+  sequence('<temporary>', '<write>'),
+  sequence('<temporary>', '<write>', 'DROP TEMPORARY TABLE <table>'),
+  sequence('LOCK TABLE[S] <table> {READ|WRITE}', '<write>', 'UNLOCK TABLES'),
+  sequence(
+    '{SELECT|DO} GET_LOCK(DATABASE(), 0)',
+    '<write>',
+    'SELECT {RELEASE_LOCK(DATABASE())|RELEASE_ALL_LOCKS()}',
+  ),
+  sequence(
+    'PREPARE s FROM "{INSERT <into> VALUES (<letter>, ?)|UPDATE <table> SET <n> = <n> + 1 + (? IS NULL)|SET @b = 1 + ?}"',
+    'EXECUTE~s USING @a',
+    '{EXECUTE s USING @b|DEALLOCATE PREPARE s}',
+  ),
+];
+
+const OBJECT_FEATURES = {
+  trigger: sequence('INSERT INTO <first> (k, <n>) VALUES <row>'),
+  function: sequence('<function>'),
+  procedure: sequence('CALL p(<digit>)'),
+  view: sequence('<view>'),
+};
+
+type Profile = 'plain' | 'read-only' | 'any';
+
+/** A script repeats a few features, so that they meet each other and no single one ends most sessions. */
+function featuresOf(random: Random, schema: Schema, profile: Profile): readonly Feature[] {
+  if (profile === 'plain') return DML;
+  if (profile === 'read-only')
+    return [...READS, random.pick(READ_FEATURES), random.pick(READ_FEATURES)];
+  const objects = schema.objects
+    .filter(() => random.chance(0.6))
+    .map((kind) => OBJECT_FEATURES[kind]);
+  return [random.pick(DML), random.pick(FEATURES), random.pick(FEATURES), ...objects];
+}
+
+function block(
+  sentences: Sentences,
+  features: readonly Feature[],
+  profile: Profile,
+): readonly Step[] {
+  const { random } = sentences;
+  const one = (): readonly Step[] => {
+    const steps = random.pick(features)(sentences);
+    return profile !== 'plain' && random.chance(0.08) ? binary(sentences, steps) : steps;
+  };
+  if (profile === 'plain' && random.chance(0.2))
+    return random.pick([SETTING, SETTING, DDL])(sentences);
+  if (random.chance(0.6)) return one();
+  const body = [...one(), ...(random.chance(0.6) ? one() : [])];
+  if (random.chance(0.2))
+    return [
+      ...sentences.steps('<set>autocommit = 0'),
+      ...body,
+      ...sentences.steps('<end>', '<set>autocommit = 1'),
+    ];
+  const begin = profile === 'read-only' ? '{BEGIN|START TRANSACTION READ ONLY}' : '<begin>';
+  return [...sentences.steps(begin), ...body, ...sentences.steps('<end>')];
+}
+
+interface ScriptOptions {
+  readonly name: string;
+  readonly idBase: number;
+  readonly isReadOnly: boolean;
+}
+
+export function generateScript(
+  random: Random,
+  schema: Schema,
+  { name, idBase, isReadOnly }: ScriptOptions,
+): Script {
+  const isPlain = !isReadOnly && schema.objects.length === 0 && random.chance(0.45);
+  const profile = isPlain ? 'plain' : isReadOnly ? 'read-only' : 'any';
+  const sentences = new Sentences(random, schema, idBase);
+  const features = featuresOf(random, schema, profile);
+  const steps: Step[] = [];
+  const length = random.whole(3, 7);
+  while (steps.length < length) steps.push(...block(sentences, features, profile));
+  while (random.chance(0.35)) {
+    const kind = random.pick(['ping', 'ping', 'reset', isPlain ? 'ping' : 'use'] as const);
+    steps.splice(random.whole(1, steps.length), 0, { kind });
+  }
+  const state = isReadOnly ? '@a, @b' : '@a, @b, LAST_INSERT_ID(), IS_FREE_LOCK(DATABASE())';
+  steps.push(...sentences.steps(isPlain ? '<settings>' : `<settings>{, @a, @b|, ${state}}`));
+  const hasSeveral = steps.some((step) => step.kind === 'query' && step.statements.length > 1);
+  const capabilities = CAPABILITY_NAMES.filter((flag) =>
+    random.chance(flag === 'MULTI_STATEMENTS' && hasSeveral ? 0.95 : 0.5),
+  );
+  const rows = seedRows(schema, idBase);
+  return { name, schema: schema.statements, rows, idBase, capabilities, steps, isPlain };
+}

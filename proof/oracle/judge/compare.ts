@@ -1,0 +1,82 @@
+import type { Field, Response } from '../client/response.ts';
+import { IDS } from '../script.ts';
+
+export interface Difference {
+  /** The name of the first field that differs. */
+  readonly field: string;
+  readonly text: string;
+}
+
+const ID = /\b(\d{5,9})\b/;
+const FIELDS_WITH_IDS = new Set(['row', 'insert ID', 'error', 'table rows']);
+const lastSeeded = (id: number): number => id - (id % IDS.perTable) + IDS.lastSeeded;
+const NOTHING: Field = ['nothing', ''];
+
+/** The IDs that AUTO_INCREMENT tables hold. Row `a` is seeded with an ID of another table. */
+function storedIds(tables: Response): ReadonlySet<number> {
+  const rows = tables.flatMap(([, value]) => {
+    const [, table, id] = /^(`.*?`) \[(\d+),(?!"a")/.exec(value) ?? [];
+    const definition = tables.find(([, text]) => text.startsWith(`${table}: `))?.[1] ?? '';
+    return definition.includes('AUTO_INCREMENT') ? [Number(id)] : [];
+  });
+  return new Set(rows);
+}
+
+/**
+ * Compares the responses of one session. Replicas do not learn of AUTO_INCREMENT values that were
+ * allocated but not committed. So after a fault, an ID above such a gap may be lower than on the stock
+ * server. It must then be the same wherever it occurs, and an ID seen before the fault cannot change.
+ */
+export class Comparison {
+  readonly #stored: ReadonlySet<number>;
+  readonly #ids = new Map<number, number>();
+
+  /** @param tables of the stock server */
+  constructor(tables: Response) {
+    this.#stored = storedIds(tables);
+  }
+
+  get isRenumbered(): boolean {
+    return this.#ids.entries().some(([stock, gateway]) => stock !== gateway);
+  }
+
+  difference(stock: Response, gateway: Response, isAfterFault: boolean): Difference | undefined {
+    for (let index = 0; index < Math.max(stock.length, gateway.length); index += 1) {
+      const [expected = NOTHING, actual = NOTHING] = [stock[index], gateway[index]];
+      if (this.#matches(expected, actual, isAfterFault)) continue;
+      const field = expected[0] === 'table rows' ? expected[0] : actual[0];
+      return { field, text: `  stock:   ${expected.join(' ')}\n  gateway: ${actual.join(' ')}` };
+    }
+    return undefined;
+  }
+
+  #matches([name, value]: Field, actual: Field, isAfterFault: boolean): boolean {
+    if (name !== actual[0]) return false;
+    if (!FIELDS_WITH_IDS.has(name)) return value === actual[1];
+    const [stock, gateway] = [value.split(ID), actual[1].split(ID)];
+    return (
+      stock.length === gateway.length &&
+      stock.every((part, at) =>
+        at % 2 === 0
+          ? part === gateway[at]
+          : this.#isSameId(Number(part), Number(gateway[at]), isAfterFault),
+      )
+    );
+  }
+
+  #isSameId(stock: number, gateway: number, isAfterFault: boolean): boolean {
+    if (!this.#ids.has(stock)) {
+      const mayDiffer =
+        isAfterFault && gateway < stock && stock - gateway <= this.#gapsBelow(stock);
+      this.#ids.set(stock, mayDiffer ? gateway : stock);
+    }
+    return this.#ids.get(stock) === gateway;
+  }
+
+  #gapsBelow(id: number): number {
+    let gaps = 0;
+    for (let lower = lastSeeded(id) + 1; lower < id; lower += 1)
+      if (!this.#stored.has(lower)) gaps += 1;
+    return gaps;
+  }
+}

@@ -1,0 +1,59 @@
+import { valueOf, type Response } from '../client/response.ts';
+import { query, type Script, type Step } from '../script.ts';
+
+/** After the manual's list of statements that cause an implicit commit. */
+const COMMITS_FIRST =
+  /^(ALTER|ANALYZE|BEGIN|CREATE|DROP|LOCK|RENAME|START|TRUNCATE)\b(?!.*\bTEMPORARY\s+TABLE)/is;
+const DDL = /^(ALTER|CREATE|DROP|RENAME|TRUNCATE)\b/i;
+const LEADING_COMMENTS = /^(\s|\/\*.*?\*\/|(#|-- ).*\n)*/;
+
+const bare = (sql: string): string => sql.replace(LEADING_COMMENTS, '');
+
+export const errorOf = (response: Response): number =>
+  Number.parseInt(valueOf(response, 'error') ?? '0');
+
+function statementsOf({ steps }: Script, step: Step): readonly string[] {
+  if (step.kind === 'query') return step.statements;
+  if (step.kind !== 'execute' || step.values.length > 0) return [];
+  return steps.flatMap((one) =>
+    one.kind === 'prepare' && one.name === step.name ? [one.sql] : [],
+  );
+}
+
+export function isDdl(script: Script, step: Step): boolean {
+  const [first = '', ...others] = statementsOf(script, step);
+  return others.length === 0 && DDL.test(bare(first));
+}
+
+/** Replaces a call of the generated procedure with its body. */
+function inline({ schema }: Script, sql: string): readonly string[] {
+  const argument = /^CALL p\((\d+)\)/i.exec(bare(sql))?.[1];
+  const body = /^CREATE PROCEDURE p\(arg INT\) BEGIN (.*); END$/m.exec(schema.join('\n'))?.[1];
+  if (argument === undefined || body === undefined) return [sql];
+  return body.replaceAll(/\barg\b/g, argument).split('; ');
+}
+
+/** What may have run of a command whose connection was closed: nothing, all, or up to any commit. */
+export function partialRuns(script: Script, step: Step): readonly (readonly Step[])[] {
+  const statements = statementsOf(script, step).flatMap((sql) => inline(script, sql));
+  const parts = statements.flatMap((next, index) => {
+    const done = statements.slice(0, index).map((sql) => query(sql));
+    return COMMITS_FIRST.test(bare(next)) ? [done, [...done, query('COMMIT')]] : [done];
+  });
+  return [[], [step], ...parts];
+}
+
+/** Gives a stock session the state that an error of the gateway claims. 1213 claims a rollback. */
+export function failedRun(step: Step, response: Response): readonly Step[] {
+  const [, errno, state, message = ''] =
+    /^(\d+) #(.{5})(.*)/s.exec(valueOf(response, 'error') ?? '') ?? [];
+  const succeeded = response.filter(([name]) => name === 'status').length;
+  const text = message.slice(0, 128).replaceAll("'", "''");
+  return [
+    ...(step.kind === 'query' && succeeded > 0
+      ? [query(...step.statements.slice(0, succeeded))]
+      : []),
+    ...(errno === '1213' ? [query('ROLLBACK AND NO CHAIN')] : []),
+    query(`SIGNAL SQLSTATE '${state}' SET MYSQL_ERRNO = ${errno}, MESSAGE_TEXT = '${text}'`),
+  ];
+}

@@ -1,0 +1,118 @@
+import type { GatewayBed } from '../../gateway/testing/bed.ts';
+import { Client } from './client/client.ts';
+import { valueOf, type Response } from './client/response.ts';
+import { Contention, CONTENTION_SCHEMA } from './contention.ts';
+import { judge, type Finding, type Verdict } from './judge/verdict.ts';
+import { hasFault, type Mode, type Session, type Timing } from './script.ts';
+import { onPrimary, settle, startBed } from './servers/cluster.ts';
+import { Databases, type Database } from './servers/databases.ts';
+import { kill, switchover } from './servers/faults.ts';
+import { Stock } from './servers/stock.ts';
+
+export interface Round {
+  readonly verdicts: readonly Verdict[];
+  /** Of the contending sessions. */
+  readonly violations: readonly Finding[];
+  readonly contendedCommits: number;
+}
+
+/** A session on its way through the gateway. */
+class Run {
+  readonly session: Session;
+  readonly database: Database;
+  readonly client: Client;
+  readonly responses: Response[] = [];
+  #done = Promise.resolve();
+
+  constructor(session: Session, database: Database, client: Client) {
+    this.session = { ...session, script: { ...session.script, capabilities: client.capabilities } };
+    this.database = database;
+    this.client = client;
+  }
+
+  /** Runs the steps before `end` that have not run yet. */
+  advance(end: number): Promise<void> {
+    this.#done = this.#done.then(async () => {
+      for (const step of this.session.script.steps.slice(this.responses.length, end)) {
+        if (valueOf(this.responses.at(-1) ?? [], 'closed') !== undefined) return;
+        this.responses.push(await this.client.run(step));
+      }
+    });
+    return this.#done;
+  }
+}
+
+/** A stock server beside a cluster with two gateways. */
+export class Oracle {
+  readonly stock: Stock;
+  readonly bed: GatewayBed;
+  readonly #databases = new Databases();
+
+  private constructor(stock: Stock, bed: GatewayBed) {
+    this.stock = stock;
+    this.bed = bed;
+  }
+
+  /** @param checkout the directory of the holdfast to test, by default this one */
+  static async start(checkout = `${import.meta.dirname}/../..`): Promise<Oracle> {
+    const [stock, bed] = await Promise.all([Stock.start(), startBed(checkout)]);
+    await bed.asRoot(CONTENTION_SCHEMA);
+    return new Oracle(stock, bed);
+  }
+
+  /** Takes all sessions through one fault, and compares each with the stock server. */
+  async round(mode: Mode, sessions: readonly Session[]): Promise<Round> {
+    const { bed, stock } = this;
+    const runs = await this.#connect(mode, sessions);
+    await Promise.all(runs.map((run) => run.advance(run.session.at)));
+
+    const contention = new Contention();
+    if (hasFault(mode)) {
+      await contention.start(bed);
+      const waiting = Map.groupBy(runs, ({ session }) => session.timing);
+      await (mode === 'kill' ? kill : switchover)(bed, (timing: Timing) => {
+        for (const run of waiting.get(timing) ?? []) void run.advance(run.session.at + 1);
+        waiting.delete(timing);
+      });
+    }
+    await Promise.all(runs.map((run) => run.advance(Infinity).then(() => run.client.end())));
+    await contention.stop();
+
+    const ended = await onPrimary(bed, runs, async (root, { session, responses, database }) => ({
+      session,
+      responses,
+      tables: await this.#databases.release(root, database),
+    }));
+    const [verdicts, [violations = []]] = await Promise.all([
+      Promise.all(ended.map((seen) => judge(seen.session, seen, (script) => stock.run(script)))),
+      onPrimary(bed, [contention], (root) => contention.check(root)),
+      onPrimary(bed, [this.#databases], (root, databases) => databases.endRound(root)),
+    ]);
+    await stock.endRound();
+    return { verdicts, violations, contendedCommits: contention.commits };
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([this.stock.stop(), this.bed.stop()]);
+  }
+
+  async #connect(mode: Mode, sessions: readonly Session[]): Promise<readonly Run[]> {
+    const port = mode === 'read-port' ? this.bed.readPort : this.bed.port;
+    const lent = await onPrimary(this.bed, sessions, async (root, session) => ({
+      session,
+      database: await this.#databases.acquire(root, session.script),
+    }));
+    await settle(this.bed);
+    const runs: Run[] = [];
+    // A few at a time: after an account's first login, the others skip the slow full authentication.
+    const queue = lent.entries();
+    const connect = async (): Promise<void> => {
+      for (const [index, { session, database }] of queue) {
+        const client = await Client.connect({ ...database, port }, session.script.capabilities);
+        runs[index] = new Run(session, database, client);
+      }
+    };
+    await Promise.all(Array.from({ length: 6 }, connect));
+    return runs;
+  }
+}

@@ -1,0 +1,50 @@
+import { Random } from '../random.ts';
+import { generateSchema } from './generate/schema.ts';
+import { generateScript } from './generate/scripts.ts';
+import { hasFault, IDS, TIMINGS, type Mode, type Script, type Session } from './script.ts';
+import type { Stock } from './servers/stock.ts';
+
+/** A round has at most so many schemas. Each is replaced after as many rounds, one in each round. */
+const SCHEMAS = 16;
+
+export interface RoundPlan {
+  readonly seed: number;
+  /** From 1. */
+  readonly round: number;
+  readonly mode: Mode;
+  /** At least so many: the last script also gets all its points. */
+  readonly sessions: number;
+  /** A sample of each script's fault points, for more scripts in the same time. Default: all. */
+  readonly points?: number;
+}
+
+async function faultPoints(stock: Stock, script: Script, mode: Mode): Promise<Session[]> {
+  if (!hasFault(mode)) return [{ script, mode, at: script.steps.length, timing: 'idle' }];
+  const { commits } = await stock.run(script);
+  return script.steps.flatMap((step, at) => {
+    const own = commits[at] === true ? TIMINGS : (['unreceived', 'idle'] as const);
+    const timings = step.kind === 'other' ? (['idle'] as const) : own;
+    return timings.map((timing) => ({ script, mode, at, timing }));
+  });
+}
+
+/** Generates scripts, and a session for each point at which the fault can meet one. */
+export async function planRound(stock: Stock, plan: RoundPlan): Promise<readonly Session[]> {
+  const { seed, round, mode, points = Infinity } = plan;
+  const sessions: Session[] = [];
+  for (let index = 0; sessions.length < plan.sessions; index += 1) {
+    const lane = index % SCHEMAS;
+    const generation = Math.floor((round + 7 * lane) / SCHEMAS);
+    const schema = generateSchema(new Random(seed, generation * SCHEMAS + lane));
+    const random = new Random(seed, round * 100_000 + index);
+    const script = generateScript(random, schema, {
+      name: `${seed}-${round}-${index}`,
+      idBase: round * IDS.perRound,
+      isReadOnly: mode === 'read-port',
+    });
+    const all = await faultPoints(stock, script, mode);
+    while (all.length > points) all.splice(random.whole(0, all.length - 1), 1);
+    sessions.push(...all);
+  }
+  return sessions;
+}

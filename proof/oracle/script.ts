@@ -1,0 +1,48 @@
+import type { Capability } from './client/login.ts';
+
+export type Parameter = number | string | null;
+
+/** One command of a client. `other` is a query on a second connection. */
+export type Step =
+  | { readonly kind: 'query'; readonly statements: readonly string[] }
+  | { readonly kind: 'other'; readonly sql: string }
+  | { readonly kind: 'prepare'; readonly name: string; readonly sql: string }
+  | { readonly kind: 'execute'; readonly name: string; readonly values: readonly Parameter[] }
+  | { readonly kind: 'close'; readonly name: string }
+  | { readonly kind: 'ping' | 'reset' | 'use' };
+
+export const query = (...statements: readonly string[]): Step => ({ kind: 'query', statements });
+
+export interface Script {
+  readonly name: string;
+  /** Creates the tables, and then the other objects. */
+  readonly schema: readonly string[];
+  /** One query for each table, in the same order, that replaces its rows. */
+  readonly rows: readonly string[];
+  /** Scripts with a lower base use only lower IDs. */
+  readonly idBase?: number;
+  readonly capabilities: readonly Capability[];
+  readonly steps: readonly Step[];
+  /** Uses only what the gateway promises to continue. */
+  readonly isPlain: boolean;
+}
+
+/** What the sessions of a round share. The two ports are rounds without a fault. */
+export const MODES = ['kill', 'switchover', 'write-port', 'read-port'] as const;
+export type Mode = (typeof MODES)[number];
+export const hasFault = (mode: Mode): boolean => mode === 'kill' || mode === 'switchover';
+
+/** How far a command has come at the fault. `idle`: it is sent afterward. */
+export const TIMINGS = ['replicated', 'unreplicated', 'unreceived', 'idle'] as const;
+export type Timing = (typeof TIMINGS)[number];
+
+/** A script with a fault at step `at`. Without a fault, `at` is the number of steps. */
+export interface Session {
+  readonly script: Script;
+  readonly mode: Mode;
+  readonly at: number;
+  readonly timing: Timing;
+}
+
+/** Each table has a block of IDs, so that a number in a response reveals its table. */
+export const IDS = { perRound: 10_000, perTable: 1000, lastSeeded: 10 } as const;

@@ -1,0 +1,68 @@
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import type { Connection } from 'mysql2/promise';
+import type { GatewayBed } from '../../../gateway/testing/bed.ts';
+import type { TestMember } from '../../../local/testing/servers.ts';
+import { primaryOf } from '../../../operator/testing/cluster.ts';
+import { select } from './databases.ts';
+
+/** Room for hundreds of sessions and their tables. None of these changes a result. */
+const CAPACITY = `SET GLOBAL max_connections = 2000, GLOBAL table_open_cache = 4000,
+  GLOBAL table_definition_cache = 4000, GLOBAL schema_definition_cache = 2000,
+  GLOBAL stored_program_definition_cache = 2000, GLOBAL innodb_file_per_table = OFF`;
+const ROOT_CONNECTIONS = 8;
+
+/** Starts the members, the operator and two gateways from the code in `checkout`. */
+export async function startBed(checkout: string): Promise<GatewayBed> {
+  const url = pathToFileURL(resolve(checkout, 'gateway/testing/bed.ts'));
+  const module = (await import(url.href)) as { readonly GatewayBed: typeof GatewayBed };
+  const bed = await module.GatewayBed.start();
+  await Promise.all([bed.startGateway(0), bed.startGateway(1), settle(bed)]);
+  return bed;
+}
+
+export async function asRoot<T>(
+  member: TestMember,
+  use: (root: Connection) => Promise<T>,
+): Promise<T> {
+  const root = await member.connectAsRoot();
+  try {
+    await root.query('SET ROLE ALL');
+    return await use(root);
+  } finally {
+    root.destroy();
+  }
+}
+
+/** Maps the items on a few connections to the primary, even while another member is recovering. */
+export async function onPrimary<T, R>(
+  bed: GatewayBed,
+  items: readonly T[],
+  use: (root: Connection, item: T) => Promise<R>,
+): Promise<readonly R[]> {
+  const name = primaryOf(bed.operator);
+  const primary = name === undefined ? await bed.primary() : bed.cluster.member(name);
+  const queue = items.entries();
+  const results: R[] = [];
+  const work = async (root: Connection): Promise<void> => {
+    for (const [index, item] of queue) results[index] = await use(root, item);
+  };
+  await Promise.all(items.slice(0, ROOT_CONNECTIONS).map(() => asRoot(primary, work)));
+  return results;
+}
+
+/** Waits until the cluster is healthy and the replicas have applied everything. */
+export async function settle(bed: GatewayBed): Promise<void> {
+  const [gtids] = await asRoot(await bed.primary(), (root) =>
+    select(root, 'SELECT @@gtid_executed'),
+  );
+  const catchUp = async (root: Connection): Promise<void> => {
+    await root.query(CAPACITY);
+    const [late] = await select<number[]>(
+      root,
+      `SELECT WAIT_FOR_EXECUTED_GTID_SET('${gtids?.[0]}', 120)`,
+    );
+    if (late?.[0] !== 0) throw new Error('A replica has not caught up in two minutes');
+  };
+  await Promise.all(bed.cluster.members.map((member) => asRoot(member, catchUp)));
+}

@@ -1,0 +1,132 @@
+import { escapeId, type Connection } from 'mysql2/promise';
+import { PASSWORD } from '../client/login.ts';
+import { anonymous, type Field, type Response } from '../client/response.ts';
+import type { Script } from '../script.ts';
+
+/** The databases that have one schema. Their account can reach no other. */
+interface Family {
+  readonly user: string;
+  readonly created: Promise<unknown>;
+  readonly free: Database[];
+  idleRounds: number;
+  initial?: readonly Table[];
+}
+
+export interface Database {
+  readonly database: string;
+  readonly user: string;
+  readonly family: Family;
+  idBase: number;
+}
+
+interface Table {
+  readonly name: string;
+  readonly kind: 'TABLE' | 'VIEW';
+  readonly definition: string;
+  readonly rows: readonly string[];
+}
+
+export const select = async <T = string[]>(root: Connection, sql: string): Promise<T[]> =>
+  (await root.query({ sql, rowsAsArray: true }))[0] as T[];
+
+/** By the other columns first, since generated IDs can differ. */
+const sortKey = (row: string): string => row.replaceAll(/\d{5,}/g, '') + row;
+
+async function readTables(root: Connection, database: string): Promise<readonly Table[]> {
+  const [, list = []] = await select<string[][]>(root, `USE ${database}; SHOW FULL TABLES`);
+  const reads = list.map(([name = '', type]) =>
+    type === 'VIEW'
+      ? "SELECT '', 'view'; SELECT 1 LIMIT 0"
+      : `SHOW CREATE TABLE ${escapeId(name)}; TABLE ${escapeId(name)}`,
+  );
+  const results = list.length === 0 ? [] : await select<string[][]>(root, reads.join(';'));
+  return list.map(([name = '', type], index) => ({
+    name: escapeId(name),
+    kind: type === 'VIEW' ? 'VIEW' : 'TABLE',
+    definition: (results[2 * index]?.[0]?.[1] ?? '').replaceAll(/ AUTO_INCREMENT=\d+|\n/g, ''),
+    rows: (results[2 * index + 1] ?? [])
+      .map((row) => anonymous(JSON.stringify(row)))
+      .sort((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1)),
+  }));
+}
+
+/** Lends a database to each session. DDL is the main cost of a run, so databases are reused. */
+export class Databases {
+  readonly #families = new Map<string, Family>();
+  #names = 0;
+
+  async acquire(root: Connection, script: Script): Promise<Database> {
+    const family = this.#familyOf(root, script);
+    family.idleRounds = 0;
+    const lent = family.free.pop() ?? (await this.#create(root, family, script));
+    // Rows with higher IDs than any before set the AUTO_INCREMENT counters without DDL.
+    const stale = lent.idBase < (script.idBase ?? 0) ? [] : (family.initial ?? []);
+    const counters = stale
+      .filter(({ definition }) => definition.includes('AUTO_INCREMENT'))
+      .map(({ name }) => `ALTER TABLE ${name} AUTO_INCREMENT = 1`);
+    const begin = `USE ${lent.database}; SET foreign_key_checks = 0; BEGIN`;
+    await root.query([begin, ...script.rows, 'COMMIT', ...counters].join(';'));
+    lent.idBase = script.idBase ?? Infinity;
+    return lent;
+  }
+
+  /** @returns the rows and the definitions of all tables */
+  async release(root: Connection, lent: Database): Promise<Response> {
+    const tables = await readTables(root, lent.database);
+    const { initial = [], free } = lent.family;
+    const added = tables.filter((table) =>
+      initial.every(
+        ({ name, definition }) => name !== table.name || definition !== table.definition,
+      ),
+    );
+    // Only generated scripts are known to change nothing but tables and views.
+    if (lent.idBase < Infinity && tables.length - added.length === initial.length) {
+      for (const { kind, name } of added) await root.query(`DROP ${kind} ${name}`);
+      free.push(lent);
+    } else await root.query(`DROP DATABASE ${lent.database}`);
+    return [
+      ...tables.flatMap(({ name, rows }) =>
+        rows.map((row): Field => ['table rows', `${name} ${row}`]),
+      ),
+      ...tables.map(({ name, definition }): Field => [
+        'table definition',
+        `${name}: ${definition}`,
+      ]),
+    ];
+  }
+
+  /** Drops the schemas that recent rounds have not used. No database may be on loan. */
+  async endRound(root: Connection): Promise<void> {
+    for (const [key, family] of this.#families) {
+      family.idleRounds += 1;
+      if (family.idleRounds <= 4) continue;
+      this.#families.delete(key);
+      const drops = family.free.map(({ database }) => `DROP DATABASE ${database};`);
+      await root.query(`${drops.join('')} DROP USER ${family.user}`);
+    }
+  }
+
+  #familyOf(root: Connection, { schema }: Script): Family {
+    const known = this.#families.get(schema.join());
+    if (known !== undefined) return known;
+    const user = this.#name();
+    const created = root.query(`CREATE USER ${user} IDENTIFIED BY '${PASSWORD}'`);
+    const family = { user, created, free: [], idleRounds: 0 };
+    this.#families.set(schema.join(), family);
+    return family;
+  }
+
+  async #create(root: Connection, family: Family, { schema }: Script): Promise<Database> {
+    const [database, { user }] = [this.#name(), family];
+    await family.created;
+    const create = `CREATE DATABASE ${database}; GRANT ALL ON ${database}.* TO ${user}; USE ${database}`;
+    await root.query([create, 'SET foreign_key_checks = 1', ...schema].join(';'));
+    family.initial ??= await readTables(root, database);
+    return { database, user, family, idBase: -1 };
+  }
+
+  #name(): string {
+    this.#names += 1;
+    return `oracle_${this.#names.toString(36).padStart(4, '0')}`;
+  }
+}

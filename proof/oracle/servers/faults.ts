@@ -1,0 +1,66 @@
+import { truncate } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Connection } from 'mysql2/promise';
+import type { GatewayBed } from '../../../gateway/testing/bed.ts';
+import { anotherPrimary, primaryOf, takeDown } from '../../../operator/testing/cluster.ts';
+import type { Timing } from '../script.ts';
+import { asRoot } from './cluster.ts';
+import { select } from './databases.ts';
+
+/** Makes the sessions with this timing send their next command. */
+export type Send = (timing: Timing) => void;
+
+async function binlogEnd(root: Connection): Promise<readonly [file: string, position: number]> {
+  const [[file = '', position] = []] = await select(root, 'SHOW BINARY LOG STATUS');
+  return [file, Number(position)];
+}
+
+async function untilBinlogIsQuiet(root: Connection): Promise<void> {
+  for (let before = -1, now = 0; now !== before;) {
+    await sleep(80);
+    [before, [, now]] = [now, await binlogEnd(root)];
+  }
+}
+
+/** Kills the primary with commands at each stage. A frozen replica reads its socket when it thaws. */
+export async function kill(bed: GatewayBed, send: Send): Promise<void> {
+  const primary = await bed.primary();
+  const replicas = bed.cluster.members.filter((member) => member !== primary);
+  const [file, position] = await asRoot(primary, async (root) => {
+    const threads = await select(root, 'SHOW PROCESSLIST');
+    const senders = threads.filter((thread) => thread[4]?.startsWith('Binlog Dump'));
+    await Promise.all(replicas.map((replica) => replica.freeze()));
+    const end = await binlogEnd(root);
+    send('replicated');
+    await untilBinlogIsQuiet(root);
+    for (const [id] of senders) await root.query(`KILL ${id}`);
+    send('unreplicated');
+    await untilBinlogIsQuiet(root);
+    return end;
+  });
+  await primary.freeze();
+  send('unreceived');
+  await sleep(50);
+  await takeDown(bed.cluster, primary);
+  await Promise.all(replicas.map((replica) => replica.thaw()));
+  // Without the commits that nobody acknowledged, the member rejoins without a slow re-seed.
+  await truncate(join(primary.dataDir, file), position);
+  await anotherPrimary(bed.operator, primary.name);
+  bed.cluster.down.delete(primary.name);
+}
+
+/** A switchover cannot be paused, so commands race with its start, its drain and its fence. */
+export async function switchover(bed: GatewayBed, send: Send): Promise<void> {
+  const { name } = await bed.primary();
+  const timers: NodeJS.Timeout[] = [];
+  const start = (): void => {
+    send('replicated');
+    timers.push(
+      setTimeout(() => send('unreplicated'), 500),
+      setInterval(() => primaryOf(bed.operator) !== name && send('unreceived'), 5),
+    );
+  };
+  await bed.switchover(start).finally(() => timers.forEach(clearTimeout));
+  await anotherPrimary(bed.operator, name);
+}
