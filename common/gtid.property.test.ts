@@ -6,6 +6,7 @@ import {
   count,
   formatGtidSet,
   intersection,
+  ofServer,
   parseGtidSet,
   sameGtidSet,
   subtract,
@@ -62,5 +63,50 @@ test('a set that was written is read as the same set', () => {
       const set = toSet(model);
       assert.equal(sameGtidSet(parseGtidSet(formatGtidSet(set)), set), true);
     }),
+  );
+});
+
+/** Large sets are stored in blocks. These share most of theirs, or few, or are small. */
+const MANY = [KEYS[0], KEYS[2]].flatMap((uuid) =>
+  Array.from({ length: 400 }, (_, index) => `${uuid}:t${index}`),
+);
+const largeModel = fc
+  .tuple(
+    fc.constantFrom([0, 800], [0, 800], [0, 400], [250, 650], [400, 800], [0, 0]),
+    fc.constantFrom(1, 1, 2),
+    fc.array(fc.tuple(fc.constantFrom(...MANY), fc.integer({ min: 1, max: 3 }))),
+    transactions,
+  )
+  .map(([[from, to], number, flipped, more]) => {
+    const model = new Set([...MANY.slice(from, to).map((key) => `${key}:${number}`), ...more]);
+    for (const one of flipped.map((parts) => parts.join(':')))
+      if (!model.delete(one)) model.add(one);
+    return model;
+  });
+
+test('every operation on large sets agrees with sets of single transactions', () => {
+  function check(set: GtidSet, model: ReadonlySet<string>): void {
+    assert.deepEqual(toModel(set), model);
+    assert.equal(count(set), model.size);
+    assert.equal(set.size, new Map(set).size);
+    assert.equal(formatGtidSet(set), formatGtidSet(new Map(set)));
+    assert.equal(sameGtidSet(set, new Map(set)), true);
+  }
+  fc.assert(
+    fc.property(largeModel, largeModel, (a, b) => {
+      const left = toSet(a);
+      const right = parseGtidSet(formatGtidSet(toSet(b)).replaceAll(',', ',\n'));
+      check(union(left, right), new Set([...a, ...b]));
+      check(subtract(left, right), new Set([...a].filter((one) => !b.has(one))));
+      check(intersection(left, right), new Set([...a].filter((one) => b.has(one))));
+      check(union(subtract(left, right), intersection(right, left)), a);
+      check(ofServer(left, KEYS[2]), new Set([...a].filter((one) => one.startsWith('b'))));
+      assert.equal(
+        contains(left, right),
+        [...b].every((one) => a.has(one)),
+      );
+      assert.equal(contains(union(left, right), right), true);
+    }),
+    { numRuns: 50 },
   );
 });

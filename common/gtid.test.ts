@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { largeGtidSet } from '../local/testing/gtids.ts';
 import {
+  abbreviateGtidSet,
   contains,
   count,
   EMPTY_GTID_SET,
@@ -52,4 +54,19 @@ test('a tagged transaction differs from the untagged one with its number', () =>
   assert.equal(sameGtidSet(plain, tagged), false);
   assert.equal(highest(tagged, A), 0);
   assert.equal(highest(union(plain, tagged), A.toUpperCase()), 3);
+});
+
+test('a large set is normalized and validated like a small one', () => {
+  const text = largeGtidSet(A);
+  assert.equal(formatGtidSet(parseGtidSet(text)), text);
+  assert.equal(count(parseGtidSet(`${text.toUpperCase()}:g1a2b3c4d_0_17:2-3`)), 50_001);
+  assert.throws(() => parseGtidSet(`${text}:5-3`), /no range .* is "5-3"/);
+});
+
+test('a long set is abbreviated after a whole interval', () => {
+  assert.equal(abbreviateGtidSet(parseGtidSet(`${A}:1-5`)), `${A}:1-5`);
+  assert.match(
+    abbreviateGtidSet(parseGtidSet(largeGtidSet(A))),
+    /^\S{450,496}:1-2 and 49954 more$/,
+  );
 });

@@ -1,141 +1,82 @@
-/** Transaction numbers `first` to `last`, both included. */
-export interface Interval {
-  readonly first: number;
-  readonly last: number;
-}
+import { BlockSet } from './gtid-blocks.ts';
+import {
+  type GtidSet,
+  type Interval,
+  difference,
+  merge,
+  readSet,
+  sumOf,
+  writeSet,
+} from './gtid-map.ts';
+import { memoize } from './memoize.ts';
 
-/**
- * A set of GTIDs. A key is a `UUID`, or `UUID:TAG` for tagged transactions (since MySQL 8.3), in
- * lower case. Its intervals are sorted and do not touch.
- */
-export type GtidSet = ReadonlyMap<string, readonly Interval[]>;
+export type { GtidSet, Interval };
 
 /** The set without a transaction. */
 export const EMPTY_GTID_SET: GtidSet = new Map();
 
-const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
-const TAG = /^[a-z_][a-z0-9_]{0,31}$/;
-const NUMBERS = /^(\d+)(?:-(\d+))?$/;
+/** A set with more characters, or more keys, is stored as a {@link BlockSet}. */
+const SMALL = { characters: 2048, keys: 128 };
 
-/** The last sets that were read: the members show the same texts again and again. */
-const recent = new Map<string, GtidSet>();
-const RECENT = 64;
+/** The members report the same texts again and again. */
+const parseSmall = memoize(32_000, readSet);
 
 /**
  * Reads MySQL's text form, such as `UUID:1-5:7:tag:1-3,UUID:…`, as `@@gtid_executed` shows it;
  * line breaks are allowed.
  * @throws Error that names the part that is wrong
  */
-export function parseGtidSet(text: string): GtidSet {
-  const known = recent.get(text);
-  if (known !== undefined) return known;
-  const set = readSet(text);
-  if (recent.size >= RECENT) recent.clear();
-  recent.set(text, set);
-  return set;
-}
-
-function readSet(text: string): GtidSet {
-  const set = new Map<string, Interval[]>();
-  const parts = text
-    .toLowerCase()
-    .replaceAll(/\s/g, '')
-    .split(',')
-    .filter((part) => part !== '');
-  for (const part of parts) {
-    const [uuid = '', ...rest] = part.split(':');
-    if (!UUID.test(uuid) || rest.length === 0)
-      throw new Error(`Reading a GTID set: expected UUID:NUMBERS, not ${JSON.stringify(part)}`);
-    let key = uuid;
-    for (const piece of rest) {
-      if (TAG.test(piece)) {
-        key = `${uuid}:${piece}`;
-        continue;
-      }
-      const intervals = set.get(key) ?? [];
-      intervals.push(readInterval(piece));
-      set.set(key, intervals);
-    }
-  }
-  return normalised(set);
-}
-
-function readInterval(piece: string): Interval {
-  const [, from, to = from] = NUMBERS.exec(piece) ?? [];
-  const [first, last] = [Number(from), Number(to)];
-  if (first >= 1 && last >= first && Number.isSafeInteger(last)) return { first, last };
-  const wanted =
-    from === undefined
-      ? 'expected a number, FIRST-LAST or a tag, not'
-      : 'no range from 1 up to 2^53 is';
-  throw new Error(`Reading a GTID set: ${wanted} ${JSON.stringify(piece)}`);
-}
-
-/** Sorts intervals, and joins those that touch or overlap. */
-function joined(intervals: readonly Interval[]): readonly Interval[] {
-  if (
-    intervals.every(
-      ({ first }, index) => index === 0 || first > (intervals[index - 1]?.last ?? 0) + 1,
-    )
-  )
-    return intervals;
-  const result: Interval[] = [];
-  for (const next of [...intervals].sort((a, b) => a.first - b.first)) {
-    const before = result.at(-1);
-    if (before === undefined || next.first > before.last + 1) result.push(next);
-    else
-      result[result.length - 1] = { first: before.first, last: Math.max(before.last, next.last) };
-  }
-  return result;
-}
-
-function normalised(set: ReadonlyMap<string, readonly Interval[]>): GtidSet {
-  const result = new Map<string, readonly Interval[]>();
-  for (const key of [...set.keys()].sort()) {
-    const intervals = joined(set.get(key) ?? []);
-    if (intervals.length > 0) result.set(key, intervals);
-  }
-  return result;
-}
+export const parseGtidSet = (text: string): GtidSet =>
+  text.length > SMALL.characters ? BlockSet.parse(text) : parseSmall(text);
 
 /**
  * MySQL's text form: `UUID:1-5:7:tag:1-3,UUID:…`, without line breaks, sorted. The empty set is
  * ''.
  */
-export function formatGtidSet(set: GtidSet): string {
-  const sources = new Map<string, string>();
-  for (const [key, intervals] of [...set].sort(([a], [b]) => (a < b ? -1 : 1))) {
-    const [uuid = '', tag] = key.split(':');
-    const numbers = intervals
-      .map(({ first, last }) => (first === last ? `${first}` : `${first}-${last}`))
-      .join(':');
-    sources.set(
-      uuid,
-      [sources.get(uuid) ?? uuid, ...(tag === undefined ? [] : [tag]), numbers].join(':'),
-    );
-  }
-  return [...sources.values()].join(',');
+export const formatGtidSet = (set: GtidSet): string =>
+  set instanceof BlockSet ? set.text : writeSet(set);
+
+/** The most characters of a set in a message. */
+const SHOWN = 500;
+
+/** The text form for messages: a long set is cut off after a whole interval. */
+export function abbreviateGtidSet(set: GtidSet): string {
+  const text = formatGtidSet(set);
+  if (text.length <= SHOWN) return text;
+  const [shown = ''] = /^.*:[\d-]+(?=[:,])/.exec(text.slice(0, SHOWN)) ?? [];
+  const rest = count(set) - count(parseGtidSet(shown));
+  // Unlike concatenation, join copies, so the message does not keep the whole text alive.
+  return [shown, 'and', rest, 'more'].join(' ');
+}
+
+/** A text that identifies a set and fits in a command-line argument: a long set is hashed. */
+export function identifyGtidSet(set: GtidSet): string {
+  const text = formatGtidSet(set);
+  if (text.length <= SHOWN) return text;
+  // FNV-1a, since the simulation also runs this module in a browser, without node:crypto.
+  let hash = 0x81_1c_9d_c5;
+  for (let at = 0; at < text.length; at += 1)
+    hash = Math.imul(hash ^ text.charCodeAt(at), 0x1_00_01_93);
+  return `${count(set)}-${(hash >>> 0).toString(16)}`;
 }
 
 /** Every transaction that is in one of the sets. */
 export function union(...sets: readonly GtidSet[]): GtidSet {
-  const all = new Map<string, Interval[]>();
-  for (const [key, intervals] of sets.flatMap((set) => [...set]))
-    all.set(key, [...(all.get(key) ?? []), ...intervals]);
-  return normalised(all);
+  const large = sets.filter((set) => set instanceof BlockSet).sort((a, b) => b.count - a.count);
+  const rest = merge(...sets.filter((set) => !(set instanceof BlockSet)));
+  const [largest, ...others] = large;
+  if (largest === undefined) return rest.size > SMALL.keys ? BlockSet.from(rest) : rest;
+  let all = largest;
+  for (const set of [...others, rest]) all = all.add(subtract(set, all));
+  return all;
 }
 
 /** Every transaction of `from` that is not in `what`. */
 export function subtract(from: GtidSet, what: GtidSet): GtidSet {
   if (from === what) return EMPTY_GTID_SET;
-  const rest = new Map<string, readonly Interval[]>();
-  for (const [key, intervals] of from) {
-    const holes = what.get(key) ?? [];
-    const left =
-      holes.length === 0 ? intervals : intervals.flatMap((interval) => cut(interval, holes));
-    if (left.length > 0) rest.set(key, left);
-  }
-  return rest;
+  if (!(from instanceof BlockSet)) return difference(from, what);
+  const left = from.subtract(BlockSet.from(what));
+  return left.size > SMALL.keys ? left : new Map(left);
 }
 
 /** Every transaction that is in both. */
@@ -146,35 +87,27 @@ export const intersection = (a: GtidSet, b: GtidSet): GtidSet => subtract(a, sub
  * @param uuid its `server_uuid`
  */
 export const ofServer = (set: GtidSet, uuid: string): GtidSet =>
-  new Map([...set].filter(([key]) => key.split(':')[0] === uuid.toLowerCase()));
-
-function cut(interval: Interval, holes: readonly Interval[]): readonly Interval[] {
-  const parts: Interval[] = [];
-  let first = interval.first;
-  for (const hole of holes) {
-    if (hole.last < first || hole.first > interval.last) continue;
-    if (hole.first > first) parts.push({ first, last: hole.first - 1 });
-    first = hole.last + 1;
-  }
-  return first <= interval.last ? [...parts, { first, last: interval.last }] : parts;
-}
+  set instanceof BlockSet
+    ? set.ofServer(uuid.toLowerCase())
+    : new Map([...set].filter(([key]) => key.split(':')[0] === uuid.toLowerCase()));
 
 /** Whether every transaction of `inner` is in `outer`. */
-export const contains = (outer: GtidSet, inner: GtidSet): boolean =>
-  inner === outer ||
-  inner.entries().every(([key, intervals]) => {
+export function contains(outer: GtidSet, inner: GtidSet): boolean {
+  if (inner === outer) return true;
+  if (inner instanceof BlockSet) return inner.isWithin(BlockSet.from(outer));
+  return inner.entries().every(([key, intervals]) => {
     const holders = outer.get(key) ?? [];
     return intervals.every(({ first, last }) =>
       holders.some((holder) => holder.first <= first && last <= holder.last),
     );
   });
+}
 
 /** Whether both hold the same transactions. */
 export const sameGtidSet = (a: GtidSet, b: GtidSet): boolean => contains(a, b) && contains(b, a);
 
 /** How many transactions the set holds. */
-export const count = (set: GtidSet): number =>
-  [...set.values()].flat().reduce((sum, { first, last }) => sum + last - first + 1, 0);
+export const count = (set: GtidSet): number => (set instanceof BlockSet ? set.count : sumOf(set));
 
 /**
  * The highest untagged transaction number of one server, 0 when it has none here.

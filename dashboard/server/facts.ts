@@ -1,7 +1,11 @@
+import { abbreviateGtidSet, parseGtidSet } from '../../common/gtid.ts';
 import type { OperatorView } from '../../local/stack/status.ts';
 
 /** A name and a value, as an engineer reads them. */
 export type Fact = readonly [name: string, value: string];
+
+const shown = (gtids: string | null | undefined): string =>
+  typeof gtids === 'string' ? abbreviateGtidSet(parseGtidSet(gtids)) : 'unknown';
 
 /** What the operator knows of a member. */
 export function factsOfMember({ members }: OperatorView, name: string): readonly Fact[] {
@@ -13,9 +17,9 @@ export function factsOfMember({ members }: OperatorView, name: string): readonly
   const said = [role, ...(member.evidence ?? []), member.work, member.problem];
   return [
     ['epoch', `${epoch ?? '–'}${isPromised ? `, fenced for ${promised}` : ''}`],
-    ['GTID set', executed ?? 'unknown'],
+    ['GTID set', shown(executed)],
     ['lag', role === 'primary' ? 'none: it is the primary' : lag],
-    ...(errant === undefined || errant === '' ? [] : [['errant GTIDs', errant] as const]),
+    ...(errant === undefined || errant === '' ? [] : [['errant GTIDs', shown(errant)] as const]),
     ...(member.markedErrant === true ? [['errant mark', 'set until it is repaired'] as const] : []),
     ...(member.applying ? [['applier', member.applying.text] as const] : []),
     ...(member.blockers ?? []).map(({ reason, remedy }): Fact => [

@@ -1,13 +1,14 @@
 import { styleText } from 'node:util';
 import {
   count,
-  formatGtidSet,
+  abbreviateGtidSet,
   parseGtidSet,
   subtract,
   union,
   type GtidSet,
 } from '../../common/gtid.ts';
 import type { EventView, MemberView, OperatorView, StackStatus } from '../stack/status.ts';
+import { keylessWarnings } from './keyless-warnings.ts';
 import { shardLines } from './shard-lines.ts';
 import { processLines, type TableRow } from './table.ts';
 import { virtualIpLine } from './virtual-ip-line.ts';
@@ -53,8 +54,8 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
       ...(status.virtualIp === undefined ? [] : [virtualIpLine(status.virtualIp)]),
     ],
     problemsOf(processes).map((line) => styleText('red', line)),
-    (status.warnings ?? []).map(({ reason, remedy }) =>
-      styleText('yellow', `Warning: ${reason} ${remedy}`),
+    [...(status.warnings ?? []), ...keylessWarnings(operator, status.shards)].map(
+      ({ reason, remedy }) => styleText('yellow', `Warning: ${reason} ${remedy}`),
     ),
     processLines(processes, operator),
     members,
@@ -177,7 +178,7 @@ const lacks = (set: GtidSet, others: string): string =>
     : `lacks ${transactions(count(set))}: ${listed(set)}`;
 
 /** With blanks, so that a terminal can break it. */
-const listed = (set: GtidSet): string => formatGtidSet(set).replaceAll(',', ', ');
+const listed = (set: GtidSet): string => abbreviateGtidSet(set).replaceAll(',', ', ');
 
 /** What a starting stack waits for. */
 export function waitsFor({ processes, operator }: StackStatus): string {

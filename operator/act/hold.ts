@@ -1,4 +1,4 @@
-import { formatGtidSet, intersection } from '../../common/gtid.ts';
+import { abbreviateGtidSet, formatGtidSet, intersection } from '../../common/gtid.ts';
 import { compare } from '../decide/compare.ts';
 import { remedyFor } from '../decide/findings.ts';
 import { answering, type MemberStatus } from '../decide/observation.ts';
@@ -76,7 +76,7 @@ export async function whyHold(
   if (unsaved !== false && unsaved.size > 0 && own.mark.state === 'none' && !own.isGivenUp) {
     const mark = heldFor(
       own,
-      `no binary log has its errant transactions ${formatGtidSet(unsaved)}`,
+      `no binary log has its errant transactions ${abbreviateGtidSet(unsaved)}`,
     );
     await hold(context, member, mark);
     own = { ...own, mark };

@@ -2,7 +2,7 @@ import {
   contains,
   count,
   EMPTY_GTID_SET,
-  formatGtidSet,
+  abbreviateGtidSet,
   subtract,
   type GtidSet,
 } from '../../common/gtid.ts';
@@ -97,7 +97,7 @@ export async function rejoin(context: Context, task: Rejoining): Promise<void> {
 }
 
 const describe = (set: GtidSet): string =>
-  `${counted(count(set), 'transaction')} (${formatGtidSet(set)})`;
+  `${counted(count(set), 'transaction')} (${abbreviateGtidSet(set)})`;
 
 /**
  * Compares a replica that receives from this primary, without stopping its receiver: it may be the

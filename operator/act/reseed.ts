@@ -1,4 +1,4 @@
-import { contains, count, formatGtidSet, subtract, type GtidSet } from '../../common/gtid.ts';
+import { contains, count, abbreviateGtidSet, subtract, type GtidSet } from '../../common/gtid.ts';
 import { compare } from '../decide/compare.ts';
 import { pickDonors } from '../decide/donor.ts';
 import { answering, type MemberStatus } from '../decide/observation.ts';
@@ -107,7 +107,7 @@ async function giveUpData(context: Context, task: Reseeding): Promise<readonly s
     const kept = `${count(logged)} errant transactions of ${member} are saved`;
     journal.note(
       'ERRANT_TRANSACTIONS_SAVED',
-      `${kept} in its binlogs-kept directory for a week: ${formatGtidSet(logged)}`,
+      `${kept} in its binlogs-kept directory for a week: ${abbreviateGtidSet(logged)}`,
     );
     tally.errantSaved(member, count(logged));
   }

@@ -38,7 +38,7 @@ export function compare(member: MemberStatus, primary: MemberStatus): Comparison
  * member's acknowledgement.
  */
 export const hasHungCommits = (member: GtidSet, primary: GtidSet, primaryUuid: string): boolean =>
-  ofServer(member, primaryUuid)
+  ofServer(subtract(member, primary), primaryUuid)
     .keys()
     .some((key) => lastNumber(member, key) > lastNumber(primary, key));
 

@@ -1,7 +1,7 @@
 import {
   contains,
   count,
-  formatGtidSet,
+  abbreviateGtidSet,
   intersection,
   ofServer,
   subtract,
@@ -198,7 +198,7 @@ const describeBacklog = (member: AnsweringMember): string =>
 function refuseToCompare(contenders: Members): Election {
   const [a, b] = contenders;
   const onlyOn = (one: AnsweringMember, other: AnsweringMember): string =>
-    `only ${one.name} has ${formatGtidSet(subtract(one.status.executed, other.status.executed))}`;
+    `only ${one.name} has ${abbreviateGtidSet(subtract(one.status.executed, other.status.executed))}`;
   const differences =
     a === undefined || b === undefined ? '' : `: ${onlyOn(a, b)}, ${onlyOn(b, a)}`;
   return {

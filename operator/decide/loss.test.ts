@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { largeGtidSet } from '../../local/testing/gtids.ts';
 import { closed, fenced, gone, gtids, member } from './fixtures.ts';
 import { planLoss } from './loss.ts';
 
@@ -51,4 +52,16 @@ test('the plan changes when a member comes back', () => {
   const before = planLoss([gone(0), member(1), gone(2, { row: null })]);
   const after = planLoss([gone(0), member(1), member(2)]);
   assert.notEqual(before?.id, after?.id);
+});
+
+test('a plan that loses 25,000 tags has a short ID and text, and the ID covers them all', () => {
+  const [plan, other] = ['', ':9'].map((more) =>
+    planLoss([
+      gone(0, { executed: `0:1-10,${largeGtidSet('1')}${more}` }),
+      member(1, { executed: '0:1-10' }),
+    ]),
+  );
+  assert.equal(plan?.lost.size, 25_000);
+  assert.ok(plan.id.length < 200 && plan.text.length < 1000);
+  assert.notEqual(plan.id, other?.id);
 });

@@ -1,4 +1,11 @@
-import { count, formatGtidSet, subtract, union, type GtidSet } from '../../common/gtid.ts';
+import {
+  abbreviateGtidSet,
+  count,
+  identifyGtidSet,
+  subtract,
+  union,
+  type GtidSet,
+} from '../../common/gtid.ts';
 import type { Failover } from './decision.ts';
 import { epochAfterLoss } from './epoch.ts';
 import {
@@ -43,7 +50,7 @@ export function planLoss(members: readonly MemberObservation[]): LossPlan | unde
   const lost = subtract(union(...members.map(everything)), everything(best));
   const away = members.filter(({ contact }) => contact.kind !== 'answers').map(({ name }) => name);
   const epoch = epochAfterLoss(members);
-  const id = [epoch, member, formatGtidSet(lost), away.join('+')].join('/');
+  const id = [epoch, member, identifyGtidSet(lost), away.join('+')].join('/');
   return { member, epoch, lost, away, id, text: describe(best, lost, away) };
 }
 
@@ -81,7 +88,7 @@ function describe(
   if (lost.size === 0) sentences.push('It has every known transaction.');
   else {
     const many = `${count(lost)} transactions that other members have or had`;
-    sentences.push(`${many} would be lost: ${formatGtidSet(lost)}.`);
+    sentences.push(`${many} would be lost: ${abbreviateGtidSet(lost)}.`);
   }
   if (away.length > 0) {
     sentences.push(

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseGtidSet } from '../../common/gtid.ts';
+import { run } from '../../common/run.ts';
+import { largeGtidSet } from '../../local/testing/gtids.ts';
 import { PrimaryHistory, type Position } from './lag.ts';
 
 const position = (last: number, at: number): Position => ({
@@ -30,4 +32,18 @@ test('what only a former primary had is no lag', () => {
   history.record('mysql-0', position(9, 1000));
   history.record('mysql-1', position(8, 2000));
   assert.equal(history.lagMs(position(8, 9000)), 0);
+});
+
+test("follows a set of 25,000 tags under the operator's heap limit", async () => {
+  const script = `import { readFileSync } from 'node:fs';
+    const { parseGtidSet } = await import(process.argv[1]);
+    const { PrimaryHistory } = await import(process.argv[2]);
+    const [text, history] = [readFileSync(0, 'utf8'), new PrimaryHistory()];
+    const upTo = (last) => parseGtidSet(text.replace(':', ':1-' + last + ':'));
+    for (let at = 2; at <= 200; at += 1) history.record('mysql-0', { executed: upTo(at), at });
+    console.log(String(history.lagMs({ executed: upTo(49), at: 200 })));`;
+  const node = [process.execPath, '--max-old-space-size=64', '--input-type=module', '-e', script];
+  const modules = ['../../common/gtid.ts', './lag.ts'].map((path) => import.meta.resolve(path));
+  const input = largeGtidSet('3e11fa47-71ca-11e1-9e33-c80aa9429562');
+  assert.equal((await run([...node, ...modules], { input })).stdout, '150\n');
 });

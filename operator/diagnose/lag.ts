@@ -1,4 +1,4 @@
-import { contains, sameGtidSet, type GtidSet } from '../../common/gtid.ts';
+import { contains, count, EMPTY_GTID_SET, subtract, type GtidSet } from '../../common/gtid.ts';
 
 /** Above this length, the history keeps every second entry. */
 const MOST_ENTRIES = 1000;
@@ -12,36 +12,41 @@ export interface Position {
 /**
  * Measures replication lag from the history of the primary's GTID set. Unlike
  * `Seconds_Behind_Source` this includes what a replica has not received yet, and it needs no
- * synchronized clocks. Pure.
+ * synchronized clocks. Replicas apply transactions in commit order, so the history holds only their
+ * number, and its size does not depend on that of the set. Pure.
  */
 export class PrimaryHistory {
   #primary = '';
-  #entries: Position[] = [];
+  #executed = EMPTY_GTID_SET;
+  #entries: { readonly transactions: number; readonly at: number }[] = [];
 
   /** Adds the primary's position. The history begins again with each new primary. */
-  record(primary: string, position: Position): void {
-    const last = this.#entries.at(-1);
-    if (primary !== this.#primary || !contains(position.executed, last?.executed ?? new Map())) {
-      [this.#primary, this.#entries] = [primary, [position]];
-      return;
-    }
-    if (last !== undefined && sameGtidSet(last.executed, position.executed)) return;
-    this.#entries.push(position);
+  record(primary: string, { executed, at }: Position): void {
+    if (primary !== this.#primary || !contains(executed, this.#executed)) this.#entries = [];
+    [this.#primary, this.#executed] = [primary, executed];
+    const transactions = count(executed);
+    if (transactions === this.#entries.at(-1)?.transactions) return;
+    this.#entries.push({ transactions, at });
     if (this.#entries.length <= MOST_ENTRIES) return;
     this.#entries = this.#entries.filter((_, index) => index % 2 === 0);
   }
 
   /** Drops the entries that all of these sets contain. */
   prune(sets: readonly GtidSet[]): void {
-    const needed = this.#entries.findIndex(({ executed }) =>
-      sets.some((set) => !contains(set, executed)),
-    );
+    const applied = Math.min(...sets.map((set) => this.#appliedIn(set)));
+    const needed = this.#entries.findIndex(({ transactions }) => transactions > applied);
     this.#entries = this.#entries.slice(needed);
   }
 
   /** For how long the primary had had a transaction that a member lacked, at least, ms. */
   lagMs({ executed, at }: Position): number {
-    const oldest = this.#entries.find((entry) => !contains(executed, entry.executed));
+    const applied = this.#appliedIn(executed);
+    const oldest = this.#entries.find(({ transactions }) => transactions > applied);
     return Math.max(0, at - (oldest?.at ?? at));
+  }
+
+  /** How many of the primary's transactions a set has. */
+  #appliedIn(set: GtidSet): number {
+    return count(this.#executed) - count(subtract(this.#executed, set));
   }
 }

@@ -1,0 +1,131 @@
+/* GTID sets as plain maps, processed key by key. Programs use gtid.ts. */
+
+/** Transaction numbers `first` to `last`, both included. */
+export interface Interval {
+  readonly first: number;
+  readonly last: number;
+}
+
+/**
+ * A set of GTIDs. A key is a `UUID`, or `UUID:TAG` for tagged transactions (since MySQL 8.3), in
+ * lower case. Its intervals are sorted and do not touch.
+ */
+export type GtidSet = ReadonlyMap<string, readonly Interval[]>;
+
+const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
+const TAG = /^[a-z_][a-z0-9_]{0,31}$/;
+const NUMBERS = /^(\d+)(?:-(\d+))?$/;
+
+/** @throws Error that names the part that is wrong */
+export function readSet(text: string): GtidSet {
+  const set = new Map<string, Interval[]>();
+  const parts = text
+    .toLowerCase()
+    .replaceAll(/\s/g, '')
+    .split(',')
+    .filter((part) => part !== '');
+  for (const part of parts) {
+    const [uuid = '', ...rest] = part.split(':');
+    if (!UUID.test(uuid) || rest.length === 0)
+      throw new Error(`Reading a GTID set: expected UUID:NUMBERS, not ${JSON.stringify(part)}`);
+    let key = uuid;
+    for (const piece of rest) {
+      if (TAG.test(piece)) {
+        key = `${uuid}:${piece}`;
+        continue;
+      }
+      const intervals = set.get(key);
+      if (intervals === undefined) set.set(key, [readInterval(piece)]);
+      else intervals.push(readInterval(piece));
+    }
+  }
+  return normalised(set);
+}
+
+function readInterval(piece: string): Interval {
+  const [, from, to = from] = NUMBERS.exec(piece) ?? [];
+  const [first, last] = [Number(from), Number(to)];
+  if (first >= 1 && last >= first && Number.isSafeInteger(last)) return { first, last };
+  const wanted =
+    from === undefined
+      ? 'expected a number, FIRST-LAST or a tag, not'
+      : 'no range from 1 up to 2^53 is';
+  throw new Error(`Reading a GTID set: ${wanted} ${JSON.stringify(piece)}`);
+}
+
+/** Sorts intervals, and joins those that touch or overlap. */
+function joined(intervals: readonly Interval[]): readonly Interval[] {
+  if (
+    intervals.every(
+      ({ first }, index) => index === 0 || first > (intervals[index - 1]?.last ?? 0) + 1,
+    )
+  )
+    return intervals;
+  const result: Interval[] = [];
+  for (const next of [...intervals].sort((a, b) => a.first - b.first)) {
+    const before = result.at(-1);
+    if (before === undefined || next.first > before.last + 1) result.push(next);
+    else
+      result[result.length - 1] = { first: before.first, last: Math.max(before.last, next.last) };
+  }
+  return result;
+}
+
+/** Sorts keys and intervals, and drops keys without an interval. */
+function normalised(set: ReadonlyMap<string, readonly Interval[]>): GtidSet {
+  const result = new Map<string, readonly Interval[]>();
+  for (const key of [...set.keys()].sort()) {
+    const intervals = joined(set.get(key) ?? []);
+    if (intervals.length > 0) result.set(key, intervals);
+  }
+  return result;
+}
+
+/** The canonical text: sorted, in lower case, without line breaks. */
+export function writeSet(set: GtidSet): string {
+  const sources = new Map<string, string[]>();
+  for (const [key, intervals] of [...set].sort(([a], [b]) => (a < b ? -1 : 1))) {
+    const [uuid = '', tag] = key.split(':');
+    const pieces = sources.get(uuid) ?? [uuid];
+    sources.set(uuid, pieces);
+    if (tag !== undefined) pieces.push(tag);
+    for (const { first, last } of intervals)
+      pieces.push(first === last ? `${first}` : `${first}-${last}`);
+  }
+  return [...sources.values()].map((pieces) => pieces.join(':')).join(',');
+}
+
+/** How many transactions a set holds, counted key by key. */
+export const sumOf = (set: GtidSet): number =>
+  [...set.values()].flat().reduce((sum, { first, last }) => sum + last - first + 1, 0);
+
+/** Every transaction that is in one of the sets. */
+export function merge(...sets: readonly GtidSet[]): GtidSet {
+  const all = new Map<string, Interval[]>();
+  for (const [key, intervals] of sets.flatMap((set) => [...set]))
+    all.set(key, [...(all.get(key) ?? []), ...intervals]);
+  return normalised(all);
+}
+
+/** Every transaction of `from` that is not in `what`. */
+export function difference(from: GtidSet, what: GtidSet): GtidSet {
+  const rest = new Map<string, readonly Interval[]>();
+  for (const [key, intervals] of from) {
+    const holes = what.get(key) ?? [];
+    const left =
+      holes.length === 0 ? intervals : intervals.flatMap((interval) => cut(interval, holes));
+    if (left.length > 0) rest.set(key, left);
+  }
+  return rest;
+}
+
+function cut(interval: Interval, holes: readonly Interval[]): readonly Interval[] {
+  const parts: Interval[] = [];
+  let first = interval.first;
+  for (const hole of holes) {
+    if (hole.last < first || hole.first > interval.last) continue;
+    if (hole.first > first) parts.push({ first, last: hole.first - 1 });
+    first = hole.last + 1;
+  }
+  return first <= interval.last ? [...parts, { first, last: interval.last }] : parts;
+}
