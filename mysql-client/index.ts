@@ -27,6 +27,8 @@ export {
   type Position,
   comparePositions,
   countTagged,
+  countTaggedIn,
+  hasTagged,
   highestNumber,
   taggedRanges,
   withTagged,

@@ -1,6 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { comparePositions, countTagged, gtidOf, highestNumber, taggedRanges } from './position.ts';
+import {
+  comparePositions,
+  countTagged,
+  countTaggedIn,
+  gtidOf,
+  hasTagged,
+  highestNumber,
+  taggedRanges,
+} from './position.ts';
 
 const A = '3e11fa47-71ca-11e1-9e33-c80aa9429562';
 const B = '4d4e8dc4-71ca-11e1-9e33-c80aa9429562';
@@ -51,4 +59,18 @@ test('counts the tagged transactions of one server', () => {
   assert.equal(countTagged(taggedRanges(set, A)), 15);
   assert.equal(countTagged(taggedRanges(set, B)), 4);
   assert.equal(countTagged(taggedRanges(`${A}:1-50,\n${B}:b:1-4`, A)), 0);
+});
+
+test('counts and finds tagged transactions in the text of a set', () => {
+  const set = `${A}:1-50:_7:3:g1_0_1:1-10:12:g1_0_17:20-119,\n${B}:b:1-4`;
+  assert.deepEqual(
+    [A, B, 'another', ''].map((uuid) => countTaggedIn(set, uuid)),
+    [112, 4, 0, 0],
+  );
+  assert.equal(countTaggedIn(`${A}:1-50,\n${B}:b:1-4`, A), 0);
+  assert.deepEqual(
+    [10, 11, 12, 20].map((n) => hasTagged(set, A, 'g1_0_1', n)),
+    [true, false, true, false],
+  );
+  assert.equal(hasTagged(set, A, 'b', 1), false);
 });

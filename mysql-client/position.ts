@@ -33,9 +33,20 @@ export const gtidOf = ({ serverUuid, n }: Position): string =>
  * @returns 0 when the server has none
  */
 export function highestNumber(set: string, serverUuid: string): number {
-  const numbers = new RegExp(`(?:^|,\\s*)${serverUuid}((?::[\\d-]+)*)`, 'i').exec(set)?.[1] ?? '';
+  const numbers = /^(?::[\d-]+)*/.exec(partOf(set, serverUuid))?.[0] ?? '';
   return Number(numbers.split(/[:-]/).at(-1));
 }
+
+/** What follows a server's UUID in a GTID set. */
+const partOf = (set: string, serverUuid: string): string =>
+  set
+    .split(',')
+    .map((part) => part.trim())
+    .find(
+      (part) =>
+        part.slice(0, serverUuid.length + 1).toLowerCase() === `${serverUuid.toLowerCase()}:`,
+    )
+    ?.slice(serverUuid.length) ?? '';
 
 /** Ranges of transaction numbers, both ends included, by tag. */
 export type TaggedRanges = ReadonlyMap<string, readonly (readonly [first: number, last: number])[]>;
@@ -45,7 +56,7 @@ export type TaggedRanges = ReadonlyMap<string, readonly (readonly [first: number
  * @param set as for {@link highestNumber}
  */
 export function taggedRanges(set: string, serverUuid: string): TaggedRanges {
-  const own = new RegExp(`(?:^|,\\s*)${serverUuid}(:[^,]*)`, 'i').exec(set)?.[1] ?? '';
+  const own = partOf(set, serverUuid);
   const byTag = new Map<string, (readonly [number, number])[]>();
   for (const [, tag = '', numbers = ''] of own.matchAll(/:([a-z_]\w*):(\d[\d:-]*\d|\d)(?=:|$)/gi)) {
     const ranges = numbers.split(':').map((range) => {
@@ -60,3 +71,57 @@ export function taggedRanges(set: string, serverUuid: string): TaggedRanges {
 /** The number of transactions in the ranges. */
 export const countTagged = (ranges: TaggedRanges): number =>
   [...ranges.values()].flat().reduce((sum, [first, last]) => sum + last - first + 1, 0);
+
+const [DASH, ZERO, COLON] = [0x2d, 0x30, 0x3a];
+
+/** Untagged transactions leave this part of a set unchanged. */
+let lastCounted = { text: '', count: 0 };
+
+/**
+ * The number of tagged transactions that one server has in a GTID set. It allocates nothing per
+ * tag: reads call it, and a set can have tens of thousands.
+ * @param set as for {@link highestNumber}
+ */
+export function countTaggedIn(set: string, serverUuid: string): number {
+  const own = partOf(set, serverUuid);
+  const start = own.search(/[a-z_]/i);
+  if (start < 0) return 0;
+  const text = own.slice(start);
+  if (text !== lastCounted.text) lastCounted = { text, count: countIn(text) };
+  return lastCounted.count;
+}
+
+/** @param text such as `a:1-5:7:b:3` */
+function countIn(text: string): number {
+  let [sum, first, number, isTag] = [0, 0, 0, false];
+  for (let at = 0; at <= text.length; at += 1) {
+    const code = at < text.length ? text.charCodeAt(at) : COLON;
+    if (code === COLON) {
+      if (!isTag) sum += first === 0 ? 1 : number - first + 1;
+      first = 0;
+      number = 0;
+      isTag = false;
+    } else if (isTag || code > COLON) {
+      isTag = true;
+    } else if (code === DASH) {
+      first = number;
+      number = 0;
+    } else {
+      number = number * 10 + code - ZERO;
+    }
+  }
+  return sum;
+}
+
+/**
+ * Whether a GTID set has the transaction `serverUuid:tag:number`.
+ * @param set as for {@link highestNumber}
+ */
+export function hasTagged(set: string, serverUuid: string, tag: string, number: number): boolean {
+  const own = partOf(set, serverUuid);
+  const at = own.indexOf(`:${tag}:`);
+  if (at < 0) return false;
+  const [entry = ''] = /^:\w+(?::[\d-]+)+/.exec(own.slice(at)) ?? [];
+  const ranges = taggedRanges(serverUuid + entry, serverUuid).get(tag) ?? [];
+  return ranges.some(([first, last]) => first <= number && number <= last);
+}

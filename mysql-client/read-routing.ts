@@ -5,10 +5,9 @@ import { SILENT, warnOfMissing } from './log.ts';
 import {
   type Position,
   comparePositions,
-  countTagged,
+  countTaggedIn,
   gtidOf,
   highestNumber,
-  taggedRanges,
   withTagged,
 } from './position.ts';
 import { NOT_A_READ } from './statements.ts';
@@ -147,7 +146,7 @@ async function ask(
     const { sets } = await session.send(`${POSITION}; ${sql}`, [gtidOf(position), ...values]);
     const { isLate, executed } = sets[0]?.[0] ?? {};
     const n = Math.max(position.n, highestNumber(String(executed), serverUuid));
-    const tagged = countTagged(taggedRanges(String(executed), serverUuid));
+    const tagged = countTaggedIn(String(executed), serverUuid);
     const reached = withTagged({ epoch, serverUuid, n }, tagged);
     // A count names no GTID to wait for, so a member that lacks tagged transactions fails at once.
     if (Number(isLate) === 0 && tagged >= (position.tagged ?? 0)) reported.set(session, reached);

@@ -1,4 +1,4 @@
-import { type Position, taggedRanges, withTagged } from '../../mysql-client/index.ts';
+import { type Position, hasTagged, withTagged } from '../../mysql-client/index.ts';
 
 /** Two system variables of the primary, read in this order. */
 interface GtidState {
@@ -12,14 +12,12 @@ interface GtidState {
  * @param position that of `executed`
  */
 export function withCommitting(position: Position, { owned, executed }: GtidState): Position {
-  const ranges = taggedRanges(executed, position.serverUuid);
   let { n, tagged = 0 } = position;
   for (const [, tag, entries = ''] of owned.matchAll(/(?::([a-z_]\w*))?((?::\d+#\d+)+)/gi)) {
     for (const [, digits] of entries.matchAll(/:(\d+)#/g)) {
       const number = Number(digits);
       if (tag === undefined) n = Math.max(n, number);
-      else if (!ranges.get(tag)?.some(([first, last]) => first <= number && number <= last))
-        tagged += 1;
+      else if (!hasTagged(executed, position.serverUuid, tag, number)) tagged += 1;
     }
   }
   return withTagged({ ...position, n }, tagged);

@@ -4,9 +4,8 @@ import {
   type Primary,
   type Row,
   type Topology,
-  countTagged,
+  countTaggedIn,
   highestNumber,
-  taggedRanges,
   withTagged,
 } from '../../mysql-client/index.ts';
 import type { Change } from './changes.ts';
@@ -172,7 +171,7 @@ function positionOf({ epoch, serverUuid, pool }: Primary, row: Row | undefined):
     throw new Error(`${pool.member.name} is no longer the primary`);
   const executed = String(row['executed']);
   const position = { epoch, serverUuid, n: highestNumber(executed, serverUuid) };
-  return withTagged(position, countTagged(taggedRanges(executed, serverUuid)));
+  return withTagged(position, countTaggedIn(executed, serverUuid));
 }
 
 const toChange = (row: Row): NumberedChange => ({
