@@ -24,9 +24,10 @@ SETTINGS
 }
 
 # query STATEMENTS [option of the client…]
-query() {
-  statements=$1
-  shift
+query() { run_client -e "$@"; }
+
+# run_client [option of the client…]: reads statements of any length from the standard input.
+run_client() {
   [ "$client_settings" -nt "$passwords/$MYSQL_SUPERVISOR_USER" ] || write_client_settings
   # Another member is verified. The pod's own address needs no network, and must still be reached
   # to replace a certificate that is no longer valid. In an upgrade, pods of 0.1.0 run this script
@@ -35,5 +36,5 @@ query() {
     set -- --ssl-mode=VERIFY_IDENTITY --ssl-ca="$ca" "$@"
   fi
   mysql --defaults-file="$client_settings" --host="${ASK:-$POD_IP}" --batch --skip-column-names \
-    -e "$statements" "$@"
+    "$@"
 }

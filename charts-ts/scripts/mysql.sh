@@ -107,7 +107,8 @@ run_log=/tmp/mysqld.log
 output() { cat "$run_log"; }
 
 ask() {
-  ASK=$1.$MEMBERS_DOMAIN timeout 5 sh -c '. /etc/holdfast/mysql-client.sh; query "$1"' sh "$2"
+  printf '%s\n' "$2" |
+    ASK=$1.$MEMBERS_DOMAIN timeout 5 sh -c '. /etc/holdfast/mysql-client.sh; run_client'
 }
 
 # Replaces the shell that calls it.

@@ -14,17 +14,23 @@ import { CACHE_DIR } from '../../common/paths.ts';
 import { RunError, run } from '../../common/run.ts';
 import { type MemberFolder, memberFolder } from '../../servers/mysql/files.ts';
 import { prepareMember } from '../../servers/mysql/start.ts';
+import { largeGtidSet } from '../testing/gtids.ts';
 import { freePorts } from '../testing/ports.ts';
-import { TEST_PASSWORDS, testPrograms } from '../testing/servers.ts';
+import { openReplication } from '../testing/replication.ts';
+import { TEST_PASSWORDS, startMembers, testPrograms } from '../testing/servers.ts';
 import { MemberRepair } from './repair.ts';
 
-/* The diagnosis of a real mysqld that does not start, and has no other members. */
+/* The diagnosis of a real mysqld that does not start. */
 
 const LIMIT = { timeout: 300_000 };
 const programs = await testPrograms();
 
-/** Breaks a new member, and returns its problem after three failures. Its data must stay. */
-async function diagnose(t: TestContext, harm: (folder: MemberFolder) => void): Promise<string> {
+/** Breaks a new member, and starts it once. */
+async function failToStart(
+  t: TestContext,
+  harm: (folder: MemberFolder) => void,
+  others?: readonly number[],
+): Promise<{ readonly folder: MemberFolder; readonly repair: MemberRepair }> {
   const folder = memberFolder(mkdtempSync(join(tmpdir(), 'holdfast-damage-')));
   t.after(() => rmSync(folder.root, { recursive: true, force: true }));
   const [port = 0, adminPort = 0, ...peers] = await freePorts(4);
@@ -43,7 +49,7 @@ async function diagnose(t: TestContext, harm: (folder: MemberFolder) => void): P
     logFile,
     programs,
     cacheDir: CACHE_DIR,
-    peers,
+    peers: others ?? peers,
     everyMs: 1000,
     password: () => TEST_PASSWORDS.supervisor,
   });
@@ -52,6 +58,13 @@ async function diagnose(t: TestContext, harm: (folder: MemberFolder) => void): P
   const failure: unknown = await run(argv, { env, signal }).catch((error: unknown) => error);
   assert.ok(failure instanceof RunError);
   writeFileSync(logFile, failure.output);
+  return { folder, repair };
+}
+
+/** Returns the problem of a broken member without others after three failures. Its data must stay. */
+async function diagnose(t: TestContext, harm: (folder: MemberFolder) => void): Promise<string> {
+  const { folder, repair } = await failToStart(t, harm);
+  const { signal } = t;
   for (let failures = 0; failures < 3; failures += 1) {
     assert.equal(repair.problem, undefined);
     assert.deepEqual(await repair.failed({ answeredMs: 0, wasKilled: false }, signal), []);
@@ -88,4 +101,25 @@ test('ignores a request to set data aside that is older than the problem', LIMIT
     writeFileSync(join(data, 'binlog.index'), './binlog.000007\n');
   });
   assert.match(problem, /^has damaged data: \[ERROR\].*last copy.*touch \S+\/set-aside$/);
+});
+
+test('sets damaged data aside when the others have 25,000 GTID tags', LIMIT, async (t) => {
+  const { members, stop } = await startMembers({ count: 2 });
+  t.after(() => stop());
+  await openReplication(members);
+  const declared = `+${largeGtidSet(crypto.randomUUID())}`;
+  for (const member of members) {
+    const session = await member.connect('operator');
+    await session.query('SET GLOBAL gtid_purged = ?', [declared]);
+    await session.end();
+  }
+  const { folder, repair } = await failToStart(
+    t,
+    ({ data }) => writeFileSync(join(data, 'ibdata1'), 'damage'),
+    members.map(({ adminPort }) => adminPort),
+  );
+  for (let failures = 0; failures < 3; failures += 1)
+    await repair.failed({ answeredMs: 0, wasKilled: false }, t.signal);
+  const copies = readdirSync(folder.root).filter((name) => name.startsWith('data-damaged-'));
+  assert.equal(copies.length, 1, repair.problem ?? '');
 });

@@ -103,7 +103,7 @@ export class MemberRepair implements Recovery {
     return `. ${quoted([SCRIPT])}; peers='${peers.join(' ')}' shell_prefix=
       output() { cat ${quoted(logs)} | tail -c +${this.#began.offset + 1}; printf '%s\\n' "$error"
       } 2>/dev/null
-      ask() { ${client} "--port=$1" -e "$2"; }
+      ask() { printf '%s\\n' "$2" | ${client} "--port=$1"; }
       make_empty() { cp -R ${quoted([emptyDataIn(cacheDir, mysqld)])} "$1"; }
       mysqld_with() {
         rm -f ${quoted([folder.socket, `${folder.socket}.lock`])}

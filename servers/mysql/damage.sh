@@ -5,7 +5,7 @@
 #   peers               the other members, separated by blanks
 #   shell_prefix        what makes a command run where the volume is
 #   output              prints what mysqld, or its preparation, wrote in the latest run
-#   ask PEER SQL        runs a query on another member
+#   ask PEER SQL        runs a query on another member; SQL can be too long for a program's argument
 #   make_empty DIR      makes an empty data directory
 #   mysqld_with ARGS…   runs mysqld with this member's settings until it ends
 

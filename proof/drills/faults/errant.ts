@@ -118,16 +118,20 @@ async function savedErrants({ stack, signal }: Stage, name: string): Promise<Gti
     report: () => undefined,
     signal,
   });
+  // With its tags, the set can be too long for an argument.
+  const untagged = [...parseGtidSet(await onPrimary())].filter(([key]) => !key.includes(':'));
   const argv = argvOf(mysqlbinlog, [
     '--no-defaults',
     '--base64-output=decode-rows',
     '-v',
-    `--exclude-gtids=${await onPrimary()}`,
+    `--exclude-gtids=${formatGtidSet(new Map(untagged))}`,
     ...files,
   ]);
-  const { stdout } = await run(argv, { env: mysqlbinlog.env, signal });
+  const saved: string[] = [];
+  const onLine = (line: string): void => void saved.push(...gtidsIn(line));
+  await run(argv, { env: mysqlbinlog.env, signal, onLine });
   // The primary may have received some of them since it was asked.
-  return subtract(parseGtidSet(gtidsIn(stdout).join(',')), parseGtidSet(await onPrimary()));
+  return subtract(parseGtidSet(saved.join(',')), parseGtidSet(await onPrimary()));
 }
 
 /** The GTIDs in the output of `mysqlbinlog`. */
