@@ -10,14 +10,18 @@ export const [MAGIC, HEADER, CHECKSUM] = [4, 19, 4];
 /** The event types that are used here. */
 export const EVENT = {
   query: 2,
+  rotate: 4,
+  formatDescription: 15,
   xid: 16,
   tableMap: 19,
+  heartbeat: 27,
   update: 31,
   delete: 32,
   gtid: 33,
   xaPrepare: 38,
   partialUpdate: 39,
   payload: 40,
+  heartbeatV2: 41,
   taggedGtid: 42,
 } as const;
 

@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync } from 'node:fs';
-import { type GtidSet, type Interval, union } from '../common/gtid.ts';
+import { type GtidSet, union } from '../common/gtid.ts';
 import {
   EVENT,
   type Event,
@@ -206,7 +206,7 @@ function endOf(draft: Draft, query: Query): Ending | undefined {
 
 /** Collects transactions, which mostly come in the order of their numbers. */
 export class GtidTally {
-  readonly #base: GtidSet;
+  #base: GtidSet;
   readonly #added = new Map<string, { first: number; last: number }[]>();
 
   constructor(base: GtidSet = new Map()) {
@@ -224,14 +224,9 @@ export class GtidTally {
 
   /** All of them. */
   get set(): GtidSet {
-    const copy = new Map<string, readonly Interval[]>();
-    for (const [key, intervals] of this.#added) {
-      copy.set(
-        key,
-        intervals.map((one) => ({ ...one })),
-      );
-    }
-    return union(this.#base, copy);
+    if (this.#added.size > 0) this.#base = union(this.#base, this.#added);
+    this.#added.clear();
+    return this.#base;
   }
 }
 

@@ -1,6 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freeBytes, LEAST_FREE_BYTES } from '../common/folders.ts';
-import { type GtidSet, contains, formatGtidSet, subtract, union } from '../common/gtid.ts';
+import {
+  type GtidSet,
+  abbreviateGtidSet,
+  contains,
+  formatGtidSet,
+  parseGtidSet,
+  subtract,
+  union,
+} from '../common/gtid.ts';
 import type { MemberAddress } from '../common/members.ts';
 import { Problem, saysDiskFull } from '../common/problem.ts';
 import type { Program } from '../common/run.ts';
@@ -173,9 +181,10 @@ export class Follower {
     const { catalogue } = archive;
     const undone = now - this.#surplus.since >= UNDONE_MS ? set : catalogue.undone;
     if (undone !== catalogue.undone && undone !== '') {
+      const shown = abbreviateGtidSet(parseGtidSet(undone));
       say(
         'BINLOG_TRANSACTIONS_DISCARDED',
-        `a failover discarded the archived transactions ${undone}; restores will skip them`,
+        `a failover discarded the archived transactions ${shown}; restores will skip them`,
       );
     }
     archive.note({ epoch: Math.max(epoch, catalogue.epoch), undone });

@@ -1,9 +1,10 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type GtidSet, formatGtidSet } from '../common/gtid.ts';
 import { USERS } from '../common/names.ts';
 import { type Program, argvOf } from '../common/run.ts';
 import type { Member } from '../mysql-client/connections.ts';
+import { dumpBinlogs } from './binlog-dump.ts';
 import type { Access } from './members.ts';
 
 /** No member has this server_id: a source ends the stream of another client with the same one. */
@@ -12,6 +13,11 @@ const SERVER_ID = 4000;
 const SAID = 2000;
 /** A stream that is catching up writes as fast as the disk allows, ms. */
 const GUARD_EVERY_MS = 200;
+/**
+ * The longest GTID set that is passed to mysqlbinlog, in characters. Linux limits an argument to
+ * 128 KiB, and a line of an option file is limited to 4 KiB.
+ */
+const LONGEST_ARGUMENT = 100_000;
 
 /** What {@link Stream} needs. */
 export interface StreamOptions {
@@ -29,61 +35,80 @@ export interface StreamOptions {
 /** Writes the binlogs of a member into files, as they grow. */
 export class Stream {
   readonly member: Member;
-  readonly #child: ChildProcess;
-  readonly #ended: Promise<unknown>;
-  #said = '';
+  readonly #stopped = new AbortController();
+  readonly #ended: Promise<void>;
+  #ending: string | undefined;
 
-  constructor({ mysqlbinlog, member, access, without, prefix, isDiskFull }: StreamOptions) {
-    this.member = member;
-    const [program = '', ...args] = argvOf(mysqlbinlog, [
-      '--no-defaults',
-      '--read-from-remote-source=BINLOG-DUMP-GTIDS',
-      '--raw',
-      '--stop-never',
-      `--connection-server-id=${SERVER_ID}`,
-      `--exclude-gtids=${formatGtidSet(without)}`,
-      `--result-file=${prefix}`,
-      // Otherwise the host `localhost` would mean the default socket.
-      '--protocol=TCP',
-      `--host=${member.host}`,
-      `--port=${member.port}`,
-      `--user=${USERS.replication}`,
-      ...(access.encryption === undefined
-        ? ['--ssl-mode=DISABLED', '--get-server-public-key']
-        : ['--ssl-mode=VERIFY_IDENTITY', `--ssl-ca=${access.caFile}`]),
-    ]);
-    // An empty name at the end: given one, the source does not look whether it still has all that
-    // is missing, and leaves a gap without a word.
-    this.#child = spawn(program, [...args, ''], {
-      stdio: ['ignore', 'ignore', 'pipe'],
-      // On the command line everybody on the machine could read the password.
-      env: { ...process.env, ...mysqlbinlog.env, MYSQL_PWD: access.replication },
-    });
-    this.#child.stderr?.setEncoding('utf8').on('data', (text: string) => this.#hear(text));
-    this.#ended = once(this.#child, 'close').catch((error: unknown) => this.#hear(String(error)));
+  constructor(options: StreamOptions) {
+    this.member = options.member;
+    this.#ended = this.#run(options);
+  }
+
+  async #run(options: StreamOptions): Promise<void> {
+    const { signal } = this.#stopped;
     const guard = setInterval(() => {
       try {
-        if (isDiskFull?.()) this.#child.kill('SIGKILL');
+        if (options.isDiskFull?.()) this.#stopped.abort();
       } catch {
         // The directory is gone, which the archive reports.
       }
     }, GUARD_EVERY_MS);
-    void this.#ended.then(() => clearInterval(guard));
+    try {
+      this.#ending = await (formatGtidSet(options.without).length > LONGEST_ARGUMENT
+        ? dumpBinlogs({ ...options, serverId: SERVER_ID }, signal)
+        : runMysqlbinlog(options, signal));
+    } catch (error) {
+      this.#ending = signal.aborted ? '' : String(error);
+    } finally {
+      clearInterval(guard);
+    }
   }
 
   /** What it said when it ended; undefined while it runs. */
   get ending(): string | undefined {
-    const { exitCode, signalCode, pid } = this.#child;
-    const hasEnded = exitCode !== null || signalCode !== null || pid === undefined;
-    return hasEnded ? this.#said.trim() : undefined;
+    return this.#ending;
   }
 
   async stop(): Promise<void> {
-    this.#child.kill('SIGKILL');
+    this.#stopped.abort();
     await this.#ended;
   }
+}
 
-  #hear(text: string): void {
-    this.#said = `${this.#said}${text}`.slice(-SAID);
-  }
+/** @returns the end of its standard error, once it has exited */
+async function runMysqlbinlog(
+  { mysqlbinlog, member, access, without, prefix }: StreamOptions,
+  signal: AbortSignal,
+): Promise<string> {
+  const [program = '', ...args] = argvOf(mysqlbinlog, [
+    '--no-defaults',
+    '--read-from-remote-source=BINLOG-DUMP-GTIDS',
+    '--raw',
+    '--stop-never',
+    `--connection-server-id=${SERVER_ID}`,
+    `--exclude-gtids=${formatGtidSet(without)}`,
+    `--result-file=${prefix}`,
+    // Otherwise the host `localhost` would mean the default socket.
+    '--protocol=TCP',
+    `--host=${member.host}`,
+    `--port=${member.port}`,
+    `--user=${USERS.replication}`,
+    ...(access.encryption === undefined
+      ? ['--ssl-mode=DISABLED', '--get-server-public-key']
+      : ['--ssl-mode=VERIFY_IDENTITY', `--ssl-ca=${access.caFile}`]),
+  ]);
+  // An empty name at the end: given one, the source does not look whether it still has all that
+  // is missing, and leaves a gap without a word.
+  const child = spawn(program, [...args, ''], {
+    stdio: ['ignore', 'ignore', 'pipe'],
+    // On the command line everybody on the machine could read the password.
+    env: { ...process.env, ...mysqlbinlog.env, MYSQL_PWD: access.replication },
+  });
+  signal.addEventListener('abort', () => child.kill('SIGKILL'));
+  let said = '';
+  child.stderr.setEncoding('utf8').on('data', (text: string) => {
+    said = `${said}${text}`.slice(-SAID);
+  });
+  await once(child, 'close');
+  return said.trim();
 }

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type GtidSet,
   count,
-  formatGtidSet,
+  abbreviateGtidSet,
   parseGtidSet,
   sameGtidSet,
   subtract,
@@ -153,7 +153,7 @@ async function archived({ archive, signal }: VerifyOptions, wanted: GtidSet): Pr
     if (count(missing) < fewest) [fewest, movedAt] = [count(missing), performance.now()];
     if (performance.now() - movedAt > ARCHIVED_MS) {
       throw new Problem(
-        `Cannot verify the full backup: the transactions ${formatGtidSet(missing)} have not ` +
+        `Cannot verify the full backup: the transactions ${abbreviateGtidSet(missing)} have not ` +
           'been archived. The backup is retried.',
         { code: 'BACKUP_FAILED' },
       );
@@ -183,7 +183,7 @@ async function catchUp(options: VerifyOptions, wanted: GtidSet): Promise<boolean
   if (missing.size > 0) {
     throw new Problem(
       'Backup verification failed: the restored backup is missing the transactions ' +
-        `${formatGtidSet(missing)}. The backup is discarded and retried.`,
+        `${abbreviateGtidSet(missing)}. The backup is discarded and retried.`,
       { code: 'BACKUP_FAILED' },
     );
   }

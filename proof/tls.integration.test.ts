@@ -8,13 +8,14 @@ import { after, test } from 'node:test';
 import { promisify } from 'node:util';
 import { Stream } from '../backup/stream.ts';
 import { makeAuthority, makeCertificate } from '../common/certificate.ts';
-import { EMPTY_GTID_SET } from '../common/gtid.ts';
+import { EMPTY_GTID_SET, parseGtidSet } from '../common/gtid.ts';
 import { TLS_FILES } from '../common/kubernetes.ts';
 import { LOOPBACK, USERS } from '../common/names.ts';
 import { ROOT } from '../common/paths.ts';
 import { Backend } from '../gateway/backend.ts';
 import { DumpSession } from '../import/session.ts';
 import { startProxy } from '../local/testing/downgrade.ts';
+import { largeGtidSet } from '../local/testing/gtids.ts';
 import { value } from '../local/testing/replication.ts';
 import { type TestMember, startMembers, testPrograms } from '../local/testing/servers.ts';
 import { waitFor } from '../local/testing/wait.ts';
@@ -119,10 +120,10 @@ async function clone(port: number): Promise<void> {
   );
 }
 
-async function streamBinlogs(port: number): Promise<void> {
+async function streamBinlogs(port: number, without = EMPTY_GTID_SET): Promise<void> {
   const access = { ...passwords, encryption, caFile: tls.ca };
   const name = `binlog-${port}-`;
-  const options = { mysqlbinlog, member: at(port), access, without: EMPTY_GTID_SET };
+  const options = { mysqlbinlog, member: at(port), access, without };
   const stream = new Stream({ ...options, prefix: join(directory, name) });
   const hasFile = (): boolean => readdirSync(directory).some((file) => file.startsWith(name));
   await waitFor('a binlog or an error', async () => hasFile() || stream.ending !== undefined);
@@ -179,6 +180,10 @@ const CLIENTS: Record<string, readonly [RegExp, (port: number) => Promise<unknow
     async (port) => (await openSession(port, login.password, login.user, peer)).destroy(),
   ],
   mysqlbinlog: [BY_LIBRARY, streamBinlogs],
+  'the binary log stream for a large GTID set': [
+    BY_DRIVER,
+    (port) => streamBinlogs(port, parseGtidSet(largeGtidSet(crypto.randomUUID()))),
+  ],
   replication: [BY_LIBRARY, replicate],
   CLONE: [BY_LIBRARY, clone],
   "a pod's script, of its own member,": [BY_LIBRARY, (port) => podScript(port, 'POD_IP')],

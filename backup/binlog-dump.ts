@@ -1,0 +1,154 @@
+import { appendFile, constants, writeFile } from 'node:fs/promises';
+import { connect } from 'node:net';
+import { type Duplex, addAbortSignal } from 'node:stream';
+import { createConnection } from 'mysql2';
+import type { GtidSet } from '../common/gtid.ts';
+import { USERS } from '../common/names.ts';
+import type { Member } from '../mysql-client/connections.ts';
+import { cutOff } from '../mysql-client/cut-off.ts';
+import { driverOptions } from '../mysql-client/encryption.ts';
+import { CHECKSUM, EVENT, HEADER } from './binlog-events.ts';
+import { dumpRequest } from './dump-request.ts';
+import type { Access } from './members.ts';
+
+/* Writes the same files as `mysqlbinlog --raw`, for a GTID set that is too long for its arguments. */
+
+/** What {@link dumpBinlogs} needs. */
+export interface Dump {
+  readonly member: Member;
+  readonly access: Access;
+  readonly serverId: number;
+  /** The transactions to leave out. */
+  readonly without: GtidSet;
+  /** Precedes the name of each binary log in its path. */
+  readonly prefix: string;
+}
+
+/** A packet with a payload of this length is continued in the next one. */
+const FULL_PACKET = 0xff_ff_ff;
+const PACKET_HEADER = 4;
+/** The first byte of a packet. */
+const [OK, ERR] = [0, 0xff];
+/** Offsets of the message in an error packet, and of the file name in a Rotate event. */
+const [MESSAGE_AT, NAME_AT] = [9, HEADER + 8];
+const MAGIC_NUMBER = Buffer.from('\u00FEbin', 'latin1');
+
+/**
+ * Streams a member's binary logs into files. Nothing is written after it has rejected.
+ * @throws Error when the member ends the stream, a write fails, or the signal is aborted
+ */
+export async function dumpBinlogs(dump: Dump, signal: AbortSignal): Promise<never> {
+  const { member, access, serverId, without, prefix } = dump;
+  const connection = createConnection({
+    host: member.host,
+    stream: addAbortSignal(signal, connect(member.port, member.host)),
+    user: USERS.replication,
+    password: access.replication,
+    flags: ['-LOCAL_FILES'],
+    ...driverOptions(access.encryption),
+  });
+  // The query or the loop below fails too.
+  connection.on('error', () => undefined);
+  try {
+    await connection.promise().query("SET @source_binlog_checksum = 'CRC32'");
+    // mysql2 can neither encode tags nor return events unparsed, so it only logs in.
+    const { stream: socket } = connection as unknown as { readonly stream: Duplex };
+    socket.removeAllListeners('data');
+    send(socket, dumpRequest(serverId, without));
+    const files = new BinlogFiles(prefix);
+    for await (const payloads of payloadsOf(addAbortSignal(signal, socket)))
+      await files.write(payloads);
+    throw new Error(`Streaming binary logs failed: ${member.name} closed the connection`);
+  } finally {
+    cutOff(connection);
+  }
+}
+
+function send(socket: Duplex, payload: Buffer): void {
+  for (let sequence = 0; sequence * FULL_PACKET <= payload.length; sequence += 1) {
+    const part = payload.subarray(sequence * FULL_PACKET, (sequence + 1) * FULL_PACKET);
+    const header = Buffer.of(0, 0, 0, sequence);
+    header.writeUIntLE(part.length, 0, 3);
+    socket.write(Buffer.concat([header, part]));
+  }
+}
+
+/** Yields the payloads of all whole packets that have arrived. */
+async function* payloadsOf(socket: AsyncIterable<Buffer>): AsyncGenerator<readonly Buffer[]> {
+  let chunks: Buffer[] = [];
+  let missing = PACKET_HEADER;
+  for await (const chunk of socket) {
+    chunks.push(chunk);
+    missing -= chunk.length;
+    if (missing > 0) continue;
+    const payloads: Buffer[] = [];
+    let rest = Buffer.concat(chunks);
+    for (;;) {
+      const end = PACKET_HEADER + (rest.length < PACKET_HEADER ? 0 : rest.readUIntLE(0, 3));
+      missing = end - rest.length;
+      if (missing > 0) break;
+      payloads.push(rest.subarray(PACKET_HEADER, end));
+      rest = rest.subarray(end);
+    }
+    chunks = [rest];
+    yield payloads;
+  }
+}
+
+/** Appends each event of a stream to the file that it belongs to. */
+class BinlogFiles {
+  readonly #prefix: string;
+  #path = '';
+  #nextName = '';
+  #isContinued = false;
+  #pending: Buffer[] = [];
+
+  constructor(prefix: string) {
+    this.#prefix = prefix;
+  }
+
+  async write(payloads: readonly Buffer[]): Promise<void> {
+    for (const payload of payloads) {
+      if (this.#isContinued) this.#pending.push(payload);
+      else await this.#take(eventIn(payload));
+      this.#isContinued = payload.length === FULL_PACKET;
+    }
+    await this.#flush();
+  }
+
+  async #take(event: Buffer): Promise<void> {
+    const [timestamp, type] = [event.readUInt32LE(0), event[4]];
+    if (type === EVENT.heartbeat || type === EVENT.heartbeatV2) return;
+    // A Rotate event without a timestamp is in no file: it announces the next one.
+    if (type === EVENT.rotate && timestamp === 0) {
+      this.#nextName = event.toString('utf8', NAME_AT, event.length - CHECKSUM);
+      return;
+    }
+    if (type === EVENT.formatDescription) await this.#beginFile();
+    this.#pending.push(event);
+  }
+
+  async #beginFile(): Promise<void> {
+    await this.#flush();
+    if (!/^[\w-]+\.\d{6,}$/.test(this.#nextName)) {
+      const name = JSON.stringify(this.#nextName);
+      throw new Error(`Streaming binary logs failed: ${name} is not the name of a binary log`);
+    }
+    this.#path = this.#prefix + this.#nextName;
+    await writeFile(this.#path, MAGIC_NUMBER, { mode: 0o640 });
+  }
+
+  async #flush(): Promise<void> {
+    const bytes = Buffer.concat(this.#pending.splice(0));
+    // A file that somebody has removed must not come back without its beginning.
+    const flag = constants.O_WRONLY | constants.O_APPEND;
+    if (bytes.length > 0) await appendFile(this.#path, bytes, { flag });
+  }
+}
+
+function eventIn(payload: Buffer): Buffer {
+  if (payload[0] === OK) return payload.subarray(1);
+  const reason =
+    payload[0] === ERR ? payload.toString('utf8', MESSAGE_AT) : 'the member ended the stream';
+  throw new Error(`Streaming binary logs failed: ${reason}`);
+}

@@ -1,0 +1,44 @@
+import type { GtidSet, Interval } from '../common/gtid.ts';
+
+/* Encodes COM_BINLOG_DUMP_GTID, with which a replica requests the transactions that it lacks. */
+
+const COM_BINLOG_DUMP_GTID = 0x1e;
+/** The binary format of a GTID set that has tags. */
+const TAGGED_FORMAT = 1;
+/** The offset of a binary log's first event. */
+const FIRST_POSITION = 4;
+
+function littleEndian(value: number, bytes: number): Buffer {
+  const buffer = Buffer.allocUnsafe(8);
+  buffer.writeBigUInt64LE(BigInt(value));
+  return buffer.subarray(0, bytes);
+}
+
+function encodeEntry([key, intervals]: readonly [string, readonly Interval[]]): Buffer {
+  const [uuid = '', tag = ''] = key.split(':');
+  return Buffer.concat([
+    Buffer.from(uuid.replaceAll('-', ''), 'hex'),
+    // A variable-length integer: a lowest bit of 0 means that it has one byte.
+    littleEndian(tag.length * 2, 1),
+    Buffer.from(tag),
+    littleEndian(intervals.length, 8),
+    ...intervals.flatMap(({ first, last }) => [littleEndian(first, 8), littleEndian(last + 1, 8)]),
+  ]);
+}
+
+/** The command's payload. It names no file, so the source fails if it has purged what is missing. */
+export function dumpRequest(serverId: number, without: GtidSet): Buffer {
+  const format = littleEndian(TAGGED_FORMAT, 1);
+  const entries = without.entries().map(encodeEntry);
+  const set = Buffer.concat([format, littleEndian(without.size, 6), format, ...entries]);
+  const [flags, nameLength] = [0, 0];
+  return Buffer.concat([
+    littleEndian(COM_BINLOG_DUMP_GTID, 1),
+    littleEndian(flags, 2),
+    littleEndian(serverId, 4),
+    littleEndian(nameLength, 4),
+    littleEndian(FIRST_POSITION, 8),
+    littleEndian(set.length, 4),
+    set,
+  ]);
+}

@@ -1,0 +1,104 @@
+import assert from 'node:assert/strict';
+import { hash, randomUUID } from 'node:crypto';
+import { mkdtempSync, readFileSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { createConnection } from 'mysql2/promise';
+import { parseGtidSet } from '../common/gtid.ts';
+import { largeGtidSet } from '../local/testing/gtids.ts';
+import { startMembers, testPrograms } from '../local/testing/servers.ts';
+import { waitFor } from '../local/testing/wait.ts';
+import { BinlogReader, gtidOf } from './binlog.ts';
+import { Stream } from './stream.ts';
+
+/* Streams from a real member, with a GTID set that is too long for an argument of mysqlbinlog. */
+
+const LIMIT = { timeout: 120_000 };
+const WAIT_MS = 60_000;
+const UUID = randomUUID();
+const TAGGED = `${UUID}:g1a2b3c4d_0_17`;
+const LARGE = `${largeGtidSet(UUID)},${UUID}:1-2`;
+
+const { mysqlbinlog } = await testPrograms();
+const { members, passwords, stop } = await startMembers({ count: 1 });
+const member = members[0] ?? assert.fail();
+const directory = mkdtempSync(join(tmpdir(), 'holdfast-stream-'));
+const root = await createConnection({
+  socketPath: member.folder.socket,
+  user: 'root',
+  password: passwords.root,
+  multipleStatements: true,
+});
+root.on('error', () => undefined);
+after(async () => {
+  root.destroy();
+  await stop();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+const as = (gtid: string, sql: string): string =>
+  `SET gtid_next = '${gtid}'; ${sql}; SET gtid_next = AUTOMATIC`;
+// The event of 17 MB takes two packets.
+await root.query(`SET ROLE ALL; SET GLOBAL super_read_only = OFF;
+  ${as(`${UUID}:1`, 'CREATE DATABASE shop')}; USE shop;
+  ${as(`${UUID}:2`, 'CREATE TABLE item (id INT PRIMARY KEY, text LONGTEXT)')};
+  ${as(`${TAGGED}:2`, "INSERT INTO item VALUES (1, 'archived')")};
+  ${as(`${TAGGED}:3`, "INSERT INTO item VALUES (2, 'compressed')")};
+  FLUSH BINARY LOGS; SET binlog_transaction_compression = OFF;
+  ${as(`${UUID}:3`, "INSERT INTO item VALUES (3, REPEAT('x', 17000000))")}`);
+
+function start(without: string, folder = mkdtempSync(join(directory, 'files-'))): Stream {
+  const access = { ...passwords, encryption: undefined, caFile: '' };
+  const prefix = `${folder}/`;
+  return new Stream({ mysqlbinlog, member, access, without: parseGtidSet(without), prefix });
+}
+
+const gtidsIn = (folder: string): readonly string[] =>
+  readdirSync(folder)
+    .toSorted()
+    .flatMap((name) => Array.from(new BinlogReader(join(folder, name)).read(), gtidOf));
+
+/** @returns the name and digest of each file */
+async function download(without: string): Promise<readonly string[]> {
+  const folder = mkdtempSync(join(directory, 'files-'));
+  const stream = start(without, folder);
+  const isOver = async (): Promise<boolean> =>
+    stream.ending !== undefined || gtidsIn(folder).includes(`${UUID}:3`);
+  await waitFor('the last transaction', isOver, WAIT_MS);
+  assert.equal(stream.ending, undefined);
+  await stream.stop();
+  assert.deepEqual(gtidsIn(folder), [`${TAGGED}:3`, `${UUID}:3`]);
+  return readdirSync(folder)
+    .toSorted()
+    .map((name) => `${name} ${hash('sha256', readFileSync(join(folder, name)))}`);
+}
+
+async function endingOf(stream: Stream): Promise<string> {
+  await waitFor('the stream to end', async () => stream.ending !== undefined, WAIT_MS);
+  return stream.ending ?? '';
+}
+
+test('writes the same files for 25,000 tags as mysqlbinlog does for one', LIMIT, async () => {
+  assert.deepEqual(await download(LARGE), await download(`${UUID}:1-2,${TAGGED}:1-2`));
+});
+
+test('can be stopped while it connects', LIMIT, async () => {
+  const stream = start(LARGE);
+  await stream.stop();
+  assert.equal(stream.ending, '');
+});
+
+test('fails when the member has purged a missing transaction', LIMIT, async () => {
+  await root.query(`SET GLOBAL gtid_purged = '+${TAGGED}:4'`);
+  assert.match(await endingOf(start(LARGE)), /purged required binary logs/);
+});
+
+test('ends when the member stops', LIMIT, async () => {
+  const folder = mkdtempSync(join(directory, 'files-'));
+  const stream = start(`${LARGE},${TAGGED}:4`, folder);
+  await waitFor('the last transaction', async () => gtidsIn(folder).length === 2, WAIT_MS);
+  await stop();
+  assert.notEqual(await endingOf(stream), '');
+  assert.match(await endingOf(start(LARGE)), /ECONNREFUSED/);
+});
