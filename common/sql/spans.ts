@@ -35,7 +35,7 @@ export const BYTE = {
 /** Has 1 at the index of each member. */
 type ByteSet = Readonly<Uint8Array>;
 
-const byteSet = (pattern: RegExp): ByteSet =>
+export const byteSet = (pattern: RegExp): ByteSet =>
   Uint8Array.from({ length: 256 }, (_, byte) => Number(pattern.test(String.fromCharCode(byte))));
 
 export const SPACES = byteSet(/[ \t\n\v\f\r]/);

@@ -1,6 +1,7 @@
 import {
   blockCommentEnd,
   BYTE,
+  byteSet,
   commentVersion,
   isAt,
   isLineComment,
@@ -26,6 +27,8 @@ export const MAX_STATEMENT_BYTES = 64 * 1024 * 1024 - 1024;
 
 /** Bytes that must be available to recognize what begins at a position. */
 const LOOKAHEAD = 1024;
+/** What can begin a string, a comment or a client command. */
+const MARKS = byteSet(/['"`#/\\-]/);
 const BLANK = /^(?:[ \t\r\n\f\v]|\xef\xbb\xbf)*/;
 /** mysqldump's standard error, which `2>&1` and `docker exec -t` mix into the dump. */
 const WARNING =
@@ -111,9 +114,11 @@ export class Splitter {
   /** @returns the position of the delimiter, or where to continue with more text */
   #scan(from: number, limit: number): { readonly position: number; readonly isEnd: boolean } {
     const [bytes, delimiter, dialect] = [this.#bytes, this.#delimiter, dialectOf(this.#quoting())];
+    const first = delimiter[0];
     let at = from;
     while (at < limit) {
-      if (bytes[at] === delimiter[0] && delimiter.equals(bytes.subarray(at, at + delimiter.length)))
+      while (at < limit - 1 && bytes[at] !== first && MARKS[bytes[at] ?? 0] === 0) at += 1;
+      if (bytes[at] === first && delimiter.equals(bytes.subarray(at, at + delimiter.length)))
         return { position: at, isEnd: true };
       if (bytes[at] === BYTE.backslash) this.#clientCommand(bytes.toString('latin1', at, at + 2));
       const end = isAt(bytes, at, QUOTES) ? quoteEnd(bytes, at, dialect) : commentEnd(bytes, at);
