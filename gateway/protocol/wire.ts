@@ -76,11 +76,7 @@ export class Wire {
    */
   take(limit = MAX_PAYLOAD): Buffer | undefined {
     const length = this.#nextLength(limit);
-    if (length === undefined || !this.#has(4 + length)) return undefined;
-    const payload = this.#head.subarray(this.#offset + 4, this.#offset + 4 + length);
-    this.sequence = this.#head[this.#offset + 3] ?? 0;
-    this.#consume(4 + length);
-    return payload;
+    return length !== undefined && this.#has(4 + length) ? this.#payload(length) : undefined;
   }
 
   /** @throws ConnectionLost, or as {@link take} */
@@ -109,8 +105,7 @@ export class Wire {
     for (;;) {
       const length = this.#nextLength(limit) ?? 0;
       if (length > LARGE_BYTES) return this.#readLarge(length < MAX_PAYLOAD ? length : limit);
-      const command = this.take(limit);
-      if (command !== undefined) return command;
+      if (this.#has(4 + length)) return this.#payload(length);
       await this.arrival();
     }
   }
@@ -284,6 +279,13 @@ export class Wire {
   /** The length of the next payload, if its header has arrived. @throws ProtocolError */
   #nextLength(limit: number): number | undefined {
     return this.#has(4) ? within(this.#head.readUIntLE(this.#offset, 3), limit) : undefined;
+  }
+
+  #payload(length: number): Buffer {
+    const payload = this.#head.subarray(this.#offset + 4, this.#offset + 4 + length);
+    this.sequence = this.#head[this.#offset + 3] ?? 0;
+    this.#consume(4 + length);
+    return payload;
   }
 
   #consume(length: number): void {
