@@ -1,5 +1,6 @@
 import type { Primary } from '../../mysql-client/topology.ts';
 import type { Backend } from '../backend.ts';
+import { intervalOf, type Source } from '../decide/commits.ts';
 import { ConnectionLost } from '../errors.ts';
 import { COM, ERRNO } from '../protocol/constants.ts';
 import { firstRow, readResponse, type Response, type Sink } from '../protocol/response.ts';
@@ -7,13 +8,6 @@ import type { Command } from './command.ts';
 import type { SessionState } from './state.ts';
 
 const PING = Buffer.of(COM.ping);
-
-/** The GTIDs of a session on one member, without their numbers. */
-export interface Source {
-  readonly serverUuid: string;
-  /** Empty on the read port. */
-  readonly tag: string;
-}
 
 /** The member's own account of a new connection. */
 export interface Entry extends Source {
@@ -113,9 +107,8 @@ export class Link {
 
   #count(gtid: string | undefined, state: SessionState): void {
     if (gtid === undefined) return;
-    const [serverUuid, tag, number] = gtid.split(':');
-    if (serverUuid === this.entry.serverUuid && tag === this.entry.tag)
-      this.commits = Number(number);
+    const interval = intervalOf(gtid, this.entry);
+    if (interval !== undefined) this.commits = interval.last;
     else state.pinTo('commits that the gateway cannot count');
   }
 }

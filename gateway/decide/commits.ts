@@ -1,0 +1,21 @@
+/** The GTIDs of a session on one member, without their numbers. */
+export interface Source {
+  readonly serverUuid: string;
+  /** Empty for a session whose commits are not counted. */
+  readonly tag: string;
+}
+
+/** Consecutive transaction numbers, both inclusive. */
+export interface Interval {
+  readonly first: number;
+  readonly last: number;
+}
+
+/** @returns undefined unless the GTID set is exactly one interval of the source */
+export function intervalOf(gtids: string, { serverUuid, tag }: Source): Interval | undefined {
+  const prefix = `${serverUuid}:${tag}:`;
+  if (!gtids.startsWith(prefix)) return undefined;
+  const [, from, to = from] = /^(\d+)(?:-(\d+))?$/.exec(gtids.slice(prefix.length)) ?? [];
+  const [first, last] = [Number(from), Number(to)];
+  return first >= 1 && first <= last && Number.isSafeInteger(last) ? { first, last } : undefined;
+}
