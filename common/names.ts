@@ -38,8 +38,9 @@ export const UNSAFE_ROLE = 'holdfast_unsafe';
 export const MEMBER_LOCK = 'holdfast.operator';
 /** The operator takes it on the primary to ask the gateways to drain. */
 export const SWITCHOVER_LOCK = 'holdfast.switchover';
+export const GATEWAY_LOCK_PREFIX = 'holdfast.gateway.';
 /** A gateway holds it on the primary until it has drained. */
-export const gatewayLock = (index: number): string => `holdfast.gateway.${index}`;
+export const gatewayLock = (index: number): string => GATEWAY_LOCK_PREFIX + index;
 /** Limited by the range of connection IDs. */
 export const MAX_GATEWAYS = 64;
 

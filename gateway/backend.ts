@@ -31,6 +31,9 @@ const MAX_PACKET_BYTES = 2 ** 30;
 /** One connection to a member, with a client's account. */
 export class Backend extends Wire {
   readonly member: Member;
+  /** From the greeting. The version is a number such as 90704. */
+  connectionId = 0;
+  version = 0;
 
   constructor(member: Member) {
     super(member);
@@ -40,7 +43,11 @@ export class Backend extends Wire {
   /** @throws ServerError when the member refuses; ConnectionLost; ProtocolError */
   async logIn({ account, choices, schema, ca }: BackendLogin): Promise<void> {
     const { user, password, collation } = account;
-    const { nonce, hasTls } = parseGreeting(await this.#readUnlessRefused());
+    const { nonce, hasTls, connectionId, version } = parseGreeting(await this.#readUnlessRefused());
+    this.connectionId = connectionId;
+    this.version = version
+      .split('.', 3)
+      .reduce((sum, part) => sum * 100 + Number.parseInt(part), 0);
     const isEncrypted = ca !== '';
     const capabilities =
       BASE_CAPABILITIES |
@@ -74,6 +81,14 @@ export class Backend extends Wire {
   query(sql: string): Promise<Response> {
     this.send([queryPacket(sql)]);
     return this.succeeded();
+  }
+
+  /** Runs several in one round trip. @throws ServerError, ConnectionLost */
+  async queries(statements: readonly string[]): Promise<readonly Response[]> {
+    this.send(statements.map(queryPacket));
+    const responses: Response[] = [];
+    for (const _ of statements) responses.push(await this.succeeded());
+    return responses;
   }
 
   /** Reads the response to such a statement. @throws ServerError, ConnectionLost */

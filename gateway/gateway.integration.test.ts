@@ -11,20 +11,12 @@ import { makeAuthority, makeCertificate } from '../common/certificate.ts';
 import { TEST_PASSWORDS } from '../local/testing/servers.ts';
 import { waitFor } from '../local/testing/wait.ts';
 import { GatewayBed } from './testing/bed.ts';
+import { isClosed, rows, run, value } from './testing/queries.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'holdfast-gateway-'));
 const authority = makeAuthority();
 let bed: GatewayBed;
 
-const rows = async (connection: Connection, sql: string) =>
-  (await connection.query({ sql, rowsAsArray: true }))[0] as unknown[][];
-const value = async (connection: Connection, sql: string) => (await rows(connection, sql))[0]?.[0];
-const isClosed = (error: { errno?: number; fatal?: boolean; message: string }) =>
-  error.fatal === true || /closed state/.test(error.message);
-const run = async (connection: Connection, ...statements: string[]) => {
-  for (const sql of statements) await connection.query(sql);
-  return connection;
-};
 const session = async (...statements: string[]) => run(await bed.connect(), ...statements);
 
 before(async () => {
@@ -101,15 +93,13 @@ test('statements have the same results as on a direct connection', async () => {
   assert.deepEqual(await through(bed.port), await through((await bed.primary()).port));
 });
 
-test('ROW_COUNT() is 0 after a ping, and FOUND_ROWS() is refused once it is overwritten', async () => {
+test('ROW_COUNT() is 0 after a ping', async () => {
   const connection = await session(
     "INSERT INTO item (id, name) VALUES (1, 'ping')",
     'DELETE FROM item',
   );
   await connection.ping();
   assert.equal(await value(connection, 'SELECT ROW_COUNT()'), 0);
-  await assert.rejects(connection.query('SET nonsense = 1'), { errno: 1193 });
-  await assert.rejects(connection.query('SELECT FOUND_ROWS()'), { errno: 1235 });
 });
 
 test('packets over 16 MiB pass in both directions', async () => {
@@ -220,7 +210,6 @@ const HIDDEN = {
     'INSERT INTO t VALUES (1)',
   ],
   viewing: ["CREATE VIEW v AS SELECT GET_LOCK('viewed', 0) AS taken", 'SELECT * FROM v'],
-  reading: ['CREATE FUNCTION f() RETURNS INT RETURN LAST_INSERT_ID()', 'DO LAST_INSERT_ID(7)'],
   creating: [
     'CREATE FUNCTION f() RETURNS INT BEGIN CREATE TEMPORARY TABLE t (a INT); RETURN 1; END',
     'SELECT f()',
@@ -257,6 +246,7 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
   );
   const large = await session('BEGIN', `DO LENGTH('${'x'.repeat(5_000_000)}')`);
   const unseen = await session(
+    'SET autocommit = 0',
     'DO LAST_INSERT_ID(41)',
     'BEGIN',
     'INSERT INTO line VALUES (1, LAST_INSERT_ID())',
@@ -294,6 +284,10 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
       GRANT SELECT, INSERT, EXECUTE ON \`${name}\`.* TO '${name}'; USE \`${name}\`; ${definition}`);
     hidden.push(await run(await bed.connect({ user: name, password: 'p', database: name }), use));
   }
+  await session('CREATE FUNCTION last_id() RETURNS INT RETURN LAST_INSERT_ID()');
+  const knownId = await session('DO LAST_INSERT_ID(7)');
+  const lostId = await session('SET autocommit = 0', 'DO LAST_INSERT_ID(7)');
+  const bystander = await bed.connect({ user: 'locking', password: 'p', database: 'locking' });
   const haveSeen = (count: number) => async () =>
     (await Promise.all([bed.metrics(0), bed.metrics(1)])).every((page) =>
       page.includes(`\nholdfast_gateway_stateful_databases ${count}\n`),
@@ -302,6 +296,7 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
   await bed.asRoot('SET ROLE ALL; DROP FUNCTION dropped.f');
   await waitFor('the gateways to miss one', haveSeen(3), 90_000);
   const afterDrop = await bed.connect({ user: 'dropped', password: 'p', database: 'dropped' });
+  await afterDrop.query('SELECT 1 AS f');
 
   await bed.fail('SIGKILL');
 
@@ -361,6 +356,13 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
       for (const connection of hidden) await assert.rejects(connection.query('SELECT 1'), isClosed);
     },
   );
+  await t.test('a function reads the right LAST_INSERT_ID(), or none', async () => {
+    assert.equal(await value(knownId, 'SELECT last_id()'), 7);
+    await assert.rejects(lostId.query('SELECT last_id()'), isClosed);
+  });
+  await t.test('a program does not affect sessions that have not named it', async () => {
+    assert.equal(await value(bystander, 'SELECT DATABASE()'), 'locking');
+  });
   await t.test('a dropped program does not affect later sessions', async () => {
     assert.equal(await value(afterDrop, 'SELECT DATABASE()'), 'dropped');
   });

@@ -60,6 +60,7 @@ export class Gateway {
       for (const session of this.#sessions.values()) session.drain();
       await sleep(POLL_MS);
     }
+    await Promise.all(this.#shards.map(({ context }) => context.barrier.withdraw()));
   }
 
   async #serve(socket: Socket, isReadOnly: boolean): Promise<void> {

@@ -3,7 +3,8 @@ import { OPERATOR_DATABASE, USERS } from '../common/names.ts';
 import type { MemberPool } from '../mysql-client/connections.ts';
 import type { Log } from '../mysql-client/log.ts';
 import type { Primary, Topology } from '../mysql-client/topology.ts';
-import { GRANTS_TO_GATEWAY, PROCEDURES } from './procedures.ts';
+import { CREATE_BARRIER_TABLE } from './procedures/barrier.ts';
+import { GRANTS_TO_GATEWAY, ROUTINES } from './procedures/index.ts';
 
 const LIMITS = { deadlineMs: 10_000 };
 const POLL_MS = 1000;
@@ -42,8 +43,9 @@ async function waitForUpgrade(topology: Topology, log: Log): Promise<Primary> {
 }
 
 async function createMissing({ writes }: Primary): Promise<void> {
+  await writes.run(CREATE_BARRIER_TABLE, [], LIMITS);
   const [rows = []] = (await writes.run(EXISTING, [], LIMITS)).sets;
-  for (const [name, create] of Object.entries(PROCEDURES)) {
+  for (const [name, create] of Object.entries(ROUTINES)) {
     if (rows.some((row) => row['name'] === name)) continue;
     await writes.run(create, [], LIMITS).catch((error: unknown) => {
       if ((error as { readonly errno?: number }).errno !== ER_SP_ALREADY_EXISTS) throw error;

@@ -5,7 +5,9 @@ const PREFIX = 'holdfast_gateway_';
 
 const OUTCOMES: readonly Recovery['kind'][] = ['resume', 'replay', 'committed', 'abort', 'close'];
 
-const ABORT_REASONS = ['replay_differed', 'not_replayable'] as const;
+const ABORT_REASONS = ['replay_differed', 'not_replayable', 'replay_late'] as const;
+/** Why a failover ended a transaction. */
+export type AbortReason = (typeof ABORT_REASONS)[number];
 
 /** `local/view/metrics-reference.test.ts` describes each. */
 const CLOSE_REASONS = [

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SessionEnded } from './errors.ts';
 import { accessDenied } from './login/authenticator.ts';
-import { LIST_ACCOUNTS } from './procedures.ts';
+import { LIST_ACCOUNTS } from './procedures/lists.ts';
 import type { Shard } from './shard.ts';
 
 const POLL_MS = 1000;

@@ -1,10 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { ReplayBarrier } from './barrier.ts';
+import { LogMemory } from './log-memory.ts';
 import { StoredPrograms } from './programs.ts';
-import { Replays } from './replays.ts';
 import { FreshReplicas } from './replicas.ts';
 import type { Context } from './session/context.ts';
-import { Slots } from './slots.ts';
 import { SwitchoverDrain } from './switchover.ts';
+import { Tags } from './tags.ts';
 
 const RETRY_MS = 50;
 
@@ -16,6 +17,7 @@ export type ShardOptions = Pick<
 /** What a shard needs of a session. */
 export interface Guest {
   readonly isQuiet: boolean;
+  readonly mustReplayIn: (epoch: number) => boolean;
   readonly leaveBefore: (epoch: number) => void;
 }
 
@@ -34,9 +36,13 @@ export class Shard {
     this.context = {
       ...options,
       replicas: new FreshReplicas(topology),
-      replays: new Replays(count),
+      logMemory: new LogMemory(count),
+      barrier: new ReplayBarrier(options, {
+        exist: () => this.#writers.size > 0,
+        mustReplayIn: (epoch) => this.#writers.values().some((one) => one.mustReplayIn(epoch)),
+      }),
       programs: new StoredPrograms(options),
-      slots: new Slots(),
+      tags: new Tags(topology, index),
       switchover: new SwitchoverDrain(topology, index, {
         exist: () => this.#writers.size > 0,
         areQuiet: () => this.#writers.values().every((session) => session.isQuiet),
@@ -45,6 +51,7 @@ export class Shard {
     topology.onChange(() => {
       const epoch = topology.primary()?.epoch ?? 0;
       for (const session of this.#sessions) session.leaveBefore(epoch);
+      this.context.barrier.followPrimary();
     });
   }
 

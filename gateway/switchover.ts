@@ -2,14 +2,19 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { gatewayLock, MEMBER_LOCK, SWITCHOVER_LOCK } from '../common/names.ts';
 import type { Session } from '../mysql-client/connections.ts';
 import type { Primary, Topology } from '../mysql-client/topology.ts';
+import { isReplaced } from './primary.ts';
 
 const POLL_MS = 100;
 const DRAINING_POLL_MS = 5;
 /** Longer than the operator waits. It ends a hold whose operator or primary is frozen. */
 const MAX_HOLD_MS = 5000;
 
-/** Any account can take a lock, so it counts only in the session of the active operator. */
-const IS_ANNOUNCED = `SELECT IS_USED_LOCK('${SWITCHOVER_LOCK}') = IS_USED_LOCK('${MEMBER_LOCK}') AS yes`;
+/**
+ * Any account can take a lock, so it counts only in the session of the active operator. `offline_mode`
+ * closes the connections one after the other, and the hold must last until the last one.
+ */
+const IS_ANNOUNCED = `SELECT IS_USED_LOCK('${SWITCHOVER_LOCK}') = IS_USED_LOCK('${MEMBER_LOCK}')
+  OR @@offline_mode AS yes`;
 
 /** The sessions on a gateway's write port. */
 export interface Writers {
@@ -43,10 +48,9 @@ export class SwitchoverDrain {
     while (this.#writers.exist()) {
       const primary = this.#topology.primary();
       if (primary !== undefined) await this.#watchPrimary(primary);
-      // Meanwhile the held sessions notice that the primary has closed their connections too.
-      await sleep(this.hold === undefined ? POLL_MS : DRAINING_POLL_MS);
-      this.#release?.();
+      await sleep(POLL_MS);
     }
+    this.#release?.();
     this.#isWatching = false;
   }
 
@@ -57,21 +61,22 @@ export class SwitchoverDrain {
     });
     // After a failure the pool closes the connection, which frees the lock.
     await primary.writes
-      .use(replaced.signal, (session) => this.#poll(session))
+      .use(replaced.signal, (session) => this.#poll(session, primary))
       .catch(() => undefined);
     stopWatching();
   }
 
-  async #poll(session: Session): Promise<void> {
+  async #poll(session: Session, { epoch }: Primary): Promise<void> {
     const isAnnounced = async (): Promise<boolean> =>
       Number((await session.send(IS_ANNOUNCED)).sets[0]?.[0]?.['yes']) === 1;
     const unlock = `DO RELEASE_LOCK('${this.#lock}')`;
     await session.send(`DO GET_LOCK('${this.#lock}', 0)`);
     while (!(await isAnnounced())) {
+      this.#release?.();
       if (!this.#writers.exist()) return void (await session.send(unlock));
       await sleep(POLL_MS);
     }
-    this.#beginHold();
+    if (this.hold === undefined) this.#beginHold(epoch);
     for (let isLocked = true; await isAnnounced();) {
       if (isLocked && this.#writers.areQuiet()) {
         await session.send(unlock);
@@ -79,15 +84,20 @@ export class SwitchoverDrain {
       }
       await sleep(this.hold === undefined ? POLL_MS : DRAINING_POLL_MS);
     }
+    this.#release?.();
     return void (await session.send(unlock));
   }
 
-  #beginHold(): void {
+  #beginHold(epoch: number): void {
     const { promise, resolve } = Promise.withResolvers<void>();
     const timer = setTimeout(() => this.#release?.(), MAX_HOLD_MS);
+    const stopWatching = this.#topology.onChange(() => {
+      if (isReplaced(this.#topology, epoch)) this.#release?.();
+    });
     this.hold = promise;
     this.#release = () => {
       clearTimeout(timer);
+      stopWatching();
       [this.hold, this.#release] = [undefined, undefined];
       resolve();
     };

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hazardsOf, leavesState, type Program } from './programs.ts';
+import { effectsOf } from './effects.ts';
+import { Catalog, type Program } from './programs.ts';
 
 for (const [body, expected] of [
   ["RETURN GET_LOCK('a', 0)", true],
@@ -10,19 +11,22 @@ for (const [body, expected] of [
   ["DO 'it's', @x := 1", true],
   ['GET DIAGNOSTICS @n = NUMBER', true],
   ['CALL p(@out)', true],
+  ['CREATE TEMPORARY TABLE t SELECT 1', true],
+  ['CREATE TEMPORARY TABLE t (a INT)', false],
   ['SET @x = 1; SET @y := 2; SET v := @x', false],
   ['INSERT INTO audit VALUES (@who, @@hostname)', false],
   ['INSERT INTO audit SET who = @who', false],
   ["SELECT a INTO v FROM t; CALL p(@@port, 'a@example.com')", false],
 ] as const)
   test(`${body} ${expected ? 'leaves' : 'does not leave'} hidden state`, () => {
-    assert.equal(leavesState(body), expected);
+    assert.equal(effectsOf(body).effects.has('leavesState'), expected);
   });
 
 const program = (kind: Program['kind'], qualified: string, body: string): Program => {
   const [schema = '', name = ''] = qualified.split('.');
   return { schema, name, kind, handle: name, body };
 };
+const hazardsOf = (programs: Program[]) => new Catalog(programs).hazards;
 const LOCKING = program('procedure', 'a.take', "DO GET_LOCK('x', 0)");
 
 test('a procedure that no other program calls is no hazard', () => {
@@ -41,17 +45,23 @@ test('a hazard is followed through calls, triggers and views, across schemas', (
     LOCKING,
   ]);
   assert.deepEqual(
-    hazards.map(({ schema, effect, source }) => `${schema} ${effect} ${source}`),
-    ['a', 'b', 'c'].map((schema) => `${schema} leavesState procedure a.take`),
+    hazards.map(({ schema, handle, source }) => `${schema}.${handle} ${source}`),
+    ['c.v', 'b.f', 'a.item'].map((name) => `${name} procedure a.take`),
   );
 });
 
-test('reading LAST_INSERT_ID() is a hazard, and setting it is not', () => {
-  const programs = [
-    program('procedure', 'a.p', 'SELECT LAST_INSERT_ID( )'),
-    program('function', 'b.f', 'RETURN LAST_INSERT_ID(5)'),
-  ];
-  assert.deepEqual(hazardsOf(programs), [
-    { schema: 'a', effect: 'readsLastInsertId', source: 'procedure a.p' },
-  ]);
+test('reading LAST_INSERT_ID() is an effect, and setting it is one only in a view', () => {
+  assert.deepEqual([...effectsOf('SELECT LAST_INSERT_ID( )').effects], ['lastInsertId']);
+  assert.deepEqual([...effectsOf('RETURN LAST_INSERT_ID(5)').effects], []);
+  assert.deepEqual([...effectsOf('select last_insert_id(5)', true).effects], ['leavesState']);
+});
+
+test('a statement names a program of its default schema, or of one that it names', () => {
+  const catalog = new Catalog(
+    ['a.F', 'b.f', 'a.größe'].map((name) => program('function', name, '')),
+  );
+  const named = (...names: string[]) =>
+    catalog.namedBy(new Set(names), 'a').map(({ schema, name }) => `${schema}.${name}`);
+  assert.deepEqual([named('g'), named('f'), named('b', 'f')], [[], ['a.F'], ['a.F', 'b.f']]);
+  assert.deepEqual(named(Buffer.from('größe').toString('latin1')), ['a.größe']);
 });

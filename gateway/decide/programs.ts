@@ -1,4 +1,4 @@
-import { keywordsOf } from './sql-text.ts';
+import { effectsOf, RESULTS, type Body, type Effect } from './effects.ts';
 
 /** A stored function, procedure, trigger or view. */
 export interface Program {
@@ -8,70 +8,98 @@ export interface Program {
   /** The name by which a statement runs it. For a trigger, that of its table. */
   readonly handle: string;
   readonly body: string;
+  /** Of a trigger, such as `AFTER INSERT`. */
+  readonly timing?: string;
+  /** The AUTO_INCREMENT column of an AFTER INSERT trigger's table. */
+  readonly autoColumn?: string | null;
 }
 
-/** What a statement in a schema can do without showing it in its text or in session tracking. */
-export interface Hazard {
-  readonly schema: string;
-  readonly effect: 'leavesState' | 'readsLastInsertId';
+export interface AnalyzedProgram extends Program {
+  readonly names: ReadonlySet<string>;
+  /** Its own, and those of the programs that it may run, each with the program that has it. */
+  readonly effects: Map<Effect, Program>;
+}
+
+/** A program that can leave state in a session without showing it in session tracking. */
+export interface Hazard extends Pick<Program, 'schema' | 'handle'> {
   /** The program that does it, such as `trigger shop.audit`. */
   readonly source: string;
 }
 
-/** Session tracking reports `SET @name`, but no other assignment, and no named lock. */
-const LEAVES_STATE = [
-  /\bget_lock`?\s*\(/,
-  /\binto\s*(?:[^\s,;(@]+\s*,\s*)*@/,
-  /(?<!@|\bset\s*)@[^\s@;]+\s*:=/,
-  /\b(?:call|diagnostics)\b[^;]*(?<![@\w])@(?!@)/,
-];
-const READS_LAST_INSERT_ID = [/\blast_insert_id\b(?!`?\s*\(\s*[^\s)])|@@(?:\w+\.)?identity\b/];
+/** Such a name has one spelling in lower case, whatever the character set and the quoting. */
+export const isPlain = (name: string): boolean => /^[a-z_]\w*$/i.test(name);
 
-/** MySQL shows a body with its strings unescaped, so they cannot be skipped reliably. */
-const matches = (patterns: readonly RegExp[], body: string): boolean =>
-  [body.toLowerCase(), keywordsOf(body, true)].some((text) =>
-    patterns.some((pattern) => pattern.test(text)),
-  );
+/** All other names count as equal. */
+export const keyOf = (name: string): string => (isPlain(name) ? name.toLowerCase() : '?');
 
-/** Whether the text of a program leaves state in the session that the gateway cannot see. */
-export const leavesState = (body: string): boolean => matches(LEAVES_STATE, body);
+/** @param keys of the names in statements, and of their default schemas */
+export const isNamedBy = (
+  keys: ReadonlySet<string>,
+  { schema, handle }: Pick<Program, 'schema' | 'handle'>,
+): boolean => keys.has(keyOf(handle)) && keys.has(keyOf(schema));
 
-const wordsOf = (text: string): readonly string[] =>
-  text.toLowerCase().match(/[\w$\u0080-\uFFFF]+/g) ?? [];
+const mentions = ({ names, body }: AnalyzedProgram, name: string): boolean =>
+  isPlain(name)
+    ? names.has(name.toLowerCase())
+    : name.split('`').every((part) => body.toLowerCase().includes(part.toLowerCase()));
 
-/** The programs that contain a construct, or name one that does, each with the one that does. */
-function reaching(
-  programs: readonly Program[],
-  patterns: readonly RegExp[],
-): Map<Program, Program> {
-  const found = new Map(
-    programs.filter(({ body }) => matches(patterns, body)).map((one) => [one, one]),
-  );
-  if (found.size === 0) return found;
-  const callers = programs.map((program) => ({ program, words: new Set(wordsOf(program.body)) }));
-  // The iteration includes what it adds.
-  for (const [callee, source] of found) {
-    const [handle, schema] = [wordsOf(callee.handle), wordsOf(callee.schema)];
-    for (const { program, words } of callers) {
-      const has = (word: string): boolean => words.has(word);
-      if (found.has(program) || !handle.every(has)) continue;
-      if (program.schema === callee.schema || schema.every(has)) found.set(program, source);
-    }
+/** The stored programs of a shard. It follows references by name, and in doubt assumes one. */
+export class Catalog {
+  readonly hazards: readonly Hazard[];
+  /** Whether any program reads one of the {@link RESULTS}. */
+  readonly readsResults: boolean;
+  readonly #byHandle: ReadonlyMap<string, readonly AnalyzedProgram[]>;
+
+  constructor(programs: readonly Program[]) {
+    // The schemas of tenants have the same programs.
+    const bodies = new Map<string, Body>();
+    const all = programs.map((program): AnalyzedProgram => {
+      const key = `${program.kind} ${program.body}`;
+      const body = bodies.get(key) ?? effectsOf(program.body, program.kind === 'view');
+      bodies.set(key, body);
+      const effects = new Map(body.effects.values().map((effect) => [effect, program]));
+      return { ...program, names: body.names, effects };
+    });
+    this.#byHandle = Map.groupBy(all, ({ handle }) => keyOf(handle));
+    this.#propagate(all);
+    this.hazards = all.flatMap(hazardOf);
+    this.readsResults = all.some(({ effects }) => RESULTS.some((result) => effects.has(result)));
   }
-  return found;
+
+  /** The programs that a statement with these names may run directly. */
+  namedBy(names: ReadonlySet<string>, defaultSchema: string): readonly AnalyzedProgram[] {
+    const keys = new Set(names.values().map(keyOf));
+    return [...keys]
+      .flatMap((key) => this.#byHandle.get(key) ?? [])
+      .filter(({ schema }) => keyOf(schema) === keyOf(defaultSchema) || keys.has(keyOf(schema)));
+  }
+
+  #calleesOf(caller: AnalyzedProgram): readonly AnalyzedProgram[] {
+    return [...caller.names, '?']
+      .flatMap((name) => this.#byHandle.get(name) ?? [])
+      .filter(({ schema }) => schema === caller.schema || mentions(caller, schema))
+      .filter(({ handle }) => mentions(caller, handle));
+  }
+
+  #propagate(all: readonly AnalyzedProgram[]): void {
+    const calls = all.flatMap((caller) =>
+      this.#calleesOf(caller).map((callee) => ({ caller, callee })),
+    );
+    const callsOf = Map.groupBy(calls, ({ callee }) => callee);
+    const changed = [...all];
+    // The iteration includes what it adds.
+    for (const callee of changed)
+      for (const { caller } of callsOf.get(callee) ?? []) {
+        const inherited = [...callee.effects].filter(([effect]) => !caller.effects.has(effect));
+        for (const [effect, source] of inherited) caller.effects.set(effect, source);
+        if (inherited.length > 0) changed.push(caller);
+      }
+  }
 }
 
-/** At most one of each effect for a schema. In doubt, it reports one. */
-export function hazardsOf(programs: readonly Program[]): readonly Hazard[] {
-  const hazards = new Map<string, Hazard>();
-  const add = (effect: Hazard['effect'], { schema }: Program, source: Program): void => {
-    const name = `${source.kind} ${source.schema}.${source.name}`;
-    hazards.set(`${effect} ${schema}`, { schema, effect, source: name });
-  };
+function hazardOf({ kind, schema, handle, effects }: AnalyzedProgram): readonly Hazard[] {
+  const source = effects.get('leavesState');
   // A client's CALL pins its session, so a procedure counts only through its callers.
-  for (const [program, source] of reaching(programs, LEAVES_STATE))
-    if (program.kind !== 'procedure') add('leavesState', program, source);
-  for (const [program, source] of reaching(programs, READS_LAST_INSERT_ID))
-    add('readsLastInsertId', program, source);
-  return [...hazards.values()];
+  if (source === undefined || kind === 'procedure') return [];
+  return [{ schema, handle, source: `${source.kind} ${source.schema}.${source.name}` }];
 }

@@ -21,9 +21,30 @@ for (const [inFlight, transaction, extraCommits, pin, expected] of [
   ['commit', 'replayable', 1, 'XA', 'close'],
   ['commit', 'unreplayable', 0, undefined, 'abort'],
   ['commit', 'unreplayable', 1, undefined, 'committed'],
+  ['commit', 'none', NaN, undefined, 'close'],
+  ['statement', 'none', NaN, undefined, 'close'],
+  ['unrepeatable', 'none', 0, undefined, 'close'],
   ['streaming', 'none', 0, undefined, 'close'],
   ['streaming', 'replayable', 0, undefined, 'close'],
 ] as const)
   test(`${inFlight} in flight, transaction ${transaction}, ${extraCommits} extra commits, pin ${pin}: ${expected}`, () => {
-    assert.equal(decideRecovery({ inFlight, transaction, extraCommits, pin }).kind, expected);
+    assert.equal(
+      decideRecovery({ inFlight, transaction, extraCommits, pin, isCountExact: true }).kind,
+      expected,
+    );
   });
+
+test('an inexact count proves that nothing has committed, but not what has', () => {
+  const decide = (inFlight: 'nothing' | 'commit', extraCommits: number) =>
+    decideRecovery({
+      inFlight,
+      extraCommits,
+      transaction: 'none',
+      pin: undefined,
+      isCountExact: false,
+    }).kind;
+  assert.deepEqual(
+    [decide('commit', 0), decide('commit', 1), decide('nothing', 1)],
+    ['resume', 'close', 'resume'],
+  );
+});

@@ -4,11 +4,14 @@ export interface Situation {
   readonly pin: string | undefined;
   /** The session's commits that the new primary has, minus those that were confirmed to it. */
   readonly extraCommits: number;
+  /** False if a finished statement may have committed without being counted. */
+  readonly isCountExact: boolean;
   /**
    * - `commit`: it commits at most once, and its response is known in advance.
+   * - `unrepeatable`: it may have had an effect that no count shows, such as a KILL.
    * - `streaming`: the client has received a part of the response.
    */
-  readonly inFlight: 'nothing' | 'statement' | 'commit' | 'streaming';
+  readonly inFlight: 'nothing' | 'statement' | 'commit' | 'unrepeatable' | 'streaming';
   readonly transaction: 'none' | 'replayable' | 'unreplayable';
 }
 
@@ -26,20 +29,25 @@ export type Recovery =
 /** For the metric of closed connections. */
 type Label = 'session_state' | 'partial_result' | 'response_lost' | 'other';
 
+const WITHOUT_COMMIT = { none: 'resume', replayable: 'replay', unreplayable: 'abort' } as const;
+
 const close = (reason: string, label: Label): Recovery => ({ kind: 'close', reason, label });
 
 /**
  * Decides how a session continues. A transaction that a primary of a later epoch lacks can never
- * appear, because the failover has fenced the member that might have it.
+ * appear, because the failover has fenced the member that might have it. Each way to continue needs
+ * its own evidence; without any, the connection is closed.
  */
-export function decideRecovery({ pin, extraCommits, inFlight, transaction }: Situation): Recovery {
+export function decideRecovery(situation: Situation): Recovery {
+  const { pin, extraCommits, isCountExact, inFlight, transaction } = situation;
   if (pin !== undefined) return close(`the session depends on ${pin}`, 'session_state');
   if (inFlight === 'streaming')
     return close('a part of the result has been sent', 'partial_result');
   if (extraCommits < 0) return close('a forced failover has lost commits of the session', 'other');
-  if (extraCommits === 1 && inFlight === 'commit') return { kind: 'committed' };
-  if (extraCommits > 0)
-    return close('a statement has committed, and its response is lost', 'response_lost');
-  if (transaction === 'none') return { kind: 'resume' };
-  return { kind: transaction === 'replayable' ? 'replay' : 'abort' };
+
+  if (inFlight === 'commit' && isCountExact && extraCommits === 1) return { kind: 'committed' };
+  const areAllFinished = inFlight === 'nothing' && !isCountExact && extraCommits > 0;
+  if (inFlight !== 'unrepeatable' && (extraCommits === 0 || areAllFinished))
+    return { kind: WITHOUT_COMMIT[transaction] };
+  return close('a statement may have taken effect, and its response is lost', 'response_lost');
 }

@@ -37,6 +37,7 @@ export const CAPABILITY = {
   multiResults: 1 << 17,
   preparedMultiResults: 1 << 18,
   pluginAuth: 1 << 19,
+  expiredPasswords: 1 << 22,
   sessionTrack: 1 << 23,
   deprecateEof: 1 << 24,
 } as const;
@@ -57,7 +58,8 @@ export const CLIENT_CHOICES =
   CAPABILITY.interactive |
   CAPABILITY.multiStatements |
   CAPABILITY.multiResults |
-  CAPABILITY.preparedMultiResults;
+  CAPABILITY.preparedMultiResults |
+  CAPABILITY.expiredPasswords;
 
 export const STATUS = {
   inTransaction: 1,
@@ -72,8 +74,8 @@ export const STATUS = {
 /** The flags that outlast a transaction. */
 export const SESSION_STATUS = STATUS.autocommit | STATUS.noBackslashEscapes;
 
-/** The flags that clients get. The others depend on the query plan, which a replay may change. */
-export const CLIENT_STATUS =
+/** The flags that a replay must repeat. The others are advisory, such as that no index was used. */
+export const STABLE_STATUS =
   SESSION_STATUS |
   STATUS.inTransaction |
   STATUS.moreResults |
@@ -81,12 +83,16 @@ export const CLIENT_STATUS =
   STATUS.inReadOnlyTransaction;
 
 export const ERRNO = {
+  tooManyConnections: 1040,
   handshake: 1043,
   accessDenied: 1045,
   unknownCommand: 1047,
   serverShutdown: 1053,
+  syntax: 1064,
+  tooManyUserConnections: 1203,
   lockWaitTimeout: 1205,
   deadlock: 1213,
+  userLimitReached: 1226,
   notSupported: 1235,
   unknownStatement: 1243,
   readOnly: 1290,
@@ -94,7 +100,9 @@ export const ERRNO = {
   interrupted: 1317,
   procedureAccessDenied: 1370,
   noSuchAccountToGrant: 1410,
+  mustChangePassword: 1820,
   executionTimeout: 3024,
   offlineMode: 3032,
+  idleTimeout: 4031,
   unknown: 1105,
 } as const;

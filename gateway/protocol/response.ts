@@ -1,5 +1,5 @@
 import { ServerError } from '../errors.ts';
-import { CLIENT_STATUS, COM, HEADER, MAX_PAYLOAD, STATUS } from './constants.ts';
+import { COM, HEADER, MAX_PAYLOAD, STABLE_STATUS, STATUS } from './constants.ts';
 import { eofPacket, Fields } from './packets.ts';
 import type { Wire } from './wire.ts';
 
@@ -17,8 +17,8 @@ export interface Tracked {
   schema?: Buffer;
   /** Also set for what has no tracker of its own, such as a temporary table. */
   hasChanged?: true;
-  /** Of the last commit. */
-  gtid?: string;
+  /** The GTID sets of its commits, in order. */
+  readonly gtids: string[];
   /** Statements that restore the characteristics of the current or next transaction. */
   characteristics?: string | undefined;
   hasLockedTables?: boolean;
@@ -34,6 +34,11 @@ export interface Response {
   /** -1 after rows or an error, like `ROW_COUNT()`. */
   affectedRows: bigint;
   insertId: bigint;
+  info: string;
+  /** How many result sets and OK packets it has. */
+  results: number;
+  /** The status flags that its packets lack until {@link withAdvisoryFlags}. */
+  readonly advisory: [packet: Buffer, offset: number, flags: number][];
   readonly tracked: Tracked;
 }
 
@@ -70,7 +75,7 @@ function readTrackers(fields: Fields, tracked: Tracked): void {
     else if (type === TRACKER.state) tracked.hasLockedTables = data.string().includes('L');
     else if (type === TRACKER.gtids) {
       data.integer(1);
-      tracked.gtid = data.string().toString();
+      tracked.gtids.push(data.string().toString());
     }
   }
 }
@@ -82,20 +87,30 @@ export function readEnd(packet: Buffer, response: Response): Buffer {
   const insertId = fields.bigInteger();
   const statusOffset = fields.offset;
   const status = fields.integer(2);
-  response.status = status & CLIENT_STATUS;
+  response.status = status & STABLE_STATUS;
   response.warnings = fields.integer(2);
   if (insertId !== 0n) response.insertId = insertId;
   const infoLength = fields.isAtEnd ? 0 : fields.length();
-  fields.skip(infoLength);
+  response.info = infoLength > 0 ? fields.bytes(infoLength).toString('latin1') : '';
+  response.results += 1;
   const end = infoLength > 0 ? fields.offset : statusOffset + 4;
   // The trackers fill the rest of the packet.
   if (status & STATUS.sessionStateChanged && fields.length() > 0)
     readTrackers(fields, response.tracked);
   const hasRows = packet[0] === HEADER.eof;
   response.affectedRows = hasRows ? -1n : affectedRows;
-  if (hasRows) return eofPacket(response.status, response.warnings);
   packet.writeUInt16LE(response.status, statusOffset);
-  return packet.subarray(0, end);
+  const sent = hasRows ? eofPacket(response.status, response.warnings) : packet.subarray(0, end);
+  const advisory = status & ~(STABLE_STATUS | STATUS.sessionStateChanged);
+  if (advisory !== 0) response.advisory.push([sent, hasRows ? 3 : statusOffset, advisory]);
+  return sent;
+}
+
+/** The packets for the client. Take their checksum before. */
+export function withAdvisoryFlags({ packets, advisory }: Response): readonly Buffer[] {
+  for (const [packet, offset, flags] of advisory)
+    packet.writeUInt16LE(packet.readUInt16LE(offset) | flags, offset);
+  return packets;
 }
 
 /** Changes the status that the last packet of a successful response reports. */
@@ -115,7 +130,10 @@ export const emptyResponse = (status: number): Response => ({
   warnings: 0,
   affectedRows: -1n,
   insertId: 0n,
-  tracked: { variables: [] },
+  info: '',
+  results: 0,
+  advisory: [],
+  tracked: { variables: [], gtids: [] },
 });
 
 /** A row can begin with the byte of EOF only if it fills a packet. */
@@ -215,6 +233,7 @@ export async function readResponse(wire: Wire, { type, status, sink }: Reading):
       continue;
     await sink(response.packets);
     response.packets = [];
+    response.advisory.length = 0;
     assembly.bytes = 0;
   }
   return response;

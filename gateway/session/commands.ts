@@ -1,20 +1,21 @@
-import { describe, type Statement } from '../decide/statement.ts';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { describe } from '../decide/describe.ts';
+import { plainStatement, type Statement } from '../decide/statement.ts';
 import { CAPABILITY, COM, ERRNO, HEADER, STATUS } from '../protocol/constants.ts';
-import { errorPacket, Fields, okPacket, queryPacket } from '../protocol/packets.ts';
-import { sessionLock } from './connector.ts';
+import { eofPacket, errorPacket, Fields, join, queryPacket } from '../protocol/packets.ts';
+import type { Wire } from '../protocol/wire.ts';
+import { killSession } from './kill.ts';
 import { Prepared } from './prepared.ts';
 import type { Recoverer } from './recoverer.ts';
 
 /** The connection IDs of gateways begin here, far from those of the members. */
 export const FIRST_CONNECTION_ID = 2 ** 30;
 
-const KILL = /^\s*(kill\s+(?:connection\s+|query\s+)?)(\d{10})[\s;]*$/i;
+/** Each part of a split query is classified again. */
+const SPLIT_BYTES = 4096;
 
-/** mysqldump sends it without having locked anything. */
-const UNLOCK = /^unlock tables$/i;
-
-const USE: Statement = { kind: 'set', uses: [] };
-const READ_PORT_KINDS = new Set(['read', 'begin', 'commit', 'rollback', 'set']);
+const USE = plainStatement('set');
+const PING = Buffer.of(COM.ping);
 
 const UNKNOWN_COMMAND = [errorPacket(ERRNO.unknownCommand, '08S01', 'Unknown command')];
 const UNKNOWN_STATEMENT = [
@@ -24,7 +25,7 @@ const READ_PORT = [
   errorPacket(
     ERRNO.readOnly,
     'HY000',
-    "The gateway's read port accepts only single statements that read. Use its write port",
+    "The gateway's read port accepts only statements that read. Use its write port",
   ),
 ];
 
@@ -33,11 +34,14 @@ type Reply = readonly Buffer[] | Promise<readonly Buffer[]>;
 /** Translates a client's commands. It lasts until the connection is reset. */
 export class Commands {
   readonly recoverer: Recoverer;
+  /** The client has sent `COMMIT RELEASE` or `ROLLBACK RELEASE`. */
+  isReleased = false;
+  readonly #client: Wire;
   readonly #prepared = new Map<number, Prepared>();
   #lastId = 0;
 
-  constructor(recoverer: Recoverer) {
-    this.recoverer = recoverer;
+  constructor(recoverer: Recoverer, client: Wire) {
+    [this.recoverer, this.#client] = [recoverer, client];
   }
 
   /** @returns the rest of the response, which may be empty. @throws SessionEnded, ProtocolError */
@@ -65,37 +69,64 @@ export class Commands {
     }
   }
 
-  #describe(sql: string): Statement {
-    const { status, isKnown } = this.recoverer.runner.state;
-    return describe(sql, { hasEscapes: !(status & STATUS.noBackslashEscapes), isKnown });
-  }
-
-  #isRefused({ kind }: Statement): boolean {
-    return this.recoverer.connector.identity.isReadOnly && !READ_PORT_KINDS.has(kind);
-  }
-
-  #query(packet: Buffer): Reply {
-    const sql = packet.toString('latin1', 1);
-    const [, kill, id] = KILL.exec(sql) ?? [];
-    if (Number(id) >= FIRST_CONNECTION_ID) {
-      const thread = `IFNULL(IS_USED_LOCK(${sessionLock(Number(id))}), ${id})`;
-      return this.recoverer.serve({ packet: queryPacket(`${kill}${thread}`) });
+  async #describe(packet: Buffer): Promise<Statement> {
+    const {
+      link,
+      recorder: { state },
+    } = this.recoverer;
+    const dialect = state.dialectOn(link.backend.version);
+    const slices = describe(packet.subarray(1), { dialect, isKnown: state.isKnown });
+    for (let slice = slices.next(); ; slice = slices.next()) {
+      if (slice.done === true) return slice.value;
+      await nextTurn();
     }
-    const statement = this.#describe(sql);
-    const isRefused = this.#isRefused(statement) && !UNLOCK.test(sql);
-    return isRefused ? READ_PORT : this.recoverer.serve({ packet, statement });
+  }
+
+  #isRefused({ isReadOnly }: Statement): boolean {
+    return this.recoverer.connector.identity.isReadOnly && isReadOnly !== true;
+  }
+
+  async #query(packet: Buffer): Promise<readonly Buffer[]> {
+    const { recoverer } = this;
+    const statement = await this.#describe(packet);
+    const { kill } = statement;
+    if (kill?.id !== undefined && kill.id >= FIRST_CONNECTION_ID)
+      return killSession(recoverer, statement, kill);
+    if (this.#isRefused(statement)) return READ_PORT;
+    if (kill?.id !== undefined)
+      return recoverer.serve({ packet, statement, onlyOn: recoverer.link.backend });
+    if (
+      statement.afterListing !== undefined &&
+      recoverer.connector.choices & CAPABILITY.multiStatements &&
+      packet.length < SPLIT_BYTES
+    )
+      return this.#inTwoParts(packet, 1 + statement.afterListing);
+    if (statement.releases !== true) return recoverer.serve({ packet, statement });
+    // The member would close the connection before it could confirm the commit.
+    const packets = await recoverer.serve({ packet: queryPacket(statement.kind), statement });
+    this.isReleased = packets[0]?.[0] === HEADER.ok;
+    return packets;
+  }
+
+  /** The gateway may have the warnings that the first statement lists, and the member runs the rest. */
+  async #inTwoParts(packet: Buffer, offset: number): Promise<readonly Buffer[]> {
+    const listed = await this.#query(packet.subarray(0, offset));
+    const end = listed.at(-1);
+    if (end?.[0] !== HEADER.eof) return listed;
+    const more = eofPacket(end.readUInt16LE(3) | STATUS.moreResults);
+    this.#client.reply(listed.map((one) => (one[0] === HEADER.eof ? more : one)));
+    return this.#query(join([COM.query], packet.subarray(offset)));
   }
 
   async #prepare(packet: Buffer): Promise<readonly Buffer[]> {
-    const { literalVariable, ...described } = this.#describe(packet.toString('latin1', 1));
-    const statement =
-      literalVariable === undefined ? described : { ...described, pin: 'a user variable' };
+    const { literal, ...described } = await this.#describe(packet);
+    const statement = literal === undefined ? described : { ...described, pin: 'a user variable' };
     if (this.#isRefused(statement)) return READ_PORT;
     const packets = await this.recoverer.serve({ packet });
     const [header] = packets;
     if (header?.[0] !== HEADER.ok) return packets;
-    const { link, runner } = this.recoverer;
-    const { parsing } = runner.state;
+    const { link, recorder } = this.recoverer;
+    const { parsing } = recorder.state;
     this.#lastId += 1;
     this.#prepared.set(
       this.#lastId,
@@ -106,7 +137,7 @@ export class Commands {
   }
 
   #onPrepared(packet: Buffer): Reply {
-    const { link, runner } = this.recoverer;
+    const { link } = this.recoverer;
     const id = new Fields(packet, 1).integer(4);
     const prepared = this.#prepared.get(id);
     if (packet[0] === COM.sendLongData) {
@@ -121,7 +152,8 @@ export class Commands {
     if (prepared === undefined) return UNKNOWN_STATEMENT;
     if (packet[0] === COM.execute) return this.recoverer.serve(prepared.execution(packet));
     prepared.takeLongData();
-    return [okPacket(runner.state.status)];
+    // It has the same response and effect on the session.
+    return this.recoverer.serve({ packet: PING });
   }
 
   async #setOption(packet: Buffer): Promise<readonly Buffer[]> {

@@ -1,19 +1,21 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Deadline } from '../../mysql-client/async.ts';
+import type { Member } from '../../mysql-client/connections.ts';
 import type { Primary } from '../../mysql-client/topology.ts';
-import { Backend, type Account } from '../backend.ts';
+import { Backend } from '../backend.ts';
 import { ConnectionLost, ServerError, SessionEnded } from '../errors.ts';
-import { accessDenied } from '../login/authenticator.ts';
-import { ADMIT, ENTER } from '../procedures.ts';
-import { ERRNO } from '../protocol/constants.ts';
-import { queryPacket } from '../protocol/packets.ts';
-import { firstRow } from '../protocol/response.ts';
+import { errnoOf, isReplaced } from '../primary.ts';
+import { ADMIT } from '../procedures/index.ts';
+import { COM, ERRNO } from '../protocol/constants.ts';
+import { DEFAULT_COLLATION } from '../protocol/handshake.ts';
 import type { Context } from './context.ts';
-import { countCommits, Link, type Entry } from './link.ts';
+import { Entrance, type Identity } from './entry.ts';
+import { Link } from './link.ts';
 
 const RETRY_MS = 20;
 /** For one attempt. A frozen member accepts connections and never responds. */
 const ATTEMPT_MS = 10_000;
+const PROBE_MS = 2000;
 
 /** The member is leaving, or the procedures are still being installed or replicated. */
 const TRANSIENT = new Set<number>([
@@ -24,38 +26,41 @@ const TRANSIENT = new Set<number>([
   ERRNO.procedureAccessDenied,
 ]);
 
-const TRACK = `SET session_track_system_variables = '*', session_track_state_change = ON,
-  session_track_schema = ON, session_track_gtids = OWN_GTID,
-  session_track_transaction_info = CHARACTERISTICS, completion_type = NO_CHAIN`;
+/** They refuse a login. A session that was already connected waits for room. */
+const FULL = new Set<number>([
+  ERRNO.tooManyConnections,
+  ERRNO.tooManyUserConnections,
+  ERRNO.userLimitReached,
+]);
 
-/** Any gateway finds the session of a connection ID by this lock, for `KILL`. */
-export const sessionLock = (id: number): string => `'holdfast.session.${id}'`;
+const isTransient = (error: unknown): boolean =>
+  error instanceof ConnectionLost || (error instanceof ServerError && TRANSIENT.has(error.errno));
 
-/** Who a session is. */
-export interface Identity {
-  readonly id: number;
-  readonly isReadOnly: boolean;
-  readonly account: Account;
-}
+/** Continues an attempt to connect. It is repeated after ConnectionLost. */
+type Finish<T> = (link: Link) => Promise<T> | T;
 
 /** Opens the connections of one logged-in client. */
 export class Connector {
   /** The client's choice of capabilities. COM_SET_OPTION changes it. */
   choices: number;
+  /** The one with which a connection begins. */
+  collation: number;
   readonly identity: Identity;
   readonly context: Context;
-  #slot: number | undefined;
+  readonly #entrance: Entrance;
+  #hasConnected = false;
 
   constructor(context: Context, identity: Identity, choices: number) {
     [this.context, this.identity, this.choices] = [context, identity, choices];
+    this.collation = identity.account.collation;
+    this.#entrance = new Entrance(context, identity);
   }
 
   /**
    * Waits for a member and logs in there.
-   * @param finish continues the attempt; it is repeated after ConnectionLost
    * @throws ServerError when the login is refused; SessionEnded after the hold time
    */
-  async open<T>(schema: Buffer, finish: (link: Link) => Promise<T> | T): Promise<T> {
+  async open<T>(schema: Buffer, finish: Finish<T>): Promise<T> {
     const { topology, holdMs, metrics } = this.context;
     using hold = new Deadline(
       holdMs,
@@ -65,86 +70,120 @@ export class Connector {
     try {
       for (;;) {
         const primary = await topology.waitForPrimary(hold.signal);
-        const result = await this.#attempt(primary, schema, finish);
-        if (result !== undefined) return result.value;
-        await sleep(RETRY_MS);
+        try {
+          const backend = new Backend(await this.#choose(primary));
+          return await this.#attempt(
+            { backend, primary },
+            () => this.#logIn(backend, schema),
+            finish,
+          );
+        } catch (error) {
+          await this.#beforeRetry(error, primary);
+        }
       }
     } finally {
       metrics.held.dec();
     }
   }
 
-  /** Prepares a connection that is new or was reset. @throws ServerError, ConnectionLost */
-  async enter(backend: Backend, primary: Primary): Promise<Link> {
-    const { id, isReadOnly } = this.identity;
-    const entry = await this.#call(backend, primary);
-    const own = [
-      `DO GET_LOCK(${sessionLock(id)}, 0)`,
-      TRACK,
-      ...(isReadOnly ? ['SET SESSION TRANSACTION READ ONLY'] : []),
-    ];
-    backend.send(own.map(queryPacket));
-    for (const _ of own) await backend.succeeded();
-    return new Link(backend, entry, primary, await countCommits(backend, entry));
+  /** Resets a connection, which needs no login, or replaces one that is lost. @throws as {@link open} */
+  async reset<T>(link: Link, schema: Buffer, finish: Finish<T>): Promise<T> {
+    const { backend, primary } = link;
+    this.collation = DEFAULT_COLLATION;
+    const begin = async (): Promise<void> => {
+      backend.send([Buffer.of(COM.resetConnection)]);
+      await backend.succeeded();
+    };
+    try {
+      if (link.entry.isPasswordExpired) await this.#admit(primary);
+      return await this.#attempt(link, begin, finish);
+    } catch (error) {
+      if (!isTransient(error)) throw error;
+      return await this.open(schema, finish);
+    }
+  }
+
+  /** Uses a short-lived connection of the account. @throws ServerError, ConnectionLost */
+  async visit<T>(
+    member: Member,
+    work: (backend: Backend) => Promise<T>,
+    timeoutMs = ATTEMPT_MS,
+  ): Promise<T> {
+    const backend = new Backend(member);
+    const timer = setTimeout(() => backend.destroy(), timeoutMs);
+    try {
+      await this.#logIn(backend, Buffer.alloc(0));
+      return await work(backend);
+    } finally {
+      await backend.quit();
+      clearTimeout(timer);
+    }
+  }
+
+  /** Whether a member still serves clients. If so, it has closed a connection on purpose. */
+  isServing(member: Member): Promise<boolean> {
+    return this.visit(member, () => Promise.resolve(true), PROBE_MS).catch(
+      (error: unknown) => !isTransient(error),
+    );
   }
 
   release(): void {
-    if (this.#slot !== undefined)
-      this.context.slots.release(this.identity.account.user, this.#slot);
-    this.#slot = undefined;
+    this.#entrance.release(0);
   }
 
-  /** @returns undefined: try again */
+  /** @throws the error, unless another attempt may succeed */
+  async #beforeRetry(error: unknown, primary: Primary): Promise<void> {
+    const errno = error instanceof ServerError ? error.errno : 0;
+    if (errno === ERRNO.procedureAccessDenied) await this.#admit(primary);
+    else if (this.#hasConnected && FULL.has(errno)) await sleep(10 * RETRY_MS);
+    else if (!isTransient(error)) throw error;
+    await sleep(RETRY_MS);
+  }
+
+  /** @throws ConnectionLost to wait; ServerError */
+  async #choose(primary: Primary): Promise<Member> {
+    const { replicas, tags } = this.context;
+    if (!this.identity.isReadOnly) {
+      // This opens the gateway's own connection before its clients can use up `max_connections`.
+      await tags.signerFor(primary);
+      return primary.pool.member;
+    }
+    await replicas.use();
+    if (!replicas.exist && replicas.areExpected) throw new ConnectionLost();
+    return replicas.next() ?? primary.pool.member;
+  }
+
+  #logIn(backend: Backend, schema: Buffer): Promise<void> {
+    const account = { ...this.identity.account, collation: this.collation };
+    return backend.logIn({ account, choices: this.choices, schema, ca: this.context.ca });
+  }
+
   async #attempt<T>(
-    primary: Primary,
-    schema: Buffer,
-    finish: (link: Link) => Promise<T> | T,
-  ): Promise<{ readonly value: T } | undefined> {
-    const { topology, replicas, ca } = this.context;
-    const { account, isReadOnly } = this.identity;
-    const backend = new Backend((isReadOnly ? replicas.next() : undefined) ?? primary.pool.member);
+    { backend, primary }: Pick<Link, 'backend' | 'primary'>,
+    begin: () => Promise<void>,
+    finish: Finish<T>,
+  ): Promise<T> {
+    const { topology } = this.context;
     const timer = setTimeout(() => backend.destroy(), ATTEMPT_MS);
-    const stopWatching = topology.onChange(() => {
-      if ((topology.primary()?.epoch ?? 0) > primary.epoch) backend.destroy();
-    });
+    const leaveIfReplaced = (): void => {
+      if (isReplaced(topology, primary.epoch)) backend.destroy();
+    };
+    const stopWatching = topology.onChange(leaveIfReplaced);
+    leaveIfReplaced();
     try {
-      await backend.logIn({ account, choices: this.choices, schema, ca });
-      const link = await this.enter(backend, primary);
-      return { value: await finish(link) };
+      await begin();
+      if (this.#hasConnected) this.context.barrier.advanced();
+      const entry = await this.#entrance.enter(backend, primary);
+      const result = await finish(new Link(backend, entry, primary));
+      this.#entrance.release(1);
+      this.#hasConnected = true;
+      return result;
     } catch (error) {
       backend.destroy();
-      const errno = error instanceof ServerError ? error.errno : 0;
-      if (errno === ERRNO.procedureAccessDenied) await this.#admit(primary);
-      if (error instanceof ConnectionLost || TRANSIENT.has(errno)) return undefined;
       throw error;
     } finally {
       clearTimeout(timer);
       stopWatching();
-    }
-  }
-
-  async #call(backend: Backend, primary: Primary): Promise<Entry> {
-    const { index, slots } = this.context;
-    const { account, isReadOnly } = this.identity;
-    for (;;) {
-      if (!isReadOnly) this.#slot ??= slots.take(account.user);
-      const slot = this.#slot;
-      const name = slot === undefined ? '' : `${index}_${slot}`;
-      const [tag = '', epoch, serverUuid = '', isPrimary, hasHosts, needsTls, maxPacket] = firstRow(
-        await backend.query(`CALL ${ENTER}('${name}')`),
-      );
-      if (hasHosts === '1')
-        this.#refuse(
-          "it is internal, or restricted by host: members see only the gateway's address",
-        );
-      if (needsTls === '1' && !account.isEncrypted) this.#refuse('it requires TLS');
-      if (Number(epoch) < primary.epoch || (!isReadOnly && isPrimary !== '1'))
-        throw new ConnectionLost();
-      if (slot === undefined || tag !== '')
-        return { tag, serverUuid, epoch: Number(epoch), maxPacketBytes: Number(maxPacket) };
-      // An earlier session of this slot has not ended on the member yet.
-      slots.release(account.user, slot);
-      this.#slot = slots.take(account.user, slot + 1);
     }
   }
 
@@ -154,16 +193,11 @@ export class Connector {
     try {
       await writes.run(`CALL ${ADMIT}(?)`, [user], { deadlineMs: ATTEMPT_MS });
     } catch (error) {
-      const { errno } = error as { readonly errno?: number };
-      if (errno === ERRNO.noSuchAccountToGrant) this.#refuse("it has no account for the host '%'");
+      const errno = errnoOf(error);
+      if (errno === ERRNO.noSuchAccountToGrant)
+        this.#entrance.refuse("it has no account for the host '%'");
       this.context.log.warn({ user, errno }, 'Granting the gateway procedures failed; retrying');
       await sleep(10 * RETRY_MS);
     }
-  }
-
-  #refuse(reason: string): never {
-    const { user } = this.identity.account;
-    this.context.log.warn({ user: user.toString() }, `Refused a user because ${reason}`);
-    throw accessDenied(user);
   }
 }

@@ -1,13 +1,14 @@
 import type { Log } from '../../mysql-client/log.ts';
 import type { Topology } from '../../mysql-client/topology.ts';
+import type { ReplayBarrier } from '../barrier.ts';
+import type { LogMemory } from '../log-memory.ts';
 import type { Authenticator } from '../login/authenticator.ts';
 import type { GatewayMetrics } from '../metrics.ts';
 import type { StoredPrograms } from '../programs.ts';
-import type { Replays } from '../replays.ts';
 import type { FreshReplicas } from '../replicas.ts';
 import type { Router } from '../router.ts';
-import type { Slots } from '../slots.ts';
 import type { SwitchoverDrain } from '../switchover.ts';
+import type { Tags } from '../tags.ts';
 
 /** What the sessions of one gateway share, whatever their shard. */
 export interface Reception extends Pick<Context, 'metrics' | 'log'> {
@@ -25,8 +26,9 @@ export interface Context {
   readonly holdMs: number;
   readonly topology: Topology;
   readonly replicas: FreshReplicas;
-  readonly slots: Slots;
-  readonly replays: Replays;
+  readonly tags: Tags;
+  readonly logMemory: LogMemory;
+  readonly barrier: ReplayBarrier;
   readonly programs: StoredPrograms;
   readonly switchover: SwitchoverDrain;
   readonly metrics: GatewayMetrics;

@@ -1,114 +1,137 @@
 import type { Primary } from '../../mysql-client/topology.ts';
 import type { Backend } from '../backend.ts';
-import { intervalOf, type Source } from '../decide/commits.ts';
-import { ConnectionLost } from '../errors.ts';
+import { ConnectionLost, SessionEnded } from '../errors.ts';
 import { COM, ERRNO } from '../protocol/constants.ts';
-import { firstRow, readResponse, type Response, type Sink } from '../protocol/response.ts';
+import { readResponse, type Response, type Sink } from '../protocol/response.ts';
 import type { Command } from './command.ts';
+import { CommitCount } from './commit-count.ts';
+import type { Entry } from './entry.ts';
 import type { SessionState } from './state.ts';
 
 const PING = Buffer.of(COM.ping);
+/** Unlike a ping, it leaves `ROW_COUNT()` unchanged, but it has no status flags. */
+const STATISTICS = Buffer.of(COM.statistics);
 
-/** The member's own account of a new connection. */
-export interface Entry extends Source {
-  readonly epoch: number;
-  readonly maxPacketBytes: number;
-}
-
-/**
- * How many transactions of a source a member has. MySQL numbers them without gaps.
- * @throws ServerError, ConnectionLost
- */
-export async function countCommits(backend: Backend, { serverUuid, tag }: Source): Promise<number> {
-  if (tag === '') return 0;
-  const all = `${serverUuid}:${tag}:1-${Number.MAX_SAFE_INTEGER}`;
-  const [missing = ''] = firstRow(
-    await backend.query(`SELECT GTID_SUBTRACT('${all}', @@global.gtid_executed) LIMIT 1`),
-  );
-  return Number(/:(\d+)-\d+$/.exec(missing)?.[1]) - 1;
+/** A statement of the gateway's own that precedes a command. */
+export interface Step {
+  readonly packet: Buffer;
+  /** Gets the response. @returns whether it is as intended. Default: it is no error */
+  readonly accepts?: (response: Response) => boolean;
 }
 
 export interface Exchange {
-  /** Statements of the gateway's own, sent first in the same write. */
-  readonly before?: readonly Buffer[];
-  /** Gets the response to each of them. */
-  readonly onBefore?: (response: Response) => void;
-  /** The command is expected to commit, so its confirmation is sent along with it. */
-  readonly commits?: boolean;
+  /** These must succeed before the command is sent. */
+  readonly setup?: readonly Step[];
+  /** Sent in the same write as the command. */
+  readonly before?: readonly Step[];
+  /**
+   * Confirms the response even if it reports no commit. `pipelined` saves a round trip, but the member
+   * cannot notice a closed connection while it has unread data.
+   */
+  readonly confirm?: 'pipelined' | 'after' | undefined;
   readonly sink?: Sink;
 }
 
-/** A session's connection to one member, and the number of its confirmed commits there. */
+/** A session's connection to one member. */
 export class Link {
   readonly backend: Backend;
   readonly entry: Entry;
   /** The primary when the connection was made. */
   readonly primary: Primary;
-  commits: number;
-  /** Whether the last exchange ended with a ping, which resets `ROW_COUNT()`. */
-  hasPinged = false;
+  readonly commits: CommitCount;
+  /** The gateway, not the member, has closed the connection. */
+  isAbandoned = false;
 
-  constructor(backend: Backend, entry: Entry, primary: Primary, commits: number) {
-    [this.backend, this.entry, this.primary, this.commits] = [backend, entry, primary, commits];
+  constructor(backend: Backend, entry: Entry, primary: Primary) {
+    [this.backend, this.entry, this.primary] = [backend, entry, primary];
+    this.commits = new CommitCount(entry, entry.commits);
+  }
+
+  get isOnPrimary(): boolean {
+    return this.backend.member.name === this.primary.pool.member.name;
+  }
+
+  abandon(): void {
+    this.isAbandoned ||= !this.backend.isClosed;
+    this.backend.destroy();
   }
 
   /**
    * Sends a command and reads its response.
    *
    * A member that is shutting down responds with OK to a commit that no replica has, but to nothing
-   * after it. So a commit counts only when a ping has followed it. A ping also follows an error,
-   * which has no status flags.
+   * after it. So a commit counts only when another response has confirmed it. A ping follows every
+   * error, which has no status flags.
    * @throws ConnectionLost, SessionEnded
    */
   async exchange(command: Command, state: SessionState, options: Exchange = {}): Promise<Response> {
     const { backend } = this;
     const { packet, prepared, longData = [] } = command;
-    const { before = [], commits = false, sink } = options;
+    const { setup = [], before = [], confirm, sink } = options;
     if (prepared !== undefined) {
       const id = prepared.knownIdOn(backend) ?? (await prepared.idOn(backend, state.parsing));
       packet.writeUInt32LE(id, 1);
       for (const one of longData) one.writeUInt32LE(id, 1);
     }
-    const packets = [...before, ...longData, packet];
-    if (commits) packets.push(PING);
-    backend.send(packets);
-    for (const _ of before) {
-      const own = await readResponse(backend, { type: COM.query, status: state.status });
-      // The command has been sent, and would run under other conditions than intended.
-      if (own.error !== undefined) this.#fail();
-      options.onBefore?.(own);
+    if (setup.length > 0) {
+      backend.send(setup.map((step) => step.packet));
+      await this.#readSteps(setup);
     }
+    const packets = [...before.map((step) => step.packet), ...longData, packet];
+    if (confirm === 'pipelined') packets.push(PING);
+    backend.send(packets);
+    if (before.length > 0) await this.#readSteps(before);
     const response = await readResponse(backend, {
       type: packet[0] ?? 0,
       status: state.status,
       sink,
     });
     if (response.error?.errno === ERRNO.serverShutdown) this.#fail();
-    this.hasPinged = commits || response.error !== undefined || response.tracked.gtid !== undefined;
-    if (!this.hasPinged) return response;
-    if (!commits) backend.send([PING]);
-    const { status, tracked, error } = await readResponse(backend, {
-      type: COM.ping,
-      status: state.status,
+    if (confirm === 'pipelined') return this.#readConfirmation(response, PING);
+    if (
+      confirm === undefined &&
+      response.error === undefined &&
+      response.tracked.gtids.length === 0
+    )
+      return response;
+    const needsPing = response.error !== undefined || response.affectedRows === 0n;
+    const confirmation = needsPing ? PING : STATISTICS;
+    backend.send([confirmation]);
+    return this.#readConfirmation(response, confirmation);
+  }
+
+  async #readSteps(steps: readonly Step[]): Promise<void> {
+    for (const { accepts } of steps) {
+      const response = await readResponse(this.backend, { type: COM.query, status: 0 });
+      const errno = response.error?.errno;
+      if (errno === ERRNO.serverShutdown) this.#fail();
+      if (response.tracked.gtids.length === 0 && (accepts?.(response) ?? errno === undefined))
+        continue;
+      // `offline_mode` interrupts a statement, and closes the connection before the next.
+      if (errno === ERRNO.interrupted) this.#fail();
+      this.backend.destroy();
+      throw new SessionEnded(
+        `a statement of the gateway ended with ${errno ?? 'an unexpected OK'}`,
+      );
+    }
+  }
+
+  async #readConfirmation(response: Response, [type = 0]: Buffer): Promise<Response> {
+    const { status, tracked, error } = await readResponse(this.backend, {
+      type,
+      status: response.status,
     });
-    if (error !== undefined) this.#fail();
-    const { variables, ...others } = tracked;
+    if (error !== undefined && error.errno !== ERRNO.mustChangePassword) this.#fail();
+    const { variables, gtids, ...others } = tracked;
     response.status = status;
     response.tracked.variables.push(...variables);
+    response.tracked.gtids.push(...gtids);
     Object.assign(response.tracked, others);
-    this.#count(response.tracked.gtid, state);
     return response;
   }
 
   #fail(): never {
     this.backend.destroy();
     throw new ConnectionLost();
-  }
-
-  #count(gtid: string | undefined, state: SessionState): void {
-    if (gtid === undefined) return;
-    const interval = intervalOf(gtid, this.entry);
-    if (interval !== undefined) this.commits = interval.last;
-    else state.pinTo('commits that the gateway cannot count');
   }
 }

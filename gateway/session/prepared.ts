@@ -2,6 +2,7 @@ import type { Backend } from '../backend.ts';
 import type { Statement } from '../decide/statement.ts';
 import { ProtocolError, SessionEnded } from '../errors.ts';
 import { COM } from '../protocol/constants.ts';
+import { insertInto } from '../protocol/large-command.ts';
 import { Fields, integer, join } from '../protocol/packets.ts';
 import { readResponse } from '../protocol/response.ts';
 import type { Command } from './command.ts';
@@ -68,8 +69,10 @@ export class Prepared {
       fields.skip(Math.ceil(this.#parameters / 8));
       const { offset } = fields;
       if (fields.integer(1) === 1) this.#types = Buffer.from(fields.bytes(2 * this.#parameters));
-      else if (this.#types !== undefined)
-        packet = join(sent.subarray(0, offset), [1], this.#types, sent.subarray(offset + 1));
+      else if (this.#types !== undefined) {
+        sent[offset] = 1;
+        packet = insertInto(sent, offset + 1, this.#types);
+      }
     }
     return { packet, statement: this.#statement, prepared: this, longData: this.takeLongData() };
   }

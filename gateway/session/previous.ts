@@ -1,116 +1,188 @@
-import { SessionEnded } from '../errors.ts';
+import type { Backend } from '../backend.ts';
+import { RESULTS } from '../decide/effects.ts';
+import type { Catalog } from '../decide/programs.ts';
+import type { Statement, Use } from '../decide/statement.ts';
+import { RESTORE_COUNTS } from '../procedures/results.ts';
 import { COM, ERRNO, STATUS } from '../protocol/constants.ts';
 import { errorPacket, queryPacket } from '../protocol/packets.ts';
 import type { Response } from '../protocol/response.ts';
 import type { Command } from './command.ts';
-import type { LoggedCommand } from './transaction-log.ts';
+import type { Step } from './link.ts';
+import type { SessionState } from './state.ts';
+import { Warnings } from './warnings.ts';
 
-const SHOW_WARNINGS = /^\s*show\s+warnings[\s;]*$/i;
-const SELECT_ROW_COUNT = /^\s*select\s+(row_count\s*\(\s*\))(\s+(?:as\s+)?[\w`]+)?[\s;]*$/i;
+/** Both set `ROW_COUNT()`, to -1 and to 0, and keep the warnings. */
+const WITH_ROWS: Step = { packet: queryPacket('SHOW WARNINGS LIMIT 0') };
+const WITHOUT_ROWS: Step = { packet: Buffer.of(COM.ping) };
 
-const unsupported = (what: string, remedy: string): readonly Buffer[] => [
-  errorPacket(ERRNO.notSupported, '42000', `The gateway does not support ${what}. ${remedy}`),
-];
+/** Session tracking reports the value. An OK packet cannot tell an explicit ID from a generated one. */
+export const REPORT_LAST_INSERT_ID = 'SET last_insert_id = LAST_INSERT_ID()';
+export const reportedInsertId = ({ tracked }: Response): string | undefined =>
+  tracked.variables.find(([name]) => name === 'last_insert_id')?.[1].toString();
 
-/** How to serve a command. */
+/** How to serve a statement. */
 export type Plan =
-  | { readonly send: Command; readonly repeatFirst?: LoggedCommand }
-  | { readonly respond: readonly Buffer[] };
+  | { readonly setup: readonly Step[] }
+  | { readonly respond: readonly Buffer[] }
+  /** It reads this result, which a failover has lost. */
+  | { readonly lost: string };
+
+export const NO_SETUP: Plan = { setup: [] };
+
+const UNSUPPORTED: Plan = {
+  respond: [
+    errorPacket(
+      ERRNO.notSupported,
+      '42000',
+      "The gateway cannot restore the previous statement's conditions. Send SHOW WARNINGS alone",
+    ),
+  ],
+};
+
+export const readsWarnings = (uses: readonly Use[]): boolean =>
+  uses.includes('warningCount') || uses.includes('conditions');
+
+/** What a statement reads of earlier ones, directly or in a stored program. */
+export function usesOf(
+  { uses, names, kind }: Statement,
+  catalog: Catalog,
+  schema: Buffer,
+): readonly Use[] {
+  if (!catalog.readsResults || kind === 'ddl') return uses;
+  const programs = catalog
+    .namedBy(names, schema.toString())
+    .filter((program) => kind !== 'read' || program.kind !== 'trigger');
+  const hidden = RESULTS.filter((use) => programs.some(({ effects }) => effects.has(use)));
+  return [...uses, ...hidden];
+}
 
 /**
- * What MySQL remembers of earlier statements. The gateway's own statements overwrite it, and a
- * failover loses it. It is then emulated, or the statement that reads it fails.
+ * What MySQL remembers of the client's previous statement. The gateway's own statements overwrite it,
+ * and a failover loses it. It is restored on the member for a statement that may read it.
  */
 export class PreviousResults {
-  #rowCount = -1n;
-  #isRowCountLost = false;
-  #warningCount = 0;
-  /** Undefined: the member has them. Null: they are lost. */
-  #warnings: readonly Buffer[] | null | undefined;
-  #foundRowsLostBy: 'failover' | 'gateway' | undefined;
-  /** The previous statement, if it had `SQL_CALC_FOUND_ROWS`. */
-  #foundRowsQuery: LoggedCommand | undefined;
-
-  /** Records the outcome of a client's statement. */
-  ran(rowCount: bigint, warningCount: number, isRowCountLost: boolean): void {
-    this.#rowCount = rowCount;
-    this.#isRowCountLost = isRowCountLost;
-    this.#warningCount = warningCount;
-    this.#warnings = undefined;
-    this.#foundRowsQuery = undefined;
-  }
+  /** Undefined: unknown. */
+  rowCount: bigint | undefined = 0n;
+  isFoundRowsLost = false;
+  /** The member's, or undefined. */
+  #actualRowCount: bigint | undefined = 0n;
+  /** The command that last cleared the warnings, and what it reported. */
+  #source: Command | undefined;
+  #reported: Pick<Response, 'warnings' | 'error'> = { warnings: 0 };
+  #warnings: Warnings | 'onMember' | 'lost' = 'onMember';
 
   /** Records the response to a client's command. */
-  observe({ packet, statement }: Command, response: Response, isRowCountLost: boolean): void {
-    const { affectedRows, warnings, error, status } = response;
-    if (error !== undefined) this.ran(-1n, 1, isRowCountLost);
-    else if (statement === undefined || statement.isDiagnostic === true) {
-      if (packet[0] === COM.prepare) [this.#warningCount, this.#warnings] = [0, undefined];
-      if (packet[0] === COM.prepare || packet[0] === COM.statistics) return;
-      this.#rowCount = affectedRows;
-      // A replay leaves out commands without a statement.
-      this.#isRowCountLost =
-        isRowCountLost || (statement === undefined && (status & STATUS.inTransaction) !== 0);
-    } else {
-      this.ran(affectedRows, warnings, isRowCountLost);
-      if (statement.kind === 'read' && statement.keepsFoundRows !== true)
-        this.#foundRowsLostBy = undefined;
+  observe(command: Command, { affectedRows, warnings, error }: Response): void {
+    const { packet, statement } = command;
+    const isPrepare = packet[0] === COM.prepare;
+    if (
+      error !== undefined ||
+      isPrepare ||
+      (statement !== undefined && statement.isDiagnostic !== true)
+    ) {
+      [this.#source, this.#warnings] = [command, 'onMember'];
+      this.#reported = error === undefined ? { warnings } : { warnings, error };
     }
+    if (error === undefined && (isPrepare || packet[0] === COM.statistics)) return;
+    this.rowCount = affectedRows;
+    // A ping follows each error.
+    this.#actualRowCount = error === undefined ? affectedRows : 0n;
+    if (statement?.isQuery === true && error === undefined) this.isFoundRowsLost = false;
   }
 
-  /** A statement of the gateway has cleared the warnings, which it has read before. */
-  keepWarnings(packets: readonly Buffer[]): void {
-    this.#warnings = packets;
+  /** A statement of the gateway that affects no rows follows the client's. */
+  overwritten(kept?: Warnings): void {
+    this.#actualRowCount = 0n;
+    if (kept !== undefined) this.#warnings = kept;
   }
 
-  /** The statement that was just observed had `SQL_CALC_FOUND_ROWS`. */
-  calculatedFoundRows(query: LoggedCommand): void {
-    this.#foundRowsQuery = query;
-  }
-
-  /** The gateway has run a SELECT of its own. */
-  overwroteFoundRows(): void {
-    this.#foundRowsLostBy ??= 'gateway';
+  /** Runs such a statement. @throws ServerError, ConnectionLost */
+  async interpose(backend: Backend, sql: string): Promise<Response> {
+    const isOnMember = this.#warnings === 'onMember';
+    this.overwritten(isOnMember ? await Warnings.read(backend, this.#reported) : undefined);
+    return backend.query(sql);
   }
 
   /** The session is on another member. */
   moved(): void {
-    this.#isRowCountLost = true;
-    this.#foundRowsLostBy = 'failover';
-    if (this.#warningCount > 0) this.#warnings ??= null;
+    [this.#actualRowCount, this.isFoundRowsLost] = [undefined, true];
+    if (this.#warnings === 'onMember' && this.#hasWarnings()) this.#warnings = 'lost';
   }
 
-  /** @throws SessionEnded when the command needs what a failover has lost */
-  plan(command: Command, isLastInsertIdLost: boolean): Plan {
-    const { packet, statement } = command;
-    const uses = statement?.uses ?? [];
-    if (uses.length === 0) return { send: command };
-    const sql = packet[0] === COM.query ? packet.toString('latin1', 1) : '';
-    if (uses.includes('allLocks'))
-      return { respond: unsupported('RELEASE_ALL_LOCKS()', 'Use RELEASE_LOCK()') };
-    if (uses.includes('lastInsertId') && isLastInsertIdLost)
-      throw new SessionEnded('LAST_INSERT_ID() was lost in a failover', 'result_lost');
-    if (uses.includes('warnings') && this.#warnings !== undefined) {
-      if (this.#warnings === null)
-        throw new SessionEnded('warnings were lost in a failover', 'result_lost');
-      if (!SHOW_WARNINGS.test(sql))
-        return { respond: unsupported('this after the previous statement', 'Use SHOW WARNINGS') };
-      [this.#rowCount, this.#isRowCountLost] = [-1n, true];
-      return { respond: this.#warnings };
-    }
-    if (uses.includes('rowCount') && this.#isRowCountLost) {
-      const [, call, alias = ` AS \`${call}\``] = SELECT_ROW_COUNT.exec(sql) ?? [];
-      if (call === undefined)
-        return { respond: unsupported('ROW_COUNT() here', 'Use SELECT ROW_COUNT() alone') };
-      const emulated = queryPacket(`SELECT CAST(${this.#rowCount} AS SIGNED)${alias}`);
-      return { send: { ...command, packet: emulated } };
-    }
-    if (!uses.includes('foundRows') || this.#foundRowsLostBy === undefined)
-      return { send: command };
-    if (this.#foundRowsLostBy === 'gateway')
-      return { respond: unsupported('FOUND_ROWS() after this error', 'Read it after its SELECT') };
-    if (this.#foundRowsQuery === undefined)
-      throw new SessionEnded('FOUND_ROWS() was lost in a failover', 'result_lost');
-    return { send: command, repeatFirst: this.#foundRowsQuery };
+  /** The response of the previous statement is unknown. */
+  forget(): void {
+    [this.rowCount, this.#warnings] = [undefined, 'lost'];
   }
+
+  /** Continues with what a replay has left on the member. */
+  adopt(replayed: PreviousResults): void {
+    this.#actualRowCount = replayed.#actualRowCount;
+    this.isFoundRowsLost = replayed.isFoundRowsLost;
+    if (this.#source === replayed.#source) this.#warnings = replayed.#warnings;
+    else if (replayed.#hasWarnings()) this.#warnings = 'lost';
+  }
+
+  /** A lost `LAST_INSERT_ID()` is 0 on the member until a statement sets it. */
+  async checkLastInsertId(backend: Backend, state: SessionState): Promise<void> {
+    const value = reportedInsertId(await this.interpose(backend, REPORT_LAST_INSERT_ID));
+    if (value !== undefined && value !== '0') state.isLastInsertIdLost = false;
+  }
+
+  /** @param uses from {@link usesOf} */
+  plan(statement: Statement, uses: readonly Use[], state: SessionState): Plan {
+    if (uses.length === 0 && statement.callsRoutine !== true) return NO_SETUP;
+    const lost = this.#lostAmong(uses, state);
+    if (lost !== undefined) return { lost };
+    const kept =
+      readsWarnings(uses) && typeof this.#warnings === 'object' ? this.#warnings : undefined;
+    // The list of stored programs may lack one that was just created.
+    const needsRowCount = uses.includes('rowCount') || statement.callsRoutine === true;
+    const rowCount = needsRowCount ? this.#restorableRowCount(state) : undefined;
+    if (kept === undefined)
+      return rowCount === this.#actualRowCount ? NO_SETUP : { setup: settingRowCount(rowCount, 0) };
+
+    if (statement.listing !== undefined) {
+      this.rowCount = -1n;
+      return { respond: kept.list(statement.listing, state.status) };
+    }
+    const needsConditions = uses.includes('conditions');
+    if (rowCount !== undefined && rowCount > 0n && !needsConditions)
+      return kept.areListedWarnings
+        ? { setup: settingRowCount(rowCount, kept.count) }
+        : UNSUPPORTED;
+    if (needsConditions && uses.includes('rowCount') && rowCount !== -1n) return UNSUPPORTED;
+    const step = needsConditions
+      ? kept.withSameConditions(uses.includes('conditionDetails'))
+      : kept.withSameCounts();
+    if (step === undefined) return UNSUPPORTED;
+    return { setup: [step, rowCount === -1n ? WITH_ROWS : WITHOUT_ROWS] };
+  }
+
+  #hasWarnings(): boolean {
+    return this.#reported.warnings > 0 || this.#reported.error !== undefined;
+  }
+
+  /** Setting a positive count writes to a table, which must not begin the client's transaction. */
+  #restorableRowCount({ status }: SessionState): bigint | undefined {
+    const { rowCount } = this;
+    if (rowCount === undefined || rowCount <= 0n || rowCount === this.#actualRowCount)
+      return rowCount;
+    return status & (STATUS.autocommit | STATUS.inTransaction) ? rowCount : undefined;
+  }
+
+  #lostAmong(uses: readonly Use[], state: SessionState): string | undefined {
+    if (uses.includes('lastInsertId') && state.isLastInsertIdLost) return 'LAST_INSERT_ID()';
+    if (uses.includes('connectionId') && state.connectionId === 'lost') return 'CONNECTION_ID()';
+    if (uses.includes('foundRows') && this.isFoundRowsLost) return 'FOUND_ROWS()';
+    if (readsWarnings(uses) && this.#warnings === 'lost') return 'the list of warnings';
+    const isUnknown = uses.includes('rowCount') && this.#restorableRowCount(state) === undefined;
+    return isUnknown ? 'ROW_COUNT()' : undefined;
+  }
+}
+
+function settingRowCount(rowCount: bigint | undefined, warningCount: number): readonly Step[] {
+  if (rowCount === undefined) return [];
+  if (rowCount <= 0n) return [rowCount === 0n ? WITHOUT_ROWS : WITH_ROWS];
+  const packet = queryPacket(`CALL ${RESTORE_COUNTS}(${rowCount}, ${warningCount})`);
+  return [{ packet, accepts: ({ affectedRows }) => affectedRows === rowCount }];
 }

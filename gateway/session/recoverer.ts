@@ -1,15 +1,16 @@
-import type { Hazard } from '../decide/programs.ts';
-import { decideRecovery, type Recovery } from '../decide/recovery.ts';
-import { ConnectionLost, SessionEnded } from '../errors.ts';
-import { ERRNO, SESSION_STATUS } from '../protocol/constants.ts';
+import { plainStatement } from '../decide/statement.ts';
+import { SessionEnded } from '../errors.ts';
+import { ERRNO, HEADER } from '../protocol/constants.ts';
 import { queryPacket } from '../protocol/packets.ts';
+import type { Wire } from '../protocol/wire.ts';
 import type { Command } from './command.ts';
 import type { Connector } from './connector.ts';
 import type { Context } from './context.ts';
-import { countCommits, type Link } from './link.ts';
-import { replay, restore } from './replay.ts';
-import type { Runner } from './runner.ts';
-import type { LoggedCommand } from './transaction-log.ts';
+import type { Link } from './link.ts';
+import { isLoss, Mover } from './mover.ts';
+import { Recorder } from './recorder.ts';
+import { Runner } from './runner.ts';
+import type { SessionState } from './state.ts';
 
 /** The member raises the error, so that `SHOW WARNINGS` and `ROW_COUNT()` agree with it. */
 const ROLLED_BACK: Command = {
@@ -17,236 +18,203 @@ const ROLLED_BACK: Command = {
     `SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = ${ERRNO.deadlock},
      MESSAGE_TEXT = 'The transaction was rolled back by a failover; try restarting transaction'`,
   ),
-  statement: { kind: 'read', uses: [] },
+  statement: plainStatement('read'),
 };
 
-const ABORTS = {
-  replay_differed: 'a statement had another result in the replay',
-  not_replayable: 'it is too large, or has a statement that cannot be replayed',
-} as const;
-
-/** Keeps a session on a live member: it runs commands, and continues after a failover. */
+/** Keeps a session on a live member: it decides when a command may run, and when the session moves. */
 export class Recoverer {
-  readonly runner: Runner;
+  readonly recorder: Recorder;
   readonly connector: Connector;
   /** Called when the session has ended while no command was running. */
   onEnd: (error: unknown) => void = () => undefined;
   readonly #context: Context;
-  readonly #beganAt = performance.now();
-  #link: Link;
+  readonly #client: Wire;
+  readonly #runner: Runner;
+  readonly #mover: Mover;
   #recovery: Promise<void> | undefined;
   #isBusy = false;
-  #isClosed = false;
-  /** The response to the commit that was in flight. */
-  #committed: readonly Buffer[] | undefined;
-  /** The client has not been told yet that its transaction is gone. */
-  #isAborted = false;
-  /** Of the stored programs that the account can reach, as of the last move. */
-  #hazards: readonly Hazard[] = [];
+  #isStopped = false;
 
-  constructor(context: Context, connector: Connector, runner: Runner, link: Link) {
-    [this.#context, this.connector, this.runner, this.#link] = [context, connector, runner, link];
+  constructor(connector: Connector, client: Wire, state: SessionState, link: Link) {
+    [this.#context, this.connector, this.#client] = [connector.context, connector, client];
+    this.recorder = new Recorder(state, this.#context);
+    this.#runner = new Runner(this.#context, client, this.recorder);
+    this.#mover = new Mover(connector, this.#runner, this.recorder, link);
     this.#watch();
+    // The member then stops waiting for a lock, and frees the session's own.
+    client.onClose = () => {
+      if (this.#isBusy && !this.#runner.isWrapping) this.link.backend.end();
+    };
   }
 
   get link(): Link {
-    return this.#link;
+    return this.#mover.link;
   }
 
   /** Whether the client believes that it has no open transaction. */
   get isBetweenTransactions(): boolean {
-    return !this.runner.state.isInTransaction && !this.#isAborted && !this.#recovery;
+    return !this.recorder.state.isInTransaction && !this.#mover.isAborted && !this.#recovery;
   }
 
   get isQuiet(): boolean {
-    return this.runner.inFlight === 'nothing' && !this.runner.state.isInTransaction;
+    const isOpen = this.recorder.state.isInTransaction && !this.#mover.isAborted;
+    return this.#runner.inFlight === 'nothing' && !isOpen;
+  }
+
+  mustReplayIn(epoch: number): boolean {
+    const isReplayable =
+      this.recorder.log.state === 'replayable' && this.#runner.inFlight !== 'streaming';
+    return isReplayable && this.#mover.heldEpoch < epoch;
   }
 
   /** @returns the rest of the client's response. @throws SessionEnded, ServerError */
-  async serve(requested: Command): Promise<readonly Buffer[]> {
-    const { replays, metrics, switchover } = this.#context;
+  async serve(command: Command): Promise<readonly Buffer[]> {
     this.#isBusy = true;
-    let command = requested;
-    let wasHeld = false;
     try {
-      for (;;) {
-        const mustRecover = this.#recovery !== undefined || this.#mustMove();
-        const mustWait = switchover.hold !== undefined && this.#beginsTransaction(command);
-        if (!wasHeld && (mustRecover || mustWait)) metrics.heldStatements.inc();
-        wasHeld ||= mustRecover || mustWait;
-        if (mustRecover) await this.#recover();
-        else if (mustWait) {
-          await switchover.hold;
-          continue;
-        }
-        const committed = this.#committed;
-        this.#committed = undefined;
-        if (committed !== undefined) return committed;
-        if (this.#isAborted) command = this.#reportAbort(command);
-        if (replays.pending > 0) await replays.finished();
-        if (this.#link.backend.isClosed) continue;
-        try {
-          return await this.runner.run(this.#link, command);
-        } catch (error) {
-          this.#lose(error);
-        }
-      }
+      if (this.connector.identity.isReadOnly) await this.#context.replicas.use();
+      return await this.#runToEnd(command);
+    } catch (error) {
+      this.#isStopped = true;
+      throw error;
     } finally {
       this.#isBusy = false;
-      if (this.#link.backend.isClosed) this.#recoverWhileIdle();
+      if (this.link.backend.isClosed) this.#recoverWhileIdle();
     }
+  }
+
+  /** Resolves when no recovery is running. @throws SessionEnded, ServerError */
+  async settled(): Promise<void> {
+    while (this.#recovery !== undefined) await this.#recovery;
   }
 
   /** A frozen or isolated primary closes no connection. */
   leaveBefore(epoch: number): void {
-    if (this.#link.entry.epoch < epoch) this.#link.backend.destroy();
+    if (this.link.entry.epoch < epoch) this.link.abandon();
   }
 
-  async close(): Promise<void> {
-    this.#isClosed = true;
+  /** Ends the session, and hands over its connection. */
+  async stop(): Promise<Link> {
+    this.#isStopped = true;
     await this.#recovery?.catch(() => undefined);
-    await this.#link.backend.quit();
-    this.runner.log.clear();
-    this.connector.release();
+    this.link.backend.onClose = undefined;
+    this.recorder.log.clear();
+    return this.link;
   }
 
-  /** @throws the error, unless it means that the member is lost */
-  #lose(error: unknown): void {
-    if (!(error instanceof ConnectionLost)) throw error;
-    this.#link.backend.destroy();
-  }
-
-  /** A command without a statement, such as `KILL` or a ping, may be what an open one waits for. */
-  #beginsTransaction({ statement }: Command): boolean {
-    return statement !== undefined && this.isQuiet && !this.connector.identity.isReadOnly;
-  }
-
-  #watch(): void {
-    this.#link.backend.onClose = () => this.#recoverWhileIdle();
-  }
-
-  /** An open transaction must be replayed before others take its rows. */
-  #recoverWhileIdle(): void {
-    if (!this.#isBusy && !this.#isClosed) this.#recover().catch((error) => this.onEnd(error));
-  }
-
-  #mustMove(): boolean {
-    const { backend, primary } = this.#link;
-    // A member speaks unasked only to announce that it closes the connection.
-    if (backend.isClosed || backend.hasUnread) return true;
-    if (!this.connector.identity.isReadOnly || !this.isBetweenTransactions) return false;
-    const isOnPrimary = backend.member.name === primary.pool.member.name;
-    const { replicas } = this.#context;
-    if (!isOnPrimary) return !replicas.has(backend.member);
-    return this.runner.state.pin === undefined && replicas.next() !== undefined;
-  }
-
-  /** @returns what runs in place of a command that has lost its transaction */
-  #reportAbort(command: Command): Command {
-    if (command.statement === undefined) return command;
-    this.#isAborted = false;
-    return command.statement.kind === 'rollback' ? command : ROLLED_BACK;
-  }
-
-  /** @throws SessionEnded if a stored program may have had the effect in this session */
-  #ruleOut(effect: Hazard['effect'], reason: string): void {
-    const hazard = this.#hazards.find((one) => one.effect === effect);
-    if (hazard !== undefined) throw new SessionEnded(`${hazard.source} ${reason}`, 'session_state');
-  }
-
-  /** @throws SessionEnded, ServerError, ConnectionLost */
-  #restore(entries?: readonly LoggedCommand[]): Promise<void> {
-    const { state } = this.runner;
-    state.isLastInsertIdLost ||= state.lastInsertId === undefined;
-    if (state.isLastInsertIdLost)
-      this.#ruleOut('readsLastInsertId', 'reads LAST_INSERT_ID(), which was lost in a failover');
-    return restore(this.#link, state, entries);
-  }
-
-  /** After a failure the promise is kept, so that no later command runs. */
-  #recover(): Promise<void> {
-    const { recoveries } = this.#context.metrics;
-    return (this.#recovery ??= this.#move().then(
-      (outcome) => {
-        recoveries.inc({ outcome });
-        this.#recovery = undefined;
-        this.#watch();
-        if (this.#link.backend.isClosed) this.#recoverWhileIdle();
-      },
-      (error: unknown) => {
-        recoveries.inc({ outcome: 'close' });
-        throw error;
-      },
-    ));
-  }
-
-  async #move(): Promise<Recovery['kind']> {
-    const { state, log } = this.runner;
-    using _ = log.state === 'replayable' ? this.#context.replays.announce() : undefined;
+  async #runToEnd(requested: Command): Promise<readonly Buffer[]> {
+    let command = requested;
+    let wasHeld = false;
     for (;;) {
-      const recovery = await this.#reconnect();
+      // It may have given up while it was held, and sent the statement again elsewhere.
+      if (this.#client.isClosed) throw new SessionEnded('the client has left');
+      const { committed } = this.#mover;
+      this.#mover.committed = undefined;
+      if (committed !== undefined) return committed;
+      const hold = this.#holdFor(command);
+      if (hold !== undefined && !wasHeld) this.#context.metrics.heldStatements.inc();
+      wasHeld ||= hold !== undefined;
+      const wait = hold ?? this.#barrierFor(command);
+      if (wait !== undefined) {
+        await wait;
+        continue;
+      }
+      if (command.onlyOn !== undefined && command.onlyOn !== this.link.backend)
+        throw new SessionEnded('the thread that it kills was on the previous member');
       try {
-        await this.#restore(log.entries);
-        if (recovery === 'replay' && !(await replay(this.#link, state, log.entries))) {
-          this.#abort('replay_differed');
-          // The replay may have changed LAST_INSERT_ID().
-          await this.#restore();
-          return 'abort';
-        }
-        return recovery;
+        if (this.#reportsAbort(command)) command = await this.#endStandIn(command);
+        return await this.#runner.run(this.link, command);
       } catch (error) {
-        if (!(error instanceof ConnectionLost)) throw error;
+        if (!isLoss(error)) throw error;
+        this.link.backend.destroy();
       }
     }
   }
 
-  /** Connects to a member, and settles what was in flight on the previous one. */
-  async #reconnect(): Promise<Recovery['kind']> {
-    const { runner, connector } = this;
-    const old = this.#link;
-    old.backend.onClose = undefined;
-    old.backend.destroy();
-    const decide = (extraCommits: number): Recovery['kind'] => {
-      const { state, inFlight, log } = runner;
-      const recovery = decideRecovery({
-        pin: state.pin,
-        extraCommits,
-        inFlight,
-        transaction: log.state,
-      });
-      if (recovery.kind === 'close') throw new SessionEnded(recovery.reason, recovery.label);
-      return recovery.kind;
-    };
-    // Fails at once where the commits do not matter.
-    decide(0);
-    const { isReadOnly } = connector.identity;
-    if (!isReadOnly) this.#context.topology.suspect(old.primary, 'slow');
-    const recovery = await connector.open(runner.state.schema, async (link) => {
-      // Continuing would undo a KILL, and the statement in flight could still commit.
-      if (!isReadOnly && link.entry.epoch <= old.entry.epoch)
-        throw new SessionEnded('the primary has closed the connection', 'member_closed');
-      const kind = decide((await countCommits(link.backend, old.entry)) - old.commits);
-      const since = { epoch: old.entry.epoch, beganAt: this.#beganAt };
-      this.#hazards = await this.#context.programs.reachableBy(link, since);
-      this.#ruleOut('leavesState', 'may have taken a named lock or set a user variable');
-      this.#link = link;
-      return kind;
-    });
-    if (recovery === 'abort') this.#abort('not_replayable');
-    if (recovery === 'committed') {
-      this.#committed = runner.responseIfCommitted?.packets;
-      runner.endTransaction(runner.state.status & SESSION_STATUS);
-    }
-    runner.inFlight = 'nothing';
-    runner.previous.moved();
-    return recovery;
+  /** A recovery, or the drain of a switchover. */
+  #holdFor(command: Command): Promise<void> | undefined {
+    const { link } = this;
+    // A member speaks unasked only to announce that it closes the connection.
+    if (this.#recovery !== undefined || link.backend.isClosed || link.backend.hasUnread)
+      return this.#recover();
+    if (!this.connector.identity.isReadOnly)
+      return this.#isNewWork(command) && this.isQuiet ? this.#context.switchover.hold : undefined;
+    if (!this.#hasBetterMember(command)) return undefined;
+    link.abandon();
+    return this.#recover();
   }
 
-  #abort(reason: keyof typeof ABORTS): void {
-    const connection = this.connector.identity.id;
-    this.#context.log.warn({ connection }, `Rolled back a transaction: ${ABORTS[reason]}`);
-    this.#context.metrics.abortedTransactions.inc({ reason });
-    this.#isAborted = true;
-    this.runner.endTransaction(this.runner.state.status & SESSION_STATUS);
+  #barrierFor(command: Command): Promise<void> | undefined {
+    const { barrier } = this.#context;
+    const { primary } = this.link;
+    if (barrier.isOpen(primary.epoch) || this.connector.identity.isReadOnly) return undefined;
+    return this.#isNewWork(command) ? barrier.wait(primary) : undefined;
+  }
+
+  /** A `KILL` or a ping may be what an open transaction waits for. */
+  #isNewWork({ statement, onlyOn }: Command): boolean {
+    return statement !== undefined && onlyOn === undefined;
+  }
+
+  /** For the read port. A move would lose the results that the command reads. */
+  #hasBetterMember(command: Command): boolean {
+    const { replicas } = this.#context;
+    if (!this.isBetweenTransactions || command.onlyOn !== undefined) return false;
+    if (command.statement?.uses.some((use) => use === 'foundRows' || use === 'conditions') === true)
+      return false;
+    if (!this.link.isOnPrimary) return !replicas.has(this.link.backend.member);
+    const { state, usedNames } = this.recorder;
+    return replicas.exist && (state.pin ?? usedNames.statefulProgram()) === undefined;
+  }
+
+  /** A driver that reads the warnings by itself might swallow the error. */
+  #reportsAbort({ statement }: Command): boolean {
+    return this.#mover.isAborted && statement !== undefined && statement.isDiagnostic !== true;
+  }
+
+  /** @returns what runs in place of a command that has lost its transaction */
+  async #endStandIn(command: Command): Promise<Command> {
+    await this.link.backend.query('ROLLBACK');
+    this.recorder.endTransaction();
+    this.#mover.isAborted = false;
+    return command.statement?.kind === 'rollback' ? command : ROLLED_BACK;
+  }
+
+  #watch(): void {
+    this.link.backend.onClose = () => this.#recoverWhileIdle();
+  }
+
+  /** An open transaction must be replayed before others take its rows. */
+  #recoverWhileIdle(): void {
+    if (!this.#isBusy && !this.#isStopped) this.#recover().catch((error) => this.onEnd(error));
+  }
+
+  /** After a failure the promise is kept, so that no later command runs. */
+  #recover(): Promise<void> {
+    return (this.#recovery ??= this.#move());
+  }
+
+  async #move(): Promise<void> {
+    const { recoveries } = this.#context.metrics;
+    try {
+      this.#passOnIdleTimeout();
+      recoveries.inc({ outcome: await this.#mover.move() });
+    } catch (error) {
+      recoveries.inc({ outcome: 'close' });
+      this.recorder.log.clear();
+      throw error;
+    }
+    this.#recovery = undefined;
+    this.#watch();
+    if (this.link.backend.isClosed) this.#recoverWhileIdle();
+  }
+
+  /** @throws SessionEnded after `wait_timeout`, which MySQL announces with an error packet */
+  #passOnIdleTimeout(): void {
+    const { backend } = this.link;
+    const packet = this.#runner.inFlight === 'nothing' ? backend.take() : undefined;
+    if (packet?.[0] !== HEADER.error || packet.readUInt16LE(1) !== ERRNO.idleTimeout) return;
+    if (!this.#isBusy) this.#client.sequence = backend.sequence - 1;
+    this.#client.reply([packet]);
+    throw new SessionEnded('it was idle for longer than wait_timeout', 'member_closed');
   }
 }

@@ -1,82 +1,121 @@
+import type { Catalog } from '../decide/programs.ts';
+import { mayForceId, onlyReads } from '../decide/replay.ts';
 import { SessionEnded } from '../errors.ts';
-import { CLEAR_INSERT_ID } from '../procedures.ts';
-import { queryPacket } from '../protocol/packets.ts';
-import { firstRow } from '../protocol/response.ts';
-import type { Link } from './link.ts';
+import type { AbortReason } from '../metrics.ts';
+import { CLEAR_INSERT_ID } from '../procedures/results.ts';
+import type { Response } from '../protocol/response.ts';
+import type { Link, Step } from './link.ts';
+import { PreviousResults, usesOf } from './previous.ts';
 import type { SessionState } from './state.ts';
 import { Digest, type LoggedCommand } from './transaction-log.ts';
 
-/**
- * Restores a session on a new connection.
- * @param entries those that will be replayed
- * @throws ServerError, ConnectionLost
- */
-export async function restore(
-  { backend }: Link,
-  state: SessionState,
-  entries: readonly LoggedCommand[] = [],
-): Promise<void> {
-  const forcesIds = entries.some(({ insertId }) => insertId !== 0n);
-  const statements = [...(forcesIds ? [`CALL ${CLEAR_INSERT_ID}()`] : []), ...state.restoration()];
-  backend.send(statements.map(queryPacket));
-  for (const _ of statements) await backend.succeeded();
-}
+/** Other sessions do not wait for reads that took longer than this, after the last lock. */
+const SLOW_MS = 500;
 
 /**
  * Runs a command again.
- * @returns whether the client would have received the same bytes
+ * @returns the response, if the client would have received the same bytes
  * @throws ServerError, ConnectionLost, SessionEnded
  */
-export async function repeats(
+export async function repeat(
   link: Link,
   state: SessionState,
-  { command, digest: expected, insertId }: LoggedCommand,
-): Promise<boolean> {
+  { command, digest: expected }: Pick<LoggedCommand, 'command' | 'digest'>,
+  setup: readonly Step[] = [],
+): Promise<Response | undefined> {
   const digest = new Digest();
   const response = await link.exchange(command, state, {
-    before: insertId === 0n ? [] : [queryPacket(`SET insert_id = ${insertId}`)],
+    setup,
     sink: (packets) => void digest.add(packets),
   });
-  if (response.tracked.gtid !== undefined) throw new SessionEnded('a replayed statement committed');
-  state.status = response.status;
+  if (response.tracked.gtids.length > 0) throw new SessionEnded('a replayed statement committed');
   // A trigger can take another branch this time.
   if (response.tracked.hasChanged === true && command.statement?.kind !== 'begin')
-    state.pinTo('a user variable or a temporary table');
+    throw new SessionEnded('a replayed statement changed the session', 'session_state');
+  state.status = response.status;
   if (command.prepared?.isClosed === true) command.prepared.close();
-  return digest.add(response.packets).value() === expected;
+  return digest.add(response.packets).value() === expected ? response : undefined;
 }
 
-/** A forced ID is still pending if the statement had an explicit one. */
-async function clearInsertId({ backend }: Link): Promise<void> {
-  if (firstRow(await backend.query('SELECT @@insert_id LIMIT 1'))[0] !== '0')
-    await backend.query(`CALL ${CLEAR_INSERT_ID}()`);
+export interface ReplayOptions {
+  readonly link: Link;
+  readonly state: SessionState;
+  /** Listed on the new primary. */
+  readonly catalog: Catalog;
+  readonly onProgress: () => void;
+  /**
+   * Called once, when the rest of the replay needs no precedence over other sessions.
+   * @returns false if one of them may have had the transaction's locks in between
+   */
+  readonly yieldPrecedence: (hasLocks: boolean) => Promise<boolean>;
 }
 
-/** {@link clearInsertId} would overwrite what such a command reads. */
-const readsPrevious = (entry: LoggedCommand | undefined): boolean =>
-  entry?.command.statement?.kind === 'read' && entry.command.statement.uses.length > 0;
+/** Runs an open transaction again on a restored session. */
+export class Replay {
+  /** What it leaves on the member. */
+  readonly previous = new PreviousResults();
+  readonly #options: ReplayOptions;
 
-/**
- * Replays an open transaction, and rolls it back at the first difference.
- * @returns whether it is open again
- * @throws as {@link repeats}
- */
-export async function replay(
-  link: Link,
-  state: SessionState,
-  entries: readonly LoggedCommand[],
-): Promise<boolean> {
-  let hasForcedId = false;
-  for (const [index, entry] of entries.entries()) {
-    const isSame = await repeats(link, state, entry);
-    hasForcedId ||= entry.insertId !== 0n;
-    if (hasForcedId && !(isSame && readsPrevious(entries[index + 1]))) {
-      await clearInsertId(link);
-      hasForcedId = false;
-    }
-    if (isSame) continue;
-    await link.backend.query('ROLLBACK');
-    return false;
+  constructor(options: ReplayOptions) {
+    this.#options = options;
+    this.previous.moved();
+    this.previous.forget();
   }
-  return true;
+
+  /** @returns why the caller must roll it back, or undefined. @throws as {@link repeat} */
+  async run(entries: readonly LoggedCommand[]): Promise<AbortReason | undefined> {
+    const { state, yieldPrecedence } = this.#options;
+    const lastLock = entries.findLastIndex(
+      (entry) => state.mayBeSerializable || !onlyReads(entry.statement, this.#programsOf(entry)),
+    );
+    let readingMs = 0;
+    const firstSlow = entries.findIndex(
+      ({ elapsedMs }, index) => index > lastLock && (readingMs += elapsedMs) > SLOW_MS,
+    );
+    const urgent = firstSlow < 0 ? entries.length : firstSlow;
+    return (
+      (await this.#runAll(entries.slice(0, urgent))) ??
+      ((await yieldPrecedence(lastLock >= 0)) ? this.#runAll(entries.slice(urgent)) : 'replay_late')
+    );
+  }
+
+  #programsOf({ statement }: LoggedCommand): ReturnType<Catalog['namedBy']> {
+    const { catalog, state } = this.#options;
+    return catalog.namedBy(statement.names, state.schema.toString());
+  }
+
+  async #runAll(entries: readonly LoggedCommand[]): Promise<AbortReason | undefined> {
+    for (const entry of entries) {
+      const failure = await this.#runOne(entry);
+      if (failure !== undefined) return failure;
+      this.#options.onProgress();
+    }
+    return undefined;
+  }
+
+  async #runOne(entry: LoggedCommand): Promise<AbortReason | undefined> {
+    const { link, state, catalog } = this.#options;
+    const { previous } = this;
+    const { command, statement } = entry;
+    const uses = usesOf(statement, catalog, state.schema);
+    if (state.isLastInsertIdLost && uses.includes('lastInsertId'))
+      await previous.checkLastInsertId(link.backend, state);
+    const isForced = mayForceId(statement, entry, this.#programsOf(entry));
+    if (isForced) await previous.interpose(link.backend, `SET insert_id = ${entry.insertId}`);
+    previous.rowCount = entry.rowCountBefore;
+    const plan = previous.plan(statement, uses, state);
+
+    let failure: AbortReason | undefined;
+    if ('lost' in plan) failure = 'not_replayable';
+    else if ('respond' in plan) {
+      if (new Digest().add(plan.respond).value() !== entry.digest) failure = 'replay_differed';
+    } else {
+      const response = await repeat(link, state, entry, plan.setup);
+      if (response === undefined) failure = 'replay_differed';
+      else previous.observe(command, response);
+    }
+    // The forced ID is still pending if the statement had an explicit one, or failed.
+    if (isForced) await previous.interpose(link.backend, `CALL ${CLEAR_INSERT_ID}()`);
+    return failure;
+  }
 }

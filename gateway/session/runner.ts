@@ -1,220 +1,255 @@
 import type { Situation } from '../decide/recovery.ts';
+import { onlyReads } from '../decide/replay.ts';
+import type { Statement } from '../decide/statement.ts';
 import { ConnectionLost, SessionEnded } from '../errors.ts';
-import { COM, SESSION_STATUS, STATUS } from '../protocol/constants.ts';
-import { eofPacket, okPacket, queryPacket } from '../protocol/packets.ts';
-import { emptyResponse, setStatus, type Response, type Sink } from '../protocol/response.ts';
+import { isClosing, runOn } from '../primary.ts';
+import { SESSION_STATUS, STATUS } from '../protocol/constants.ts';
+import { okPacket, queryPacket } from '../protocol/packets.ts';
+import {
+  emptyResponse,
+  setStatus,
+  withAdvisoryFlags,
+  type Response,
+  type Sink,
+} from '../protocol/response.ts';
 import type { Wire } from '../protocol/wire.ts';
-import type { Replays } from '../replays.ts';
 import type { Command } from './command.ts';
-import { countCommits, type Exchange, type Link } from './link.ts';
-import { PreviousResults } from './previous.ts';
-import { repeats } from './replay.ts';
-import type { SessionState } from './state.ts';
-import { Digest, TransactionLog } from './transaction-log.ts';
+import { commitsSql, parseCommits } from './commit-count.ts';
+import type { Context } from './context.ts';
+import type { Link, Step } from './link.ts';
+import {
+  NO_SETUP,
+  readsWarnings,
+  REPORT_LAST_INSERT_ID,
+  reportedInsertId,
+  usesOf,
+} from './previous.ts';
+import type { Recorder } from './recorder.ts';
+import { repeat } from './replay.ts';
+import { Digest } from './transaction-log.ts';
+import { Warnings } from './warnings.ts';
 
-const BEGIN = queryPacket('BEGIN');
+const BEGIN: Step = { packet: queryPacket('BEGIN') };
 const COMMIT: Command = { packet: queryPacket('COMMIT') };
 const ROLLBACK: Command = { packet: queryPacket('ROLLBACK') };
-/** Session tracking reports the value. An OK packet cannot tell an explicit ID from a generated one. */
-const REPORT_LAST_INSERT_ID = queryPacket('SET last_insert_id = LAST_INSERT_ID()');
+/** A statement that took so long may have waited for a row lock. */
+const WAITED_MS = 50;
 
-/** Runs a session's commands on its current member, and records what a recovery needs. */
+/** Whether it can commit without reporting a GTID, as DDL does that fails after its implicit commit. */
+function mayHideCommit({ kind }: Statement, { error, tracked }: Response): boolean {
+  if (error !== undefined) return kind !== 'read' && kind !== 'write';
+  return (kind === 'ddl' || kind === 'other') && tracked.gtids.length === 0;
+}
+
+/**
+ * Runs a session's commands on its current member. A response is recorded in one synchronous step,
+ * after which nothing may throw ConnectionLost: the command would run again.
+ */
 export class Runner {
-  readonly state: SessionState;
-  readonly log: TransactionLog;
-  readonly previous = new PreviousResults();
   inFlight: Situation['inFlight'] = 'nothing';
-  /** With a commit in flight: the client's response if it has succeeded. */
-  responseIfCommitted: Response | undefined;
+  /** With a commit in flight: records its success, and returns the client's response. */
+  ifCommitted: (() => readonly Buffer[]) | undefined;
+  /** An autocommit write is in flight. As on a direct connection, it finishes without its client. */
+  isWrapping = false;
+  readonly #context: Context;
   readonly #client: Wire;
-  /** The open transaction may have changed `LAST_INSERT_ID()`. */
-  #hasInserted = false;
-  /** Its value at the end of the transaction, once the member has reported it. */
-  #reportedInsertId: string | undefined;
+  readonly #recorder: Recorder;
 
-  constructor(client: Wire, state: SessionState, replays: Replays) {
-    [this.#client, this.state, this.log] = [client, state, new TransactionLog(replays)];
+  constructor(context: Context, client: Wire, recorder: Recorder) {
+    [this.#context, this.#client, this.#recorder] = [context, client, recorder];
   }
 
-  /** @returns the rest of the client's response. @throws ConnectionLost, SessionEnded */
-  async run(link: Link, requested: Command): Promise<readonly Buffer[]> {
-    // It may have given up while it was held, and sent the statement again elsewhere.
-    if (this.#client.isClosed) throw new SessionEnded('the client has left');
-    const plan = this.previous.plan(requested, this.state.isLastInsertIdLost);
-    if ('respond' in plan) return plan.respond;
-    const { state } = this;
-    const { send: command, repeatFirst } = plan;
-    this.inFlight = 'statement';
-    if (repeatFirst !== undefined && !(await repeats(link, state, repeatFirst)))
-      throw new SessionEnded('FOUND_ROWS() was lost in a failover', 'result_lost');
-    const isAutocommit = !state.isInTransaction && (state.status & STATUS.autocommit) !== 0;
-    const { kind, pin, uses = [] } = command.statement ?? {};
-    // BEGIN would overwrite the other results.
-    const canWrap = uses.every((use) => use === 'lastInsertId') && (state.pin ?? pin) === undefined;
-    // ROLLBACK would end a SET TRANSACTION, which a failed statement may not.
-    const isWrapped = kind === 'write' && isAutocommit && canWrap && !state.hasNextTransaction;
-    const { packets } = await (isWrapped
-      ? this.#wrapped(link, command)
-      : this.#plain(link, command));
-    this.inFlight = 'nothing';
-    return packets;
+  /** @returns the rest of the client's response. @throws ConnectionLost, SessionEnded, ServerError */
+  async run(link: Link, command: Command): Promise<readonly Buffer[]> {
+    const { state, previous } = this.#recorder;
+    const { statement } = command;
+    this.inFlight = this.#isRepeatable(link, statement) ? 'statement' : 'unrepeatable';
+    const uses =
+      statement === undefined
+        ? []
+        : usesOf(statement, this.#context.programs.catalog, state.schema);
+    if (state.isLastInsertIdLost && uses.includes('lastInsertId'))
+      await previous.checkLastInsertId(link.backend, state);
+    if (previous.isFoundRowsLost && uses.includes('foundRows'))
+      await this.#recalculateFoundRows(link);
+
+    this.isWrapping =
+      statement?.kind === 'write' &&
+      state.isPlainAutocommit &&
+      (state.pin ?? statement.pin) === undefined &&
+      // BEGIN would clear them.
+      !readsWarnings(uses);
+    if (this.isWrapping) previous.overwritten();
+    const plan = statement === undefined ? NO_SETUP : previous.plan(statement, uses, state);
+    if ('lost' in plan)
+      throw new SessionEnded(`${plan.lost} was lost in a failover`, 'result_lost');
+    if ('respond' in plan) {
+      this.settle();
+      return plan.respond;
+    }
+    return this.isWrapping
+      ? this.#wrapped(link, command, plan.setup)
+      : this.#plain(link, command, plan.setup);
   }
 
-  /** The transaction has ended, by a commit or a rollback. */
-  endTransaction(status: number): void {
-    const { state } = this;
-    this.log.clear();
-    state.endTransaction(status);
-    if (this.#hasInserted) state.setLastInsertId(this.#reportedInsertId);
-    this.#hasInserted = false;
-    this.#reportedInsertId = undefined;
+  /** Nothing is in flight. */
+  settle(): void {
+    [this.inFlight, this.ifCommitted, this.isWrapping] = ['nothing', undefined, false];
   }
 
-  async #plain(link: Link, command: Command): Promise<Response> {
-    const { state } = this;
+  /** The read port counts no commits, and on the primary only its session settings prevent them. */
+  #isRepeatable(link: Link, statement: Statement | undefined): boolean {
+    if (statement?.kill !== undefined) return false;
+    if (link.entry.tag !== '' || !link.isOnPrimary) return true;
+    return !this.#recorder.state.hasRequestedReadWrite && statement?.kind !== 'other';
+  }
+
+  async #recalculateFoundRows(link: Link): Promise<void> {
+    const { state, previous, foundRowsQuery: query } = this.#recorder;
+    const statement = query?.command.statement;
+    if (query === undefined || statement === undefined || !state.isPlainAutocommit) return;
+    const programs = this.#context.programs.catalog.namedBy(
+      statement.names,
+      state.schema.toString(),
+    );
+    if (!onlyReads(statement, programs) || statement.uses.length > 0) return;
+    if ((await repeat(link, state, query)) !== undefined) previous.isFoundRowsLost = false;
+  }
+
+  async #plain(link: Link, command: Command, setup: readonly Step[]): Promise<readonly Buffer[]> {
+    const recorder = this.#recorder;
+    const { state } = recorder;
     const { statement } = command;
     const kind = statement?.kind;
-    const wasOpen = state.isInTransaction;
-    const commitsOnce = wasOpen ? kind === 'commit' : kind === 'ddl';
-    if (commitsOnce) {
-      const status = state.status & SESSION_STATUS;
-      this.previous.ran(0n, 0, true);
-      this.#commitInFlight({
-        ...emptyResponse(status),
-        affectedRows: 0n,
-        packets: [okPacket(status)],
-      });
-    }
+    const commitsOnce = state.isInTransaction ? kind === 'commit' : kind === 'ddl';
+    if (commitsOnce && statement?.pin === undefined) this.#expectOk(command);
     const digest = new Digest();
-    const mayBeRepeated =
-      wasOpen || !(state.status & STATUS.autocommit) || statement?.calculatesFoundRows === true;
+    const mayBeRepeated = !state.isPlainAutocommit || statement?.calculatesFoundRows === true;
+    const beganAt = performance.now();
     const response = await link.exchange(command, state, {
-      ...((kind === 'commit' || kind === 'rollback') && this.#reportingInsertId()),
-      // The client of a pinned session may have turned off the tracking of commits.
-      commits: commitsOnce || (state.pin !== undefined && kind !== 'read' && kind !== undefined),
+      setup,
+      before: kind === 'commit' || kind === 'rollback' ? recorder.beforeEnd() : [],
+      confirm: this.#confirmationOf(statement),
       sink: this.#sink(mayBeRepeated ? digest : undefined),
     });
-    const mayHaveCommitted = kind !== undefined && kind !== 'read' && kind !== 'write';
-    const warnings =
-      response.error !== undefined && mayHaveCommitted ? await this.#recount(link) : undefined;
-    const hasChangedSettings = state.observe(command, response);
-    this.#record(command, response, link.hasPinged);
-    if (command.packet[0] === COM.ping) return response;
-    if (warnings !== undefined) this.#keepWarnings(warnings, response.status);
+    const elapsedMs = performance.now() - beganAt;
+    if (this.#mayHaveOvertaken(link, response, elapsedMs)) await this.#ruleOutClosing(link);
 
-    if (!state.isInTransaction) {
-      if (wasOpen) this.endTransaction(response.status);
-      else if (this.#hasInserted) [state.lastInsertId, this.#hasInserted] = [undefined, false];
-      this.#logEarlySavepoint(command, response);
-    } else if (hasChangedSettings && kind !== 'begin') this.log.abandon();
-    // It has ended one transaction, and begun another.
-    else if (response.tracked.gtid !== undefined || (wasOpen && kind === 'begin'))
-      this.log.abandon();
-    else if (this.#writesLostResult(command)) this.log.abandon();
-    else if (statement !== undefined) this.log.add(command, response, digest);
+    this.#count(link, response);
+    recorder.record(command, response, digest, elapsedMs);
+    this.settle();
 
-    if (
-      kind === 'read' &&
-      response.error === undefined &&
-      statement?.calculatesFoundRows === true
-    ) {
-      const logged = this.log.entries.at(-1);
-      const own = (): string => digest.add(response.packets).value();
-      this.previous.calculatedFoundRows({
-        command,
-        insertId: 0n,
-        digest: logged?.command === command ? logged.digest : own(),
-      });
+    if (statement?.changesCatalog === true) await this.#context.programs.refresh();
+    if (statement !== undefined && state.pin === undefined) {
+      if (mayHideCommit(statement, response) && link.entry.tag !== '') await this.#recount(link);
+      if (state.lastInsertId === undefined && !state.isLastInsertIdLost && state.isPlainAutocommit)
+        await this.#readLastInsertId(link);
     }
-    return response;
+    return withAdvisoryFlags(response);
   }
 
   /** An autocommit write gets a transaction, so that its response is known before it commits. */
-  async #wrapped(link: Link, command: Command): Promise<Response> {
-    const { state } = this;
-    const status = state.status & SESSION_STATUS;
-    const response = await link.exchange(command, state, { before: [BEGIN], sink: this.#sink() });
-    const hasWarnings = response.error !== undefined || response.warnings > 0;
-    const warnings = hasWarnings ? await link.backend.query('SHOW WARNINGS') : undefined;
-    // Until the commit, a recovery runs the statement again, so the session has no transaction.
-    state.observe(command, {
-      ...response,
-      status,
-      tracked: { ...response.tracked, characteristics: undefined },
-    });
-    this.#record(command, response, true);
-    if (warnings !== undefined) this.#keepWarnings(warnings, status);
+  async #wrapped(link: Link, command: Command, setup: readonly Step[]): Promise<readonly Buffer[]> {
+    const recorder = this.#recorder;
+    const { state } = recorder;
+    const beganAt = performance.now();
+    const steps = setup.length === 0 ? { before: [BEGIN] } : { setup: [BEGIN, ...setup] };
+    const response = await link.exchange(command, state, steps);
+    if (response.tracked.gtids.length > 0) throw new SessionEnded('a wrapped statement committed');
+    if (this.#mayHaveOvertaken(link, response, performance.now() - beganAt))
+      await this.#ruleOutClosing(link);
+    const warnings = await Warnings.read(link.backend, response);
+    recorder.recordUncommitted(command, response);
+    const finish = (outcome: Response, kept?: Warnings): readonly Buffer[] => {
+      recorder.recordEnd(command, outcome, kept);
+      return withAdvisoryFlags(outcome);
+    };
 
     const commits = response.error === undefined;
     if (commits) {
-      setStatus(response, status);
-      this.#commitInFlight(response);
+      setStatus(response, state.status);
+      [this.inFlight, this.ifCommitted] = ['commit', () => finish(response, warnings)];
     }
     const end = await link.exchange(commits ? COMMIT : ROLLBACK, state, {
-      ...this.#reportingInsertId(),
-      commits,
+      before: recorder.beforeEnd(),
+      confirm: commits ? 'pipelined' : undefined,
     });
-    this.endTransaction(status);
-    return end.error === undefined ? response : end;
+    if (end.status & STATUS.inTransaction)
+      throw new SessionEnded('a wrapped statement did not end');
+    this.#count(link, end);
+    this.settle();
+    if (end.error === undefined) return finish(response, warnings);
+    link.commits.isExact = false;
+    return finish(end);
+  }
+
+  #expectOk(command: Command): void {
+    const recorder = this.#recorder;
+    if (this.inFlight !== 'statement') return;
+    this.inFlight = 'commit';
+    this.ifCommitted = () => {
+      const status = recorder.state.status & SESSION_STATUS;
+      recorder.recordEnd(command, { ...emptyResponse(status), affectedRows: 0n });
+      if (command.statement?.kind === 'ddl') recorder.previous.forget();
+      return [okPacket(status)];
+    };
+  }
+
+  #confirmationOf(statement: Statement | undefined): 'pipelined' | 'after' | undefined {
+    const { state } = this.#recorder;
+    if (statement === undefined) return undefined;
+    const { kind, pin, callsRoutine } = statement;
+    if (kind === 'commit') return state.isInTransaction ? 'pipelined' : undefined;
+    if (kind === 'ddl' || kind === 'other') return 'after';
+    if ((state.pin ?? pin) === undefined) return undefined;
+    // The client of a pinned session may have turned off the tracking of commits.
+    const mayCommit = state.isInTransaction
+      ? kind === 'begin' || kind === 'set'
+      : kind !== 'read' || callsRoutine === true;
+    return mayCommit ? 'after' : undefined;
   }
 
   /**
-   * MySQL does not report the commit of a statement that then fails, such as the implicit one before
-   * DDL. Uncounted, it would be mistaken for a later commit in flight.
-   * @returns the warnings, which counting clears
+   * A primary closes its connections one after the other. A statement that gets a lock from a closed
+   * one must run again after that transaction's replay.
    */
-  async #recount(link: Link): Promise<Response> {
-    if (this.inFlight === 'commit') this.inFlight = 'statement';
-    const warnings = await link.backend.query('SHOW WARNINGS');
-    link.commits = await countCommits(link.backend, link.entry);
-    this.previous.overwroteFoundRows();
-    return warnings;
+  #mayHaveOvertaken({ entry }: Link, { status, tracked }: Response, elapsedMs: number): boolean {
+    if (elapsedMs < WAITED_MS && this.#context.switchover.hold === undefined) return false;
+    const isUncommitted = (status & STATUS.inTransaction) !== 0 && tracked.gtids.length === 0;
+    return isUncommitted && entry.tag !== '' && this.inFlight === 'statement';
   }
 
-  /** Without autocommit, a savepoint can precede the statement that opens its transaction. */
-  #logEarlySavepoint(command: Command, response: Response): void {
-    const { kind, isSavepoint } = command.statement ?? {};
-    const mayHaveEnded =
-      kind === 'commit' || kind === 'rollback' || kind === 'ddl' || kind === 'other';
-    if (mayHaveEnded || response.status & STATUS.autocommit) this.log.clear();
-    else if (isSavepoint === true) this.log.add(command, response, new Digest());
+  async #ruleOutClosing({ primary }: Link): Promise<void> {
+    if (await isClosing(this.#context.topology, primary)) throw new ConnectionLost();
   }
 
-  /** A replay could write another value, and the response would not show it. */
-  #writesLostResult({ statement }: Command): boolean {
-    if (statement === undefined || statement.kind === 'read') return false;
-    const isKnown = this.state.lastInsertId !== undefined;
-    return statement.uses.some((use) => use !== 'lastInsertId' || !isKnown);
+  #count({ commits }: Link, { tracked }: Response): void {
+    if (!tracked.gtids.every((gtids) => commits.add(gtids)))
+      this.#recorder.state.pinTo('commits that the gateway cannot count');
   }
 
-  #keepWarnings({ packets }: Response, status: number): void {
-    this.previous.keepWarnings([...packets.slice(0, -1), eofPacket(status)]);
+  /** An uncounted commit would be mistaken for a later one in flight. */
+  async #recount({ commits, entry, primary }: Link): Promise<void> {
+    commits.isExact = false;
+    const sql = `SELECT ${commitsSql(entry)} AS commits FROM DUAL WHERE @@server_uuid = '${entry.serverUuid}'`;
+    try {
+      const { sets } = await runOn(this.#context.topology, primary, sql);
+      const count = parseCommits(sets[0]?.[0]?.['commits']);
+      if (count >= commits.value) [commits.value, commits.isExact] = [count, true];
+    } catch {
+      // The next reported commit makes the count exact again.
+    }
   }
 
-  #commitInFlight(response: Response): void {
-    if (this.inFlight !== 'streaming')
-      [this.inFlight, this.responseIfCommitted] = ['commit', response];
-  }
-
-  #record(command: Command, response: Response, isRowCountLost: boolean): void {
-    const { kind, setsLastInsertId = false } = command.statement ?? {};
-    this.previous.observe(command, response, isRowCountLost);
-    // It may have inserted rows before it failed. Without autocommit, that opens a transaction.
-    const hasFailedWrite =
-      response.error !== undefined &&
-      (kind === 'write' || kind === 'batch') &&
-      (response.status & (STATUS.inTransaction | STATUS.autocommit)) !== 0;
-    this.#hasInserted ||= response.insertId !== 0n || setsLastInsertId || hasFailedWrite;
-  }
-
-  #reportingInsertId(): Exchange {
-    this.#reportedInsertId = undefined;
-    if (!this.#hasInserted || this.state.pin !== undefined) return {};
-    const onBefore = ({ tracked }: Response): void => {
-      const [, value] = tracked.variables.find(([name]) => name === 'last_insert_id') ?? [];
-      this.#reportedInsertId = value?.toString();
-    };
-    return { before: [REPORT_LAST_INSERT_ID], onBefore };
+  async #readLastInsertId({ backend }: Link): Promise<void> {
+    const { state, previous } = this.#recorder;
+    try {
+      state.setLastInsertId(
+        reportedInsertId(await previous.interpose(backend, REPORT_LAST_INSERT_ID)),
+      );
+    } catch {
+      previous.forget();
+    }
   }
 
   #sink(digest?: Digest): Sink {

@@ -1,15 +1,16 @@
 import { ConnectionLost, ProtocolError, ServerError, SessionEnded } from '../errors.ts';
 import type { Handshake } from '../login/authenticator.ts';
 import { CLIENT_CHOICES, COM, ERRNO } from '../protocol/constants.ts';
-import { DEFAULT_COLLATION, parseChangeUser } from '../protocol/handshake.ts';
+import { parseChangeUser } from '../protocol/handshake.ts';
 import { errorPacket, okPacket } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
 import type { Shard } from '../shard.ts';
 import { Commands } from './commands.ts';
-import { Connector, type Identity } from './connector.ts';
-import type { Context, Reception } from './context.ts';
+import { Connector } from './connector.ts';
+import type { Reception } from './context.ts';
+import type { Identity } from './entry.ts';
+import type { Link } from './link.ts';
 import { Recoverer } from './recoverer.ts';
-import { Runner } from './runner.ts';
 import { SessionState } from './state.ts';
 
 /** For the client's part of a login. */
@@ -28,6 +29,7 @@ export class Session {
   readonly #client: Wire;
   /** That of the last login. */
   #shard: Shard | undefined;
+  #connector: Connector | undefined;
   #commands: Commands | undefined;
   #isIdle = false;
   #isDraining = false;
@@ -45,7 +47,7 @@ export class Session {
         this.#reception.authenticator.greet(client, version, id),
       );
       let commands = await this.#logIn(handshake);
-      while (!this.#isDrained()) {
+      while (!this.#isDrained() && !commands.isReleased) {
         this.#isIdle = true;
         const packet = await client.readCommand(commands.recoverer.link.entry.maxPacketBytes);
         this.#isIdle = false;
@@ -68,6 +70,10 @@ export class Session {
   /** Whether the member can close its connection without interrupting anything. */
   get isQuiet(): boolean {
     return this.#commands?.recoverer.isQuiet ?? true;
+  }
+
+  mustReplayIn(epoch: number): boolean {
+    return this.#commands?.recoverer.mustReplayIn(epoch) ?? false;
   }
 
   leaveBefore(epoch: number): void {
@@ -104,66 +110,41 @@ export class Session {
     this.#shard?.remove(this);
     this.#shard = shard;
     shard.add(this, isReadOnly);
-    const choices = capabilities & CLIENT_CHOICES;
-    const commands = await this.#connect(shard.context, identity, choices, schema);
-    this.#client.reply([...claim.accept(), okPacket(commands.recoverer.runner.state.status)]);
+    const connector = new Connector(shard.context, identity, capabilities & CLIENT_CHOICES);
+    this.#connector = connector;
+    const own = Buffer.from(schema);
+    const commands = await connector.open(own, (link) => this.#begin(connector, link, own));
+    this.#client.reply([...claim.accept(), okPacket(commands.recoverer.recorder.state.status)]);
     return commands;
   }
 
-  /** A new connection to the member is in the same state as one that was reset. */
-  async #reset({ recoverer: { connector, runner } }: Commands): Promise<Commands> {
-    const { context, identity, choices } = connector;
-    await this.#leave();
-    const account = { ...identity.account, collation: DEFAULT_COLLATION };
-    const commands = await this.#connect(
-      context,
-      { ...identity, account },
-      choices,
-      runner.state.schema,
+  async #reset({ recoverer }: Commands): Promise<Commands> {
+    const { connector, recorder } = recoverer;
+    const { schema } = recorder.state;
+    const commands = await connector.reset(await recoverer.stop(), schema, (link) =>
+      this.#begin(connector, link, schema),
     );
-    this.#client.reply([okPacket(commands.recoverer.runner.state.status)]);
+    this.#client.reply([okPacket(commands.recoverer.recorder.state.status)]);
     return commands;
   }
 
-  async #connect(
-    context: Context,
-    identity: Identity,
-    choices: number,
-    schema: Buffer,
-  ): Promise<Commands> {
-    const connector = new Connector(context, identity, choices);
-    const state = new SessionState(Buffer.from(schema), identity.account.collation);
-    try {
-      const link = await connector.open(state.schema, async (opened) => {
-        // Its move to a replica is optional, and would close it. The last list is recent enough.
-        if (identity.isReadOnly && opened.backend.member.name === opened.primary.pool.member.name) {
-          const since = { epoch: opened.primary.epoch - 1, beganAt: performance.now() };
-          const hazards = await context.programs.reachableBy(opened, since);
-          const hazard = hazards.find(({ effect }) => effect === 'leavesState');
-          if (hazard !== undefined) state.pinTo(hazard.source);
-        }
-        // Also resets ROW_COUNT().
-        state.status = (await opened.backend.query('DO 0')).status;
-        return opened;
-      });
-      const runner = new Runner(this.#client, state, context.replays);
-      const recoverer = new Recoverer(context, connector, runner, link);
-      recoverer.onEnd = (error) => {
-        this.#fail(error);
-        this.#client.destroy();
-      };
-      this.#commands = new Commands(recoverer);
-      this.leaveBefore(context.topology.primary()?.epoch ?? 0);
-      return this.#commands;
-    } catch (error) {
-      connector.release();
-      throw error;
-    }
+  /** Starts with an empty state on a connection that is new or was reset. */
+  #begin(connector: Connector, link: Link, schema: Buffer): Commands {
+    const state = new SessionState(schema, connector.collation, link.entry);
+    const recoverer = new Recoverer(connector, this.#client, state, link);
+    recoverer.onEnd = (error) => {
+      this.#fail(error);
+      this.#client.destroy();
+    };
+    this.#commands = new Commands(recoverer, this.#client);
+    return this.#commands;
   }
 
   async #leave(): Promise<void> {
-    await this.#commands?.recoverer.close();
-    this.#commands = undefined;
+    const link = await this.#commands?.recoverer.stop();
+    await link?.backend.quit();
+    this.#connector?.release();
+    [this.#commands, this.#connector] = [undefined, undefined];
   }
 
   /** After a login, a client gets no error packet: it could take that for "nothing was written". */

@@ -1,7 +1,8 @@
-import { SCHEMA_COLLATION, type Statement } from '../decide/statement.ts';
-import { STATUS } from '../protocol/constants.ts';
+import type { Dialect } from '../../common/sql/tokenizer.ts';
+import { SCHEMA_COLLATION, UNKNOWN_STATEMENT, type Statement } from '../decide/statement.ts';
+import { ERRNO, STATUS } from '../protocol/constants.ts';
 import type { Response } from '../protocol/response.ts';
-import type { Command } from './command.ts';
+import type { Entry } from './entry.ts';
 
 /** Variables that apply once, or on which the gateway's own statements and tracking depend. */
 const UNRESTORABLE =
@@ -30,7 +31,7 @@ function literalOf(name: string, value: Buffer): string {
 /** The part of a session that outlasts its transactions. */
 export class SessionState {
   /** The server status flags. */
-  status: number = STATUS.autocommit;
+  status: number;
   schema: Buffer;
   /** Undefined: a statement may have changed it since the gateway last read it. */
   lastInsertId: string | undefined = '0';
@@ -38,6 +39,13 @@ export class SessionState {
   isLastInsertIdLost = false;
   /** The settings on which the meaning of a statement's text depends. */
   parsing: string;
+  /** `stored`: a statement may have written `CONNECTION_ID()`. `lost`: it has changed since. */
+  connectionId: 'unused' | 'stored' | 'lost' = 'unused';
+  /** Each of these stays true for the rest of the session. */
+  mayBeSerializable: boolean;
+  hasRequestedReadWrite = false;
+  dependsOnVersion = false;
+  #sqlMode: string;
   #pin: string | undefined;
   #hasLockedTables = false;
   /** Assignments by name, in the order of their last change: one can reset another. */
@@ -45,7 +53,11 @@ export class SessionState {
   readonly #literals = new Map<string, string>();
   #nextTransaction = '';
 
-  constructor(schema: Buffer, collation: number) {
+  constructor(schema: Buffer, collation: number, entry: Entry) {
+    this.status = entry.status;
+    this.#sqlMode = entry.sqlMode;
+    this.mayBeSerializable = entry.isolation === 'SERIALIZABLE';
+    if (entry.isPasswordExpired) this.pinTo('a password that had expired');
     this.schema = schema;
     this.parsing = this.#parsing();
     if (UNSAFE_COLLATIONS.has(collation)) this.pinTo('its character set');
@@ -55,14 +67,20 @@ export class SessionState {
     return (this.status & STATUS.inTransaction) !== 0;
   }
 
+  /** Each statement is a transaction of its own, with the session's characteristics. */
+  get isPlainAutocommit(): boolean {
+    const isOn = (this.status & STATUS.autocommit) !== 0;
+    return isOn && !this.isInTransaction && this.#nextTransaction === '';
+  }
+
   /** What keeps the session from moving to another member. */
   get pin(): string | undefined {
     return this.#pin ?? (this.#hasLockedTables ? 'LOCK TABLES' : undefined);
   }
 
-  /** `SET TRANSACTION` has run, and its transaction has not ended. */
-  get hasNextTransaction(): boolean {
-    return this.#nextTransaction !== '';
+  dialectOn(version: number): Dialect {
+    const hasEscapes = !(this.status & STATUS.noBackslashEscapes);
+    return { hasEscapes, hasAnsiQuotes: this.#sqlMode.includes('ANSI_QUOTES'), version };
   }
 
   pinTo(reason: string): void {
@@ -72,12 +90,16 @@ export class SessionState {
   readonly isKnown = (name: string): boolean => this.#literals.has(name);
 
   /** Records the effects of a command. @returns whether it changed a setting */
-  observe({ packet, statement }: Command, { status, tracked, error }: Response): boolean {
+  observe(statement: Statement | undefined, response: Response): boolean {
+    const { status, tracked, error } = response;
     const { variables, schema, hasChanged, characteristics, hasLockedTables } = tracked;
+    const earlier = this.isInTransaction ? '' : this.#nextTransaction;
     this.status = status;
     this.#hasLockedTables = hasLockedTables ?? this.#hasLockedTables;
-    if (!this.isInTransaction) this.#nextTransaction = characteristics ?? this.#nextTransaction;
-    if (statement?.pin !== undefined) this.pinTo(statement.pin);
+    if (!this.isInTransaction) this.#nextTransaction = characteristics ?? earlier;
+    this.mayBeSerializable ||= characteristics?.includes('SERIALIZABLE') === true;
+    this.hasRequestedReadWrite ||= characteristics?.includes('READ WRITE') === true;
+    if (statement !== undefined) this.#observeText(statement, response);
     if (hasChanged !== true && variables.length === 0 && schema === undefined) return false;
 
     const before = this.parsing;
@@ -93,7 +115,7 @@ export class SessionState {
     // A literal has the collation that the connection had when it was assigned.
     if (this.parsing !== before && schema === undefined && this.#literals.size > 0)
       this.pinTo('a user variable');
-    if (statement?.literalVariable !== undefined) this.#assign(statement.literalVariable, packet);
+    if (statement?.literal !== undefined && error === undefined) this.#assign(statement.literal);
     else if (hasChanged === true && !isExplained(statement))
       this.pinTo('a user variable or a temporary table');
     return true;
@@ -107,8 +129,23 @@ export class SessionState {
 
   /** @param value undefined: it may have changed, and the member has not reported it */
   setLastInsertId(value: string | undefined): void {
-    this.lastInsertId = value;
     if (value !== undefined && value !== '0') this.isLastInsertIdLost = false;
+    this.lastInsertId = this.isLastInsertIdLost ? undefined : value;
+  }
+
+  /** A session keeps the global values with which it began, even if its next member has others. */
+  keepDefaults({ sqlMode, isolation }: Entry): void {
+    for (const [name, value] of Object.entries({
+      sql_mode: sqlMode,
+      transaction_isolation: isolation,
+    }))
+      if (!this.#variables.has(name)) this.#set(name, Buffer.from(value));
+  }
+
+  /** The session is on another member. */
+  moved(): void {
+    this.isLastInsertIdLost = this.lastInsertId === undefined;
+    if (this.connectionId === 'stored') this.connectionId = 'lost';
   }
 
   /** The statements that restore it on a new connection, which has the schema already. */
@@ -121,8 +158,21 @@ export class SessionState {
     ];
   }
 
+  #observeText(
+    { kind, pin, uses, dependsOnVersion }: Statement,
+    { error, results }: Response,
+  ): void {
+    const isTypo = pin === UNKNOWN_STATEMENT && error?.errno === ERRNO.syntax && results === 0;
+    if (pin !== undefined && !isTypo) this.pinTo(pin);
+    if (kind !== 'read' && uses.includes('connectionId')) this.connectionId = 'stored';
+    this.dependsOnVersion ||= dependsOnVersion === true;
+  }
+
   #set(name: string, value: Buffer): void {
     const text = value.toString('latin1');
+    if (name === 'sql_mode') this.#sqlMode = text;
+    this.mayBeSerializable ||= name === 'transaction_isolation' && text === 'SERIALIZABLE';
+    this.hasRequestedReadWrite ||= name === 'transaction_read_only' && text !== 'ON';
     if (UNRESTORABLE.test(name) && !HARMLESS.test(`${name}=${text}`))
       this.pinTo(`the variable ${name}`);
     if (name === 'character_set_client' && UNSAFE_CHARACTER_SET.test(text))
@@ -144,9 +194,9 @@ export class SessionState {
     this.#variables.set(name, assignment);
   }
 
-  #assign(name: string, packet: Buffer): void {
+  #assign({ name, sql }: NonNullable<Statement['literal']>): void {
     if (this.#literals.size >= MAX_LITERALS) this.pinTo('too many user variables');
-    else this.#literals.set(name, packet.toString('latin1', 1));
+    else this.#literals.set(name, sql);
   }
 
   #parsing(): string {

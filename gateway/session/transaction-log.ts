@@ -1,15 +1,19 @@
 import { hash } from 'node:crypto';
 import type { Situation } from '../decide/recovery.ts';
+import type { Outcome } from '../decide/replay.ts';
+import type { Statement, StatementKind } from '../decide/statement.ts';
+import type { LogMemory } from '../log-memory.ts';
 import { ERRNO } from '../protocol/constants.ts';
+import { KEEPABLE_BYTES } from '../protocol/large-command.ts';
 import { frame } from '../protocol/packets.ts';
 import type { Response } from '../protocol/response.ts';
-import type { Replays } from '../replays.ts';
 import type { Command } from './command.ts';
 
 /** For the statements of one transaction. */
-const LOG_BYTES = 4 * 2 ** 20;
+const LOG_BYTES = KEEPABLE_BYTES;
 /** What an entry costs in addition to its packets. */
 const ENTRY_BYTES = 512;
+const NAME_BYTES = 32;
 /** A shorter response is its own checksum: calling the hash function costs more than keeping it. */
 const VERBATIM_BYTES = 256;
 
@@ -19,6 +23,9 @@ const TIMEOUTS = new Set<number>([
   ERRNO.interrupted,
   ERRNO.executionTimeout,
 ]);
+
+/** None of these can commit inside a transaction, unless it changes a setting. */
+const REPLAYABLE = new Set<StatementKind>(['begin', 'read', 'write', 'batch', 'set']);
 
 /** A checksum of all that a client has received for a command. */
 export class Digest {
@@ -36,28 +43,34 @@ export class Digest {
   }
 }
 
-export interface LoggedCommand {
+/** The first execution of a statement. */
+export interface Execution {
   readonly command: Command;
-  readonly digest: string;
-  /** The first AUTO_INCREMENT value that it may have generated; 0: none. */
-  readonly insertId: bigint;
+  readonly statement: Statement;
+  /** `ROW_COUNT()` when it began; undefined: unknown. */
+  readonly rowCountBefore: bigint | undefined;
+  readonly elapsedMs: number;
 }
 
-const bytesOf = ({ packet, prepared, longData = [] }: Command): number =>
+export interface LoggedCommand extends Execution, Outcome {
+  readonly digest: string;
+}
+
+const bytesOf = ({ command: { packet, prepared, longData = [] }, statement }: Execution): number =>
   longData.reduce(
     (sum, { length }) => sum + length,
-    ENTRY_BYTES + packet.length + (prepared?.bytes ?? 0),
+    ENTRY_BYTES + packet.length + (prepared?.bytes ?? NAME_BYTES * statement.names.size),
   );
 
 /** The commands of the open transaction. */
 export class TransactionLog {
-  readonly #replays: Replays;
+  readonly #memory: LogMemory;
   #entries: LoggedCommand[] = [];
   #bytes = 0;
   #state: Situation['transaction'] = 'none';
 
-  constructor(replays: Replays) {
-    this.#replays = replays;
+  constructor(memory: LogMemory) {
+    this.#memory = memory;
   }
 
   get state(): Situation['transaction'] {
@@ -69,21 +82,19 @@ export class TransactionLog {
   }
 
   /** @param digest has the packets that were sent before the rest of the response */
-  add(command: Command, response: Response, digest: Digest): void {
+  add(execution: Execution, response: Response, digest: Digest): void {
     if (this.#state === 'unreplayable') return;
-    const bytes = bytesOf(command);
-    const { kind, isUpsert = false } = command.statement ?? {};
-    const isSafe = kind !== 'other' && kind !== 'ddl' && !TIMEOUTS.has(response.error?.errno ?? 0);
-    if (!isSafe || this.#bytes + bytes > LOG_BYTES || !this.#replays.reserve(bytes)) {
+    const bytes = bytesOf(execution);
+    const { error, packets, insertId, affectedRows, warnings, info } = response;
+    const isSafe = REPLAYABLE.has(execution.statement.kind) && !TIMEOUTS.has(error?.errno ?? 0);
+    if (!isSafe || this.#bytes + bytes > LOG_BYTES || !this.#memory.reserve(bytes)) {
       this.abandon();
       return;
     }
     this.#bytes += bytes;
     this.#state = 'replayable';
-    // An upsert that has changed a row reports that row's ID. Forcing it could change another row.
-    const isInsert = kind === 'write' && (!isUpsert || response.affectedRows === 1n);
-    const insertId = isInsert ? response.insertId : 0n;
-    this.#entries.push({ command, digest: digest.add(response.packets).value(), insertId });
+    const checksum = digest.add(packets).value();
+    this.#entries.push({ ...execution, digest: checksum, insertId, affectedRows, warnings, info });
   }
 
   /** The open transaction will not be replayed. */
@@ -94,7 +105,7 @@ export class TransactionLog {
 
   clear(): void {
     if (this.#state === 'none') return;
-    this.#replays.release(this.#bytes);
+    this.#memory.release(this.#bytes);
     [this.#entries, this.#bytes, this.#state] = [[], 0, 'none'];
   }
 }

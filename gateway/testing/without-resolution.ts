@@ -2,12 +2,12 @@ import { registerHooks } from 'node:module';
 
 /* A mutant of the gateway, which believes that no commit in flight has succeeded. */
 
-const [ORIGINAL, MUTATED] = ['(await countCommits(link.backend, old.entry)) - old.commits', '0'];
+const [ORIGINAL, MUTATED] = ['parseCommits(commits) - old.commits.value', '0'];
 
 registerHooks({
   load(url, context, next) {
     const loaded = next(url, context);
-    if (!url.endsWith('/session/recoverer.ts')) return loaded;
+    if (!url.endsWith('/session/mover.ts')) return loaded;
     const source = Buffer.from(loaded.source as Buffer).toString();
     if (!source.includes(ORIGINAL)) throw new Error('The mutation no longer applies');
     return { ...loaded, source: source.replace(ORIGINAL, MUTATED) };

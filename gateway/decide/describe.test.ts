@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { describe } from './statement.ts';
+import { described, slicesOf } from '../testing/described.ts';
 
-const described = (sql: string, hasEscapes = true) =>
-  describe(sql, { hasEscapes, isKnown: (name) => name === 'known' });
+const UNKNOWN = 'a statement that the gateway does not know';
 
 for (const [sql, kind, pin] of [
   ['/* app */ (SELECT 1) UNION (SELECT 2);', 'read'],
@@ -13,7 +12,7 @@ for (const [sql, kind, pin] of [
   ["# note\nINSERT INTO t VALUES ('a@example.com')", 'write'],
   ['INSERT INTO t VALUES (); SELECT 1', 'batch'],
   ['INSERT INTO t VALUES (); COMMIT', 'other'],
-  ['EXPLAIN ANALYZE DELETE t FROM t JOIN u', 'other'],
+  ['EXPLAIN ANALYZE DELETE t FROM t JOIN u', 'read'],
   ['COMMIT AND CHAIN', 'other'],
   ['ROLLBACK TO SAVEPOINT s', 'read'],
   ['/*!40101 SET NAMES utf8 */', 'set'],
@@ -30,12 +29,26 @@ for (const [sql, kind, pin] of [
   ["SET @a = 'text'", 'set'],
   ["select get_lock ('a', 1)", 'read', 'a named lock'],
   ['DO 1; CREATE TEMPORARY TABLE t (a INT)', 'other', 'a temporary table'],
+  ['CREATE TEMPORARY TABLE event AS SELECT * FROM event', 'other', 'a temporary table'],
+  ["CREATE TABLE event SELECT GET_LOCK('a', 0)", 'other', 'a named lock'],
+  ['CREATE TABLE `temporary` (a INT)', 'ddl'],
+  ['CREATE TABLE a TABLE b', 'other'],
+  ['CREATE OR REPLACE DEFINER = event@localhost SQL SECURITY INVOKER VIEW v AS SELECT 1', 'ddl'],
+  ['INSERT INTO get_lock (a) VALUES (1)', 'write'],
+  ['INSERT INTO t VALUES (1); -- a comment has its own OK', 'batch'],
+  ['START TRANSACTION READ ONLY, WITH CONSISTENT SNAPSHOT', 'other'],
+  ['COMMIT WORK AND NO CHAIN NO RELEASE', 'commit'],
+  ["SET @@session.`session_track_gtids` = 'OFF'", 'set', 'its own session tracking'],
+  ['SET @@transaction_read_only = 1', 'set', 'a variable for the next transaction'],
+  ["BINLOG 'AA=='", 'other', UNKNOWN],
+  ['CREATE SERVER s FOREIGN DATA WRAPPER mysql OPTIONS (PORT 1)', 'other', UNKNOWN],
+  ["DO GET_LOCK 1.e('a', 0)", 'other', UNKNOWN],
   ['CALL p()', 'other', 'a stored procedure'],
   ['FLUSH TABLES WITH READ LOCK', 'other', 'a lock on the instance'],
   ["DO `GET_LOCK`('a', 1)", 'read', 'a named lock'],
   ['SHOW TABLES WHERE @a := 1', 'read', 'a user variable'],
-  ['CREATE TABLE t SELECT @a := 1', 'ddl', 'a user variable'],
-  ['GET DIAGNOSTICS @known = NUMBER', 'other', 'a user variable'],
+  ['CREATE TABLE t SELECT @a := 1', 'other', 'a user variable'],
+  ['GET DIAGNOSTICS @known = NUMBER', 'read', 'a user variable'],
   ['CREATE USER a IDENTIFIED BY RANDOM PASSWORD', 'other'],
   ["CREATE FUNCTION f() RETURNS INT RETURN GET_LOCK('a', 0)", 'ddl', 'a stored program'],
   ["SET sql_mode = (SELECT CONCAT(@@sql_mode, ',ANSI'))", 'set'],
@@ -75,8 +88,26 @@ test('ROW_COUNT() depends on an earlier query only in the first statement', () =
 });
 
 test('names of columns and tables are not taken for diagnostics', () => {
-  for (const sql of ['UPDATE job SET row_count = 1, error_count = 0', 'SHOW COLUMNS FROM errors'])
+  for (const sql of [
+    'UPDATE job SET row_count = 1, error_count = 0',
+    'SHOW COLUMNS FROM errors',
+    'CREATE TABLE t (a INT, KEY `row_count` (a))',
+  ])
     assert.deepEqual(described(sql).uses, []);
   for (const sql of ['SHOW COUNT(*) ERRORS', 'SELECT @@session.warning_count'])
-    assert.deepEqual(described(sql).uses, ['warnings']);
+    assert.deepEqual(described(sql).uses, ['warningCount']);
+});
+
+test('the semicolons of a definition may or may not separate statements', () => {
+  const { kind, pin, ifSingle } = described('CREATE PROCEDURE p() BEGIN DO 1; CALL q(); END');
+  assert.deepEqual(
+    [kind, pin, ifSingle?.kind, ifSingle?.pin],
+    ['other', 'a stored procedure', 'ddl', undefined],
+  );
+});
+
+test('a long statement is read in slices, up to its end', () => {
+  const sql = `INSERT INTO t VALUES ${"(1, 'a'),".repeat(120_000)} (@n := 1, '')`;
+  assert.equal([...slicesOf(sql)].length, 32);
+  assert.equal(described(sql).pin, 'a user variable');
 });

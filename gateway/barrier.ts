@@ -1,0 +1,154 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { GATEWAY_LOCK_PREFIX } from '../common/names.ts';
+import { Deadline, unlessAborted } from '../mysql-client/async.ts';
+import type { Primary } from '../mysql-client/topology.ts';
+import { SessionEnded } from './errors.ts';
+import { isReplaced, runOn } from './primary.ts';
+import { BARRIER_TABLE, OPENED, RECORD_EPOCH } from './procedures/barrier.ts';
+import type { Context } from './session/context.ts';
+
+/** For the replays of all gateways. */
+const DEADLINE_MS = 10_000;
+/** The wait ends sooner if no replay advances, or another gateway does not appear, for so long. */
+const STALL_MS = 3000;
+const POLL_MS = 5;
+const RETRY_MS = 50;
+const WITHDRAW_MS = 1000;
+
+const READ = `SELECT gateway, epoch,
+  IS_USED_LOCK(CONCAT('${GATEWAY_LOCK_PREFIX}', gateway)) IS NOT NULL AS isPresent FROM ${BARRIER_TABLE}`;
+
+interface Row {
+  readonly gateway: number;
+  readonly epoch: number;
+  readonly isPresent: 0 | 1;
+}
+
+/** The sessions on a gateway's write port. */
+export interface Replayers {
+  readonly exist: () => boolean;
+  /** Whether one has a transaction whose locks it has yet to regain. */
+  readonly mustReplayIn: (epoch: number) => boolean;
+}
+
+type Options = Pick<Context, 'topology' | 'index' | 'holdMs' | 'log'>;
+
+const openedIn = (rows: readonly Row[]): number =>
+  rows.find(({ gateway }) => gateway === OPENED)?.epoch ?? 0;
+
+/**
+ * Lets the replays of all gateways regain their rows and IDs before any gateway admits a statement.
+ * The opening is a replicated row, so a late replay always learns that it is late. The timeouts
+ * decide only how many are.
+ */
+export class ReplayBarrier {
+  readonly #options: Options;
+  readonly #sessions: Replayers;
+  #followedEpoch = 0;
+  #openEpoch = 0;
+  #round: { readonly epoch: number; readonly done: Promise<void> } | undefined;
+  #withdrawal: Promise<unknown> | undefined;
+  #advancedAt = 0;
+
+  constructor(options: Options, sessions: Replayers) {
+    [this.#options, this.#sessions] = [options, sessions];
+  }
+
+  isOpen(epoch: number): boolean {
+    return this.#openEpoch === epoch;
+  }
+
+  /** Resolves when the barrier is open, or the primary is replaced. @throws SessionEnded */
+  async wait(primary: Primary): Promise<void> {
+    const { holdMs } = this.#options;
+    const reason = `the primary accepted no commit within ${holdMs / 1000} s`;
+    using hold = new Deadline(holdMs, () => new SessionEnded(reason, 'hold_timeout'));
+    await unlessAborted(this.#join(primary), hold.signal);
+  }
+
+  /** The other gateways wait for this one, even if its clients are idle or gone. */
+  followPrimary(): void {
+    const primary = this.#options.topology.primary();
+    if (primary === undefined || primary.epoch <= this.#followedEpoch) return;
+    this.#followedEpoch = primary.epoch;
+    void (this.#sessions.exist() ? this.#join(primary) : this.withdraw());
+  }
+
+  /** Spares the other gateways the wait for this one. Never rejects. */
+  async withdraw(): Promise<void> {
+    const { topology, index } = this.#options;
+    const primary = topology.primary();
+    if (primary === undefined) return;
+    const sql = `CALL ${RECORD_EPOCH}(${index}, NULL)`;
+    await (this.#withdrawal = runOn(topology, primary, sql, WITHDRAW_MS).catch(() => undefined));
+  }
+
+  /** A session has made progress in its recovery. */
+  advanced(): void {
+    this.#advancedAt = performance.now();
+  }
+
+  /** Whether it is proven that no gateway has admitted a statement after the epoch. */
+  async isClosedSince(epoch: number, primary: Primary): Promise<boolean> {
+    const endsAt = performance.now() + DEADLINE_MS;
+    while (this.#openEpoch <= epoch && performance.now() < endsAt) {
+      const rows = await this.#read(primary).catch(() => undefined);
+      if (rows !== undefined) return openedIn(rows) <= epoch;
+      if (isReplaced(this.#options.topology, primary.epoch)) break;
+      await sleep(RETRY_MS);
+    }
+    return false;
+  }
+
+  #join(primary: Primary): Promise<void> {
+    if (this.#round === undefined || this.#round.epoch < primary.epoch)
+      this.#round = { epoch: primary.epoch, done: this.#run(primary) };
+    return this.#round.done;
+  }
+
+  async #run(primary: Primary): Promise<void> {
+    const { topology, log } = this.#options;
+    const { epoch } = primary;
+    const beganAt = performance.now();
+    this.advanced();
+    await this.#withdrawal;
+    const endsAt = (): number => Math.min(beganAt + DEADLINE_MS, this.#advancedAt + STALL_MS);
+    const isCurrent = (): boolean => this.#round?.epoch === epoch && !isReplaced(topology, epoch);
+    while (isCurrent() && this.#sessions.mustReplayIn(epoch) && performance.now() < endsAt())
+      await sleep(POLL_MS);
+    for (let isLogged = false; isCurrent() && this.#openEpoch < epoch;) {
+      try {
+        await this.#step(primary, performance.now() - beganAt);
+      } catch (error) {
+        const cause = (error as Error).message;
+        if (!isLogged) log.info({ cause, epoch }, 'Opening the replay barrier failed; retrying');
+        isLogged = true;
+        await sleep(RETRY_MS);
+      }
+    }
+  }
+
+  async #step(primary: Primary, elapsedMs: number): Promise<void> {
+    const { topology, index } = this.#options;
+    const { epoch } = primary;
+    const rows = await this.#read(primary);
+    const opened = openedIn(rows);
+    const record = (gateway: number): Promise<unknown> =>
+      runOn(topology, primary, `CALL ${RECORD_EPOCH}(${gateway}, ${epoch})`);
+    // A gateway that missed the last opening has no transaction that could still be replayed.
+    const isAwaited = (row: Row): boolean =>
+      row.gateway !== OPENED &&
+      row.epoch >= opened &&
+      row.epoch < epoch &&
+      elapsedMs < (row.isPresent === 1 ? DEADLINE_MS : STALL_MS);
+    if (!rows.some((row) => row.gateway === index && row.epoch === epoch)) await record(index);
+    else if (opened === epoch) this.#openEpoch = Math.max(this.#openEpoch, epoch);
+    else if (rows.some(isAwaited)) await sleep(POLL_MS);
+    else await record(OPENED);
+  }
+
+  async #read(primary: Primary): Promise<readonly Row[]> {
+    const { sets } = await runOn(this.#options.topology, primary, READ);
+    return sets.flat() as unknown as Row[];
+  }
+}

@@ -1,0 +1,15 @@
+/** Runs one query at a time. Each caller gets the result of one that began after its call. */
+export function coalesced<T>(query: () => Promise<T>): () => Promise<T> {
+  let running: Promise<unknown> = Promise.resolve();
+  let next: Promise<T> | undefined;
+  return () => {
+    if (next === undefined) {
+      next = running.then(() => {
+        next = undefined;
+        return query();
+      });
+      running = next.catch(() => undefined);
+    }
+    return next;
+  };
+}

@@ -1,0 +1,99 @@
+import { DEFAULT_DIALECT, Tokenizer } from '../../common/sql/tokenizer.ts';
+import { isUserVariable, textOf, valueOf } from './outline.ts';
+
+/**
+ * What a stored program can do that neither the calling statement nor session tracking shows.
+ * - `leavesState`: it takes a named lock, assigns a user variable other than by SET, or fills a new
+ *   temporary table.
+ * - `inserts`: it may generate an AUTO_INCREMENT value.
+ * - The others: it reads that result of an earlier statement.
+ */
+export type Effect = 'leavesState' | 'inserts' | (typeof RESULTS)[number];
+
+export const RESULTS = ['rowCount', 'foundRows', 'lastInsertId'] as const;
+
+export interface Body {
+  readonly effects: Set<Effect>;
+  readonly names: Set<string>;
+}
+
+const OPENERS = ["'", '"', '`', '#', '--', '/*', '$$'];
+
+/** Whether the tokens of a statement, from INTO on, are a list of variables with a user variable. */
+function isIntoUserVariable(tokens: readonly string[], into: number): boolean {
+  let index = into + 1;
+  while (!isUserVariable(tokens[index] ?? '') && tokens[index + 1] === ',') index += 2;
+  return isUserVariable(tokens[index] ?? '');
+}
+
+function leavesState(tokens: readonly string[]): boolean {
+  const call = tokens.indexOf('call');
+  const diagnostics = tokens.indexOf('diagnostics');
+  if (diagnostics >= 0 && tokens.findLastIndex(isUserVariable) > diagnostics) return true;
+  const isFilled =
+    tokens.includes('select') ||
+    tokens.includes('values') ||
+    tokens.indexOf('table') < tokens.lastIndexOf('table');
+  return tokens.some((token, index) => {
+    const [before, after] = [tokens[index - 1], tokens[index + 1]];
+    const isArgument = call >= 0 && index > call && (before === '(' || before === ',');
+    if (isUserVariable(token)) return isArgument || (after === ':=' && before !== 'set');
+    if (token === 'into') return before !== ',' && isIntoUserVariable(tokens, index);
+    if (token === 'temporary') return before === 'create' && isFilled;
+    const name = valueOf(token);
+    return name === 'get_lock' || name.startsWith('session_track_');
+  });
+}
+
+function effectAt(tokens: readonly string[], index: number, isView: boolean): Effect | undefined {
+  const isCall = tokens[index + 1] === '(';
+  switch (valueOf(tokens[index] ?? '')) {
+    case 'insert':
+    case 'replace':
+      return isCall ? undefined : 'inserts';
+    case 'row_count':
+      return isCall || tokens[index - 1] === '=' ? 'rowCount' : undefined;
+    case 'found_rows':
+      return 'foundRows';
+    case 'identity':
+      return tokens[index - 1] === '@@' || tokens[index - 3] === '@@' ? 'lastInsertId' : undefined;
+    case 'last_insert_id':
+      if (!isCall || tokens[index + 2] === ')') return 'lastInsertId';
+      // MySQL restores the value after a function or a trigger.
+      return isView ? 'leavesState' : undefined;
+    default:
+      return undefined;
+  }
+}
+
+function* statementsOf(text: string): Generator<readonly string[]> {
+  const tokens = new Tokenizer(Buffer.from(text), DEFAULT_DIALECT);
+  let statement: string[] = [];
+  while (tokens.next() !== 'end') {
+    const token = textOf(tokens, statement.at(-1) ?? '');
+    if (token !== ';') statement.push(token);
+    else {
+      yield statement;
+      statement = [];
+    }
+  }
+  yield statement;
+}
+
+/**
+ * The direct effects of a definition, and its names. MySQL shows a body with its strings unescaped,
+ * so they cannot be skipped reliably: a second pass reads strings and comments as code.
+ */
+export function effectsOf(text: string, isView = false): Body {
+  const body: Body = { effects: new Set(), names: new Set() };
+  const flat = OPENERS.reduce((rest, opener) => rest.replaceAll(opener, ' '), text);
+  for (const tokens of [...statementsOf(text), ...statementsOf(flat)]) {
+    if (leavesState(tokens)) body.effects.add('leavesState');
+    for (const [index, token] of tokens.entries()) {
+      const effect = effectAt(tokens, index, isView);
+      if (effect !== undefined) body.effects.add(effect);
+      body.names.add(valueOf(token));
+    }
+  }
+  return body;
+}

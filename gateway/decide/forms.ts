@@ -1,0 +1,149 @@
+import { setOf } from './built-ins.ts';
+import { isUserVariable, valueOf, type Outline } from './outline.ts';
+import { setForm } from './set-form.ts';
+import { UNKNOWN_STATEMENT, type Form, type Insertion, type Use } from './statement.ts';
+
+/* The statements that the gateway knows. Any other pins its session to the member. */
+
+const READ: Form = { kind: 'read', isReadOnly: true };
+const QUERY: Form = { ...READ, isQuery: true };
+const SAVEPOINT: Form = { ...READ, isSavepoint: true };
+const OTHER: Form = { kind: 'other' };
+const OTHER_READ: Form = { kind: 'other', isReadOnly: true };
+const UNKNOWN: Form = { kind: 'other', pin: UNKNOWN_STATEMENT };
+
+const PROGRAMS = ['function', 'procedure', 'trigger', 'event', 'view'] as const;
+/** Their DDL is atomic, and is replicated. */
+const OBJECTS = setOf(`table tables index database schema user role ${PROGRAMS.join(' ')}`);
+const MODIFIERS = setOf(`or replace algorithm = undefined merge temptable sql security definer
+  invoker unique fulltext spatial ( )`);
+/** The condition items that `SHOW WARNINGS` lacks. */
+const DETAILS = setOf(`returned_sqlstate class_origin subclass_origin constraint_catalog
+  constraint_schema constraint_name catalog_name schema_name table_name column_name cursor_name`);
+
+const integerOf = (token = ''): number | undefined =>
+  /^#\d+$/.test(token) ? Number(valueOf(token)) : undefined;
+
+function insertForm({ verb, words, hasColumnList }: Outline): Form {
+  let onDuplicate: Insertion['onDuplicate'] = 'error';
+  if (verb === 'replace') onDuplicate = 'replace';
+  else if (words.has('duplicate') && words.has('update')) onDuplicate = 'update';
+  else if (words.has('ignore')) onDuplicate = 'ignore';
+  const hasQuery = words.has('select') || words.has('table') || words.has('row');
+  return { kind: 'write', insertion: { onDuplicate, hasColumnList, hasQuery } };
+}
+
+/** The keyword for the type of object, after clauses such as `DEFINER = name@host`. */
+const objectOf = ({ head }: Outline): string | undefined =>
+  head.find(
+    (token, index) =>
+      index > 0 && head[index - 1] !== '=' && !MODIFIERS.has(token) && !isUserVariable(token),
+  );
+
+function ddlForm(outline: Outline): Form {
+  const { verb, words } = outline;
+  const object = objectOf(outline) ?? '';
+  if (object === 'temporary')
+    return verb === 'drop' ? OTHER : { ...OTHER, pin: 'a temporary table' };
+  if (object === 'prepare') return OTHER_READ;
+  if (!OBJECTS.has(object)) return UNKNOWN;
+  const defines = PROGRAMS.find((program) => program === object);
+  if (defines !== undefined && verb !== 'drop') return { kind: 'ddl', defines };
+  // The responses of these have content: the passwords, or the number of rows.
+  if (object === 'user' && words.has('random')) return OTHER;
+  const hasRows = words.has('select') || outline.hasSecondTable || outline.calls.has('row');
+  if (verb === 'create' && object === 'table' && hasRows) return OTHER;
+  const maintains = ['analyze', 'check', 'optimize', 'repair'].some((word) => words.has(word));
+  return verb === 'alter' && maintains && words.has('partition') ? OTHER : { kind: 'ddl' };
+}
+
+function endForm({ head }: Outline, kind: 'commit' | 'rollback'): Form {
+  const options = head.slice(head[1] === 'work' ? 2 : 1);
+  if (kind === 'rollback' && options[0] === 'to') return SAVEPOINT;
+  const rest = options.slice(options.slice(0, 3).join() === 'and,no,chain' ? 3 : 0).join();
+  if (rest === '' || rest === 'no,release') return { kind, isReadOnly: true };
+  return rest === 'release' ? { kind, isReadOnly: true, releases: true } : OTHER_READ;
+}
+
+function showForm(outline: Outline): Form {
+  const [, what, keyword, first, separator, second] = outline.head;
+  const diagnostic = { ...READ, isDiagnostic: true };
+  if (what === 'count') return { ...diagnostic, uses: ['warningCount'] };
+  if (what !== 'warnings' && what !== 'errors') return READ;
+  let [offset, limit]: (number | undefined)[] = [0, outline.length === 2 ? Infinity : undefined];
+  if (keyword === 'limit' && outline.length === 4) limit = integerOf(first);
+  if (keyword === 'limit' && outline.length === 6) {
+    if (separator === ',') [offset, limit] = [integerOf(first), integerOf(second)];
+    if (separator === 'offset') [limit, offset] = [integerOf(first), integerOf(second)];
+  }
+  const form: Form = { ...diagnostic, uses: ['conditions'] };
+  if (offset === undefined || limit === undefined) return form;
+  return { ...form, listing: { hasOnlyErrors: what === 'errors', offset, limit } };
+}
+
+function getDiagnosticsForm({ words }: Outline): Form {
+  const uses: Use[] = [words.has('condition') ? 'conditions' : 'warningCount'];
+  if (words.has('row_count')) uses.push('rowCount');
+  if (!words.isDisjointFrom(DETAILS)) uses.push('conditionDetails');
+  return { ...READ, pin: 'a user variable', isDiagnostic: true, uses };
+}
+
+function killForm({ head, length }: Outline): Form {
+  const position = head[1] === 'query' || head[1] === 'connection' ? 2 : 1;
+  const id = length === position + 1 ? integerOf(head[position]) : undefined;
+  return { ...OTHER, kill: { scope: head[1] === 'query' ? 'QUERY' : 'CONNECTION', id } };
+}
+
+function startForm(outline: Outline): Form {
+  if (outline.head[1] !== 'transaction') return UNKNOWN;
+  // Its client relies on the time of the snapshot, which no replay can repeat.
+  return outline.words.has('snapshot') ? OTHER_READ : { kind: 'begin', isReadOnly: true };
+}
+
+const INSTANCE_LOCK: Form = { ...OTHER, pin: 'a lock on the instance' };
+
+type Rule = Form | ((outline: Outline, sql: Buffer) => Form);
+
+const RULES: readonly (readonly [verbs: string, rule: Rule])[] = [
+  ['select with table values', QUERY],
+  ['do desc describe explain checksum help signal', READ],
+  ['show', showForm],
+  ['get', getDiagnosticsForm],
+  ['insert replace', insertForm],
+  ['update delete', { kind: 'write' }],
+  ['begin', { kind: 'begin', isReadOnly: true }],
+  ['start', startForm],
+  ['commit', (outline) => endForm(outline, 'commit')],
+  ['rollback', (outline) => endForm(outline, 'rollback')],
+  ['savepoint release', SAVEPOINT],
+  ['set', setForm],
+  ['use', { kind: 'set', isReadOnly: true }],
+  ['create alter drop rename', ddlForm],
+  ['truncate', { kind: 'ddl' }],
+  ['grant revoke analyze optimize repair load', OTHER],
+  ['check unlock deallocate', OTHER_READ],
+  ['kill', killForm],
+  // Session tracking reports LOCK TABLES.
+  ['lock', ({ head }) => (head[1] === 'instance' ? INSTANCE_LOCK : OTHER)],
+  ['flush', ({ words }) => (words.has('lock') || words.has('export') ? INSTANCE_LOCK : OTHER)],
+  ['call', { ...OTHER_READ, pin: 'a stored procedure' }],
+  ['prepare execute', { ...OTHER_READ, pin: 'PREPARE', uses: ['lastInsertId'] }],
+  ['handler', { ...OTHER_READ, pin: 'HANDLER' }],
+  ['xa', { ...OTHER, pin: 'XA' }],
+  // Valid only inside the definition of a stored program.
+  ['end declare if else elseif case when while repeat until loop leave iterate', OTHER],
+  ['return open fetch close resignal', OTHER],
+];
+
+const BY_VERB = new Map(
+  RULES.flatMap(([verbs, rule]) => verbs.split(' ').map((verb) => [verb, rule] as const)),
+);
+
+/** @param sql the buffer to which the outline's offsets refer */
+export function formOf(outline: Outline, sql: Buffer): Form {
+  if (outline.length === 0) return READ;
+  const rule = BY_VERB.get(outline.verb) ?? UNKNOWN;
+  const form = typeof rule === 'function' ? rule(outline, sql) : rule;
+  if (!outline.isUnreadable) return form;
+  return { ...UNKNOWN, pin: form.pin ?? UNKNOWN_STATEMENT, isReadOnly: form.isReadOnly === true };
+}

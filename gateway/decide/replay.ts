@@ -1,0 +1,70 @@
+import { isPlain, type AnalyzedProgram } from './programs.ts';
+import type { Statement } from './statement.ts';
+
+/** The OK packet of a statement's first execution. */
+export interface Outcome {
+  readonly insertId: bigint;
+  readonly affectedRows: bigint;
+  readonly warnings: number;
+  /** Such as `Records: 2  Duplicates: 0  Warnings: 0`. Empty for a single row. */
+  readonly info: string;
+}
+
+/** Whether a replay whose forced ID belongs to an existing row cannot have the same response. */
+function showsCollision({ insertion, setsLastInsertId }: Statement, outcome: Outcome): boolean {
+  const { affectedRows, warnings, info } = outcome;
+  if (insertion === undefined) return false;
+  switch (insertion.onDuplicate) {
+    case 'error':
+      return true;
+    case 'ignore':
+      return warnings === 0;
+    case 'update':
+      // With CLIENT_FOUND_ROWS, an unchanged row counts like a new one. Only the ID or the number
+      // of duplicates tells them apart, and LAST_INSERT_ID(expr) or a query hides these.
+      if (setsLastInsertId === true) return false;
+      if (info === '') return affectedRows === 1n;
+      return !insertion.hasQuery && info.startsWith(`Records: ${affectedRows}  Duplicates: 0 `);
+    case 'replace':
+      // Replacing an identical row counts like an insert.
+      break;
+  }
+  return false;
+}
+
+/** `SET insert_id` applies to the first table that generates a value. */
+function isFirstToGenerate(statement: Statement, named: readonly AnalyzedProgram[]): boolean {
+  // No other trigger runs unless a row collides.
+  const programs = named.filter(({ timing }) => timing?.endsWith('INSERT') ?? true);
+  const namers = [statement, ...programs.filter(({ timing }) => timing !== 'AFTER INSERT')];
+  const isGenerated = (column: string): boolean =>
+    statement.insertion?.hasColumnList === true &&
+    isPlain(column) &&
+    namers.every(({ names }) => !names.has(column.toLowerCase()));
+  return programs
+    .filter(({ effects }) => effects.has('inserts'))
+    .every(({ timing, autoColumn }) => timing === 'AFTER INSERT' && isGenerated(autoColumn ?? ''));
+}
+
+/**
+ * Whether a replay may force the statement's first AUTO_INCREMENT value. An equal response does not
+ * prove an equal effect, unless only the statement's own table can take the value, and a collision
+ * changes the response. Any other statement must generate the same value by itself.
+ * @param named the stored programs that it may run
+ */
+export const mayForceId = (
+  statement: Statement,
+  outcome: Outcome,
+  named: readonly AnalyzedProgram[],
+): boolean =>
+  outcome.insertId > 0n &&
+  // A negative value is reported as unsigned.
+  outcome.insertId < 2n ** 63n &&
+  showsCollision(statement, outcome) &&
+  isFirstToGenerate(statement, named);
+
+/** Whether a statement writes nothing and, below SERIALIZABLE, locks no row. */
+export const onlyReads = (statement: Statement, named: readonly AnalyzedProgram[]): boolean =>
+  (statement.kind === 'read' || statement.kind === 'begin') &&
+  statement.hasLockingClause !== true &&
+  named.every(({ kind }) => kind === 'trigger');

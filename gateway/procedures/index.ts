@@ -1,0 +1,40 @@
+import { USERS } from '../../common/names.ts';
+import { BARRIER_ROUTINES, RECORD_EPOCH } from './barrier.ts';
+import { LIST_ACCOUNTS, LIST_PROGRAMS, LIST_ROUTINES } from './lists.ts';
+import { CLEAR_INSERT_ID, RESTORE_COUNTS, RESULT_ROUTINES } from './results.ts';
+import { qualified, type Routines } from './routine.ts';
+import { CHECK_ACCOUNT, ENTER, FIND_SESSION, SESSION_ROUTINES, TICKET_KEY } from './sessions.ts';
+
+/*
+ * Stored procedures do for an application's account what it has no privilege for. Their definer is
+ * the operator's account. Dropping one would revoke its grants, so a changed one gets a new name.
+ */
+
+export const ADMIT = qualified('gateway_admit_2');
+
+const grantTo = (procedure: string): string => `
+  SET @holdfast_grant = CONCAT('GRANT EXECUTE ON PROCEDURE ${procedure} TO ', QUOTE(account), '@''%''');
+  PREPARE holdfast_grant FROM @holdfast_grant;
+  EXECUTE holdfast_grant;
+  DEALLOCATE PREPARE holdfast_grant;`;
+
+/** Lets an account call what its sessions need. The gateway calls it at the account's first login. */
+const CREATE_ADMIT = `CREATE PROCEDURE ${ADMIT}(account VARCHAR(32) CHARSET utf8mb4)
+BEGIN${[CLEAR_INSERT_ID, RESTORE_COUNTS, ENTER].map(grantTo).join('')}
+END`;
+
+export const ROUTINES: Routines = {
+  ...SESSION_ROUTINES,
+  ...RESULT_ROUTINES,
+  ...BARRIER_ROUTINES,
+  ...LIST_ROUTINES,
+  [ADMIT]: CREATE_ADMIT,
+};
+
+/** The gateway itself logs in with the service's account. Writers wait for the last grant. */
+export const GRANTS_TO_GATEWAY: readonly string[] = [
+  ...[LIST_PROGRAMS, LIST_ACCOUNTS, CHECK_ACCOUNT, FIND_SESSION, RECORD_EPOCH, ADMIT].map(
+    (name) => `PROCEDURE ${name}`,
+  ),
+  `FUNCTION ${TICKET_KEY}`,
+].map((routine) => `GRANT EXECUTE ON ${routine} TO '${USERS.service}'@'%'`);

@@ -1,0 +1,57 @@
+import { qualified, type Routines } from './routine.ts';
+
+/* These set session state for which MySQL has no statement. Their temporary table is not replicated. */
+
+export const CLEAR_INSERT_ID = qualified('gateway_clear_insert_id_2');
+export const RESTORE_COUNTS = qualified('gateway_restore_counts_1');
+const FILL = qualified('gateway_fill_1');
+
+/** Creates the table. In a transaction, even `IF NOT EXISTS` would add a warning to its ROLLBACK. */
+export const CREATE_SCRATCH = `CALL ${RESTORE_COUNTS}(0, 0)`;
+
+/** An expression with so many warnings, whose value is 0. */
+export const raisingWarnings = (count: string | number): string =>
+  `BENCHMARK(${count}, CAST(CONCAT('x', RAND()) AS SIGNED))`;
+
+/** A function, since MySQL restores `FOUND_ROWS()` after one. */
+const CREATE_FILL = `CREATE FUNCTION ${FILL}(missing BIGINT) RETURNS INT DETERMINISTIC
+BEGIN
+  DECLARE batch JSON;
+  WHILE missing > 0 DO
+    SET batch = CONCAT('[0', REPEAT(',0', LEAST(missing, 1000) - 1), ']');
+    INSERT INTO gateway_scratch SELECT missing + 1 - n
+      FROM JSON_TABLE(batch, '$[*]' COLUMNS (n FOR ORDINALITY)) AS b;
+    SET missing = missing - 1000;
+  END WHILE;
+  RETURN 0;
+END`;
+
+/** Sets `ROW_COUNT()` and `@@warning_count` by deleting rows. `sql_safe_updates` needs the limit. */
+const CREATE_RESTORE_COUNTS = `CREATE PROCEDURE ${RESTORE_COUNTS}(row_total BIGINT, warning_total INT)
+BEGIN
+  BEGIN
+    DECLARE EXIT HANDLER FOR SQLSTATE '42S02' CREATE TEMPORARY TABLE gateway_scratch
+      (id BIGINT UNSIGNED PRIMARY KEY AUTO_INCREMENT) ENGINE = InnoDB;
+    DELETE FROM gateway_scratch LIMIT 0;
+  END;
+  DO ${FILL}(row_total);
+  DELETE IGNORE FROM gateway_scratch WHERE NOT ${raisingWarnings('IF(id = 1, warning_total, 0)')}
+    LIMIT row_total;
+END`;
+
+/** An unused `SET insert_id` would apply to a later INSERT, and only using it clears it. */
+const CREATE_CLEAR_INSERT_ID = `CREATE PROCEDURE ${CLEAR_INSERT_ID}()
+BEGIN
+  DECLARE kept BIGINT UNSIGNED DEFAULT LAST_INSERT_ID();
+  IF @@insert_id <> 0 THEN
+    INSERT INTO gateway_scratch VALUES ();
+    DELETE FROM gateway_scratch LIMIT 1;
+  END IF;
+  SET last_insert_id = kept;
+END`;
+
+export const RESULT_ROUTINES: Routines = {
+  [FILL]: CREATE_FILL,
+  [RESTORE_COUNTS]: CREATE_RESTORE_COUNTS,
+  [CLEAR_INSERT_ID]: CREATE_CLEAR_INSERT_ID,
+};

@@ -1,0 +1,52 @@
+import type { Member, MemberPool } from '../../mysql-client/connections.ts';
+import type { Kill, Statement } from '../decide/statement.ts';
+import { ServerError } from '../errors.ts';
+import { FIND_SESSION } from '../procedures/sessions.ts';
+import { okPacket, queryPacket } from '../protocol/packets.ts';
+import type { Recoverer } from './recoverer.ts';
+
+interface Thread {
+  readonly member: Member;
+  readonly id: number;
+}
+
+/** @throws if the member does not have the session */
+async function threadOn(pool: MemberPool, connectionId: number, user: string): Promise<Thread> {
+  const { sets } = await pool.run(`CALL ${FIND_SESSION}(?)`, [connectionId], { deadlineMs: 5000 });
+  const rows = sets.flat();
+  const row = rows.find((one) => one['user'] === user) ?? rows[0];
+  if (row === undefined)
+    throw new RangeError(`${pool.member.name} lacks connection ${connectionId}`);
+  return { member: pool.member, id: Number(row['thread']) };
+}
+
+/**
+ * Serves a KILL with the connection ID of a greeting. That session may belong to another gateway, and
+ * run on another member. The member checks the privileges of the client's account.
+ * @throws as {@link Recoverer.serve}
+ */
+export async function killSession(
+  recoverer: Recoverer,
+  statement: Statement,
+  { scope, id = 0 }: Kill,
+): Promise<readonly Buffer[]> {
+  await recoverer.settled();
+  const { connector, link, recorder } = recoverer;
+  const user = connector.identity.account.user.toString();
+  const pools = [link.primary.pool, ...connector.context.topology.replicas()];
+  const thread = await Promise.any(pools.map((pool) => threadOn(pool, id, user))).catch(
+    () => undefined,
+  );
+  // The member reports an unknown ID itself.
+  const sql = `KILL ${scope} ${thread?.id ?? id}`;
+  if (thread === undefined || thread.member.name === link.backend.member.name)
+    return recoverer.serve({ packet: queryPacket(sql), statement, onlyOn: link.backend });
+  try {
+    await connector.visit(thread.member, (backend) => backend.query(sql));
+  } catch (error) {
+    if (error instanceof ServerError) return [error.packet];
+    throw error;
+  }
+  await recoverer.settled();
+  return [okPacket(recorder.state.status)];
+}

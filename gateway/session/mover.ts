@@ -1,0 +1,181 @@
+import { decideRecovery, type Recovery } from '../decide/recovery.ts';
+import { ConnectionLost, ServerError, SessionEnded } from '../errors.ts';
+import type { AbortReason } from '../metrics.ts';
+import { CREATE_SCRATCH } from '../procedures/results.ts';
+import { HIDDEN_STATE } from '../programs.ts';
+import { ERRNO, SESSION_STATUS, STATUS } from '../protocol/constants.ts';
+import { firstRow } from '../protocol/response.ts';
+import { commitsSql, parseCommits } from './commit-count.ts';
+import type { Connector } from './connector.ts';
+import type { Link } from './link.ts';
+import type { Recorder } from './recorder.ts';
+import { Replay } from './replay.ts';
+import type { Runner } from './runner.ts';
+
+const ABORTS: Readonly<Record<AbortReason, string>> = {
+  replay_differed: 'a statement had another result in the replay',
+  not_replayable: 'it is too large, or has a statement that cannot be replayed',
+  replay_late: 'other sessions were admitted before its replay had regained its locks',
+};
+
+/** Whether a statement of the gateway's own has failed because the connection is being closed. */
+export const isLoss = (error: unknown): boolean =>
+  error instanceof ConnectionLost ||
+  (error instanceof ServerError &&
+    (error.errno === ERRNO.serverShutdown || error.errno === ERRNO.interrupted));
+
+/** Moves a session to another member: it settles what was in flight, and restores the rest. */
+export class Mover {
+  link: Link;
+  /** The response to the commit that was in flight, until the client gets it. */
+  committed: readonly Buffer[] | undefined;
+  /** The client has not been told yet that its transaction is gone. An empty one stands in for it. */
+  isAborted = false;
+  /** The last epoch in which the open transaction had its locks. */
+  heldEpoch: number;
+  readonly #connector: Connector;
+  readonly #runner: Runner;
+  readonly #recorder: Recorder;
+
+  constructor(connector: Connector, runner: Runner, recorder: Recorder, link: Link) {
+    [this.#connector, this.#runner, this.#recorder] = [connector, runner, recorder];
+    [this.link, this.heldEpoch] = [link, link.entry.epoch];
+  }
+
+  /** @throws SessionEnded, ServerError */
+  async move(): Promise<Recovery['kind']> {
+    const { status } = this.#recorder.state;
+    for (;;) {
+      const recovery = await this.#reconnect();
+      try {
+        await this.#restore();
+        if (recovery === 'replay') await this.#replay();
+        if (this.isAborted) await this.#standIn(status);
+        this.heldEpoch = this.link.entry.epoch;
+        return recovery === 'replay' && this.isAborted ? 'abort' : recovery;
+      } catch (error) {
+        if (!isLoss(error)) throw error;
+      }
+    }
+  }
+
+  async #reconnect(): Promise<Recovery['kind']> {
+    const [connector, runner, old] = [this.#connector, this.#runner, this.link];
+    const { topology, programs } = connector.context;
+    const { state, previous, usedNames } = this.#recorder;
+    old.backend.onClose = undefined;
+    old.backend.destroy();
+    // Fails at once where the commits do not matter.
+    this.#decide(old, 0);
+    if (!connector.identity.isReadOnly) topology.suspect(old.primary, 'slow');
+    // Continuing would undo a KILL or `wait_timeout`.
+    else if (!old.isAbandoned && (await connector.isServing(old.backend.member)))
+      throw new SessionEnded('its member has closed the connection', 'member_closed');
+
+    const recovery = await connector.open(state.schema, async (link) => {
+      this.#checkSuccessor(old, link);
+      const [commits] = firstRow(
+        await link.backend.query(`SELECT ${commitsSql(old.entry)} LIMIT 1`),
+      );
+      const kind = this.#decide(old, parseCommits(commits) - old.commits.value);
+      await programs.listAfter(old.entry.epoch, link.primary);
+      const program = usedNames.statefulProgram();
+      if (program !== undefined)
+        throw new SessionEnded(`${program} may have left ${HIDDEN_STATE}`, 'session_state');
+      this.link = link;
+      return kind;
+    });
+    if (recovery === 'abort') this.#abort('not_replayable');
+    if (recovery === 'committed') this.committed = runner.ifCommitted?.();
+    runner.settle();
+    previous.moved();
+    return recovery;
+  }
+
+  /** @throws SessionEnded */
+  #checkSuccessor({ entry: old, backend }: Link, { entry, backend: { version } }: Link): void {
+    if (entry.isPasswordExpired) throw new SessionEnded('its password has expired');
+    if (this.#recorder.state.dependsOnVersion && version !== backend.version)
+      throw new SessionEnded('the session depends on the MySQL version', 'session_state');
+    if (entry.sqlMode !== old.sqlMode || entry.isolation !== old.isolation)
+      this.#recorder.state.keepDefaults(old);
+    if (this.#connector.identity.isReadOnly) return;
+    // Continuing would undo a KILL, and the statement in flight could still commit.
+    if (entry.epoch <= old.epoch)
+      throw new SessionEnded('the primary has closed the connection', 'member_closed');
+    // The same member was elected again, and the session's previous thread still has the tag.
+    if (
+      entry.serverUuid === old.serverUuid &&
+      entry.tag !== old.tag &&
+      this.#runner.inFlight !== 'nothing'
+    )
+      throw new SessionEnded('its statement may still be running', 'response_lost');
+  }
+
+  /** @throws SessionEnded */
+  #decide({ commits }: Link, extraCommits: number): Recovery['kind'] {
+    const { state, log } = this.#recorder;
+    const recovery = decideRecovery({
+      pin: state.pin,
+      extraCommits,
+      isCountExact: commits.isExact,
+      inFlight: this.#runner.inFlight,
+      transaction: log.state,
+    });
+    if (recovery.kind === 'close') throw new SessionEnded(recovery.reason, recovery.label);
+    return recovery.kind;
+  }
+
+  async #restore(): Promise<void> {
+    const { state, log } = this.#recorder;
+    state.moved();
+    const mayForceIds = log.entries.some(
+      ({ statement, insertId }) => statement.insertion && insertId !== 0n,
+    );
+    const scratch = mayForceIds ? [CREATE_SCRATCH, 'COMMIT'] : [];
+    await this.link.backend.queries([...scratch, ...state.restoration()]);
+    state.status &= SESSION_STATUS;
+  }
+
+  async #replay(): Promise<void> {
+    const { link } = this;
+    const { state, log, previous } = this.#recorder;
+    const { barrier, programs } = this.#connector.context;
+    const isWriter = !this.#connector.identity.isReadOnly;
+    const replay = new Replay({
+      link,
+      state,
+      catalog: programs.catalog,
+      onProgress: () => barrier.advanced(),
+      yieldPrecedence: async (hasLocks) => {
+        if (hasLocks && isWriter && !(await barrier.isClosedSince(this.heldEpoch, link.primary)))
+          return false;
+        this.heldEpoch = link.entry.epoch;
+        return true;
+      },
+    });
+    const failure = await replay.run(log.entries);
+    if (failure === undefined) return previous.adopt(replay.previous);
+    await link.backend.query('ROLLBACK');
+    this.#abort(failure);
+    // The replay may have changed LAST_INSERT_ID().
+    return this.#restore();
+  }
+
+  /** Some drivers send no COMMIT if the last status flags, such as a ping's, show no transaction. */
+  async #standIn(status: number): Promise<void> {
+    const mode = status & STATUS.inReadOnlyTransaction ? ' READ ONLY' : '';
+    if (status & STATUS.inTransaction)
+      this.#recorder.state.status = (
+        await this.link.backend.query(`START TRANSACTION${mode}`)
+      ).status;
+  }
+
+  #abort(reason: AbortReason): void {
+    const { identity, context } = this.#connector;
+    context.log.warn({ connection: identity.id }, `Rolled back a transaction: ${ABORTS[reason]}`);
+    context.metrics.abortedTransactions.inc({ reason });
+    this.isAborted = true;
+    this.#recorder.endTransaction();
+  }
+}
