@@ -1,0 +1,245 @@
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import type { Connection, ResultSetHeader } from 'mysql2/promise';
+import { waitFor } from '../local/testing/wait.ts';
+import { Backend } from './backend.ts';
+import { COM, STATUS } from './protocol/constants.ts';
+import { GatewayBed, SHOP } from './testing/bed.ts';
+import { outcomeOf, rows, run, untilRunning, value } from './testing/queries.ts';
+
+let bed: GatewayBed;
+const session = async (...statements: string[]) =>
+  run(await bed.connect({ multipleStatements: true }), ...statements);
+const direct = async () => bed.connect({ port: (await bed.primary()).port });
+const table = (name: string, columns: string) =>
+  `CREATE TABLE ${name} (id INT AUTO_INCREMENT PRIMARY KEY, ${columns})`;
+const gateway = (index: number) => bed.gateways[index] ?? assert.fail();
+const times = <T>(length: number, make: (index: number) => Promise<T>) =>
+  Promise.all(Array.from({ length }, (_, index) => make(index)));
+
+before(async () => {
+  bed = await GatewayBed.start();
+  await Promise.all([bed.startGateway(0), bed.startGateway(1)]);
+});
+
+after(() => bed.stop());
+
+test('accounts reuse the same tags, and cannot take one themselves', async () => {
+  await (await session(table('tagged', 'n INT'))).end();
+  const root = await (await bed.primary()).connectAsRoot();
+  const tags = [];
+  for (const user of ['first', 'second', 'third']) {
+    await run(root, `CREATE USER ${user} IDENTIFIED BY 'p'`, `GRANT INSERT ON shop.* TO ${user}`);
+    for (let count = 0; count < 24; count += 1) {
+      await waitFor('the previous session to end', async () => {
+        const pages = await Promise.all([bed.metrics(0), bed.metrics(1)]);
+        const threads = await value(
+          root,
+          "SELECT COUNT(*) FROM performance_schema.threads WHERE processlist_db = 'shop'",
+        );
+        return (
+          threads === 0 &&
+          pages.every((page) => page.includes('\nholdfast_gateway_connections 0\n'))
+        );
+      });
+      await (
+        await run(await bed.connect({ user, password: 'p' }), 'INSERT INTO tagged VALUES ()')
+      ).end();
+    }
+    tags.push(String(await value(root, 'SELECT @@gtid_executed')).match(/:g\w+/g));
+  }
+  assert.deepEqual(tags.at(-1), [':gw0_0', ':gw1_0']);
+  const intruder = await run(
+    await direct(),
+    "CALL holdfast_operator.gateway_enter_2('gw0_0', SHA2('', 256))",
+  );
+  assert.equal(await value(intruder, 'SELECT @@gtid_next'), 'AUTOMATIC');
+});
+
+test('a restarted gateway skips the tag of a session that can still commit', async () => {
+  const holder = await run(await direct(), 'BEGIN', 'SELECT * FROM tagged FOR UPDATE');
+  const orphan = await bed.connectTo(0);
+  const tag = await value(orphan, 'SELECT @@gtid_next');
+  const sent = outcomeOf(orphan.query('DELETE FROM tagged'));
+  await untilRunning(holder, 'DELETE FROM tagged');
+  gateway(0).kill('SIGKILL');
+  assert.equal(await sent, 'closed');
+  await bed.startGateway(0);
+  assert.notEqual(await value(await bed.connectTo(0), 'SELECT @@gtid_next'), tag);
+  await holder.query('ROLLBACK');
+});
+
+test('a kill -9 with a replicated commit in flight', async (t) => {
+  const other = await session(
+    table('tally', 'n INT'),
+    'INSERT INTO tally VALUES (1, 0)',
+    table('sale', 'k CHAR(1)'),
+    table('total', 'k CHAR(1) UNIQUE, n INT'),
+    "INSERT INTO total (k, n) VALUES ('a', 100), ('b', 200)",
+    `CREATE TRIGGER sum BEFORE INSERT ON sale FOR EACH ROW
+     INSERT INTO total (k, n) VALUES (NEW.k, 1) ON DUPLICATE KEY UPDATE n = n + 1`,
+    table('post', 'n INT'),
+    table('audit', 'post INT'),
+    'CREATE TRIGGER note AFTER INSERT ON post FOR EACH ROW INSERT INTO audit (post) VALUES (NEW.id)',
+    'BEGIN; INSERT INTO post (n) VALUES (0), (0); ROLLBACK',
+    table('event', 'n INT'),
+    'INSERT INTO event VALUES (), (), ()',
+    table('snap', 'n INT'),
+    table('job', 'owner BIGINT'),
+    'CREATE FUNCTION more() RETURNS INT BEGIN INSERT INTO job (owner) VALUES (0); RETURN 1; END',
+  );
+  const increment = 'UPDATE tally SET n = n + 1;';
+  const batch = await session(increment.repeat(2));
+  const selling = await session('BEGIN', "INSERT INTO sale (k) VALUES ('b')");
+  const audited = await session('BEGIN', 'INSERT INTO post (n) VALUES (7), (8)');
+  const shadowing = await session('CREATE TEMPORARY TABLE event AS SELECT * FROM event');
+  const snapshot = await session('START TRANSACTION WITH CONSISTENT SNAPSHOT');
+  await other.query('INSERT INTO snap VALUES ()');
+  const claiming = await session('INSERT INTO job (owner) VALUES (CONNECTION_ID())');
+  const counting = await session('SELECT SQL_CALC_FOUND_ROWS more()');
+  const pinging = new Backend({ name: 'gateway', host: SHOP.host, port: bed.port });
+  t.after(() => pinging.destroy());
+  const account = {
+    user: Buffer.from(SHOP.user),
+    password: Buffer.from(SHOP.password),
+    collation: 255,
+    isEncrypted: false,
+  };
+  await pinging.logIn({ account, choices: 0, schema: Buffer.from('shop'), ca: '' });
+  for (const sql of ['BEGIN', 'INSERT INTO snap VALUES ()', `DO '${'x'.repeat(5_000_000)}'`])
+    await pinging.query(sql);
+
+  let sent: Promise<unknown> | undefined;
+  await bed.killDuringCommit(() => void (sent = outcomeOf(batch.query(increment))));
+
+  await t.test('a write that follows two commits in one query is applied once', async () => {
+    assert.equal(await sent, 'ok');
+    assert.equal(await value(other, 'SELECT n FROM tally'), 3);
+  });
+  await t.test("a BEFORE trigger does not get the row's ID", async () => {
+    await selling.query('COMMIT');
+    assert.deepEqual(await rows(other, 'SELECT n FROM total ORDER BY k'), [[100], [201]]);
+  });
+  await t.test('rows with an AFTER trigger keep their IDs and their count', async () => {
+    assert.deepEqual(await rows(audited, 'SELECT ROW_COUNT(), LAST_INSERT_ID()'), [[2, 3]]);
+    await audited.query('COMMIT');
+    assert.deepEqual(await rows(other, 'SELECT post FROM audit ORDER BY id'), [[3], [4]]);
+  });
+  await t.test('a ping reports the transaction until the client has got 1213', async () => {
+    pinging.send([Buffer.of(COM.ping)]);
+    assert.equal((await pinging.succeeded()).status, STATUS.autocommit | STATUS.inTransaction);
+    await assert.rejects(pinging.query('COMMIT'), { errno: 1213 });
+  });
+  await t.test('a lost temporary table does not expose the permanent one', async () => {
+    assert.equal(await outcomeOf(shadowing.query('DELETE FROM event')), 'closed');
+    assert.equal(await value(other, 'SELECT COUNT(*) FROM event'), 3);
+  });
+  await t.test('a consistent snapshot does not move', async () => {
+    assert.equal(await outcomeOf(snapshot.query('SELECT COUNT(*) FROM snap')), 1213);
+  });
+  await t.test('a stored CONNECTION_ID() is not compared with another', async () => {
+    assert.equal(
+      await outcomeOf(claiming.query('DELETE FROM job WHERE owner = CONNECTION_ID()')),
+      'closed',
+    );
+  });
+  await t.test('FOUND_ROWS() does not repeat a function that writes', async () => {
+    assert.equal(await outcomeOf(counting.query('SELECT FOUND_ROWS()')), 'closed');
+    assert.equal(await value(other, 'SELECT COUNT(*) FROM job WHERE owner = 0'), 1);
+  });
+});
+
+test('a replay does not take over a row that a direct client has inserted with its ID', async () => {
+  const other = await session(table('label', 'name CHAR(9) UNIQUE'), table('hit', 'n INT'));
+  const upserting = await session(
+    'BEGIN',
+    "INSERT INTO label (name) VALUES ('mine') ON DUPLICATE KEY UPDATE id = LAST_INSERT_ID(id)",
+  );
+  const replacing = await session('BEGIN', 'REPLACE INTO hit (n) VALUES (1)');
+  await bed.fail('SIGKILL', () => bed.gateways.map((one) => one.kill('SIGSTOP')));
+  await run(
+    await direct(),
+    "INSERT INTO label (name) VALUES ('theirs')",
+    'INSERT INTO hit (n) VALUES (1)',
+  );
+  for (const one of bed.gateways) one.kill('SIGCONT');
+  assert.deepEqual(
+    await Promise.all([upserting, replacing].map((one) => outcomeOf(one.query('COMMIT')))),
+    [1213, 1213],
+  );
+  assert.deepEqual(await rows(other, 'SELECT * FROM label'), [[1, 'theirs']]);
+});
+
+const lock = (id: number) => `SELECT id FROM mutex WHERE id = ${id} FOR UPDATE`;
+
+test('a switchover keeps row locks and IDs across gateways, and nobody waits for a slow read', async (t) => {
+  const observer = await session(
+    table('mutex', 'n INT'),
+    `INSERT INTO mutex VALUES ${'(),'.repeat(7)} ()`,
+    table('shared', 'n INT'),
+  );
+  const pairs = await times(8, async (index) => {
+    const holder = await run(
+      await bed.connectTo(index % 2),
+      'BEGIN',
+      ...Array<string>(20).fill('DO 1'),
+      lock(index + 1),
+    );
+    const [{ insertId }] = await holder.query<ResultSetHeader>(
+      `INSERT INTO shared (n) VALUES (${index})`,
+    );
+    const waiter = await run(await bed.connectTo(1 - (index % 2)), 'BEGIN');
+    const entered = run(waiter, lock(index + 1), 'INSERT INTO shared (n) VALUES (-1)', 'COMMIT');
+    await untilRunning(observer, lock(index + 1));
+    return { holder, insertId, entered: outcomeOf(entered) };
+  });
+  // Its replay lasts until the session is killed.
+  const slow = `DO SLEEP(IF(@@port = ${(await bed.primary()).port}, 1, 1000))`;
+  const reader = await run(await bed.connectTo(0), 'BEGIN', slow);
+  const bystander = await bed.connectTo(0);
+
+  await bed.switchover();
+
+  await t.test('the holders still have their locks and IDs', async () => {
+    await Promise.all(pairs.map(({ holder }) => holder.query('DO 1')));
+    assert.equal(await value(observer, 'SELECT COUNT(*) FROM shared'), 0);
+    for (const [index, { holder, insertId, entered }] of pairs.entries()) {
+      await holder.query('COMMIT');
+      assert.equal(await entered, 'ok');
+      assert.equal(await value(observer, `SELECT id FROM shared WHERE n = ${index}`), insertId);
+    }
+  });
+  await t.test('other sessions work during the slow replay', { timeout: 60_000 }, async () => {
+    await untilRunning(bystander, slow);
+    await run(bystander, ...Array<string>(100).fill('DO 1'));
+    await untilRunning(bystander, slow);
+  });
+  await observer.query(`KILL ${reader.threadId}`);
+  for (const { holder } of pairs) holder.destroy();
+});
+
+test('a replay gets 1213 if another gateway has admitted statements before it', async () => {
+  const holder = await run(await bed.connectTo(0), 'BEGIN', lock(1));
+  const reader = await run(await bed.connectTo(0), 'BEGIN', 'SELECT * FROM mutex');
+  const other = await bed.connectTo(1);
+  await bed.fail('SIGKILL', () => gateway(0).kill('SIGSTOP'));
+  await run(other, 'BEGIN', lock(1), 'COMMIT');
+  gateway(0).kill('SIGCONT');
+  assert.equal(await outcomeOf(holder.query('COMMIT')), 1213);
+  assert.equal(await outcomeOf(reader.query('COMMIT')), 'ok');
+});
+
+test('readers leave the connections of a new primary to the writers', async () => {
+  await bed.primary();
+  const writers = await times(30, () => session());
+  const readers: Connection[] = await times(100, () => bed.connect({ port: bed.readPort }));
+  for (const reader of readers)
+    await waitFor('a replica', async () => (await value(reader, 'SELECT @@read_only')) === 1);
+  for (const member of bed.cluster.members)
+    await run(await member.connect('operator'), 'SET GLOBAL max_connections = 120');
+  await bed.switchover();
+  const outcomes = await Promise.all(
+    [...writers, ...readers].map((one) => outcomeOf(one.query('DO 1'))),
+  );
+  assert.deepEqual(new Set(outcomes), new Set(['ok']));
+});

@@ -1,0 +1,217 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Connection } from 'mysql2/promise';
+import { waitFor } from '../local/testing/wait.ts';
+import { GatewayBed } from './testing/bed.ts';
+import { outcomeOf, rows, run, untilRunning, value } from './testing/queries.ts';
+
+/* Without a fault, both ports behave like a direct connection. */
+
+let bed: GatewayBed;
+let idle: { reader: Connection; done: Promise<unknown> };
+const session = async (...statements: string[]) => run(await bed.connect(), ...statements);
+
+async function onReplica() {
+  const reader = await bed.connect({ port: bed.readPort });
+  await waitFor('a replica', async () => (await value(reader, 'SELECT @@read_only')) === 1);
+  return reader;
+}
+
+before(async () => {
+  bed = await GatewayBed.start();
+  await bed.startGateway(0, { NODE_OPTIONS: '--max-old-space-size=96' });
+  await session('CREATE TABLE a (id INT PRIMARY KEY)', 'CREATE TABLE b (id INT PRIMARY KEY)');
+  // The gateway stops polling the replicas after ten idle seconds.
+  idle = { reader: await run(await onReplica(), 'SELECT 7 INTO @kept'), done: sleep(14_000) };
+});
+
+after(() => bed.stop());
+
+test('every way to read the results of the previous statement', async () => {
+  const writes = [
+    'INSERT INTO r (n) VALUES (1), (2)',
+    'INSERT IGNORE INTO r (n) VALUES (1000), (2000), (3)',
+    'INSERT IGNORE INTO r VALUES (1, 1)',
+    'INSERT INTO r VALUES (1, 1)',
+    'INSERT INTO r (n) VALUES (1.5); UPDATE r SET n = n DIV 2',
+    'UPDATE many SET n = n + 1',
+    'CREATE TABLE r (a INT)',
+    'ALTER TABLE many FORCE, ALGORITHM = COPY',
+  ];
+  const readers = [
+    ['SELECT LAST_INSERT_ID(), ROW_COUNT()'],
+    ['SELECT id FROM r WHERE ROW_COUNT() = 2 AND id = LAST_INSERT_ID()'],
+    ['prepared SELECT ROW_COUNT()'],
+    ['SELECT @@warning_count, @@error_count, ROW_COUNT()'],
+    [
+      '/* tag */ SHOW WARNINGS LIMIT 1, 10',
+      'SHOW ERRORS',
+      'SHOW COUNT(*) WARNINGS',
+      'SHOW WARNINGS',
+      'SELECT ROW_COUNT()',
+    ],
+    ['SHOW WARNINGS; SELECT ROW_COUNT()'],
+    ['GET DIAGNOSTICS @n = NUMBER, @r = ROW_COUNT', 'SELECT @n, @r'],
+    ['CALL changed()'],
+    ['SELECT counted()'],
+    ['SELECT * FROM counting'],
+    [
+      'INSERT INTO seen VALUES (NULL, ROW_COUNT(), 0)',
+      'SELECT * FROM seen ORDER BY id DESC LIMIT 1',
+    ],
+  ];
+  const scripts = [
+    ...writes.flatMap((write) => readers.map((reader) => [write, ...reader])),
+    [
+      'INSERT INTO r VALUES (1, 1)',
+      'GET DIAGNOSTICS CONDITION 1 @s = RETURNED_SQLSTATE, @m = MESSAGE_TEXT',
+      'SELECT @s, @m',
+    ],
+    ['SELECT FOUND_ROWS()', 'SELECT * FROM r LIMIT 3', 'SET nonsense = 1', 'SELECT FOUND_ROWS()'],
+    ["DO GET_LOCK('a', 0), GET_LOCK('b', 0)", 'SELECT RELEASE_ALL_LOCKS()'],
+    ['DELETE FROM seen', 'CREATE TABLE named (`row_count` INT, KEY `row_count` (`row_count`))'],
+    ['BEGIN', 'INSERT INTO r VALUES ()', 'COMMIT RELEASE'],
+  ];
+  const through = async (port: number) => {
+    const connection = await bed.connect({ port, multipleStatements: true, rowsAsArray: true });
+    await connection.query(`DROP TABLE IF EXISTS r, many, seen, named;
+      CREATE TABLE r (id INT PRIMARY KEY AUTO_INCREMENT, n TINYINT);
+      CREATE TABLE many (id INT PRIMARY KEY AUTO_INCREMENT, n INT DEFAULT 0);
+      INSERT INTO many VALUES ${'(),'.repeat(1000)} ();
+      CREATE TABLE seen (id INT PRIMARY KEY AUTO_INCREMENT, given INT, found INT);
+      CREATE TRIGGER see BEFORE INSERT ON seen FOR EACH ROW SET NEW.found = ROW_COUNT();
+      CREATE OR REPLACE VIEW counting AS SELECT ROW_COUNT() AS n;
+      CREATE FUNCTION IF NOT EXISTS counted() RETURNS INT RETURN ROW_COUNT();
+      CREATE PROCEDURE IF NOT EXISTS changed() SELECT ROW_COUNT()`);
+    const results = [];
+    for (const script of scripts) {
+      await connection.reset();
+      for (const sql of script) {
+        const [, prepared] = sql.split('prepared ');
+        const result = await (prepared ? connection.execute(prepared) : connection.query(sql)).then(
+          ([first]) => first,
+          ({ errno }) => errno,
+        );
+        const shown = JSON.stringify(result, (_, one) => one?.affectedRows ?? one);
+        results.push(`${script[0]} | ${sql}: ${shown}`);
+      }
+    }
+    return results;
+  };
+  assert.deepEqual(await through(bed.port), await through((await bed.primary()).port));
+});
+
+test('a SELECT is retried after a metadata lock deadlock with RENAME', async () => {
+  const [holder, renamer, reader] = [
+    await session('BEGIN', 'TABLE a'),
+    await session(),
+    await session(),
+  ];
+  const isWaiting = (count: number) => async () =>
+    (await rows(holder, 'SHOW PROCESSLIST')).filter((row) =>
+      row.includes('Waiting for table metadata lock'),
+    ).length === count;
+  const renamed = outcomeOf(renamer.query('RENAME TABLE a TO c, b TO a, c TO b'));
+  await waitFor('RENAME to wait', isWaiting(1));
+  const read = outcomeOf(reader.query('SELECT * FROM b, a'));
+  await waitFor('SELECT to wait', isWaiting(2));
+  await holder.query('COMMIT');
+  assert.deepEqual([await renamed, await read], ['ok', 'ok']);
+});
+
+test('a client that vanishes while it waits for a lock frees its others', async () => {
+  const holder = await session("DO GET_LOCK('wanted', 0)");
+  const waiter = await session("DO GET_LOCK('held', 0)");
+  const sql = "DO GET_LOCK('wanted', 1000)";
+  void outcomeOf(waiter.query(sql));
+  await untilRunning(holder, sql);
+  waiter.destroy();
+  assert.equal(await value(await session(), "SELECT GET_LOCK('held', 30)"), 1);
+});
+
+test('an autocommit write finishes without its client, unless it is canceled or times out', async () => {
+  const holder = await session('BEGIN', 'SELECT * FROM a FOR UPDATE');
+  const impatient = await session('SET innodb_lock_wait_timeout = 1');
+  const [leaving, canceled] = [await session(), await session()];
+  const sent = [leaving, canceled, impatient].map((one, id) =>
+    outcomeOf(one.query(`INSERT INTO a VALUES (${id})`)),
+  );
+  for (const id of [0, 1]) await untilRunning(holder, `INSERT INTO a VALUES (${id})`);
+  leaving.destroy();
+  await holder.query(`/* cancel */ KILL QUERY ${canceled.threadId}`);
+  assert.deepEqual(await Promise.all(sent.slice(1)), [1317, 1205]);
+  await holder.query('COMMIT');
+  await waitFor('the row', async () => (await value(canceled, 'SELECT COUNT(*) FROM a')) !== 0);
+  assert.deepEqual(await rows(impatient, 'TABLE a'), [[0]]);
+});
+
+test('a connection can be reset after its password has changed', async () => {
+  await bed.asRoot("CREATE USER rotated IDENTIFIED BY 'old'");
+  const connection = await bed.connect({ user: 'rotated', password: 'old', database: '' });
+  await bed.asRoot("ALTER USER rotated IDENTIFIED BY 'new'");
+  await connection.reset();
+  assert.equal(await value(connection, 'SELECT CURRENT_USER()'), 'rotated@%');
+});
+
+test('an expired password can be changed, unless the account is restricted by host', async () => {
+  await bed.asRoot(
+    "CREATE USER expired IDENTIFIED BY 'old', near@'127.0.0.1' IDENTIFIED BY 'old' PASSWORD EXPIRE",
+  );
+  const login = { user: 'expired', password: 'old', database: '' };
+  const flags = ['CAN_HANDLE_EXPIRED_PASSWORDS'];
+  await assert.rejects(bed.connect(login), { errno: 1862 });
+  await assert.rejects(bed.connect({ ...login, flags, user: 'near' }), { errno: 1045 });
+  const connection = await bed.connect({ ...login, flags });
+  await assert.rejects(connection.query('SELECT 1'), { errno: 1820 });
+  await connection.query("ALTER USER USER() IDENTIFIED BY 'new'");
+  await connection.reset();
+  assert.equal(await value(connection, 'SELECT 1'), 1);
+  await bed.connect({ ...login, password: 'new' });
+});
+
+test('an idle reader keeps its user variable', async () => {
+  await idle.done;
+  assert.equal(await value(idle.reader, 'SELECT @kept'), 7);
+});
+
+test('the read port runs EXPLAIN ANALYZE and CHECKSUM TABLE', async () => {
+  const reader = await onReplica();
+  assert.match(String(await value(reader, 'EXPLAIN ANALYZE SELECT * FROM b')), /actual time/);
+  assert.deepEqual(await rows(reader, 'CHECKSUM TABLE b'), [['shop.b', 0]]);
+});
+
+test('a killed reader does not start again', { timeout: 60_000 }, async () => {
+  const reader = await onReplica();
+  const [[port, thread] = []] = await rows(reader, 'SELECT @@port, CONNECTION_ID()');
+  const observer = await bed.connect({ port: Number(port) });
+  const sent = outcomeOf(reader.query('DO SLEEP(20)'));
+  await untilRunning(observer, 'DO SLEEP(20)');
+  await observer.query('KILL ?', [thread]);
+  assert.equal(await sent, 'closed');
+});
+
+test('KILL QUERY reaches a reader on another member', async () => {
+  const reader = await onReplica();
+  const observer = await bed.connect({ port: Number(await value(reader, 'SELECT @@port')) });
+  const sent = value(reader, 'SELECT SLEEP(30)');
+  await untilRunning(observer, 'SELECT SLEEP(30)');
+  await session(`KILL QUERY ${reader.threadId}`);
+  assert.equal(await sent, 1);
+});
+
+test('timeouts apply on both ports', { timeout: 30_000 }, async () => {
+  for (const connection of [await onReplica(), await session()]) {
+    await connection.query('SET max_execution_time = 10');
+    assert.equal(await outcomeOf(connection.query('SELECT SLEEP(9) UNION SELECT SLEEP(9)')), 3024);
+    await connection.query('SET wait_timeout = 1');
+    const [error] = await once(connection, 'error');
+    assert.match(error.message, /disconnected by the server because of inactivity/);
+  }
+});
+
+test('a statement with millions of tokens fits a small heap', async () => {
+  const connection = await session();
+  assert.equal(await value(connection, `SELECT 1${'/**/ '.repeat(6_000_000)}+ 1 AS n`), 2);
+});
