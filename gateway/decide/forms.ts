@@ -11,6 +11,8 @@ const SAVEPOINT: Form = { ...READ, isSavepoint: true };
 const OTHER: Form = { kind: 'other' };
 const OTHER_READ: Form = { kind: 'other', isReadOnly: true };
 const UNKNOWN: Form = { kind: 'other', pin: UNKNOWN_STATEMENT };
+/** The read port leaves the syntax error to the member, where its session is read-only. */
+const MISSPELLED: Form = { ...UNKNOWN, isReadOnly: true };
 
 const PROGRAMS = ['function', 'procedure', 'trigger', 'event', 'view'] as const;
 /** Their DDL is atomic, and is replicated. */
@@ -130,6 +132,7 @@ const RULES: readonly (readonly [verbs: string, rule: Rule])[] = [
   ['prepare execute', { ...OTHER_READ, pin: 'PREPARE', uses: ['lastInsertId'] }],
   ['handler', { ...OTHER_READ, pin: 'HANDLER' }],
   ['xa', { ...OTHER, pin: 'XA' }],
+  ['binlog cache change clone import install purge reset restart shutdown stop uninstall', UNKNOWN],
   // Valid only inside the definition of a stored program.
   ['end declare if else elseif case when while repeat until loop leave iterate', OTHER],
   ['return open fetch close resignal', OTHER],
@@ -142,7 +145,7 @@ const BY_VERB = new Map(
 /** @param sql the buffer to which the outline's offsets refer */
 export function formOf(outline: Outline, sql: Buffer): Form {
   if (outline.length === 0) return READ;
-  const rule = BY_VERB.get(outline.verb) ?? UNKNOWN;
+  const rule = BY_VERB.get(outline.verb) ?? MISSPELLED;
   const form = typeof rule === 'function' ? rule(outline, sql) : rule;
   if (!outline.isUnreadable) return form;
   return { ...UNKNOWN, pin: form.pin ?? UNKNOWN_STATEMENT, isReadOnly: form.isReadOnly === true };

@@ -4,6 +4,7 @@ import { plainStatement, type Statement } from '../decide/statement.ts';
 import { CAPABILITY, COM, ERRNO, HEADER, STATUS } from '../protocol/constants.ts';
 import { eofPacket, errorPacket, Fields, join, queryPacket } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
+import { signal } from './command.ts';
 import { killSession } from './kill.ts';
 import { Prepared } from './prepared.ts';
 import type { Recoverer } from './recoverer.ts';
@@ -21,13 +22,11 @@ const UNKNOWN_COMMAND = [errorPacket(ERRNO.unknownCommand, '08S01', 'Unknown com
 const UNKNOWN_STATEMENT = [
   errorPacket(ERRNO.unknownStatement, 'HY000', 'Unknown prepared statement handler'),
 ];
-const READ_PORT = [
-  errorPacket(
-    ERRNO.readOnly,
-    'HY000',
-    "The gateway's read port accepts only statements that read. Use its write port",
-  ),
-];
+const READ_PORT = signal(
+  ERRNO.readOnly,
+  'HY000',
+  "The gateway's read port accepts only statements that read. Use its write port",
+);
 
 type Reply = readonly Buffer[] | Promise<readonly Buffer[]>;
 
@@ -92,7 +91,7 @@ export class Commands {
     const { kill } = statement;
     if (kill?.id !== undefined && kill.id >= FIRST_CONNECTION_ID)
       return killSession(recoverer, statement, kill);
-    if (this.#isRefused(statement)) return READ_PORT;
+    if (this.#isRefused(statement)) return this.recoverer.serve(READ_PORT);
     if (kill?.id !== undefined)
       return recoverer.serve({ packet, statement, onlyOn: recoverer.link.backend });
     if (
@@ -121,7 +120,7 @@ export class Commands {
   async #prepare(packet: Buffer): Promise<readonly Buffer[]> {
     const { literal, ...described } = await this.#describe(packet);
     const statement = literal === undefined ? described : { ...described, pin: 'a user variable' };
-    if (this.#isRefused(statement)) return READ_PORT;
+    if (this.#isRefused(statement)) return this.recoverer.serve(READ_PORT);
     const packets = await this.recoverer.serve({ packet });
     const [header] = packets;
     if (header?.[0] !== HEADER.ok) return packets;

@@ -4,9 +4,9 @@ import type { Catalog } from '../decide/programs.ts';
 import type { Statement, Use } from '../decide/statement.ts';
 import { RESTORE_COUNTS } from '../procedures/results.ts';
 import { COM, ERRNO, STATUS } from '../protocol/constants.ts';
-import { errorPacket, queryPacket } from '../protocol/packets.ts';
+import { queryPacket } from '../protocol/packets.ts';
 import type { Response } from '../protocol/response.ts';
-import type { Command } from './command.ts';
+import { signal, type Command } from './command.ts';
 import type { Step } from './link.ts';
 import type { SessionState } from './state.ts';
 import { Warnings } from './warnings.ts';
@@ -24,20 +24,22 @@ export const reportedInsertId = ({ tracked }: Response): string | undefined =>
 export type Plan =
   | { readonly setup: readonly Step[] }
   | { readonly respond: readonly Buffer[] }
+  | { readonly instead: Command }
   /** It reads this result, which a failover has lost. */
   | { readonly lost: string };
 
 export const NO_SETUP: Plan = { setup: [] };
 
 const UNSUPPORTED: Plan = {
-  respond: [
-    errorPacket(
-      ERRNO.notSupported,
-      '42000',
-      "The gateway cannot restore the previous statement's conditions. Send SHOW WARNINGS alone",
-    ),
-  ],
+  instead: signal(
+    ERRNO.notSupported,
+    '42000',
+    "The gateway cannot restore the previous statement's conditions. Use SHOW WARNINGS",
+  ),
 };
+
+/** Restoring `ROW_COUNT()` takes time for each row. Beyond this, only a known reader is worth it. */
+const MAX_PRECAUTIONARY_ROWS = 1000n;
 
 export const readsWarnings = (uses: readonly Use[]): boolean =>
   uses.includes('warningCount') || uses.includes('conditions');
@@ -70,16 +72,30 @@ export class PreviousResults {
   #source: Command | undefined;
   #reported: Pick<Response, 'warnings' | 'error'> = { warnings: 0 };
   #warnings: Warnings | 'onMember' | 'lost' = 'onMember';
+  /** The warning count of the last statement, which MySQL repeats in the OK of a ping. */
+  #lastCount = 0;
+
+  get isCostlyToRestore(): boolean {
+    return this.rowCount !== this.#actualRowCount && (this.rowCount ?? 0n) > MAX_PRECAUTIONARY_ROWS;
+  }
+
+  /** Corrects the OK of a command that runs no SQL. */
+  repeatWarningCount({ packet: [type] }: Command, { packets: [ok], error }: Response): void {
+    if (
+      (type === COM.ping || type === COM.initDb) &&
+      error === undefined &&
+      this.#warnings !== 'onMember'
+    )
+      ok?.writeUInt16LE(Math.min(this.#lastCount, 0xff_ff), 5);
+  }
 
   /** Records the response to a client's command. */
   observe(command: Command, { affectedRows, warnings, error }: Response): void {
     const { packet, statement } = command;
     const isPrepare = packet[0] === COM.prepare;
-    if (
-      error !== undefined ||
-      isPrepare ||
-      (statement !== undefined && statement.isDiagnostic !== true)
-    ) {
+    const hasSql = isPrepare || packet[0] === COM.query || packet[0] === COM.execute;
+    if (error !== undefined || hasSql) this.#lastCount = error === undefined ? warnings : 1;
+    if (error !== undefined || (hasSql && statement?.isDiagnostic !== true)) {
       [this.#source, this.#warnings] = [command, 'onMember'];
       this.#reported = error === undefined ? { warnings } : { warnings, error };
     }
@@ -93,7 +109,7 @@ export class PreviousResults {
   /** A statement of the gateway that affects no rows follows the client's. */
   overwritten(kept?: Warnings): void {
     this.#actualRowCount = 0n;
-    if (kept !== undefined) this.#warnings = kept;
+    if (kept !== undefined) [this.#warnings, this.#lastCount] = [kept, kept.count];
   }
 
   /** Runs such a statement. @throws ServerError, ConnectionLost */
@@ -136,13 +152,14 @@ export class PreviousResults {
     const kept =
       readsWarnings(uses) && typeof this.#warnings === 'object' ? this.#warnings : undefined;
     // The list of stored programs may lack one that was just created.
-    const needsRowCount = uses.includes('rowCount') || statement.callsRoutine === true;
+    const needsRowCount =
+      uses.includes('rowCount') || (statement.callsRoutine === true && !this.isCostlyToRestore);
     const rowCount = needsRowCount ? this.#restorableRowCount(state) : undefined;
     if (kept === undefined)
       return rowCount === this.#actualRowCount ? NO_SETUP : { setup: settingRowCount(rowCount, 0) };
 
     if (statement.listing !== undefined) {
-      this.rowCount = -1n;
+      [this.rowCount, this.#lastCount] = [-1n, 0];
       return { respond: kept.list(statement.listing, state.status) };
     }
     const needsConditions = uses.includes('conditions');

@@ -1,9 +1,7 @@
-import { plainStatement } from '../decide/statement.ts';
 import { SessionEnded } from '../errors.ts';
 import { ERRNO, HEADER } from '../protocol/constants.ts';
-import { queryPacket } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
-import type { Command } from './command.ts';
+import { signal, type Command } from './command.ts';
 import type { Connector } from './connector.ts';
 import type { Context } from './context.ts';
 import type { Link } from './link.ts';
@@ -12,14 +10,11 @@ import { Recorder } from './recorder.ts';
 import { Runner } from './runner.ts';
 import type { SessionState } from './state.ts';
 
-/** The member raises the error, so that `SHOW WARNINGS` and `ROW_COUNT()` agree with it. */
-const ROLLED_BACK: Command = {
-  packet: queryPacket(
-    `SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = ${ERRNO.deadlock},
-     MESSAGE_TEXT = 'The transaction was rolled back by a failover; try restarting transaction'`,
-  ),
-  statement: plainStatement('read'),
-};
+const ROLLED_BACK = signal(
+  ERRNO.deadlock,
+  '40001',
+  'The transaction was rolled back by a failover; try restarting transaction',
+);
 
 /** Keeps a session on a live member: it decides when a command may run, and when the session moves. */
 export class Recoverer {

@@ -106,7 +106,7 @@ export class Replay {
     const plan = previous.plan(statement, uses, state);
 
     let failure: AbortReason | undefined;
-    if ('lost' in plan) failure = 'not_replayable';
+    if ('lost' in plan || 'instead' in plan) failure = 'not_replayable';
     else if ('respond' in plan) {
       if (new Digest().add(plan.respond).value() !== entry.digest) failure = 'replay_differed';
     } else {

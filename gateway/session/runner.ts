@@ -64,6 +64,8 @@ export class Runner {
     const { state, previous } = this.#recorder;
     const { statement } = command;
     this.inFlight = this.#isRepeatable(link, statement) ? 'statement' : 'unrepeatable';
+    if (statement?.callsRoutine === true && previous.isCostlyToRestore)
+      await this.#context.programs.refresh();
     const uses =
       statement === undefined
         ? []
@@ -83,6 +85,7 @@ export class Runner {
     const plan = statement === undefined ? NO_SETUP : previous.plan(statement, uses, state);
     if ('lost' in plan)
       throw new SessionEnded(`${plan.lost} was lost in a failover`, 'result_lost');
+    if ('instead' in plan) return this.#plain(link, plan.instead, []);
     if ('respond' in plan) {
       this.settle();
       return plan.respond;
@@ -137,6 +140,7 @@ export class Runner {
 
     this.#count(link, response);
     recorder.record(command, response, digest, elapsedMs);
+    recorder.previous.repeatWarningCount(command, response);
     this.settle();
 
     if (statement?.changesCatalog === true) await this.#context.programs.refresh();
