@@ -97,11 +97,12 @@ The labels follow the [table of what a client sees](../guides/your-own-applicati
 | \`replay\` | | the open transaction was replayed |
 | \`abort\` | \`replay_differed\` | a result differed in the replay |
 | \`abort\` | \`not_replayable\` | the transaction was too large, or could not be repeated exactly |
+| \`abort\` | \`replay_late\` | other sessions were admitted before the replay had regained its locks |
 | \`close\` | \`response_lost\` | a statement had committed, and its response is unknown |
 | \`close\` | \`partial_result\` | the client had received a part of a result |
 | \`close\` | \`session_state\` | the session had a lock, a temporary table or similar state |
 | \`close\` | \`hold_timeout\` | there was no primary within \`gateway.holdSeconds\` |
-| \`close\` | \`member_closed\` | the primary closed the connection without a failover, as after \`KILL\` |
+| \`close\` | \`member_closed\` | the member closed the connection without a failover, as after \`KILL\` |
 | | \`result_lost\` | a later statement read warnings or a result that the failover had lost |
 | | \`other\` | see the gateway's log |
 
