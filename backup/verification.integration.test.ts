@@ -137,12 +137,15 @@ test('verifies a backup of all databases, with changes since the clone', LIMIT, 
       SET gtid_next = 'AUTOMATIC:early'; INSERT INTO shop.orders VALUES (3);
       SET gtid_next = 'AUTOMATIC:late'; INSERT INTO shop.orders VALUES (4);
       GRANT SELECT ON shop.orders TO late; CREATE TABLE shop.late (name VARCHAR(10));
+      INSERT INTO shop.late VALUES ('a'), ('a'); DELETE FROM shop.late LIMIT 1;
+      SET sql_generate_invisible_primary_key = ON; CREATE TABLE shop.keyed (name VARCHAR(10));
+      INSERT INTO shop.keyed VALUES ('a'), ('a'); DELETE FROM shop.keyed WHERE my_row_id = 1;
       CREATE EVENT shop.late ON SCHEDULE EVERY 1 HOUR DO DO 1`);
   });
   await (changed ?? assert.fail('the backup was not restored'));
   // The stream must not send again what the archive began with.
   const archived = archive.catalogue.sections.flatMap(({ files }) => files.map((one) => one.gtids));
-  assert.match(archived.join(' '), /:early:13:late:1-4$/);
+  assert.match(archived.join(' '), /:early:13:late:1-9$/);
 });
 
 slowTest('a checksum gives way to replicated DDL, and is repeated alone', LIMIT, async (t) => {

@@ -123,6 +123,17 @@ function memberAlerts({ namespace, minutes }: Scope): readonly Alert[] {
       forSeconds: minutes(5),
       summary: '{{ $labels.member }} has a replication lag of {{ $value | humanizeDuration }}.',
     },
+    {
+      name: 'HoldfastTableWithoutKey',
+      severity: 'warning',
+      expr: `max by (table, statement) (${ofActiveOperator('holdfast_operator_keyless_table_rows', namespace)})`,
+      // A bulk load may add its key afterward.
+      forSeconds: minutes(15),
+      summary:
+        'The large table {{ $labels.table }} has no primary key, which can cause replication lag. ' +
+        'This SQL adds one. It blocks writes to the table while it runs, and afterward each ' +
+        'insert there changes LAST_INSERT_ID(): {{ $labels.statement }}',
+    },
   ];
 }
 

@@ -3,6 +3,7 @@ import { count, subtract } from '../common/gtid.ts';
 import { decide } from './decide/decide.ts';
 import type { Situation } from './decide/decision.ts';
 import { highestRow } from './decide/epoch.ts';
+import { keylessTablesOf } from './decide/keyless.ts';
 import { answering, type ClusterObservation } from './decide/observation.ts';
 import { lastPrimary, servingPrimary } from './decide/roles.ts';
 import { BLOCKER_KINDS } from './diagnose/blockers.ts';
@@ -74,7 +75,9 @@ export function createMetrics(snapshot: () => Snapshot): Metrics {
     buckets: [0.05, 0.1, 0.25, 0.5, 1, 2, 5, 10, 30],
     registers,
   });
-  const fills = [clusterGauges(registers), diagnosisGauges(registers), repairGauges(registers)];
+  const fills = [clusterGauges, diagnosisGauges, repairGauges, tableGauges].map((gauges) =>
+    gauges(registers),
+  );
   return {
     registry,
     failover: (situation) => failovers.inc({ situation }),
@@ -176,6 +179,19 @@ function diagnosisGauges(registers: Registry[]): (snapshot: Snapshot) => void {
         blockers.set({ member, kind }, ofKind.length);
       }
     }
+  };
+}
+
+function tableGauges(registers: Registry[]): (snapshot: Snapshot) => void {
+  const keyless = gaugesIn(registers)(
+    'keyless_table_rows',
+    'Estimated rows of a large table without a primary key, with the SQL that adds one',
+    ['table', 'statement'],
+  );
+  return ({ observation }) => {
+    keyless.reset();
+    for (const { table, statement, rows } of keylessTablesOf(observation.members))
+      keyless.set({ table, statement }, rows);
   };
 }
 

@@ -1,6 +1,7 @@
 import { count, formatGtidSet, subtract } from '../common/gtid.ts';
 import type { Context } from './act/context.ts';
 import { highestRow } from './decide/epoch.ts';
+import { keylessTablesOf } from './decide/keyless.ts';
 import type { AnsweringMember, Contact, MemberObservation } from './decide/observation.ts';
 import { isFenced, isOpen, servingPrimary } from './decide/roles.ts';
 import type { Diagnosis } from './diagnose/diagnosis.ts';
@@ -46,6 +47,7 @@ export function statusOf(
       lastContactMs: Math.round(contactMs.get(member.name) ?? 0),
       problem: loop.repairs.problem(member.name) ?? null,
     })),
+    keylessTables: keylessTablesOf(members),
     events: context.journal.events,
   };
 }

@@ -1,5 +1,6 @@
 import { seriesOf } from '../../common/mysql-series.ts';
 import type { OperatorView } from '../stack/status.ts';
+import { keylessWarnings } from '../view/keyless-warnings.ts';
 import type { StatusView } from '../view/status-lines.ts';
 import { error, ok, orOk, sentence, warning, type Finding } from './finding.ts';
 
@@ -104,6 +105,9 @@ export const judgeStatus = (status: StatusView): readonly Finding[] => [
         ],
   ),
   ...(status.warnings ?? []).map(({ reason, remedy }) => warning('placement', reason, remedy)),
+  ...keylessWarnings(status.operator, status.shards).map(({ reason, remedy }) =>
+    warning('tables', reason, remedy),
+  ),
   ...judgeBackup(status),
   ...judgeShards(status),
 ];

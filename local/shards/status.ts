@@ -1,5 +1,6 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { diskProblem } from '../../common/problem.ts';
+import type { KeylessTable } from '../../operator/decide/keyless.ts';
 import type { MemberView, StackStatus } from '../stack/status.ts';
 
 /** A shard in the status of its installation. `status --shard K` has the details. */
@@ -18,6 +19,8 @@ export interface ShardView {
   readonly members: readonly Pick<MemberView, 'name' | 'role' | 'lagSeconds'>[];
   /** Processes that do not run, a failing backup, and on Kubernetes what adding it waits for. */
   readonly problems: readonly string[];
+  /** Undefined when it has no large table without a primary key. */
+  readonly keylessTables?: readonly KeylessTable[];
 }
 
 /** Beside the directory, so that its loss is noticed. */
@@ -47,8 +50,9 @@ export function shardHealth(
   status?: Pick<StackStatus, 'operator' | 'backup'> & {
     readonly processes: readonly { readonly name: string; readonly state: string }[];
   },
-): Pick<ShardView, 'situation' | 'paused' | 'primary' | 'members' | 'problems'> {
+): Pick<ShardView, 'situation' | 'paused' | 'primary' | 'members' | 'problems' | 'keylessTables'> {
   const { operator, backup, processes = [] } = status ?? {};
+  const { keylessTables = [] } = operator ?? {};
   const problems = [
     status === undefined && 'not running',
     ...processes.map(({ name, state }) => state !== 'running' && `${name} is ${state}`),
@@ -64,5 +68,6 @@ export function shardHealth(
       lagSeconds,
     })),
     problems: problems.filter((problem) => typeof problem === 'string'),
+    ...(keylessTables.length > 0 && { keylessTables }),
   };
 }

@@ -2,6 +2,7 @@ import type { BackupView } from '../../backup/status.ts';
 import { fetchJson } from '../../common/http.ts';
 import { LOOPBACK } from '../../common/names.ts';
 import type { VirtualIpSettings } from '../../config/sections/virtual-ip.ts';
+import type { KeylessTable } from '../../operator/decide/keyless.ts';
 import type { Applying } from '../../operator/diagnose/applying.ts';
 import type { MemberDiagnosis } from '../../operator/diagnose/diagnosis.ts';
 import type { EventDetails } from '../../operator/journal.ts';
@@ -62,6 +63,8 @@ export interface OperatorView {
   readonly situation?: string;
   readonly decision?: DecisionView | null;
   readonly members: readonly MemberView[];
+  /** The largest tables without a primary key. Operators up to 0.3.0 send none. */
+  readonly keylessTables?: readonly KeylessTable[];
   readonly events: readonly EventView[];
 }
 

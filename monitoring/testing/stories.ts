@@ -97,6 +97,11 @@ export const STORIES: readonly Story[] = [
     firing: { '14m': [], '15m': ['ReplicationLag member="mysql-1"'] },
   },
   {
+    name: 'a large table without a key alerts once, until it has one',
+    series: both('keyless_table_rows', '50000x29 stale', ',table="visit",statement="ALTER"'),
+    firing: { '14m': [], '15m': ['TableWithoutKey table="visit" statement="ALTER"'], '31m': [] },
+  },
+  {
     name: 'blocked writes alert once after a minute, and resolve',
     series: {
       ...both('writes_blocked', '0x9 1x4 0x45'),

@@ -110,15 +110,8 @@ function describeOutsideReplicas(member: AnsweringMember): readonly string[] {
 
 /** What endangers no data. */
 function describeAdvice(inspection: Inspection | undefined): readonly string[] {
-  const { withoutPrimaryKey = [], wildcardGrants = [] } = inspection ?? {};
-  return [
-    ...(withoutPrimaryKey.length === 0
-      ? []
-      : [
-          `add a primary key to ${list(withoutPrimaryKey)}, or changes there can cause replication lag`,
-        ]),
-    ...(wildcardGrants.length === 0
-      ? []
-      : [`grants on ${list(wildcardGrants)} have no effect: grant on exact schema names instead`]),
-  ];
+  const { wildcardGrants = [] } = inspection ?? {};
+  return wildcardGrants.length === 0
+    ? []
+    : [`grants on ${list(wildcardGrants)} have no effect: grant on exact schema names instead`];
 }

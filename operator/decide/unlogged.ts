@@ -1,4 +1,5 @@
 import { EMPTY_GTID_SET, ofServer, subtract, type GtidSet } from '../../common/gtid.ts';
+import type { KeylessTable } from './keyless.ts';
 import { everything, type MemberStatus } from './observation.ts';
 
 /*
@@ -63,8 +64,7 @@ export interface Inspection {
   /** Variables that holdfast relies on, and that `SET PERSIST` overrides. */
   readonly persisted: readonly string[];
   readonly foreignTables: readonly ForeignTable[];
-  /** Qualified and quoted names. */
-  readonly withoutPrimaryKey: readonly string[];
+  readonly keylessTables: readonly KeylessTable[];
   /** Schema patterns in grants. They match nothing, since `partial_revokes` is on. */
   readonly wildcardGrants: readonly string[];
   /** Accounts of replicas that acknowledge commits, but are no members. MySQL counts them too. */

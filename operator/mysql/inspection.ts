@@ -1,6 +1,7 @@
 import { USERS } from '../../common/names.ts';
 import type { Bypass, ForeignTable, Inspection } from '../decide/unlogged.ts';
 import { quoted } from './identifier.ts';
+import { readKeylessTables } from './keyless-tables.ts';
 import { errnoOf, type Row } from './session.ts';
 
 type Run = (sql: string) => Promise<readonly Row[]>;
@@ -95,7 +96,7 @@ export async function readVariables(run: Run): Promise<Variables> {
 }
 
 /** Reads the tables, grants, replicas and persisted variables that need attention. */
-export async function readCatalog(run: Run): Promise<Catalog> {
+export async function readCatalog(run: Run, before?: Catalog): Promise<Catalog> {
   const rows = (await ifAllowed(run, CATALOG_STATEMENT)).map((row) => row['found'] as Row);
   const of = (kind: string): readonly Row[] => rows.filter((row) => row['kind'] === kind);
   const qualified = ({ db, name }: Row): string => `${quoted(db)}.${quoted(name)}`;
@@ -106,7 +107,7 @@ export async function readCatalog(run: Run): Promise<Catalog> {
   }
   return {
     foreignTables,
-    withoutPrimaryKey: of('key').map(qualified),
+    keylessTables: (await readKeylessTables(run, of('key'))) ?? before?.keylessTables ?? [],
     wildcardGrants: of('grant').map(({ name }) => String(name)),
     outsideReplicas: [...new Set(of('replica').map(({ name }) => String(name)))],
     persisted: of('persisted').map(({ name }) => String(name)),

@@ -88,7 +88,7 @@ export class Inspector {
     if (before !== undefined) this.#inspection = { ...before, ...variables };
     if (before !== undefined && !withCatalog) return { ...before, ...variables };
     this.#catalogAt = clock.now();
-    this.#inspection = { ...(await readCatalog(run)), ...variables };
+    this.#inspection = { ...(await readCatalog(run, before)), ...variables };
     return this.#inspection;
   }
 }

@@ -86,6 +86,17 @@ const rowLocked = (fired: Fired): Fault =>
     );
   });
 
+const keylessTable = (fired: Fired): Fault =>
+  inSteps(async (stage, steps) => {
+    await withSql(stage.stack, (await primary(stage)).name, async (sql) => {
+      await sql.query(`CREATE TABLE ${DATABASE}.keyless (n INT)`);
+      await sql.query(`INSERT INTO ${DATABASE}.keyless VALUES (0)${', (0)'.repeat(20_000)}`);
+      steps.did('A table without a primary key was filled.');
+      steps.saw(await fired());
+      await sql.query(`DROP TABLE ${DATABASE}.keyless`);
+    });
+  });
+
 const repositoryLost = (fired: Fired): Fault =>
   inSteps(async ({ own }, steps) => {
     const repository = own?.env['BACKUP_REPOSITORY'];
@@ -153,6 +164,7 @@ export const CAUSES: readonly Cause[] = [
     fault: tableLocked,
   },
   { name: 'a transaction holds a row lock', fires: ['HoldfastRowLockHeld'], fault: rowLocked },
+  { name: 'a large table has no key', fires: ['HoldfastTableWithoutKey'], fault: keylessTable },
   {
     name: 'the backup repository disappears',
     fires: ['HoldfastBackupFailing'],

@@ -1,0 +1,38 @@
+/** A column of a table without a primary key. */
+export interface Column {
+  /** Quoted. */
+  readonly name: string;
+  readonly isAutoIncrement: boolean;
+  /** MySQL requires the columns of the partitioning expression in every unique key. */
+  readonly isPartitioning: boolean;
+}
+
+const ROW_ID = '`holdfast_row_id`';
+const ROW_HASH = '`holdfast_row_hash`';
+
+/**
+ * The SQL that gives a table a primary key, or what remains of it after an interruption.
+ *
+ * Each member numbers the rows itself, and concurrent inserts leave them in a different order on
+ * each. So they are sorted first: by a hash, because a collation can treat different values as
+ * equal. The primary key comes last, because ALTER TABLE ignores ORDER BY when there is one.
+ * @param table qualified and quoted
+ */
+export function addKeyStatement(table: string, columns: readonly Column[]): string {
+  const names = columns.map(({ name }) => name);
+  const counter = columns.find(({ isAutoIncrement }) => isAutoIncrement)?.name;
+  const partitioning = columns.filter((one) => one.isPartitioning).map(({ name }) => name);
+  const key = `ADD PRIMARY KEY (${[...new Set([counter ?? ROW_ID, ...partitioning])].join(', ')})`;
+  const hasHash = names.includes(ROW_HASH);
+  if (counter !== undefined && !hasHash) return `ALTER TABLE ${table} ${key};`;
+  const steps = [
+    `ADD ${ROW_HASH} BINARY(64) AS (SHA2(JSON_ARRAY(${names.join(', ')}), 256)) INVISIBLE`,
+    `ADD ${ROW_ID} BIGINT UNSIGNED AUTO_INCREMENT INVISIBLE, ADD KEY (${ROW_ID}), ORDER BY ${ROW_HASH}`,
+    `DROP ${ROW_HASH}, DROP KEY ${ROW_ID}, ${key}`,
+  ];
+  const done = Number(hasHash) + Number(counter !== undefined);
+  return steps
+    .slice(done)
+    .map((step) => `ALTER TABLE ${table} ${step};`)
+    .join(' ');
+}
