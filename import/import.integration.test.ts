@@ -84,9 +84,10 @@ const LEFTOVERS = `SELECT schema_name FROM information_schema.schemata
 const ACCOUNTS = "SELECT user FROM mysql.user WHERE user NOT LIKE '%definer%' ORDER BY 1";
 
 const primaryKeys = (database: string): string => `SELECT table_name, engine,
-    GROUP_CONCAT(column_name ORDER BY seq_in_index)
-  FROM information_schema.tables JOIN information_schema.statistics USING (table_schema, table_name)
-  WHERE table_schema = '${database}' AND index_name = 'PRIMARY' GROUP BY 1, 2 ORDER BY 1`;
+    IFNULL(GROUP_CONCAT(IF(index_name = 'PRIMARY', column_name, NULL) ORDER BY seq_in_index), 'none')
+  FROM information_schema.tables
+    LEFT JOIN information_schema.statistics USING (table_schema, table_name)
+  WHERE table_schema = '${database}' AND table_type = 'BASE TABLE' GROUP BY 1, 2 ORDER BY 1`;
 
 async function assertShop(database: string): Promise<void> {
   await stack.assertEverywhere(
@@ -103,10 +104,10 @@ async function assertShop(database: string): Promise<void> {
     'café `x InnoDB id',
     'customer InnoDB id',
     'line InnoDB bill,n',
-    'shop InnoDB holdfast_row_id',
+    'shop InnoDB none',
     'ticket InnoDB n',
-    'visit InnoDB my_row_id',
-    'yearly InnoDB holdfast_row_id,year',
+    'visit InnoDB none',
+    'yearly InnoDB none',
   ]);
   assert.deepEqual(await stack.query(`SELECT * FROM ${database}.big`), ['2 40.00 1']);
   assert.equal((await stack.query(`CALL ${database}.path()`))[0], 'C:\\');
@@ -128,6 +129,7 @@ test('imports --all-databases without its accounts', LIMIT, async () => {
   assert.match(output, /^Skipped SET: .*gtid_purged/m);
   assert.match(output, /^Skipped system databases, including the accounts in them: mysql$/m);
   assert.match(output, /^Converted from MyISAM to InnoDB: shop.line, shop.visit$/m);
+  assert.match(output, /^No primary key in the dump: shop.shop, shop.visit, shop.yearly$/m);
   assert.match(output, /^Imported 9 tables, 3 views, .* into crm, shop: 16 rows in /m);
   await assertShop('shop');
   await stack.assertEverywhere(ACCOUNTS, untouched);
@@ -162,7 +164,7 @@ test("imports phpMyAdmin's dump, saved with a BOM and CRLF", LIMIT, async () => 
     'author InnoDB id',
     'hit InnoDB n',
     'post InnoDB id',
-    'tag InnoDB my_row_id',
+    'tag InnoDB none',
   ]);
   await stack.query("INSERT INTO blog.author (name) VALUES ('new')");
   assert.deepEqual(await stack.query('SELECT id FROM blog.author'), ['0', '5', '9']);

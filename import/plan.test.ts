@@ -86,7 +86,6 @@ const REFUSED: Readonly<Record<string, readonly [content: string | Buffer, messa
     'CREATE TABLE t (a INT REFERENCES holdfast_operator.epoch (id));',
     /system table/,
   ],
-  'a table that cannot get a key': ['CREATE TABLE t (a INT) PARTITION BY HASH (a);', /nullable/],
   'an ambiguous character set': [`SET NAMES gbk; ${TABLE}`, /--default-character-set=utf8mb4/],
   'only system tables': [`USE mysql; ${TABLE}`, /nothing to import/],
   'an oversized statement': [

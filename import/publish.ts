@@ -70,7 +70,7 @@ export class Publisher {
     return moves;
   }
 
-  /** Finds what would leave a table without a primary key, or make the RENAME fail. */
+  /** Finds what would make the RENAME fail. */
   async #checkStaged(session: DumpSession, moves: readonly Move[]): Promise<void> {
     const constraintsIn = (database: string): Promise<readonly (readonly string[])[]> =>
       session.query(`SELECT table_name, constraint_type, LOWER(constraint_name)
@@ -78,11 +78,6 @@ export class Publisher {
     for (const [staging, group] of Map.groupBy(moves, (move) => move.staging)) {
       const [target, names] = [group[0]?.target ?? '', new Set(group.map(({ name }) => name))];
       const staged = (await constraintsIn(staging)).filter(([table = '']) => names.has(table));
-      const keyed = new Set(
-        staged.filter(([, type]) => type === 'PRIMARY KEY').map(([name]) => name),
-      );
-      for (const name of names.values().filter((one) => !keyed.has(one)))
-        throw new Refusal(`The dump leaves ${target}.${name} without a primary key. Add one.`);
       const taken = new Set(staged.map(([, type, name]) => `${type} ${name}`));
       for (const [table = '', type = '', name] of await constraintsIn(target)) {
         if (names.has(table) || !/^[FC]/.test(type) || !taken.has(`${type} ${name}`)) continue;

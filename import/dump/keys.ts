@@ -1,15 +1,11 @@
-import { Refusal } from '../errors.ts';
 import type { Notes } from '../notes.ts';
 import type { Altered, Created } from './tables.ts';
-
-const ROW_ID = '`holdfast_row_id`';
 
 /**
  * Decides the keys that a CREATE TABLE statement needs in addition.
  *
- * Every table gets its primary key when it is created. phpMyAdmin adds the key after the rows,
- * where it would conflict with the one that the server has generated. In a few cases the server
- * cannot generate a key, and fails.
+ * A primary key is created with its table. phpMyAdmin adds it after the rows, which would rebuild
+ * the table, and conflict with a key that `sql_generate_invisible_primary_key` has generated.
  */
 export class Keys {
   /** The line of the ALTER TABLE statement whose primary key moves into CREATE TABLE. */
@@ -17,16 +13,14 @@ export class Keys {
   #primaryKey: string | undefined;
   #autoIncrement: string | undefined;
   readonly #indexed: string[];
-  readonly #created: Pick<Created, 'hasPrimaryKey' | 'partitionedBy'>;
-  readonly #hasRowIdName: boolean;
+  readonly #created: Pick<Created, 'hasPrimaryKey' | 'isPartitioned'>;
 
   constructor(created: Created) {
     // Copies: substrings would keep chunks of the file in memory.
-    const { hasPrimaryKey, partitionedBy, autoIncrement, indexed } = structuredClone(created);
-    this.#created = { hasPrimaryKey, partitionedBy };
+    const { hasPrimaryKey, isPartitioned, autoIncrement, indexed } = structuredClone(created);
+    this.#created = { hasPrimaryKey, isPartitioned };
     this.#autoIncrement = autoIncrement;
     this.#indexed = indexed.map(bare);
-    this.#hasRowIdName = created.columns.some(({ name }) => name.toLowerCase() === 'my_row_id');
   }
 
   alter(altered: Altered, line: number): void {
@@ -38,35 +32,19 @@ export class Keys {
     this.#indexed.push(bare(primaryKey.firstColumn ?? ''));
   }
 
-  /** @returns definitions for the table's list of columns and keys @throws Refusal */
+  /** @returns definitions for the table's list of columns and keys */
   additions(table: string, notes: Notes): readonly string[] {
     const counter = this.#autoIncrement;
-    if (!this.#created.hasPrimaryKey && this.#primaryKey === undefined)
-      return this.#newPrimaryKey(table, notes);
+    const isKeyless = !this.#created.hasPrimaryKey && this.#primaryKey === undefined;
+    if (isKeyless && counter !== undefined && !this.#created.isPartitioned) {
+      notes.add('Made the AUTO_INCREMENT column the primary key', table);
+      return [`PRIMARY KEY (${counter})`];
+    }
+    if (isKeyless) notes.add('No primary key in the dump', table);
     const moved = this.#primaryKey === undefined ? [] : [this.#primaryKey];
     if (counter === undefined || this.#indexed.includes(bare(counter))) return moved;
     notes.add('Added the index that InnoDB needs on an AUTO_INCREMENT column', table);
     return [...moved, `KEY (${counter})`];
-  }
-
-  #newPrimaryKey(table: string, notes: Notes): readonly string[] {
-    const { partitionedBy } = this.#created;
-    if (partitionedBy?.some(({ isNullable }) => isNullable) === true) {
-      throw new Refusal(
-        `The table ${table} has no primary key, and none can be added because ` +
-          'it is partitioned by a nullable column. Add a primary key, or remove the partitioning.',
-      );
-    }
-    const counter = this.#autoIncrement;
-    const columns = [counter ?? ROW_ID, ...(partitionedBy ?? []).map(({ text }) => text)];
-    const key = `PRIMARY KEY (${[...new Set(columns)].join(', ')})`;
-    if (counter !== undefined) {
-      notes.add('Made the AUTO_INCREMENT column the primary key', table);
-      return [key];
-    }
-    notes.add('Added an invisible primary key', table);
-    if (partitionedBy === undefined && !this.#hasRowIdName) return [];
-    return [`${ROW_ID} BIGINT UNSIGNED NOT NULL AUTO_INCREMENT INVISIBLE`, key];
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Notes } from '../notes.ts';
-import type { Cursor, Named } from './cursor.ts';
+import type { Named } from './cursor.ts';
 import type { TableStep } from './steps.ts';
 import { type Edit, findWords, removal, splitList, type Token } from './tokens.ts';
 
@@ -29,20 +29,11 @@ interface Definition {
   readonly autoIncrement: string | undefined;
 }
 
-export interface Column {
-  /** As it is written, with its quotes. */
-  readonly text: string;
-  readonly name: string;
-  readonly isNullable: boolean;
-}
-
 export interface Created extends Definition {
-  readonly columns: readonly Column[];
   readonly hasPrimaryKey: boolean;
   /** The first column of each index, as it is written. */
   readonly indexed: readonly string[];
-  /** Undefined for a table without partitions. */
-  readonly partitionedBy: readonly Column[] | undefined;
+  readonly isPartitioned: boolean;
   /** The position of the parenthesis that closes the list of columns and keys. */
   readonly listEnd: number;
 }
@@ -72,11 +63,7 @@ export function readCreate(step: TableStep, notes?: Notes): Created {
   const [list, options] = [tokens.slice(1, closing), tokens.slice(closing + 1)];
   const items = splitList(list, 1);
   const isKey = (item: readonly Token[]): boolean => KEY_WORDS.test(item[0]?.word ?? '');
-  const columns = items.filter((item) => !isKey(item)).flatMap((item) => columnIn(cursor, item));
-  const partitions = findWords(options, 'PARTITION BY');
-  const mentioned = new Set(options.slice(partitions).map((token) => cursor.nameOf(token)));
   return {
-    columns,
     edits: convertOptions(step, options, notes),
     references: referencesIn(step, list),
     autoIncrement: items.find((item) => has(item, 'AUTO_INCREMENT'))?.[0]?.text,
@@ -85,16 +72,9 @@ export function readCreate(step: TableStep, notes?: Notes): Created {
       if (isKey(item)) return firstColumn(item) ?? [];
       return has(item, 'KEY') || has(item, 'UNIQUE') ? (item[0]?.text ?? []) : [];
     }),
-    partitionedBy:
-      partitions === -1 ? undefined : columns.filter(({ name }) => mentioned.has(name)),
+    isPartitioned: has(options, 'PARTITION BY'),
     listEnd: tokens[closing]?.start ?? 0,
   };
-}
-
-function columnIn(cursor: Cursor, item: readonly Token[]): readonly Column[] {
-  const [first] = item;
-  if (first === undefined) return [];
-  return [{ text: first.text, name: cursor.nameOf(first), isNullable: !has(item, 'NOT NULL') }];
 }
 
 /** @throws Refusal */
