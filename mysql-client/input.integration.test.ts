@@ -14,6 +14,10 @@ const SCHEMA = [
   'CREATE TABLE note (id BIGINT AUTO_INCREMENT PRIMARY KEY, body TEXT, doc JSON, `a.b?` INT)',
   'CREATE VIEW note_view AS SELECT id, body FROM note',
   'CREATE TABLE keyless (body TEXT)',
+  `CREATE TABLE visit (page VARCHAR(9), price DECIMAL(4, 1), ratio FLOAT, doc JSON, photo BLOB,
+    place POINT DEFAULT (POINT(1, 2)), token CHAR(36) DEFAULT (UUID()))`,
+  'CREATE TRIGGER trimmed BEFORE INSERT ON visit FOR EACH ROW SET NEW.page = TRIM(NEW.page)',
+  'CREATE TABLE coupon (code CHAR(36) NOT NULL DEFAULT (UUID()) UNIQUE, body TEXT)',
   'CREATE TABLE keyless_id (id INT, body TEXT)',
   'CREATE TABLE ticket (number INT AUTO_INCREMENT PRIMARY KEY, body TEXT)',
   'CREATE TABLE country (code VARCHAR(10) PRIMARY KEY)',
@@ -48,6 +52,8 @@ const account = {
 const migrate = (name: string, statements: readonly string[]): Promise<void> =>
   db.migrate([{ name, statements }], { account, signal: AbortSignal.timeout(60_000) });
 await migrate('schema', SCHEMA);
+await operator.query('SET SESSION sql_generate_invisible_primary_key = ON');
+await operator.query('CREATE TABLE generated_key (body TEXT)');
 after(async () => {
   operator.destroy();
   await db.close();
@@ -76,7 +82,8 @@ test('concurrent inserts get their own ids when some bring one', LIMIT, async ()
 });
 
 for (const [table, column] of [
-  ['keyless', 'my_row_id'],
+  ['generated_key', 'my_row_id'],
+  ['coupon', 'code'],
   ['ticket', 'number'],
   ['holdfast.note', 'id'],
   ['note_view', 'id'],
@@ -98,6 +105,30 @@ test('insert returns keys that MySQL does not generate', LIMIT, async () => {
   assert.deepEqual((await db.insert('seat', { hall: 1, place: 2 })).result, { hall: 1, place: 2 });
   const returning = { "it's": '`a.b?`' };
   assert.deepEqual((await db.insert('note', { 'a.b?': 4 }, { returning })).result, { "it's": 4 });
+});
+
+test('inserts into a table without a key are applied once', LIMIT, async () => {
+  const insert = async (once: string): Promise<unknown> =>
+    (await db.insert('holdfast.keyless', { body: 'same' }, { once })).result;
+  assert.deepEqual(await Promise.all(['k1', 'k2', 'k1'].map(insert)), [{}, {}, {}]);
+  assert.equal(await value(operator, 'SELECT COUNT(*) FROM keyless'), 2);
+  assert.equal(await idOf('keyless_id', { body: 'no id' }), null);
+});
+
+test('equal inserts into a table without a key return their own rows', LIMIT, async () => {
+  const returning = { page: 'page', price: 'price', doc: 'doc', token: 'token' };
+  const row = { price: 1.26, ratio: 0.1, doc: { a: 'é' }, photo: Buffer.from([255]) };
+  const tokens = await Promise.all(
+    ["'?", "'?", " '? ", "'?", " '? ", "'?"].map(async (page) => {
+      const options = { returning, guard: 'DO 1 -- a comment' };
+      const { result } = await db.insert<{ token: string }>('visit', { ...row, page }, options);
+      const { token, ...rest } = result;
+      assert.deepEqual(rest, { page: "'?", price: 1.3, doc: { a: 'é' } });
+      return token;
+    }),
+  );
+  const stored = await value(operator, 'SELECT GROUP_CONCAT(token ORDER BY token) FROM visit');
+  assert.equal(tokens.toSorted().join(), stored);
 });
 
 test('ids beyond 2^53 keep their digits', LIMIT, async () => {
@@ -129,7 +160,9 @@ test('insert refuses a row that it cannot identify, and spares its batch', LIMIT
 
 test('insert follows a table whose key changes', LIMIT, async () => {
   await migrate('create', ['CREATE TABLE evolving (body TEXT)']);
-  assert.equal(await idOf('evolving', { body: 'old' }), 1);
+  assert.equal(await idOf('evolving', { body: 'keyless' }), undefined);
+  await migrate('add a key', ['ALTER TABLE evolving ADD n INT AUTO_INCREMENT PRIMARY KEY']);
+  assert.equal(await idOf('evolving', { body: 'old' }), 2);
   await migrate('recreate', [
     'DROP TABLE evolving',
     'CREATE TABLE evolving (name CHAR(3) PRIMARY KEY)',

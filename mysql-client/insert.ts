@@ -2,6 +2,7 @@ import { escapeId } from 'mysql2';
 import { unlessAborted } from './async.ts';
 import { type BatchPace, Batches } from './batches.ts';
 import { type DriverError, KEY_DELETED, classify, isRefusal } from './errors.ts';
+import { withKeylessResult } from './keyless.ts';
 import {
   BEGIN,
   type Claim,
@@ -13,7 +14,9 @@ import {
 } from './once.ts';
 import type { Attempt, Write, Writer } from './retry.ts';
 import {
+  type Column,
   type TableKey,
+  describeTable,
   generatedColumn,
   quoted,
   rowNotFound,
@@ -35,7 +38,7 @@ export interface Insert {
   readonly returning: Returning;
   readonly claim: Claim;
   /** An SQL condition that finds the new row. Default: by a generated `id`. */
-  readonly where?: string;
+  readonly where?: string | undefined;
   /** Statements that run before it. */
   readonly guard?: string | undefined;
 }
@@ -75,13 +78,20 @@ export class Inserts {
       );
       if (key instanceof Error) return this.#writer.confirmRefusal(key, attempt, claim);
       const where = whereInserted(key, row);
-      if (where === undefined || misses > 1) {
+      if ((where ?? key.keyless) === undefined || misses > 1) {
         this.#keys.delete(table);
         return this.#writer.confirmRefusal(rowNotFound(table), attempt, claim);
       }
       const insert = { ...requested, returning: requested.returning ?? key.returning, where };
       const generated = generatedColumn(key, row);
       try {
+        if (key.keyless !== undefined) {
+          // No error would reveal that the table has got a key.
+          this.#keys.delete(table);
+          // A miss means that a value was not stored as given.
+          const write = toKeylessWrite(insert, key.keyless, misses === 0 ? row : {});
+          return await this.#writer.execute(write, attempt);
+        }
         return await (isRetry || generated === undefined
           ? this.#alone(insert, attempt)
           : this.#batchesFor(insert, generated, attempt.primary).add(insert, signal));
@@ -99,8 +109,8 @@ export class Inserts {
     const known = this.#keys.get(table);
     if (known !== undefined) return known;
     const key = this.#writer
-      .onPrimary({ primary }, (session) => session.send('SHOW COLUMNS FROM ??', [table]))
-      .then(({ sets }) => toTableKey(sets[0] ?? []));
+      .onPrimary({ primary }, (session) => session.send(describeTable(table)))
+      .then(({ sets }) => toTableKey(sets));
     this.#keys.set(table, key);
     key.catch(() => this.#keys.delete(table));
     return key;
@@ -221,6 +231,12 @@ const before = (guard: string | undefined): string =>
   guard === undefined ? '' : `${guard.replace(/;\s*$/, '')}\n; `;
 
 const columnsOf = (row: Insert['row']): string => Object.keys(row).map(quoted).join(', ');
+
+const toKeylessWrite = (
+  { guard, ...insert }: Insert,
+  columns: readonly Column[],
+  expected: Insert['row'],
+): Write => withKeylessResult(toWrite(insert), before(guard), { ...insert, columns, expected });
 
 /** An insert that shares its transaction with no other. */
 export const toWrite = ({

@@ -1,29 +1,49 @@
 import { escape, escapeId } from 'mysql2';
-import type { Row } from './connections.ts';
+import type { Results, Row } from './connections.ts';
 import { InvalidInput } from './errors.ts';
 import type { Returning } from './once.ts';
 
+export interface Column {
+  readonly name: string;
+  /** Such as `varchar(20)`. */
+  readonly type: string;
+}
+
 /** The columns by which a newly inserted row is found again. */
 export interface TableKey {
-  /** The AUTO_INCREMENT column. In a table created without a primary key it is `my_row_id`. */
+  /** The AUTO_INCREMENT column. */
   readonly generated: string | undefined;
   readonly primary: readonly string[];
+  /** All columns of a table that has neither a primary key nor an AUTO_INCREMENT column. */
+  readonly keyless: readonly Column[] | undefined;
   /** What an insert returns by default. */
   readonly returning: Returning;
 }
 
 export const quoted = (column: string): string => escapeId(column, true);
 
-/** @param columns the result of SHOW COLUMNS */
-export function toTableKey(columns: readonly Row[]): TableKey {
+/** The statements whose results {@link toTableKey} takes. @param table may have its database */
+export function describeTable(table: string): string {
+  const [name, database] = table.split('.').toReversed();
+  const schema = database === undefined ? 'DATABASE()' : escape(database);
+  const where = `TABLE_SCHEMA = ${schema} AND TABLE_NAME = ${escape(name)}`;
+  return `SHOW COLUMNS FROM ${escapeId(table)};
+    SELECT 1 FROM information_schema.tables WHERE ${where} AND TABLE_TYPE = 'BASE TABLE'
+      AND NOT EXISTS (
+        SELECT 1 FROM information_schema.statistics WHERE ${where} AND INDEX_NAME = 'PRIMARY')`;
+}
+
+export function toTableKey([columns = [], withoutPrimaryKey = []]: Results['sets']): TableKey {
   const named = (field: string, pattern: RegExp): readonly string[] =>
     columns
       .filter((column) => pattern.test(String(column[field])))
       .map((column) => String(column['Field']));
   const [id] = named('Field', /^id$/i);
   const primary = named('Key', /^PRI$/);
+  const [counter] = named('Extra', /auto_increment/);
+  const isKeyless = withoutPrimaryKey.length > 0 && counter === undefined;
   // A view shows neither its keys nor AUTO_INCREMENT.
-  const [generated = primary.length === 0 ? id : undefined] = named('Extra', /auto_increment/);
+  const generated = counter ?? (primary.length === 0 && !isKeyless ? id : undefined);
   const binary = named('Type', /binary|blob/);
   const sqlOf = (name: string): string =>
     binary.includes(name) ? `HEX(${quoted(name)})` : quoted(name);
@@ -32,11 +52,14 @@ export function toTableKey(columns: readonly Row[]): TableKey {
     single === undefined
       ? Object.fromEntries(primary.map((name) => [name, sqlOf(name)]))
       : { id: sqlOf(single) };
-  return { generated, primary, returning };
+  const keyless = isKeyless
+    ? columns.map((column) => ({ name: String(column['Field']), type: String(column['Type']) }))
+    : undefined;
+  return { generated, primary, keyless, returning };
 }
 
 /** Column names are case-insensitive. Undefined when the row leaves the value to MySQL. */
-function valueOf(row: Row, column: string): unknown {
+export function valueOf(row: Row, column: string): unknown {
   const name = Object.keys(row).find((key) => key.toLowerCase() === column.toLowerCase());
   return name === undefined ? undefined : (row[name] ?? undefined);
 }

@@ -1,0 +1,60 @@
+import { escape, escapeId, raw } from 'mysql2';
+import type { Row } from './connections.ts';
+import { type Returning, toJsonObject } from './once.ts';
+import type { Write } from './retry.ts';
+import { type Column, quoted, valueOf } from './table-key.ts';
+
+/** What is needed to read a new row from a table without a key. */
+export interface KeylessLookup {
+  readonly table: string;
+  readonly columns: readonly Column[];
+  readonly returning: Returning;
+  /** Values that the row is expected to have. They only narrow the search. */
+  readonly expected: Row;
+}
+
+/** Replaces the transaction that has just begun with one that does not see concurrent writes. */
+const SNAPSHOT = 'ROLLBACK; SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION';
+
+/** Compares the values that MySQL does not round or convert. */
+function narrowing({ columns, expected }: KeylessLookup): string {
+  const conditions = columns.flatMap(({ name, type }) => {
+    const value = valueOf(expected, name);
+    const isExact =
+      typeof value === 'string'
+        ? /^\w*(?:char|text)\b/.test(type)
+        : Number.isSafeInteger(value) && /^(?:tiny|small|medium|big)?int\b/.test(type);
+    return isExact ? [`${quoted(name)} = ${escape(value as string | number)}`] : [];
+  });
+  return conditions.join(' AND ') || 'TRUE';
+}
+
+/**
+ * Gives an INSERT into a table without a key its result, which is NULL if the row is not found.
+ *
+ * The given values do not identify the row: an older one may have them too, with other defaults.
+ * But within one snapshot, the XOR of the hashes of all rows changes by the hash of the new row.
+ * `SELECT … INTO` takes no locks, unlike a subquery in another statement.
+ * @param guard statements that run first, with their semicolon
+ */
+export function withKeylessResult(insert: Write, guard: string, lookup: KeylessLookup): Write {
+  const { table, columns, returning } = lookup;
+  const result = toJsonObject(returning);
+  if (Object.keys(returning).length === 0) return { ...insert, sql: guard + insert.sql, result };
+  // JSON functions refuse a VECTOR.
+  const cells = columns
+    .map(({ name, type }) => (type.startsWith('vector') ? `HEX(${quoted(name)})` : quoted(name)))
+    .join(', ');
+  const hash = `CAST(CONV(LEFT(SHA2(JSON_ARRAY(${cells}), 256), 16), 16, 10) AS UNSIGNED)`;
+  const rows = `FROM ${escapeId(table)} WHERE ${narrowing(lookup)}`;
+  const before = `SELECT BIT_XOR(${hash}) ${rows} INTO @holdfast_before`;
+  const after = `SELECT BIT_XOR(${hash}) ${rows} INTO @holdfast_after;
+    SELECT (SELECT ${result} ${rows} AND ${hash} = @holdfast_before ^ @holdfast_after LIMIT 1)
+      INTO @holdfast_result`;
+  return {
+    ...insert,
+    sql: `${SNAPSHOT}; ${guard}?; ${insert.sql}; ?`,
+    values: [raw(before), ...insert.values, raw(after)],
+    result: 'CAST(@holdfast_result AS JSON)',
+  };
+}
