@@ -100,7 +100,7 @@ async function run(
 }
 
 const files = command.args.map((path) =>
-  parseSession(basename(path, '.sql'), readFileSync(path, 'utf8')),
+  parseSession(basename(path).split('.')[0] ?? path, readFileSync(path, 'utf8')),
 );
 if (options.mysql !== undefined) {
   if (!existsSync(join(options.mysql, 'mysqld'))) command.error(`${options.mysql} has no mysqld.`);

@@ -4,7 +4,7 @@ import { valueOf, type Response } from './client/response.ts';
 import { Contention, CONTENTION_SCHEMA } from './contention.ts';
 import { judge, type Finding, type Verdict } from './judge/verdict.ts';
 import { hasFault, type Mode, type Session, type Timing } from './script.ts';
-import { onPrimary, settle, startBed } from './servers/cluster.ts';
+import { mapOnPrimary, onPrimary, settle, startBed } from './servers/cluster.ts';
 import { Databases, type Database } from './servers/databases.ts';
 import { kill, switchover } from './servers/faults.ts';
 import { Stock } from './servers/stock.ts';
@@ -71,22 +71,24 @@ export class Oracle {
       await contention.start(bed);
       const waiting = Map.groupBy(runs, ({ session }) => session.timing);
       await (mode === 'kill' ? kill : switchover)(bed, (timing: Timing) => {
-        for (const run of waiting.get(timing) ?? []) void run.advance(run.session.at + 1);
+        const due = waiting.get(timing) ?? [];
+        for (const run of due) void run.advance(run.session.at + 1);
         waiting.delete(timing);
+        return due.length;
       });
     }
     await Promise.all(runs.map((run) => run.advance(Infinity).then(() => run.client.end())));
     await contention.stop();
 
-    const ended = await onPrimary(bed, runs, async (root, { session, responses, database }) => ({
+    const ended = await mapOnPrimary(bed, runs, async (root, { session, responses, database }) => ({
       session,
       responses,
       tables: await this.#databases.release(root, database),
     }));
-    const [verdicts, [violations = []]] = await Promise.all([
+    const violations = await onPrimary(bed, (root) => contention.check(root));
+    const [verdicts] = await Promise.all([
       Promise.all(ended.map((seen) => judge(seen.session, seen, (script) => stock.run(script)))),
-      onPrimary(bed, [contention], (root) => contention.check(root)),
-      onPrimary(bed, [this.#databases], (root, databases) => databases.endRound(root)),
+      onPrimary(bed, (root) => this.#databases.endRound(root)),
     ]);
     await stock.endRound();
     return { verdicts, violations, contendedCommits: contention.commits };
@@ -98,10 +100,14 @@ export class Oracle {
 
   async #connect(mode: Mode, sessions: readonly Session[]): Promise<readonly Run[]> {
     const port = mode === 'read-port' ? this.bed.readPort : this.bed.port;
-    const lent = await onPrimary(this.bed, sessions, async (root, session) => ({
-      session,
-      database: await this.#databases.acquire(root, session.script),
-    }));
+    const lent: Pick<Run, 'session' | 'database'>[] = [];
+    await onPrimary(this.bed, async (root) => {
+      for (const session of sessions)
+        lent.push({ session, database: await this.#databases.reserve(root, session.script) });
+    });
+    await mapOnPrimary(this.bed, lent, (root, { session, database }) =>
+      this.#databases.fill(root, database, session.script),
+    );
     await settle(this.bed);
     const runs: Run[] = [];
     // A few at a time: after an account's first login, the others skip the slow full authentication.

@@ -35,7 +35,7 @@ export async function planRound(stock: Stock, plan: RoundPlan): Promise<readonly
   for (let index = 0; sessions.length < plan.sessions; index += 1) {
     const lane = index % SCHEMAS;
     const generation = Math.floor((round + 7 * lane) / SCHEMAS);
-    const schema = generateSchema(new Random(seed, generation * SCHEMAS + lane));
+    const schema = generateSchema(new Random(seed, generation * SCHEMAS + lane), lane % 2 === 1);
     const random = new Random(seed, round * 100_000 + index);
     const script = generateScript(random, schema, {
       name: `${seed}-${round}-${index}`,

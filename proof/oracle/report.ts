@@ -26,7 +26,7 @@ export function summary(rounds: readonly Round[]): string {
 }
 
 export const fileNameOf = ({ session, finding }: Verdict): string =>
-  `${finding?.kind}-${finding?.field.replaceAll(' ', '-')}-${session.script.name}.sql`;
+  `${session.script.name}.${finding?.kind}-${finding?.field.replaceAll(' ', '-')}.sql`;
 
 export const fileOf = ({ session, finding }: Verdict): string =>
   formatSession(session, finding?.text ?? '');

@@ -29,7 +29,7 @@ export const GRAMMAR: Readonly<Record<string, readonly string[]>> = {
   read: [
     'SELECT~* FROM~<table> [<where> ]<order>[ LIMIT 2]',
     'SELECT~COUNT(*), SUM(<n>), MAX(id) FROM <table>',
-    'SELECT a.k, b.<n> FROM <table> a [LEFT ]JOIN <other> b USING (k) ORDER BY 1, 2',
+    'SELECT COUNT(a.k), SUM(b.<n>) FROM <table> a [LEFT ]JOIN <other> b USING (k)',
     'WITH~c AS (SELECT * FROM <table>) SELECT * FROM c <order>',
     '(SELECT k FROM <table>) {UNION|UNION ALL|EXCEPT|INTERSECT} (SELECT k FROM <other>) ORDER BY 1',
     '{TABLE|SELECT /*+ NO_BNL() */ * FROM|/*!50000 SELECT */ * FROM}~<table> <order>',

@@ -89,7 +89,7 @@ const OBJECTS = {
   },
 };
 
-export function generateSchema(random: Random): Schema {
+export function generateSchema(random: Random, withPrograms: boolean): Schema {
   const count = random.pick([2, 2, 3]);
   const chosen = new Set<string>();
   while (chosen.size <= count) chosen.add(random.pick(TABLE_NAMES));
@@ -106,7 +106,7 @@ export function generateSchema(random: Random): Schema {
     const constraint = index > 0 && random.chance(0.3) ? parent : '';
     return `CREATE TABLE ${name} (${random.pick(keys)}, ${column} INT DEFAULT 0, ref INT${constraint})`;
   });
-  const kinds = random.chance(0.6) ? (Object.keys(OBJECTS) as ObjectKind[]) : [];
+  const kinds = withPrograms ? (Object.keys(OBJECTS) as ObjectKind[]) : [];
   const objects = kinds.filter((kind) => random.chance(kind === 'trigger' ? 0.65 : 0.45));
   const programs = objects.map((kind) => OBJECTS[kind](random, { tables, column }));
   return { tables, spare, column, objects, statements: [...definitions, ...programs] };

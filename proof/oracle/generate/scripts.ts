@@ -95,7 +95,7 @@ const FEATURES = [
   sequence('SAVEPOINT `commit`', '<write>', '{ROLLBACK [WORK ]TO|RELEASE}~SAVEPOINT `commit`'),
   sequence('<temporary>', '<write>'),
   sequence('<temporary>', '<write>', 'DROP TEMPORARY TABLE <table>'),
-  sequence('LOCK TABLE[S] <table> {READ|WRITE}', '<write>', 'UNLOCK TABLES'),
+  sequence('LOCK TABLE[S] <table> WRITE', '<write>', 'UNLOCK TABLES'),
   sequence(
     '{SELECT|DO} GET_LOCK(DATABASE(), 0)',
     '<write>',

@@ -8,7 +8,7 @@ import { errorOf, failedRun, isDdl, partialRuns } from './histories.ts';
 export interface Finding extends Difference {
   /**
    * `silent`: unlike any permitted stock run. `promise`: error 1213 or a closed connection in a plain
-   * session, or without a fault. `refusal`: error 1235 for a statement that MySQL accepts.
+   * session, or without a fault. `refusal`: error 1235 or 1290 where MySQL returns neither.
    */
   readonly kind: 'silent' | 'promise' | 'refusal';
 }
@@ -35,7 +35,7 @@ function exchangeOf(step: Step, response: Response, stock: Response): Exchange {
   if (valueOf(response, 'closed') !== undefined)
     return { step, response, end: 'closed', onStock: [] };
   const errno = errorOf(response);
-  if (errno === errorOf(stock) || (errno !== 1213 && errno !== 1235))
+  if (errno === errorOf(stock) || ![1213, 1235, 1290].includes(errno))
     return { step, response, end: 'answered', onStock: [step] };
   return {
     step,
@@ -52,6 +52,13 @@ const withoutCounts = (response: Response): Response =>
     { 'affected rows': '0', warnings: '0', info: '' }[name] ?? value,
   ]);
 
+/** On the read port, each open transaction (flag 0x1) is read-only (flag 0x2000). */
+const asReadOnly = (response: Response): Response =>
+  response.map(([name, value]): Field => {
+    const isOpen = name.endsWith('status') && Number(value) % 2 === 1;
+    return [name, isOpen ? `0x${(Number(value) | 0x2000).toString(16)}` : value];
+  });
+
 function compare(
   { script, mode, at, timing }: Session,
   exchanges: readonly Exchange[],
@@ -62,7 +69,8 @@ function compare(
   const differences: Difference[] = [];
   let position = 0;
   for (const [index, { step, response, end, onStock }] of exchanges.entries()) {
-    const expected = stock.responses[position] ?? [];
+    const direct = stock.responses[position] ?? [];
+    const expected = mode === 'read-port' ? asReadOnly(direct) : direct;
     position += onStock.length;
     const difference =
       end === 'answered' ? comparison.difference(expected, response, index >= at) : undefined;

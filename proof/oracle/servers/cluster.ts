@@ -34,20 +34,27 @@ export async function asRoot<T>(
   }
 }
 
-/** Maps the items on a few connections to the primary, even while another member is recovering. */
-export async function onPrimary<T, R>(
+/** Does not wait for a member that is still recovering. */
+export async function onPrimary<T>(
+  bed: GatewayBed,
+  use: (root: Connection) => Promise<T>,
+): Promise<T> {
+  const name = primaryOf(bed.operator);
+  return asRoot(name === undefined ? await bed.primary() : bed.cluster.member(name), use);
+}
+
+/** Maps the items on a few connections at once. */
+export async function mapOnPrimary<T, R>(
   bed: GatewayBed,
   items: readonly T[],
   use: (root: Connection, item: T) => Promise<R>,
 ): Promise<readonly R[]> {
-  const name = primaryOf(bed.operator);
-  const primary = name === undefined ? await bed.primary() : bed.cluster.member(name);
   const queue = items.entries();
   const results: R[] = [];
   const work = async (root: Connection): Promise<void> => {
     for (const [index, item] of queue) results[index] = await use(root, item);
   };
-  await Promise.all(items.slice(0, ROOT_CONNECTIONS).map(() => asRoot(primary, work)));
+  await Promise.all(items.slice(0, ROOT_CONNECTIONS).map(() => onPrimary(bed, work)));
   return results;
 }
 

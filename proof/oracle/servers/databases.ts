@@ -6,7 +6,6 @@ import type { Script } from '../script.ts';
 /** The databases that have one schema. Their account can reach no other. */
 interface Family {
   readonly user: string;
-  readonly created: Promise<unknown>;
   readonly free: Database[];
   idleRounds: number;
   initial?: readonly Table[];
@@ -16,7 +15,8 @@ export interface Database {
   readonly database: string;
   readonly user: string;
   readonly family: Family;
-  idBase: number;
+  /** Of the last script. Undefined until the database exists. */
+  idBase?: number;
 }
 
 interface Table {
@@ -28,6 +28,9 @@ interface Table {
 
 export const select = async <T = string[]>(root: Connection, sql: string): Promise<T[]> =>
   (await root.query({ sql, rowsAsArray: true }))[0] as T[];
+
+/** The counter, and the trace of `innodb_file_per_table = OFF`. */
+const NOT_COMPARED = / AUTO_INCREMENT=\d+| \/\*!50100 TABLESPACE `innodb_system` \*\/|\n/g;
 
 /** By the other columns first, since generated IDs can differ. */
 const sortKey = (row: string): string => row.replaceAll(/\d{5,}/g, '') + row;
@@ -43,7 +46,7 @@ async function readTables(root: Connection, database: string): Promise<readonly 
   return list.map(([name = '', type], index) => ({
     name: escapeId(name),
     kind: type === 'VIEW' ? 'VIEW' : 'TABLE',
-    definition: (results[2 * index]?.[0]?.[1] ?? '').replaceAll(/ AUTO_INCREMENT=\d+|\n/g, ''),
+    definition: (results[2 * index]?.[0]?.[1] ?? '').replaceAll(NOT_COMPARED, ''),
     rows: (results[2 * index + 1] ?? [])
       .map((row) => anonymous(JSON.stringify(row)))
       .sort((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1)),
@@ -55,19 +58,33 @@ export class Databases {
   readonly #families = new Map<string, Family>();
   #names = 0;
 
-  async acquire(root: Connection, script: Script): Promise<Database> {
-    const family = this.#familyOf(root, script);
+  /** Run one at a time: beside other transactions, an account statement can stall a replica for a second. */
+  async reserve(root: Connection, script: Script): Promise<Database> {
+    const family = await this.#familyOf(root, script);
     family.idleRounds = 0;
-    const lent = family.free.pop() ?? (await this.#create(root, family, script));
+    const free = family.free.pop();
+    if (free !== undefined) return free;
+    const [database, { user }] = [this.#name(), family];
+    await root.query(`GRANT ALL ON ${database}.* TO ${user}`);
+    return { database, user, family };
+  }
+
+  /** Gives a reserved database the script's schema and rows. */
+  async fill(root: Connection, lent: Database, script: Script): Promise<void> {
+    const { database, family, idBase } = lent;
+    if (idBase === undefined) {
+      const create = `CREATE DATABASE ${database}; USE ${database}; SET foreign_key_checks = 1`;
+      await root.query([create, ...script.schema].join(';'));
+      family.initial ??= await readTables(root, database);
+    }
     // Rows with higher IDs than any before set the AUTO_INCREMENT counters without DDL.
-    const stale = lent.idBase < (script.idBase ?? 0) ? [] : (family.initial ?? []);
+    const stale = (idBase ?? -1) < (script.idBase ?? 0) ? [] : (family.initial ?? []);
     const counters = stale
       .filter(({ definition }) => definition.includes('AUTO_INCREMENT'))
       .map(({ name }) => `ALTER TABLE ${name} AUTO_INCREMENT = 1`);
     const begin = `USE ${lent.database}; SET foreign_key_checks = 0; BEGIN`;
     await root.query([begin, ...script.rows, 'COMMIT', ...counters].join(';'));
     lent.idBase = script.idBase ?? Infinity;
-    return lent;
   }
 
   /** @returns the rows and the definitions of all tables */
@@ -80,7 +97,7 @@ export class Databases {
       ),
     );
     // Only generated scripts are known to change nothing but tables and views.
-    if (lent.idBase < Infinity && tables.length - added.length === initial.length) {
+    if (lent.idBase !== Infinity && tables.length - added.length === initial.length) {
       for (const { kind, name } of added) await root.query(`DROP ${kind} ${name}`);
       free.push(lent);
     } else await root.query(`DROP DATABASE ${lent.database}`);
@@ -106,23 +123,14 @@ export class Databases {
     }
   }
 
-  #familyOf(root: Connection, { schema }: Script): Family {
+  async #familyOf(root: Connection, { schema }: Script): Promise<Family> {
     const known = this.#families.get(schema.join());
     if (known !== undefined) return known;
     const user = this.#name();
-    const created = root.query(`CREATE USER ${user} IDENTIFIED BY '${PASSWORD}'`);
-    const family = { user, created, free: [], idleRounds: 0 };
+    await root.query(`CREATE USER ${user} IDENTIFIED BY '${PASSWORD}'`);
+    const family = { user, free: [], idleRounds: 0 };
     this.#families.set(schema.join(), family);
     return family;
-  }
-
-  async #create(root: Connection, family: Family, { schema }: Script): Promise<Database> {
-    const [database, { user }] = [this.#name(), family];
-    await family.created;
-    const create = `CREATE DATABASE ${database}; GRANT ALL ON ${database}.* TO ${user}; USE ${database}`;
-    await root.query([create, 'SET foreign_key_checks = 1', ...schema].join(';'));
-    family.initial ??= await readTables(root, database);
-    return { database, user, family, idBase: -1 };
   }
 
   #name(): string {

@@ -8,19 +8,26 @@ import type { Timing } from '../script.ts';
 import { asRoot } from './cluster.ts';
 import { select } from './databases.ts';
 
-/** Makes the sessions with this timing send their next command. */
-export type Send = (timing: Timing) => void;
+/** Makes the sessions with this timing send their next command. @returns their number */
+export type Send = (timing: Timing) => number;
 
 async function binlogEnd(root: Connection): Promise<readonly [file: string, position: number]> {
   const [[file = '', position] = []] = await select(root, 'SHOW BINARY LOG STATUS');
   return [file, Number(position)];
 }
 
-async function untilBinlogIsQuiet(root: Connection): Promise<void> {
-  for (let before = -1, now = 0; now !== before;) {
-    await sleep(80);
-    [before, [, now]] = [now, await binlogEnd(root)];
+/** Waits until so many sessions wait in a commit, or no more arrive. @returns how many do */
+async function waitingCommits(root: Connection, expected: number): Promise<number> {
+  let count = 0;
+  for (let quietPolls = 0; count < expected && quietPolls < 10; quietPolls += 1) {
+    const waiting = (await select(root, 'SHOW PROCESSLIST')).filter(
+      (thread) =>
+        thread[1]?.startsWith('oracle_') && /handler commit|semi-sync/.test(thread[6] ?? ''),
+    );
+    if (waiting.length > count) [count, quietPolls] = [waiting.length, 0];
+    await sleep(30);
   }
+  return count;
 }
 
 /** Kills the primary with commands at each stage. A frozen replica reads its socket when it thaws. */
@@ -32,11 +39,9 @@ export async function kill(bed: GatewayBed, send: Send): Promise<void> {
     const senders = threads.filter((thread) => thread[4]?.startsWith('Binlog Dump'));
     await Promise.all(replicas.map((replica) => replica.freeze()));
     const end = await binlogEnd(root);
-    send('replicated');
-    await untilBinlogIsQuiet(root);
+    const replicated = await waitingCommits(root, send('replicated'));
     for (const [id] of senders) await root.query(`KILL ${id}`);
-    send('unreplicated');
-    await untilBinlogIsQuiet(root);
+    await waitingCommits(root, replicated + send('unreplicated'));
     return end;
   });
   await primary.freeze();

@@ -100,7 +100,8 @@ export class Stock {
   }
 
   async #run(script: Script): Promise<StockRun> {
-    const database = await this.#databases.acquire(this.#root, script);
+    const database = await this.#databases.reserve(this.#root, script);
+    await this.#databases.fill(this.#root, database, script);
     const client = await Client.connect({ ...database, port: this.#port }, script.capabilities);
     const [[status]] = await this.#root.query<RowDataPacket[]>('SHOW BINARY LOG STATUS');
     const binlog = join(this.#guardian.folder, 'data', String(status?.['File']));
