@@ -53,7 +53,6 @@ export class Backend extends Wire {
       BASE_CAPABILITIES |
       choices |
       CAPABILITY.connectWithDb |
-      CAPABILITY.multiResults |
       CAPABILITY.sessionTrack |
       CAPABILITY.deprecateEof |
       (isEncrypted ? CAPABILITY.ssl : 0);
@@ -87,7 +86,9 @@ export class Backend extends Wire {
   async queries(statements: readonly string[]): Promise<readonly Response[]> {
     this.send(statements.map(queryPacket));
     const responses: Response[] = [];
-    for (const _ of statements) responses.push(await this.succeeded());
+    for (const _ of statements)
+      responses.push(await readResponse(this, { type: COM.query, status: 0 }));
+    for (const { error } of responses) if (error !== undefined) throw error;
     return responses;
   }
 

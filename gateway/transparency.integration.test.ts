@@ -44,6 +44,7 @@ test('every way to read the results of the previous statement', async () => {
     ['SELECT LAST_INSERT_ID(), ROW_COUNT()'],
     ['SELECT id FROM r WHERE ROW_COUNT() = 2 AND id = LAST_INSERT_ID()'],
     ['prepared SELECT ROW_COUNT()'],
+    ['prepared SELECT 1 WHERE ROW_COUNT() = 2'],
     ['SELECT @@warning_count, @@error_count, ROW_COUNT()'],
     [
       '/* tag */ SHOW WARNINGS LIMIT 1, 10',

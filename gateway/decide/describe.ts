@@ -23,6 +23,8 @@ const READS = new Map<string, Use>([
 
 /** Unlike the others, these outlast the next statement. */
 const LASTING = new Set<Use>(['foundRows', 'lastInsertId', 'connectionId']);
+const WITH_HIDDEN_SQL = setOf('call prepare execute');
+const CONDITIONS = setOf('where on having');
 const LOCK_FUNCTIONS = setOf('get_lock service_get_read_locks service_get_write_locks');
 /** In these, `@` is usually part of an account name. `SET` has rules of its own. */
 const WITH_ACCOUNTS = setOf('create alter drop rename grant revoke show set');
@@ -58,10 +60,11 @@ function statementOf(outline: Outline, sql: Buffer, context: Context): Statement
     uses,
     names,
     callsRoutine:
-      verb === 'call' ||
-      verb === 'execute' ||
-      (form.kind !== 'ddl' && !calls.isSubsetOf(BUILT_INS)),
+      WITH_HIDDEN_SQL.has(verb) || (form.kind !== 'ddl' && !calls.isSubsetOf(BUILT_INS)),
     hasLockingClause: words.has('update') || words.has('share'),
+    bindsResults:
+      (uses.includes('rowCount') || uses.includes('foundRows')) &&
+      !words.isDisjointFrom(CONDITIONS),
     calculatesFoundRows: form.isQuery === true && words.has('sql_calc_found_rows'),
     setsLastInsertId,
   };

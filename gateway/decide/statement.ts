@@ -82,6 +82,8 @@ export interface Statement extends Form {
   readonly callsRoutine?: boolean;
   /** `FOR UPDATE` or `FOR SHARE`. */
   readonly hasLockingClause?: boolean;
+  /** It may have `ROW_COUNT()` or `FOUND_ROWS()` in a condition, which MySQL evaluates in a PREPARE. */
+  readonly bindsResults?: boolean;
   readonly calculatesFoundRows?: boolean;
   /** It calls `LAST_INSERT_ID()` with an argument. */
   readonly setsLastInsertId?: boolean;

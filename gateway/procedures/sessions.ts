@@ -17,23 +17,24 @@ const MARKS = 'performance_schema.user_variables_by_thread';
 
 const ACCOUNT = 'account VARCHAR(32) CHARSET utf8mb4 COLLATE utf8mb4_bin';
 
-/** Why the gateway cannot serve `account`: two columns. */
-const RESTRICTIONS = `account IN ('${Object.values(USERS).join("', '")}')
-      OR EXISTS (SELECT 1 FROM mysql.user u WHERE u.user IN (account, '') AND u.host <> '%') AS hasHosts,
-    @@require_secure_transport
-      OR EXISTS (SELECT 1 FROM mysql.user u WHERE u.user = account AND u.ssl_type <> '') AS needsTls`;
+const HAS_HOSTS = `account IN ('${Object.values(USERS).join("', '")}')
+      OR EXISTS (SELECT 1 FROM mysql.user u WHERE u.user IN (account, '') AND u.host <> '%')`;
+const NEEDS_TLS = `@@require_secure_transport
+      OR EXISTS (SELECT 1 FROM mysql.user u WHERE u.user = account AND u.ssl_type <> '')`;
 
 const CREATE_TICKET_KEY = `CREATE FUNCTION ${TICKET_KEY}() RETURNS CHAR(64) CHARSET ascii NO SQL
   RETURN '${randomBytes(32).toString('hex')}'`;
 
 /**
- * Tags the session's commits, and describes the member and the account.
+ * Tags the session's commits, and describes the member and the account in a JSON array. A result set
+ * would need a capability that the client may lack.
  *
  * All accounts share the tags, so a tag needs a ticket that only a gateway can compute. It is refused
  * while another session has its mark: that session may have outlived its gateway, and can still
  * commit. The caller marks the session, and then releases the lock.
  */
-const CREATE_ENTER = `CREATE PROCEDURE ${ENTER}(tag VARCHAR(32) CHARSET ascii, ticket CHAR(64) CHARSET ascii)
+const CREATE_ENTER = `CREATE PROCEDURE ${ENTER}(tag VARCHAR(32) CHARSET ascii, ticket CHAR(64) CHARSET ascii,
+  OUT report LONGTEXT CHARSET utf8mb4)
 BEGIN
   DECLARE ${ACCOUNT} DEFAULT REGEXP_REPLACE(USER(), '@[^@]*$', '');
   DECLARE mark VARCHAR(64) CHARSET ascii DEFAULT CONCAT('${TAG_MARK}', tag);
@@ -49,18 +50,20 @@ BEGIN
       DO RELEASE_LOCK(mark);
     END IF;
   END IF;
-  SELECT outcome, epoch, @@server_uuid,
-    server_uuid = @@server_uuid AND NOT @@read_only AND NOT @@offline_mode,
-    IF(outcome = 'taken', (SELECT IFNULL(JSON_ARRAYAGG(variable_name), '[]') FROM ${MARKS}
-      WHERE variable_name LIKE '${TAG_MARK}%'), '[]'),
-    ${RESTRICTIONS}
+  SELECT JSON_ARRAY(outcome, epoch, @@server_uuid,
+    IF(server_uuid = @@server_uuid AND NOT @@read_only AND NOT @@offline_mode, 1, 0),
+    IF(outcome = 'taken', (SELECT JSON_ARRAYAGG(variable_name) FROM ${MARKS}
+      WHERE variable_name LIKE '${TAG_MARK}%'), NULL),
+    IF(${HAS_HOSTS}, 1, 0),
+    IF(${NEEDS_TLS}, 1, 0)) INTO report
   FROM ${EPOCH_TABLE} LIMIT 1;
   COMMIT AND NO CHAIN NO RELEASE;
 END`;
 
 /** For an account whose password has expired, and which can therefore call nothing itself. */
 const CREATE_CHECK_ACCOUNT = `CREATE PROCEDURE ${CHECK_ACCOUNT}(${ACCOUNT})
-  SELECT ${RESTRICTIONS}, @@max_allowed_packet AS maxPacketBytes
+  SELECT ${HAS_HOSTS} AS hasHosts, ${NEEDS_TLS} AS needsTls,
+    @@max_allowed_packet AS maxPacketBytes
   FROM mysql.user WHERE user = account AND host = '%'`;
 
 /** The member's ID for a gateway's connection ID. Another account can imitate the mark. */

@@ -8,6 +8,8 @@ export interface Command {
   readonly packet: Buffer;
   /** Absent for a command that runs no SQL, such as COM_PING. */
   readonly statement?: Statement;
+  /** For COM_STMT_PREPARE. */
+  readonly preparing?: Statement;
   /** It names a thread of this connection's member, and would hit another one elsewhere. */
   readonly onlyOn?: Backend;
   /** For COM_STMT_EXECUTE. */

@@ -121,7 +121,7 @@ export class Commands {
     const { literal, ...described } = await this.#describe(packet);
     const statement = literal === undefined ? described : { ...described, pin: 'a user variable' };
     if (this.#isRefused(statement)) return this.recoverer.serve(READ_PORT);
-    const packets = await this.recoverer.serve({ packet });
+    const packets = await this.recoverer.serve({ packet, preparing: statement });
     const [header] = packets;
     if (header?.[0] !== HEADER.ok) return packets;
     const { link, recorder } = this.recoverer;

@@ -35,6 +35,16 @@ export interface Entry extends Source {
   readonly isPasswordExpired: boolean;
 }
 
+type Report = readonly [
+  outcome: string,
+  epoch: number,
+  serverUuid: string,
+  isPrimary: number,
+  marks: string[] | null,
+  hasHosts: number,
+  needsTls: number,
+];
+
 function integerOf(value: unknown): number {
   if (!/^\d{1,15}$/.test(String(value))) throw new ProtocolError('A member reported no number');
   return Number(value);
@@ -103,18 +113,23 @@ export class Entrance {
     for (;;) {
       const tag = this.#tags.at(-1) ?? '';
       const ticket = isReadOnly ? '' : (await tags.signerFor(primary))(tag, backend.connectionId);
-      const [outcome, epoch, serverUuid = '', isPrimary, marks = '', hasHosts, needsTls] = firstRow(
-        await backend.query(`CALL ${ENTER}('${tag}', '${ticket}')`),
-      );
+      const responses = await backend.queries([
+        `CALL ${ENTER}('${tag}', '${ticket}', @holdfast.report)`,
+        'SELECT @holdfast.report LIMIT 1',
+      ]);
+      const [report = ''] = responses.slice(1).flatMap(firstRow);
+      const [outcome, epoch, serverUuid, isPrimary, marks, hasHosts, needsTls] = JSON.parse(
+        report,
+      ) as Report;
       this.#check(hasHosts, needsTls);
-      if (integerOf(epoch) < primary.epoch || (!isReadOnly && isPrimary !== '1'))
+      if (integerOf(epoch) < primary.epoch || (!isReadOnly && isPrimary !== 1))
         throw new ConnectionLost();
       if (isReadOnly || outcome === 'tagged') return { tag, serverUuid, epoch: integerOf(epoch) };
       if (outcome !== 'taken') {
         tags.forgetKey(primary);
         throw new ConnectionLost();
       }
-      const taken = new Set(JSON.parse(marks) as string[]);
+      const taken = new Set(marks);
       this.#tags.push(tags.take((other) => taken.has(TAG_MARK + other)));
     }
   }

@@ -89,6 +89,8 @@ export class Prepared {
       throw new SessionEnded(
         'a statement was prepared with another schema, sql_mode or character set',
       );
+    if (this.#statement.bindsResults === true)
+      throw new SessionEnded('a statement was prepared with an earlier result', 'result_lost');
     backend.send([this.#packet]);
     const { error, packets } = await readResponse(backend, { type: COM.prepare, status: 0 });
     if (error !== undefined) throw new SessionEnded('a statement cannot be prepared again');

@@ -62,7 +62,8 @@ export class Runner {
   /** @returns the rest of the client's response. @throws ConnectionLost, SessionEnded, ServerError */
   async run(link: Link, command: Command): Promise<readonly Buffer[]> {
     const { state, previous } = this.#recorder;
-    const { statement } = command;
+    const { preparing } = command;
+    const statement = preparing?.bindsResults === true ? preparing : command.statement;
     this.inFlight = this.#isRepeatable(link, statement) ? 'statement' : 'unrepeatable';
     if (statement?.callsRoutine === true && previous.isCostlyToRestore)
       await this.#context.programs.refresh();
@@ -76,9 +77,9 @@ export class Runner {
       await this.#recalculateFoundRows(link);
 
     this.isWrapping =
-      statement?.kind === 'write' &&
+      command.statement?.kind === 'write' &&
       state.isPlainAutocommit &&
-      (state.pin ?? statement.pin) === undefined &&
+      (state.pin ?? command.statement.pin) === undefined &&
       // BEGIN would clear them.
       !readsWarnings(uses);
     if (this.isWrapping) previous.overwritten();
