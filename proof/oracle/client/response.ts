@@ -75,7 +75,7 @@ export class ResponseReader {
     }
     if (this.#hasEof && count > 0) {
       const eof = await this.#wire.read();
-      this.#add('metadata warnings', eof.readUInt16LE(1));
+      // The gateway cannot know this packet's warning count. The one after the rows has the total.
       this.#status('metadata status', eof.readUInt16LE(3));
     }
     return columns;
