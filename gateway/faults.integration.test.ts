@@ -196,3 +196,23 @@ slowTest('the OK of a primary that is shutting down is not passed on', OPTIONS, 
   await sent;
   assert.deepEqual((await connection.query('SELECT id FROM one'))[0], [{ id: 1 }]);
 });
+
+slowTest(
+  'inserts into one table through both gateways see no error in 20 kills',
+  OPTIONS,
+  async (t) => {
+    const bed = await start(t);
+    let clients = 0;
+    const inTurn = {
+      connect: () => bed.connectTo(clients++ % 2),
+      asRoot: (sql: string) => bed.asRoot(sql),
+    };
+    const stop = await startWriters(inTurn, 'shared', 1);
+    for (let count = 0; count < 20; count += 1) await bed.fail('SIGKILL');
+    const { acknowledged, ...problems } = await stop();
+    const recoveries = await bed.recoveries();
+    t.diagnostic(JSON.stringify({ acknowledged, ...recoveries }));
+    assert.ok((recoveries['replay'] ?? 0) > 0);
+    assert.deepEqual(problems, { errors: [], lost: 0, duplicated: 0, wrongIds: 0 });
+  },
+);

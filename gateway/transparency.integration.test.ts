@@ -148,6 +148,32 @@ test('an autocommit write finishes without its client, unless it is canceled or 
   assert.deepEqual(await rows(impatient, 'TABLE a'), [[0]]);
 });
 
+test('rows get an AUTO_INCREMENT column only if all members number them alike', async () => {
+  const connection = await session(
+    'CREATE TABLE serial (n INT)',
+    'INSERT INTO serial VALUES (9), (8)',
+    'ALTER TABLE serial ADD id INT AUTO_INCREMENT PRIMARY KEY',
+    'CREATE TABLE `cross ed` (n INT, KEY (n))',
+    'BEGIN',
+    'INSERT INTO `cross ed` VALUES (1)',
+  );
+  assert.deepEqual(await rows(connection, 'SELECT n FROM serial ORDER BY id'), [[9], [8]]);
+  // The replicas insert in the order of the commits.
+  await session('INSERT INTO `cross ed` VALUES (2)');
+  await connection.query('COMMIT');
+  const alter = 'ALTER TABLE shop.`cross ed` ADD id SERIAL';
+  const refusal = { errno: 1235, message: /would number these rows differently/ };
+  await assert.rejects(connection.query(alter), refusal);
+  await assert.rejects(connection.execute(alter), refusal);
+  await run(connection, 'ALTER TABLE `cross ed` ORDER BY n', alter);
+  const executed = await value(connection, 'SELECT @@gtid_executed');
+  for (const { port } of bed.cluster.members) {
+    const member = await bed.connect({ port });
+    await member.query('DO WAIT_FOR_EXECUTED_GTID_SET(?)', [executed]);
+    assert.deepEqual(await rows(member, 'SELECT n FROM `cross ed` ORDER BY id'), [[1], [2]]);
+  }
+});
+
 test('a connection can be reset after its password has changed', async () => {
   await bed.asRoot("CREATE USER rotated IDENTIFIED BY 'old'");
   const connection = await bed.connect({ user: 'rotated', password: 'old', database: '' });

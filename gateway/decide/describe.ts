@@ -139,17 +139,20 @@ export function* describe(sql: Buffer, context: Context): Generator<void, Statem
   const length = lengthWithoutTrailer(sql);
   const first = statementOf(yield* nextOutline(tokens), sql, context);
   const afterFirst = tokens.end;
+  const numberedTables = [...(first.numberedTables ?? [])];
   let all = first;
   let names: Set<string> | undefined;
   let hasDefinition = first.defines !== undefined;
   while (tokens.end < length) {
     const next = statementOf(yield* nextOutline(tokens), sql, context);
+    numberedTables.push(...(next.numberedTables ?? []));
     hasDefinition ||= next.defines !== undefined;
     all = combine(all, next, (names ??= new Set(first.names)));
   }
   if (first.defines !== undefined && all !== first)
     all = { ...all, ifSingle: withDefinition(first, sql) };
   if (first.listing !== undefined && all !== first) all = { ...all, afterListing: afterFirst };
+  if (numberedTables.length > 0) all = { ...all, numberedTables };
   if (tokens.dependsOnVersion) all = { ...all, dependsOnVersion: true };
   return hasDefinition ? withDefinition(all, sql) : all;
 }

@@ -42,7 +42,20 @@ const objectOf = ({ head }: Outline): string | undefined =>
       index > 0 && head[index - 1] !== '=' && !MODIFIERS.has(token) && !isUserVariable(token),
   );
 
-function ddlForm(outline: Outline): Form {
+function alterTableForm(outline: Outline, sql: Buffer): Form {
+  const has = (...words: readonly string[]): boolean =>
+    words.some((word) => outline.words.has(word));
+  if (has('analyze', 'check', 'optimize', 'repair') && has('partition')) return OTHER;
+  if (!has('auto_increment', 'serial') || !has('add', 'modify', 'change') || has('order'))
+    return { kind: 'ddl' };
+  const tokens = outline.head[3] === '.' ? [2, 3, 4] : [2];
+  return {
+    kind: 'ddl',
+    numberedTables: [Buffer.concat(tokens.map((index) => outline.sourceOf(sql, index)))],
+  };
+}
+
+function ddlForm(outline: Outline, sql: Buffer): Form {
   const { verb, words } = outline;
   const object = objectOf(outline) ?? '';
   if (object === 'temporary')
@@ -55,8 +68,7 @@ function ddlForm(outline: Outline): Form {
   if (object === 'user' && words.has('random')) return OTHER;
   const hasRows = words.has('select') || outline.hasSecondTable || outline.calls.has('row');
   if (verb === 'create' && object === 'table' && hasRows) return OTHER;
-  const maintains = ['analyze', 'check', 'optimize', 'repair'].some((word) => words.has(word));
-  return verb === 'alter' && maintains && words.has('partition') ? OTHER : { kind: 'ddl' };
+  return verb === 'alter' && object === 'table' ? alterTableForm(outline, sql) : { kind: 'ddl' };
 }
 
 function endForm({ head }: Outline, kind: 'commit' | 'rollback'): Form {

@@ -4,6 +4,7 @@ import type { Tokenizer } from '../../common/sql/tokenizer.ts';
 const HEAD_TOKENS = 200;
 /** For statements that are classified by their first words. */
 const SHORT_HEAD_TOKENS = 24;
+const SOURCE_TOKENS = 5;
 /** Of distinct names. It bounds the memory for a statement of any length. */
 export const MAX_NAMES = 20_000;
 
@@ -44,9 +45,8 @@ export class Outline {
   readonly head: string[] = [];
   /** Of all tokens. */
   length = 0;
-  /** The byte offsets of the last token. */
-  lastStart = 0;
-  lastEnd = 0;
+  /** The byte offsets at which the first tokens start and end, in turn. */
+  readonly #offsets: number[] = [];
   /** The first keyword. For WITH, the one after the common table expressions. */
   verb = '';
   /** Unquoted and unqualified, so they may be keywords. */
@@ -85,9 +85,8 @@ export class Outline {
     const text = textOf(tokens, this.#previous, isInHead);
     if (text === ';') return false;
     if (isInHead) this.head.push(text);
+    if (this.length < SOURCE_TOKENS) this.#offsets.push(tokens.start, tokens.end);
     this.length += 1;
-    this.lastStart = tokens.start;
-    this.lastEnd = tokens.end;
     this.isUnreadable ||=
       kind === 'invalid' || this.names.size + this.userVariables.size > MAX_NAMES;
     if (this.isUnreadable) return true;
@@ -105,6 +104,11 @@ export class Outline {
     if (!isName) this.#name = undefined;
     this.#previous = text;
     return true;
+  }
+
+  /** The bytes of one of the first five tokens. */
+  sourceOf(sql: Buffer, index: number): Buffer {
+    return sql.subarray(this.#offsets[2 * index] ?? 0, this.#offsets[2 * index + 1] ?? 0);
   }
 
   #addName(text: string): void {

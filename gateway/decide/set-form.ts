@@ -8,14 +8,15 @@ const MAX_LITERAL_BYTES = 1002;
 const isPlainName = (name: string): boolean => /^\w{1,64}$/.test(name);
 
 /** `SET @name = literal`, with a value that means the same in every character set and `sql_mode`. */
-function literalOf({ head, length, lastStart, lastEnd }: Outline, sql: Buffer): Form['literal'] {
+function literalOf(outline: Outline, sql: Buffer): Form['literal'] {
+  const { head, length } = outline;
   const [, variable = '', operator] = head;
   const name = valueOf(variable);
   if (!isUserVariable(variable) || !isPlainName(name)) return undefined;
   const sign = head[3] === '-' ? '-' : '';
   const last = head.at(-1) ?? '';
   if ((operator !== '=' && operator !== ':=') || length !== 4 + sign.length) return undefined;
-  const value = sql.subarray(lastStart, lastEnd);
+  const value = outline.sourceOf(sql, length - 1);
   const isLiteral = last === 'null' || last.startsWith('#') || value[0] === 0x27;
   if (!isLiteral || value.length > MAX_LITERAL_BYTES) return undefined;
   if (value.some((byte) => byte < 0x20 || byte > 0x7e || byte === 0x5c)) return undefined;

@@ -64,6 +64,8 @@ export interface Form {
   readonly defines?: 'function' | 'procedure' | 'trigger' | 'event' | 'view';
   /** `COMMIT RELEASE` or `ROLLBACK RELEASE`. */
   readonly releases?: boolean;
+  /** The tables to which it may add an AUTO_INCREMENT column without sorting them, as written. */
+  readonly numberedTables?: readonly Buffer[];
   readonly insertion?: Insertion;
   readonly listing?: Listing;
   readonly kill?: Kill | undefined;

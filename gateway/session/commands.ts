@@ -4,10 +4,11 @@ import { plainStatement, type Statement } from '../decide/statement.ts';
 import { CAPABILITY, COM, ERRNO, HEADER, STATUS } from '../protocol/constants.ts';
 import { eofPacket, errorPacket, Fields, join, queryPacket } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
-import { signal } from './command.ts';
+import { signal, type Command } from './command.ts';
 import { killSession } from './kill.ts';
 import { Prepared } from './prepared.ts';
 import type { Recoverer } from './recoverer.ts';
+import { refusalToNumber } from './row-order.ts';
 
 /** The connection IDs of gateways begin here, far from those of the members. */
 export const FIRST_CONNECTION_ID = 2 ** 30;
@@ -100,11 +101,18 @@ export class Commands {
       packet.length < SPLIT_BYTES
     )
       return this.#inTwoParts(packet, 1 + statement.afterListing);
-    if (statement.releases !== true) return recoverer.serve({ packet, statement });
+    if (statement.releases !== true) return this.#run({ packet, statement });
     // The member would close the connection before it could confirm the commit.
     const packets = await recoverer.serve({ packet: queryPacket(statement.kind), statement });
     this.isReleased = packets[0]?.[0] === HEADER.ok;
     return packets;
+  }
+
+  async #run(command: Command): Promise<readonly Buffer[]> {
+    let refusal;
+    for (const table of command.statement?.numberedTables ?? [])
+      refusal ??= await refusalToNumber(this.recoverer, table);
+    return this.recoverer.serve(refusal ?? command);
   }
 
   /** The gateway may have the warnings that the first statement lists, and the member runs the rest. */
@@ -149,7 +157,7 @@ export class Commands {
       return [];
     }
     if (prepared === undefined) return UNKNOWN_STATEMENT;
-    if (packet[0] === COM.execute) return this.recoverer.serve(prepared.execution(packet));
+    if (packet[0] === COM.execute) return this.#run(prepared.execution(packet));
     prepared.takeLongData();
     // It has the same response and effect on the session.
     return this.recoverer.serve({ packet: PING });

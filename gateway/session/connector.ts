@@ -33,11 +33,16 @@ const FULL = new Set<number>([
   ERRNO.userLimitReached,
 ]);
 
-const isTransient = (error: unknown): boolean =>
+export const isTransient = (error: unknown): boolean =>
   error instanceof ConnectionLost || (error instanceof ServerError && TRANSIENT.has(error.errno));
 
 /** Continues an attempt to connect. It is repeated after ConnectionLost. */
 type Finish<T> = (link: Link) => Promise<T> | T;
+
+interface Visit {
+  readonly timeoutMs?: number;
+  readonly schema?: Buffer;
+}
 
 /** Opens the connections of one logged-in client. */
 export class Connector {
@@ -107,12 +112,12 @@ export class Connector {
   async visit<T>(
     member: Member,
     work: (backend: Backend) => Promise<T>,
-    timeoutMs = ATTEMPT_MS,
+    { timeoutMs = ATTEMPT_MS, schema = Buffer.alloc(0) }: Visit = {},
   ): Promise<T> {
     const backend = new Backend(member);
     const timer = setTimeout(() => backend.destroy(), timeoutMs);
     try {
-      await this.#logIn(backend, Buffer.alloc(0));
+      await this.#logIn(backend, schema);
       return await work(backend);
     } finally {
       await backend.quit();
@@ -122,7 +127,7 @@ export class Connector {
 
   /** Whether a member still serves clients. If so, it has closed a connection on purpose. */
   isServing(member: Member): Promise<boolean> {
-    return this.visit(member, () => Promise.resolve(true), PROBE_MS).catch(
+    return this.visit(member, () => Promise.resolve(true), { timeoutMs: PROBE_MS }).catch(
       (error: unknown) => !isTransient(error),
     );
   }

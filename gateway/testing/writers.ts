@@ -28,24 +28,25 @@ const inTransaction: Write = async (connection, table, token) => {
 };
 
 /**
- * Starts clients that never reconnect and never retry, each with a table of its own.
+ * Starts clients that never reconnect and never retry. By default, each has a table of its own.
  * @returns stops them, and compares what they were told with the primary's rows
  */
 export async function startWriters(
   bed: Pick<GatewayBed, 'connect' | 'asRoot'>,
   prefix: string,
+  tableCount = Infinity,
 ): Promise<() => Promise<Tally>> {
   const told = new Map<string, number>();
   const errors: string[] = [];
   const stopping = new AbortController();
   const writes = [insert, insert, insert, insert, inTransaction, inTransaction];
-  const tables = writes.map((_, index) => `${prefix}${index}`);
+  const tables = writes.slice(0, tableCount).map((_, index) => `${prefix}${index}`);
   const running: Promise<unknown>[] = [];
   for (const [index, write] of writes.entries()) {
-    const table = `${prefix}${index}`;
+    const table = `${prefix}${index % tableCount}`;
     const connection = await bed.connect();
     await connection.query(
-      `CREATE TABLE ${table} (id INT PRIMARY KEY AUTO_INCREMENT, token CHAR(36))`,
+      `CREATE TABLE IF NOT EXISTS ${table} (id INT PRIMARY KEY AUTO_INCREMENT, token CHAR(36))`,
     );
     const loop = async (): Promise<void> => {
       while (!stopping.signal.aborted) {
