@@ -91,12 +91,29 @@ test('a kill -9 with a replicated commit in flight', async (t) => {
   const increment = 'UPDATE tally SET n = n + 1;';
   const batch = await session(increment.repeat(2));
   const selling = await session('BEGIN', "INSERT INTO sale (k) VALUES ('b')");
-  const audited = await session('BEGIN', 'INSERT INTO post (n) VALUES (7), (8)');
+  const audited = await session('BEGIN', 'INSERT INTO post VALUES (NULL, 7), (NULL, 8)');
   const shadowing = await session('CREATE TEMPORARY TABLE event AS SELECT * FROM event');
   const snapshot = await session('START TRANSACTION WITH CONSISTENT SNAPSHOT');
   await other.query('INSERT INTO snap VALUES ()');
   const claiming = await session('INSERT INTO job (owner) VALUES (CONNECTION_ID())');
   const counting = await session('SELECT SQL_CALC_FOUND_ROWS more()');
+  await run(
+    other,
+    table('queue', 'n INT'),
+    'INSERT INTO queue VALUES ()',
+    table('locked', 'n INT'),
+  );
+  const popping = await session(
+    "SET transaction_isolation = 'READ-COMMITTED'",
+    'BEGIN',
+    'DELETE FROM queue ORDER BY id DESC LIMIT 1',
+  );
+  await other.query('INSERT INTO queue VALUES ()');
+  const locking = await session('LOCK TABLES locked WRITE', 'TRUNCATE locked');
+  const saving = await session('SET autocommit = 0', 'SAVEPOINT a');
+  await outcomeOf(saving.query('SELEC 1'));
+  const nulled = await session('SET @a = 1', 'SET @a = NULL');
+  const thread = await value(nulled, 'SELECT CONNECTION_ID()');
   const pinging = new Backend({ name: 'gateway', host: SHOP.host, port: bed.port });
   t.after(() => pinging.destroy());
   const account = {
@@ -136,6 +153,23 @@ test('a kill -9 with a replicated commit in flight', async (t) => {
   });
   await t.test('a consistent snapshot does not move', async () => {
     assert.equal(await outcomeOf(snapshot.query('SELECT COUNT(*) FROM snap')), 1213);
+  });
+  await t.test(
+    'a write with a LIMIT does not choose another row under READ COMMITTED',
+    async () => {
+      assert.equal(await outcomeOf(popping.query('COMMIT')), 1213);
+    },
+  );
+  await t.test('table locks and savepoints are not lost silently', async () => {
+    assert.equal(await outcomeOf(locking.query('DO 1')), 'closed');
+    assert.equal(await outcomeOf(saving.query('ROLLBACK TO a')), 1213);
+  });
+  await t.test('a NULL variable keeps its type', async () => {
+    assert.equal((await nulled.query('SELECT @a'))[1][0]?.columnType, 8);
+  });
+  await t.test('an ID from the previous member kills no other session', async () => {
+    const isUnchanged = (await value(nulled, 'SELECT CONNECTION_ID()')) === thread;
+    assert.equal(await outcomeOf(other.query('KILL ?', [thread])), isUnchanged ? 'ok' : 1235);
   });
   await t.test('a stored CONNECTION_ID() is not compared with another', async () => {
     assert.equal(

@@ -70,9 +70,11 @@ test('every way to read the results of the previous statement', async () => {
       'GET DIAGNOSTICS CONDITION 1 @s = RETURNED_SQLSTATE, @m = MESSAGE_TEXT',
       'SELECT @s, @m',
     ],
-    ['SELECT FOUND_ROWS()', 'SELECT * FROM r LIMIT 3', 'SET nonsense = 1', 'SELECT FOUND_ROWS()'],
+    ['SELECT * FROM r LIMIT 3', 'SET nonsense = 1', 'SELECT FOUND_ROWS()'],
     ["DO GET_LOCK('a', 0), GET_LOCK('b', 0)", 'SELECT RELEASE_ALL_LOCKS()'],
     ['DELETE FROM seen', 'CREATE TABLE named (`row_count` INT, KEY `row_count` (`row_count`))'],
+    ['SELECT * FROM r LIMIT 3', 'INSERT INTO r VALUES ()', 'SELECT FOUND_ROWS(), ROW_COUNT()'],
+    ['LOCK TABLES r WRITE', 'ALTER TABLE r DISABLE KEYS', 'INSERT INTO r VALUES ()', 'TABLE seen'],
     ['BEGIN', 'INSERT INTO r VALUES ()', 'COMMIT RELEASE'],
   ];
   const through = async (port: number) => {

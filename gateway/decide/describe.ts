@@ -25,6 +25,7 @@ const READS = new Map<string, Use>([
 const LASTING = new Set<Use>(['foundRows', 'lastInsertId', 'connectionId']);
 const WITH_HIDDEN_SQL = setOf('call prepare execute');
 const CONDITIONS = setOf('where on having');
+const CHOICES = setOf('limit select table');
 const LOCK_FUNCTIONS = setOf('get_lock service_get_read_locks service_get_write_locks');
 /** In these, `@` is usually part of an account name. `SET` has rules of its own. */
 const WITH_ACCOUNTS = setOf('create alter drop rename grant revoke show set');
@@ -65,6 +66,7 @@ function statementOf(outline: Outline, sql: Buffer, context: Context): Statement
     bindsResults:
       (uses.includes('rowCount') || uses.includes('foundRows')) &&
       !words.isDisjointFrom(CONDITIONS),
+    choosesRows: form.kind === 'write' && !words.isDisjointFrom(CHOICES),
     calculatesFoundRows: form.isQuery === true && words.has('sql_calc_found_rows'),
     setsLastInsertId,
   };
@@ -89,8 +91,10 @@ function combine(before: Statement, next: Statement, names: Set<string>): Statem
     isReadOnly: before.isReadOnly === true && next.isReadOnly === true,
     uses: [...new Set([...before.uses, ...next.uses.filter(isInherited)])],
     names,
+    locksTables: next.locksTables ?? before.locksTables,
+    choosesRows: either('choosesRows'),
     isQuery: either('isQuery'),
-    isSavepoint: either('isSavepoint'),
+    isSavepoint: next.kind !== 'commit' && next.kind !== 'rollback' && either('isSavepoint'),
     isDiagnostic: before.isDiagnostic === true && next.isDiagnostic === true,
     kill: (before.kill ?? next.kill) && { scope: 'CONNECTION', id: undefined },
     callsRoutine: either('callsRoutine'),
@@ -109,7 +113,8 @@ function withDefinition(statement: Statement, sql: Buffer): Statement {
   return {
     ...statement,
     uses: effects.has('lastInsertId') ? [...statement.uses, 'lastInsertId'] : statement.uses,
-    changesCatalog: effects.has('leavesState') || effects.has('rowCount'),
+    changesCatalog:
+      effects.has('leavesState') || effects.has('rowCount') || effects.has('connectionId'),
     pin: statement.pin ?? (leavesState ? 'a stored program' : undefined),
   };
 }

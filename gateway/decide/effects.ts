@@ -10,7 +10,7 @@ import { isUserVariable, textOf, valueOf } from './outline.ts';
  */
 export type Effect = 'leavesState' | 'inserts' | (typeof RESULTS)[number];
 
-export const RESULTS = ['rowCount', 'foundRows', 'lastInsertId'] as const;
+export const RESULTS = ['rowCount', 'foundRows', 'lastInsertId', 'connectionId'] as const;
 
 export interface Body {
   readonly effects: Set<Effect>;
@@ -55,6 +55,8 @@ function effectAt(tokens: readonly string[], index: number, isView: boolean): Ef
       return isCall || tokens[index - 1] === '=' ? 'rowCount' : undefined;
     case 'found_rows':
       return 'foundRows';
+    case 'connection_id':
+      return isCall ? 'connectionId' : undefined;
     case 'identity':
       return tokens[index - 1] === '@@' || tokens[index - 3] === '@@' ? 'lastInsertId' : undefined;
     case 'last_insert_id':
@@ -80,6 +82,19 @@ function* statementsOf(text: string): Generator<readonly string[]> {
   yield statement;
 }
 
+function addTo({ effects, names }: Body, text: string, isView: boolean): void {
+  let hasOwnFoundRows = false;
+  for (const tokens of statementsOf(text)) {
+    if (leavesState(tokens)) effects.add('leavesState');
+    for (const [index, token] of tokens.entries()) {
+      const effect = effectAt(tokens, index, isView);
+      if (effect !== undefined && !(effect === 'foundRows' && hasOwnFoundRows)) effects.add(effect);
+      names.add(valueOf(token));
+    }
+    hasOwnFoundRows ||= tokens.includes('sql_calc_found_rows');
+  }
+}
+
 /**
  * The direct effects of a definition, and its names. MySQL shows a body with its strings unescaped,
  * so they cannot be skipped reliably: a second pass reads strings and comments as code.
@@ -87,13 +102,6 @@ function* statementsOf(text: string): Generator<readonly string[]> {
 export function effectsOf(text: string, isView = false): Body {
   const body: Body = { effects: new Set(), names: new Set() };
   const flat = OPENERS.reduce((rest, opener) => rest.replaceAll(opener, ' '), text);
-  for (const tokens of [...statementsOf(text), ...statementsOf(flat)]) {
-    if (leavesState(tokens)) body.effects.add('leavesState');
-    for (const [index, token] of tokens.entries()) {
-      const effect = effectAt(tokens, index, isView);
-      if (effect !== undefined) body.effects.add(effect);
-      body.names.add(valueOf(token));
-    }
-  }
+  for (const version of [text, flat]) addTo(body, version, isView);
   return body;
 }

@@ -8,6 +8,7 @@ import { UNKNOWN_STATEMENT, type Form, type Insertion, type Use } from './statem
 const READ: Form = { kind: 'read', isReadOnly: true };
 const QUERY: Form = { ...READ, isQuery: true };
 const SAVEPOINT: Form = { ...READ, isSavepoint: true };
+const BEGIN: Form = { kind: 'begin', isReadOnly: true, locksTables: false };
 const OTHER: Form = { kind: 'other' };
 const OTHER_READ: Form = { kind: 'other', isReadOnly: true };
 const UNKNOWN: Form = { kind: 'other', pin: UNKNOWN_STATEMENT };
@@ -26,13 +27,15 @@ const DETAILS = setOf(`returned_sqlstate class_origin subclass_origin constraint
 const integerOf = (token = ''): number | undefined =>
   /^#\d+$/.test(token) ? Number(valueOf(token)) : undefined;
 
-function insertForm({ verb, words, hasColumnList }: Outline): Form {
+function insertForm({ verb, words, insert }: Outline): Form {
   let onDuplicate: Insertion['onDuplicate'] = 'error';
   if (verb === 'replace') onDuplicate = 'replace';
   else if (words.has('duplicate') && words.has('update')) onDuplicate = 'update';
   else if (words.has('ignore')) onDuplicate = 'ignore';
   const hasQuery = words.has('select') || words.has('table') || words.has('row');
-  return { kind: 'write', insertion: { onDuplicate, hasColumnList, hasQuery } };
+  const firstColumn = insert?.firstColumn === undefined ? undefined : valueOf(insert.firstColumn);
+  const beginsWithDefault = insert?.beginsWithDefault === true;
+  return { kind: 'write', insertion: { onDuplicate, firstColumn, beginsWithDefault, hasQuery } };
 }
 
 /** The keyword for the type of object, after clauses such as `DEFINER = name@host`. */
@@ -111,7 +114,7 @@ function killForm({ head, length }: Outline): Form {
 function startForm(outline: Outline): Form {
   if (outline.head[1] !== 'transaction') return UNKNOWN;
   // Its client relies on the time of the snapshot, which no replay can repeat.
-  return outline.words.has('snapshot') ? OTHER_READ : { kind: 'begin', isReadOnly: true };
+  return outline.words.has('snapshot') ? { ...BEGIN, kind: 'other' } : BEGIN;
 }
 
 const INSTANCE_LOCK: Form = { ...OTHER, pin: 'a lock on the instance' };
@@ -125,7 +128,7 @@ const RULES: readonly (readonly [verbs: string, rule: Rule])[] = [
   ['get', getDiagnosticsForm],
   ['insert replace', insertForm],
   ['update delete', { kind: 'write' }],
-  ['begin', { kind: 'begin', isReadOnly: true }],
+  ['begin', BEGIN],
   ['start', startForm],
   ['commit', (outline) => endForm(outline, 'commit')],
   ['rollback', (outline) => endForm(outline, 'rollback')],
@@ -135,10 +138,16 @@ const RULES: readonly (readonly [verbs: string, rule: Rule])[] = [
   ['create alter drop rename', ddlForm],
   ['truncate', { kind: 'ddl' }],
   ['grant revoke analyze optimize repair load', OTHER],
-  ['check unlock deallocate', OTHER_READ],
+  ['check deallocate', OTHER_READ],
   ['kill', killForm],
-  // Session tracking reports LOCK TABLES.
-  ['lock', ({ head }) => (head[1] === 'instance' ? INSTANCE_LOCK : OTHER)],
+  [
+    'unlock',
+    ({ head }) => (head[1] === 'instance' ? OTHER : { ...OTHER_READ, locksTables: false }),
+  ],
+  [
+    'lock',
+    ({ head }) => (head[1] === 'instance' ? INSTANCE_LOCK : { ...OTHER, locksTables: true }),
+  ],
   ['flush', ({ words }) => (words.has('lock') || words.has('export') ? INSTANCE_LOCK : OTHER)],
   ['call', { ...OTHER_READ, pin: 'a stored procedure' }],
   ['prepare execute', { ...OTHER_READ, pin: 'PREPARE', uses: ['lastInsertId'] }],

@@ -1,4 +1,5 @@
 import type { Tokenizer } from '../../common/sql/tokenizer.ts';
+import { InsertHead } from './insert-head.ts';
 
 /** Enough for the `SET` with which a driver configures its connection. */
 const HEAD_TOKENS = 200;
@@ -10,8 +11,6 @@ export const MAX_NAMES = 20_000;
 
 const QUERY_VERBS = new Set(['select', 'table', 'values', 'update', 'delete']);
 const SCOPES = new Set(['session', 'local', 'global']);
-/** In an INSERT, one of these follows the table and its column list. */
-const ROW_SOURCES = new Set(['values', 'value', 'select', 'table', 'with', 'set', 'partition']);
 
 /**
  * The current token as one string. A keyword or a symbol is itself. A name that cannot be a keyword
@@ -61,8 +60,8 @@ export class Outline {
   /** With `:=` or `INTO`. */
   assignsUserVariable = false;
   setsLastInsertId = false;
-  /** An INSERT that names the columns for which it has values. */
-  hasColumnList = false;
+  /** For INSERT and REPLACE. */
+  insert: InsertHead | undefined;
   /** The keyword TABLE occurs twice, as in `CREATE TABLE a AS TABLE b`. */
   hasSecondTable = false;
   /** It has an invalid token, or too many names. */
@@ -75,7 +74,6 @@ export class Outline {
   #opened: string | undefined;
   #depth = 0;
   #isInSystemVariable = false;
-  #insertAt: 'table' | 'parenthesis' | undefined;
 
   /** Adds the current token, unless it is a semicolon. @returns false if it is */
   add(tokens: Tokenizer): boolean {
@@ -92,7 +90,7 @@ export class Outline {
     if (this.isUnreadable) return true;
 
     if (this.#opened !== undefined) this.#addFirstArgument(this.#opened, text);
-    if (this.#insertAt !== undefined) this.#followInsert(text);
+    this.insert?.add(text);
     const isName = kind === 'word' || kind === 'identifier';
     if (isName) this.#addName(text);
     else if (kind === 'symbol') this.#addSymbol(text);
@@ -123,7 +121,7 @@ export class Outline {
     this.words.add(name);
     if (this.verb === '') {
       this.verb = name;
-      if (name === 'insert' || name === 'replace') this.#insertAt = 'table';
+      if (name === 'insert' || name === 'replace') this.insert = new InsertHead();
     } else if (this.verb === 'with' && this.#depth === 0 && this.#previous !== 'for')
       this.verb = QUERY_VERBS.has(name) ? name : 'with';
   }
@@ -139,7 +137,7 @@ export class Outline {
     if (symbol === ')') this.#depth -= 1;
     if (symbol !== '(') return;
     this.#depth += 1;
-    if (this.#name === undefined || this.#insertAt === 'parenthesis') return;
+    if (this.#name === undefined || this.insert?.isAfterTable === true) return;
     this.#opened = this.#isQualified ? `.${this.#name}` : this.#name;
     this.calls.add(this.#opened);
   }
@@ -148,17 +146,5 @@ export class Outline {
     if (text === ')') this.reads.add(`${name}()`);
     else if (name === 'last_insert_id') this.setsLastInsertId = true;
     this.#opened = undefined;
-  }
-
-  #followInsert(text: string): void {
-    if (this.#insertAt === 'parenthesis') {
-      // VALUE is not reserved, and a common name for a column.
-      this.hasColumnList = text === 'value' || !(ROW_SOURCES.has(text) || '()'.includes(text));
-      this.#insertAt = undefined;
-    } else if (text === '(') this.#insertAt = 'parenthesis';
-    else if (ROW_SOURCES.has(text)) {
-      this.hasColumnList = text === 'set';
-      this.#insertAt = undefined;
-    }
   }
 }

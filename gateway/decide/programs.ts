@@ -10,7 +10,7 @@ export interface Program {
   readonly body: string;
   /** Of a trigger, such as `AFTER INSERT`. */
   readonly timing?: string;
-  /** The AUTO_INCREMENT column of an AFTER INSERT trigger's table. */
+  /** For an AFTER INSERT trigger, the position and name of the AUTO_INCREMENT column, such as `1 id`. */
   readonly autoColumn?: string | null;
 }
 

@@ -12,7 +12,7 @@ const trigger = (handle: string, timing: string, body: string): Program => ({
   handle,
   timing,
   body,
-  autoColumn: 'id',
+  autoColumn: '1 id',
 });
 const catalog = new Catalog([
   trigger('early', 'BEFORE INSERT', AUDIT),
@@ -48,6 +48,10 @@ for (const [sql, expected, outcome] of [
   ['INSERT INTO t (a) VALUES (f())', false],
   ['INSERT INTO tidy VALUES (NULL, 1)', true],
   ['INSERT INTO late (a) VALUES (1)', true],
+  ['INSERT INTO late (`id`, a) VALUES (DEFAULT, 1)', true],
+  ['INSERT INTO late VALUES (NULL, 1)', true],
+  ['INSERT INTO late VALUES (NULL IS NULL, 1)', false],
+  ['INSERT INTO late (a, id) VALUES (NULL, 1)', false],
   ['INSERT INTO late SET a = 1', true],
   ['INSERT INTO late (id, a) VALUES (5, 1)', false],
   ['INSERT INTO late () VALUES (5, 1)', false],

@@ -36,11 +36,14 @@ function showsCollision({ insertion, setsLastInsertId }: Statement, outcome: Out
 function isFirstToGenerate(statement: Statement, named: readonly AnalyzedProgram[]): boolean {
   // No other trigger runs unless a row collides.
   const programs = named.filter(({ timing }) => timing?.endsWith('INSERT') ?? true);
-  const namers = [statement, ...programs.filter(({ timing }) => timing !== 'AFTER INSERT')];
-  const isGenerated = (column: string): boolean =>
-    statement.insertion?.hasColumnList === true &&
-    isPlain(column) &&
-    namers.every(({ names }) => !names.has(column.toLowerCase()));
+  const earlier = programs.filter(({ timing }) => timing !== 'AFTER INSERT');
+  const isGenerated = (autoColumn: string): boolean => {
+    const column = autoColumn.slice(autoColumn.indexOf(' ') + 1).toLowerCase();
+    const { firstColumn, beginsWithDefault = false } = statement.insertion ?? {};
+    if (!isPlain(column) || earlier.some(({ names }) => names.has(column))) return false;
+    if (firstColumn === undefined) return beginsWithDefault && autoColumn.startsWith('1 ');
+    return firstColumn === column ? beginsWithDefault : !statement.names.has(column);
+  };
   return programs
     .filter(({ effects }) => effects.has('inserts'))
     .every(({ timing, autoColumn }) => timing === 'AFTER INSERT' && isGenerated(autoColumn ?? ''));

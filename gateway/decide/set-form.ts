@@ -53,13 +53,14 @@ function collationOf(outline: Outline): Pick<Form, 'collation' | 'pin'> {
 }
 
 function pinOf(outline: Outline): string | undefined {
-  const { head, length, calls, userVariables } = outline;
+  const { head, length, words, calls, userVariables } = outline;
   if (userVariables.size > 0) return 'a user variable';
   if (length > head.length) return 'a long SET';
   // A tracker does not report that it was turned off.
   if (hasNameFrom(outline, 'session_track_')) return 'its own session tracking';
-  // Session tracking cannot tell what such a function has changed from what the SET has.
-  if (!calls.isSubsetOf(BUILT_INS)) return 'a function called by SET';
+  // Session tracking cannot tell what a function, also in a view, has changed from what the SET has.
+  if (!calls.isSubsetOf(BUILT_INS) || words.has('from') || words.has('table'))
+    return 'a function called by SET';
   const isForNext = assignmentsOf(head).some(
     ([first, name = '']) => first === '@@' && valueOf(name).startsWith('transaction_'),
   );

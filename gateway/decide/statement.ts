@@ -28,7 +28,10 @@ export type Use =
 export interface Insertion {
   /** What a duplicate key does. */
   readonly onDuplicate: 'error' | 'ignore' | 'update' | 'replace';
-  readonly hasColumnList: boolean;
+  /** The first name in its column list. Empty for `INSERT … SET`; undefined without a list. */
+  readonly firstColumn: string | undefined;
+  /** The first value of its first row is `NULL` or `DEFAULT`. */
+  readonly beginsWithDefault: boolean;
   /** Its rows may come from a query. */
   readonly hasQuery: boolean;
 }
@@ -62,6 +65,8 @@ export interface Form {
   readonly isDiagnostic?: boolean;
   /** It defines a stored program or a view, whose body it does not run. */
   readonly defines?: 'function' | 'procedure' | 'trigger' | 'event' | 'view';
+  /** Whether the session holds `LOCK TABLES` after it. Session tracking forgets that at any DDL. */
+  readonly locksTables?: boolean | undefined;
   /** `COMMIT RELEASE` or `ROLLBACK RELEASE`. */
   readonly releases?: boolean;
   /** The tables to which it may add an AUTO_INCREMENT column without sorting them, as written. */
@@ -86,6 +91,8 @@ export interface Statement extends Form {
   readonly hasLockingClause?: boolean;
   /** It may have `ROW_COUNT()` or `FOUND_ROWS()` in a condition, which MySQL evaluates in a PREPARE. */
   readonly bindsResults?: boolean;
+  /** It writes with a `LIMIT` or a subquery, so an equal row count does not prove equal rows. */
+  readonly choosesRows?: boolean;
   readonly calculatesFoundRows?: boolean;
   /** It calls `LAST_INSERT_ID()` with an argument. */
   readonly setsLastInsertId?: boolean;

@@ -16,7 +16,8 @@ BEGIN
     event_object_table AS handle, action_statement AS body,
     CONCAT(action_timing, ' ', event_manipulation) AS timing,
     IF(action_timing = 'AFTER' AND event_manipulation = 'INSERT',
-      (SELECT MAX(column_name) FROM information_schema.columns WHERE table_schema = t.event_object_schema
+      (SELECT MAX(CONCAT(IF(extra LIKE '%INVISIBLE%', 0, ordinal_position), ' ', column_name))
+        FROM information_schema.columns WHERE table_schema = t.event_object_schema
         AND table_name = t.event_object_table AND extra LIKE '%auto_increment%'), NULL) AS autoColumn
   FROM information_schema.triggers t WHERE trigger_schema ${OF_USERS};
   SELECT table_schema AS 'schema', table_name AS name, 'view' AS kind,

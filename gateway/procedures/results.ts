@@ -13,7 +13,7 @@ export const CREATE_SCRATCH = `CALL ${RESTORE_COUNTS}(0, 0)`;
 export const raisingWarnings = (count: string | number): string =>
   `BENCHMARK(${count}, CAST(CONCAT('x', RAND()) AS SIGNED))`;
 
-/** A function, since MySQL restores `FOUND_ROWS()` after one. */
+/** A function, since MySQL restores `FOUND_ROWS()` after one. `DO` would set it to 1. */
 const CREATE_FILL = `CREATE FUNCTION ${FILL}(missing BIGINT) RETURNS INT DETERMINISTIC
 BEGIN
   DECLARE batch JSON;
@@ -29,12 +29,13 @@ END`;
 /** Sets `ROW_COUNT()` and `@@warning_count` by deleting rows. `sql_safe_updates` needs the limit. */
 const CREATE_RESTORE_COUNTS = `CREATE PROCEDURE ${RESTORE_COUNTS}(row_total BIGINT, warning_total INT)
 BEGIN
+  DECLARE unused INT;
   BEGIN
     DECLARE EXIT HANDLER FOR SQLSTATE '42S02' CREATE TEMPORARY TABLE gateway_scratch
       (id BIGINT UNSIGNED PRIMARY KEY AUTO_INCREMENT) ENGINE = InnoDB;
     DELETE FROM gateway_scratch LIMIT 0;
   END;
-  DO ${FILL}(row_total);
+  SET unused = ${FILL}(row_total);
   DELETE IGNORE FROM gateway_scratch WHERE NOT ${raisingWarnings('IF(id = 1, warning_total, 0)')}
     LIMIT row_total;
 END`;

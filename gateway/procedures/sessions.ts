@@ -39,7 +39,7 @@ BEGIN
   DECLARE ${ACCOUNT} DEFAULT REGEXP_REPLACE(USER(), '@[^@]*$', '');
   DECLARE mark VARCHAR(64) CHARSET ascii DEFAULT CONCAT('${TAG_MARK}', tag);
   DECLARE outcome VARCHAR(8) CHARSET ascii DEFAULT 'refused';
-  IF tag <> '' AND @@gtid_next = 'AUTOMATIC' AND ticket = SHA2(CONCAT_WS(' ', tag, CONNECTION_ID(),
+  IF tag <> '' AND @@gtid_next = 'AUTOMATIC' AND ticket = SHA2(CONCAT_WS(_binary ' ' COLLATE \`binary\`, tag, CONNECTION_ID(),
       @@server_uuid, (SELECT MAX(epoch) FROM ${EPOCH_TABLE}), ${TICKET_KEY}()), 256) THEN
     SET outcome = IF(GET_LOCK(mark, 0), 'tagged', 'taken');
     IF outcome = 'tagged' AND NOT EXISTS (SELECT 1 FROM ${MARKS} WHERE variable_name = mark) THEN

@@ -21,7 +21,6 @@ export interface Tracked {
   readonly gtids: string[];
   /** Statements that restore the characteristics of the current or next transaction. */
   characteristics?: string | undefined;
-  hasLockedTables?: boolean;
 }
 
 /** The response to one command. The numbers are those of its last result. */
@@ -53,7 +52,7 @@ export interface Reading {
   readonly sink?: Sink | undefined;
 }
 
-const TRACKER = { variable: 0, schema: 1, change: 2, gtids: 3, characteristics: 4, state: 5 };
+const TRACKER = { variable: 0, schema: 1, change: 2, gtids: 3, characteristics: 4 };
 
 /** Every response reports this variable, and it cannot be set. */
 const STATEMENT_ID = Buffer.from('\u000Cstatement_id');
@@ -72,7 +71,6 @@ function readTrackers(fields: Fields, tracked: Tracked): void {
     else if (type === TRACKER.schema) tracked.schema = Buffer.from(data.string());
     else if (type === TRACKER.change) tracked.hasChanged = true;
     else if (type === TRACKER.characteristics) tracked.characteristics = data.string().toString();
-    else if (type === TRACKER.state) tracked.hasLockedTables = data.string().includes('L');
     else if (type === TRACKER.gtids) {
       data.integer(1);
       tracked.gtids.push(data.string().toString());

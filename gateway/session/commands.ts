@@ -5,7 +5,7 @@ import { CAPABILITY, COM, ERRNO, HEADER, STATUS } from '../protocol/constants.ts
 import { eofPacket, errorPacket, Fields, join, queryPacket } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
 import { signal, type Command } from './command.ts';
-import { killSession } from './kill.ts';
+import { killSession, killThread } from './kill.ts';
 import { Prepared } from './prepared.ts';
 import type { Recoverer } from './recoverer.ts';
 import { refusalToNumber } from './row-order.ts';
@@ -93,8 +93,7 @@ export class Commands {
     if (kill?.id !== undefined && kill.id >= FIRST_CONNECTION_ID)
       return killSession(recoverer, statement, kill);
     if (this.#isRefused(statement)) return this.recoverer.serve(READ_PORT);
-    if (kill?.id !== undefined)
-      return recoverer.serve({ packet, statement, onlyOn: recoverer.link.backend });
+    if (kill?.id !== undefined) return killThread(recoverer, { packet, statement }, kill.id);
     if (
       statement.afterListing !== undefined &&
       recoverer.connector.choices & CAPABILITY.multiStatements &&

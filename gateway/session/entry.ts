@@ -14,7 +14,7 @@ const TRACK = `session_track_system_variables = '*', session_track_state_change 
   session_track_transaction_info = CHARACTERISTICS, completion_type = NO_CHAIN`;
 
 /** They reset `FOUND_ROWS()` and `ROW_COUNT()`. */
-const CLEAR_RESULTS = ['SELECT 1 FROM DUAL WHERE FALSE', 'DO 0'];
+const CLEAR_RESULTS = ['SELECT 1 FROM DUAL WHERE FALSE', 'SET @holdfast.report = NULL'];
 
 /** Who a session is. */
 export interface Identity {

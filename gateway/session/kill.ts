@@ -2,8 +2,16 @@ import type { Member, MemberPool } from '../../mysql-client/connections.ts';
 import type { Kill, Statement } from '../decide/statement.ts';
 import { ServerError } from '../errors.ts';
 import { FIND_SESSION } from '../procedures/sessions.ts';
+import { ERRNO } from '../protocol/constants.ts';
 import { okPacket, queryPacket } from '../protocol/packets.ts';
+import { signal, type Command } from './command.ts';
 import type { Recoverer } from './recoverer.ts';
+
+const AMBIGUOUS = signal(
+  ERRNO.notSupported,
+  '42000',
+  'Another session had this ID before a failover. Use the connection ID from the greeting',
+);
 
 interface Thread {
   readonly member: Member;
@@ -49,4 +57,18 @@ export async function killSession(
   }
   await recoverer.settled();
   return [okPacket(recorder.state.status)];
+}
+
+/**
+ * Serves a KILL with a member's ID, unless a session has read that ID on its previous member.
+ * @throws as {@link Recoverer.serve}
+ */
+export async function killThread(
+  recoverer: Recoverer,
+  command: Command,
+  id: number,
+): Promise<readonly Buffer[]> {
+  const { backend, primary } = recoverer.link;
+  const moved = await threadOn(primary.pool, id, '').catch(() => undefined);
+  return recoverer.serve((moved?.id ?? id) === id ? { ...command, onlyOn: backend } : AMBIGUOUS);
 }

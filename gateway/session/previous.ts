@@ -145,15 +145,16 @@ export class PreviousResults {
   }
 
   /** @param uses from {@link usesOf} */
-  plan(statement: Statement, uses: readonly Use[], state: SessionState): Plan {
-    if (uses.length === 0 && statement.callsRoutine !== true) return NO_SETUP;
+  plan(statement: Statement, uses: readonly Use[], state: SessionState, isWrapped = false): Plan {
+    // The list of stored programs may lack a new one. In a transaction, though, the procedure that
+    // restores the count keeps metadata locks, which turn off MySQL's retry after a deadlock.
+    const mayRead = statement.callsRoutine === true && !isWrapped && !this.isCostlyToRestore;
+    if (uses.length === 0 && !mayRead) return NO_SETUP;
     const lost = this.#lostAmong(uses, state);
     if (lost !== undefined) return { lost };
     const kept =
       readsWarnings(uses) && typeof this.#warnings === 'object' ? this.#warnings : undefined;
-    // The list of stored programs may lack one that was just created.
-    const needsRowCount =
-      uses.includes('rowCount') || (statement.callsRoutine === true && !this.isCostlyToRestore);
+    const needsRowCount = uses.includes('rowCount') || mayRead;
     const rowCount = needsRowCount ? this.#restorableRowCount(state) : undefined;
     if (kept === undefined)
       return rowCount === this.#actualRowCount ? NO_SETUP : { setup: settingRowCount(rowCount, 0) };

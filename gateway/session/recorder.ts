@@ -56,6 +56,8 @@ export class Recorder {
     if (statement !== undefined) this.#noteEffects(statement, response);
     if (!state.isInTransaction) this.#updateLastInsertId();
     if (wasOpen && !state.isInTransaction) log.clear();
+    // Preparing it creates the variable, whose type then affects other statements.
+    if (command.preparing?.pin === 'a user variable') state.pinTo(command.preparing.pin);
     if (statement === undefined) return;
 
     if (statement.isDiagnostic !== true) this.foundRowsQuery = undefined;
@@ -64,6 +66,8 @@ export class Recorder {
     const hasEndedAnother = response.tracked.gtids.length > 0 || (wasOpen && isBegin);
     if (!state.isInTransaction) this.#recordOutside(execution, response, digest);
     else if (hasEndedAnother || (hasChangedSettings && !isBegin)) log.abandon();
+    // Other sessions may have changed the rows from which it chose.
+    else if (statement.choosesRows === true && state.mayLackGapLocks) log.abandon();
     else log.add(execution, response, digest);
   }
 
@@ -104,7 +108,9 @@ export class Recorder {
     const mayHaveEnded =
       kind === 'commit' || kind === 'rollback' || kind === 'ddl' || kind === 'other';
     if (isManual && isSavepoint === true) this.log.add(execution, response, digest);
-    else if (!isManual || mayHaveEnded) this.log.clear();
+    else if (!isManual || (mayHaveEnded && kind !== 'other' && response.error === undefined))
+      this.log.clear();
+    else if (mayHaveEnded && this.log.state !== 'none') this.log.abandon();
     const isSmall = command.packet.length < LARGE_BYTES;
     if (calculatesFoundRows === true && response.error === undefined && isSmall)
       this.foundRowsQuery = { command, digest: digest.add(response.packets).value() };

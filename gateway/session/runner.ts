@@ -83,9 +83,12 @@ export class Runner {
       // BEGIN would clear them.
       !readsWarnings(uses);
     if (this.isWrapping) previous.overwritten();
-    const plan = statement === undefined ? NO_SETUP : previous.plan(statement, uses, state);
+    const plan =
+      statement === undefined ? NO_SETUP : previous.plan(statement, uses, state, this.isWrapping);
     if ('lost' in plan)
       throw new SessionEnded(`${plan.lost} was lost in a failover`, 'result_lost');
+    if (uses.includes('connectionId'))
+      state.readConnectionId(link.backend.connectionId, statement?.kind !== 'read');
     if ('instead' in plan) return this.#plain(link, plan.instead, []);
     if ('respond' in plan) {
       this.settle();

@@ -1,5 +1,6 @@
 import type { Dialect } from '../../common/sql/tokenizer.ts';
 import { SCHEMA_COLLATION, UNKNOWN_STATEMENT, type Statement } from '../decide/statement.ts';
+import { SESSION_MARK } from '../procedures/sessions.ts';
 import { ERRNO, STATUS } from '../protocol/constants.ts';
 import type { Response } from '../protocol/response.ts';
 import type { Entry } from './entry.ts';
@@ -18,7 +19,13 @@ const UNSAFE_COLLATIONS = new Set([1, 13, 28, 84, 87, 88, 95, 96, 248, 249, 250]
 /** The key of `SET NAMES … COLLATE` among the variables. */
 const NAMES = 'names';
 const CONNECTION = ['character_set_connection', 'collation_connection'];
-const PARSING = ['sql_mode', NAMES, 'character_set_client', ...CONNECTION];
+const PARSING = [
+  'sql_mode',
+  'div_precision_increment',
+  NAMES,
+  'character_set_client',
+  ...CONNECTION,
+];
 const MAX_LITERALS = 256;
 
 function literalOf(name: string, value: Buffer): string {
@@ -42,9 +49,12 @@ export class SessionState {
   /** `stored`: a statement may have written `CONNECTION_ID()`. `lost`: it has changed since. */
   connectionId: 'unused' | 'stored' | 'lost' = 'unused';
   /** Each of these stays true for the rest of the session. */
-  mayBeSerializable: boolean;
+  mayBeSerializable = false;
+  mayLackGapLocks = false;
   hasRequestedReadWrite = false;
   dependsOnVersion = false;
+  /** The values of `CONNECTION_ID()` that the client may know. */
+  readonly #threadIds = new Set<number>();
   #sqlMode: string;
   #pin: string | undefined;
   #hasLockedTables = false;
@@ -56,7 +66,7 @@ export class SessionState {
   constructor(schema: Buffer, collation: number, entry: Entry) {
     this.status = entry.status;
     this.#sqlMode = entry.sqlMode;
-    this.mayBeSerializable = entry.isolation === 'SERIALIZABLE';
+    this.#noteIsolation(entry.isolation);
     if (entry.isPasswordExpired) this.pinTo('a password that had expired');
     this.schema = schema;
     this.parsing = this.#parsing();
@@ -92,12 +102,11 @@ export class SessionState {
   /** Records the effects of a command. @returns whether it changed a setting */
   observe(statement: Statement | undefined, response: Response): boolean {
     const { status, tracked, error } = response;
-    const { variables, schema, hasChanged, characteristics, hasLockedTables } = tracked;
+    const { variables, schema, hasChanged, characteristics } = tracked;
     const earlier = this.isInTransaction ? '' : this.#nextTransaction;
     this.status = status;
-    this.#hasLockedTables = hasLockedTables ?? this.#hasLockedTables;
     if (!this.isInTransaction) this.#nextTransaction = characteristics ?? earlier;
-    this.mayBeSerializable ||= characteristics?.includes('SERIALIZABLE') === true;
+    if (characteristics !== undefined) this.#noteIsolation(characteristics);
     this.hasRequestedReadWrite ||= characteristics?.includes('READ WRITE') === true;
     if (statement !== undefined) this.#observeText(statement, response);
     if (hasChanged !== true && variables.length === 0 && schema === undefined) return false;
@@ -105,6 +114,8 @@ export class SessionState {
     const before = this.parsing;
     const hasSchemaCollation = this.#variables.get('collation_connection') === SCHEMA_COLLATION;
     if (hasSchemaCollation && schema?.equals(this.schema) === false) this.pinTo('its collation');
+    if (schema === undefined && variables.some(([name]) => name.endsWith('_database')))
+      this.pinTo('its collation');
     this.schema = schema ?? this.schema;
     // The values are the final ones, in no order, and a character set resets its collation.
     for (const [name, value] of variables) if (!isCollation(name)) this.#set(name, value);
@@ -133,6 +144,11 @@ export class SessionState {
     this.lastInsertId = this.isLastInsertIdLost ? undefined : value;
   }
 
+  readConnectionId(threadId: number, isStored: boolean): void {
+    this.#threadIds.add(threadId);
+    if (isStored) this.connectionId = 'stored';
+  }
+
   /** A session keeps the global values with which it began, even if its next member has others. */
   keepDefaults({ sqlMode, isolation }: Entry): void {
     for (const [name, value] of Object.entries({
@@ -153,25 +169,32 @@ export class SessionState {
     return [
       ...this.#variables.values().map((assignment) => `SET ${assignment}`),
       ...this.#literals.values(),
+      ...this.#threadIds.values().map((id) => `SET @${SESSION_MARK}${id} = 1`),
       `SET last_insert_id = ${this.lastInsertId ?? 0}`,
       ...this.#nextTransaction.split(';').filter((sql) => sql.trim() !== ''),
     ];
   }
 
   #observeText(
-    { kind, pin, uses, dependsOnVersion }: Statement,
+    { pin, names, locksTables, dependsOnVersion }: Statement,
     { error, results }: Response,
   ): void {
     const isTypo = pin === UNKNOWN_STATEMENT && error?.errno === ERRNO.syntax && results === 0;
     if (pin !== undefined && !isTypo) this.pinTo(pin);
-    if (kind !== 'read' && uses.includes('connectionId')) this.connectionId = 'stored';
+    if (error === undefined) this.#hasLockedTables = locksTables ?? this.#hasLockedTables;
+    else this.#hasLockedTables ||= results > 0 && locksTables !== undefined && names.has('lock');
     this.dependsOnVersion ||= dependsOnVersion === true;
+  }
+
+  #noteIsolation(text: string): void {
+    this.mayBeSerializable ||= text.includes('SERIALIZABLE');
+    this.mayLackGapLocks ||= text.includes('COMMITTED');
   }
 
   #set(name: string, value: Buffer): void {
     const text = value.toString('latin1');
     if (name === 'sql_mode') this.#sqlMode = text;
-    this.mayBeSerializable ||= name === 'transaction_isolation' && text === 'SERIALIZABLE';
+    if (name === 'transaction_isolation') this.#noteIsolation(text);
     this.hasRequestedReadWrite ||= name === 'transaction_read_only' && text !== 'ON';
     if (UNRESTORABLE.test(name) && !HARMLESS.test(`${name}=${text}`))
       this.pinTo(`the variable ${name}`);
@@ -196,6 +219,12 @@ export class SessionState {
 
   #assign({ name, sql }: NonNullable<Statement['literal']>): void {
     if (this.#literals.size >= MAX_LITERALS) this.pinTo('too many user variables');
+    // It keeps the type of its previous value.
+    else if (this.#literals.has(name) && sql.toLowerCase().endsWith('null'))
+      this.#literals.set(
+        name,
+        `${this.#literals.get(name)?.replace(`, @${name} = NULL`, '')}, @${name} = NULL`,
+      );
     else this.#literals.set(name, sql);
   }
 

@@ -70,9 +70,11 @@ export class Warnings {
   withSameCounts(): Step | undefined {
     const errors = Math.max(this.#rows.filter(isError).length, this.#error === undefined ? 0 : 1);
     if (errors > 1) return undefined;
-    const overflow = errors === 0 ? '' : ', EXP(1000 + RAND())';
+    const overflow = errors === 0 ? '' : ' + EXP(1000 + RAND())';
     return {
-      packet: queryPacket(`DO ${raisingWarnings(this.count - errors)}${overflow}`),
+      packet: queryPacket(
+        `SET @holdfast.report = ${raisingWarnings(this.count - errors)}${overflow}`,
+      ),
       accepts: ({ error }) => (error === undefined) === (errors === 0),
     };
   }
