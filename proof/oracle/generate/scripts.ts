@@ -152,6 +152,13 @@ function block(
   return [...sentences.steps(begin), ...body, ...sentences.steps('<end>')];
 }
 
+/** What a plain script can contain although the guide does not promise to continue it. */
+function hasException(steps: readonly Step[]): boolean {
+  const has = (pattern: RegExp): boolean =>
+    steps.some((step) => step.kind === 'query' && pattern.test(step.statements.join()));
+  return has(/CREATE TABLE .* SELECT \*/i) || (has(/READ COMMITTED/i) && has(/UPDATE .* LIMIT/is));
+}
+
 interface ScriptOptions {
   readonly name: string;
   readonly idBase: number;
@@ -181,5 +188,13 @@ export function generateScript(
     random.chance(flag === 'MULTI_STATEMENTS' && hasSeveral ? 0.95 : 0.5),
   );
   const rows = seedRows(schema, idBase);
-  return { name, schema: schema.statements, rows, idBase, capabilities, steps, isPlain };
+  return {
+    name,
+    schema: schema.statements,
+    rows,
+    idBase,
+    capabilities,
+    steps,
+    isPlain: isPlain && !hasException(steps),
+  };
 }
