@@ -50,6 +50,9 @@ export class Stock {
       `--datadir=${join(guardian.folder, 'data')}`,
       // The default directory exists only where a package has installed MySQL.
       '--secure-file-priv=NULL',
+      // MySQL's defaults, which some builds replace with utf8mb3.
+      '--character-set-server=utf8mb4',
+      '--collation-server=utf8mb4_0900_ai_ci',
       // All servers on a machine share a small limit, fs.aio-max-nr.
       '--innodb-use-native-aio=OFF',
     ];
