@@ -160,20 +160,23 @@ test('rows get an AUTO_INCREMENT column only if all members number them alike', 
     'INSERT INTO `cross ed` VALUES (1)',
   );
   assert.deepEqual(await rows(connection, 'SELECT n FROM serial ORDER BY id'), [[9], [8]]);
-  // The replicas insert in the order of the commits.
+  const members = await Promise.all(bed.cluster.members.map(({ port }) => bed.connect({ port })));
+  const untilReplicated = async () => {
+    const executed = await value(connection, 'SELECT @@gtid_executed');
+    for (const member of members)
+      await member.query('DO WAIT_FOR_EXECUTED_GTID_SET(?)', [executed]);
+  };
   await session('INSERT INTO `cross ed` VALUES (2)');
+  await untilReplicated();
   await connection.query('COMMIT');
   const alter = 'ALTER TABLE shop.`cross ed` ADD id SERIAL';
   const refusal = { errno: 1235, message: /would number these rows differently/ };
   await assert.rejects(connection.query(alter), refusal);
   await assert.rejects(connection.execute(alter), refusal);
   await run(connection, 'ALTER TABLE `cross ed` ORDER BY n', alter);
-  const executed = await value(connection, 'SELECT @@gtid_executed');
-  for (const { port } of bed.cluster.members) {
-    const member = await bed.connect({ port });
-    await member.query('DO WAIT_FOR_EXECUTED_GTID_SET(?)', [executed]);
+  await untilReplicated();
+  for (const member of members)
     assert.deepEqual(await rows(member, 'SELECT n FROM `cross ed` ORDER BY id'), [[1], [2]]);
-  }
 });
 
 test('a connection can be reset after its password has changed', async () => {
@@ -203,6 +206,25 @@ test('an expired password can be changed, unless the account is restricted by ho
 test('an idle reader keeps its user variable', async () => {
   await idle.done;
   assert.equal(await value(idle.reader, 'SELECT @kept'), 7);
+});
+
+test('a reader that cannot move waits for its replica', async () => {
+  const reader = await run(await onReplica(), 'SELECT @@port INTO @port');
+  const port = await value(reader, 'SELECT @port');
+  const root = await (
+    bed.cluster.members.find((one) => one.port === port) ?? assert.fail()
+  ).connectAsRoot();
+  const held = async () => /held_statements_total \d+/.exec(await bed.metrics(0))?.[0];
+  const heldBefore = await held();
+  await root.query('LOCK TABLES shop.a READ');
+  await session('INSERT INTO a VALUES (7)');
+  const read = (async () => {
+    while ((await value(reader, 'SELECT COUNT(*) FROM a WHERE id = 7')) === 0) await sleep(20);
+  })();
+  await waitFor('a held statement', async () => (await held()) !== heldBefore);
+  root.destroy();
+  await read;
+  assert.equal(await value(reader, 'SELECT @port = @@port'), 1);
 });
 
 test('the read port runs EXPLAIN ANALYZE and CHECKSUM TABLE', async () => {

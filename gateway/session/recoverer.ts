@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { SessionEnded } from '../errors.ts';
 import { ERRNO, HEADER } from '../protocol/constants.ts';
 import type { Wire } from '../protocol/wire.ts';
@@ -9,6 +10,10 @@ import { isLoss, Mover } from './mover.ts';
 import { Recorder } from './recorder.ts';
 import { Runner } from './runner.ts';
 import type { SessionState } from './state.ts';
+
+/** A reader that cannot move waits so long for its replica. */
+const CATCH_UP_MS = 10_000;
+const POLL_MS = 20;
 
 const ROLLED_BACK = signal(
   ERRNO.deadlock,
@@ -125,7 +130,7 @@ export class Recoverer {
     }
   }
 
-  /** A recovery, or the drain of a switchover. */
+  /** A recovery, the drain of a switchover, or replication lag. */
   #holdFor(command: Command): Promise<void> | undefined {
     const { link } = this;
     // A member speaks unasked only to announce that it closes the connection.
@@ -133,9 +138,7 @@ export class Recoverer {
       return this.#recover();
     if (!this.connector.identity.isReadOnly)
       return this.#isNewWork(command) && this.isQuiet ? this.#context.switchover.hold : undefined;
-    if (!this.#hasBetterMember(command)) return undefined;
-    link.abandon();
-    return this.#recover();
+    return this.#changeMember(command);
   }
 
   #barrierFor(command: Command): Promise<void> | undefined {
@@ -150,15 +153,28 @@ export class Recoverer {
     return statement !== undefined && onlyOn === undefined;
   }
 
-  /** For the read port. A move would lose the results that the command reads. */
-  #hasBetterMember(command: Command): boolean {
+  /** For the read port: it prefers a fresh replica to the primary, and the primary to a stale one. */
+  #changeMember({ statement, onlyOn }: Command): Promise<void> | undefined {
     const { replicas } = this.#context;
-    if (!this.isBetweenTransactions || command.onlyOn !== undefined) return false;
-    if (command.statement?.uses.some((use) => use === 'foundRows' || use === 'conditions') === true)
-      return false;
-    if (!this.link.isOnPrimary) return !replicas.has(this.link.backend.member);
+    const { link } = this;
+    if (!this.isBetweenTransactions || onlyOn !== undefined) return undefined;
+    if (link.isOnPrimary ? !replicas.exist : replicas.has(link.backend.member)) return undefined;
     const { state, usedNames } = this.recorder;
-    return replicas.exist && (state.pin ?? usedNames.statefulProgram()) === undefined;
+    const isPinned = (state.pin ?? usedNames.statefulProgram()) !== undefined;
+    // A move could lose the results that the statement reads.
+    if (isPinned || (statement?.uses.length ?? 0) > 0)
+      return link.isOnPrimary ? undefined : this.#waitForReplica(link);
+    link.abandon();
+    return this.#recover();
+  }
+
+  async #waitForReplica(link: Link): Promise<void> {
+    const { replicas, holdMs } = this.#context;
+    const endsAt = performance.now() + Math.min(holdMs, CATCH_UP_MS);
+    while (!link.backend.isClosed && !replicas.has(link.backend.member)) {
+      if (performance.now() > endsAt) link.abandon();
+      await Promise.all([replicas.use(), sleep(POLL_MS)]);
+    }
   }
 
   /** A driver that reads the warnings by itself might swallow the error. */
