@@ -73,11 +73,9 @@ export class ResponseReader {
       this.#add('column', `${names.join('.')} 0x${attributes.toString('hex')}`);
       columns.push({ type: attributes.readUInt8(7), isVolatile: names[4] === 'volatile' });
     }
-    if (this.#hasEof && count > 0) {
-      const eof = await this.#wire.read();
-      // The gateway cannot know this packet's warning count. The one after the rows has the total.
-      this.#status('metadata status', eof.readUInt16LE(3));
-    }
+    // The gateway cannot know this packet's warning count and flags. The final ones are compared.
+    if (this.#hasEof && count > 0)
+      this.#add('end of columns', (await this.#wire.read()).readUInt8(0));
     return columns;
   }
 
@@ -101,18 +99,18 @@ export class ResponseReader {
     }
     if (packet[0] === 0xfe && this.#hasEof) {
       this.#add('warnings', fields.integer(2));
-      return this.#status('status', fields.integer(2));
+      return this.#status(fields.integer(2));
     }
     this.#add('affected rows', fields.lengthEncoded());
     this.#add('insert ID', fields.lengthEncoded());
     const status = fields.integer(2);
     this.#add('warnings', fields.integer(2));
     this.#add('info', fields.bytes().toString('latin1'));
-    return this.#status('status', status);
+    return this.#status(status);
   }
 
-  #status(name: string, flags: number): number {
-    this.#add(name, `0x${(flags & ~OPTIMIZER_FLAGS).toString(16)}`);
+  #status(flags: number): number {
+    this.#add('status', `0x${(flags & ~OPTIMIZER_FLAGS).toString(16)}`);
     return flags;
   }
 

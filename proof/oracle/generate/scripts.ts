@@ -179,7 +179,10 @@ export function generateScript(
   while (steps.length < length) steps.push(...block(sentences, features, profile));
   while (random.chance(0.35)) {
     const kind = random.pick(['ping', 'ping', 'reset', isPlain ? 'ping' : 'use'] as const);
-    steps.splice(random.whole(1, steps.length), 0, { kind });
+    const at = random.whole(1, steps.length);
+    // FOUND_ROWS() is defined only after a SELECT of the same session.
+    const isUndefined = kind === 'reset' && /FOUND_ROWS\(\)/i.test(JSON.stringify(steps));
+    if (!isUndefined) steps.splice(at, 0, { kind });
   }
   const state = isReadOnly ? '@a, @b' : '@a, @b, LAST_INSERT_ID(), IS_FREE_LOCK(DATABASE())';
   steps.push(...sentences.steps(isPlain ? '<settings>' : `<settings>{, @a, @b|, ${state}}`));

@@ -55,7 +55,7 @@ const withoutCounts = (response: Response): Response =>
 /** On the read port, each open transaction (flag 0x1) is read-only (flag 0x2000). */
 const asReadOnly = (response: Response): Response =>
   response.map(([name, value]): Field => {
-    const isOpen = name.endsWith('status') && Number(value) % 2 === 1;
+    const isOpen = name === 'status' && Number(value) % 2 === 1;
     return [name, isOpen ? `0x${(Number(value) | 0x2000).toString(16)}` : value];
   });
 
