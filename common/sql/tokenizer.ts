@@ -59,6 +59,19 @@ export type TokenKind =
 
 const OLDEST_VERSION = 80_400;
 const MAX_NAME_BYTES = 256;
+const SHORT_NAME_BYTES = 12;
+
+/** @returns undefined if it is long, or has a quote */
+function shortName(sql: Buffer, start: number, end: number): string | undefined {
+  if (end - start > SHORT_NAME_BYTES) return undefined;
+  let name = '';
+  for (let at = start; at < end; at += 1) {
+    if (isAt(sql, at, QUOTES)) return undefined;
+    const byte = byteAt(sql, at);
+    name += String.fromCharCode(byte >= 0x41 && byte <= 0x5a ? byte | 0x20 : byte);
+  }
+  return name;
+}
 
 /**
  * Reads SQL as MySQL's lexer does, in linear time and without allocations. It skips comments, and
@@ -118,6 +131,12 @@ export class Tokenizer {
 
   /** The first 256 bytes of {@link content} as latin1 text, with ASCII letters in lower case. */
   name(): string {
+    // Most tokens are short, and a loop is faster for them than decoding.
+    const margin = this.kind === 'identifier' ? 1 : 0;
+    if (margin === 1 || this.kind === 'word' || this.kind === 'symbol') {
+      const short = shortName(this.#sql, this.start + margin, this.end - margin);
+      if (short !== undefined) return short;
+    }
     const text = this.content('latin1', MAX_NAME_BYTES);
     return /[\x80-\xff]/.test(text)
       ? text.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase())

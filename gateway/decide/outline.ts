@@ -31,7 +31,8 @@ export const isUserVariable = (text: string): boolean => text.startsWith('@ ');
 /** The name or the value in a result of {@link textOf}. */
 export function valueOf(text: string): string {
   if (isUserVariable(text)) return text.slice(2);
-  return "`'#".includes(text[0] ?? '') ? text.slice(1) : text;
+  const first = text[0];
+  return first === '`' || first === "'" || first === '#' ? text.slice(1) : text;
 }
 
 /** In latin1 it separates two words. In UTF-8, its byte never follows an ASCII character. */
