@@ -110,6 +110,8 @@ slowTest(
       const gateway = bed.gateways[0] ?? assert.fail();
       const exit = once(gateway, 'exit');
       gateway.kill(signal);
+      // The kernel closes the sockets of a killed process in no fixed order, including its listener.
+      if (signal === 'SIGKILL') await exit;
       await waitFor(
         'the idle connection to close',
         async () => (await outcomeOf(idle.ping())) === 'failed',
