@@ -13,7 +13,7 @@ const warningsOf = (tables: OperatorView['keylessTables'], where: string): reado
       'key, so updates and deletes in it can cause replication lag.',
     remedy:
       'Make unique columns its primary key, or add an AUTO_INCREMENT key, with which each insert ' +
-      'into this table changes LAST_INSERT_ID(). This SQL does that, and blocks writes to the ' +
+      'into this table changes LAST_INSERT_ID(). This SQL adds one, and blocks writes to the ' +
       `table while it runs: ${statement}`,
   }));
 
