@@ -99,6 +99,12 @@ export class Backend extends Wire {
     return response;
   }
 
+  /** @throws ServerError, ConnectionLost */
+  async reset(): Promise<void> {
+    this.send([Buffer.of(COM.resetConnection)]);
+    await this.succeeded();
+  }
+
   /** Resolves when the member has ended the session, or the connection is lost. */
   async quit(): Promise<void> {
     this.onClose = undefined;

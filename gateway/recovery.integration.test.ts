@@ -114,6 +114,10 @@ test('a kill -9 with a replicated commit in flight', async (t) => {
   await outcomeOf(saving.query('SELEC 1'));
   const nulled = await session('SET @a = 1', 'SET @a = NULL');
   const thread = await value(nulled, 'SELECT CONNECTION_ID()');
+  for (const member of bed.cluster.members)
+    await run(await member.connect('operator'), 'SET GLOBAL collation_connection = utf8mb4_bin');
+  const pooled = await session();
+  await pooled.reset();
   const pinging = new Backend({ name: 'gateway', host: SHOP.host, port: bed.port });
   t.after(() => pinging.destroy());
   const account = {
@@ -171,6 +175,12 @@ test('a kill -9 with a replicated commit in flight', async (t) => {
     const isUnchanged = (await value(nulled, 'SELECT CONNECTION_ID()')) === thread;
     assert.equal(await outcomeOf(other.query('KILL ?', [thread])), isUnchanged ? 'ok' : 1235);
   });
+  await t.test(
+    'a connection that was reset does not get the settings of a login again',
+    async () => {
+      assert.equal(await value(pooled, 'SELECT @@collation_connection'), 'utf8mb4_bin');
+    },
+  );
   await t.test('a stored CONNECTION_ID() is not compared with another', async () => {
     assert.equal(
       await outcomeOf(claiming.query('DELETE FROM job WHERE owner = CONNECTION_ID()')),

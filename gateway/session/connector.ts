@@ -6,7 +6,7 @@ import { Backend } from '../backend.ts';
 import { ConnectionLost, ServerError, SessionEnded } from '../errors.ts';
 import { errnoOf, isReplaced } from '../primary.ts';
 import { ADMIT } from '../procedures/index.ts';
-import { COM, ERRNO } from '../protocol/constants.ts';
+import { ERRNO } from '../protocol/constants.ts';
 import { DEFAULT_COLLATION } from '../protocol/handshake.ts';
 import type { Context } from './context.ts';
 import { Entrance, type Identity } from './entry.ts';
@@ -48,17 +48,20 @@ interface Visit {
 export class Connector {
   /** The client's choice of capabilities. COM_SET_OPTION changes it. */
   choices: number;
-  /** The one with which a connection begins. */
-  collation: number;
   readonly identity: Identity;
   readonly context: Context;
   readonly #entrance: Entrance;
   #hasConnected = false;
+  #wasReset = false;
 
   constructor(context: Context, identity: Identity, choices: number) {
     [this.context, this.identity, this.choices] = [context, identity, choices];
-    this.collation = identity.account.collation;
     this.#entrance = new Entrance(context, identity);
+  }
+
+  /** The one with which the session begins. */
+  get collation(): number {
+    return this.#wasReset ? DEFAULT_COLLATION : this.identity.account.collation;
   }
 
   /**
@@ -94,14 +97,10 @@ export class Connector {
   /** Resets a connection, which needs no login, or replaces one that is lost. @throws as {@link open} */
   async reset<T>(link: Link, schema: Buffer, finish: Finish<T>): Promise<T> {
     const { backend, primary } = link;
-    this.collation = DEFAULT_COLLATION;
-    const begin = async (): Promise<void> => {
-      backend.send([Buffer.of(COM.resetConnection)]);
-      await backend.succeeded();
-    };
+    this.#wasReset = true;
     try {
       if (link.entry.isPasswordExpired) await this.#admit(primary);
-      return await this.#attempt(link, begin, finish);
+      return await this.#attempt(link, () => backend.reset(), finish);
     } catch (error) {
       if (!isTransient(error)) throw error;
       return await this.open(schema, finish);
@@ -158,9 +157,11 @@ export class Connector {
     return replicas.next() ?? primary.pool.member;
   }
 
-  #logIn(backend: Backend, schema: Buffer): Promise<void> {
+  async #logIn(backend: Backend, schema: Buffer): Promise<void> {
     const account = { ...this.identity.account, collation: this.collation };
-    return backend.logIn({ account, choices: this.choices, schema, ca: this.context.ca });
+    await backend.logIn({ account, choices: this.choices, schema, ca: this.context.ca });
+    // A reset discards settings that a login makes, such as the collation and, in 8.4, IGNORE_SPACE.
+    if (this.#wasReset) await backend.reset();
   }
 
   async #attempt<T>(
