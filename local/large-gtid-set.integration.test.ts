@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Connection, createConnection } from 'mysql2/promise';
 import { fetchJson } from '../common/http.ts';
@@ -27,10 +26,7 @@ const config = await freeConfig();
 const WITH_BACKUPS = { ...asEnvironment(config), BACKUP_REPOSITORY: join(directory, 'backups') };
 
 let running: RunningCli | undefined;
-after(async () => {
-  await stop();
-  rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
-});
+process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
 
 const status = async (): Promise<StackStatus> =>
   (await fetchJson(portsFrom(config.basePort).supervisor, '/status', 10_000)) as StackStatus;
@@ -140,6 +136,7 @@ async function restored(name: string, ...target: readonly string[]): Promise<Set
 const LIMIT = { timeout: 900_000 };
 
 slowTest('with 25,000 GTID tags, it fails over, backs up and restores', LIMIT, async (t) => {
+  t.after(stop);
   const written = new Set<string>();
   async function underLoad(what: string, work: () => Promise<unknown>): Promise<void> {
     const size = { writers: 2, readers: 2, pauseMs: 100 };
