@@ -1,5 +1,6 @@
 import { acknowledgements, quorum } from '../common/members.ts';
-import { Mutex, type Context } from './act/context.ts';
+import { Mutex } from '../common/mutex.ts';
+import type { Context } from './act/context.ts';
 import { Journal, type OperatorEvent } from './journal.ts';
 import { ControlLoop } from './loop.ts';
 import { MemberControl } from './mysql/control.ts';

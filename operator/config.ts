@@ -62,6 +62,12 @@ const LOCAL = {
     parse: text,
     meaning: 'path of the marker file that records that the cluster was initialized',
   },
+  outdated: {
+    variable: 'OUTDATED_MEMBERS',
+    parse: text,
+    meaning: 'members that an upgrade of MySQL has not reached, separated by commas',
+    fallback: '',
+  },
 } as const;
 
 const MAKERS = ['operator', 'others'] as const;

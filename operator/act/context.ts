@@ -1,3 +1,4 @@
+import type { Mutex } from '../../common/mutex.ts';
 import type { Failover } from '../decide/decision.ts';
 import type { Journal } from '../journal.ts';
 import type { MemberControl } from '../mysql/control.ts';
@@ -71,29 +72,12 @@ export class RefusedError extends Error {
   }
 }
 
-/** Runs tasks one after the other. */
-export class Mutex {
-  #last: Promise<unknown> = Promise.resolve();
-
-  /** Runs a task as soon as all earlier ones have ended, whether they failed or not. */
-  async run<T>(task: () => Promise<T>): Promise<T> {
-    const before = this.#last;
-    const { promise, resolve } = Promise.withResolvers<void>();
-    this.#last = promise;
-    await before;
-    try {
-      return await task();
-    } finally {
-      resolve();
-    }
-  }
-}
-
 /**
  * How long the others get once enough members have been looked at or fenced, ms. After a drain the
  * old primary is among those and may soon be gone, so a late replica is worth waiting for.
  */
-export const graceFor = ({ drain }: Pick<Failover, 'drain'>): number => (drain ? 1000 : 150);
+export const graceFor = ({ drain, awaited }: Failover): number =>
+  drain || awaited !== undefined ? 1000 : 150;
 
 /** When {@link settleEnough} stops waiting. */
 interface Enough {

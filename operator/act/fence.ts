@@ -50,6 +50,8 @@ export async function fence(
     );
   }
   const names = members.map(({ name }) => name).sort();
+  if (plan.awaited !== undefined && !names.includes(plan.awaited))
+    throw new Error(`${plan.awaited}, the last primary, was not fenced in time`);
   context.journal.note(
     'MEMBERS_FENCED',
     `${names.join(' and ')} fenced: the old primary can no longer get a commit acknowledged`,

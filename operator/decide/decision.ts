@@ -76,6 +76,8 @@ export interface Failover extends Base {
   readonly fence: readonly string[];
   /** Takes over if it is as good as the others. */
   readonly prefer: string | undefined;
+  /** There is no election without this member: see `cold-start.ts`. */
+  readonly awaited?: string;
   /** A person wants this member, and accepts that transactions are lost. */
   readonly accept?: string;
   /** The second round, after a member of another series has passed its transactions on: see `series.ts`. */

@@ -147,6 +147,8 @@ export interface ClusterObservation {
   readonly leaving: readonly string[];
   /** Members that a rollout will still replace. */
   readonly outdated: readonly string[];
+  /** Since N − A members responded and were all closed, as after a start. Undefined once one opens. */
+  readonly coldStartMs?: number | undefined;
   /** The highest epoch in which a member was promoted, as far as this operator knows. */
   readonly lastEpoch: number;
   /** Whether this cluster has ever had data, as the platform recorded it. */

@@ -1,3 +1,4 @@
+import { awaitedPrimary, COLD_START_MS } from './cold-start.ts';
 import type { Decision, Situation } from './decision.ts';
 import type { ClusterObservation } from './observation.ts';
 import { mayFence } from './quorum.ts';
@@ -31,6 +32,13 @@ export function planFailover(
       remedy: verdict.remedy,
     };
   }
+  const awaited = awaitedPrimary(observation);
+  if (awaited !== undefined && !verdict.fence.includes(awaited)) {
+    const waiting =
+      `${awaited}, the last primary, has ${COLD_START_MS / 1000} s to start, because promoting ` +
+      'another member could make an upgrade of MySQL irreversible';
+    return { kind: 'wait', situation: 'no-primary', reason: waiting };
+  }
   return {
     kind: 'failover',
     situation,
@@ -38,7 +46,8 @@ export function planFailover(
     from,
     drain: drain || verdict.drain,
     fence: verdict.fence,
-    prefer: prefer ?? firstToStay(observation, verdict.fence),
+    prefer: prefer ?? awaited ?? firstToStay(observation, verdict.fence),
+    ...(awaited !== undefined && { awaited }),
   };
 }
 

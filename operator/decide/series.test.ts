@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { decide } from './decide.ts';
 import { chooseWinner } from './election.ts';
-import { closed, fenced, gone, gtids, member, primary, type Sketch } from './fixtures.ts';
+import { closed, cluster, fenced, gone, gtids, member, primary, type Sketch } from './fixtures.ts';
 import { followersOf } from './followers.ts';
 import { planHandOver, seriesModel, whyNotSwitchTo } from './series.ts';
 import { whyNotWipe } from './wipe.ts';
@@ -18,6 +19,18 @@ test('among equals, the winner has the series of the last primary', () => {
   assert.equal(winner(OLD, members.toReversed()), 'mysql-1');
   assert.equal(winner({}), 'mysql-2');
 });
+
+for (const [name, last, observed, expected] of [
+  ['an older primary', gone(0, OLD), {}, { kind: 'wait' }],
+  ['an outdated primary', gone(0, { unknown: true }), { outdated: ['mysql-0'] }, { kind: 'wait' }],
+  ['no upgrade', gone(0, { unknown: true }), {}, { kind: 'failover' }],
+  ['a minute gone', gone(0, OLD), { coldStartMs: 60_000 }, { kind: 'failover' }],
+  ['the primary back', closed(0, OLD), {}, { kind: 'failover', awaited: 'mysql-0' }],
+] as const)
+  test(`a cold start with ${name}: ${expected.kind}`, () => {
+    const observation = cluster([last, closed(1), closed(2)], { coldStartMs: 0, ...observed });
+    assert.partialDeepStrictEqual(decide(observation), expected);
+  });
 
 test('the target of a switchover decides the series', () => {
   const members = [primary(0, OLD), member(1), member(2)];

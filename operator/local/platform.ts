@@ -3,12 +3,12 @@ import { open, rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { LocalConfig } from '../config.ts';
 import type { Host } from '../operator.ts';
-import { NO_NOTICE, type Platform } from '../ports.ts';
+import type { Platform } from '../ports.ts';
 
 type Settings = Pick<
   LocalConfig,
   'members' | 'initialisedMark' | 'operatorPassword' | 'replicationPassword'
->;
+> & { readonly outdated?: string };
 
 /** One machine: there is no place for events but the log, and nothing else to end. */
 export const localHost = (settings: Settings): Host => ({
@@ -21,7 +21,7 @@ export const localHost = (settings: Settings): Host => ({
 });
 
 /** The members are in the settings, a file is the mark, and there is no lease. */
-function platformOf({ members, initialisedMark: mark }: Settings): Platform {
+function platformOf({ members, initialisedMark: mark, outdated = '' }: Settings): Platform {
   let known = false;
   let paused = false;
   return {
@@ -39,7 +39,7 @@ function platformOf({ members, initialisedMark: mark }: Settings): Platform {
     },
     mayTakeLocks: () => Promise.resolve(false),
     yields: () => false,
-    notice: () => NO_NOTICE,
+    notice: (member) => ({ leaving: false, outdated: outdated.split(',').includes(member) }),
   };
 }
 

@@ -1,3 +1,4 @@
+import { quorum } from '../../common/members.ts';
 import { highestRow } from '../decide/epoch.ts';
 import type { Inspection } from '../decide/inspection.ts';
 import {
@@ -5,7 +6,7 @@ import {
   type ClusterObservation,
   type MemberObservation,
 } from '../decide/observation.ts';
-import { lastPrimary, servingPrimary } from '../decide/roles.ts';
+import { isClosed, lastPrimary, servingPrimary } from '../decide/roles.ts';
 import type { Login, OpenSession } from '../mysql/session.ts';
 import type { Clock, MemberNotice, Platform } from '../ports.ts';
 import { ErrantTransactions } from './errant.ts';
@@ -57,6 +58,7 @@ export class ClusterWatch {
   readonly #hungDisk = new HungDisk();
   /** The highest epoch in which a member was promoted, as far as this operator knows. */
   #lastEpoch = 0;
+  #coldStartAt: number | undefined;
   #cancel: (() => void) | undefined;
 
   constructor(options: ClusterWatchOptions) {
@@ -139,6 +141,7 @@ export class ClusterWatch {
       })),
       leaving: noticed('leaving'),
       outdated: noticed('outdated'),
+      coldStartMs: this.#coldStartMs(members, now),
       lastEpoch: this.#lastEpoch,
       initialised: platform.initialised(),
       switchover,
@@ -170,6 +173,13 @@ export class ClusterWatch {
         this.#options.clock.now() - times.answeredAt,
       ]),
     );
+  }
+
+  #coldStartMs(members: readonly MemberObservation[], now: number): number | undefined {
+    const there = answering(members);
+    if (!there.every(isClosed)) this.#coldStartAt = undefined;
+    else if (there.length >= quorum(members.length)) this.#coldStartAt ??= now;
+    return this.#coldStartAt === undefined ? undefined : now - this.#coldStartAt;
   }
 
   #watcherOf(name: string | undefined): MemberWatcher | undefined {

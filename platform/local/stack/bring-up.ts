@@ -67,7 +67,11 @@ export async function bringUp(options: BringUp): Promise<Stack> {
       const versions = members.map(({ mysqld }) => mysqld.version).join(', ');
       progress.done('upgrade', `the members run MySQL ${versions}, as upgrade-mysql has recorded`);
     }
-    await initialiseMembers(members, progress);
+    await initialiseMembers(members, progress).catch((error: unknown) => {
+      // In a rollback, a member refuses its upgraded data until the reconciler sets that aside.
+      const isRefused = error instanceof Problem && error.code === 'UNSUPPORTED_VERSION';
+      if (!isRefused || upgrade?.isFinished !== false) throw error;
+    });
     signal.throwIfAborted();
     // All Redis servers are empty now, so the first one may be the master again.
     for (const { name } of numbered('sentinel', config.counts))

@@ -5,7 +5,7 @@ import type { Release, Upgrade } from '../../../maintenance/installation.ts';
 import type { MysqlPrograms } from '../../../servers/programs/installed.ts';
 import { askVersion } from '../../../servers/programs/version.ts';
 import { writeJson } from '../stack/file-store.ts';
-import { pathsIn } from '../stack/layout.ts';
+import { numbered, pathsIn } from '../stack/layout.ts';
 
 /**
  * Which MySQL each member on this machine runs, from the beginning of an upgrade until a start
@@ -60,6 +60,17 @@ export const releaseOf = (programs: MysqlPrograms): Release => ({
 export function pendingIn(record: UpgradeRecord | undefined): Upgrade | undefined {
   if (record === undefined || record.isFinished) return undefined;
   return { from: record.from.mysqld.version, to: releaseOf(record.to), assigned: record.assigned };
+}
+
+/** The members that a pending upgrade has not reached. A corrupt record must not stop the operator. */
+export function outdatedMembers(dataDir: string): readonly string[] {
+  try {
+    const pending = pendingIn(readUpgrade(dataDir));
+    const names = numbered('mysql').map(({ name }) => name);
+    return names.filter((name) => pending?.assigned.includes(name) === false);
+  } catch {
+    return [];
+  }
 }
 
 /** @param record undefined deletes it */

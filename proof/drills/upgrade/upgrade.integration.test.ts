@@ -92,6 +92,17 @@ slowTest('finishes when the supervisor is killed at each step', OPTIONS, async (
   const logged = async (step: string) =>
     (await record())?.progress.some(({ text }) => text.startsWith(step)) === true;
   await test.holdfast('passwords', 'change');
+  const killAt = async (step: string): Promise<void> => {
+    await waitFor(step, () => logged(step), HEALTH_MS);
+    process.kill(requireRunning(own.dataDir).supervisor.pid, 'SIGKILL');
+    await own.end();
+  };
+  const isDone = async () => (await record())?.outcome?.kind === 'done';
+  await test.start('--replicas-only').succeeded();
+  test.start('--rollback');
+  await killAt('mysql-1: restarting with MySQL 8.4');
+  await own.start(t.signal);
+  await waitFor('the rollback', isDone, HEALTH_MS);
   test.start();
   for (const step of [
     'upgrade: rec',
@@ -100,15 +111,13 @@ slowTest('finishes when the supervisor is killed at each step', OPTIONS, async (
     'switchover: pro',
     'mysql-0: res',
   ]) {
-    await waitFor(step, () => logged(step), HEALTH_MS);
-    process.kill(requireRunning(own.dataDir).supervisor.pid, 'SIGKILL');
-    await own.end();
+    await killAt(step);
     // Without the record, this is an upgrade that 0.3.0 has left half done.
     if (step === 'mysql-0: res') rmSync(pathsIn(own.dataDir).operation);
     // The next kill may precede the health check of this start.
     own.start(t.signal).catch(() => undefined);
   }
-  await waitFor('the end', async () => (await record())?.outcome?.kind === 'done', HEALTH_MS);
+  await waitFor('the end', isDone, HEALTH_MS);
   assert.match(await test.holdfast('upgrade-mysql', '--check'), /already run/);
 });
 

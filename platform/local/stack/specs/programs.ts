@@ -16,7 +16,7 @@ import { membersForOperator, membersForWeb, redisSettings } from '../../links/ad
 import { shardVariables } from '../../shards/config.ts';
 import { shardDirectory } from '../../shards/paths.ts';
 import type { Launch, Patience, ProcessSpec } from '../../supervisor/spec.ts';
-import { mysqlOf } from '../../upgrade/record.ts';
+import { mysqlOf, outdatedMembers } from '../../upgrade/record.ts';
 import { readSecrets } from '../data-folder.ts';
 import { inherited, membersFrom, pathsIn, portsFrom } from '../layout.ts';
 import { PATIENCE, type StackParts } from './parts.ts';
@@ -25,6 +25,8 @@ import { PATIENCE, type StackParts } from './parts.ts';
 interface OwnProgram extends Pick<ProcessSpec, 'name' | 'kind' | 'port' | 'stopLimitMs'> {
   readonly file: string;
   readonly env: Readonly<Record<string, string>>;
+  /** Read at each start. A change needs no restart. */
+  readonly envAtStart?: () => OwnProgram['env'];
   readonly nodeOptions?: readonly string[];
   readonly patience?: Patience;
 }
@@ -49,8 +51,8 @@ function ownLaunch(
 }
 
 function ownSpec(dataDir: string, program: OwnProgram): ProcessSpec {
-  const { file, env, nodeOptions = [], patience = PATIENCE, ...rest } = program;
-  const launch = (): Launch => ownLaunch(file, env, nodeOptions);
+  const { file, env, envAtStart, nodeOptions = [], patience = PATIENCE, ...rest } = program;
+  const launch = (): Launch => ownLaunch(file, { ...env, ...envAtStart?.() }, nodeOptions);
   const probe = { port: program.port, path: '/healthz' };
   return {
     ...rest,
@@ -91,6 +93,7 @@ export function operatorSpec({ dataDir, config, secrets }: StackParts): ProcessS
     port,
     file: 'operator/main.ts',
     env,
+    envAtStart: () => ({ OUTDATED_MEMBERS: outdatedMembers(dataDir).join() }),
     nodeOptions: [...SMALL, '--max-old-space-size=64'],
     stopLimitMs: 10_000,
   });
