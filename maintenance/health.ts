@@ -35,14 +35,16 @@ export function whyNotHealthy(operator: OperatorView | null, except?: string): s
   if (operator === null) return 'the operator is not responding';
   if (operator.paused) return 'the operator is paused';
   const { situation = 'starting', decision, primary, members } = operator;
+  // Without durations: a new reason counts as progress.
+  const reason = decision?.reason?.replaceAll(/ for \d+ ms/g, '');
   if (primary === null || !['healthy', 'degraded'].includes(situation))
-    return decision?.reason ?? 'there is no primary';
+    return reason ?? 'there is no primary';
   const reasons = members
     .filter(({ name }) => name !== except)
     .flatMap((one) => whyNotReady(one) ?? []);
   if (reasons.length > 0) return reasons.join('; ');
   if (situation === 'healthy' || except !== undefined) return undefined;
-  return decision?.reason ?? 'the cluster is degraded';
+  return reason ?? 'the cluster is degraded';
 }
 
 /** @returns undefined when all of them run */

@@ -1,10 +1,11 @@
+import { Mutex } from '../common/mutex.ts';
 import { withProgress, type OperationRecord, type RecordStore } from './record.ts';
 
 /** The reconciler's updates of one operation's record, written in order. */
 export class Journal {
   readonly #store: RecordStore;
   readonly #id: string;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   constructor(store: RecordStore, id: string) {
     this.#store = store;
@@ -13,14 +14,12 @@ export class Journal {
 
   /** @throws Error when the operation has ended or was replaced, or the record cannot be written */
   update(change: (record: OperationRecord) => OperationRecord): Promise<void> {
-    const written = this.#last.then(async () => {
+    return this.#mutex.run(async () => {
       const { value, version } = await this.#store.read();
       const isCurrent = value?.id === this.#id && value.outcome === null;
       if (!isCurrent || !(await this.#store.write(change(value), version)))
         throw new Error('Another process has changed the operation record.');
     });
-    this.#last = written.catch(() => undefined);
-    return written;
   }
 
   /** A line that cannot be written is dropped. */

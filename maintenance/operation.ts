@@ -33,7 +33,7 @@ export interface Context<Desired extends Request = Request, Checkpoint = object>
 
 /**
  * A kind of maintenance. When `observe` or `act` throws, the pass is repeated, unless the error is a
- * Problem that waiting cannot solve: see `isTransient` in reconciler.ts.
+ * defect, or a Problem that waiting cannot solve: see `resultOf` in reconciler.ts.
  */
 export interface Operation<
   Desired extends Request = Request,
@@ -55,7 +55,7 @@ export interface Operation<
     installation: Installation,
     last: OperationRecord | undefined,
   ): Promise<Desired | undefined>;
-  /** The operation fails, which frees the lock, after it has waited so long for one thing. */
+  /** The operation fails, which frees the lock, after so long without an action or a new wait. */
   readonly timeoutMs: number;
   /** `next` must return the same action for so long before it is taken. Default: 0. */
   readonly settleMs?: number;

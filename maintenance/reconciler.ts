@@ -1,3 +1,4 @@
+import { AssertionError } from 'node:assert';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { ErrorCode } from '../common/error-codes.ts';
@@ -16,6 +17,8 @@ import {
 const POLL_MS = 500;
 const DISCOVER_MS = 5000;
 const TRANSIENT: readonly ErrorCode[] = ['UNAVAILABLE', 'NO_PRIMARY', 'TIMEOUT', 'KUBECTL_FAILED'];
+/** Not SyntaxError, which a truncated response causes. */
+const DEFECTS = [TypeError, RangeError, ReferenceError, AssertionError];
 
 export interface ReconcilerOptions {
   readonly installation: Installation;
@@ -27,8 +30,20 @@ export interface ReconcilerOptions {
   readonly signal: AbortSignal;
 }
 
-const isTransient = (error: unknown): boolean =>
-  !(error instanceof Problem) || TRANSIENT.includes(error.code);
+/** `fetch` reports a network error as a TypeError with a cause. */
+const isDefect = (error: Error): boolean =>
+  error.cause === undefined && DEFECTS.some((type) => error instanceof type);
+
+/** Drivers and sockets throw plain errors when a server dies, so those are retried. */
+function resultOf(error: Error): Wait | Outcome {
+  if (isDefect(error)) {
+    const reason = `Internal error. Report it as a bug:\n${error.stack}`;
+    return { kind: 'failed', reason, code: 'INTERNAL_ERROR' };
+  }
+  if (error instanceof Problem && !TRANSIENT.includes(error.code))
+    return { kind: 'failed', reason: error.message, code: error.code };
+  return wait(error.message);
+}
 
 const isPassive = (decision: Action): decision is Wait | Outcome =>
   ['wait', 'done', 'failed'].includes(decision.kind);
@@ -37,7 +52,8 @@ const isPassive = (decision: Action): decision is Wait | Outcome =>
 export class Reconciler {
   readonly #options: ReconcilerOptions;
   #discoveredAt = -Infinity;
-  /** When the reason for waiting last changed. */
+  /** What the operation has waited for since its last action. */
+  readonly #awaited = new Set<string>();
   #progressedAt = performance.now();
   /** The last decision, and since when it has been the same. */
   #decided: { readonly what: unknown; readonly since: number } | undefined;
@@ -71,6 +87,7 @@ export class Reconciler {
     const journal = new Journal(store, record.id);
     const context = this.#contextOf(record, journal);
     const operation = operations[record.request.kind];
+    if (record.waiting === null) this.#awaited.clear();
     let result: Wait | Outcome;
     try {
       if (operation === undefined) throw unknownOperation(record);
@@ -86,10 +103,11 @@ export class Reconciler {
         return true;
       }
       result = decision;
+      this.#noteWait(decision.reason);
     } catch (error) {
       signal.throwIfAborted();
-      const { message: reason, code } = error as Problem;
-      result = isTransient(error) ? wait(reason) : { kind: 'failed', reason, code };
+      result = resultOf(error as Error);
+      this.#noteWait('any error');
     }
     await this.#record(this.#orTimeout(result, record), record, journal);
     return false;
@@ -146,8 +164,14 @@ export class Reconciler {
     this.#options.signal.throwIfAborted();
   }
 
-  #orTimeout(result: Wait | Outcome, { request, waiting }: OperationRecord): Wait | Outcome {
-    if (result.kind !== 'wait' || result.reason !== waiting?.reason) return result;
+  /** Only a new reason is progress, so reasons that alternate do not extend the deadline. */
+  #noteWait(reason: string): void {
+    if (!this.#awaited.has(reason)) this.#progressedAt = performance.now();
+    this.#awaited.add(reason);
+  }
+
+  #orTimeout(result: Wait | Outcome, { request }: OperationRecord): Wait | Outcome {
+    if (result.kind !== 'wait') return result;
     const timeoutMs = this.#options.operations[request.kind]?.timeoutMs ?? 0;
     if (performance.now() - this.#progressedAt < timeoutMs) return result;
     const reason =
@@ -161,7 +185,6 @@ export class Reconciler {
       await journal.update((current) => ({ ...current, waiting: null, outcome: result }));
       this.#options.log(`${record.request.kind}: ${result.reason}`);
     } else if (result.reason !== record.waiting?.reason) {
-      this.#progressedAt = performance.now();
       const since = record.waiting?.since ?? new Date().toISOString();
       const waiting = { reason: result.reason, since };
       await journal.update((current) => ({ ...current, waiting }));

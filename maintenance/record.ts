@@ -72,10 +72,13 @@ export function operationStatus(record: OperationRecord | undefined): {
   return { operation: { id, request, requestedAt, step, waiting, outcome } };
 }
 
+export const waitingText = (reason: string): string =>
+  reason.startsWith('waiting ') ? reason : `waiting: ${reason}`;
+
 /** A sentence, without its period unless the operation has ended. */
 export function describeOperation({ request, step, waiting, outcome }: OperationView): string {
   const subject = `The ${request.kind} operation`;
   if (outcome !== null) return `${subject} has stopped: ${outcome.reason}`;
-  const detail = waiting === null ? (step ?? 'not started yet') : `waiting: ${waiting.reason}`;
+  const detail = waiting === null ? (step ?? 'not started yet') : waitingText(waiting.reason);
   return `${subject} is in progress (${detail})`;
 }

@@ -5,6 +5,7 @@ import { plainProgress } from '../common/terminal/progress.ts';
 import {
   describeOperation,
   newRecord,
+  waitingText,
   type OperationRecord,
   type RecordStore,
   type Request,
@@ -62,7 +63,7 @@ export async function follow(
   id: string,
   report: RequestOptions['report'],
 ): Promise<string> {
-  const { busy } = plainProgress(report);
+  const { busy } = plainProgress((line) => report(waitingText(line.slice('waiting: '.length))));
   const startedAt = performance.now();
   for (let shown = 0; ; await sleep(POLL_MS)) {
     const record = await readPatiently(store);

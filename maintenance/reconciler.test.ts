@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Problem } from '../common/problem.ts';
+import { runInline } from './inline.ts';
+import type { Installation } from './installation.ts';
+import { wait, type Decision } from './operation.ts';
+
+/** Each pass decides or throws the next result. Any pass without progress times out. */
+function run(...results: (Decision<never> | Error)[]): Promise<string> {
+  const next = (): Decision<never> => {
+    const result = results.shift() ?? { kind: 'done', reason: 'Done.' };
+    if (result instanceof Error) throw result;
+    return result;
+  };
+  const { signal } = new AbortController();
+  return runInline(
+    { observe: async () => {}, next, act: async () => {}, timeoutMs: 400 },
+    { kind: 'test' },
+    { installation: {} as Installation, report: () => {}, signal },
+  );
+}
+
+test('only a new reason to wait extends the deadline', async () => {
+  assert.equal(await run(wait('a'), wait('b')), 'Done.');
+  await assert.rejects(run(wait('a'), wait('b'), wait('a')), { code: 'TIMEOUT' });
+  await assert.rejects(run(new Error('a'), new Error('b')), { code: 'TIMEOUT' });
+});
+
+test('retries connection errors and conflicts, but not a defect or a refusal', async () => {
+  const cause = new Error('read ECONNRESET');
+  assert.equal(await run(cause), 'Done.');
+  assert.equal(await run(new TypeError('fetch failed', { cause })), 'Done.');
+  assert.equal(await run(new Problem('Conflict', { code: 'KUBECTL_FAILED' })), 'Done.');
+  await assert.rejects(run(new TypeError('x is not a function')), { code: 'INTERNAL_ERROR' });
+  await assert.rejects(run(new Problem('Refused.')), { code: 'FAILED' });
+});
