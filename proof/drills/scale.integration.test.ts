@@ -3,11 +3,12 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { RowDataPacket } from 'mysql2/promise';
+import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { DATABASE, USERS } from '../../common/names.ts';
 import { signalProcess } from '../../common/processes.ts';
 import { Recording } from '../../dashboard/server/recording.ts';
 import { connect } from '../../mysql-client/index.ts';
+import { tellSupervisor } from '../../platform/local/commands/control.ts';
 import { askRedis, currentMaster } from '../../platform/local/redis/ask.ts';
 import { readSecrets } from '../../platform/local/stack/data-folder.ts';
 import { recordFile } from '../../platform/local/stack/file-store.ts';
@@ -134,12 +135,43 @@ test('web and edge grow and shrink under load', LIMIT, async (t) => {
   });
 });
 
+test('the supervisor serves POST /scale of 0.3.0', LIMIT, async () => {
+  await use();
+  const steps: string[] = [];
+  const post = (counts: object) =>
+    tellSupervisor(stage.stack.dataDir, 'scale', counts, (step) => steps.push(step));
+  assert.equal(await post({ web: 3 }), 'Scaled.');
+  assert.ok(steps.includes('starting web-2'), steps.join());
+  await assert.rejects(post({ mysql: 5 }), /mysql=5 is not supported/);
+  await scale('web=2');
+});
+
 test('a database is created although its command is killed', LIMIT, async () => {
   await use();
   await killOnceRecorded('database', 'create', 'shop');
   assert.equal(await outcome(), 'done');
   const { password } = new URL(await holdfast('database', 'url', 'shop'));
   assert.ok(!JSON.stringify(await record()).includes(password));
+});
+
+slowTest('a database is created although the supervisor is killed', LIMIT, async () => {
+  await use();
+  {
+    // Holds the step at its first DDL statement.
+    await using root = await stage.stack.root(await primaryOf(stage.stack, signal));
+    await root.query('LOCK INSTANCE FOR BACKUP');
+    await killOnceRecorded('database', 'create', 'blog');
+    const blocked = "SELECT 1 FROM information_schema.processlist WHERE state LIKE '%backup lock'";
+    const isBlocked = async () => (await root.query<RowDataPacket[]>(blocked))[0].length > 0;
+    await waitFor('the step', isBlocked, 120_000);
+    signalProcess((await stage.stack.status()).pid, 'SIGKILL');
+  }
+  assert.equal((await record())?.outcome, null);
+  await restart();
+  assert.equal(await outcome(), 'done');
+  const uri = (await holdfast('database', 'url', 'blog')).trim();
+  await using sql = await createConnection({ uri, allowPublicKeyRetrieval: true });
+  await sql.query('CREATE TABLE post (id INT PRIMARY KEY)');
 });
 
 slowTest('scaling finishes although the supervisor is killed at each step', LIMIT, async () => {

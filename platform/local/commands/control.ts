@@ -14,7 +14,7 @@ import { pathsIn } from '../stack/layout.ts';
 import type { ReloadReport } from '../stack/reload.ts';
 import { requireRunning } from './running.ts';
 
-type Operation = 'reload' | 'upgrade' | 'operation';
+type Operation = 'reload' | 'scale' | 'upgrade' | 'operation';
 
 async function* reportsOf(
   data: string,

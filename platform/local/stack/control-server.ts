@@ -6,6 +6,7 @@ import { UsageError } from '../../../common/command.ts';
 import { LOOPBACK } from '../../../common/names.ts';
 import { Problem } from '../../../common/problem.ts';
 import { ConfigError } from '../../../config/environment.ts';
+import { parseCounts, type WantedCounts } from '../../../config/sections/counts.ts';
 import type { Versioned } from '../../../maintenance/installation.ts';
 import type { OperationRecord, RecordStore } from '../../../maintenance/record.ts';
 import type { MysqlPrograms } from '../../../servers/programs/installed.ts';
@@ -26,9 +27,11 @@ export interface Control {
   /** Rejects when the members could not be upgraded to these programs. */
   readonly checkUpgrade: (to: MysqlPrograms) => Promise<void>;
   readonly writeRecord: RecordStore['write'];
+  /** For the CLI of 0.3.0, which does not record operations. */
+  readonly scale: (counts: WantedCounts, report: (step: string) => void) => Promise<void>;
 }
 
-const CHANGES = ['POST /reload', 'POST /upgrade', 'POST /operation'];
+const CHANGES = ['POST /reload', 'POST /scale', 'POST /upgrade', 'POST /operation'];
 
 function reply(response: ServerResponse, status: number, body: object): void {
   response
@@ -81,6 +84,11 @@ async function respond(
     if (route === 'POST /operation') {
       const { value, version } = body as Versioned<OperationRecord>;
       return (await control.writeRecord(value, version)) ? 'written' : 'conflict';
+    }
+    if (route === 'POST /scale') {
+      const words = Object.entries(body).map((entry) => entry.join('='));
+      await control.scale(parseCounts(words, 'local'), (step) => tell({ step }));
+      return 'Scaled.';
     }
     return await control.reload(body as ReloadRequest, tell);
   };

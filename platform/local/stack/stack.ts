@@ -20,6 +20,7 @@ import { localInstallation } from '../installation.ts';
 import { Cuts } from '../links/cuts.ts';
 import type { Links } from '../links/links.ts';
 import { publishRedisAddresses } from '../redis/addresses.ts';
+import { localStack } from '../running-stack.ts';
 import { checkShards } from '../shards/config.ts';
 import { LocalShards } from '../shards/growth.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
@@ -131,6 +132,7 @@ export class Stack {
         this.#exclusively((running) => this.#reload(running, request, tell)),
       checkUpgrade: (to) => checkPrograms(this.#running.parts, to),
       writeRecord: this.#maintenance.write,
+      scale: localStack(this.dataDir).scale,
     });
     const self = identify(process.pid);
     if (self === undefined) throw new Error('Reading the start time of this process failed.');
