@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { diskProblem, Problem } from '../../../common/problem.ts';
@@ -7,6 +7,7 @@ import {
   type Credentials,
   type CredentialStore,
 } from '../../../maintenance/databases/home.ts';
+import { writeJson } from '../stack/file-store.ts';
 
 const isCredentials = (entry: Partial<Credentials> | null): boolean =>
   [entry?.database, entry?.user, entry?.password].every((text) => typeof text === 'string');
@@ -31,9 +32,7 @@ function readAll(path: string): readonly Credentials[] {
 
 function writeAll(path: string, all: readonly Credentials[]): void {
   try {
-    const text = `${JSON.stringify(all, undefined, 2)}\n`;
-    writeFileSync(`${path}.next`, text, { mode: 0o600, flush: true });
-    renameSync(`${path}.next`, path);
+    writeJson(path, all);
   } catch (error) {
     throw diskProblem(error, 'Saving the database passwords', path);
   }

@@ -1,11 +1,4 @@
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { freeBytes, LEAST_FREE_BYTES } from '../../../common/folders.ts';
 import { USERS } from '../../../common/names.ts';
 import { diskProblem, Problem } from '../../../common/problem.ts';
@@ -114,14 +107,8 @@ export function openDataFolder(dataDir: string): void {
 
 function describe(dataDir: string): void {
   const { description, secrets } = pathsIn(dataDir);
-  const next = `${secrets}.description`;
-  const text = JSON.stringify(
-    { format: FORMAT, createdAt: new Date().toISOString() },
-    undefined,
-    2,
-  );
-  writeFileSync(next, `${text}\n`, { flush: true });
-  renameSync(next, description);
+  const createdAt = new Date().toISOString();
+  writeJson(description, { format: FORMAT, createdAt }, `${secrets}.description`);
 }
 
 /** Every secret of a stack. */

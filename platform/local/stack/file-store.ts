@@ -15,10 +15,10 @@ import type { OperationRecord, RecordStore } from '../../../maintenance/record.t
 import { pathsIn } from './layout.ts';
 
 /** Atomically replaces a private file. The new content survives a power loss. */
-export function writeJson(path: string, value: unknown): void {
+export function writeJson(path: string, value: unknown, next = `${path}.next`): void {
   const text = `${JSON.stringify(value, undefined, 2)}\n`;
-  writeFileSync(`${path}.next`, text, { mode: 0o600, flush: true });
-  renameSync(`${path}.next`, path);
+  writeFileSync(next, text, { mode: 0o600, flush: true });
+  renameSync(next, path);
   const directory = openSync(dirname(path), 'r');
   try {
     fsyncSync(directory);

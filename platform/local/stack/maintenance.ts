@@ -1,3 +1,4 @@
+import { Mutex } from '../../../common/mutex.ts';
 import { Problem } from '../../../common/problem.ts';
 import { OPERATIONS } from '../../../maintenance/operations.ts';
 import { Reconciler, type ReconcilerOptions } from '../../../maintenance/reconciler.ts';
@@ -8,7 +9,7 @@ import { recordFile } from './file-store.ts';
 /** Runs the reconciler in the supervisor, and keeps reloads apart from its operations. */
 export class Maintenance {
   readonly #store: RecordStore;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
   #isStarted = false;
 
   constructor(dataDir: string) {
@@ -22,7 +23,7 @@ export class Maintenance {
       ...options,
       store: this.#store,
       operations: OPERATIONS,
-      exclusively: (pass) => this.#inTurn(pass),
+      exclusively: (pass) => this.#mutex.run(pass),
     }).run();
   }
 
@@ -44,12 +45,6 @@ export class Maintenance {
   async exclusively<T>(change: () => Promise<T>): Promise<T> {
     const { value: record } = await this.#store.read();
     if (record?.outcome === null && !isStalled(record)) throw refusal(record);
-    return await this.#inTurn(change);
-  }
-
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#last.then(work);
-    this.#last = result.catch(() => undefined);
-    return result;
+    return await this.#mutex.run(change);
   }
 }

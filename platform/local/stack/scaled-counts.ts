@@ -1,10 +1,11 @@
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { diskProblem, Problem } from '../../../common/problem.ts';
 import { ConfigError } from '../../../config/environment.ts';
 import { violations } from '../../../config/rules.ts';
 import { COUNT_PATHS, TIERS, type Counts, type Tier } from '../../../config/sections/counts.ts';
 import { isTree, setAt, valueAt } from '../../../config/tree.ts';
 import type { LocalConfig } from './config.ts';
+import { writeJson } from './file-store.ts';
 import { pathsIn } from './layout.ts';
 
 /*
@@ -82,9 +83,7 @@ export function storeCounts(config: LocalConfig, dataDir: string): void {
   );
   try {
     if (entries.length === 0) return rmSync(path, { force: true });
-    const text = JSON.stringify(Object.fromEntries(entries), undefined, 2);
-    writeFileSync(`${path}.next`, `${text}\n`, { flush: true });
-    renameSync(`${path}.next`, path);
+    writeJson(path, Object.fromEntries(entries));
   } catch (error) {
     throw diskProblem(error, 'Saving the process counts', dataDir);
   }
