@@ -103,6 +103,9 @@ slowTest('a shard that is added appears, and its rows are verified', OPTIONS, as
 });
 
 slowTest('a click kills the primary of shard 1, and no write is lost', OPTIONS, async (context) => {
+  context.after(async () => {
+    for (const id of ['#headline', '#log']) context.diagnostic(await page.innerText(id));
+  });
   await load();
   await page.click('[data-shard="1"]');
   const [first, second] = [await statusOf(0), await statusOf(1)];
