@@ -8,13 +8,13 @@ import { defaultKubeConfig } from './kubeconfig.ts';
 
 const directory = temporaryDirectory('holdfast-kubeconfig-');
 
-function write(name: string, server: string, user = {}): string {
+function write(name: string, server: string, user = {}, cluster = {}): string {
   const config = {
     apiVersion: 'v1',
     kind: 'Config',
     'current-context': name,
     contexts: [{ name, context: { cluster: 'main', user: 'me' } }],
-    clusters: [{ name: 'main', cluster: { server } }],
+    clusters: [{ name: 'main', cluster: { server, ...cluster } }],
     users: [{ name: 'me', user }],
   };
   writeFileSync(join(directory, name), JSON.stringify(config));
@@ -54,6 +54,23 @@ test('finds a token file and a credential plugin relative to the kubeconfig', as
     const { headers } = await api.credentials(new AbortController().signal);
     assert.deepEqual(headers, { Authorization: 'Bearer t' });
   }
+});
+
+test('gives a credential plugin the cluster only if it asks for it', async () => {
+  const script = `const { cluster = {} } = JSON.parse(process.env.KUBERNETES_EXEC_INFO).spec;
+    JSON.stringify({ status: { token: Object.values(cluster).join() } })`;
+  const extensions = [{ name: 'client.authentication.k8s.io/exec', extension: 'audience' }];
+  const cluster = { 'certificate-authority-data': 'Y2E=', extensions };
+  const headersOf = async (provideClusterInfo: boolean) => {
+    const exec = { command: process.execPath, args: ['-p', script], provideClusterInfo };
+    const KUBECONFIG = write('a', 'https://a.test', { exec }, cluster);
+    const api = new Api(defaultKubeConfig({ KUBECONFIG }));
+    return (await api.credentials(new AbortController().signal)).headers;
+  };
+  assert.deepEqual(await headersOf(true), {
+    Authorization: 'Bearer https://a.test,false,Y2E=,audience',
+  });
+  assert.deepEqual(await headersOf(false), {});
 });
 
 test('impersonates a user with its groups', async () => {

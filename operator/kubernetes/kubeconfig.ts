@@ -42,7 +42,11 @@ export function defaultKubeConfig(env = process.env): Library.KubeConfig {
     contexts: files.flatMap((file) => file.contexts),
     currentContext: files.find((file) => file.currentContext)?.currentContext ?? '',
   });
-  if (config.getCurrentCluster() !== null) return config;
+  const cluster = config.getCurrentCluster();
+  if (cluster !== null) {
+    config.users = config.users.map((user) => withExecInfo(user, cluster));
+    return config;
+  }
   throw new Problem(
     `No Kubernetes cluster is configured in ${paths}. Set KUBECONFIG, or select a context with ` +
       'kubectl config use-context.',
@@ -54,9 +58,11 @@ function load(path: string): Library.KubeConfig {
   const config = new (library().KubeConfig)();
   try {
     config.loadFromFile(path, { onInvalidEntry: 'filter' });
-    const { users } = library().loadYaml<{ users?: UserEntry[] | null }>(
-      readFileSync(path, 'utf8'),
-    );
+    const { clusters, users } = library().loadYaml<Entries>(readFileSync(path, 'utf8'));
+    config.clusters = config.clusters.map((cluster) => ({
+      ...cluster,
+      extensions: clusters?.find(({ name }) => name === cluster.name)?.cluster.extensions,
+    }));
     config.users = config.users.map((user) => {
       const entry = users?.find(({ name }) => name === user.name)?.user ?? {};
       return { ...user, groups: entry['as-groups'], ...credentialsOf(entry, dirname(path)) };
@@ -71,28 +77,57 @@ function load(path: string): Library.KubeConfig {
   }
 }
 
+/** The parts of a file that the package does not read. */
+interface Entries {
+  readonly clusters?: readonly { name: string; cluster: Extensions }[] | null;
+  readonly users?: readonly UserEntry[] | null;
+}
+
+interface Extensions {
+  readonly extensions?: readonly { name: string; extension: unknown }[] | null;
+}
+
 interface UserEntry {
   readonly name: string;
   readonly user: {
     readonly 'as-groups'?: readonly string[];
     readonly tokenFile?: string;
-    readonly exec?: { apiVersion: string; command: string; env?: readonly object[] | null };
+    readonly exec?: {
+      apiVersion: string;
+      command: string;
+      env?: readonly object[] | null;
+      provideClusterInfo?: boolean;
+    };
   };
 }
 
-/** What the package lacks: `tokenFile`, and for plugins a relative path and KUBERNETES_EXEC_INFO. */
+/** What the package lacks: `tokenFile`, and a plugin with a relative path. */
 function credentialsOf({ tokenFile, exec }: UserEntry['user'], directory: string): object {
   const file = tokenFile && resolve(directory, tokenFile);
   if (file && existsSync(file)) return { token: readFileSync(file, 'utf8').trim() };
   if (!exec) return {};
-  const info = {
-    apiVersion: exec.apiVersion,
-    kind: 'ExecCredential',
-    spec: { interactive: false },
-  };
-  const env = [...(exec.env ?? []), { name: 'KUBERNETES_EXEC_INFO', value: JSON.stringify(info) }];
   const command = exec.command.includes('/') ? resolve(directory, exec.command) : exec.command;
-  return { exec: { ...exec, command, env } };
+  return { exec: { ...exec, command } };
+}
+
+/** Gives a credential plugin its input, KUBERNETES_EXEC_INFO. */
+function withExecInfo(user: Library.User, current: Library.Cluster & Extensions): Library.User {
+  const exec = user.exec as UserEntry['user']['exec'];
+  if (!exec) return user;
+  const { caData, caFile, extensions } = current;
+  const cluster = {
+    server: current.server,
+    'tls-server-name': current.tlsServerName,
+    'insecure-skip-tls-verify': current.skipTLSVerify,
+    'certificate-authority-data':
+      caFile && existsSync(caFile) ? readFileSync(caFile, 'base64') : caData,
+    'proxy-url': current.proxyUrl,
+    config: extensions?.find(({ name }) => name === 'client.authentication.k8s.io/exec')?.extension,
+  };
+  const spec = { interactive: false, ...(exec.provideClusterInfo === true && { cluster }) };
+  const value = JSON.stringify({ apiVersion: exec.apiVersion, kind: 'ExecCredential', spec });
+  const env = [...(exec.env ?? []), { name: 'KUBERNETES_EXEC_INFO', value }];
+  return { ...user, exec: { ...exec, env } };
 }
 
 /** The header for `as-groups`. The package only sends the one for `as`. */
