@@ -1,11 +1,17 @@
 import { once, type EventEmitter } from 'node:events';
-import { PassThrough, type Duplex } from 'node:stream';
+import { connect } from 'node:net';
+import { pipeline, PassThrough, type Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { KubeConfig, V1Status } from '@kubernetes/client-node';
+import { LOOPBACK } from '../../common/names.ts';
+import { run, type RunError } from '../../common/run.ts';
 import { ApiError, withTimeout, type Api } from './api.ts';
 import { library } from './kubeconfig.ts';
 
-/* The two requests that run over a WebSocket: exec and port forwarding. */
+/*
+ * The two requests that run over a WebSocket: exec and port forwarding. Its handshake needs the RBAC
+ * verb `get`. For a role with only `create`, kubectl takes over, because it can fall back to SPDY.
+ */
 
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 /** Load balancers close idle connections, and a command may be silent for an hour. */
@@ -72,13 +78,23 @@ export async function exec(
   } catch (cause) {
     options.signal?.throwIfAborted();
     const error = signal.aborted ? new Error(`timed out after ${timeoutMs} ms`) : cause;
-    throw failure('exec', `${namespace}/${pod}`, error);
+    const failed = failure('exec', `${namespace}/${pod}`, error);
+    if (failed.status !== 403) throw failed;
+    const kubectl = ['kubectl', '-n', namespace, 'exec', '-i', pod, '-c', container, '--'];
+    return await run([...kubectl, ...command, ...args], { input: input ?? '', signal }).then(
+      (result) => result.stdout,
+      ({ output, cause = new Error(output.trim()) }: RunError) => {
+        options.signal?.throwIfAborted();
+        const hasNoKubectl = (cause as NodeJS.ErrnoException).code === 'ENOENT';
+        throw hasNoKubectl ? failed : failure('exec', `${namespace}/${pod}`, cause);
+      },
+    );
   }
 }
 
 /**
  * Connects a local stream to a pod's port, until either side closes.
- * @throws ApiError when the API server refuses
+ * @throws ApiError when the API server refuses; RunError when kubectl ends
  */
 export async function forward(
   { api, namespace }: Scope,
@@ -93,8 +109,18 @@ export async function forward(
   const socket = (await client
     .portForward(namespace, pod, [port], local, null, local)
     .catch((cause: unknown) => {
-      throw failure('portforward', `${namespace}/${pod}`, cause);
-    })) as WebSocket;
+      const failed = failure('portforward', `${namespace}/${pod}`, cause);
+      if (failed.status !== 403) throw failed;
+    })) as WebSocket | undefined;
+  if (socket === undefined) {
+    const kubectl = ['kubectl', '-n', namespace, 'port-forward', `--address=${LOOPBACK}`];
+    const onLine = (line: string): void => {
+      const opened = /^Forwarding from \S+:(\d+) /.exec(line)?.[1];
+      if (opened) pipeline(local, connect(Number(opened), LOOPBACK), local, () => local.destroy());
+    };
+    await run([...kubectl, `pod/${pod}`, `:${port}`], { signal: closed.signal, onLine });
+    return;
+  }
   keepAlive(socket);
   socket.on('message', () => {
     if (local.writableNeedDrain) socket.pause();

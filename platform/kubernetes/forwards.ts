@@ -27,7 +27,7 @@ export class Forwards {
       // A client would see a refusal only as a closed connection. 400 asks for the WebSocket.
       const path = `${this.#kube.paths.pods(pod.metadata.name)}/portforward`;
       await this.#kube
-        .call({ verb: 'get', path }, { signal: this.#closed.signal, timeoutMs: 10_000 })
+        .call({ verb: 'create', path }, { signal: this.#closed.signal, timeoutMs: 10_000 })
         .catch((error: unknown) => {
           if (!hasStatus(error, 400)) throw error;
         });

@@ -55,9 +55,7 @@ export function neededPermissions(
     operate: [
       permission('list', '', 'pods', namespace),
       permission('get', '', 'pods/log', namespace),
-      permission('get', '', 'pods/exec', namespace),
       permission('create', '', 'pods/exec', namespace),
-      permission('get', '', 'pods/portforward', namespace),
       permission('create', '', 'pods/portforward', namespace),
       permission('get', '', 'secrets', namespace),
       permission('get', 'coordination.k8s.io', 'leases', namespace),
