@@ -82,8 +82,11 @@ series_fits() {
   if [ -n "$found" ]; then
     say "refused: the volume holds data of MySQL $found, and this image has $series." \
       "Set images.mysql to an image of MySQL $found. Only holdfast upgrade-mysql changes the series."
+    # The maintenance reconciler then holds the rollout.
+    touch "$run/series-refused"
     return 1
   fi
+  rm -f "$run/series-refused"
   echo "$series" >"$volume/series"
 }
 

@@ -3,7 +3,7 @@ import { shardNamespace } from '../../../common/shards.ts';
 import type { Operation } from '../../../maintenance/operation.ts';
 import type { Kube } from '../../../operator/kubernetes/client.ts';
 import { has } from '../objects.ts';
-import { listPods, memberProblem } from './observe.ts';
+import { listPods } from './observe.ts';
 import {
   annotationOf,
   HELD,
@@ -63,8 +63,12 @@ async function observe(kube: Kube): Promise<Observed> {
   );
   const running = current ? imageOf(current.spec) : refused;
   if (updated === undefined || running === refused) return { set };
-  const problem = await memberProblem(kube, updated);
-  return problem?.includes('holds data of MySQL') ? { set, images: { running, refused } } : { set };
+  // charts-ts/scripts/mysql.sh creates the file.
+  const where = { pod: updated, container: WORKLOADS.mysql };
+  return await kube.exec(where, 'test -e /run/mysqld/series-refused', { timeoutMs: 5000 }).then(
+    () => ({ set, images: { running, refused } }),
+    () => ({ set }),
+  );
 }
 
 const next: Guard['next'] = ({ shard }, observed) => {

@@ -35,7 +35,7 @@ export function operatorAmong(pods: readonly Pod[]): Promise<OperatorView | null
 }
 
 /** Why a member's mysqld keeps failing: see charts-ts/scripts/mysql.sh. */
-export async function memberProblem(kube: Kube, pod: string): Promise<string | undefined> {
+async function memberProblem(kube: Kube, pod: string): Promise<string | undefined> {
   const where = { pod, container: WORKLOADS.mysql };
   const read = kube.exec(where, 'cat /run/mysqld/problem', { timeoutMs: RESPONSE_MS });
   return (await read.catch(() => '')).trim() || undefined;
