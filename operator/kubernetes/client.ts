@@ -83,16 +83,6 @@ export class Kube {
     return this.call({ verb: 'create', path: this.paths[resource](), body }, options);
   }
 
-  /** Fails with 409 when the body's resourceVersion is stale. */
-  replace<R extends Resource>(
-    resource: R,
-    body: Objects[R],
-    options?: RequestOptions,
-  ): Promise<Stored<Objects[R]>> {
-    const path = this.paths[resource](body.metadata?.name ?? '');
-    return this.call({ verb: 'update', path, body }, options);
-  }
-
   /** @param name may end with a subresource, as in `web/scale` */
   patch<R extends Resource>(
     resource: R,

@@ -1,10 +1,10 @@
 import { ANNOTATIONS, SCALED, type ScaledWorkload } from '../../common/kubernetes.ts';
-import { hasStatus, type Api, type Meta, type Paths } from './api.ts';
+import { type Api, type Meta, type Paths } from './api.ts';
+import { ignoreMissing } from './client.ts';
 import type { Entries, State } from './state.ts';
 
 /* Gives new workloads the counts of their settings, which the manifests carry as annotations. */
 
-const NOT_FOUND = 404;
 /** What Kubernetes gives a workload whose manifest has no replicas. */
 const DEFAULT_REPLICAS = 1;
 
@@ -88,11 +88,8 @@ export async function applyCounts(
 ): Promise<Partial<Record<ScaledWorkload, Scalable>>> {
   const found: Partial<Record<ScaledWorkload, Scalable>> = {};
   for (const name of Object.keys(SCALED) as ScaledWorkload[]) {
-    try {
-      found[name] = await applyCount(parts, name, recorded);
-    } catch (error) {
-      if (!hasStatus(error, NOT_FOUND)) throw error;
-    }
+    const workload = await applyCount(parts, name, recorded).catch(ignoreMissing);
+    if (workload !== undefined) found[name] = workload;
   }
   return found;
 }

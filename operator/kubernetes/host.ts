@@ -14,6 +14,7 @@ import { ownSecrets } from './ownership.ts';
 import { decidePlaintext } from './plaintext.ts';
 import { Pods } from './pods.ts';
 import { Publisher } from './publisher.ts';
+import { readRevision } from './reconciler.ts';
 import { ensureSecret, type Passwords } from './secret.ts';
 import { State } from './state.ts';
 import { PodWatch } from './watch.ts';
@@ -56,8 +57,7 @@ export async function openKubernetes(
   const certificates = new CertificateKeeper(api, { paths, namespace, mysql: certificatesBy });
   const parts = { log, api, namespace, paths, state, certificates };
   const host = new KubernetesHost(config, { ...parts, ...(await readAll(config, parts)) });
-  // It has to know of a pause before it acts.
-  await host.lease.look().catch(() => undefined);
+  await host.preload();
   return host;
 }
 
@@ -117,6 +117,13 @@ class KubernetesHost implements Host {
       mayTakeLocks: () => this.lease.mayTakeLocks(),
       yields: () => this.lease.heldByAnother,
     };
+  }
+
+  /** The first decision depends on a pause, and on which members are outdated. Never rejects. */
+  async preload(): Promise<void> {
+    const { api, paths } = this.#parts;
+    const reads = [this.lease.look(), this.#watch.list(), readRevision(api, paths, this.#pods)];
+    await Promise.allSettled(reads);
   }
 
   get #acts(): boolean {

@@ -1,6 +1,7 @@
 import { ANNOTATIONS } from '../../common/kubernetes.ts';
 import type { Clock } from '../ports.ts';
 import { hasStatus, type Api, type Body, type Meta } from './api.ts';
+import { ignoreMissing } from './client.ts';
 import {
   acting,
   givenBack,
@@ -186,16 +187,8 @@ export class LeaseKeeper {
 
   async #fetch(deadlineMs = DEADLINE_MS): Promise<Lease | undefined> {
     const { api, path, name } = this.#options;
-    try {
-      return await api.call<Lease>({
-        verb: 'get',
-        path: `${path}/${name}`,
-        deadlineMs,
-      });
-    } catch (error) {
-      if (hasStatus(error, NOT_FOUND)) return undefined;
-      throw error;
-    }
+    const call = { verb: 'get', path: `${path}/${name}`, deadlineMs } as const;
+    return await api.call<Lease>(call).catch(ignoreMissing);
   }
 
   /** Replaces the lease that was read last. Fails with 409 when it has changed since. */

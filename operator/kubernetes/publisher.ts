@@ -1,45 +1,19 @@
-import type { Logger } from 'pino';
 import { servingPrimary } from '../decide/roles.ts';
-import type { Operator } from '../operator.ts';
-import type { Clock } from '../ports.ts';
-import type { Api, Paths } from './api.ts';
-import type { CertificateKeeper } from './certificate.ts';
 import { difference, layerLabels, memberLabels, type Labels, type ProbedPod } from './labels.ts';
-import type { LeaseKeeper } from './lease-keeper.ts';
-import type { Pods } from './pods.ts';
 import { PROBED_LAYERS, Prober, viewOf } from './prober.ts';
-import { Reconciler } from './reconciler.ts';
-import type { Passwords } from './secret.ts';
-import type { State } from './state.ts';
+import { type ReconcilerOptions, Reconciler } from './reconciler.ts';
 
 /** Between two rounds, ms. */
 const ROUND_MS = 250;
 /** How often the mark is read while it is not set, ms. */
 const MARK_MS = 1000;
 
-/** What {@link Publisher} needs. */
-export interface PublisherOptions {
-  readonly api: Api;
-  readonly paths: Paths;
-  readonly pods: Pods;
-  readonly namespace: string;
-  readonly log: Logger;
-  readonly state: State;
-  readonly lease: LeaseKeeper;
-  readonly operator: Operator;
-  readonly passwords: Passwords;
-  readonly certificates: CertificateKeeper;
-  readonly clock: Clock;
-  /** Told what does not work, and undefined when it works again. */
-  readonly trouble: (problem: string | undefined) => void;
-}
-
 /**
  * Shows in Kubernetes what the operator knows, while it holds the lease: as labels, by which
  * Services choose pods.
  */
 export class Publisher {
-  readonly #options: PublisherOptions;
+  readonly #options: ReconcilerOptions;
   readonly #prober: Prober;
   readonly #reconciler: Reconciler;
   /** Pods whose labels are being written, by uid. */
@@ -48,7 +22,7 @@ export class Publisher {
   #cancel: (() => void) | undefined;
   #markReadAt = -Infinity;
 
-  constructor(options: PublisherOptions) {
+  constructor(options: ReconcilerOptions) {
     this.#options = options;
     this.#prober = new Prober(options.pods, options.clock, () =>
       options.lease.held ? 'withdraws' : 'standsBy',

@@ -1,8 +1,9 @@
+import type { V1StatefulSet } from '@kubernetes/client-node';
 import type { Logger } from 'pino';
 import { WORKLOADS } from '../../common/kubernetes.ts';
 import type { Operator } from '../operator.ts';
 import type { Clock } from '../ports.ts';
-import { type Api, type Meta, type Paths, type Pod } from './api.ts';
+import { type Api, type Paths, type Pod } from './api.ts';
 import type { CertificateKeeper } from './certificate.ts';
 import { applyCounts } from './counts.ts';
 import { publishRedis } from './discovery.ts';
@@ -39,9 +40,11 @@ export interface ReconcilerOptions {
   readonly trouble: (problem: string | undefined) => void;
 }
 
-interface StatefulSet {
-  readonly metadata: Meta;
-  readonly status?: { readonly updateRevision?: string };
+/** Reads the revision that a rollout of MySQL brings. @throws ApiError */
+export async function readRevision(api: Api, paths: Paths, pods: Pods): Promise<void> {
+  const path = paths.statefulSets(WORKLOADS.mysql);
+  const { status } = await api.call<V1StatefulSet>({ verb: 'get', path });
+  pods.updateRevision = status?.updateRevision;
 }
 
 /**
@@ -89,7 +92,12 @@ export class Reconciler {
             () => endPlaintext(this.#options, operator),
           ]
         : [];
-    const tasks = [() => this.#scale(), () => this.#readRevision(), ...replacements, ...checks];
+    const tasks = [
+      () => this.#scale(),
+      () => readRevision(api, paths, pods),
+      ...replacements,
+      ...checks,
+    ];
     let problem: string | undefined;
     for (const task of tasks)
       await task().catch((error: unknown) => (problem = (error as Error).message));
@@ -102,15 +110,6 @@ export class Reconciler {
     if (redis === undefined || sentinel === undefined) return;
     await publishRedis(this.#options, { redis, sentinel }, entries);
     this.#sentinels.follow({ redis, sentinel }, entries);
-  }
-
-  async #readRevision(): Promise<void> {
-    const { api, paths, pods } = this.#options;
-    const set = await api.call<StatefulSet>({
-      verb: 'get',
-      path: paths.statefulSets(WORKLOADS.mysql),
-    });
-    pods.updateRevision = set.status?.updateRevision;
   }
 
   /** Puts back what somebody has deleted. */

@@ -3,9 +3,8 @@ import { quorum } from '../../common/members.ts';
 import { answering, type ClusterObservation } from '../decide/observation.ts';
 import { counts } from '../decide/quorum.ts';
 import { lastPrimary, servingPrimary } from '../decide/roles.ts';
-import { hasStatus, type Api, type Paths, type Pod } from './api.ts';
-
-const NOT_FOUND = 404;
+import { type Api, type Paths, type Pod } from './api.ts';
+import { ignoreMissing } from './client.ts';
 
 /** Whether a person has annotated the pod: its node never comes back. */
 export const hasLostNode = ({ metadata }: Pod): boolean =>
@@ -49,18 +48,7 @@ export async function replacePod(api: Api, paths: Paths, { metadata, spec }: Pod
   });
 }
 
-async function remove(
-  api: Api,
-  path: string,
-  options: Readonly<Record<string, unknown>>,
-): Promise<void> {
-  try {
-    await api.call({
-      verb: 'delete',
-      path,
-      body: { apiVersion: 'v1', kind: 'DeleteOptions', ...options },
-    });
-  } catch (error) {
-    if (!hasStatus(error, NOT_FOUND)) throw error;
-  }
+async function remove(api: Api, path: string, options: object): Promise<void> {
+  const body = { apiVersion: 'v1', kind: 'DeleteOptions', ...options };
+  await api.call({ verb: 'delete', path, body }).catch(ignoreMissing);
 }

@@ -33,7 +33,6 @@ export interface Objects {
   leases: K.V1Lease;
   deployments: K.V1Deployment;
   statefulSets: K.V1StatefulSet;
-  daemonSets: K.V1DaemonSet;
   networkPolicies: K.V1NetworkPolicy;
   nodes: K.V1Node;
   namespaces: K.V1Namespace;
@@ -60,7 +59,6 @@ export function pathsOf(namespace: string): Paths {
     leases: named(`${group('coordination.k8s.io')}/leases`),
     deployments: named(`${group('apps')}/deployments`),
     statefulSets: named(`${group('apps')}/statefulsets`),
-    daemonSets: named(`${group('apps')}/daemonsets`),
     networkPolicies: named(`${group('networking.k8s.io')}/networkpolicies`),
     nodes: named('/api/v1/nodes'),
     namespaces: named('/api/v1/namespaces'),

@@ -3,11 +3,12 @@ import { EXPANDABLE_CLAIMS, GROW_TO_ANNOTATION } from '../../common/volumes.ts';
 import { mebibytes } from '../../config/quantity.ts';
 import type { Journal } from '../journal.ts';
 import { hasStatus, type Api, type ApiError, type List, type Meta, type Paths } from './api.ts';
+import { ignoreMissing } from './client.ts';
 import type { Claim } from './resources.ts';
 
 /* Applies `storage.growTo`, which the manifests carry as an annotation of the StatefulSet. */
 
-const [FORBIDDEN, NOT_FOUND, CONFLICT, INVALID] = [403, 404, 409, 422];
+const [FORBIDDEN, CONFLICT, INVALID] = [403, 409, 422];
 
 /**
  * Whether to raise a claim's request to a size. Kubernetes expands only bound claims, so a new one
@@ -53,14 +54,9 @@ export class VolumeExpander {
 
   async #wantedSize(workload: string): Promise<string | undefined> {
     const { api, paths } = this.#parts;
-    try {
-      const path = paths.statefulSets(workload);
-      const { metadata } = await api.call<{ readonly metadata: Meta }>({ verb: 'get', path });
-      return metadata.annotations?.[GROW_TO_ANNOTATION];
-    } catch (error) {
-      if (hasStatus(error, NOT_FOUND)) return undefined;
-      throw error;
-    }
+    const path = paths.statefulSets(workload);
+    const set = await api.call<{ metadata: Meta }>({ verb: 'get', path }).catch(ignoreMissing);
+    return set?.metadata.annotations?.[GROW_TO_ANNOTATION];
   }
 
   async #request({ metadata, spec }: Claim, size: string): Promise<void> {

@@ -65,7 +65,7 @@ export class PodWatch {
     const { signal } = this.#stopping;
     while (!signal.aborted) {
       try {
-        this.#version ??= await this.#list();
+        this.#version ??= await this.list();
         await this.#watch(this.#version);
         trouble(undefined);
       } catch (error) {
@@ -76,7 +76,8 @@ export class PodWatch {
     }
   }
 
-  async #list(): Promise<string> {
+  /** Reads all pods once. @returns the resourceVersion of the list */
+  async list(): Promise<string> {
     const { api, path, labelSelector, pods, changed, clock } = this.#options;
     const list = await api.call<List<Pod>>({
       verb: 'get',
