@@ -1,5 +1,10 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
-import { BACKUP_SECRET, CERTIFICATE_SECRET, SECRET } from '../../../common/kubernetes.ts';
+import {
+  WORKLOADS,
+  BACKUP_SECRET,
+  CERTIFICATE_SECRET,
+  SECRET,
+} from '../../../common/kubernetes.ts';
 import { error, orOk, warning, type Finding } from '../../doctor/finding.ts';
 import { listed, nameOf, type Workload } from './objects.ts';
 
@@ -33,8 +38,9 @@ function secretsOf({
 }
 
 function remedyFor(name: string, namespace: string): string {
+  const owner = name.includes('shard') ? WORKLOADS.maintenance : WORKLOADS.operator;
   if (isOfOperator(name))
-    return `The operator creates it, so fix the findings about the operator, or read kubectl -n ${namespace} logs deployment/operator -c ${name.includes('shard') ? 'shards' : 'operator'}.`;
+    return `The ${owner} pod creates it, so fix the findings about that pod, or read kubectl -n ${namespace} logs deployment/${owner} -c ${owner}.`;
   const guide =
     name === BACKUP_SECRET
       ? ': see docs/guides/backup.md'
