@@ -12,12 +12,9 @@ const space = new TestNamespace();
 
 const until = (what: string, holds: () => boolean | Promise<boolean>): Promise<void> =>
   waitFor(what, async () => holds(), 280_000, 1000);
-const sh = (pod: string, script: string, ...args: readonly string[]): string =>
-  space.kubectl(['exec', pod, '-c', 'mysql', '--', 'sh', '-c', script, '-', ...args]);
-const AS_ROOT =
-  'MYSQL_PWD=$(cat /etc/holdfast-passwords/root) ' +
-  'exec mysql -uroot -S /run/mysqld/mysqld.sock -N -e "SET ROLE ALL; $1"';
-const sql = (pod: string, text: string): string => sh(pod, AS_ROOT, text);
+const sh = (pod: string, script: string): string =>
+  space.kubectl(['exec', pod, '-c', 'mysql', '--', 'sh', '-c', script]);
+const sql = (pod: string, text: string): string => space.sql(pod, `SET ROLE ALL; ${text}`);
 const responds = (pod: string): Promise<void> => until(pod, () => sql(pod, 'SELECT 1') === '1');
 const logOf = (pod: string): string => space.kubectl(['logs', pod, '-c', 'mysql']);
 const copiesOf = (pod: string): number =>

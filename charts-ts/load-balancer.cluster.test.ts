@@ -6,7 +6,7 @@ import { settingsFrom } from '../config/settings.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { waitFor } from '../testing/wait.ts';
 import { manifestsOf } from './synth.ts';
-import { kubectl } from './testing/namespace.ts';
+import { removeNamespace, kubectl } from './testing/namespace.ts';
 
 /*
  * One nginx pod behind a Service of type LoadBalancer. The test takes the place of the load
@@ -36,7 +36,7 @@ slowTest(
       ['apply', '-f', '-'],
       ['00-namespace', '20-settings', '30-network', '80-edge'].flatMap(of),
     );
-    t.after(() => kubectl(['delete', '--wait=false', '-f', '-'], of('00-namespace')));
+    t.after(() => removeNamespace(NAMESPACE));
     run('rollout', 'status', 'deployment/edge');
     const field = (object: string, path: string): string =>
       run('get', object, '-o', `jsonpath={${path}}`);

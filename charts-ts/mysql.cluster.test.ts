@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import type { Readable } from 'node:stream';
+import { text as collected } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { TestNamespace, until } from './testing/namespace.ts';
 
@@ -11,35 +11,14 @@ const space = new TestNamespace();
 
 const kubectl = (...args: readonly string[]): string => space.kubectl(args);
 const sh = (script: string): string => kubectl('exec', POD, '--', 'sh', '-c', script);
-/** As root, who needs no port. */
-const sql = (text: string): string =>
-  kubectl(
-    'exec',
-    POD,
-    '--',
-    'sh',
-    '-c',
-    'MYSQL_PWD=$(cat /etc/holdfast-passwords/root) exec mysql -uroot -S /run/mysqld/mysqld.sock -N -e "$1"',
-    '-',
-    text,
-  );
+const sql = (text: string): string => space.sql(POD, text);
 const mysqldPid = (): string => sh('cat /var/lib/mysql/data/mysqld.pid');
 const state = (path: string): string => kubectl('get', 'pod', POD, '-o', `jsonpath={${path}}`);
-
-/** All that comes out of it, once it has ended. */
-async function collected(stream: Readable): Promise<string> {
-  let text = '';
-  for await (const chunk of stream) text += String(chunk);
-  return text;
-}
 
 const answers = (): Promise<void> => until('mysqld answers', () => sql('SELECT 1') === '1');
 
 before(async () => {
-  space.install('50-mysql.yaml', (manifest) => {
-    const { kind, spec } = manifest as { readonly kind: string; readonly spec: object };
-    return kind === 'StatefulSet' ? { ...manifest, spec: { ...spec, replicas: 1 } } : manifest;
-  });
+  space.install('50-mysql.yaml', 1);
   await answers();
 }, LIMIT);
 after(() => space.remove(), LIMIT);
@@ -89,22 +68,10 @@ for (const [client, expected] of [
       const log = spawn('kubectl', ['--namespace', space.name, 'logs', '-f', POD], {
         stdio: ['ignore', 'pipe', 'inherit'],
       });
-      const hung = spawn(
-        'kubectl',
-        [
-          '--namespace',
-          space.name,
-          'exec',
-          POD,
-          '--',
-          'sh',
-          '-c',
-          CLIENTS[client],
-          '-',
-          'INSERT INTO holdfast.hung VALUES (1)',
-        ],
-        { stdio: ['ignore', 'pipe', 'pipe'] },
-      );
+      const insert = ['sh', '-c', CLIENTS[client], '-', 'INSERT INTO holdfast.hung VALUES (1)'];
+      const hung = spawn('kubectl', ['--namespace', space.name, 'exec', POD, '--', ...insert], {
+        stdio: ['ignore', 'pipe', 'pipe'],
+      });
       t.after(() => [log, hung].forEach((child) => child.kill('SIGKILL')));
       const logged = collected(log.stdout);
       const [said, error] = [collected(hung.stdout), collected(hung.stderr)];

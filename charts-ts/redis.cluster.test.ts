@@ -4,6 +4,7 @@ import { CERTIFICATE_SECRET, PORTS, REDIS_CLI, certifiedNames } from '../common/
 import { planCertificates } from '../operator/kubernetes/certificate.ts';
 import { Kube } from '../operator/kubernetes/client.ts';
 import { Forwards } from '../platform/kubernetes/forwards.ts';
+import { secretValues } from '../platform/kubernetes/objects.ts';
 import { servedCertificate } from '../platform/kubernetes/testing.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { waitFor } from '../testing/wait.ts';
@@ -67,11 +68,7 @@ async function settled(): Promise<string> {
 }
 
 before(async () => {
-  // There is no operator to apply the counts.
-  space.install('60-redis.yaml', (manifest) => {
-    const { kind, spec } = manifest as { readonly kind: string; readonly spec: object };
-    return kind === 'StatefulSet' ? { ...manifest, spec: { ...spec, replicas: 3 } } : manifest;
-  });
+  space.install('60-redis.yaml');
   await settled();
 }, LIMIT);
 after(() => space.remove(), LIMIT);
@@ -94,17 +91,8 @@ test("a killed master comes back without deleting the others' data", LIMIT, asyn
     'redis',
     'for folder in /proc/[0-9]*; do case $(tr "\\0" " " <$folder/cmdline) in "redis-server *:6379"*) kill -9 ${folder#/proc/};; esac; done',
   );
-  await until(
-    'it was started again',
-    () =>
-      kubectl(
-        'get',
-        'pod',
-        old,
-        '-o',
-        'jsonpath={.status.containerStatuses[?(@.name=="redis")].restartCount}',
-      ) === '1',
-  );
+  const restarts = 'jsonpath={.status.containerStatuses[?(@.name=="redis")].restartCount}';
+  await until('it was started again', () => kubectl('get', 'pod', old, '-o', restarts) === '1');
   const master = await settled();
   assert.equal(redis(master, 'GET kept'), 'still');
 });
@@ -146,7 +134,8 @@ test('without TLS nobody is answered', LIMIT, () => {
 });
 
 test('all use another certificate soon, and no server ends for that', LIMIT, async (t) => {
-  const forwards = new Forwards(new Kube(space.name));
+  const kube = new Kube(space.name);
+  const forwards = new Forwards(kube);
   t.after(() => forwards.close());
   const served = (): Promise<readonly string[]> =>
     Promise.all([
@@ -157,20 +146,10 @@ test('all use another certificate soon, and no server ends for that', LIMIT, asy
   redis(master, 'SET kept through');
   const old = new Set(await served());
   assert.equal(old.size, 2, 'one for the servers, and one for the Sentinels');
-  const secret = ['secret', CERTIFICATE_SECRET.name];
-  const stored = JSON.parse(kubectl('get', ...secret, '-o', 'jsonpath={.data}')) as object;
-  const {
-    'redis.crt': _,
-    'sentinel.crt': __,
-    ...rest
-  } = Object.fromEntries(
-    Object.entries(stored).map(([key, value]) => [
-      key,
-      Buffer.from(String(value), 'base64').toString(),
-    ]),
-  );
+  const { data } = await kube.get('secrets', CERTIFICATE_SECRET.name);
+  const { 'redis.crt': _, 'sentinel.crt': __, ...rest } = secretValues(data);
   const stringData = planCertificates(rest, certifiedNames(space.name), Date.now());
-  kubectl('patch', ...secret, '-p', JSON.stringify({ stringData }));
+  kubectl('patch', 'secret', CERTIFICATE_SECRET.name, '-p', JSON.stringify({ stringData }));
   // Lets kubelet look at the pods' Secrets at once, not within a minute.
   kubectl('annotate', 'pods', ...PODS, ...SENTINELS, `holdfast/test=${Date.now()}`);
   await waitFor(

@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { CERTIFICATE_SECRET, SECRET, certifiedNames } from '../../common/kubernetes.ts';
 import { newSecret, SECRET_KEYS } from '../../common/secrets.ts';
 import { settingsFrom } from '../../config/settings.ts';
 import { planCertificates } from '../../operator/kubernetes/certificate.ts';
+import { temporaryDirectory } from '../../testing/directory.ts';
 import { waitFor } from '../../testing/wait.ts';
 import { manifestsOf } from '../synth.ts';
 
@@ -21,9 +24,13 @@ export class TestNamespace {
    * Makes the namespace, with all settings, passwords and certificates, and with the objects of one
    * file.
    * @param file such as `50-mysql.yaml`
-   * @param change what is other than in the manifests
+   * @param replicas of each StatefulSet, since no operator applies the counts
    */
-  install(file: string, change: (manifest: object) => object = (manifest) => manifest): void {
+  install(file: string, replicas = 3): void {
+    const change = (manifest: object): object => {
+      const { kind, spec } = manifest as { readonly kind: string; readonly spec: object };
+      return kind === 'StatefulSet' ? { ...manifest, spec: { ...spec, replicas } } : manifest;
+    };
     const passwords = {
       apiVersion: 'v1',
       kind: 'Secret',
@@ -50,7 +57,7 @@ export class TestNamespace {
 
   /** Removes everything; does not wait for it. */
   remove(): void {
-    this.kubectl(['delete', '--wait=false', '-f', '-'], this.#of('00-namespace.yaml'));
+    removeNamespace(this.name);
   }
 
   /**
@@ -60,6 +67,13 @@ export class TestNamespace {
    */
   kubectl(args: readonly string[], objects?: readonly unknown[]): string {
     return kubectl(['--namespace', this.name, ...args], objects).out.trim();
+  }
+
+  /** Runs statements as root, who needs no port. */
+  sql(pod: string, text: string): string {
+    const script = `MYSQL_PWD=$(cat /etc/holdfast-passwords/root) \
+      exec mysql -uroot -S /run/mysqld/mysqld.sock -N -e "$1"`;
+    return this.kubectl(['exec', pod, '-c', 'mysql', '--', 'sh', '-c', script, '-', text]);
   }
 
   #of(file: string): readonly object[] {
@@ -90,6 +104,36 @@ export function kubectl(args: readonly string[], objects?: readonly unknown[]): 
   });
   assert.equal(status, 0, `kubectl ${args.join(' ')}: ${stderr}`);
   return { out: stdout, error: stderr };
+}
+
+/**
+ * Kills the pods of a namespace, and deletes it and its PriorityClasses without waiting. With pods
+ * left, the deletion would pause for half of their longest grace period.
+ */
+export function removeNamespace(name: string): void {
+  const remove = ['delete', '--ignore-not-found', '--wait=false'];
+  // First, so that no new pod is admitted.
+  kubectl([...remove, 'namespace', name]);
+  kubectl([...remove, '-n', name, 'pods', '--all', '--force', '--grace-period=0']);
+  kubectl([...remove, 'priorityclass', `${name}-data`, `${name}-service`]);
+}
+
+/** Creates a ServiceAccount with the ClusterRole `view`. With `env`, the CLI acts as it. */
+export function viewerIn(namespace: string) {
+  const create = (...args: string[]): string => kubectl(['-n', namespace, 'create', ...args]).out;
+  const subject = `--serviceaccount=${namespace}:viewer`;
+  create('serviceaccount', 'viewer');
+  create('rolebinding', 'viewer', '--clusterrole=view', subject);
+  const { out } = kubectl(['config', 'view', '--minify', '--flatten', '-o', 'json']);
+  const config = JSON.parse(out) as { users: { user: object }[] };
+  for (const entry of config.users) entry.user = { token: create('token', 'viewer').trim() };
+  const KUBECONFIG = join(temporaryDirectory('holdfast-viewer-'), 'config');
+  writeFileSync(KUBECONFIG, JSON.stringify(config));
+  const grant = (verb: string, resources: string): void => {
+    create('role', verb, `--verb=${verb}`, `--resource=${resources}`);
+    create('rolebinding', verb, `--role=${verb}`, subject);
+  };
+  return { env: { KUBECONFIG }, grant };
 }
 
 /**

@@ -4,6 +4,13 @@ import { kubectl, until } from './namespace.ts';
 /** From a range that OpenShift might give a namespace. No image has a passwd entry for it. */
 export const ASSIGNED_ID = 1_000_680_000;
 
+/** The settings of somebody who administers only one project of OpenShift. */
+export const ONE_PROJECT = [
+  'cluster.assignsUserIds=true',
+  'create.namespace=false',
+  'create.priorityClasses=false',
+];
+
 const GROUP = 'admissionregistration.k8s.io';
 
 /** Why {@link assignUserIds} cannot work on this cluster; undefined when it can. */

@@ -1,3 +1,5 @@
+import type { Kube } from '../../operator/kubernetes/client.ts';
+
 /** A server in a pod. */
 export interface Server {
   readonly container: string;
@@ -34,6 +36,19 @@ export const findScript = (pattern: string): string => `${find(pattern)}echo $fo
 /** Sends them a signal, and prints when: milliseconds since 1970. */
 export const signalScript = (pattern: string, signal: 'KILL' | 'STOP' | 'CONT'): string =>
   `${find(pattern)}date +%s%3N; kill -${signal} $found`;
+
+/** Runs {@link signalScript} in a pod. */
+export async function signalServer(
+  kube: Kube,
+  pod: string,
+  { container, process }: Server,
+  signal: 'KILL' | 'STOP' | 'CONT',
+): Promise<void> {
+  await kube.exec({ pod, container }, signalScript(process, signal)).catch((error: Error) => {
+    // The shell may be killed with its container.
+    if (signal !== 'KILL' || !/\b137\b/.test(error.message)) throw error;
+  });
+}
 
 /** Kills them. */
 export const killScript = (pattern: string): string => signalScript(pattern, 'KILL');

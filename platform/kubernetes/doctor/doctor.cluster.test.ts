@@ -1,25 +1,19 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { manifestsOf } from '../../../charts-ts/synth.ts';
-import { kubectl } from '../../../charts-ts/testing/namespace.ts';
+import { removeNamespace, until, viewerIn, kubectl } from '../../../charts-ts/testing/namespace.ts';
 import { settingsFrom } from '../../../config/settings.ts';
 import { runCli } from '../../../testing/cli.ts';
-import { temporaryDirectory } from '../../../testing/directory.ts';
 import { waitFor } from '../../../testing/wait.ts';
 import type { Finding } from '../../doctor/finding.ts';
 
 /* Installations that are really broken. No MySQL starts in them, so they cost little. */
 
 const namespace = `holdfast-test-${randomBytes(3).toString('hex')}`;
-const directory = temporaryDirectory('doctor-test-');
 const BASE = { namespace, 'edge.service': 'LoadBalancer', 'create.priorityClasses': false };
 
-after(() => {
-  kubectl(['delete', 'namespace', namespace, '--wait=false', '--ignore-not-found']);
-});
+after(() => removeNamespace(namespace));
 
 async function doctor(set: readonly string[] = [], env: Record<string, string> = {}) {
   const options = set.flatMap((one) => ['--set', one]);
@@ -84,73 +78,32 @@ test('explains a wrong image, a missing class, impossible requests and a crash l
     /^error pods: mysql-0, mysql-1, mysql-2: Pending: .*unbound/m,
     /^error pods: web-.* Insufficient cpu.* Lower web\.resources/m,
     /^error pods: edge-.* exited with code \d+.* Its log ends: .*nginx: not found/m,
-    /^error secrets: The Secret holdfast-passwords does not exist.* The operator creates it/m,
+    /^error secrets: The Secret holdfast-passwords does not exist.* The operator pod creates it/m,
     /^error operator: No operator responds.* npx holdfast --target kubernetes -n holdfast-test-\w+ logs/m,
   );
 });
 
 test('a user with few permissions gets no pass for what cannot be read', async () => {
-  const inNamespace = (...args: string[]): string => kubectl(['-n', namespace, ...args]).out;
-  inNamespace('create', 'serviceaccount', 'viewer');
-  inNamespace(
-    'create',
-    'rolebinding',
-    'viewer',
-    '--clusterrole=view',
-    `--serviceaccount=${namespace}:viewer`,
-  );
-  const config = JSON.parse(
-    kubectl(['config', 'view', '--minify', '--flatten', '-o', 'json']).out,
-  ) as {
-    users: { name: string; user: object }[];
-  };
-  const user = { token: inNamespace('create', 'token', 'viewer').trim() };
-  const KUBECONFIG = join(directory, 'viewer');
-  writeFileSync(
-    KUBECONFIG,
-    JSON.stringify({ ...config, users: config.users.map(({ name }) => ({ name, user })) }),
-  );
-  const { code, text } = await doctor([], { KUBECONFIG });
+  const { env, grant } = viewerIn(namespace);
+  const { code, text } = await doctor([], env);
   assert.equal(code, 1);
   for (const check of ['nodes', 'zones', 'capacity', 'storage-class', 'secrets', 'operator'])
     assert.match(text, new RegExp(`^unknown ${check}: .*forbidden`, 'im'));
   assert.match(text, /^warning permissions: You cannot apply .*statefulsets \(create, patch\)/m);
   assert.match(text, /^error pods: operator-/m);
   // The status needs the Lease, but not the nodes.
-  inNamespace('create', 'role', 'leases', '--verb=get', '--resource=leases');
-  inNamespace(
-    'create',
-    'rolebinding',
-    'leases',
-    '--role=leases',
-    `--serviceaccount=${namespace}:viewer`,
-  );
-  const status = await runCli(['status', '--target', 'kubernetes', '-n', namespace, '--json'], {
-    KUBECONFIG,
-  });
+  grant('get', 'leases');
+  const status = await runCli(['status', '--target', 'kubernetes', '-n', namespace, '--json'], env);
   assert.deepEqual([status.code, status.stderr], [0, '']);
 });
 
 test('explains refusals of admission control, for both kinds of workload', async () => {
-  kubectl(['-n', namespace, 'create', 'quota', 'none', '--hard=pods=0']);
-  await waitFor(
-    'the quota',
-    async () =>
-      /hard.*used/s.test(
-        kubectl(['-n', namespace, 'get', 'quota', 'none', '-o', 'jsonpath={.status}']).out,
-      ),
-    60_000,
-    500,
+  const run = (...args: string[]): string => kubectl(['-n', namespace, ...args]).out;
+  run('create', 'quota', 'none', '--hard=pods=0');
+  await until('the quota', () =>
+    /hard.*used/s.test(run('get', 'quota/none', '-o', 'jsonpath={.status}')),
   );
-  kubectl([
-    '-n',
-    namespace,
-    'delete',
-    'pods',
-    '--wait=false',
-    '-l',
-    'app.kubernetes.io/component in (mysql,web)',
-  ]);
+  run('delete', 'pods', '--wait=false', '-l', 'app.kubernetes.io/component in (mysql,web)');
   await explains(
     /^error workloads: mysql has 0 of 3 pods, and the API server refuses .*exceeded quota.* ResourceQuota/m,
     /^error workloads: web has 0 of 1 pods, and the API server refuses .*exceeded quota/m,

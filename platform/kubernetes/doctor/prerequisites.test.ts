@@ -5,9 +5,10 @@ import { settingsFrom } from '../../../config/settings.ts';
 import { prerequisitesOf } from './prerequisites.ts';
 
 const needed = (settings: object) =>
-  prerequisitesOf(Object.values(manifestsOf(settingsFrom([settings]))).flat(), 'holdfast').map(
-    ({ kind, name }) => `${kind} ${name}`,
-  );
+  prerequisitesOf(
+    Object.values(manifestsOf(settingsFrom([settings]))).flat() as object[],
+    'holdfast',
+  ).map(({ kind, name }) => `${kind} ${name}`);
 
 test('the default manifests contain all that they refer to', () => {
   assert.deepEqual(needed({}), []);

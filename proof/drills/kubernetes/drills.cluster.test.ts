@@ -7,14 +7,12 @@ import type { OperatorView } from '../../../operator/view.ts';
 import { Forwards } from '../../../platform/kubernetes/forwards.ts';
 import { servedCertificate } from '../../../platform/kubernetes/testing.ts';
 import { startLoad } from '../../../service/testing/load.ts';
-import { startCli } from '../../../testing/cli.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { waitFor } from '../../../testing/wait.ts';
 import { problemsOfMembers } from '../stack/health.ts';
-import { Kubectl } from './kubectl.ts';
 import { Application } from './testing/application.ts';
 import { drill, NAMESPACE, missingCommands } from './testing/drill.ts';
-import { IMAGE, Installation, URLS, holdfastIn } from './testing/installation.ts';
+import { Installation, URLS } from './testing/installation.ts';
 import { asRoot } from './testing/tls.ts';
 
 /**
@@ -30,36 +28,28 @@ const isPrimary = ({ role, state }: Part): boolean => role === 'primary' && stat
 const SETUP = { timeout: 600_000 };
 const DRILL = { timeout: 900_000 };
 
-const holdfast = holdfastIn(NAMESPACE);
+const installation = new Installation(NAMESPACE);
+const { holdfast } = installation;
 
-let installation: Installation | undefined;
-
-before(async () => {
-  const { signal } = new AbortController();
-  installation = await Installation.prepare(NAMESPACE, IMAGE, signal);
-}, SETUP);
-
-after(async () => {
-  await installation?.remove();
-}, SETUP);
+before(() => installation.prepare(), SETUP);
+after(() => installation.remove(), SETUP);
 
 test('one kubectl apply is enough, and no container restarts', SETUP, async (t) => {
-  assert.ok(installation !== undefined);
   const startMs = performance.now();
-  await installation.apply(t.signal);
+  await installation.apply();
   for (const url of URLS) {
-    await installation.firstWrite(url, t.signal);
+    await installation.firstWrite(url);
     t.diagnostic(
       `first 201 of ${url} ${Math.round(performance.now() - startMs)} ms after apply began`,
     );
   }
-  await installation.ready(t.signal);
+  await installation.ready();
   t.diagnostic(`all pods ready ${Math.round(performance.now() - startMs)} ms after apply began`);
-  assert.deepEqual(await installation.restarts(t.signal), []);
+  assert.deepEqual(await installation.restarts(), []);
 });
 
 test('an application in another namespace logs in through the gateway', DRILL, async (t) => {
-  const application = await Application.start(t, NAMESPACE);
+  const application = await Application.start(t, installation);
   assert.deepEqual(await application.query('SELECT CURRENT_USER(), @@read_only'), [['shop@%', 0]]);
 });
 
@@ -92,7 +82,7 @@ slowTest(
   'the dashboard shows it, and kills its primary with the rights of this kubectl',
   DRILL,
   async (t) => {
-    const { child, output, ended } = startCli(['--target=kubernetes', '-n', NAMESPACE, 'page']);
+    const { child, output, ended } = installation.start('page');
     t.after(() => child.kill('SIGKILL'));
     const url = (): string | undefined => /http:\S+/.exec(output())?.[0];
     await waitFor('the address of the page', async () => url() !== undefined, 60_000);
@@ -147,12 +137,12 @@ slowTest(
   'MySQL is reached with TLS only, and new certificates fail no request',
   DRILL,
   async (t) => {
-    const { signal } = t;
-    const kubectl = new Kubectl(NAMESPACE);
-    const forwards = new Forwards(kubectl);
+    const forwards = new Forwards(installation);
     t.after(() => forwards.close());
     const ask = (sql: string): Promise<readonly string[]> =>
-      Promise.all(podNames('mysql').map(async (pod) => (await asRoot(kubectl, pod, sql)).trim()));
+      Promise.all(
+        podNames('mysql').map(async (pod) => (await asRoot(installation, pod, sql)).trim()),
+      );
     const inUse = async (): Promise<readonly string[]> => [
       ...(await ask(MADE_AT)),
       ...(await Promise.all(
@@ -166,27 +156,17 @@ slowTest(
       assert.deepEqual(await ask(PLAIN), ['', '', '']);
       assert.deepEqual((await ask(SOURCE)).toSorted(), ['', 'YES\tYES', 'YES\tYES']);
       const before = await inUse();
-      const secret = ['secret', CERTIFICATE_SECRET.name];
       const keys = Object.values(CERTIFIED).map(({ certificate }) => certificate);
-      const data = Object.fromEntries(keys.map((key) => [key, null]));
-      await kubectl.run(['patch', ...secret, '-p', JSON.stringify({ data })], { signal });
-      await waitFor(
-        'other certificates',
-        async () => {
-          const made = await kubectl.run(['get', ...secret, '-o', 'jsonpath={.data}'], { signal });
-          return keys.every((key) => Object.hasOwn(JSON.parse(made) as object, key));
-        },
-        60_000,
-      );
+      const removed = Object.fromEntries(keys.map((key) => [key, null]));
+      await installation.patch('secrets', CERTIFICATE_SECRET.name, { data: removed });
+      const areIssued = async (): Promise<boolean> => {
+        const { data = {} } = await installation.get('secrets', CERTIFICATE_SECRET.name);
+        return keys.every((key) => key in data);
+      };
+      await waitFor('other certificates', areIssued, 60_000, 500);
       // Lets kubelet look at the pods' Secrets at once, not within a minute.
-      const pods = [
-        'pods',
-        ...podNames('mysql'),
-        ...podNames('redis'),
-        ...podNames('sentinel'),
-        `holdfast/test=${Date.now()}`,
-      ];
-      await kubectl.run(['annotate', '--overwrite', ...pods], { signal });
+      const servers = '--selector=app.kubernetes.io/component in (mysql,redis,sentinel)';
+      await installation.run(['annotate', 'pods', servers, `holdfast/test=${Date.now()}`]);
       await waitFor(
         'all servers to use them',
         async () => (await inUse()).every((one, index) => one !== before[index]),
@@ -225,30 +205,30 @@ const WRITTEN = [
 
 const PRUNE = ['--prune', '--selector=app.kubernetes.io/name=holdfast'];
 
-test('no kind of apply undoes what the operator or the CLI wrote', SETUP, async (t) => {
-  assert.ok(installation !== undefined);
-  const { signal } = t;
-  const kubectl = new Kubectl(NAMESPACE);
+test('no kind of apply undoes what the operator or the CLI wrote', SETUP, async () => {
   const written = (): Promise<readonly string[]> =>
     Promise.all(
       WRITTEN.map((row) =>
-        kubectl.run(
-          ['get', ...row.slice(0, -1), '-o', `jsonpath={range .items[*]}${row.at(-1)}{end}`],
-          { signal },
-        ),
+        installation.run([
+          'get',
+          ...row.slice(0, -1),
+          '-o',
+          `jsonpath={range .items[*]}${row.at(-1)}{end}`,
+        ]),
       ),
     );
   const operators = '--selector=app.kubernetes.io/component=operator';
   await holdfast('pause');
   try {
-    await kubectl.run(['scale', 'deployment/operator', '--replicas=0'], { signal });
+    await installation.run(['scale', 'deployment/operator', '--replicas=0']);
     await waitFor(
       'the end of the operators',
-      async () => (await kubectl.run(['get', 'pods', operators, '-o', 'name'], { signal })) === '',
+      async () => (await installation.run(['get', 'pods', operators, '-o', 'name'])) === '',
       90_000,
       500,
     );
-    installation.leaveOutOperators();
+    // No setting allows it.
+    installation.edit('40-operator.yaml', /^ {2}replicas: \d+$/m, '  replicas: 0');
     const before = await written();
     assert.match(before[1] ?? '', /"holdfast\/paused":"yes"/);
     for (const options of [
@@ -258,47 +238,41 @@ test('no kind of apply undoes what the operator or the CLI wrote', SETUP, async 
       ['--server-side', '--force-conflicts'],
       [],
     ]) {
-      assert.doesNotMatch(await installation.apply(signal, ...options), /pruned/);
+      assert.doesNotMatch(await installation.apply(...options), /pruned/);
       assert.deepEqual(await written(), before, `kubectl apply ${options.join(' ')}`);
-      assert.deepEqual(await installation.exposing(signal), []);
+      assert.deepEqual(await installation.exposing(), []);
     }
-    assert.equal(await kubectl.run(['get', 'pods', operators, '-o', 'name'], { signal }), '');
+    assert.equal(await installation.run(['get', 'pods', operators, '-o', 'name']), '');
   } finally {
     // The drills that follow need the operators.
-    await installation.synth([], signal);
-    await installation.apply(signal);
-    await kubectl.run(['rollout', 'status', 'deployment/operator'], { signal, limitMs: 300_000 });
+    await installation.change();
+    await installation.rolledOut('deployment/operator');
     await waitFor('the operators to resume', async () => (await holdfast('resume')) !== '', 60_000);
   }
 });
 
-for (const name of ['pod-delete-mysql-primary', 'node-kill'])
+// The release check has a row for each drill.
+const SAMPLE =
+  process.env['HOLDFAST_TIER'] === 'full' ? [] : ['pod-delete-mysql-primary', 'node-kill'];
+
+for (const name of SAMPLE)
   test(`the drill ${name} passes`, { ...DRILL, skip: missingCommands(name) }, (t) =>
     drill(t, name),
   );
 
-slowTest('pods follow a member whose Service is recreated', DRILL, async ({ signal }) => {
-  assert.ok(installation !== undefined);
-  const kubectl = new Kubectl(NAMESPACE);
-  await kubectl.run(['delete', 'service', 'mysql-1'], { signal });
-  await installation.apply(signal);
-  const address = await kubectl.run(
-    ['get', 'service', 'mysql-1', '-o', 'jsonpath={.spec.clusterIP}'],
-    { signal },
-  );
+slowTest('pods follow a member whose Service is recreated', DRILL, async () => {
+  await installation.run(['delete', 'service', 'mysql-1']);
+  await installation.apply();
+  const address = (await installation.get('services', 'mysql-1')).spec.clusterIP;
   const entry = `\n${address} mysql-1.mysql.holdfast-test.svc.cluster.local `;
   for (const [pod, container] of [
     ['mysql-0', 'mysql'],
     ['deployment/web', 'web'],
     ['deployment/operator', 'migrations'],
   ] as const) {
-    await waitFor(
-      `the new ClusterIP in ${pod}`,
-      async () =>
-        (await kubectl.exec({ pod, container }, 'cat /etc/hosts', { signal })).includes(entry),
-      90_000,
-      1000,
-    );
+    const read = ['exec', pod, '-c', container, '--', 'cat', '/etc/hosts'];
+    const hasEntry = async () => (await installation.run(read)).includes(entry);
+    await waitFor(`the new ClusterIP in ${pod}`, hasEntry, 90_000, 1000);
   }
 });
 
@@ -309,18 +283,13 @@ for (const [layer, servers] of [
   ['double', 2],
 ] as const) {
   slowTest(`the cache changes to ${layer}, and survives the loss of a server`, DRILL, async (t) => {
-    assert.ok(installation !== undefined);
-    const { signal } = t;
-    const kubectl = new Kubectl(NAMESPACE);
-    await installation.synth([`redis.layer=${layer}`], signal);
-    await installation.apply(signal);
-    for (const workload of ['statefulset/redis', 'deployment/web'])
-      await kubectl.run(['rollout', 'status', workload], { signal, limitMs: 300_000 });
+    await installation.change(`redis.layer=${layer}`);
+    await installation.rolledOut('statefulset/redis', 'deployment/web');
     await drill(t, 'container-kill-redis');
     let start = 0;
     for (const pod of podNames('redis').slice(0, servers)) {
       const info = (): Promise<string> =>
-        kubectl.exec({ pod, container: 'redis' }, REDIS_INFO, { signal });
+        installation.exec({ pod, container: 'redis' }, REDIS_INFO);
       assert.match(await info(), /^role:master/m, `${pod} must follow no other server`);
       await waitFor(
         `pages in ${pod}`,

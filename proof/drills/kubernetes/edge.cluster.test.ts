@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Certified } from '../../../common/certificate.ts';
 import { APP, LABELS } from '../../../common/kubernetes.ts';
+import { listPods } from '../../../platform/kubernetes/installation/observe.ts';
 import { issue, overHttp1 } from '../../../service/access/testing/https.ts';
 import {
   FIRST_TOKENS,
@@ -10,47 +9,37 @@ import {
   refuseBadTokens,
   replaceCertificateUnderLoad,
 } from '../../../service/access/testing/scenarios.ts';
-import { temporaryDirectory } from '../../../testing/directory.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { waitFor } from '../../../testing/wait.ts';
-import { Kubectl } from './kubectl.ts';
-import { IMAGE, Installation, URLS } from './testing/installation.ts';
+import { Installation, URLS } from './testing/installation.ts';
 
-const NAMESPACE = 'holdfast-edge';
-const SETTINGS = [
+const installation = new Installation('holdfast-edge', [
   'edge.tls.secret=https',
   'edge.cacheSeconds=60',
   'api.auth=all',
   'api.tokensSecret=tokens',
-];
+]);
 
 /** The HTTPS NodePorts. Default: those of the nodes' own addresses, which Linux hosts can reach. */
 const HTTPS_URLS = process.env['HOLDFAST_HTTPS_URLS']?.split(',');
 
 slowTest('an installation with HTTPS and tokens', { timeout: 900_000 }, async (t) => {
-  const { signal } = t;
-  const kubectl = new Kubectl(NAMESPACE);
-  const run = (...words: string[]) => kubectl.run(words, { signal, limitMs: 300_000 });
-  const installation = await Installation.prepare(NAMESPACE, IMAGE, signal);
-  const directory = temporaryDirectory('holdfast-secret-');
-  t.after(() => installation.remove());
+  const run = (...words: string[]) => installation.run(words, { limitMs: 300_000 });
+  await installation.prepare(t);
   const selector = (component: string) => `--selector=${LABELS.component}=${component}`;
   const logsOf = (pods: string) => run('logs', pods, '--all-containers', '--tail=-1');
   const putSecret = async (name: string, stringData: object, component: string) => {
-    const file = join(directory, 'secret.json');
-    writeFileSync(
-      file,
-      JSON.stringify({ apiVersion: 'v1', kind: 'Secret', metadata: { name }, stringData }),
-    );
-    await run('apply', '--server-side', '-f', file);
+    const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name }, stringData };
+    await installation.run(['apply', '--server-side', '-f', '-'], {
+      input: JSON.stringify(secret),
+    });
     // kubelet updates the volumes of a changed pod at once, instead of within a minute.
     await run('annotate', 'pods', selector(component), '--overwrite', `refreshed=${Date.now()}`);
   };
   const setCertificate = ({ certificate, key }: Certified) =>
     putSecret('https', { 'tls.crt': certificate, 'tls.key': key }, 'edge');
 
-  await installation.synth(SETTINGS, signal);
-  await installation.apply(signal);
+  await installation.apply();
   await setCertificate(issue());
   await putSecret('tokens', { tokens: FIRST_TOKENS }, 'web');
   const loaded = (count: number) =>
@@ -62,27 +51,11 @@ slowTest('an installation with HTTPS and tokens', { timeout: 900_000 }, async (t
       2000,
     );
   await loaded(3);
-  await installation.ready(signal);
-  const nodes = await run(
-    'get',
-    'pods',
-    selector('edge'),
-    '-o',
-    'jsonpath={.items[*].status.hostIP}',
-  );
-  const httpsUrls =
-    HTTPS_URLS ??
-    nodes
-      .trim()
-      .split(' ')
-      .map((node) => `https://${node}:30443`);
+  await installation.ready();
+  const edges = await listPods(installation, 'edge');
+  const httpsUrls = HTTPS_URLS ?? edges.map(({ status }) => `https://${status.hostIP}:30443`);
   for (const url of httpsUrls)
-    await waitFor(
-      `${url} to respond`,
-      async () => (await overHttp1(url)).status === 401,
-      60_000,
-      500,
-    );
+    await waitFor(url, async () => (await overHttp1(url)).status === 401, 60_000, 500);
   const stack: SecuredStack = {
     httpUrls: URLS,
     httpsUrls,
@@ -101,7 +74,7 @@ slowTest('an installation with HTTPS and tokens', { timeout: 900_000 }, async (t
   await t.test('the certificate is replaced under load', async () => {
     t.diagnostic(`${await replaceCertificateUnderLoad(stack)} requests, none failed`);
     assert.deepEqual(
-      (await installation.restarts(signal)).filter((one) => one.startsWith('edge')),
+      (await installation.restarts()).filter((one) => one.startsWith('edge')),
       [],
     );
   });

@@ -3,7 +3,7 @@ import { slowTest } from '../../../testing/tiers.ts';
 import { Kubectl } from './kubectl.ts';
 import { CLUSTER_SCENARIOS } from './scenarios.ts';
 import { drill, missingCommands, NAMESPACE, VIRTUAL_IP } from './testing/drill.ts';
-import { IMAGE, Installation } from './testing/installation.ts';
+import { Installation } from './testing/installation.ts';
 
 /* One test for each drill, with its name as the title. zones.cluster.test.ts runs zone-kill. */
 
@@ -15,12 +15,11 @@ let reusable: { readonly hasVirtualIp: boolean } | undefined;
 
 after(() => installation?.remove(), OPTIONS);
 
-async function reinstall(hasVirtualIp: boolean, signal: AbortSignal): Promise<void> {
+async function reinstall(hasVirtualIp: boolean): Promise<void> {
   await installation?.remove();
-  installation = await Installation.prepare(NAMESPACE, IMAGE, signal);
-  if (hasVirtualIp) await installation.synth(VIRTUAL_IP.settings, signal);
-  await installation.install(signal);
-  if (hasVirtualIp) await installation.firstWrite(VIRTUAL_IP.url, signal);
+  installation = new Installation(NAMESPACE, hasVirtualIp ? VIRTUAL_IP.settings : []);
+  await installation.install();
+  if (hasVirtualIp) await installation.firstWrite(VIRTUAL_IP.url);
 }
 
 async function addEdgeNode(t: TestContext): Promise<void> {
@@ -37,7 +36,7 @@ for (const { name } of CLUSTER_SCENARIOS.filter((one) => one.name !== 'zone-kill
   slowTest(name, { ...OPTIONS, skip }, async (t) => {
     const fits = reusable?.hasVirtualIp === hasVirtualIp;
     reusable = undefined;
-    if (!fits) await reinstall(hasVirtualIp, t.signal);
+    if (!fits) await reinstall(hasVirtualIp);
     if (name === 'scale-edge') await addEdgeNode(t);
     // Requests must be in flight whenever the address moves.
     const load = name === 'virtual-ip-saturated' ? {} : { slowdown: 1 };

@@ -1,22 +1,22 @@
 import assert from 'node:assert/strict';
-import type { TestContext } from 'node:test';
 import { podNames } from '../../../common/kubernetes.ts';
 import { OPERATOR_API } from '../../../common/operator-api.ts';
 import { kubernetesStack } from '../../../platform/kubernetes/running-stack.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { waitFor } from '../../../testing/wait.ts';
-import { Kubectl } from './kubectl.ts';
 import type { Failure } from './testing/application-process.ts';
-import { Application, primaryPod } from './testing/application.ts';
-import { IMAGE, Installation, holdfastIn } from './testing/installation.ts';
+import { Application } from './testing/application.ts';
+import { Installation } from './testing/installation.ts';
 
 const NAMESPACE = 'holdfast-gateway';
 const STEP = { limitMs: 300_000 };
 /** The application's connections never end by themselves. */
 const SETTINGS = ['databaseOnly=true', 'gateway.graceSeconds=0'];
-const kubectl = new Kubectl(NAMESPACE);
+const installation = new Installation(NAMESPACE, SETTINGS);
+const { holdfast } = installation;
 
-const nodeOf = (pod: string) => kubectl.run(['get', 'pod', pod, '-o', 'jsonpath={.spec.nodeName}']);
+const nodeOf = (pod: string) =>
+  installation.run(['get', 'pod', pod, '-o', 'jsonpath={.spec.nodeName}']);
 
 /** @returns the node, which has the indexes of these gateways */
 async function movePrimary(fits: (gateways: readonly number[]) => boolean) {
@@ -27,7 +27,7 @@ async function movePrimary(fits: (gateways: readonly number[]) => boolean) {
     if (!fits(gateways)) continue;
     const order = { path: OPERATOR_API.switchover, body: { to }, ...STEP };
     const isPrimary = async () => {
-      if ((await primaryPod(kubectl)) === to) return true;
+      if ((await installation.primary()) === to) return true;
       // Refused while a member catches up. A timeout has the last refusal as its cause.
       await kubernetesStack(NAMESPACE).tellOperator(order);
       return false;
@@ -38,18 +38,15 @@ async function movePrimary(fits: (gateways: readonly number[]) => boolean) {
   return assert.fail('This test needs three nodes with one member each, and two with a gateway.');
 }
 
-const rolledOut = (name: string) => kubectl.run(['rollout', 'status', `statefulset/${name}`], STEP);
-
 async function drain(node: string) {
   // The application's own pod stays.
   const options = ['--delete-emptydir-data', '--pod-selector=app.kubernetes.io/name=holdfast'];
   try {
-    await kubectl.run(['drain', node, '--ignore-daemonsets', ...options], STEP);
+    await installation.run(['drain', node, '--ignore-daemonsets', ...options], STEP);
   } finally {
-    await kubectl.run(['uncordon', node]);
+    await installation.run(['uncordon', node]);
   }
-  await rolledOut('mysql');
-  await rolledOut('gateway');
+  await installation.rolledOut('statefulset/mysql', 'statefulset/gateway');
 }
 
 /** The gateways that closed a single connection. Each must have done so between two transactions. */
@@ -64,7 +61,7 @@ function closedBy(failures: readonly Failure[]) {
 
 async function logins(application: Application) {
   const encoded = ['get', 'secret', 'holdfast-tls', '-o', String.raw`jsonpath={.data.ca\.crt}`];
-  const ssl = { ca: atob(await kubectl.run(encoded)), verifyIdentity: true };
+  const ssl = { ca: atob(await installation.run(encoded)), verifyIdentity: true };
   const who = 'SELECT CURRENT_USER()';
   assert.deepEqual(await application.query(who, { user: 'secure', ssl }), [['secure@%']]);
   assert.equal(await application.query(who, { user: 'secure' }), 'ER_ACCESS_DENIED_ERROR');
@@ -75,54 +72,42 @@ async function logins(application: Application) {
   await waitFor('a read from a replica', isOnReplica, 60_000);
 }
 
-async function restriction(t: TestContext, installation: Installation, application: Application) {
-  const allow = async (...settings: string[]) => {
-    await installation.synth([...SETTINGS, ...settings], t.signal);
-    await installation.apply(t.signal);
-  };
+async function restriction(application: Application) {
   const sees = (outcome: string) => async () =>
     JSON.stringify(await application.query('SELECT 1', { connectTimeout: 3000 })) === outcome;
   const own = `gateway.clients.namespaces=${application.kubectl.namespace}`;
-  await allow(own, 'gateway.clients.podLabel=app=shop');
+  await installation.change(own, 'gateway.clients.podLabel=app=shop');
   await waitFor('the policy to drop a pod without the label', sees('"ETIMEDOUT"'), 60_000);
   await application.kubectl.run(['label', 'pod', 'shop', 'app=shop']);
   await waitFor('the policy to admit the labeled pod', sees('[[1]]'), 60_000);
-  await allow('gateway.clients.namespaces=another');
+  await installation.change('gateway.clients.namespaces=another');
   await waitFor('the policy to drop the namespace', sees('"ETIMEDOUT"'), 60_000);
-  await allow();
+  await installation.change();
   await waitFor('the policy to admit any pod', sees('[[1]]'), 60_000);
 }
 
 /** The members first start as in release 0.2.0, where the definer lacks a privilege. */
-async function installAndUpgrade({ signal }: TestContext, installation: Installation) {
-  await installation.synth(SETTINGS, signal);
+async function installAndUpgrade() {
   installation.edit('20-settings.yaml', /, TRANSACTION_GTID_TAG/, '');
-  await installation.apply(signal);
-  await rolledOut('mysql');
+  await installation.apply();
+  await installation.rolledOut('statefulset/mysql');
   const waits = async () =>
-    (await kubectl.run(['logs', 'gateway-1', '-c', 'procedures'])).includes(
+    (await installation.run(['logs', 'gateway-1', '-c', 'procedures'])).includes(
       'Waiting until these members have restarted',
     );
   await waitFor('the init container to wait', waits, STEP.limitMs, 1000);
   const ready = ['get', 'statefulset/gateway', '-o', 'jsonpath={.status.availableReplicas}'];
-  assert.equal(await kubectl.run(ready), '0');
+  assert.equal(await installation.run(ready), '0');
 
-  await installation.synth(SETTINGS, signal);
-  await installation.apply(signal);
-  await kubectl.run(['rollout', 'restart', 'statefulset/mysql']);
-  await rolledOut('mysql');
-  await rolledOut('gateway');
+  await installation.change();
+  await installation.restart('statefulset/mysql');
+  await installation.rolledOut('statefulset/gateway');
 }
 
-const holdfast = holdfastIn(NAMESPACE);
-
 slowTest('an application uses the gateway', { timeout: 1_200_000 }, async (t) => {
-  const installation = await Installation.prepare(NAMESPACE, IMAGE, t.signal);
-  t.after(() => installation.remove());
-  await t.test('gateways wait until the members are upgraded', (step) =>
-    installAndUpgrade(step, installation),
-  );
-  const application = await Application.start(t, NAMESPACE);
+  await installation.prepare(t);
+  await t.test('gateways wait until the members are upgraded', installAndUpgrade);
+  const application = await Application.start(t, installation);
 
   await t.test('TLS on both sides, REQUIRE SSL, and the read port', () => logins(application));
 
@@ -133,8 +118,8 @@ slowTest('an application uses the gateway', { timeout: 1_200_000 }, async (t) =>
 
   await t.test("deleting the primary's pod fails nothing", async (step) => {
     const failures = await application.writeDuring(step, async () => {
-      await kubectl.run(['delete', 'pod', await primaryPod(kubectl)], STEP);
-      await rolledOut('mysql');
+      await installation.run(['delete', 'pod', await installation.primary()], STEP);
+      await installation.rolledOut('statefulset/mysql');
     });
     assert.deepEqual(failures, []);
   });
@@ -144,9 +129,7 @@ slowTest('an application uses the gateway', { timeout: 1_200_000 }, async (t) =>
     assert.deepEqual(closedBy(await application.writeDuring(step, () => drain(node))), gateways);
   });
 
-  await t.test('gateway.clients limits who connects', (step) =>
-    restriction(step, installation, application),
-  );
+  await t.test('gateway.clients limits who connects', () => restriction(application));
 
   await t.test("draining the primary's node fails nothing if it has no gateway", async (step) => {
     const { node } = await movePrimary((gateways) => gateways.length === 0);

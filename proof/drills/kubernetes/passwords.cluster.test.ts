@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import { secretStore } from '../../../platform/kubernetes/installation/stores.ts';
 import { startLoad } from '../../../service/testing/load.ts';
 import { slowTest } from '../../../testing/tiers.ts';
-import { Kubectl } from './kubectl.ts';
-import { holdfastIn, Installation, URLS } from './testing/installation.ts';
+import { Installation, URLS } from './testing/installation.ts';
 import {
   activeReconciler,
   killReconcilerAtEachStep,
@@ -13,8 +12,8 @@ import {
 } from './testing/maintenance.ts';
 import { assertOnlyTls } from './testing/tls.ts';
 
-const kube = new Kubectl('holdfast-passwords');
-const holdfast = holdfastIn(kube.namespace);
+const kube = new Installation('holdfast-passwords');
+const { holdfast } = kube;
 
 const LOGINS = [
   ['mysql', 'root', `MYSQL_PWD=$1 mysql -uroot -S /run/mysqld/mysqld.sock -Ne "SELECT 'OK'"`],
@@ -43,7 +42,7 @@ async function assertRotates(rotate: () => Promise<void>): Promise<void> {
 }
 
 slowTest('passwords change under load', { timeout: 1_800_000 }, async (t) => {
-  await Installation.during(t, kube.namespace);
+  await kube.install(t);
 
   await t.test('with the command killed, and the reconciler at each step', (step) =>
     assertRotates(async () => {
@@ -55,14 +54,15 @@ slowTest('passwords change under load', { timeout: 1_800_000 }, async (t) => {
   await t.test('with two commands at once, and a frozen reconciler that resumes late', () =>
     assertRotates(async () => {
       await kube.patch('deployments', 'maintenance/scale', { spec: { replicas: 2 } });
-      const frozen = await activeReconciler(kube);
-      const freeze = async (): Promise<void> => {
+      const freeze = async (): Promise<string> => {
         await untilRecorded(kube, ({ step }) => step?.startsWith('adding') === true);
-        await signalReconciler(kube, frozen, 'STOP');
+        const pod = await activeReconciler(kube);
+        await signalReconciler(kube, pod, 'STOP');
         assert.match(await holdfast('status'), /The passwords operation is in progress/);
+        return pod;
       };
       const change = (): Promise<string> => holdfast('passwords', 'change');
-      const [first, second] = await Promise.all([change(), change(), freeze()]);
+      const [first, second, frozen] = await Promise.all([change(), change(), freeze()]);
       assert.equal((first + second).match(/following the same operation/g)?.length, 1);
       await signalReconciler(kube, frozen, 'CONT');
       assert.doesNotMatch(await holdfast('status'), /passwords operation/);

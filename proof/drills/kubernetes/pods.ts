@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EdgeFault } from '../../../dashboard/server/proof.ts';
 import { componentOf, type Pod } from '../../../platform/kubernetes/objects.ts';
-import { killScript } from '../../../platform/kubernetes/processes.ts';
+import { signalServer } from '../../../platform/kubernetes/processes.ts';
 import { inSteps, type Steps } from '../faults/steps.ts';
 import type { ClusterFault, ClusterStage } from './cluster.ts';
 import {
@@ -57,14 +57,11 @@ export const primaryDeletedRepeatedly: ClusterFault = inSteps(async (stage, step
 /** Sends SIGKILL to the server that has a role, inside its container. */
 export const containerKill = (role: Role): ClusterFault =>
   inSteps(async (stage, steps) => {
-    const { stack, signal } = stage;
     const victim = await role.choose(stage);
     const { name } = victim.metadata;
     const before = await pidsOf(stage, victim, role);
     steps.did(`kill -9 of ${role.name} in ${name} (process ${before} of its container)`);
-    await stack.kubectl.exec({ pod: name, container: role.container }, killScript(role.process), {
-      signal,
-    });
+    await signalServer(stage.stack.kube, name, role, 'KILL');
     steps.saw(await roleMoved(stage, role, victim));
     if (componentOf(victim) === 'mysql') {
       // The container goes on, and starts mysqld again.

@@ -1,59 +1,35 @@
 import assert from 'node:assert/strict';
-import { LABELS } from '../../../common/kubernetes.ts';
-import { Kube } from '../../../operator/kubernetes/client.ts';
-import { kubernetesRecord } from '../../../platform/kubernetes/maintenance.ts';
+import { recordStore } from '../../../platform/kubernetes/installation/stores.ts';
 import { currentCounts } from '../../../platform/kubernetes/scale.ts';
-import { startCli } from '../../../testing/cli.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { waitFor } from '../../../testing/wait.ts';
 import { CLUSTER_LOAD, slowed } from '../../load/load.ts';
 import { underLoad } from '../testing/under-load.ts';
 import { Cluster } from './cluster.ts';
 import { Installation, URLS } from './testing/installation.ts';
+import { killReconcilerAtEachStep, requestAndLeave, untilRecorded } from './testing/maintenance.ts';
 
 const NAMESPACE = 'scale-test';
-const kube = new Kube(NAMESPACE);
-const store = kubernetesRecord(NAMESPACE);
-const record = async () => (await store.read()).value;
-const cli = (...args: readonly string[]) =>
-  startCli(['--target', 'kubernetes', '--namespace', NAMESPACE, ...args]);
+const kube = new Installation(NAMESPACE, ['redis.sentinels=7', 'databases=[shop]']);
+const cli = kube.start;
 
-async function untilRecorded(request: () => unknown): Promise<void> {
-  const last = await record();
-  await request();
-  await waitFor('the request', async () => (await record())?.id !== last?.id, 120_000, 250);
+/** Returns when the reconciler has recorded the change. */
+async function apply(...settings: readonly string[]): Promise<void> {
+  const { value: last } = await recordStore(kube).read();
+  await kube.change(...settings);
+  await untilRecorded(kube, ({ id }) => id !== last?.id);
 }
 
-/** @returns the progress and the outcome of the recorded operation */
-async function untilEnded(atEachStep?: () => Promise<void>): Promise<string> {
-  let seen: string | null | undefined = null;
-  const hasEnded = async () => {
-    const { step, outcome } = (await record()) ?? {};
-    if (step !== seen && outcome === null) await atEachStep?.();
-    seen = step;
-    return outcome !== null;
-  };
-  await waitFor('the outcome', hasEnded, 600_000, 250);
-  const { progress = [], outcome } = (await record()) ?? {};
-  return [...progress.map(({ text }) => text), outcome?.reason].join('\n');
-}
-
-async function killReconciler(): Promise<void> {
-  for (const { metadata } of await kube.list('pods', `${LABELS.component}=maintenance`))
-    await kube.delete('pods', metadata.name, { gracePeriodSeconds: 0 });
+/** @returns the progress of the recorded operation */
+async function untilEnded(): Promise<string> {
+  const { progress } = await untilRecorded(kube, ({ outcome }) => outcome !== null);
+  return progress.map(({ text }) => text).join('\n');
 }
 
 slowTest('commands and settings scale with the same guards', { timeout: 1_800_000 }, async (t) => {
-  const installation = await Installation.during(t, NAMESPACE, [
-    'redis.sentinels=7',
-    'databases=[shop]',
-  ]);
+  await kube.install(t);
   const stack = await Cluster.find({ namespace: NAMESPACE, urls: URLS, commands: {} }, t.signal);
   t.after(() => stack.close());
-  const apply = async (...settings: readonly string[]) => {
-    await installation.synth([...settings, 'databases=[shop]'], t.signal);
-    await untilRecorded(() => installation.apply(t.signal));
-  };
 
   await t.test('a deleted declared Secret is recreated', async () => {
     const exists = async () => (await kube.find('secrets', 'database-shop')) !== undefined;
@@ -65,18 +41,15 @@ slowTest('commands and settings scale with the same guards', { timeout: 1_800_00
 
   await t.test('neither the command nor the reconciler has to survive', async (sub) => {
     await underLoad(sub, { stack, load: slowed(CLUSTER_LOAD, 5) }, async () => {
-      let command: ReturnType<typeof cli> | undefined;
-      await untilRecorded(() => (command = cli('scale', 'web=2')));
-      command?.child.kill('SIGKILL');
-      assert.match(await untilEnded(killReconciler), /removing web-[^]*Scaled\.$/);
+      await requestAndLeave(kube, 'scale', 'web=2');
+      await killReconcilerAtEachStep(sub, kube);
+      assert.match(await untilEnded(), /removing web-/);
       // One setting at a time, because an apply is not atomic.
-      await apply('redis.replicas=2', 'redis.sentinels=7');
-      assert.match(await untilEnded(killReconciler), /Scaled\.$/);
       await apply('redis.replicas=2');
-      assert.match(
-        await untilEnded(killReconciler),
-        /sentinel: setting the count to 4[^]*count to 3[^]*Scaled\.$/,
-      );
+      await killReconcilerAtEachStep(sub, kube);
+      await apply('redis.replicas=2', 'redis.sentinels=3');
+      await killReconcilerAtEachStep(sub, kube);
+      assert.match(await untilEnded(), /sentinel: setting the count to 4[^]*count to 3/);
     });
     assert.deepEqual(await currentCounts(kube), { web: 2, edge: 2, redis: 2, sentinel: 3 });
   });

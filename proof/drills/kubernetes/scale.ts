@@ -3,11 +3,11 @@ import { REDIS_MASTER } from '../../../common/names.ts';
 import { until } from '../../../common/wait.ts';
 import { TIERS, type Tier } from '../../../config/sections/counts.ts';
 import { componentOf, startsOf } from '../../../platform/kubernetes/objects.ts';
-import { signalScript } from '../../../platform/kubernetes/processes.ts';
+import { SERVERS, signalServer } from '../../../platform/kubernetes/processes.ts';
 import { currentCounts, scale } from '../../../platform/kubernetes/scale.ts';
 import { inSteps, type Steps } from '../faults/steps.ts';
 import type { ClusterFault, ClusterStage } from './cluster.ts';
-import { redisMaster, role } from './roles.ts';
+import { redisMaster } from './roles.ts';
 
 /* `holdfast scale` under load. */
 
@@ -88,11 +88,10 @@ async function checkSentinels(stage: ClusterStage, steps: Steps): Promise<void> 
 /** Kills the master. It is frozen first, or its container might be back before Sentinel notices. */
 async function killMaster(stage: ClusterStage, steps: Steps): Promise<void> {
   const { stack, signal } = stage;
-  const { container, process } = role('redis-master');
   const pod = await redisMaster(stage);
   const wait = { limitMs: FAILOVER_MS, everyMs: 500, signal };
   steps.did(`kill -STOP of the Redis master ${pod}`);
-  await stack.kubectl.exec({ pod, container }, signalScript(process, 'STOP'), { signal });
+  await signalServer(stack.kube, pod, SERVERS.redis, 'STOP');
   try {
     await until(
       { ...wait, what: 'A failover by Sentinel' },
@@ -103,7 +102,7 @@ async function killMaster(stage: ClusterStage, steps: Steps): Promise<void> {
     );
   } finally {
     steps.did(`kill -9 of ${pod}`);
-    await stack.kubectl.exec({ pod, container }, signalScript(process, 'KILL'));
+    await signalServer(stack.kube, pod, SERVERS.redis, 'KILL');
   }
   const master = await until({ ...wait, what: 'A Redis master with replicas' }, () =>
     redisMaster(stage),

@@ -5,9 +5,8 @@ import { startLoad } from '../../../service/testing/load.ts';
 import { temporaryDirectory } from '../../../testing/directory.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { waitFor } from '../../../testing/wait.ts';
-import { Kubectl, runProgram } from './kubectl.ts';
-import { primaryPod } from './testing/application.ts';
-import { IMAGE, Installation, URLS, holdfastIn } from './testing/installation.ts';
+import { runProgram } from './kubectl.ts';
+import { Installation, URLS } from './testing/installation.ts';
 import { asRoot, assertOnlyTls, inPlaintext } from './testing/tls.ts';
 
 /*
@@ -23,12 +22,18 @@ const skip =
 const NAMESPACE = 'holdfast-tls';
 const LIMIT = { timeout: 1_200_000 };
 const LOAD = { writers: 2, readers: 2, pauseMs: 100 };
-const kubectl = new Kubectl(NAMESPACE);
+const installation = new Installation(NAMESPACE);
 
 const allowance = (): Promise<string> =>
-  kubectl.run(['get', 'configmap', 'holdfast-state', '-o', 'jsonpath={.data.allow-plaintext}']);
+  installation.run([
+    'get',
+    'configmap',
+    'holdfast-state',
+    '-o',
+    'jsonpath={.data.allow-plaintext}',
+  ]);
 
-const holdfast = holdfastIn(NAMESPACE);
+const { holdfast } = installation;
 
 /** Connects to the gateway in one of its pods. It prints the result or the error code. */
 const CLIENT = `const ssl = process.argv[1] === 'tls' && { ssl: { ca: process.env.MYSQL_CA } };
@@ -41,7 +46,7 @@ const CLIENT = `const ssl = process.argv[1] === 'tls' && { ssl: { ca: process.en
 async function atGateway(database: string, transport: 'tls' | 'plaintext'): Promise<string> {
   const input = await holdfast('database', 'url', database, '--json');
   const command = ['exec', '-i', 'gateway-0', '-c', 'gateway', '--', 'node', '-e', CLIENT];
-  return await kubectl.run([...command, transport], { input, limitMs: 60_000 });
+  return await installation.run([...command, transport], { input, limitMs: 60_000 });
 }
 
 const allowanceBecomes = (value: string): Promise<void> =>
@@ -49,36 +54,37 @@ const allowanceBecomes = (value: string): Promise<void> =>
 
 /** An upgrade from 0.1.0 leaves this state if a replica restarts with a backlog. */
 async function leaveInPlaintext(replica: string): Promise<void> {
-  const primary = await primaryPod(kubectl);
-  await asRoot(kubectl, primary, 'SET ROLE ALL; ALTER USER holdfast_replication REQUIRE NONE');
+  const primary = await installation.primary();
+  await asRoot(installation, primary, 'SET ROLE ALL; ALTER USER holdfast_replication REQUIRE NONE');
   const plaintext = `SET ROLE ALL; STOP REPLICA IO_THREAD FOR CHANNEL '';
     CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0, SOURCE_SSL_VERIFY_SERVER_CERT = 0 FOR CHANNEL '';
     START REPLICA IO_THREAD FOR CHANNEL ''`;
   const isPlaintext = async (): Promise<boolean> => {
     // The operator may be faster in restarting the stopped receiver.
-    await asRoot(kubectl, replica, plaintext);
-    return (await inPlaintext(kubectl, primary)).includes('Binlog Dump');
+    await asRoot(installation, replica, plaintext);
+    return (await inPlaintext(installation, primary)).includes('Binlog Dump');
   };
   await waitFor('replication in plaintext', isPlaintext, 60_000, 2000);
   const patch = JSON.stringify({ data: { 'allow-plaintext': 'yes' } });
-  await kubectl.run(['patch', 'configmap', 'holdfast-state', '-p', patch]);
+  await installation.run(['patch', 'configmap', 'holdfast-state', '-p', patch]);
 }
 
 slowTest('a new installation requires TLS, also after a failover', LIMIT, async (t) => {
-  const { signal } = t;
-  const settings = ['databases={shop: {requireTls: true}, blog: }'];
-  const installation = await Installation.during(t, NAMESPACE, settings);
+  await installation.prepare(t);
+  await installation.change('databases={shop: {requireTls: true}, blog: }');
+  await installation.serving();
   assert.equal(await allowance(), '');
-  await assertOnlyTls(kubectl);
+  await assertOnlyTls(installation);
 
-  const before = await primaryPod(kubectl);
+  const before = await installation.primary();
   const end = startLoad(URLS, LOAD);
   t.after(end);
-  await kubectl.run(['delete', 'pod', before], { limitMs: 180_000 });
-  await installation.ready(signal);
+  await installation.run(['delete', 'pod', before], { limitMs: 180_000 });
+  await installation.healthy();
+  await installation.ready();
   assert.deepEqual((await end()).failures, []);
-  assert.notEqual(await primaryPod(kubectl), before);
-  await assertOnlyTls(kubectl);
+  assert.notEqual(await installation.primary(), before);
+  await assertOnlyTls(installation);
 
   assert.equal(await atGateway('shop', 'plaintext'), 'ER_ACCESS_DENIED_ERROR');
   assert.equal(await atGateway('shop', 'tls'), 'admitted');
@@ -95,7 +101,7 @@ slowTest('a new installation requires TLS, also after a failover', LIMIT, async 
     await leaveInPlaintext(before);
     await allowanceBecomes('no');
     assert.deepEqual((await endAgain()).failures, []);
-    await assertOnlyTls(kubectl);
+    await assertOnlyTls(installation);
   });
 });
 
@@ -103,25 +109,22 @@ slowTest(
   'an upgrade from 0.1.0 under load ends with TLS required',
   { ...LIMIT, skip },
   async (t) => {
-    const { signal } = t;
-    const installation = await Installation.prepare(NAMESPACE, IMAGE, signal);
-    t.after(() => installation.remove());
+    await installation.prepare(t);
     const old = temporaryDirectory('holdfast-tls-');
     const settings = [`--set=namespace=${NAMESPACE}`, `--set=images.holdfast=${firstImage}`];
     const synth = [process.execPath, join(first, 'charts-ts/main.ts'), ...settings, '--out', old];
-    await runProgram(synth, { signal });
-    await kubectl.run(['apply', '-f', old], { signal, limitMs: 120_000 });
-    for (const url of URLS) await installation.firstWrite(url, signal);
-    await installation.ready(signal);
+    await runProgram(synth);
+    await installation.run(['apply', '-f', old], { limitMs: 120_000 });
+    await installation.serving();
 
     const end = startLoad(URLS, LOAD);
     t.after(end);
-    await installation.apply(signal);
+    await installation.apply();
     await allowanceBecomes('yes');
     await allowanceBecomes('no');
     const { failures, acknowledged, slowestWrite } = await end();
     t.diagnostic(`${acknowledged.length} writes; the slowest took ${Math.round(slowestWrite)} ms`);
-    await assertOnlyTls(kubectl);
+    await assertOnlyTls(installation);
     assert.deepEqual(failures, []);
   },
 );

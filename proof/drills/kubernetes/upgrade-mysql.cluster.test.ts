@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { backupSecretIn, startS3Pod } from '../../../backup/testing/s3-pod.ts';
-import { kubectl } from '../../../charts-ts/testing/namespace.ts';
-import { Kube } from '../../../operator/kubernetes/client.ts';
-import { killScript, SERVERS } from '../../../platform/kubernetes/processes.ts';
+import { backupSecret, startS3Pod } from '../../../backup/testing/s3-pod.ts';
+import { removeNamespace } from '../../../charts-ts/testing/namespace.ts';
+import { signalServer, SERVERS } from '../../../platform/kubernetes/processes.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { waitFor } from '../../../testing/wait.ts';
 import { valueOn } from '../stack/table.ts';
@@ -24,28 +23,15 @@ const HEALTH_MS = 300_000;
 
 async function install(t: TestContext, settings: readonly string[]) {
   const { signal } = t;
-  const installation = await Installation.prepare(NAMESPACE, IMAGE, signal);
-  let removal: Promise<void> | undefined;
-  const remove = (): Promise<void> => (removal ??= installation.remove());
-  t.after(remove);
-  await installation.synth(settings, signal);
-  await installation.apply(signal);
-  kubectl(['apply', '-f', '-'], [backupSecretIn(NAMESPACE)]);
-  await installation.install(signal);
+  const installation = new Installation(NAMESPACE, settings, [backupSecret()]);
+  await installation.install(t);
   const cluster = await Cluster.find({ namespace: NAMESPACE, urls: URLS, commands: {} }, signal);
   t.after(() => cluster.close());
   await cluster.waitForHealth(HEALTH_MS, signal);
-  const kill = async (pod: string): Promise<void> => {
-    const { container, process } = SERVERS.mysql;
-    await cluster.kubectl.exec({ pod, container }, killScript(process), { signal });
-  };
-  const where = ['--target', 'kubernetes', '--namespace', NAMESPACE];
-  return {
-    stack: cluster,
-    installation,
-    remove,
-    test: new UpgradeTest(t, { stack: cluster, where, kill, hasPartition: true }),
-  };
+  const kill = (pod: string) => signalServer(installation, pod, SERVERS.mysql, 'KILL');
+  const { where } = installation;
+  const test = new UpgradeTest(t, { stack: cluster, where, kill, hasPartition: true });
+  return { stack: cluster, installation, test };
 }
 
 slowTest(
@@ -53,10 +39,10 @@ slowTest(
   OPTIONS,
   async (t) => {
     const repository = startS3Pod(STORE, IMAGE);
-    t.after(() => void kubectl(['delete', 'namespace', '--wait=false', STORE]));
+    t.after(() => removeNamespace(STORE));
     const old = await install(t, [`images.mysql=${OLD}`, `backup.repository=${repository}`]);
     const at = await old.test.upgradeUnderLoad(OLD);
-    await old.remove();
+    await old.installation.remove();
 
     const { stack } = await install(t, [`restore.repository=${repository}`, `restore.until=${at}`]);
     assert.equal(await valueOn(stack, 'mysql-1', CHILDREN), '3');
@@ -83,16 +69,14 @@ slowTest(
   OPTIONS,
   async (t) => {
     const backups = `backup.repository=${startS3Pod(STORE, IMAGE)}`;
-    t.after(() => void kubectl(['delete', 'namespace', '--wait=false', STORE]));
+    t.after(() => removeNamespace(STORE));
     const { test, installation } = await install(t, [`images.mysql=${OLD}`, backups]);
-    const kube = new Kube(NAMESPACE);
     const apply = async (image: string, result: string): Promise<void> => {
-      await installation.synth([`images.mysql=${image}`, backups], t.signal);
-      await installation.apply(t.signal);
-      await untilRecorded(kube, ({ outcome }) => outcome?.reason.includes(result) === true);
+      await installation.change(`images.mysql=${image}`);
+      await untilRecorded(installation, ({ outcome }) => outcome?.reason.includes(result) === true);
       for (const name of ['mysql', 'backup']) {
         const isReady = async (): Promise<boolean> => {
-          const { spec, status } = await kube.get('statefulSets', name);
+          const { spec, status } = await installation.get('statefulSets', name);
           return status.readyReplicas === spec.replicas;
         };
         await waitFor(`the pods of ${name}`, isReady, HEALTH_MS, 1000);
@@ -104,10 +88,10 @@ slowTest(
       await apply(OLD, 'No MySQL image is held back');
       await apply('mysql:9.7', 'its rollout is held');
       assert.match((await test.run('status')).stdout, /upgrade-mysql --to mysql:9\.7/);
-      await requestAndLeave(kube, 'upgrade-mysql', '--yes');
+      await requestAndLeave(installation, 'upgrade-mysql', '--yes');
       const [{ stderr }] = await Promise.all([
         test.run('passwords', 'change'),
-        killReconcilerAtEachStep(t, kube),
+        killReconcilerAtEachStep(t, installation),
       ]);
       assert.match(stderr, /The upgrade operation is in progress/);
     });

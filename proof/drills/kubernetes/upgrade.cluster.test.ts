@@ -10,9 +10,8 @@ import { startLoad } from '../../../service/testing/load.ts';
 import { startCli } from '../../../testing/cli.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { waitFor } from '../../../testing/wait.ts';
-import { Kubectl } from './kubectl.ts';
 import { Application } from './testing/application.ts';
-import { holdfastIn, IMAGE, Installation, URLS } from './testing/installation.ts';
+import { Installation, URLS } from './testing/installation.ts';
 import { asRoot, assertOnlyTls } from './testing/tls.ts';
 
 /*
@@ -25,8 +24,7 @@ const skip =
     ? 'needs the settings HOLDFAST_PREVIOUS and HOLDFAST_PREVIOUS_IMAGE'
     : false;
 
-const NAMESPACE = 'holdfast-upgrade';
-const kubectl = new Kubectl(NAMESPACE);
+const installation = new Installation('holdfast-upgrade');
 const WORKLOADS = [
   'deployment/operator',
   'deployment/maintenance',
@@ -45,30 +43,27 @@ async function assertStored(acknowledged: readonly string[]): Promise<void> {
   assert.ok(expected.length > 0);
   for (const pod of podNames('mysql')) {
     const stored = async (): Promise<readonly string[]> =>
-      (await asRoot(kubectl, pod, query)).trimEnd().split('\n').toSorted();
+      (await asRoot(installation, pod, query)).trimEnd().split('\n').toSorted();
     const hasAll = async (): Promise<boolean> => (await stored()).length >= expected.length;
     await waitFor(`all writes on ${pod}`, hasAll, 60_000, 1000);
     assert.deepEqual(await stored(), expected, pod);
   }
 }
 
-const passwords = async (): Promise<Secrets> => (await secretStore(kubectl).read()).value;
+const passwords = async (): Promise<Secrets> => (await secretStore(installation).read()).value;
 
 /**
  * Release 0.2.0 exposes the passwords in an annotation when it changes them. The command of a later
  * release is killed halfway, which leaves the rotation to the reconciler.
  * @returns the new passwords
  */
-async function rotateWithPrevious(
-  installation: Installation,
-  signal: AbortSignal,
-): Promise<Secrets> {
-  const args = ['--target', 'kubernetes', '--namespace', NAMESPACE, 'passwords', 'change'];
+async function rotateWithPrevious(): Promise<Secrets> {
+  const args = [...installation.where, 'passwords', 'change'];
   const { child, output, ended } = startCli(args, {}, join(previous, 'cli/main.ts'));
   if (readFileSync(join(previous, 'package.json'), 'utf8').includes('"version": "0.2.0"')) {
     const { code, stderr } = await ended;
     assert.equal(code, 0, stderr);
-    assert.deepEqual(await installation.exposing(signal), ['Secret/holdfast-passwords']);
+    assert.deepEqual(await installation.exposing(), ['Secret/holdfast-passwords']);
   } else {
     await waitFor('the restarts', () => Promise.resolve(output().includes('restarting')), 300_000);
     signalGroup(child.pid ?? assert.fail(), 'SIGKILL');
@@ -79,53 +74,47 @@ async function rotateWithPrevious(
 
 slowTest(
   'an upgrade from an earlier release under load keeps data and passwords, and ends with TLS required',
-  {
-    skip,
-    timeout: 1_200_000,
-  },
+  { skip, timeout: 1_200_000 },
   async (t) => {
-    const { signal } = t;
-    const installation = await Installation.prepare(NAMESPACE, IMAGE, signal);
-    t.after(() => installation.remove());
-    await installation.synth([`images.holdfast=${image}`], signal, previous);
-    await installation.install(signal);
+    await installation.prepare(t);
+    await installation.synth([`images.holdfast=${image}`], previous);
+    await installation.apply();
+    await installation.serving();
     await assert.rejects(
-      holdfastIn(NAMESPACE)('passwords', 'change'),
+      installation.holdfast('passwords', 'change'),
       /no maintenance reconciler.*apply the manifests/,
     );
-    const expected = await rotateWithPrevious(installation, signal);
+    const expected = await rotateWithPrevious();
 
-    await installation.synth([], signal);
+    await installation.synth();
     const end = startLoad(URLS, { writers: 2, readers: 2, pauseMs: 100 });
     t.after(end);
-    await installation.apply(signal);
-    for (const one of WORKLOADS) {
-      await kubectl.run(['rollout', 'status', one], { signal, limitMs: 600_000 });
-    }
+    await installation.apply();
+    await installation.rolledOut(...WORKLOADS);
     // The old manifests set the replicas of Redis. The apply resets them, and the operator restores them.
     const ready = ['get', 'statefulset', 'redis', 'sentinel', '-o', 'jsonpath={..readyReplicas}'];
     await waitFor(
       'three Redis servers and three Sentinels',
-      async () => (await kubectl.run(ready, { signal })) === '3 3',
+      async () => (await installation.run(ready)) === '3 3',
       180_000,
       1000,
     );
     const isRotated = async (): Promise<boolean> => !('next.root' in (await passwords()));
     await waitFor('the end of the password rotation', isRotated, 600_000, 1000);
-    await installation.ready(signal);
+    await installation.ready();
     const { failures, acknowledged, slowestWrite } = await end();
     t.diagnostic(`${acknowledged.length} writes; the slowest took ${Math.round(slowestWrite)} ms`);
     await waitFor(
       'annotations without secrets',
-      async () => (await installation.exposing(signal)).length === 0,
+      async () => (await installation.exposing()).length === 0,
       60_000,
       1000,
     );
     assert.deepEqual(await passwords(), expected);
     assert.deepEqual(failures, []);
     await assertStored(acknowledged);
-    await assertOnlyTls(kubectl);
-    const application = await Application.start(t, NAMESPACE);
+    await assertOnlyTls(installation);
+    const application = await Application.start(t, installation);
     assert.deepEqual(await application.query('SELECT CURRENT_USER()'), [['shop@%']]);
   },
 );

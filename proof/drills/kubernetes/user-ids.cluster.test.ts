@@ -1,17 +1,16 @@
 import assert from 'node:assert/strict';
 import { kubectl } from '../../../charts-ts/testing/namespace.ts';
-import { assignUserIds, whyNoAssignedIds } from '../../../charts-ts/testing/user-ids.ts';
+import {
+  ONE_PROJECT,
+  assignUserIds,
+  whyNoAssignedIds,
+} from '../../../charts-ts/testing/user-ids.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { Application } from './testing/application.ts';
 import { drill, NAMESPACE } from './testing/drill.ts';
-import { IMAGE, Installation } from './testing/installation.ts';
+import { Installation } from './testing/installation.ts';
 
-/** As for somebody who administers only one project of OpenShift. */
-const SETTINGS = [
-  'cluster.assignsUserIds=true',
-  'create.namespace=false',
-  'create.priorityClasses=false',
-];
+const installation = new Installation(NAMESPACE, ONE_PROJECT);
 
 slowTest(
   'pods with arbitrary user ids: the stack starts and fails over',
@@ -20,11 +19,10 @@ slowTest(
     const missing = whyNoAssignedIds();
     if (missing !== undefined) return t.skip(missing);
     const run = (...args: string[]): string => kubectl(['-n', NAMESPACE, ...args]).out.trim();
-    const installation = await Installation.prepare(NAMESPACE, IMAGE, t.signal);
-    t.after(() => installation.remove());
+    await installation.prepare(t);
     await assignUserIds(t, NAMESPACE);
-    await installation.synth(SETTINGS, t.signal);
-    await installation.install(t.signal);
+    await installation.apply();
+    await installation.serving();
 
     const pods = run('get', 'pods', '-o', 'name').split('\n');
     assert.equal(pods.length, 19);
@@ -33,9 +31,9 @@ slowTest(
       // The last line would be a name if the image had a passwd entry.
       assert.equal(ids, '1000680000\n0\n1000680000', pod);
     }
-    assert.deepEqual(await installation.restarts(t.signal), []);
+    assert.deepEqual(await installation.restarts(), []);
 
-    const application = await Application.start(t, NAMESPACE);
+    const application = await Application.start(t, installation);
     assert.deepEqual(await application.query('SELECT @@read_only'), [[0]]);
     await drill(t, 'container-kill-mysql-primary');
     await drill(t, 'pod-delete-redis-master');

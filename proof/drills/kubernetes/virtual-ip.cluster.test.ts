@@ -2,19 +2,19 @@ import assert from 'node:assert/strict';
 import { slowTest } from '../../../testing/tiers.ts';
 import { Kubectl } from './kubectl.ts';
 import { drill, NAMESPACE, VIRTUAL_IP } from './testing/drill.ts';
-import { Installation, holdfastIn } from './testing/installation.ts';
+import { Installation } from './testing/installation.ts';
 
-const holdfast = holdfastIn(NAMESPACE);
+const installation = new Installation(NAMESPACE, VIRTUAL_IP.settings);
+const { holdfast } = installation;
 
 slowTest(
   'the virtual IP shows in the status, and leaves nothing on the nodes',
   { timeout: 1_200_000, skip: VIRTUAL_IP.skip },
   async (t) => {
-    const { signal } = t;
-    const { address, url, settings } = VIRTUAL_IP;
+    const { address, url } = VIRTUAL_IP;
     const keepalived = new Kubectl(`${NAMESPACE}-virtual-ip`);
-    const installation = await Installation.during(t, NAMESPACE, settings);
-    await installation.firstWrite(url, signal);
+    await installation.install(t);
+    await installation.firstWrite(url);
     // Afterward, both nodes have held the address.
     await drill(t, 'virtual-ip-kill', { url, slowdown: 1 });
 
@@ -38,9 +38,9 @@ slowTest(
       livenessProbe: null,
     };
     const patch = JSON.stringify({ spec: { template: { spec: { containers: [container] } } } });
-    await keepalived.run(['patch', 'daemonset/keepalived', '--patch', patch], { signal });
+    await keepalived.run(['patch', 'daemonset/keepalived', '--patch', patch]);
     await keepalived.run(['rollout', 'status', 'daemonset/keepalived'], { limitMs: 120_000 });
-    const pods = (await keepalived.run(['get', 'pods', '-o', 'name'])).trim().split('\n');
+    const pods = (await keepalived.list('pods')).map(({ metadata }) => metadata.name);
     assert.equal(pods.length, 2);
     for (const pod of pods) {
       const left = await keepalived.exec(

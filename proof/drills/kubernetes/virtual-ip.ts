@@ -4,7 +4,7 @@ import { Problem } from '../../../common/problem.ts';
 import { KEEPALIVED, virtualIpNamespace } from '../../../common/virtual-ip-pods.ts';
 import { until } from '../../../common/wait.ts';
 import type { EdgeFault } from '../../../dashboard/server/proof.ts';
-import { SERVERS, signalScript } from '../../../platform/kubernetes/processes.ts';
+import { signalServer, SERVERS } from '../../../platform/kubernetes/processes.ts';
 import {
   keepalivedOn,
   observeVirtualIp,
@@ -90,21 +90,11 @@ const brokenUntilNow = ({ stack, now }: ClusterStage, steps: Steps): EdgeFault =
   addresses: new Set(stack.urls),
 });
 
-const signalNginx = (
-  { stack }: ClusterStage,
-  { name }: Member,
-  signal: 'KILL' | 'STOP' | 'CONT',
-): Promise<string> =>
-  stack.kubectl.exec(
-    { pod: name, container: SERVERS.edge.container },
-    signalScript(SERVERS.edge.process, signal),
-  );
-
 const nginxKilled: ClusterFault = inSteps(async (stage, steps) => {
   const master = await settled(stage);
   const pod = await stage.stack.pod(master.name, stage.signal);
   steps.did(`kill -9 of nginx in ${master.name}, which holds the address`);
-  await signalNginx(stage, master, 'KILL');
+  await signalServer(stage.stack.kube, master.name, SERVERS.edge, 'KILL');
   steps.saw(await takenOver(stage, master));
   // Without `addresses`, connections that the dead nginx's node refuses count as its own.
   const untilMs = stage.now() + IDLE_MS - NOTICED_MS;
@@ -149,7 +139,7 @@ const nodeAway =
   };
 
 const nginxFrozen = masterAway('its nginx is frozen', (stage, master, step) =>
-  signalNginx(stage, master, step === 'fail' ? 'STOP' : 'CONT'),
+  signalServer(stage.stack.kube, master.name, SERVERS.edge, step === 'fail' ? 'STOP' : 'CONT'),
 );
 
 const PREEMPTIONS = 20;

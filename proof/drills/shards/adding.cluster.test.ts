@@ -3,7 +3,7 @@ import { LABELS } from '../../../common/kubernetes.ts';
 import type { RunningCli } from '../../../testing/cli.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { waitFor } from '../../../testing/wait.ts';
-import { RepeatingClients } from './clients.ts';
+import { killReconcilerAtEachStep } from '../kubernetes/testing/maintenance.ts';
 import { ShardedInstallation } from './testing/on-kubernetes.ts';
 
 const LIMIT = { timeout: 1_800_000 };
@@ -16,15 +16,10 @@ async function untilPrinted({ output, child, ended }: RunningCli, line: RegExp) 
 
 slowTest('shards are added under load, whatever is killed meanwhile', LIMIT, async (t) => {
   // With backups, three shards saturate two cores, and writes time out.
-  const live = new ShardedInstallation('shards-test', {});
-  let clients = new RepeatingClients('');
-  t.after(async () => {
-    await clients.stop();
-    live.remove();
-  });
-  await live.apply();
-  await live.untilHealthy(1);
-  clients = new RepeatingClients(await live.origin());
+  const live = new ShardedInstallation('shards-test');
+  const { clients } = live;
+  await live.install(t);
+  await live.healthy();
   clients.start(1);
 
   const killed = live.start('scale', 'shards=2');
@@ -32,11 +27,10 @@ slowTest('shards are added under load, whatever is killed meanwhile', LIMIT, asy
   killed.child.kill('SIGKILL');
   const again = live.start('scale', 'shards=2');
   await untilPrinted(again, /waiting for the rollout/);
-  await live
-    .kubectl()
-    .run(['delete', 'pods', '-l', `${LABELS.component} in (operator,maintenance)`, '--wait=false']);
+  await live.run(['delete', 'pods', '-l', `${LABELS.component}=operator`, '--wait=false']);
+  await killReconcilerAtEachStep(t, live);
   assert.equal((await again.ended).code, 0, JSON.stringify(await again.ended));
-  await live.apply({ mysql: { shards: 2 }, databases: { blog: { shard: 1 } } });
+  await live.change('mysql.shards=2', 'databases={blog: {shard: 1}}');
   await live.untilHealthy(2);
 
   const scaling = live.start('scale', 'shards=3');
@@ -44,7 +38,7 @@ slowTest('shards are added under load, whatever is killed meanwhile', LIMIT, asy
   await live.killPrimary(1);
   assert.equal((await scaling.ended).code, 0, JSON.stringify(await scaling.ended));
   assert.match(scaling.output(), /shards=3\n[^]*mysql:\n +shards: 3/);
-  await live.verify(clients, 3);
+  await live.verify(3);
   t.diagnostic(`${clients.requests} requests, ${clients.ids.size} rows`);
 
   const refused = await live.start('scale', 'shards=2').ended;

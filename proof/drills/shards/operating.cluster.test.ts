@@ -3,17 +3,13 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after } from 'node:test';
 import { startS3Pod } from '../../../backup/testing/s3-pod.ts';
+import { removeNamespace } from '../../../charts-ts/testing/namespace.ts';
 import { shardNamespace } from '../../../common/shards.ts';
 import { temporaryDirectory } from '../../../testing/directory.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { Kubectl } from '../kubernetes/kubectl.ts';
-import { RepeatingClients } from './clients.ts';
-import {
-  IMAGE,
-  ShardedInstallation,
-  eventually,
-  removeNamespace,
-} from './testing/on-kubernetes.ts';
+import { IMAGE } from '../kubernetes/testing/installation.ts';
+import { ShardedInstallation, readStatus } from './testing/on-kubernetes.ts';
 
 /* One story, in which each test continues the one before. */
 
@@ -21,19 +17,18 @@ const LIMIT = { timeout: 1_800_000 };
 const SLOW = { limitMs: 600_000 };
 const STORE = 'shards-two-store';
 const repository = startS3Pod(STORE, IMAGE);
-const live = new ShardedInstallation('shards-two', {
-  mysql: { shards: 2 },
-  databases: { shop: {}, blog: { shard: 1 } },
-  backup: { repository },
-});
-const restored = new ShardedInstallation('shards-two-restored', { mysql: { shards: 3 } });
+const live = new ShardedInstallation(
+  'shards-two',
+  'mysql.shards=2',
+  'databases={shop: {}, blog: {shard: 1}}',
+  `backup.repository=${repository}`,
+);
+const { clients } = live;
 
-let clients = new RepeatingClients('');
 let moment = { until: '', rows: [] as readonly string[] };
 
 after(async () => {
-  await clients.stop();
-  for (const one of [live, restored]) one.remove();
+  await live.remove();
   removeNamespace(STORE);
 });
 
@@ -51,9 +46,9 @@ const query = async (database: string, sql: string) =>
   runSql((await live.holdfast('database', 'url', database)).trim(), sql);
 
 slowTest('the gateway routes each account to its shard', LIMIT, async () => {
-  await live.apply();
+  await live.install();
   await live.untilHealthy(2);
-  await eventually('the databases', async () =>
+  await live.until('The databases', async () =>
     /blog.*\b1\b/.test(await live.holdfast('database', 'list')),
   );
   const directory = temporaryDirectory('holdfast-shards-');
@@ -70,12 +65,11 @@ slowTest('the gateway routes each account to its shard', LIMIT, async () => {
 });
 
 slowTest('the primaries of two shards are killed at once', LIMIT, async () => {
-  clients = new RepeatingClients(await live.origin());
   clients.start(1);
-  await live.verify(clients, 2);
+  await live.verify(2);
   clients.start(1);
   await Promise.all([0, 1].map((shard) => live.killPrimary(shard)));
-  const rows = await live.verify(clients, 2);
+  const rows = await live.verify(2);
   moment = { until: new Date().toISOString(), rows };
   await live.untilHealthy(2);
 });
@@ -95,30 +89,27 @@ slowTest('commands reach each shard, and passwords change under load', LIMIT, as
   assert.match(await live.holdfast('passwords', 'change'), /shard 1: revoking the old passwords/);
   await live.holdfast('database', 'create', 'wiki', '--shard', '1');
   assert.match(await query('wiki', 'SELECT @@report_host'), /shards-two-shard-1/);
-  await live.verify(clients, 2);
+  await live.verify(2);
   t.diagnostic(`${clients.requests} requests, ${clients.ids.size} rows`);
-  for (const shard of [0, 1]) await live.untilBackedUp(shard, moment.until);
+  for (const shard of [0, 1]) await live.shard(shard).backedUp(moment.until);
 });
 
 slowTest('new pods serve shard 1 while shard 0 is down', LIMIT, async () => {
-  const own = live.kubectl();
-  const origin = await live.origin();
   const url = (await live.holdfast('database', 'url', 'blog')).trim();
-  await own.run(['scale', 'statefulset/mysql', '--replicas=0']);
-  await own.run(['delete', 'pods', '-l', 'app.kubernetes.io/component=mysql', '--now'], SLOW);
-  const clientsOfAll = ['deployment/web', 'statefulset/gateway'];
-  await own.run(['rollout', 'restart', ...clientsOfAll]);
-  for (const workload of clientsOfAll) await own.run(['rollout', 'status', workload], SLOW);
+  await live.run(['scale', 'statefulset/mysql', '--replicas=0']);
+  await live.run(['delete', 'pods', '-l', 'app.kubernetes.io/component=mysql', '--now'], SLOW);
+  await live.restart('deployment/web', 'statefulset/gateway');
   assert.equal(await runSql(url, 'SELECT COUNT(*) AS n FROM post'), '[{"n":2}]');
   const id = Math.max(...clients.ids.values());
-  assert.equal((await fetch(`${origin}/api/property/${id}`)).status, 200);
-  assert.equal((await fetch(`${origin}/api/property?limit=3`)).status, 503);
-  await own.run(['scale', 'statefulset/mysql', '--replicas=3']);
+  assert.equal(await readStatus(`/${id}`), 200);
+  assert.equal(await readStatus('?limit=3'), 503);
 });
 
-slowTest('a restore fills the shards that existed, and adds the others', LIMIT, async () => {
-  live.remove();
-  await restored.apply({ restore: { repository, until: moment.until } });
+slowTest('a restore fills the shards that existed, and adds the others', LIMIT, async (t) => {
+  await live.remove();
+  const source = [`restore.repository=${repository}`, `restore.until=${moment.until}`];
+  const restored = new ShardedInstallation('shards-two-restored', 'mysql.shards=3', ...source);
+  await restored.install(t);
   await restored.untilHealthy(3);
   assert.deepEqual(await restored.rows(3), moment.rows);
 });

@@ -8,15 +8,13 @@ import type { TestContext } from 'node:test';
 import { waitFor } from '../../../../testing/wait.ts';
 import { Kubectl } from '../kubectl.ts';
 import type { Failure, Report } from './application-process.ts';
-import { IMAGE } from './installation.ts';
+import { type Installation, IMAGE } from './installation.ts';
+import { asRoot } from './tls.ts';
 
 const PROGRAM = 'application-process.ts';
 /** Below the image's node_modules. */
 const DIRECTORY = '/holdfast/application';
 const LIMIT = { limitMs: 120_000 };
-
-const AS_ROOT =
-  'MYSQL_PWD=$(cat /etc/holdfast-passwords/root) exec mysql -uroot -S /run/mysqld/mysqld.sock -N';
 
 const objectsIn = (namespace: string): readonly object[] => [
   { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } },
@@ -55,17 +53,17 @@ const objectsIn = (namespace: string): readonly object[] => [
  */
 export class Application {
   readonly kubectl: Kubectl;
-  readonly #stack: Kubectl;
+  readonly #stack: Installation;
   readonly #password = randomBytes(12).toString('hex');
 
-  private constructor(namespace: string) {
-    this.#stack = new Kubectl(namespace);
-    this.kubectl = new Kubectl(`${namespace}-shop-${randomBytes(2).toString('hex')}`);
+  private constructor(stack: Installation) {
+    this.#stack = stack;
+    this.kubectl = new Kubectl(`${stack.namespace}-shop-${randomBytes(2).toString('hex')}`);
   }
 
   /** Once for each installation. The pod ends with the test. */
-  static async start(t: TestContext, namespace: string): Promise<Application> {
-    const application = new Application(namespace);
+  static async start(t: TestContext, stack: Installation): Promise<Application> {
+    const application = new Application(stack);
     const { kubectl } = application;
     const items = objectsIn(kubectl.namespace);
     await kubectl.run(['create', '-f', '-'], {
@@ -125,11 +123,7 @@ export class Application {
 
   /** Runs statements on the primary, not through the gateway. */
   async #asRoot(input: string): Promise<string> {
-    const pod = await primaryPod(this.#stack);
-    return await this.#stack.exec({ pod, container: 'mysql' }, AS_ROOT, {
-      input,
-      timeoutMs: LIMIT.limitMs,
-    });
+    return await asRoot(this.#stack, await this.#stack.primary(), input);
   }
 
   #command(name: string, options: object, argument: string): readonly string[] {
@@ -138,20 +132,4 @@ export class Application {
     const program = ['node', `${DIRECTORY}/${PROGRAM}`, name, JSON.stringify(all), argument];
     return ['exec', '-i', 'shop', '--', ...program];
   }
-}
-
-/** The name of the primary's pod. */
-export async function primaryPod(kubectl: Kubectl): Promise<string> {
-  const primaries = [
-    'pods',
-    '-l',
-    'holdfast/role=primary',
-    '-o',
-    'jsonpath={.items[*].metadata.name}',
-  ];
-  let pod = '';
-  const isOne = async (): Promise<boolean> =>
-    /^\S+$/.test((pod = await kubectl.run(['get', ...primaries])));
-  await waitFor('a primary', isOne, LIMIT.limitMs, 500);
-  return pod;
 }

@@ -1,43 +1,37 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { addAbortListener } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import type { V1Service } from '@kubernetes/client-node';
+import { kubectl, removeNamespace } from '../../../../charts-ts/testing/namespace.ts';
+import { LABELS } from '../../../../common/kubernetes.ts';
 import { API_PATH } from '../../../../common/names.ts';
 import { ROOT } from '../../../../common/paths.ts';
-import { Problem } from '../../../../common/problem.ts';
+import { SHARD_OF_LABEL } from '../../../../common/shards.ts';
 import { until } from '../../../../common/wait.ts';
-import { secretValues } from '../../../../platform/kubernetes/objects.ts';
+import type { List } from '../../../../operator/kubernetes/resources.ts';
+import { listPods } from '../../../../platform/kubernetes/installation/observe.ts';
+import { secretValues, stateOf } from '../../../../platform/kubernetes/objects.ts';
+import { kubernetesStack } from '../../../../platform/kubernetes/running-stack.ts';
+import type { StatusView } from '../../../../platform/status/view.ts';
+import { startCli, stdoutOf, type RunningCli } from '../../../../testing/cli.ts';
+import { temporaryDirectory } from '../../../../testing/directory.ts';
 import { Kubectl, runProgram } from '../kubectl.ts';
 
-/** What a person waits for after `kubectl apply`, three times over. */
-const FIRST_WRITE_MS = 270_000;
-const READY_MS = 180_000;
-const REMOVED_MS = 300_000;
-const NO_IMAGE = new Set([
-  'ErrImagePull',
-  'ImagePullBackOff',
-  'ErrImageNeverPull',
-  'InvalidImageName',
-]);
+const STEP_MS = 300_000;
 
-/** The image of service and operator. */
+/** Every node must have it. */
 export const IMAGE = process.env['HOLDFAST_IMAGE'] ?? 'holdfast:dev';
 /** The addresses of the edges. By default those of kind-config.yaml. */
 export const URLS: readonly string[] = (
   process.env['HOLDFAST_URLS'] ?? 'http://127.0.0.1:8000,http://127.0.0.1:8001'
 ).split(',');
 
-/** Another port lets a stack run beside one that has the default. */
-const NODE_PORT = process.env['HOLDFAST_EDGE_NODE_PORT'];
-
-/** Runs commands of the CLI in a namespace. Each must succeed, and returns its output. */
-export const holdfastIn =
-  (namespace: string) =>
-  (...args: readonly string[]): Promise<string> => {
-    const where = ['--target', 'kubernetes', '--namespace', namespace];
-    const argv = [process.execPath, join(ROOT, 'cli/main.ts'), ...where, ...args];
-    return runProgram(argv, { limitMs: 600_000 });
-  };
+/** Settings with which two installations fit the test cluster. */
+export const MYSQL_ONLY = ['databaseOnly=true', 'gateway.replicas=0', 'mysql.resources.cpu=100m'];
 
 interface Stored {
   readonly kind: string;
@@ -45,102 +39,210 @@ interface Stored {
   readonly data?: Record<string, string>;
 }
 
-/** A stack that a test has installed in a namespace of its own. */
-export class Installation {
-  readonly namespace: string;
-  readonly #image: string;
-  readonly #manifests = mkdtempSync(join(tmpdir(), 'holdfast-manifests-'));
-  readonly #kubectl: Kubectl;
+/** A test's installation in a namespace of its own, and the client for that namespace. */
+export class Installation extends Kubectl {
+  /** The options of the CLI that select it. */
+  readonly where = ['--target', 'kubernetes', '--namespace', this.namespace];
+  readonly #settings: readonly string[];
+  readonly #objects: readonly object[];
+  /** Empty unless it is prepared. */
+  #manifests = '';
+  /** Ends the commands and waits of a test that has failed. */
+  #removed = new AbortController();
 
-  private constructor(namespace: string, image: string) {
-    this.namespace = namespace;
-    this.#image = image;
-    this.#kubectl = new Kubectl(namespace);
+  /**
+   * @param settings such as `redis.layer=double`
+   * @param objects applied with the manifests, such as the Secret for backups
+   */
+  constructor(
+    namespace: string,
+    settings: readonly string[] = [],
+    objects: readonly object[] = [],
+  ) {
+    super(namespace);
+    this.#settings = [`namespace=${namespace}`, `images.holdfast=${IMAGE}`, ...settings];
+    this.#objects = objects;
   }
 
   /**
-   * Synthesizes the manifests for a namespace, and applies nothing yet.
-   * @param image of service and operator, such as `holdfast:dev`; every node must have it
-   * @throws Problem when another stack has its NodePort
+   * Generates the manifests, and waits until an earlier installation has left the namespace.
+   * @param t the test after which it is removed
    */
-  static async prepare(
-    namespace: string,
-    image: string,
-    signal: AbortSignal,
-  ): Promise<Installation> {
-    await refuseASecond(signal);
-    const installation = new Installation(namespace, image);
-    await installation.synth([], signal);
-    return installation;
+  async prepare(t?: TestContext): Promise<void> {
+    const { items } = await this.call<List<V1Service>>({ verb: 'get', path: '/api/v1/services' });
+    const other = items.find(({ spec }) => spec?.ports?.some(({ nodePort }) => nodePort === 30080));
+    const remedy = `kubectl delete namespace ${other?.metadata?.namespace}`;
+    assert.ok(other === undefined, `Another installation has the node port. Remove it: ${remedy}`);
+    this.#removed = new AbortController();
+    this.#manifests = temporaryDirectory('holdfast-manifests-');
+    t?.after(() => this.remove());
+    await this.synth();
+    const own = new RegExp(`^${this.namespace}(-virtual-ip|-shard-\\d+)?$`);
+    await this.until('The removal of an earlier installation', async () =>
+      (await this.list('namespaces')).every(
+        ({ metadata, status }) => !own.test(metadata.name) || status.phase !== 'Terminating',
+      ),
+    );
   }
 
-  /** Installs a stack until the end of a test. @param settings as for {@link synth} */
-  static async during(
-    t: TestContext,
-    namespace: string,
-    settings: readonly string[] = [],
-  ): Promise<Installation> {
-    const installation = await Installation.prepare(namespace, IMAGE, t.signal);
-    t.after(() => installation.remove());
-    if (settings.length > 0) await installation.synth(settings, t.signal);
-    await installation.install(t.signal);
-    return installation;
+  /** Installs it, and waits until it serves. @param t as for {@link prepare} */
+  async install(t?: TestContext): Promise<void> {
+    await this.prepare(t);
+    await this.apply();
+    await this.serving();
   }
 
   /**
    * Rewrites the manifests.
-   * @param settings such as `redis.layer=double`
+   * @param settings override those of the constructor
    * @param root the checkout whose manifests they are
    */
-  async synth(settings: readonly string[], signal: AbortSignal, root = ROOT): Promise<void> {
-    // The deletion of a namespace can pause for half of the longest grace period of its pods.
-    const grace = root === ROOT ? ['gateway.graceSeconds=30'] : [];
-    const all = [
-      `namespace=${this.namespace}`,
-      `images.holdfast=${this.#image}`,
-      ...grace,
-      ...(NODE_PORT === undefined ? [] : [`edge.nodePort=${NODE_PORT}`]),
-      ...settings,
-    ];
-    const options = [...all.flatMap((setting) => ['--set', setting]), '--out', this.#manifests];
-    await runProgram([process.execPath, join(root, 'cli/main.ts'), 'synth', ...options], {
-      signal,
-    });
-  }
-
-  /** Sets the operator's replicas to 0 in the manifests, which no setting allows. */
-  leaveOutOperators(): void {
-    this.edit('40-operator.yaml', /^ {2}replicas: \d+$/m, '  replicas: 0');
+  async synth(settings: readonly string[] = [], root = ROOT): Promise<void> {
+    const options = [...this.#settings, ...settings].flatMap((setting) => ['--set', setting]);
+    const cli = [process.execPath, join(root, 'cli/main.ts')];
+    await this.#runProgram(...cli, 'synth', ...options, '--out', this.#manifests);
   }
 
   /** Changes a manifest until the next {@link synth}. */
   edit(name: string, pattern: RegExp, replacement: string): void {
     const file = join(this.#manifests, name);
-    writeFileSync(file, readFileSync(file, 'utf8').replace(pattern, replacement));
+    const text = readFileSync(file, 'utf8');
+    assert.match(text, pattern);
+    writeFileSync(file, text.replace(pattern, replacement));
   }
 
-  /** `kubectl apply`. @returns what it printed */
-  apply(signal: AbortSignal, ...options: readonly string[]): Promise<string> {
-    // Without --namespace: the virtual IP has another one.
-    return runProgram(['kubectl', 'apply', '-f', this.#manifests, ...options], {
-      signal,
-      limitMs: READY_MS,
+  /** `kubectl apply`. @returns its output */
+  async apply(...options: readonly string[]): Promise<string> {
+    // Without --namespace: shards and the virtual IP have their own.
+    const output = await this.#runProgram('kubectl', 'apply', '-f', this.#manifests, ...options);
+    if (this.#objects.length > 0)
+      kubectl(['-n', this.namespace, 'apply', '-f', '-'], this.#objects);
+    return output;
+  }
+
+  /** Applies manifests with other settings. */
+  async change(...settings: readonly string[]): Promise<void> {
+    await this.synth(settings);
+    await this.apply();
+  }
+
+  /** Starts a command of the CLI. */
+  readonly start = (...args: readonly string[]): RunningCli => {
+    const cli = startCli([...this.where, ...args]);
+    const listener = addAbortListener(this.#removed.signal, () => cli.child.kill());
+    cli.child.once('close', () => listener[Symbol.dispose]());
+    return cli;
+  };
+
+  /** Runs a command that must succeed. @returns its output */
+  readonly holdfast = (...args: readonly string[]): Promise<string> =>
+    stdoutOf(this.start(...args));
+
+  /** Runs statements through `holdfast mysql`. */
+  readonly query = (sql: string): Promise<string> => this.holdfast('mysql', '-N', '-e', sql);
+
+  /** Polls a condition. After a timeout it prints pods, events and logs, which the removal deletes. */
+  async until(
+    what: string,
+    holds: () => Promise<boolean>,
+    everyMs = 500,
+    limitMs = STEP_MS,
+  ): Promise<void> {
+    const wait = { what, limitMs, everyMs, signal: this.#removed.signal };
+    const print = (...args: readonly string[]): unknown =>
+      spawnSync('kubectl', ['-n', this.namespace, ...args], { stdio: 'inherit', timeout: 30_000 });
+    try {
+      await until(wait, async () => (await holds()) || null);
+    } catch (error) {
+      print('get', 'pods', '--all-namespaces', '--output=wide');
+      print('events', '--types=Warning');
+      print('logs', '-l', LABELS.name, '--all-containers', '--prefix', '--ignore-errors');
+      throw new Error(`${String(error)} Last error: ${String((error as Error).cause)}`, {
+        cause: error,
+      });
+    }
+  }
+
+  untilStatus(what: string, holds: (status: StatusView) => boolean): Promise<void> {
+    const poll = async (): Promise<boolean> => {
+      const status = await kubernetesStack(this.namespace).status();
+      return holds(status) || assert.fail(JSON.stringify(status));
+    };
+    // Each poll starts several programs in the pods.
+    return this.until(what, poll, 3000, 2 * STEP_MS);
+  }
+
+  healthy(): Promise<void> {
+    return this.untilStatus('A healthy cluster', (all) => all.operator?.situation === 'healthy');
+  }
+
+  /** Waits until a verified backup can restore all writes up to a time. */
+  backedUp(at = new Date().toISOString()): Promise<void> {
+    return this.untilStatus(
+      'The backup',
+      ({ backup }) => typeof backup?.provenAt === 'string' && (backup.restorableUntil ?? '') > at,
+    );
+  }
+
+  /** @param workloads such as `statefulset/mysql` */
+  async rolledOut(...workloads: readonly string[]): Promise<void> {
+    const options = { signal: this.#removed.signal, limitMs: 2 * STEP_MS };
+    for (const workload of workloads) await this.run(['rollout', 'status', workload], options);
+  }
+
+  async restart(...workloads: readonly string[]): Promise<void> {
+    await this.run(['rollout', 'restart', ...workloads]);
+    await this.rolledOut(...workloads);
+  }
+
+  /** Waits until every edge acknowledges a write or, without the API, until MySQL is healthy. */
+  async serving(): Promise<void> {
+    if (this.#settings.includes('databaseOnly=true')) return await this.healthy();
+    for (const url of URLS) await this.firstWrite(url);
+    await this.ready();
+  }
+
+  firstWrite(url: string): Promise<void> {
+    return this.until(`A first 201 of ${url}`, async () => {
+      const response = await fetch(`${url}${API_PATH}`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json', 'idempotency-key': randomUUID() },
+        body: JSON.stringify({ address: 'holdfast drill first write' }),
+        signal: AbortSignal.timeout(3000),
+      });
+      await response.arrayBuffer();
+      return response.status === 201;
     });
   }
 
-  /** Applies the manifests, and waits until every edge serves and every pod is ready. */
-  async install(signal: AbortSignal): Promise<void> {
-    await this.apply(signal);
-    for (const url of URLS) await this.firstWrite(url, signal);
-    await this.ready(signal);
+  /** Waits until every pod is ready, and none is terminating. */
+  ready(): Promise<void> {
+    return this.until('The readiness of all pods', async () =>
+      (await listPods(this)).every((pod) => stateOf(pod) === 'running'),
+    );
+  }
+
+  /** The name of the primary's pod. */
+  primary(): Promise<string> {
+    return until({ what: 'A primary', limitMs: 120_000, everyMs: 500 }, async () => {
+      const [pod, second] = await this.list('pods', `${LABELS.role}=primary`);
+      return pod === undefined || second !== undefined ? null : pod.metadata.name;
+    });
+  }
+
+  /** The containers that were restarted, and how often. */
+  async restarts(): Promise<readonly string[]> {
+    return (await this.list('pods')).flatMap((pod) =>
+      (pod.status.containerStatuses ?? [])
+        .filter((one) => one.restartCount > 0)
+        .map((one) => `${pod.metadata.name}/${one.name}: ${one.restartCount}`),
+    );
   }
 
   /** The objects that have a value of any Secret in an annotation, as KIND/NAME. */
-  async exposing(signal: AbortSignal): Promise<readonly string[]> {
+  async exposing(): Promise<readonly string[]> {
     const kinds = 'all,secrets,configmaps,leases,persistentvolumeclaims,controllerrevisions';
-    const { items } = JSON.parse(
-      await this.#kubectl.run(['get', kinds, '-o', 'json'], { signal }),
-    ) as { readonly items: readonly Stored[] };
+    const { items } = JSON.parse(await this.run(['get', kinds, '-o', 'json'])) as List<Stored>;
     const secrets = items
       .filter(({ kind }) => kind === 'Secret')
       .flatMap(({ data = {} }) => [...Object.values(data), ...Object.values(secretValues(data))]);
@@ -153,110 +255,19 @@ export class Installation {
       .map(({ kind, metadata }) => `${kind}/${metadata.name}`);
   }
 
-  /**
-   * Writes until the first write is acknowledged.
-   * @throws Problem when a node lacks an image; Error when it takes too long
-   */
-  async firstWrite(url: string, signal: AbortSignal): Promise<void> {
-    const bound = new AbortController();
-    const ended = AbortSignal.any([signal, bound.signal]);
-    let looked = 0;
-    const wait = {
-      what: `A first 201 of ${url}`,
-      limitMs: FIRST_WRITE_MS,
-      everyMs: 250,
-      signal: ended,
-    };
-    await until(wait, async () => {
-      looked += 1;
-      if (looked % 20 === 0)
-        await this.#refuseMissingImages(signal).catch((error: unknown) => bound.abort(error));
-      const body = JSON.stringify({ address: 'holdfast drill first write' });
-      const headers = {
-        'content-type': 'application/json',
-        'idempotency-key': `first-write-${looked}`,
-      };
-      const answer = await fetch(`${url}${API_PATH}`, {
-        method: 'POST',
-        headers,
-        body,
-        signal: AbortSignal.any([ended, AbortSignal.timeout(3000)]),
-      });
-      await answer.arrayBuffer();
-      return answer.status === 201 ? true : null;
-    });
-  }
-
-  /** Waits until every pod is ready. @throws Error after three minutes */
-  async ready(signal: AbortSignal): Promise<void> {
-    await this.#kubectl.run(
-      ['wait', '--for=condition=Ready', 'pods', '--all', `--timeout=${READY_MS / 1000}s`],
-      { signal, limitMs: READY_MS + 10_000 },
-    );
-  }
-
-  /** Containers that were started again, and how often. */
-  async restarts(signal: AbortSignal): Promise<readonly string[]> {
-    return (await this.#kubectl.list('pods', '', { signal })).flatMap((pod) =>
-      (pod.status.containerStatuses ?? [])
-        .filter((one) => one.restartCount > 0)
-        .map((one) => `${pod.metadata.name}/${one.name}: ${one.restartCount}`),
-    );
-  }
-
-  /** Removes all of it, with its data, and waits until it is gone. */
+  /** Deletes it with its data. Only keepalived ends gracefully, because it cleans up its node. */
   async remove(): Promise<void> {
-    const options = { signal: AbortSignal.timeout(REMOVED_MS), limitMs: REMOVED_MS };
-    const flags = ['--ignore-not-found', `--timeout=${REMOVED_MS / 1000}s`];
-    await runProgram(['kubectl', 'delete', '-f', this.#manifests, ...flags], options);
-    rmSync(this.#manifests, { recursive: true, force: true });
+    const manifests = this.#manifests;
+    if (manifests === '') return;
+    this.#manifests = '';
+    this.#removed.abort();
+    const shards = await this.list('namespaces', `${SHARD_OF_LABEL}=${this.namespace}`);
+    for (const { metadata } of shards) removeNamespace(metadata.name);
+    removeNamespace(this.namespace);
+    kubectl(['delete', '--ignore-not-found', '--wait=false', '-f', manifests]);
   }
 
-  async #refuseMissingImages(signal: AbortSignal): Promise<void> {
-    const waiting = (await this.#kubectl.list('pods', '', { signal })).flatMap((pod) =>
-      (pod.status.containerStatuses ?? []).map(({ name, state }) => ({
-        pod: pod.metadata.name,
-        name,
-        state,
-      })),
-    );
-    const lacking = waiting.find((one) => NO_IMAGE.has(one.state?.waiting?.reason ?? ''));
-    if (lacking !== undefined)
-      throw new Problem(
-        `${lacking.pod} cannot run: its node has not the image of ${lacking.name}. Load it first ` +
-          '(docker build -t holdfast:dev . && kind load docker-image holdfast:dev), or name ' +
-          'another with HOLDFAST_IMAGE.',
-      );
-  }
-}
-
-/** What another test has just removed may take a moment to go. */
-const GOING_MS = 20_000;
-
-async function refuseASecond(signal: AbortSignal): Promise<void> {
-  let namespace: string | undefined;
-  const none = async (): Promise<true | null> => {
-    const output =
-      'jsonpath={range .items[*]}{.metadata.namespace} {.spec.ports[*].nodePort}{"\\n"}{end}';
-    const services = await runProgram(['kubectl', 'get', 'services', '-A', '-o', output], {
-      signal,
-    });
-    const rows = services.split('\n').map((line) => line.split(' '));
-    namespace = rows.find((row) => row.includes(NODE_PORT ?? '30080', 1))?.[0];
-    return namespace === undefined ? true : null;
-  };
-  try {
-    await until(
-      { what: 'A cluster without a stack', limitMs: GOING_MS, everyMs: 1000, signal },
-      none,
-    );
-  } catch (error) {
-    if (namespace === undefined) throw error;
-    throw new Problem(
-      `A stack is installed in the namespace ${namespace} already, and a second one would want ` +
-        `the same ports: remove it first (kubectl delete namespace ${namespace}), or break that ` +
-        `one with npx holdfast drill --target kubernetes --namespace ${namespace} NAME.`,
-      { cause: error },
-    );
+  #runProgram(...argv: readonly string[]): Promise<string> {
+    return runProgram(argv, { signal: this.#removed.signal, limitMs: STEP_MS });
   }
 }

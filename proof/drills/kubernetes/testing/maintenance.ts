@@ -4,8 +4,8 @@ import { until } from '../../../../common/wait.ts';
 import type { OperationRecord } from '../../../../maintenance/record.ts';
 import type { Kube } from '../../../../operator/kubernetes/client.ts';
 import { recordStore } from '../../../../platform/kubernetes/installation/stores.ts';
-import { signalScript } from '../../../../platform/kubernetes/processes.ts';
-import { startCli } from '../../../../testing/cli.ts';
+import { signalServer } from '../../../../platform/kubernetes/processes.ts';
+import type { Installation } from './installation.ts';
 
 /** Waits until the operation record meets a condition. */
 export const untilRecorded = (
@@ -24,12 +24,15 @@ export const signalReconciler = (
   kube: Kube,
   pod: string,
   signal: 'KILL' | 'STOP' | 'CONT',
-): Promise<string> =>
-  kube.exec({ pod, container: 'maintenance' }, signalScript('node|*/node', signal));
+): Promise<void> =>
+  signalServer(kube, pod, { container: 'maintenance', process: 'node|*/node' }, signal);
 
 /** Starts a command, and kills it once its operation has begun. */
-export async function requestAndLeave(kube: Kube, ...args: readonly string[]): Promise<void> {
-  const { child, ended } = startCli(['--target', 'kubernetes', '-n', kube.namespace, ...args]);
+export async function requestAndLeave(
+  kube: Installation,
+  ...args: readonly string[]
+): Promise<void> {
+  const { child, ended } = kube.start(...args);
   const begun = untilRecorded(kube, ({ outcome, step }) => outcome === null && step !== null);
   await Promise.race([begun, ended]).finally(() => child.kill('SIGKILL'));
   const { code, stderr } = await ended;
@@ -42,6 +45,7 @@ async function endReconciler(kube: Kube): Promise<true> {
   const restarts = async (): Promise<number | undefined> =>
     (await kube.find('pods', name))?.status.containerStatuses?.[0]?.restartCount;
   const before = await restarts();
+  assert.ok(before !== undefined, `The Lease still names ${name}, which is gone.`);
   // The exec may end with its container.
   if (before === 0) await signalReconciler(kube, name, 'KILL').catch(() => undefined);
   else await kube.delete('pods', name);

@@ -1,7 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { startCli } from '../../../../testing/cli.ts';
 import { figuresOf, type DrillFigures, type Outcome } from '../../results.ts';
-import { IMAGE, Installation, URLS } from './installation.ts';
+import { Installation, URLS } from './installation.ts';
 
 /*
  * `write-gaps.ts FILE [BASELINE]`, for `.ci/run --compare-dns`: installs a stack, runs the drills
@@ -9,30 +8,16 @@ import { IMAGE, Installation, URLS } from './installation.ts';
  * it fails when a median write gap has grown too much. HOLDFAST_RUNS: runs of each drill.
  */
 
-const NAMESPACE = 'holdfast-gaps';
 const DRILLS = ['primary-deleted-five-times', 'rollout-each-workload', 'drain-each-node'];
 const RUNS = process.env['HOLDFAST_RUNS'] ?? '3';
 const MAX_RATIO = 1.5;
 
 async function measure(): Promise<readonly DrillFigures[]> {
-  const { signal } = new AbortController();
-  const installation = await Installation.prepare(NAMESPACE, IMAGE, signal);
+  const installation = new Installation('holdfast-gaps');
   try {
-    await installation.install(signal);
-    const { child, ended } = startCli([
-      'drill',
-      '--target',
-      'kubernetes',
-      '--namespace',
-      NAMESPACE,
-      '--url',
-      URLS.join(),
-      '--runs',
-      RUNS,
-      '--no-time-limits',
-      '--json',
-      ...DRILLS,
-    ]);
+    await installation.install();
+    const options = ['--url', URLS.join(), '--runs', RUNS, '--no-time-limits', '--json'];
+    const { child, ended } = installation.start('drill', ...options, ...DRILLS);
     child.stderr?.pipe(process.stderr);
     const { code, stdout } = await ended;
     if (code !== 0) process.exitCode = 1;
