@@ -2,10 +2,9 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { createConnection } from 'mysql2/promise';
-import { TestStack } from '../import/testing/stack.ts';
 import { temporaryDirectory } from '../testing/directory.ts';
 import { connectSql } from '../testing/sql.ts';
+import { TestStack } from '../testing/stack.ts';
 
 const LIMIT = { timeout: 300_000 };
 const directory = temporaryDirectory('holdfast-account-');
@@ -38,7 +37,7 @@ async function assertDenied(uri: string, errors: Readonly<Record<string, number>
 
 before(async () => {
   declare('test_shop, test_shop_1..2', 'shop');
-  stack = await TestStack.start(join(directory, 'data'), '--settings', SETTINGS);
+  stack = await TestStack.start('--settings', SETTINGS);
   shop = await holdfast('database url shop --for mysql2');
   ops = await holdfast('account url ops --for mysql2');
   await run(
@@ -49,7 +48,7 @@ before(async () => {
   );
 }, LIMIT);
 
-after(() => stack.stop(), LIMIT);
+after(() => stack.kill());
 
 test('an application creates and drops its test databases, and no others', LIMIT, async () => {
   assert.equal(await holdfast('database create shop --also shop_test --for mysql2'), shop);
@@ -123,7 +122,7 @@ test('an administrator cannot write on a replica or pass offline_mode', LIMIT, a
   await assertDenied(direct, { 'DELETE FROM shop.item': 1290, 'CREATE USER bob': 1290 });
   // FLUSH would be logged in spite of super_read_only.
   await assert.rejects(run(at(Number(new URL(ops).port) + 1), 'FLUSH TABLES'), { errno: 1290 });
-  const session = (await createConnection(direct)).on('error', () => undefined);
+  const session = await stack.logIn({ uri: direct });
   const root = await stack.connect(`mysql-${index}`);
   await root.query('SET GLOBAL offline_mode = ON');
   await root.query('SET GLOBAL offline_mode = OFF');
@@ -137,7 +136,7 @@ test('refuses another role, a taken name and a missing database', LIMIT, async (
     ['account create shop --role admin', /exists without the role admin/],
     ['account create typo --role cdc --databases shpo', /shpo: it does not exist/],
   ] as const)
-    assert.match((await stack.holdfast(...line.split(' ')).ended).stderr, message);
+    assert.match((await stack.run(...line.split(' '))).stderr, message);
 });
 
 test('a changed declaration revokes access, and a rotation is stored', LIMIT, async () => {

@@ -1,18 +1,14 @@
 import assert from 'node:assert/strict';
 import { globSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { TestContext } from 'node:test';
-import { TestStack } from '../import/testing/stack.ts';
 import { ensureDatabase } from '../maintenance/databases/create.ts';
 import { rotatePassword } from '../maintenance/databases/passwords.ts';
 import { onPrimary, type Primary } from '../maintenance/databases/primary.ts';
-import { requireStatus } from '../platform/local/commands/running.ts';
 import { localDatabases } from '../platform/local/databases/home.ts';
-import { runCli } from '../testing/cli.ts';
 import { temporaryDirectory } from '../testing/directory.ts';
 import { connectSql } from '../testing/sql.ts';
+import { TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
-import { waitFor } from '../testing/wait.ts';
 
 const LIMIT = { timeout: 400_000 };
 const ROWS = [{ id: 7 }];
@@ -31,21 +27,11 @@ async function fill(url: string): Promise<void> {
 /** The login of one URL at the address of another. */
 const at = (current: string, url: string) => url.replace(/:\d+\//, `:${new URL(current).port}/`);
 
-/** One stack at a time, in a temporary directory. */
-function testBed(t: TestContext) {
-  const directory = temporaryDirectory('holdfast-database-');
-  let stack: TestStack | undefined;
-  t.after(() => stack?.stop());
-  const ended = (args: readonly string[]) => (stack ?? assert.fail()).holdfast(...args).ended;
-  return {
-    directory,
-    start: async (name: string, ...options: readonly string[]) =>
-      (stack = await TestStack.start(join(directory, name), ...options)),
-    holdfast: (...args: readonly string[]) => (stack ?? assert.fail()).output(...args),
-    refusal: async (...args: readonly string[]) =>
-      /Error code: (\w+)/.exec((await ended(args)).stderr)?.[1],
-  };
-}
+/** The stack that the commands below address. */
+let active: TestStack;
+const holdfast = (...args: readonly string[]) => active.output(...args);
+const refusal = async (...args: readonly string[]) =>
+  /Error code: (\w+)/.exec((await active.run(...args)).stderr)?.[1];
 
 /** A session that is interrupted before its step number `count`, counting queries and stores. */
 function interruptedAt(count: number, primary: Primary): Primary {
@@ -59,8 +45,9 @@ function interruptedAt(count: number, primary: Primary): Primary {
 }
 
 slowTest('accounts survive interruptions, failovers and rotation', LIMIT, async (t) => {
-  const { start, holdfast, refusal } = testBed(t);
-  const stack = await start('data', '--set', 'gateway.replicas=0');
+  const stack = await TestStack.start('--set', 'gateway.replicas=0');
+  t.after(stack.kill);
+  active = stack;
   const home = localDatabases(stack.dataDir);
   const database = (...args: readonly string[]) => holdfast('database', ...args);
 
@@ -138,13 +125,15 @@ slowTest('accounts survive interruptions, failovers and rotation', LIMIT, async 
 });
 
 slowTest('declared databases survive a reload, a re-seed and a restore', LIMIT, async (t) => {
-  const { directory, start, holdfast, refusal } = testBed(t);
+  const directory = temporaryDirectory('holdfast-database-');
   const file = join(directory, 'holdfast.yaml');
   const declare = (text: string) =>
     writeFileSync(file, `\uFEFF# Saved on Windows\r\ndatabases: ${text} \r\n`);
   const backups = ['--set', `backup.repository=${join(directory, 'repository')}`];
   declare('[shop]');
-  const stack = await start('data', '--settings', file, ...backups);
+  const stack = await TestStack.start('--settings', file, ...backups);
+  t.after(stack.kill);
+  active = stack;
   const shop = await holdfast('database', 'url', 'shop');
   await fill(shop);
   assert.equal(statSync(join(stack.dataDir, 'database-secrets.json')).mode & 0o777, 0o600);
@@ -163,22 +152,18 @@ slowTest('declared databases survive a reload, a re-seed and a restore', LIMIT, 
   const ops = await holdfast('account', 'create', 'ops', '--role', 'admin');
   const grants = await stack.query('SHOW GRANTS FOR ops');
   const written = new Date().toISOString();
-  await waitFor(
+  await stack.until(
     'a verified backup of all writes',
-    async () => {
-      const { backup } = await requireStatus(stack.dataDir);
-      return typeof backup?.provenAt === 'string' && (backup.restorableUntil ?? '') > written;
-    },
-    180_000,
-    1000,
+    ({ backup }) =>
+      typeof backup?.provenAt === 'string' && (backup.restorableUntil ?? '') > written,
   );
   await stack.stop();
 
   // The new directory has no stored passwords, and two of its members are seeded by CLONE.
-  const restored = join(directory, 'restored');
-  const { code, stderr } = await runCli(['restore', '--data', restored, '--of', stack.dataDir]);
-  assert.equal(code, 0, stderr);
-  const copy = await start('restored', '--settings', file);
+  const copy = await TestStack.create();
+  t.after(copy.kill);
+  await copy.output('restore', '--of', stack.dataDir);
+  active = await copy.start('--settings', file);
   await copy.assertEverywhere('SHOW GRANTS FOR ops', grants);
   await holdfast('switchover', 'mysql-2');
   const current = await holdfast('database', 'url', 'shop');
@@ -197,7 +182,7 @@ slowTest('declared databases survive a reload, a re-seed and a restore', LIMIT, 
   await holdfast('database', 'rotate', 'shop', '--discard-old');
   await assert.rejects(run(at(current, shop)), DENIED);
   const stale = readFileSync(join(stack.dataDir, 'database-secrets.json'));
-  writeFileSync(join(restored, 'database-secrets.json'), stale);
+  writeFileSync(join(copy.dataDir, 'database-secrets.json'), stale);
   assert.equal(await refusal('database', 'url', 'shop'), 'PASSWORD_NOT_STORED');
   await holdfast('reload');
   assert.equal(await holdfast('database', 'url', 'shop'), at(current, shop));

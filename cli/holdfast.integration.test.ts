@@ -6,8 +6,9 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { asEnvironment, freeConfig, runCli } from '../testing/cli.ts';
+import { asEnvironment, freeConfig } from '../testing/cli.ts';
 import { temporaryDirectory } from '../testing/directory.ts';
+import { TestStack } from '../testing/stack.ts';
 
 const LIMIT = { timeout: 60_000 };
 const COMMAND = join(import.meta.dirname, 'holdfast.cjs');
@@ -54,17 +55,15 @@ test("as kubectl's plugin it means the stack on Kubernetes", LIMIT, async () => 
 });
 
 test('a taken port is named, and nothing is left running', LIMIT, async () => {
-  const [config, data] = [
-    await freeConfig(),
-    join(temporaryDirectory('holdfast-command-'), 'data'),
-  ];
+  const stack = await TestStack.create();
+  const { config, dataDir } = stack;
   for (const [port, whose, setting] of [
     [config.httpPort, 'the API', 'PORT'],
     [config.basePort + 21, 'redis-1', 'HOLDFAST_BASE_PORT'],
   ] as const) {
     const server = createServer().listen(port, '127.0.0.1');
     await once(server, 'listening');
-    const { code, stderr } = await runCli(['start', '--data', data], asEnvironment(config));
+    const { code, stderr } = await stack.run('start');
     server.close();
     assert.deepEqual(
       [code, stderr],
@@ -74,6 +73,6 @@ test('a taken port is named, and nothing is left running', LIMIT, async () => {
           `change it with ${setting}=NUMBER.\nError code: PORT_IN_USE\n`,
       ],
     );
-    assert.equal(existsSync(join(data, 'supervisor.json')), false);
+    assert.equal(existsSync(join(dataDir, 'supervisor.json')), false);
   }
 });

@@ -7,15 +7,13 @@ import type { Browser, Page } from 'playwright-core';
 import { stateOf } from '../common/processes.ts';
 import { Link } from '../platform/local/links/link.ts';
 import { startLoad } from '../service/testing/load.ts';
-import { runCli } from '../testing/cli.ts';
 import { freePorts } from '../testing/ports.ts';
-import { killStack } from '../testing/stack.ts';
+import { TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { waitFor } from '../testing/wait.ts';
 import type { Fault, Story } from './protocol.ts';
 import { connectApplication } from './testing/application.ts';
-import { findChromium, NO_BROWSER, openBrowser } from './testing/browser.ts';
-import { startStack, type TestStack } from './testing/stack.ts';
+import { findChromium, NO_BROWSER, openBrowser, openPage } from './testing/browser.ts';
 import { FAULTS } from './world/faults.ts';
 
 const OPTIONS = { timeout: 170_000, skip: findChromium() === undefined ? NO_BROWSER : false };
@@ -27,16 +25,13 @@ let page: Page;
 before(async () => {
   if (OPTIONS.skip !== false) return;
   // With links, parts can be cut off.
-  [stack, browser] = await Promise.all([startStack(['--links']), openBrowser()]);
-  // Without motion the browser leaves more of the machine to the stack.
-  const viewport = { width: 1440, height: 900 };
-  page = await browser.newPage({ viewport, reducedMotion: 'reduce' });
-  page.setDefaultTimeout(60_000);
+  [stack, browser] = await Promise.all([TestStack.start('--links'), openBrowser()]);
+  page = await openPage(browser);
 });
 
 after(async () => {
   await browser?.close();
-  if (stack !== undefined) await killStack(stack.dataDir);
+  await stack?.kill();
 });
 
 const textOf = async (id: string): Promise<string> => (await page.textContent(`#${id}`)) ?? '';
@@ -127,10 +122,9 @@ test('a click kills the primary, and no client notices', OPTIONS, async (context
   await allIsRight();
   assert.deepEqual(failures, []);
   assert.ok(acknowledged.length > 0 && reads > 0);
-  const sql = "SELECT address FROM property WHERE address LIKE 'load %'";
-  const args = ['mysql', '--data', stack.dataDir, '--', '--skip-column-names', '-e', sql];
-  const rows = (await runCli(args)).stdout.trim().split('\n');
-  assert.deepEqual(rows.sort(), acknowledged.toSorted(), 'each write was done once');
+  const sql = "SELECT address FROM holdfast.property WHERE address LIKE 'load %'";
+  const rows = await stack.query(sql, now?.primary ?? '');
+  assert.deepEqual(rows.toSorted(), acknowledged.toSorted(), 'each write was done once');
   await page.waitForSelector('#log small:text("1 transaction replayed.")');
   assert.equal(await page.textContent('[data-figure=replay]'), '1');
 });
@@ -227,7 +221,7 @@ test('with both edges dead the page goes on, and tells what ended with them', OP
 
 test('a page whose stream is cut says so, and goes on', OPTIONS, async (context) => {
   const [port = 0] = await freePorts(1);
-  const link = await Link.open(port, stack.dashboardPort);
+  const link = await Link.open(port, Number(new URL(stack.dashboardUrl).port));
   const far = await browser.newPage();
   context.after(async () => {
     await far.close();

@@ -1,22 +1,20 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
+import { TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { connectApplication } from './testing/application.ts';
-import { findChromium, NO_BROWSER, openBrowser } from './testing/browser.ts';
+import { findChromium, NO_BROWSER, openBrowser, openPage } from './testing/browser.ts';
 import { overlapsOn } from './testing/overlaps.ts';
-import { startStack } from './testing/stack.ts';
 
 const OPTIONS = { timeout: 280_000, skip: findChromium() === undefined ? NO_BROWSER : false };
 const SHOTS = process.env['HOLDFAST_SCREENSHOTS'];
 
 slowTest('a database-only stack shows each outcome of a failover', OPTIONS, async (context) => {
-  const stack = await startStack(['--set', 'databaseOnly=true']);
+  const stack = await TestStack.start('--set', 'databaseOnly=true');
   context.after(() => stack.stop());
   const browser = await openBrowser();
   context.after(() => browser.close());
-  const viewport = { width: 1440, height: 900 };
-  const page = await browser.newPage({ viewport, reducedMotion: 'reduce' });
-  page.setDefaultTimeout(60_000);
+  const page = await openPage(browser);
   const [reader, writer, unlucky, locker] = await connectApplication(stack, 4);
   assert.ok(reader && writer && unlucky && locker);
   await writer.query('BEGIN');

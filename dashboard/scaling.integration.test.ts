@@ -6,10 +6,9 @@ import { test, type TestContext } from 'node:test';
 import { builtInToken } from '../common/api-token.ts';
 import { readSecrets } from '../platform/local/stack/data-folder.ts';
 import { pathsIn } from '../platform/local/stack/layout.ts';
-import { startCli, stdoutOf } from '../testing/cli.ts';
 import { temporaryDirectory } from '../testing/directory.ts';
+import { set, TestStack } from '../testing/stack.ts';
 import type { Verdict } from './protocol.ts';
-import { startStack, type TestStack } from './testing/stack.ts';
 import { Visitor } from './visitor.ts';
 import { World } from './world/world.ts';
 
@@ -17,7 +16,7 @@ const OPTIONS = { timeout: 175_000 };
 const HEARD_MS = 60_000;
 
 async function visit(context: TestContext, settings: string[]): Promise<[TestStack, Visitor]> {
-  const stack = await startStack(settings.flatMap((setting) => ['--set', setting]));
+  const stack = await TestStack.start(...set(...settings));
   context.after(() => stack.stop());
   const visitor = await Visitor.at(stack.dashboardUrl);
   context.after(() => visitor.leave());
@@ -50,8 +49,7 @@ test(
     writeFileSync(file, `shop ${randomBytes(24).toString('hex')}\n`, { mode: 0o600 });
     const [stack, visitor] = await visit(context, ['api.auth=all', `api.tokensFile=${file}`]);
     assert.equal((await fetch(`${stack.url}/api/property`)).status, 401);
-    const scale = (...counts: string[]) =>
-      stdoutOf(startCli(['scale', '--data', stack.dataDir, ...counts]));
+    const scale = (...counts: string[]) => stack.output('scale', ...counts);
     const added = ['nginx-2', 'web-2', 'redis-3', 'sentinel-3'];
 
     await visitor.heard('verdict', ({ verdict }) => verdict.acknowledged > 0, HEARD_MS);

@@ -1,20 +1,11 @@
 import assert from 'node:assert/strict';
 import { after, before } from 'node:test';
-import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import type { Browser, Page } from 'playwright-core';
-import { fetchJson } from '../common/http.ts';
-import { DATABASE, LOOPBACK, USERS } from '../common/names.ts';
-import { shardBasePort } from '../config/sections/shards.ts';
-import { shardDirectory } from '../platform/local/shards/paths.ts';
-import { readSecrets } from '../platform/local/stack/data-folder.ts';
-import { pathsIn, portsFrom } from '../platform/local/stack/layout.ts';
-import type { StackStatus } from '../platform/status/view.ts';
-import { runCli } from '../testing/cli.ts';
+import { TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { waitFor } from '../testing/wait.ts';
 import type { News } from './protocol.ts';
-import { findChromium, NO_BROWSER, openBrowser } from './testing/browser.ts';
-import { startStack, type TestStack } from './testing/stack.ts';
+import { findChromium, NO_BROWSER, openBrowser, openPage } from './testing/browser.ts';
 import { Visitor } from './visitor.ts';
 
 const OPTIONS = { timeout: 300_000, skip: findChromium() === undefined ? NO_BROWSER : false };
@@ -28,12 +19,9 @@ const errors: string[] = [];
 
 before(async () => {
   if (OPTIONS.skip !== false) return;
-  [stack, browser] = await Promise.all([startStack([], 2), openBrowser()]);
-  page = await browser.newPage({
-    viewport: { width: 1440, height: 900 },
-    reducedMotion: 'reduce',
-  });
-  page.setDefaultTimeout(WAIT_MS);
+  stack = await TestStack.create({ maxShards: 2 });
+  [browser] = await Promise.all([openBrowser(), stack.start()]);
+  page = await openPage(browser, WAIT_MS);
   page.on('pageerror', ({ message }) => errors.push(message));
   await page.goto(stack.dashboardUrl);
   visitor = await Visitor.at(stack.dashboardUrl);
@@ -51,25 +39,9 @@ const logged = (text: string): Promise<unknown> =>
 const healthy = (shard: number): Promise<unknown> =>
   page.waitForSelector(`[data-shard="${shard}"][data-health=healthy]`);
 
-async function statusOf(shard: number): Promise<StackStatus> {
-  const { supervisor } = portsFrom(shardBasePort((await stack.status()).basePort, shard));
-  return (await fetchJson(supervisor, '/status', 5000)) as StackStatus;
-}
-
-async function onPrimaryOf(shard: number, query: string): Promise<readonly RowDataPacket[]> {
-  const { basePort, operator } = await statusOf(shard);
-  const sql = await createConnection({
-    host: LOOPBACK,
-    port: portsFrom(basePort).mysqlAdmin(Number(operator?.primary?.at(-1))),
-    user: USERS.operator,
-    password: readSecrets(pathsIn(shardDirectory(stack.dataDir, shard)).secrets).mysql.operator,
-    database: DATABASE,
-  });
-  return (await sql.query<RowDataPacket[]>(query).finally(() => sql.destroy()))[0];
-}
-
+const statusOf = (shard: number) => stack.shard(shard).status();
 const rowsOn = async (shard: number): Promise<number> =>
-  Number((await onPrimaryOf(shard, 'SELECT COUNT(*) AS n FROM property'))[0]?.['n']);
+  Number((await stack.shard(shard).query('SELECT COUNT(*) FROM holdfast.property'))[0]);
 
 /** Runs the load until shard 1 has rows. */
 async function load(): Promise<void> {
@@ -94,8 +66,7 @@ slowTest('a shard that is added appears, and its rows are verified', OPTIONS, as
   assert.equal(await page.isVisible('#shards'), false);
   assert.doesNotMatch(JSON.stringify(visitor.news), /"shards?"/);
 
-  const { code, stderr } = await runCli(['scale', '--data', stack.dataDir, 'shards=2']);
-  assert.equal(code, 0, stderr);
+  await stack.output('scale', 'shards=2');
   await Promise.all([healthy(0), healthy(1), logged('Shard 1 was added')]);
   await load();
   const { lost, twice, wrongReads } = await finalVerdict();
@@ -150,7 +121,7 @@ slowTest('a story breaks the selected shard, and the shared parts', OPTIONS, asy
 
 slowTest('rows that disappear from shard 1 are reported as lost', OPTIONS, async () => {
   await load();
-  await onPrimaryOf(1, 'DELETE FROM property');
+  await stack.shard(1).query('DELETE FROM holdfast.property');
   assert.ok((await finalVerdict()).lost > 0);
   await page.waitForSelector('.wrong > #lost');
 });

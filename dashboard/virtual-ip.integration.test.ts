@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { stateOf } from '../common/processes.ts';
-import { findChromium, NO_BROWSER, openBrowser } from './testing/browser.ts';
-import { startStack } from './testing/stack.ts';
+import { TestStack } from '../testing/stack.ts';
+import { findChromium, NO_BROWSER, openBrowser, openPage } from './testing/browser.ts';
 
 const SHOTS = process.env['HOLDFAST_SCREENSHOTS'];
 
@@ -15,13 +15,11 @@ function missing(): string | false {
 
 const options = { timeout: 175_000, skip: missing() };
 test('two buttons pause and resume the master nginx', options, async (context) => {
-  const stack = await startStack(['--set', 'edge.virtualIp.enabled=true']);
+  const stack = await TestStack.start('--set', 'edge.virtualIp.enabled=true');
   context.after(() => stack.stop());
   const browser = await openBrowser();
   context.after(() => browser.close());
-  const viewport = { width: 1440, height: 900 };
-  const page = await browser.newPage({ viewport, reducedMotion: 'reduce' });
-  page.setDefaultTimeout(60_000);
+  const page = await openPage(browser);
   const holds = (name: string) => page.waitForSelector(`#${name} b:text("198.51.100.200")`);
   const states = async (): Promise<string[]> => {
     const pair = await Promise.all(['nginx-0', 'keepalived-0'].map(stack.processNamed));

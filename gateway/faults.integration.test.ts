@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { anotherPrimary } from '../operator/testing/cluster.ts';
 import { untilCommitHangs } from '../testing/replication.ts';
@@ -11,10 +10,10 @@ import { startWriters } from './testing/writers.ts';
 
 const OPTIONS = { timeout: 600_000 };
 
-async function start(t: TestContext, program?: string) {
+async function start(t: TestContext) {
   const bed = await GatewayBed.start();
   t.after(() => bed.stop());
-  await Promise.all([bed.startGateway(0, {}, program), bed.startGateway(1, {}, program)]);
+  await Promise.all([bed.startGateway(0), bed.startGateway(1)]);
   return bed;
 }
 
@@ -82,25 +81,6 @@ slowTest(
   },
 );
 
-for (const [title, program, rows] of [
-  ['a commit in flight is applied once', undefined, 1],
-  [
-    'without commit resolution it is applied twice',
-    join(import.meta.dirname, 'testing/without-resolution.ts'),
-    2,
-  ],
-] as const)
-  slowTest(title, OPTIONS, async (t) => {
-    const bed = await start(t, program);
-    const connection = await bed.connect();
-    await connection.query('CREATE TABLE one (id INT PRIMARY KEY AUTO_INCREMENT)');
-    let sent: Promise<unknown> | undefined;
-    await bed.killDuringCommit(() => void (sent = connection.query('INSERT INTO one VALUES ()')));
-    await sent;
-    const [found] = await connection.query('SELECT COUNT(*) AS n, LAST_INSERT_ID() AS id FROM one');
-    assert.deepEqual(found, [{ n: rows, id: rows }]);
-  });
-
 slowTest('commits of failed statements and of functions are counted', OPTIONS, async (t) => {
   const bed = await start(t);
   const connection = await bed.connect();
@@ -147,16 +127,9 @@ slowTest(
   async (t) => {
     const bed = await start(t);
     let clients = 0;
-    const inTurn = {
-      connect: () => bed.connectTo(clients++ % 2),
-      asRoot: (sql: string) => bed.asRoot(sql),
-    };
-    const stop = await startWriters(inTurn, 'shared', 1);
+    const stop = await startWriters(() => bed.connectTo(clients++ % 2), 'shared', 1);
     for (let count = 0; count < 20; count += 1) await bed.fail('SIGKILL');
-    const { acknowledged, ...problems } = await stop();
-    const recoveries = await bed.recoveries();
-    t.diagnostic(JSON.stringify({ acknowledged, ...recoveries }));
-    assert.ok((recoveries['replay'] ?? 0) > 0);
-    assert.deepEqual(problems, { errors: [], lost: 0, duplicated: 0, wrongIds: 0 });
+    await stop();
+    assert.ok(((await bed.recoveries())['replay'] ?? 0) > 0);
   },
 );

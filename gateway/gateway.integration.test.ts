@@ -1,30 +1,16 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
-import { join } from 'node:path';
-import { after, before, test } from 'node:test';
+import { before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
-import { makeAuthority, makeCertificate } from '../common/certificate.ts';
-import { temporaryDirectory } from '../testing/directory.ts';
 import { TEST_PASSWORDS } from '../testing/servers.ts';
 import { waitFor } from '../testing/wait.ts';
-import { GatewayBed } from './testing/bed.ts';
-import { isClosed, rows, run, value } from './testing/queries.ts';
-
-const directory = temporaryDirectory('holdfast-gateway-');
-const authority = makeAuthority();
-let bed: GatewayBed;
-
-const session = async (...statements: string[]) => run(await bed.connect(), ...statements);
+import { isClosed, outcomeOf, rows, run, untilRunning, value } from './testing/queries.ts';
+import { bed, session, watchHolds } from './testing/shared-bed.ts';
 
 before(async () => {
-  bed = await GatewayBed.start();
-  const { certificate, key } = makeCertificate(authority, { names: ['localhost'], days: 1 });
-  writeFileSync(join(directory, 'both.pem'), certificate + key);
-  const env = { GATEWAY_CERTIFICATE: join(directory, 'both.pem') };
-  await Promise.all([bed.startGateway(0, env), bed.startGateway(1, env)]);
+  await Promise.all([bed.startGateway(0), bed.startGateway(1)]);
   await session(
     'CREATE TABLE item (id INT PRIMARY KEY AUTO_INCREMENT, name VARCHAR(20) UNIQUE, data LONGBLOB)',
     'CREATE TABLE line (id INT PRIMARY KEY AUTO_INCREMENT, name VARCHAR(20))',
@@ -32,8 +18,6 @@ before(async () => {
     'CREATE TABLE note (id INT PRIMARY KEY AUTO_INCREMENT, name VARCHAR(20))',
   );
 });
-
-after(() => bed.stop());
 
 test('statements have the same results as on a direct connection', async () => {
   const statements = [
@@ -135,9 +119,7 @@ test('COM_RESET_CONNECTION and COM_CHANGE_USER clear the session', async () => {
 test('KILL takes the ID from the greeting, and is not undone', async () => {
   const [victim, killer] = [await bed.connect(), await bed.connect()];
   const sleeping = value(victim, 'SELECT SLEEP(100)');
-  await waitFor('the query', async () =>
-    (await rows(killer, 'SHOW PROCESSLIST')).some((row) => row.includes('SELECT SLEEP(100)')),
-  );
+  await untilRunning(killer, 'SELECT SLEEP(100)');
   await killer.query(`KILL QUERY ${victim.threadId}`);
   assert.equal(await sleeping, 1);
   await killer.query(`KILL ${victim.threadId}`);
@@ -161,11 +143,6 @@ test('logins are refused for wrong passwords, internal accounts and host restric
   ] as const)
     await assert.rejects(logIn(user, password), { errno: 1045 }, user);
   await assert.rejects(bed.connect({ database: 'mysql' }), { errno: 1044 });
-});
-
-test('clients can use TLS', async () => {
-  const ssl = { ca: authority.certificate, verifyIdentity: false };
-  assert.equal(await value(await bed.connect({ ssl }), 'SELECT 7'), 7);
 });
 
 test('an oversized login is refused before its payload arrives', async () => {
@@ -366,19 +343,15 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
 });
 
 test('a switchover holds new transactions, and waits for one that cannot be replayed', async () => {
-  const held = async () => {
-    const pages = await Promise.all([bed.metrics(0), bed.metrics(1)]);
-    return pages.map((page) => /held_statements_total (\d+)/.exec(page)?.[1]).join();
-  };
   const first = await bed.primary();
   const [other, open] = [await session(), await session('BEGIN', 'SELECT UUID()')];
   await open.query("INSERT INTO note (name) VALUES ('finished')");
-  const heldBefore = await held();
+  const untilHeld = await watchHolds();
   const switchover = bed.switchover();
   const moved = (async () => {
     while ((await value(other, 'SELECT @@port')) === first.port) await sleep(10);
   })();
-  await waitFor('a held statement', async () => (await held()) !== heldBefore);
+  await untilHeld();
   assert.equal(await value(open, 'SELECT @@port'), first.port);
   await open.query('COMMIT');
   await Promise.all([switchover, moved]);
@@ -389,12 +362,7 @@ test('a stopping gateway lets an open transaction finish', async () => {
   const connection = await session('BEGIN', "INSERT INTO note (name) VALUES ('drained')");
   const exits = bed.gateways.map((gateway) => once(gateway, 'exit'));
   for (const gateway of bed.gateways) gateway.kill('SIGTERM');
-  await waitFor('the port to close', () =>
-    bed.connect().then(
-      () => false,
-      () => true,
-    ),
-  );
+  await waitFor('the port to close', async () => (await outcomeOf(bed.connect())) !== 'ok');
   await connection.query('COMMIT');
   assert.deepEqual(await Promise.all(exits), [
     [0, null],

@@ -4,64 +4,43 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, afterEach, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createConnection, type Connection, type ConnectionOptions } from 'mysql2/promise';
+import type { ConnectionOptions } from 'mysql2/promise';
 import { makeAuthority, makeCertificate } from '../common/certificate.ts';
 import { CACHE_DIR } from '../common/paths.ts';
-import { TestStack } from '../import/testing/stack.ts';
-import { requireStatus } from '../platform/local/commands/running.ts';
 import { findMysql } from '../platform/local/programs/programs.ts';
 import { pathsIn } from '../platform/local/stack/layout.ts';
 import { runProgram } from '../proof/drills/kubernetes/kubectl.ts';
-import { freeConfig } from '../testing/cli.ts';
 import { temporaryDirectory } from '../testing/directory.ts';
+import { set, TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { waitFor } from '../testing/wait.ts';
-import { FIRST_CONNECTION_ID } from './session/commands.ts';
+import { connectThrough, gatewayOf } from './testing/bed.ts';
 import { run } from './testing/queries.ts';
 import { startWriters } from './testing/writers.ts';
 
 const WAIT_MS = 60_000;
 const SLOW = { timeout: 600_000 };
 const directory = temporaryDirectory('holdfast-');
-const connections: Connection[] = [];
-let stack: TestStack;
+const stack = await TestStack.create({ maxShards: 2 });
+const { output: holdfast, status } = stack;
 let shop: ConnectionOptions;
 
-const holdfast = (...args: readonly string[]) => stack.output(...args);
-
-const set = (...settings: readonly string[]) => settings.flatMap((one) => ['--set', one]);
-const status = () => requireStatus(stack.dataDir);
 const logOf = (name: string) => readFileSync(pathsIn(stack.dataDir).log(name), 'utf8');
 const gateways = async () => (await status()).processes.filter(({ kind }) => kind === 'gateway');
 const pids = async () => (await gateways()).map(({ pid }) => pid);
-const gatewayOf = ({ threadId }: Connection) => (threadId - FIRST_CONNECTION_ID) >> 24;
 
-async function connect(options: ConnectionOptions = {}): Promise<Connection> {
-  const all = { ...shop, allowPublicKeyRetrieval: true, connectTimeout: WAIT_MS, ...options };
-  const connection = await createConnection(all);
-  connections.push(connection.on('error', () => undefined));
-  return connection;
-}
-
-async function connectTo(index: number, options?: ConnectionOptions): Promise<Connection> {
-  for (;;) {
-    const connection = await connect(options);
-    if (gatewayOf(connection) === index) return connection;
-    await connection.end();
-  }
-}
-
+const connect = (options?: ConnectionOptions) => stack.logIn({ ...shop, ...options });
+const connectTo = (index: number, options?: ConnectionOptions) =>
+  connectThrough(index, () => connect(options));
 const connectToBoth = (options?: ConnectionOptions) =>
   Promise.all([0, 1].map((index) => connectTo(index, options)));
-
-const asRoot = async (sql: string) => (await (await connect()).query(sql))[0];
 
 /** Asserts that writers, readers and idle clients of both gateways do not notice a change. */
 async function unnoticed(table: string, change: () => Promise<unknown>): Promise<void> {
   const running = await pids();
   const { readPort: port = 0 } = (await status()).gateway ?? {};
   const idle = [...(await connectToBoth()), ...(await connectToBoth({ port }))];
-  const stopWriters = await startWriters({ connect, asRoot }, table);
+  const stopWriters = await startWriters(connect, table);
   const changed = new AbortController();
   const reads = (await connectToBoth({ port })).map(async (reader) => {
     while (!changed.signal.aborted) {
@@ -72,9 +51,7 @@ async function unnoticed(table: string, change: () => Promise<unknown>): Promise
     }
   });
   await Promise.all([change().finally(() => changed.abort()), ...reads]);
-  const { acknowledged, ...tally } = await stopWriters();
-  assert.ok(acknowledged > 0);
-  assert.deepEqual(tally, { errors: [], lost: 0, duplicated: 0, wrongIds: 0 });
+  await stopWriters();
   for (const connection of idle) await connection.query('SELECT 1');
   assert.deepEqual(await pids(), running);
 }
@@ -92,17 +69,13 @@ async function terminate(): Promise<() => Promise<void>> {
 }
 
 before(async () => {
-  const options = set('databaseOnly=true', 'databases=[shop]', 'gateway.graceSeconds=0');
-  stack = await TestStack.startWith(await freeConfig(2), join(directory, 'data'), ...options);
+  await stack.start(...set('databaseOnly=true', 'databases=[shop]', 'gateway.graceSeconds=0'));
   shop = await stack.loginOf('shop');
   await stack.primary();
 });
 
-afterEach(() => {
-  for (const connection of connections.splice(0)) connection.destroy();
-});
-
-after(() => stack.stop());
+afterEach(() => stack.disconnect());
+after(stack.stop);
 
 test('the mysql client logs in to a cold gateway, and can verify its certificate', async () => {
   const { mysql } = await findMysql({ cacheDir: CACHE_DIR, report: () => {} });
@@ -128,7 +101,7 @@ test('a reload reaches the running gateways, unless its certificate is not usabl
   const file = join(directory, 'own.pem');
   const reload = ['reload', ...set(`gateway.tls.certificate=${file}`, 'gateway.graceSeconds=3600')];
   writeFileSync(file, certificate);
-  assert.match((await stack.holdfast(...reload).ended).stderr, /no valid PEM private key/);
+  assert.match((await stack.run(...reload)).stderr, /no valid PEM private key/);
   await assert.rejects(connect({ ssl }), { code: 'HANDSHAKE_SSL_ERROR' });
   writeFileSync(file, certificate + key);
   await unnoticed('reloaded', () => holdfast(...reload));

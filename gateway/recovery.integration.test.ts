@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
-import { after, before, test } from 'node:test';
+import { before, test } from 'node:test';
 import type { Connection, ResultSetHeader } from 'mysql2/promise';
 import { waitFor } from '../testing/wait.ts';
 import { Backend } from './backend.ts';
 import { COM, STATUS } from './protocol/constants.ts';
-import { GatewayBed, SHOP } from './testing/bed.ts';
+import { SHOP } from './testing/bed.ts';
 import { outcomeOf, rows, run, untilRunning, value } from './testing/queries.ts';
+import { bed } from './testing/shared-bed.ts';
 
-let bed: GatewayBed;
 const session = async (...statements: string[]) =>
   run(await bed.connect({ multipleStatements: true }), ...statements);
 const direct = async () => bed.connect({ port: (await bed.primary()).port });
@@ -17,12 +17,7 @@ const gateway = (index: number) => bed.gateways[index] ?? assert.fail();
 const times = <T>(length: number, make: (index: number) => Promise<T>) =>
   Promise.all(Array.from({ length }, (_, index) => make(index)));
 
-before(async () => {
-  bed = await GatewayBed.start();
-  await Promise.all([bed.startGateway(0), bed.startGateway(1)]);
-});
-
-after(() => bed.stop());
+before(() => Promise.all([bed.startGateway(0), bed.startGateway(1)]));
 
 test('accounts reuse the same tags, and cannot take one themselves', async () => {
   await (await session(table('tagged', 'n INT'))).end();

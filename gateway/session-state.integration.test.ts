@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { after, before, test } from 'node:test';
+import { before, test } from 'node:test';
 import type { Connection } from 'mysql2/promise';
 import { waitFor } from '../testing/wait.ts';
-import { GatewayBed } from './testing/bed.ts';
 import { outcomeOf, rows, run, value } from './testing/queries.ts';
+import { bed, watchHolds } from './testing/shared-bed.ts';
 
 const OPTIONS = {
   multipleStatements: true,
@@ -11,13 +11,11 @@ const OPTIONS = {
   supportBigNumbers: true,
   decimalNumbers: false,
 };
-let bed: GatewayBed;
 const session = async (...statements: string[]) => run(await bed.connect(OPTIONS), ...statements);
 const direct = async (...statements: string[]) =>
   run(await bed.connect({ ...OPTIONS, port: (await bed.primary()).port }), ...statements);
 
 before(async () => {
-  bed = await GatewayBed.start();
   await bed.startGateway(0);
   await session(
     'CREATE TABLE three (n INT PRIMARY KEY, m INT)',
@@ -36,8 +34,6 @@ before(async () => {
     "CREATE PROCEDURE prepares() PREPARE kept FROM 'DO 1'",
   );
 });
-
-after(() => bed.stop());
 
 /** The rows, and the type of each column. */
 async function described(connection: Connection, sql: string) {
@@ -217,13 +213,12 @@ test('a session is closed only for what it still holds', async (t) => {
 });
 
 test('a switchover waits for the release of a named lock', async () => {
-  const held = async () => /held_statements_total (\d+)/.exec(await bed.metrics(0))?.[1];
   const { port } = await bed.primary();
   const [other, holder] = [await session(), await session("DO GET_LOCK('job', 0)")];
-  const heldBefore = await held();
+  const untilHeld = await watchHolds();
   const switchover = bed.switchover();
   const moved = waitFor('the move', async () => (await value(other, 'SELECT @@port')) !== port);
-  await waitFor('a held statement', async () => (await held()) !== heldBefore);
+  await untilHeld();
   assert.equal(await value(holder, "SELECT RELEASE_LOCK('job')"), 1);
   await Promise.all([switchover, moved]);
   assert.notEqual(await value(holder, 'SELECT @@port'), port);

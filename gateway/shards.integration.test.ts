@@ -3,13 +3,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createConnection, type Connection, type ConnectionOptions } from 'mysql2/promise';
-import { TestStack } from '../import/testing/stack.ts';
+import type { Connection } from 'mysql2/promise';
 import { createOnShard } from '../maintenance/databases/placement.ts';
 import { requireRunning, requireStatus } from '../platform/local/commands/running.ts';
 import { localHomes } from '../platform/local/databases/home.ts';
-import { freeConfig } from '../testing/cli.ts';
 import { temporaryDirectory } from '../testing/directory.ts';
+import { set, TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { waitFor } from '../testing/wait.ts';
 import { value } from './testing/queries.ts';
@@ -24,31 +23,18 @@ const DUMP =
 
 /** A database-only installation, with ports for two shards. */
 async function startStack(t: TestContext, ...settings: readonly string[]) {
-  const directory = temporaryDirectory('holdfast-');
-  const options = ['databaseOnly=true', ...settings].flatMap((one) => ['--set', one]);
-  const first = await TestStack.startWith(await freeConfig(2), join(directory, 'data'), ...options);
-  const connections: Connection[] = [];
-  t.after(async () => {
-    for (const connection of connections) connection.destroy();
-    await first.stop();
-  });
-  const holdfast = (...args: readonly string[]) => first.output(...args);
+  const first = await TestStack.create({ maxShards: 2 });
+  t.after(first.stop);
+  const { output: holdfast, logIn: connect } = await first.start(
+    ...set('databaseOnly=true', ...settings),
+  );
   const loginOf = (name: string) => first.loginOf(name);
-  const connect = async (login: ConnectionOptions): Promise<Connection> => {
-    const connection = await createConnection({
-      ...login,
-      allowPublicKeyRetrieval: true,
-      connectTimeout: WAIT_MS,
-    });
-    connections.push(connection.on('error', () => undefined));
-    return connection;
-  };
   const refusal = async (...args: readonly string[]): Promise<string> => {
-    const { code, stderr } = await first.holdfast(...args).ended;
+    const { code, stderr } = await first.run(...args);
     assert.notEqual(code, 0);
     return stderr;
   };
-  return { directory, first, second: first.shard(1), holdfast, refusal, loginOf, connect };
+  return { first, second: first.shard(1), holdfast, refusal, loginOf, connect };
 }
 
 /** Starts with `blog` on one shard, and adds a shard with `shop`. */
@@ -112,7 +98,7 @@ async function refusesTwoAccounts({ first, second, shop, connect }: Installation
 
 async function imports(it: Installation): Promise<void> {
   const { first, holdfast, refusal, connect } = it;
-  const file = join(it.directory, 'dump.sql');
+  const file = join(temporaryDirectory('holdfast-'), 'dump.sql');
   writeFileSync(file, DUMP);
   assert.match(await holdfast('import', file, '--database', 'shop'), /into shop on shard 1: 1 row/);
   assert.equal(await value(await connect(it.shop), 'SELECT id FROM imported'), 7);
@@ -155,26 +141,19 @@ async function refusesMove(it: Installation): Promise<void> {
   assert.equal(await read(await it.loginOf('shop')), 7);
 }
 
-async function survivesFailover(it: Installation, t: TestContext): Promise<void> {
+async function survivesFailover(it: Installation): Promise<void> {
   const { second, connect, holdfast } = it;
   // A failover of its own shard would close this session, and a drain would wait for it.
   const bystander = await connect(it.blog);
   await bystander.query("DO GET_LOCK('own', 0)");
   await bystander.query('BEGIN');
-  const asRoot = async (sql: string) =>
-    (await second.query(sql))
-      .map((row) => row.split(' '))
-      .map(([id, token]) => ({ id: Number(id), token }));
-  const stop = await startWriters({ connect: () => connect(it.shop), asRoot }, 'written');
+  const stop = await startWriters(() => connect(it.shop), 'written');
   await holdfast('switchover', '--shard', '1');
   const killed = await second.primary();
   second.signal(killed, 'SIGKILL');
   await waitFor('a failover', async () => (await second.primary()) !== killed, WAIT_MS);
   await sleep(500);
-  const { acknowledged, ...faults } = await stop();
-  assert.deepEqual(faults, { errors: [], lost: 0, duplicated: 0, wrongIds: 0 });
-  assert.ok(acknowledged > 0);
-  t.diagnostic(`${acknowledged} writes were acknowledged`);
+  await stop();
   assert.equal(await value(bystander, "SELECT IS_USED_LOCK('own') = CONNECTION_ID()"), 1);
   assert.match(
     await holdfast('logs', 'operator', '--shard', '1'),
@@ -232,7 +211,7 @@ slowTest('a gateway in front of two shards', { timeout: 900_000 }, async (t) => 
   await t.test('imports into the shard that has the database', () => imports(it));
   await t.test('puts an account on the shard of its databases', () => placesAccounts(it));
   await t.test('keeps a database in place when its declaration changes', () => refusesMove(it));
-  await t.test('applies each write once when shard 1 fails over', () => survivesFailover(it, t));
+  await t.test('applies each write once when shard 1 fails over', () => survivesFailover(it));
   await t.test('starts and serves shard 1 while shard 0 is frozen', () => servesWithoutShard0(it));
   await t.test('gets the new passwords of shard 1', () => followsPasswords(it));
 });

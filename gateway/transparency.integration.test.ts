@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { after, before, test } from 'node:test';
+import { before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
+import { EPOCH_TABLE } from '../common/names.ts';
 import { waitFor } from '../testing/wait.ts';
-import { GatewayBed } from './testing/bed.ts';
+import { BARRIER_TABLE, WITHDRAW } from './procedures/barrier.ts';
 import { outcomeOf, rows, run, untilRunning, value } from './testing/queries.ts';
+import { bed, session, watchHolds } from './testing/shared-bed.ts';
 
 /* Without a fault, both ports behave like a direct connection. */
 
-let bed: GatewayBed;
 let idle: { reader: Connection; done: Promise<unknown> };
-const session = async (...statements: string[]) => run(await bed.connect(), ...statements);
 
 async function onReplica() {
   const reader = await bed.connect({ port: bed.readPort });
@@ -20,14 +20,11 @@ async function onReplica() {
 }
 
 before(async () => {
-  bed = await GatewayBed.start();
   await bed.startGateway(0, { NODE_OPTIONS: '--max-old-space-size=96' });
   await session('CREATE TABLE a (id INT PRIMARY KEY)', 'CREATE TABLE b (id INT PRIMARY KEY)');
   // The gateway stops polling the replicas after ten idle seconds.
   idle = { reader: await run(await onReplica(), 'SELECT 7 INTO @kept'), done: sleep(14_000) };
 });
-
-after(() => bed.stop());
 
 test('every way to read the results of the previous statement', async () => {
   const writes = [
@@ -218,14 +215,13 @@ test('a reader that cannot move waits for its replica', async () => {
   const root = await (
     bed.cluster.members.find((one) => one.port === port) ?? assert.fail()
   ).connectAsRoot();
-  const held = async () => /held_statements_total \d+/.exec(await bed.metrics(0))?.[0];
-  const heldBefore = await held();
+  const untilHeld = await watchHolds();
   await root.query('LOCK TABLES shop.a READ');
   await session('INSERT INTO a VALUES (7)');
   const read = (async () => {
     while ((await value(reader, 'SELECT COUNT(*) FROM a WHERE id = 7')) === 0) await sleep(20);
   })();
-  await waitFor('a held statement', async () => (await held()) !== heldBefore);
+  await untilHeld();
   root.destroy();
   await read;
   assert.equal(await value(reader, 'SELECT @port = @@port'), 1);
@@ -269,4 +265,25 @@ test('timeouts apply on both ports', { timeout: 30_000 }, async () => {
 test('a statement with millions of tokens fits a small heap', async () => {
   const connection = await session();
   assert.equal(await value(connection, `SELECT 1${'/**/ '.repeat(6_000_000)}+ 1 AS n`), 2);
+});
+
+// Last, because it adds a second gateway.
+test("admits a gateway's first session while another holds the global read lock", async () => {
+  await bed.asRoot('GRANT FLUSH_TABLES ON *.* TO shop');
+  const holder = await session('FLUSH TABLES WITH READ LOCK');
+  await bed.startGateway(1);
+  const count = async (rows: string) =>
+    ((await bed.asRoot(`SELECT 1 FROM ${rows}`)) as unknown[]).length;
+  const withdrawals = `information_schema.processlist WHERE state LIKE 'Waiting for global read%' AND info LIKE 'DELETE%gateway_barrier%'`;
+  await waitFor('the idle gateway to withdraw', async () => (await count(withdrawals)) > 0);
+
+  const worker = await bed.connectTo(1);
+  assert.deepEqual((await worker.query('SELECT 1 AS one'))[0], [{ one: 1 }]);
+
+  await holder.query('UNLOCK TABLES');
+  const enrolled = `${BARRIER_TABLE} WHERE gateway = 1 AND epoch > 0`;
+  await waitFor("the gateway's row", async () => (await count(enrolled)) === 1);
+  // The delayed withdrawal can also be the last to run.
+  await bed.asRoot(`CALL ${WITHDRAW}(1, (SELECT MAX(epoch) - 1 FROM ${EPOCH_TABLE}))`);
+  assert.equal(await count(enrolled), 1);
 });

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { ROOT } from '../../common/paths.ts';
 import { run } from '../../common/run.ts';
+import { temporaryDirectory } from '../../testing/directory.ts';
 import {
   checkOut,
   manifestsIn,
@@ -26,7 +27,7 @@ npm run -s drill -- operator-kill --here --data "$DATA" --slack 50 --out "$OUT" 
 test('runs the scripts and opens the data directory of 0.1.0', requiring(COMMIT), async (t) => {
   const release = await checkOut(COMMIT);
   const main = join(release, 'local/main.ts');
-  const { directory, env, start, healthy, post, rows } = await openWorkspace(t, {});
+  const { directory, env, start, healthy, post, rows } = await openWorkspace(t);
   const data = join(directory, 'data');
   const runScript = (cwd: string, name: string) =>
     run(['sh', '-c', SCRIPT], { cwd, env: { ...env, DATA: data, OUT: join(directory, name) } });
@@ -55,8 +56,8 @@ test('runs the scripts and opens the data directory of 0.1.0', requiring(COMMIT)
   assert.deepEqual(missingFields(output('old-drill.json'), output('new-drill.json')), []);
 });
 
-test('accepts the settings and the output directory of 0.1.0', requiring(COMMIT), async (t) => {
-  const { directory } = await openWorkspace(t, {});
+test('accepts the settings and the output directory of 0.1.0', requiring(COMMIT), async () => {
+  const directory = temporaryDirectory('holdfast-release-');
   const [file, out] = [join(directory, 'settings.yaml'), join(directory, 'dist')];
   const release = await checkOut(COMMIT);
   // Every setting that 0.1.0 has, from its own code.

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../testing/directory.ts';
 import {
   archived,
   checkOut,
@@ -16,7 +17,7 @@ const COMMIT = '9b3843c';
 
 test('opens the data directory and restores the backups of 0.2.0', requiring(COMMIT), async (t) => {
   const main = join(await checkOut(COMMIT), 'cli/main.ts');
-  const { directory, env, start, stop, healthy, post, rows } = await openWorkspace(t, {});
+  const { directory, env, start, stop, healthy, post, rows } = await openWorkspace(t);
   const [data, restored] = [join(directory, 'data'), join(directory, 'restored')];
   Object.assign(env, { BACKUP_REPOSITORY: join(directory, 'backups'), BACKUP_UPLOAD_SECONDS: '1' });
   const json = async (command: string, cli?: string): Promise<string> =>
@@ -50,9 +51,9 @@ test('opens the data directory and restores the backups of 0.2.0', requiring(COM
   assert.deepEqual(await rows(), before);
 });
 
-test('accepts the settings and the output directory of 0.2.0', requiring(COMMIT), async (t) => {
+test('accepts the settings and the output directory of 0.2.0', requiring(COMMIT), async () => {
   const main = join(await checkOut(COMMIT), 'cli/main.ts');
-  const { directory } = await openWorkspace(t, {});
+  const directory = temporaryDirectory('holdfast-release-');
   const [file, out] = [join(directory, 'holdfast.yaml'), join(directory, 'dist')];
   writeFileSync(
     file,

@@ -53,11 +53,10 @@ slowTest(
   requiring(COMMIT),
   async (t) => {
     const main = join(await checkOut(COMMIT), 'cli/main.ts');
-    const { directory, env, start, stop, healthy, post, rows } = await openWorkspace(t, {
-      BACKUP_UPLOAD_SECONDS: '1',
-    });
+    const { directory, env, start, stop, healthy, post, rows } = await openWorkspace(t);
     const [data, restored] = [join(directory, 'data'), join(directory, 'restored')];
     Object.assign(env, { BACKUP_REPOSITORY: join(directory, 'backups'), INIT_CWD: directory });
+    env['BACKUP_UPLOAD_SECONDS'] = '1';
     writeFileSync(join(directory, 'holdfast.yaml'), SETTINGS);
     const runScript = (cli: string, name: string): Promise<unknown> =>
       run(['sh', '-c', SCRIPT], {

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { chromium, type Browser } from 'playwright-core';
+import { type Browser, chromium, type Page } from 'playwright-core';
 
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome-stable', 'google-chrome'];
 
@@ -29,4 +29,12 @@ export async function openBrowser(): Promise<Browser> {
   // It refuses to run as root with its sandbox, and all that it opens here is ours.
   const args = process.getuid?.() === 0 ? ['--no-sandbox'] : [];
   return await chromium.launch({ executablePath, args });
+}
+
+/** Without motion, the browser leaves more CPU time to the stack. */
+export async function openPage(browser: Browser, timeoutMs = 60_000): Promise<Page> {
+  const viewport = { width: 1440, height: 900 };
+  const page = await browser.newPage({ viewport, reducedMotion: 'reduce' });
+  page.setDefaultTimeout(timeoutMs);
+  return page;
 }

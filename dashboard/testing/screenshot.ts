@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import type { Connection } from 'mysql2/promise';
+import { TestStack } from '../../testing/stack.ts';
 import { connectApplication } from './application.ts';
 import { openBrowser } from './browser.ts';
-import { startStack } from './stack.ts';
 
 /** `npm run screenshot` makes the README's picture of the dashboard, during a failover. */
 const FILE = join(import.meta.dirname, '../../docs/dashboard.png');
@@ -18,7 +18,7 @@ async function useUntilClosed(connection: Connection): Promise<void> {
   }
 }
 
-const [stack, browser] = await Promise.all([startStack(), openBrowser()]);
+const [stack, browser] = await Promise.all([TestStack.start(), openBrowser()]);
 try {
   const viewport = { width: 1440, height: 900 };
   const page = await browser.newPage({ viewport, colorScheme: 'light' });

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { after, before, test, type TestContext } from 'node:test';
+import { before, test, type TestContext } from 'node:test';
 import type { Connection } from 'mysql2/promise';
 import { USERS } from '../../common/names.ts';
 import { argvOf, run as runProgram } from '../../common/run.ts';
@@ -8,26 +8,24 @@ import { testPrograms, type TestMember } from '../../testing/servers.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { waitFor } from '../../testing/wait.ts';
 import { integer, join } from '../protocol/packets.ts';
-import { GatewayBed, SHOP } from '../testing/bed.ts';
+import { SHOP } from '../testing/bed.ts';
 import { BinlogClient, CDC } from '../testing/binlog-client.ts';
 import { outcomeOf, rows, run, value } from '../testing/queries.ts';
+import { bed } from '../testing/shared-bed.ts';
 import { TYPE } from './events.ts';
 import { REPLICATION } from './request.ts';
 
 const OPTIONS = { timeout: 180_000 };
 
-let bed: GatewayBed;
 let shop: Connection;
 
 before(async () => {
-  bed = await GatewayBed.start();
   await bed.asRoot(`SET ROLE ALL; CREATE USER ${CDC.user} IDENTIFIED BY '${CDC.password}';
     GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO ${CDC.user};
     CREATE TABLE shop.entry (token VARCHAR(40) PRIMARY KEY, filler LONGBLOB)`);
   await bed.startGateway(0);
   shop = await bed.connect();
 });
-after(() => bed.stop());
 
 const insert = (token: string, filler = 'NULL'): string =>
   `INSERT INTO entry VALUES ('<<${token}>>', ${filler})`;
@@ -43,7 +41,6 @@ async function connect(t: TestContext, port = bed.port, account = CDC): Promise<
 
 async function rootOn(t: TestContext, member: TestMember): Promise<Connection> {
   const root = await member.connectAsRoot();
-  root.on('error', () => undefined);
   t.after(() => root.destroy());
   return run(root, 'SET ROLE ALL');
 }

@@ -30,6 +30,18 @@ export const SHOP = {
   database: 'shop',
 };
 
+export const gatewayOf = ({ threadId }: Connection): number =>
+  (threadId - FIRST_CONNECTION_ID) >> 24;
+
+/** Connects until the kernel picks this one of the gateways that share a port. */
+export async function connectThrough(index: number, connect: () => Promise<Connection>) {
+  for (;;) {
+    const connection = await connect();
+    if (gatewayOf(connection) === index) return connection;
+    connection.destroy();
+  }
+}
+
 /** Three members, an operator, and gateway processes on one pair of ports. */
 export class GatewayBed {
   readonly cluster: TestCluster;
@@ -117,13 +129,8 @@ export class GatewayBed {
     return connection;
   }
 
-  /** Through one of the gateways that share the port. */
-  async connectTo(index: number): Promise<Connection> {
-    for (;;) {
-      const connection = await this.connect();
-      if ((connection.threadId - FIRST_CONNECTION_ID) >> 24 === index) return connection;
-      connection.destroy();
-    }
+  connectTo(index: number): Promise<Connection> {
+    return connectThrough(index, () => this.connect());
   }
 
   /** Waits until the cluster is healthy. */

@@ -1,17 +1,9 @@
+import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Connection, ResultSetHeader } from 'mysql2/promise';
-import type { GatewayBed } from './bed.ts';
+import type { Connection, ResultSetHeader, RowDataPacket } from 'mysql2/promise';
 
-export interface Tally {
-  readonly acknowledged: number;
-  readonly errors: readonly string[];
-  readonly lost: number;
-  readonly duplicated: number;
-  /** Rows whose ID is not the one that the client was told. */
-  readonly wrongIds: number;
-}
-
+type Row = RowDataPacket & { id: number; token: string };
 type Write = (connection: Connection, table: string, token: string) => Promise<number>;
 
 const insert: Write = async (connection, table, token) =>
@@ -29,13 +21,14 @@ const inTransaction: Write = async (connection, table, token) => {
 
 /**
  * Starts clients that never reconnect and never retry. By default, each has a table of its own.
- * @returns stops them, and compares what they were told with the primary's rows
+ * @returns stops them, and asserts that none got an error, and that the primary has each write
+ * once, under the ID that its client was told
  */
 export async function startWriters(
-  bed: Pick<GatewayBed, 'connect' | 'asRoot'>,
+  connect: () => Promise<Connection>,
   prefix: string,
   tableCount = Infinity,
-): Promise<() => Promise<Tally>> {
+): Promise<() => Promise<void>> {
   const told = new Map<string, number>();
   const errors: string[] = [];
   const stopping = new AbortController();
@@ -44,7 +37,7 @@ export async function startWriters(
   const running: Promise<unknown>[] = [];
   for (const [index, write] of writes.entries()) {
     const table = `${prefix}${index % tableCount}`;
-    const connection = await bed.connect();
+    const connection = await connect();
     await connection.query(
       `CREATE TABLE IF NOT EXISTS ${table} (id INT PRIMARY KEY AUTO_INCREMENT, token CHAR(36))`,
     );
@@ -61,14 +54,15 @@ export async function startWriters(
     stopping.abort();
     await Promise.all(running);
     const all = tables.map((table) => `SELECT id, token FROM shop.${table}`).join(' UNION ALL ');
-    const rows = (await bed.asRoot(all)) as readonly { id: number; token: string }[];
+    const [rows] = await (await connect()).query<Row[]>(all);
     const tokens = new Set(rows.map(({ token }) => token));
-    return {
-      acknowledged: told.size,
+    const problems = {
       errors,
       lost: [...told.keys()].filter((token) => !tokens.has(token)).length,
       duplicated: rows.length - tokens.size,
       wrongIds: rows.filter(({ id, token }) => told.get(token) !== id).length,
     };
+    assert.deepEqual(problems, { errors: [], lost: 0, duplicated: 0, wrongIds: 0 });
+    assert.notEqual(told.size, 0);
   };
 }

@@ -11,8 +11,8 @@ import {
   replaceCertificateUnderLoad,
 } from '../../service/access/testing/scenarios.ts';
 import { ask } from '../../service/testing/http.ts';
-import { asEnvironment, freeConfig, runCli, startCli } from '../../testing/cli.ts';
 import { temporaryDirectory } from '../../testing/directory.ts';
+import { set, TestStack } from '../../testing/stack.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { waitFor } from '../../testing/wait.ts';
 import { pathsIn } from './stack/layout.ts';
@@ -20,8 +20,8 @@ import { pathsIn } from './stack/layout.ts';
 /** A directory with settings, a certificate and tokens. */
 async function prepare() {
   const directory = temporaryDirectory('holdfast-edge-');
-  const config = await freeConfig();
-  const httpsPort = config.httpPort + 1;
+  const local = await TestStack.create({ env: { INIT_CWD: directory, LOG_LEVEL: 'debug' } });
+  const httpsPort = local.config.httpPort + 1;
   const write = (name: string, text: string) => writeFileSync(join(directory, name), text);
   const writePair = ({ certificate, key }: Certified) => {
     write('cert.pem', certificate);
@@ -34,29 +34,23 @@ async function prepare() {
   );
   write('tokens.txt', FIRST_TOKENS);
   writePair(issue());
-  const env = { ...asEnvironment(config), INIT_CWD: directory, LOG_LEVEL: 'debug' };
-  return { data: join(directory, 'data'), config, httpsPort, env, write, writePair };
+  return { local, httpsPort, write, writePair };
 }
 
 test('a start is refused for an expired certificate, before any process runs', async () => {
-  const { data, env, writePair } = await prepare();
+  const { local, writePair } = await prepare();
   writePair(issue(-0.5));
-  const { code, stderr } = await runCli(['start', '--data', data], env);
+  const { code, stderr } = await local.run('start');
   assert.notEqual(code, 0);
   assert.match(stderr, /cert\.pem expired at .*Renew it/);
-  assert.equal(existsSync(pathsIn(data).process('mysql-0')), false);
+  assert.equal(existsSync(pathsIn(local.dataDir).process('mysql-0')), false);
 });
 
 slowTest('a local stack with HTTPS and tokens', { timeout: 230_000 }, async (t) => {
-  const { data, config, httpsPort, env, write, writePair } = await prepare();
-  const cli = startCli(['start', '--data', data], env);
-  t.after(async () => {
-    cli.child.kill('SIGTERM');
-    await cli.ended;
-  });
-  await waitFor('the first write', async () => cli.output().includes('ready in'), 150_000, 200);
-  const { logs, log } = pathsIn(data);
-  const url = `http://127.0.0.1:${config.httpPort}`;
+  const { local, httpsPort, write, writePair } = await prepare();
+  t.after(local.kill);
+  const { url } = await local.start();
+  const { logs, log } = pathsIn(local.dataDir);
   const stack: SecuredStack = {
     httpUrls: [url],
     httpsUrls: [`https://127.0.0.1:${httpsPort}`],
@@ -88,9 +82,7 @@ slowTest('a local stack with HTTPS and tokens', { timeout: 230_000 }, async (t) 
   await t.test(
     'after a reload that opens the API, a rebound website still cannot write',
     async () => {
-      const opened = ['--set', 'api.auth=none', '--set', 'api.tokensFile=null'];
-      const { code, stderr } = await runCli(['reload', '--data', data, ...opened]);
-      assert.equal(code, 0, stderr);
+      await local.output('reload', ...set('api.auth=none', 'api.tokensFile=null'));
       const post = async (headers: Record<string, string>) =>
         (await ask(url, '/api/property', { method: 'POST', body: { address: 'a' }, headers }))
           .status;

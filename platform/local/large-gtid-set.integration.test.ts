@@ -1,70 +1,26 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
+import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
-import { fetchJson } from '../../common/http.ts';
 import { DATABASE } from '../../common/names.ts';
-import { signalGroup } from '../../common/processes.ts';
 import { startLoad } from '../../service/testing/load.ts';
-import {
-  type RunningCli,
-  asEnvironment,
-  freeConfig,
-  startCli,
-  stdoutOf,
-} from '../../testing/cli.ts';
+import { startCli, stdoutOf } from '../../testing/cli.ts';
 import { temporaryDirectory } from '../../testing/directory.ts';
 import { MANY_TAGS } from '../../testing/gtids.ts';
 import { value } from '../../testing/replication.ts';
-import { connectAsRoot } from '../../testing/stack.ts';
+import { connectAsRoot, TestStack } from '../../testing/stack.ts';
 import { slowTest } from '../../testing/tiers.ts';
-import { waitFor } from '../../testing/wait.ts';
-import type { StackStatus } from '../status/view.ts';
-import { portsFrom } from './stack/layout.ts';
 
 /* An installation with 25,000 GTID tags, run by the CLI and so with its real heap limits. */
 
-const WAIT_MS = 180_000;
-const directory = temporaryDirectory('holdfast-tags-');
-const original = join(directory, 'original');
-const config = await freeConfig();
-const WITH_BACKUPS = { ...asEnvironment(config), BACKUP_REPOSITORY: join(directory, 'backups') };
+const BACKUPS = { BACKUP_REPOSITORY: join(temporaryDirectory('holdfast-tags-'), 'backups') };
+const stack = await TestStack.create();
 
-let running: RunningCli | undefined;
-
-const status = async (): Promise<StackStatus> =>
-  (await fetchJson(portsFrom(config.basePort).supervisor, '/status', 10_000)) as StackStatus;
-
-/** @returns the first status that meets the condition */
-async function until(what: string, isMet: (now: StackStatus) => boolean): Promise<StackStatus> {
-  let now: StackStatus | undefined;
-  await waitFor(what, async () => isMet((now = await status())), WAIT_MS, 1000);
-  assert.ok(now);
-  return now;
-}
-
-const isHealthy = ({ operator, readySeconds }: StackStatus): boolean =>
-  readySeconds !== null &&
-  operator?.situation === 'healthy' &&
-  operator.members.every(({ role, counts }) => counts && ['primary', 'replica'].includes(role));
-
-const primary = async (): Promise<string> =>
-  (await until('a healthy cluster', isHealthy)).operator?.primary ?? '';
-
-async function start(data: string, env = asEnvironment(config)): Promise<void> {
-  running = startCli(['start', '--data', data], env);
-  await primary();
-}
-
-async function stop(): Promise<void> {
-  running?.child.kill('SIGTERM');
-  await running?.ended;
-}
-
-const holdfast = (...args: readonly string[]) => stdoutOf(startCli(args, WITH_BACKUPS));
+const primary = async (): Promise<string> => (await stack.healthy()).operator?.primary ?? '';
 
 async function asRoot<T>(member: string, work: (root: Connection) => Promise<T>): Promise<T> {
-  using root = await connectAsRoot(original, member, { multipleStatements: true });
+  using root = await connectAsRoot(stack.dataDir, member, { multipleStatements: true });
   await root.query(`USE ${DATABASE}`);
   return await work(root);
 }
@@ -82,10 +38,9 @@ async function addTags(member: string): Promise<void> {
 
 async function failOver(): Promise<void> {
   const old = await primary();
-  const pid = (await status()).processes.find(({ name }) => name === old)?.pid;
-  assert.ok(pid);
-  signalGroup(pid, 'SIGKILL');
-  await until('another primary', (now) => isHealthy(now) && now.operator?.primary !== old);
+  stack.signal(old, 'SIGKILL');
+  await stack.until('another primary', ({ operator }) => (operator?.primary ?? old) !== old);
+  await stack.healthy();
 }
 
 /** Gives a replica an errant transaction, and waits until its data is replaced. */
@@ -95,42 +50,47 @@ async function reseed(): Promise<void> {
     await root.query(`SET gtid_next = '${crypto.randomUUID()}:1'; BEGIN; COMMIT`);
     return value<string>(root, 'SELECT @@server_uuid');
   });
-  await until(
+  await stack.until(
     'the re-seed',
-    (now) => isHealthy(now) && !now.operator?.members.some((one) => one.serverUuid === uuid),
+    ({ operator }) =>
+      (operator?.members.find(({ name }) => name === replica)?.serverUuid ?? uuid) !== uuid,
   );
+  await stack.healthy();
 }
 
 /** Members are left out: a kill and a re-seed restart them. */
-async function assertNoRestarts(): Promise<void> {
-  const { processes } = await status();
+async function assertNoRestarts(of = stack): Promise<void> {
+  const { processes } = await of.healthy();
   const restarted = processes.filter(({ kind, restarts }) => kind !== 'mysql' && restarts > 0);
   assert.deepEqual(restarted, []);
 }
 
 /** Restores and starts a new installation. @returns the addresses in it */
-async function restored(name: string, ...target: readonly string[]): Promise<Set<string>> {
-  const data = join(directory, name);
-  await holdfast('restore', '--data', data, '--of', original, ...target);
-  await start(data);
-  const query = (sql: string): Promise<string> =>
-    holdfast('mysql', '--data', data, '-N', '-e', sql);
+async function restored(t: TestContext, ...target: readonly string[]): Promise<Set<string>> {
+  const copy = await TestStack.create();
+  t.after(copy.stop);
+  await stdoutOf(
+    startCli(['restore', '--data', copy.dataDir, '--of', stack.dataDir, ...target], BACKUPS),
+  );
+  await copy.start();
+  await copy.healthy();
+  const query = (sql: string): Promise<string> => copy.output('mysql', '-N', '-e', sql);
   const tags = new Set((await query('SELECT @@global.gtid_executed')).split(':'));
   assert.equal(MANY_TAGS.filter((tag) => tags.has(tag)).length, 25_000);
   const addresses = await query(`SELECT address FROM ${DATABASE}.property`);
-  await assertNoRestarts();
-  await stop();
+  await assertNoRestarts(copy);
+  await copy.stop();
   return new Set(addresses.split('\n'));
 }
 
 const LIMIT = { timeout: 900_000 };
 
 slowTest('with 25,000 GTID tags, it fails over, backs up and restores', LIMIT, async (t) => {
-  t.after(stop);
+  t.after(stack.stop);
   const written = new Set<string>();
   async function underLoad(what: string, work: () => Promise<unknown>): Promise<void> {
     const size = { writers: 2, readers: 2, pauseMs: 100 };
-    const end = startLoad([`http://127.0.0.1:${config.httpPort}`], size);
+    const end = startLoad([stack.url], size);
     try {
       await work();
     } finally {
@@ -143,20 +103,21 @@ slowTest('with 25,000 GTID tags, it fails over, backs up and restores', LIMIT, a
     for (const address of acknowledged) written.add(address);
   }
 
-  await start(original);
+  await stack.start();
   await addTags(await primary());
-  await primary();
   await assertNoRestarts();
-  await stop();
+  await stack.stop();
 
-  await start(original, WITH_BACKUPS);
+  Object.assign(stack.env, BACKUPS);
+  await stack.start();
+  await stack.healthy();
   await underLoad('full backup', async () => {
-    await until('a verified backup', ({ backup }) => typeof backup?.provenAt === 'string');
+    await stack.until('a verified backup', ({ backup }) => typeof backup?.provenAt === 'string');
   });
   await underLoad('failover', failOver);
-  await underLoad('switchover', () => holdfast('switchover', '--data', original).then(primary));
+  await underLoad('switchover', () => stack.output('switchover').then(primary));
   await underLoad('re-seed', reseed);
-  assert.ok((await holdfast('status', '--data', original)).length < 20_000);
+  assert.ok((await stack.output('status')).length < 20_000);
 
   const beforeLate = new Date().toISOString();
   await sleep(10);
@@ -164,13 +125,13 @@ slowTest('with 25,000 GTID tags, it fails over, backs up and restores', LIMIT, a
     INSERT INTO property (address) VALUES ('late')`;
   await asRoot(await primary(), (root) => root.query(insert));
   const afterLate = new Date().toISOString();
-  await until('the upload', ({ backup }) => (backup?.restorableUntil ?? '') > afterLate);
+  await stack.until('the upload', ({ backup }) => (backup?.restorableUntil ?? '') > afterLate);
   await assertNoRestarts();
-  await stop();
+  await stack.stop();
 
   const missingIn = (found: Set<string>): string[] => [...written].filter((one) => !found.has(one));
-  const earlier = await restored('earlier', '--at', beforeLate);
+  const earlier = await restored(t, '--at', beforeLate);
   assert.deepEqual([missingIn(earlier), earlier.has('late')], [[], false]);
-  const newest = await restored('newest');
+  const newest = await restored(t);
   assert.deepEqual([missingIn(newest), newest.has('late')], [[], true]);
 });

@@ -2,67 +2,23 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { createConnection, type RowDataPacket } from 'mysql2/promise';
-import { USERS } from '../../common/names.ts';
 import { startLoad } from '../../service/testing/load.ts';
-import { asEnvironment, freeConfig, runCli, startCli, type RunningCli } from '../../testing/cli.ts';
 import { temporaryDirectory } from '../../testing/directory.ts';
-import { waitFor } from '../../testing/wait.ts';
-import { requireStatus } from './commands/running.ts';
-import type { LocalConfig } from './stack/config.ts';
-import { readSecrets } from './stack/data-folder.ts';
-import { membersFrom, pathsIn, portsFrom } from './stack/layout.ts';
+import { TestStack } from '../../testing/stack.ts';
+import { portsFrom } from './stack/layout.ts';
 
 const directory = temporaryDirectory('holdfast-reload-');
-const [data, file] = [join(directory, 'data'), join(directory, 'holdfast.yaml')];
-let config: LocalConfig;
-let stack: RunningCli;
-
+const file = join(directory, 'holdfast.yaml');
 const write = (settings: string) => writeFileSync(file, `platforms: [local]\n${settings}`);
-const holdfast = (...args: string[]) => runCli([...args, '--data', data]);
+write('mysql:\n  config:\n    max_connections: 400\n');
+
+const stack = await TestStack.create({ env: { INIT_CWD: directory } });
+const { config, dataDir: data, run: holdfast, healthy } = stack;
+before(() => stack.start().then(healthy));
+after(stack.kill);
+
 const pids = async () =>
-  Object.fromEntries((await requireStatus(data)).processes.map(({ name, pid }) => [name, pid]));
-const healthy = () =>
-  waitFor(
-    'a healthy stack',
-    async () => {
-      const { operator, processes, readySeconds } = await requireStatus(data);
-      return (
-        readySeconds !== null &&
-        operator?.situation === 'healthy' &&
-        operator.members.every(({ counts }) => counts) &&
-        processes.every(({ state }) => state === 'running')
-      );
-    },
-    90_000,
-    200,
-  );
-
-function onAllMembers(expression: string) {
-  const login = {
-    user: USERS.operator,
-    password: readSecrets(pathsIn(data).secrets).mysql.operator,
-  };
-  return Promise.all(
-    membersFrom(config.basePort).map(async ({ host, adminPort: port }) => {
-      await using connection = await createConnection({ host, port, ...login });
-      const [[row]] = await connection.query<RowDataPacket[]>(`SELECT ${expression} AS value`);
-      return row?.['value'] as unknown;
-    }),
-  );
-}
-
-before(async () => {
-  config = await freeConfig();
-  write('mysql:\n  config:\n    max_connections: 400\n');
-  stack = startCli(['start', '--data', data], { ...asEnvironment(config), INIT_CWD: directory });
-  await healthy();
-});
-
-after(async () => {
-  stack.child.kill('SIGTERM');
-  await stack.ended;
-});
+  Object.fromEntries((await stack.status()).processes.map(({ name, pid }) => [name, pid]));
 
 test('an invalid configuration changes no process', async () => {
   const running = await pids();
@@ -83,11 +39,11 @@ test('an invalid configuration changes no process', async () => {
   );
   assert.equal(unauthorized.status, 401);
   assert.deepEqual(await pids(), running);
-  assert.deepEqual(await onAllMembers('@@max_connections'), [400, 400, 400]);
+  await stack.assertEverywhere('SELECT @@max_connections', ['400']);
 });
 
 test('a member that does not start with the new options is rolled back', async () => {
-  const primary = (await requireStatus(data)).operator?.primary ?? '';
+  const primary = (await stack.status()).operator?.primary ?? '';
   const running = await pids();
   // mysqld only resolves this at a real start.
   write('mysql.config.default_time_zone: "+99:00"');
@@ -98,11 +54,11 @@ test('a member that does not start with the new options is rolled back', async (
   const now = await pids();
   assert.equal(Object.keys(now).filter((name) => now[name] !== running[name]).length, 1);
   assert.equal(now[primary], running[primary]);
-  assert.deepEqual(await onAllMembers('@@max_connections'), [400, 400, 400]);
+  await stack.assertEverywhere('SELECT @@max_connections', ['400']);
 });
 
 test('changes are applied under load, the primary last, without a failed request', async (t) => {
-  const { url, operator } = await requireStatus(data);
+  const { url, operator } = await stack.status();
   const primary = operator?.primary ?? '';
   write(String.raw`logLevel: warn
 redis: { maxMemoryMiB: 32 }
@@ -134,16 +90,11 @@ mysql:
     'Reloaded. Processes updated: 11.',
     '',
   ]);
-  const expected = String.raw`1000 1 DO "a # \\ b"`;
-  assert.deepEqual(
-    await onAllMembers("CONCAT_WS(' ', @@max_connections, @@slow_query_log, @@init_connect)"),
-    [expected, expected, expected],
-  );
-  await waitFor('all acknowledged rows on every member', async () =>
-    (await onAllMembers('(SELECT COUNT(*) FROM holdfast.property)')).every(
-      (count) => count === acknowledged.length,
-    ),
-  );
+  const variables = 'SELECT @@max_connections, @@slow_query_log, @@init_connect';
+  await stack.assertEverywhere(variables, [String.raw`1000 1 DO "a # \\ b"`]);
+  await stack.assertEverywhere('SELECT COUNT(*) FROM holdfast.property', [
+    `${acknowledged.length}`,
+  ]);
   assert.match(readFileSync(join(data, 'redis-2/redis.conf'), 'utf8'), /^maxmemory 32mb$/m);
   assert.equal((await holdfast('reload')).stdout, 'All processes are up to date.\n');
 });

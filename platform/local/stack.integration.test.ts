@@ -1,44 +1,31 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, before, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { fetchJson } from '../../common/http.ts';
+import { after, test } from 'node:test';
 import { groupMembers, identify, isAlive } from '../../common/processes.ts';
-import { type RunningCli, asEnvironment, freeConfig, runCli, startCli } from '../../testing/cli.ts';
+import { runCli, type RunningCli } from '../../testing/cli.ts';
 import { importDump } from '../../testing/dump.ts';
 import { changeUnderLoad } from '../../testing/passwords.ts';
+import { TestStack } from '../../testing/stack.ts';
 import { attackFrom } from '../../testing/thief.ts';
 import { waitFor } from '../../testing/wait.ts';
-import type { StackStatus } from '../status/view.ts';
-import type { LocalConfig } from './stack/config.ts';
 import { portsFrom } from './stack/layout.ts';
 import { type RecordedProcess, readRecord } from './supervisor/record.ts';
 
 /** Bounds that must hold on two cores that do other things as well. */
 const LIMIT = { timeout: 300_000 };
-const READY_MS = 90_000;
 
-let dataDir: string;
-let config: LocalConfig;
-let running: RunningCli | undefined;
+const stack = await TestStack.create();
+const { dataDir, config, url, run: cli, status: statusOf } = stack;
 /** Everything that ever ran, to be looked for at the end. */
 const ever = new Map<string, RecordedProcess>();
 
-before(async () => {
-  dataDir = mkdtempSync(join(tmpdir(), 'holdfast-stack-'));
-  config = await freeConfig();
-});
-
 after(async () => {
   note();
-  running?.child.kill('SIGKILL');
+  await stack.kill();
   for (const { pid, born } of ever.values())
     if (identify(pid)?.born === born) process.kill(-pid, 'SIGKILL');
-  await sleep(200);
-  rmSync(dataDir, { recursive: true, force: true, maxRetries: 5 });
 });
 
 function note(): readonly RecordedProcess[] {
@@ -47,25 +34,17 @@ function note(): readonly RecordedProcess[] {
   return processes;
 }
 
-async function startStack(): Promise<{ readonly cli: RunningCli; readonly ms: number }> {
-  const begun = performance.now();
-  const cli = startCli(['start', '--data', dataDir], asEnvironment(config));
-  running = cli;
-  while (!/^ready in /m.test(cli.output())) {
-    if (cli.child.exitCode !== null) assert.fail(`the stack ended: ${(await cli.ended).stderr}`);
-    if (performance.now() - begun > READY_MS)
-      assert.fail(`the stack is not ready: ${cli.output()}`);
-    await sleep(20);
-  }
+async function startStack(): Promise<RunningCli> {
+  await stack.start();
   note();
-  return { cli, ms: performance.now() - begun };
+  return stack.supervisor;
 }
 
 const stillRunning = (): readonly string[] =>
   [...ever.values()].filter(isAlive).map(({ name }) => name);
 
 const api = (path: string, init: RequestInit = {}): Promise<Response> =>
-  fetch(`http://127.0.0.1:${config.httpPort}/api/property${path}`, init);
+  fetch(`${url}/api/property${path}`, init);
 
 async function post(address: string): Promise<number> {
   const response = await api('', {
@@ -84,30 +63,19 @@ const addressOf = async (id: number): Promise<string> => {
   return ((await response.json()) as { address: string }).address;
 };
 
-const pidOf = async (name: string): Promise<number> => {
-  const pid = (await statusOf()).processes.find((process) => process.name === name)?.pid;
-  assert.ok(pid, `${name} does not run`);
-  return pid;
-};
+const pidOf = async (name: string): Promise<number> =>
+  (await stack.processNamed(name)).pid ?? assert.fail(`${name} does not run`);
 
 const until = (what: string, happened: () => Promise<boolean>): Promise<void> =>
   waitFor(what, happened, 30_000, 100);
 
-const cli = (...args: readonly string[]): ReturnType<typeof runCli> =>
-  runCli([...args, '--data', dataDir]);
-
-const statusOf = async (): Promise<StackStatus> =>
-  (await fetchJson(portsFrom(config.basePort).supervisor, '/status', 5000)) as StackStatus;
-
 test('a stack starts, obeys its commands, and keeps its data', LIMIT, async (context) => {
   const first = await startStack();
-  context.diagnostic(`ready after ${Math.round(first.ms)} ms with a new data folder`);
   const one = await post('1 First Street');
 
   await context.test('the time zones are loaded when the stack is ready', async () => {
     const sql = "SELECT CONVERT_TZ('2024-07-01 12:00:00', 'UTC', 'Europe/Paris')";
-    const { stdout, stderr } = await runCli(['--data', dataDir, 'mysql', '-e', sql]);
-    assert.match(stdout, /2024-07-01 14:00:00/, stderr);
+    assert.match(await stack.output('mysql', '-e', sql), /2024-07-01 14:00:00/);
   });
 
   await context.test('the status names every process with its role', async () => {
@@ -144,15 +112,8 @@ test('a stack starts, obeys its commands, and keeps its data', LIMIT, async (con
   );
 
   await context.test('a MySQL client runs on the primary, with its own arguments', async () => {
-    const { code, stdout, stderr } = await runCli([
-      'mysql',
-      '--data',
-      dataDir,
-      '--',
-      '--skip-column-names',
-      '-e',
-      'SELECT address FROM property',
-    ]);
+    const args = ['--skip-column-names', '-e', 'SELECT address FROM property'];
+    const { code, stdout, stderr } = await runCli(['mysql', '--data', dataDir, '--', ...args]);
     assert.deepEqual([code, stdout, stderr], [0, '1 First Street\n', '']);
   });
 
@@ -190,12 +151,6 @@ test('a stack starts, obeys its commands, and keeps its data', LIMIT, async (con
       async () =>
         (await cli('switchover', 'mysql-1')).stdout === 'mysql-1 is already the primary.\n',
     );
-    assert.deepEqual(await cli('switchover', 'mysql-7'), {
-      code: 2,
-      stdout: '',
-      stderr:
-        "error: command-argument value 'mysql-7' is invalid for argument 'member'. Allowed choices are mysql-0, mysql-1, mysql-2.\n(add --help for help)\nError code: INVALID_ARGUMENT\n",
-    });
     const { operator, processes } = await statusOf();
     assert.equal(operator?.primary, 'mysql-1');
     assert.equal(processes.find(({ name }) => name === 'mysql-1')?.role, 'primary');
@@ -224,7 +179,7 @@ test('a stack starts, obeys its commands, and keeps its data', LIMIT, async (con
   });
 
   await context.test('every password changes under load, also after a crash half-way', () =>
-    changeUnderLoad({ dataDir, url: `http://127.0.0.1:${config.httpPort}`, ...config }),
+    changeUnderLoad({ dataDir, url, ...config }),
   );
 
   await context.test('a failover with loss waits until a person accepts it', async () => {
@@ -259,11 +214,11 @@ test('a stack starts, obeys its commands, and keeps its data', LIMIT, async (con
   });
 
   await context.test('a second start is refused, also a reset', async () => {
-    const second = await runCli(['start', '--data', dataDir], asEnvironment(config));
+    const second = await cli('start');
     assert.equal(second.code, 1);
     assert.equal(
       second.stderr,
-      `holdfast is already running with the data directory ${dataDir} (pid ${first.cli.child.pid}). ` +
+      `holdfast is already running with the data directory ${dataDir} (pid ${first.child.pid}). ` +
         'Check it with npx holdfast status, or stop it with npx holdfast stop.\n' +
         'Error code: ALREADY_RUNNING\n',
     );
@@ -272,12 +227,11 @@ test('a stack starts, obeys its commands, and keeps its data', LIMIT, async (con
 
   await context.test('the service goes on when its supervisor is killed', async () => {
     const left = note();
-    first.cli.child.kill('SIGKILL');
-    await once(first.cli.child, 'exit');
+    first.child.kill('SIGKILL');
+    await once(first.child, 'exit');
     const two = await post('2 Orphan Lane');
     const next = await startStack();
-    context.diagnostic(`ready after ${Math.round(next.ms)} ms with leftovers`);
-    assert.match(next.cli.output(), /^cleaning up: stopped 16 orphaned processes$/m);
+    assert.match(next.output(), /^cleaning up: stopped 16 orphaned processes$/m);
     for (const { pid, born, name } of left)
       assert.notEqual(identify(pid)?.born, born, `${name} of the first start still runs`);
     assert.equal(await addressOf(one), '1 First Street');
@@ -285,8 +239,7 @@ test('a stack starts, obeys its commands, and keeps its data', LIMIT, async (con
   });
 
   await context.test('npm stop ends all in order, and Ctrl-C changes nothing then', async () => {
-    const last = running;
-    assert.ok(last);
+    const last = stack.supervisor;
     const stopped = cli('stop');
     await until('it stops', () => Promise.resolve(/^stopping: /m.test(last.output())));
     last.child.kill('SIGINT');

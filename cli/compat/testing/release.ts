@@ -10,13 +10,12 @@ import {
   rmSync,
   symlinkSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { CACHE_DIR, ROOT } from '../../../common/paths.ts';
 import { run } from '../../../common/run.ts';
-import { runCli, startCli } from '../../../testing/cli.ts';
-import { reservePorts } from '../../../testing/ports.ts';
+import { asEnvironment, freeConfig, startCli } from '../../../testing/cli.ts';
+import { temporaryDirectory } from '../../../testing/directory.ts';
 import { waitFor } from '../../../testing/wait.ts';
 
 const START_MS = 120_000;
@@ -55,21 +54,13 @@ export async function checkOut(commit: string): Promise<string> {
 }
 
 /** A temporary directory with free ports, in which one stack runs at a time. */
-export async function openWorkspace(t: TestContext, settings: Readonly<Record<string, string>>) {
-  const directory = mkdtempSync(join(tmpdir(), 'holdfast-release-'));
-  const basePort = await reservePorts();
-  const url = `http://127.0.0.1:${basePort + 95}`;
-  const env: Record<string, string> = {
-    PORT: String(basePort + 95),
-    HOLDFAST_BASE_PORT: String(basePort),
-    BACKUP_REPOSITORY: '',
-    ...settings,
-  };
+export async function openWorkspace(t: TestContext) {
+  const directory = temporaryDirectory('holdfast-release-');
+  const config = await freeConfig();
+  const url = `http://127.0.0.1:${config.httpPort}`;
+  const env = asEnvironment(config);
   let stop = (): Promise<unknown> => Promise.resolve();
-  t.after(async () => {
-    await stop();
-    rmSync(directory, { recursive: true, force: true });
-  });
+  t.after(() => stop());
 
   /**
    * Stops the running stack, starts another, and waits until it serves reads.
@@ -140,7 +131,7 @@ export async function succeed(
   env: Readonly<Record<string, string>>,
   main?: string,
 ) {
-  const ended = await (main === undefined ? runCli(args, env) : startCli(args, env, main).ended);
+  const ended = await startCli(args, env, main).ended;
   assert.equal(ended.code, 0, `${args.join(' ')}: ${ended.stdout}${ended.stderr}`);
   return ended;
 }

@@ -6,13 +6,10 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { signalGroup } from '../../../common/processes.ts';
-import { TestStack } from '../../../import/testing/stack.ts';
 import { temporaryDirectory } from '../../../testing/directory.ts';
-import { killStack } from '../../../testing/stack.ts';
+import { TestStack } from '../../../testing/stack.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { waitFor } from '../../../testing/wait.ts';
-import type { ProcessView } from '../../status/process.ts';
-import { requireStatus } from '../commands/running.ts';
 import { pathsIn } from '../stack/layout.ts';
 
 /* One stack whose members are damaged from outside. Each test leaves it healthy. */
@@ -22,15 +19,10 @@ const WAIT_MS = 300_000;
 const MEMBERS = ['mysql-0', 'mysql-1', 'mysql-2'];
 
 // Commands in messages must work with any path.
-const folder = temporaryDirectory("holdfast o'repair-");
-const data = join(folder, 'data');
-const paths = pathsIn(data);
-let stack = await TestStack.start(data);
-after(() => killStack(data));
-
-const status = () => requireStatus(data);
-const processOf = async (name: string): Promise<ProcessView> =>
-  (await status()).processes.find((one) => one.name === name) ?? assert.fail(name);
+const stack = await TestStack.create({ dataDir: temporaryDirectory("holdfast o'repair-") });
+const paths = pathsIn(stack.dataDir);
+const { healthy, processNamed } = await stack.start();
+after(stack.kill);
 
 async function replicas(): Promise<readonly [string, string]> {
   const primary = await stack.primary();
@@ -48,23 +40,8 @@ const sql = (name: string, text: string) => stack.query(text, name);
 
 const ROWS = "SELECT COUNT(*) FROM shop.item WHERE text LIKE '%x'";
 
-const healthy = (): Promise<void> =>
-  waitFor(
-    'a healthy cluster',
-    async () => {
-      const { operator, processes } = await status();
-      assert.deepEqual(
-        processes.flatMap(({ problem }) => problem ?? []),
-        [],
-      );
-      assert.equal(operator?.situation, 'healthy');
-      const roles = operator.members.map(({ role }) => role);
-      assert.deepEqual(roles.sort(), ['primary', 'replica', 'replica']);
-      return true;
-    },
-    WAIT_MS,
-    300,
-  );
+const until = (what: string, holds: () => Promise<boolean>): Promise<void> =>
+  waitFor(what, holds, WAIT_MS, 300);
 
 /** Runs a shell command in a member's data directory. */
 const inData = (name: string, command: string): void =>
@@ -72,7 +49,7 @@ const inData = (name: string, command: string): void =>
 
 /** Damages members between two runs of their mysqld. */
 async function damage(names: readonly string[], command: string): Promise<void> {
-  const pids = await Promise.all(names.map(async (name) => (await processOf(name)).pid));
+  const pids = await Promise.all(names.map(async (name) => (await processNamed(name)).pid));
   for (const pid of pids) signalGroup(pid ?? assert.fail('mysqld does not run'), 'SIGSTOP');
   for (const name of names) inData(name, command);
   for (const pid of pids) signalGroup(pid ?? 0, 'SIGKILL');
@@ -82,7 +59,7 @@ const overwrite = (file: string, page = 0): string =>
   `yes damage | dd of=${file} bs=1024 seek=${page * 16} count=32 conv=notrunc 2>/dev/null`;
 
 const hasRows = (name: string): Promise<void> =>
-  waitFor(`the rows on ${name}`, async () => (await sql(name, ROWS))[0] === '500', WAIT_MS, 300);
+  until(`the rows on ${name}`, async () => (await sql(name, ROWS))[0] === '500');
 
 async function reseeded(name: string): Promise<void> {
   await waitFor(`a set-aside copy on ${name}`, async () => copiesOf(name).length > 0, WAIT_MS);
@@ -95,16 +72,11 @@ async function reseeded(name: string): Promise<void> {
 
 /** The line of `holdfast status` about a member's problem. */
 async function problemOf(name: string, expected: RegExp): Promise<string> {
-  await waitFor(
-    `a problem of ${name}`,
-    async () => {
-      assert.match((await processOf(name)).problem ?? '', expected);
-      return true;
-    },
-    WAIT_MS,
-    300,
-  );
-  const { stdout } = await stack.holdfast('status').ended;
+  await until(`a problem of ${name}`, async () => {
+    assert.match((await processNamed(name)).problem ?? '', expected);
+    return true;
+  });
+  const { stdout } = await stack.run('status');
   return (
     stdout.split('\n').find((line) => line.startsWith(name) && expected.test(line)) ??
     assert.fail(stdout)
@@ -134,22 +106,17 @@ test('the stack starts with a damaged former primary, and re-seeds it', LIMIT, a
   const primary = await stack.primary();
   await stack.stop();
   inData(primary, `${overwrite('ibdata1')}; echo '{' >mysql_upgrade_history`);
-  stack = await TestStack.startWith(stack.config, data);
+  await stack.start();
   await reseeded(primary);
 });
 
 test('re-seeds a replica that reads a corrupt page', LIMIT, async () => {
   const [name] = await replicas();
   await damage([name], overwrite('shop/item.ibd', 8));
-  await waitFor(
-    'the data to be set aside',
-    async () => {
-      await sql(name, ROWS).catch(() => undefined);
-      return copiesOf(name).length > 0;
-    },
-    WAIT_MS,
-    300,
-  );
+  await until('the data to be set aside', async () => {
+    await sql(name, ROWS).catch(() => undefined);
+    return copiesOf(name).length > 0;
+  });
   await reseeded(name);
 });
 
@@ -161,7 +128,7 @@ test('re-seeds a replica that starts without a tablespace', LIMIT, async () => {
 
 slowTest('keeps the data of a member whose port is in use', LIMIT, async () => {
   const [name] = await replicas();
-  const { pid, port } = await processOf(name);
+  const { pid, port } = await processNamed(name);
   const squatter = createServer((socket) => socket.destroy());
   signalGroup(pid ?? 0, 'SIGKILL');
   await waitFor(
