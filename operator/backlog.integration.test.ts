@@ -22,6 +22,7 @@ import { NEEDS_STRACE, traceSyncs } from './testing/syncs.ts';
 
 const LIMIT = { timeout: 170_000 };
 const TRACED = { ...LIMIT, skip: NEEDS_STRACE };
+const INSERT = "INSERT INTO holdfast.probe (value) VALUES ('backlog')";
 const MODE =
   "SELECT CONCAT(@@sync_relay_log, ' ', VARIABLE_VALUE) FROM performance_schema.global_status" +
   " WHERE VARIABLE_NAME = 'Rpl_semi_sync_replica_status'";
@@ -36,28 +37,15 @@ async function roles() {
 async function leaveBehind(primary: TestMember, replica: TestMember, count: number): Promise<void> {
   await operator.stop();
   await replica.run('STOP REPLICA IO_THREAD');
-  await Promise.all(
-    Array.from({ length: 10 }, async () => {
-      const connection = await primary.connect('operator');
-      for (let done = 0; done < count / 10; done += 1) {
-        await connection.query("INSERT INTO holdfast.probe (value) VALUES ('backlog')");
-      }
-      await connection.end();
-    }),
-  );
+  const inserts = Array<string>(count / 10).fill(INSERT);
+  await Promise.all(Array.from({ length: 10 }, () => primary.run(...inserts)));
 }
 
 test('a transaction of several statements costs a replica two syncs', TRACED, async () => {
   const { primary, first } = await roles();
   await sameEverywhere(cluster.members);
   const detach = await traceSyncs(first, 'relay');
-  const connection = await primary.connect('operator');
-  await connection.beginTransaction();
-  for (const text of ['a', 'b', 'c']) {
-    await connection.query('INSERT INTO holdfast.probe (value) VALUES (?)', [text]);
-  }
-  await connection.commit();
-  await connection.end();
+  await primary.run('BEGIN', INSERT, INSERT, INSERT, 'COMMIT');
   await sameEverywhere(cluster.members);
   assert.equal(await detach(), 2);
 });
@@ -90,13 +78,10 @@ test(
     await first.run('SET GLOBAL rpl_semi_sync_replica_enabled = OFF, GLOBAL sync_relay_log = 0');
     await first.run("START REPLICA IO_THREAD FOR CHANNEL ''");
     const connection = await first.connect('operator');
-    const heard = `SELECT LAST_HEARTBEAT_TIMESTAMP FROM performance_schema.replication_connection_status
+    const heard = `SELECT CAST(LAST_HEARTBEAT_TIMESTAMP AS CHAR) FROM performance_schema.replication_connection_status
     WHERE CHANNEL_NAME = ''`;
-    const earlier = String(await value(connection, `SELECT CAST((${heard}) AS CHAR)`));
-    await eventually(
-      'a heartbeat',
-      async () => String(await value(connection, `SELECT CAST((${heard}) AS CHAR)`)) !== earlier,
-    );
+    const earlier = await value(connection, heard);
+    await eventually('a heartbeat', async () => (await value(connection, heard)) !== earlier);
     const detach = await traceSyncs(first, 'relay');
     replaceOperator();
     await eventually('acknowledgements', async () => (await value(connection, MODE)) === '1 ON');

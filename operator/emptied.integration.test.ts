@@ -12,8 +12,17 @@ import {
   textsOf,
   wellAgain,
 } from './testing/cluster.ts';
-import { clientOf, rowsOn, sameEverywhere, startLoad, write } from './testing/load.ts';
-import { cluster, nothingLost, operator, replicas } from './testing/shared-cluster.ts';
+import { rowsOn, sameEverywhere } from './testing/load.ts';
+import {
+  cluster,
+  insertOn,
+  nothingLost,
+  observed,
+  operator,
+  replicas,
+  runningLoad,
+  within,
+} from './testing/shared-cluster.ts';
 
 const LIMIT = { timeout: 150_000 };
 
@@ -40,11 +49,7 @@ function bringBack(...members: readonly TestMember[]): void {
   for (const { name } of members) cluster.down.delete(name);
 }
 
-async function insert(value: string): Promise<void> {
-  const client = await clientOf(await primary(), cluster.passwords);
-  await write(client, value);
-  client.destroy();
-}
+const insert = async (value: string): Promise<void> => insertOn(await primary(), value);
 
 async function everywhere(value: string): Promise<void> {
   await wellAgain(operator, 60_000);
@@ -61,16 +66,10 @@ test('two wiped members and a slow third do not become a new cluster', LIMIT, as
   await takeDown(cluster, slow);
   await Promise.all(others.map(wipe));
   bringBack(...others);
-  await eventually(
-    'the operator to see the empty ones',
-    () =>
-      operator.loop
-        .observe()
-        .members.every(
-          ({ name, contact, status }) =>
-            name === slow.name || (contact.kind === 'answers' && status?.executed.size === 0),
-        ),
-    PATIENT,
+  await within(60_000, 'the operator to see the empty ones', () =>
+    others
+      .map(observed)
+      .every(({ contact, status }) => contact.kind === 'answers' && status?.executed.size === 0),
   );
   await sleep(1000);
   assert.equal(primaryOf(operator), undefined);
@@ -111,12 +110,12 @@ test(
     await insert('purged');
     await Promise.all(cluster.members.filter((one) => one !== victim).map(purgeBinlogs));
     bringBack(victim);
-    await eventually(
+    await within(
+      60_000,
       'the copy to begin',
       () =>
         operator.context.journal.events.at(-1)?.text.startsWith(`Re-seeding ${victim.name}`) ===
         true,
-      PATIENT,
     );
     assert.match(texts(), new RegExp(`${victim.name} lacks [\\d,]+ transactions?`));
     await sleep(100);
@@ -128,8 +127,7 @@ test(
 test('both replicas lose their data, and the first binlogs are gone', LIMIT, async () => {
   const source = await primary();
   await purgeBinlogs(source);
-  const load = startLoad(cluster);
-  await load.more();
+  const load = await runningLoad();
   const victims = cluster.members.filter((member) => member !== source);
   await Promise.all(victims.map(wipe));
   bringBack(...victims);
@@ -139,8 +137,7 @@ test('both replicas lose their data, and the first binlogs are gone', LIMIT, asy
 });
 
 test('after an outage of all members, any two go on without the last primary', LIMIT, async () => {
-  const load = startLoad(cluster);
-  await load.more();
+  const load = await runningLoad();
   const last = await primary();
   await Promise.all(cluster.members.map((member) => takeDown(cluster, member)));
   bringBack(...cluster.members.filter((one) => one !== last));

@@ -12,7 +12,7 @@ import {
   textsOf,
   wellAgain,
 } from './testing/cluster.ts';
-import { clientOf, rowsOn, startLoad, write } from './testing/load.ts';
+import { clientOf, rowsOn, write } from './testing/load.ts';
 import {
   cluster,
   nothingLost,
@@ -20,6 +20,7 @@ import {
   primary,
   replaceOperator,
   replicas,
+  runningLoad,
 } from './testing/shared-cluster.ts';
 
 const LIMIT = { timeout: 120_000 };
@@ -42,14 +43,11 @@ test('three empty members become a primary and two replicas', LIMIT, async () =>
   );
 });
 
-const [LEAVING, OUTDATED] = [
-  { leaving: true, outdated: true },
-  { leaving: false, outdated: true },
-];
+const LEAVING = { leaving: true, outdated: true };
+const OUTDATED = { leaving: false, outdated: true };
 
 test('a primary that is about to be stopped hands over to a renewed member', LIMIT, async () => {
-  const load = startLoad(cluster);
-  await load.more();
+  const load = await runningLoad();
   cluster.notices.set('mysql-1', OUTDATED).set('mysql-0', LEAVING);
   operator.loop.nudge();
   await eventually('a hand-over that is owed', () => operator.loop.isChangePending);
@@ -78,8 +76,7 @@ test('a change is pending until it is done, whatever half of it looks like', LIM
 });
 
 test('kill -9 of the primary: another takes over, the old one follows', LIMIT, async () => {
-  const load = startLoad(cluster);
-  await load.more();
+  const load = await runningLoad();
   const old = primary();
   await old.kill('SIGKILL');
   await load.more();
@@ -89,8 +86,7 @@ test('kill -9 of the primary: another takes over, the old one follows', LIMIT, a
 });
 
 test('the new primary is killed while the old one is on its way back', LIMIT, async () => {
-  const load = startLoad(cluster);
-  await load.more();
+  const load = await runningLoad();
   const first = primary();
   await first.kill('SIGKILL');
   await cluster.member(await anotherPrimary(operator, first.name)).kill('SIGKILL');
@@ -99,8 +95,7 @@ test('the new primary is killed while the old one is on its way back', LIMIT, as
 });
 
 test('SIGTERM of the primary is noticed without a timeout', LIMIT, async () => {
-  const load = startLoad(cluster);
-  await load.more();
+  const load = await runningLoad();
   const old = primary();
   const { length } = textsOf(operator);
   void old.kill('SIGTERM');
@@ -110,8 +105,7 @@ test('SIGTERM of the primary is noticed without a timeout', LIMIT, async () => {
 });
 
 test('all members are killed at once, and come back without help', LIMIT, async () => {
-  const load = startLoad(cluster);
-  await load.more();
+  const load = await runningLoad();
   await Promise.all(cluster.members.map((member) => member.kill('SIGKILL')));
   await load.more(20, { deadlineMs: 40_000, why: () => textsOf(operator) });
   await nothingLost(load);
@@ -141,12 +135,10 @@ test('a commit whose acknowledgement was lost ends, though nobody else writes', 
   const [away, left] = replicas();
   await operator.stop();
   await takeDown(cluster, away);
-  const connection = await left.connect('operator');
-  await connection.query("STOP REPLICA IO_THREAD FOR CHANNEL ''");
-  await connection.query('SET GLOBAL rpl_semi_sync_replica_enabled = OFF');
-  await connection.query("START REPLICA IO_THREAD FOR CHANNEL ''");
-  connection.destroy();
-  const client = await clientOf(source, cluster.passwords);
+  await left.run("STOP REPLICA IO_THREAD FOR CHANNEL ''");
+  await left.run('SET GLOBAL rpl_semi_sync_replica_enabled = OFF');
+  await left.run("START REPLICA IO_THREAD FOR CHANNEL ''");
+  const client = await clientOf(source);
   const hung = write(client, 'received-and-not-acknowledged');
   await eventually('the replica to have it', async () =>
     (await rowsOn(left)).has('received-and-not-acknowledged'),
@@ -191,11 +183,11 @@ test('rows of a transaction that was received in part are free again', LIMIT, as
   await old.kill('SIGKILL');
   for (const connection of [writer, ...readers]) connection.destroy();
   await anotherPrimary(operator, old.name);
-  const change = async (): Promise<void> => {
-    using client = await primary().connect('operator');
-    await client.query('SET SESSION innodb_lock_wait_timeout = 1');
-    await client.query('UPDATE holdfast.large SET n = 2 WHERE id % 100 = 1');
-  };
+  const change = () =>
+    primary().run(
+      'SET SESSION innodb_lock_wait_timeout = 1',
+      'UPDATE holdfast.large SET n = 2 WHERE id % 100 = 1',
+    );
   await waitFor('all rows to be free', () => change().then(() => true), 60_000);
   assert.match(textsOf(operator), /rolling back a partially received transaction/);
 });

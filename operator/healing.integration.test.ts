@@ -12,34 +12,28 @@ import {
   primaryOf,
   takeDown,
   wellAgain,
+  writeInto,
 } from './testing/cluster.ts';
 import { readKeptBinlogs } from './testing/kept-binlogs.ts';
 import { clientOf, rowsOn, sameEverywhere, startLoad, write } from './testing/load.ts';
 import {
   cluster,
+  insertOn,
   nothingLost,
   operator,
   primary,
   replaceOperator,
   replicas,
+  runningLoad,
+  watchEvents,
+  within,
 } from './testing/shared-cluster.ts';
 
 const LIMIT = { timeout: 150_000 };
 
 /** What has happened in this test so far. */
-const texts = (): string =>
-  operator.context.journal.events
-    .filter(({ at }) => at >= began)
-    .map(({ text }) => text)
-    .join('\n');
-let began = '';
-beforeEach(() => {
-  began = new Date().toISOString();
-});
-
-/** Somebody writes into a replica. */
-const writeInto = (member: TestMember, ...statements: readonly string[]): Promise<void> =>
-  member.run('SET GLOBAL super_read_only = OFF', ...statements, 'SET GLOBAL super_read_only = ON');
+let texts: () => string;
+beforeEach(() => void (texts = watchEvents()));
 
 /** GTIDs that mysqlbinlog reads in a member's kept binlogs. */
 async function keptBy(member: TestMember): Promise<string> {
@@ -62,17 +56,14 @@ test('a commit that hangs on an old primary fails, and is saved for a person', L
   const old = primary();
   await operator.stop();
   await fenceByHand(replicas(old), 2);
-  const client = await clientOf(old, cluster.passwords);
-  const hung = write(client, 'hung').then(
-    () => 'OK',
-    (error: unknown) => `failed: ${(error as Error).message}`,
-  );
+  const client = await clientOf(old);
+  const hung = outcomeOf(write(client, 'hung'));
   const observer = await old.connect('operator');
   await untilCommitHangs(observer);
   await observer.end();
   replaceOperator();
   await anotherPrimary(operator, old.name);
-  assert.match(await hung, /^failed/);
+  assert.notEqual(await hung, 'ok');
   await wellAgain(operator, 60_000);
   assert.match(texts(), /A new primary is needed: an earlier failover was interrupted/);
   const steps = [
@@ -127,8 +118,7 @@ test('an old primary that comes back can end an election that waits', LIMIT, asy
   const old = primary();
   const blockers = await Promise.all(lagging.map((member) => member.connect('operator')));
   for (const blocker of blockers) await blocker.query('LOCK TABLES holdfast.probe READ');
-  const load = startLoad(cluster);
-  await load.more();
+  const load = await runningLoad();
   const epoch = epochOf(operator) ?? 0;
   await old.kill('SIGKILL');
   await load.more(10, { why: texts });
@@ -139,13 +129,12 @@ test('an old primary that comes back can end an election that waits', LIMIT, asy
 });
 
 test('an election does not wait for the row locks of readers', LIMIT, async () => {
-  const blockers = await Promise.all(replicas().map((one) => clientOf(one, cluster.passwords)));
+  const blockers = await Promise.all(replicas().map((one) => clientOf(one)));
   for (const blocker of blockers) {
     await blocker.query('BEGIN');
     await blocker.query('SELECT * FROM holdfast.probe FOR SHARE');
   }
-  const load = startLoad(cluster);
-  await load.more();
+  const load = await runningLoad();
   const old = primary();
   await takeDown(cluster, old);
   await anotherPrimary(operator, old.name);
@@ -157,17 +146,15 @@ test('an election does not wait for the row locks of readers', LIMIT, async () =
 
 test('a replica with a broken applier gets a new copy of the data', LIMIT, async () => {
   const [victim] = replicas();
-  const writer = await clientOf(primary(), cluster.passwords);
+  const writer = await clientOf(primary());
   await write(writer, 'to-be-deleted');
   await eventually('the row there', async () => (await rowsOn(victim)).has('to-be-deleted'));
   const deletion = "DELETE FROM holdfast.probe WHERE value = 'to-be-deleted'";
   await writeInto(victim, 'SET SESSION sql_log_bin = 0', deletion);
   await writer.query(deletion);
   writer.destroy();
-  await eventually(
-    'the applier error to be seen',
-    () => /applier thread stopped|cannot apply/.test(texts()),
-    { why: texts },
+  await within(20_000, 'the applier error to be seen', () =>
+    /applier thread stopped|cannot apply/.test(texts()),
   );
   await wellAgain(operator, 60_000);
   await sameEverywhere(cluster.members);
@@ -175,9 +162,7 @@ test('a replica with a broken applier gets a new copy of the data', LIMIT, async
 
 test('a member whose data is half removed gets a new copy of the data', LIMIT, async () => {
   const [victim] = replicas();
-  const writer = await clientOf(primary(), cluster.passwords);
-  await write(writer, 'before-the-removal');
-  writer.destroy();
+  await insertOn(primary(), 'before-the-removal');
   await sameEverywhere(cluster.members);
   await operator.stop();
   // As giveUp() and the first phase of a CLONE leave it.
@@ -189,10 +174,9 @@ test('a member whose data is half removed gets a new copy of the data', LIMIT, a
     'DROP DATABASE holdfast',
   );
   replaceOperator();
-  await eventually('the re-seed', () => new RegExp(`${victim.name} was re-seeded`).test(texts()), {
-    deadlineMs: 60_000,
-    why: texts,
-  });
+  await within(60_000, 'the re-seed', () =>
+    new RegExp(`${victim.name} was re-seeded`).test(texts()),
+  );
   await wellAgain(operator, 60_000);
   assert.equal((await rowsOn(victim)).get('before-the-removal'), 1);
 });
@@ -207,7 +191,7 @@ test(
     await blocker.query('SET GLOBAL super_read_only = OFF');
     await blocker.query('LOCK TABLES holdfast.probe WRITE');
     const isClosed = async () => (await outcomeOf(blocker.query('DO 0'))) !== 'ok';
-    await eventually('the restart', isClosed, { why: texts });
+    await within(20_000, 'the restart', isClosed);
     blocker.destroy();
     cluster.down.delete(away.name);
     await wellAgain(operator, 60_000);
@@ -220,20 +204,14 @@ test('a write that only a relay log has survives kill -9 and the fence', LIMIT, 
   await operator.stop();
   await other.run("STOP REPLICA IO_THREAD FOR CHANNEL ''");
   await holder.run("STOP REPLICA SQL_THREAD FOR CHANNEL ''");
-  const client = await clientOf(old, cluster.passwords);
-  await write(client, 'only-in-a-relay-log');
-  client.destroy();
+  await insertOn(old, 'only-in-a-relay-log');
   await takeDown(cluster, old);
   await holder.kill('SIGKILL');
   replaceOperator();
-  await eventually(
-    'the row on a new primary',
-    async () => {
-      const name = primaryOf(operator);
-      return name !== undefined && (await rowsOn(cluster.member(name))).has('only-in-a-relay-log');
-    },
-    { deadlineMs: 90_000, why: () => JSON.stringify(operator.loop.decided) },
-  );
+  await within(90_000, 'the row on a new primary', async () => {
+    const name = primaryOf(operator);
+    return name !== undefined && (await rowsOn(cluster.member(name))).has('only-in-a-relay-log');
+  });
   cluster.down.delete(old.name);
   await wellAgain(operator, 60_000);
   for (const member of cluster.members)

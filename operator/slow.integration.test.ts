@@ -4,7 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { value } from '../testing/replication.ts';
 import { anotherPrimary, eventually, takeDown, wellAgain } from './testing/cluster.ts';
 import { sameEverywhere } from './testing/load.ts';
-import { cluster, operator, primary } from './testing/shared-cluster.ts';
+import { asRoot } from './testing/root.ts';
+import { cluster, observed, operator, primary, watchEvents } from './testing/shared-cluster.ts';
 import { NEEDS_STRACE, traceSyncs } from './testing/syncs.ts';
 
 const LIMIT = { timeout: 170_000 };
@@ -16,16 +17,11 @@ await primary().run('CREATE TABLE holdfast.slow (id INT AUTO_INCREMENT PRIMARY K
 async function begin() {
   const primary = cluster.member(await wellAgain(operator, 90_000));
   await sameEverywhere(cluster.members);
-  const since = new Date().toISOString();
   return {
     primary,
     replicas: cluster.members.filter((member) => member !== primary),
     connection: await primary.connect('operator', { database: 'holdfast' }),
-    events: () =>
-      operator.context.journal.events
-        .filter(({ at }) => at >= since)
-        .map(({ text }) => text)
-        .join('\n'),
+    events: watchEvents(),
   };
 }
 
@@ -83,21 +79,14 @@ test('root gets no OK from a deposed primary, however often it reconnects', LIMI
   const next = cluster.member(await anotherPrimary(operator, primary.name));
   const state = { acknowledged: 0, isOver: false };
   const write = async () => {
-    const root = await primary.connectAsRoot();
-    await root
-      .query("INSERT INTO holdfast.slow (data) VALUES ('root')")
-      .finally(() => root.destroy());
+    await asRoot(primary, "INSERT INTO holdfast.slow (data) VALUES ('root')");
     state.acknowledged += 1;
   };
   const writers = [1, 2, 3].map(async () => {
     while (!state.isOver) await write().catch(() => sleep(5));
   });
   await primary.thaw();
-  await eventually('its demotion', () =>
-    operator.loop
-      .observe()
-      .members.some(({ name, status }) => name === primary.name && status?.readOnly === true),
-  );
+  await eventually('its demotion', () => observed(primary).status?.readOnly === true);
   state.isOver = true;
   await Promise.all(writers);
   const count = "SELECT COUNT(*) FROM holdfast.slow WHERE data = 'root'";

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { MemberControl } from './mysql/control.ts';
 import { epochOf, eventually, textsOf, wellAgain } from './testing/cluster.ts';
 import { checkNothingLost, startLoad, type Load } from './testing/load.ts';
 import { spawnOperator, type OperatorProcess } from './testing/process.ts';
@@ -31,10 +32,7 @@ test('an operator dies during a failover, and the next one finishes it', LIMIT, 
     const mortal = cluster.operate(`dies after ${statements}`);
     const old = await wellAgain(mortal, 60_000);
     let left = statements;
-    const controls = mortal.context.controls as Map<
-      string,
-      ReturnType<typeof mortal.context.controls.get> & object
-    >;
+    const controls = mortal.context.controls as Map<string, MemberControl>;
     for (const [name, control] of controls) {
       controls.set(
         name,

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TestMember } from '../testing/servers.ts';
 import { slowTest } from '../testing/tiers.ts';
+import { waitFor } from '../testing/wait.ts';
 import { lastPrimary } from './decide/roles.ts';
 import { ordersOf } from './orders.ts';
 import {
@@ -14,7 +15,15 @@ import {
 } from './testing/cluster.ts';
 import { sameEverywhere, startLoad } from './testing/load.ts';
 import { asRoot, clientAsRoot, valueOnEach } from './testing/root.ts';
-import { cluster, nothingLost, operator, replaceOperator } from './testing/shared-cluster.ts';
+import {
+  cluster,
+  nothingLost,
+  observed,
+  operator,
+  replaceOperator,
+  replicas,
+  within,
+} from './testing/shared-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 /** Under load, a partially received transaction can delay each of two re-seeds by over a minute. */
@@ -24,8 +33,7 @@ const FOREIGN_GTIDS = 'aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1-7';
 const well = (): Promise<string> => wellAgain(operator, WELL_MS);
 const primary = (): TestMember =>
   cluster.member(lastPrimary(operator.loop.observe().members)?.name ?? '');
-const replica = (index = 0): TestMember =>
-  cluster.member(cluster.members.filter((one) => one !== primary())[index]?.name ?? '');
+const replica = (index: 0 | 1 = 0): TestMember => replicas(primary())[index];
 const order = async (path: string, body: object): Promise<string> =>
   (await ordersOf(operator.context, operator.loop)[path]?.(body))?.text ?? '';
 const decideOn = (verb: 'keep' | 'discard', { name }: TestMember): Promise<string> =>
@@ -35,19 +43,17 @@ const countOf = (id: number): string => `SELECT COUNT(*) FROM shop.item WHERE id
 
 /** Waits until the status is not healthy, and gives this reason. */
 const reported = (pattern: RegExp): Promise<void> =>
-  eventually(
+  within(
+    60_000,
     `the status to say ${String(pattern)}`,
     () =>
       operator.loop.decided?.situation !== 'healthy' &&
       pattern.test(`${operator.loop.decided?.reason} ${JSON.stringify(operator.loop.decided)}`),
-    { deadlineMs: 60_000, why: () => `${operator.loop.decided?.reason}\n${textsOf(operator)}` },
   );
 
 const refusedToWipe = ({ name }: TestMember): Promise<void> =>
-  eventually(
-    `the re-seed of ${name} to be refused`,
-    () => /an administrator must decide/.test(operator.loop.repairs.problem(name) ?? ''),
-    { deadlineMs: 60_000, why: () => textsOf(operator) },
+  within(60_000, `the re-seed of ${name} to be refused`, () =>
+    /an administrator must decide/.test(operator.loop.repairs.problem(name) ?? ''),
   );
 
 await asRoot(primary(), 'CREATE DATABASE shop; CREATE TABLE shop.item (id INT PRIMARY KEY)');
@@ -179,10 +185,7 @@ test('a re-seed copies names with backticks, and blocks a switchover', LIMIT, as
   await decideOn('discard', victim);
   await assert.rejects(order('/switchover', { to: victim.name }), /is waiting to be re-seeded/);
   cluster.down.clear();
-  await eventually('the re-seed', async () => (await uuid().catch(() => old)) !== old, {
-    deadlineMs: WELL_MS,
-    why: () => textsOf(operator),
-  });
+  await within(WELL_MS, 'the re-seed', async () => (await uuid().catch(() => old)) !== old);
   await well();
   assert.deepEqual(await everywhere('SELECT COUNT(*) FROM shop.`café ``x?`'), [1, 1, 1]);
   assert.deepEqual(await everywhere('SELECT COUNT(*) FROM `a``b`.plain'), [0, 0, 0]);
@@ -212,13 +215,13 @@ slowTest('MyISAM rows reach a replica whose copy is empty', LIMIT, async () => {
   await order('/pause', {});
   await Promise.all(cluster.members.map((member) => member.kill('SIGKILL')));
   await order('/resume', {});
-  await eventually(
+  await within(
+    WELL_MS,
     'all members to follow',
     () =>
       primaryOf(operator) !== undefined &&
       operator.loop.decided?.kind === 'nothing' &&
       !/unreachable/.test(operator.loop.decided.reason),
-    { deadlineMs: WELL_MS },
   );
   await asRoot(
     primary(),
@@ -227,39 +230,24 @@ slowTest('MyISAM rows reach a replica whose copy is empty', LIMIT, async () => {
   );
   await reported(/`shop`.`legacy` \(MyISAM, rows on/);
   // Each member's catalog is read on its own schedule, so a replica may be reported first.
-  await eventually(
+  await within(
+    WELL_MS,
     'the mark of the primary',
     () => lastPrimary(operator.loop.observe().members)?.status?.mark.state === 'held',
-    { deadlineMs: WELL_MS },
   );
   for (const member of cluster.members) await asRoot(member, 'SET ROLE ALL; RESET PERSIST');
 
   const victim = replica();
   const [oldUuid] = await valueOnEach([victim], 'SELECT @@server_uuid');
   await decideOn('discard', victim);
-  await eventually(
-    'the re-seed',
-    () =>
-      operator.loop
-        .observe()
-        .members.some(
-          ({ name, status }) =>
-            name === victim.name && status?.offline === false && status.serverUuid !== oldUuid,
-        ),
-    { deadlineMs: WELL_MS, why: () => `${operator.loop.decided?.reason}\n${textsOf(operator)}` },
-  );
+  await within(WELL_MS, 'the re-seed', () => {
+    const { status } = observed(victim);
+    return status?.offline === false && status.serverUuid !== oldUuid;
+  });
   assert.deepEqual(await valueOnEach([victim], 'SELECT COUNT(*) FROM shop.legacy'), [0]);
   await assert.rejects(order('/switchover', { to: victim.name }), /not InnoDB/);
 
-  await eventually(
-    'all members to answer the order',
-    () =>
-      decideOn('keep', primary()).then(
-        () => true,
-        () => false,
-      ),
-    { deadlineMs: WELL_MS },
-  );
+  await waitFor('all members to respond', () => decideOn('keep', primary()).then(Boolean), WELL_MS);
   await well();
   assert.deepEqual(await everywhere('SELECT COUNT(*) FROM shop.legacy'), [3, 3, 3]);
 });

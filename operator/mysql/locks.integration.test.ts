@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { after, afterEach, before, test } from 'node:test';
-import type { RowDataPacket } from 'mysql2/promise';
+import { after, afterEach, test } from 'node:test';
 import { MEMBER_LOCK, USERS } from '../../common/names.ts';
-import { startMembers, type TestMembers } from '../../testing/servers.ts';
+import { value } from '../../testing/replication.ts';
+import { startMembers } from '../../testing/servers.ts';
 import { forTask, type Context } from '../act/context.ts';
 import { CLOCK } from '../operator.ts';
 import { eventually } from '../testing/cluster.ts';
@@ -12,12 +12,9 @@ import { NotLeadingError, type LockAccess } from './member-lock.ts';
 import { openSession } from './session.ts';
 
 const LIMIT = { timeout: 60_000 };
-let servers: TestMembers;
+const servers = await startMembers({ count: 3 });
 const made: Locks[] = [];
 
-before(async () => {
-  servers = await startMembers({ count: 3 });
-}, LIMIT);
 afterEach(() => {
   for (const locks of made.splice(0)) locks.close();
 });
@@ -43,12 +40,9 @@ function operatorLocks(
 
 /** Ends the session that holds a member's lock. */
 async function endHolder(index: number): Promise<void> {
-  const connection = await servers.members[index]?.connect('operator');
-  const [rows] = (await connection?.query<RowDataPacket[]>('SELECT IS_USED_LOCK(?) AS id', [
-    MEMBER_LOCK,
-  ])) ?? [[]];
-  await connection?.query('KILL ?', [rows[0]?.['id']]);
-  await connection?.end();
+  using connection = await (servers.members[index] ?? assert.fail()).connect('operator');
+  const holder = await value<number>(connection, 'SELECT IS_USED_LOCK(?)', [MEMBER_LOCK]);
+  await connection.query('KILL ?', [holder]);
 }
 
 /** Takes the locks as the control loop does, again and again until enough are held. */
@@ -69,10 +63,7 @@ test('only one of two operators leads, and the other keeps no lock', LIMIT, asyn
   await leadAll(first);
   await second.maintain();
   assert.deepEqual([first.leads, second.leads], [true, false]);
-  assert.deepEqual(
-    second.all.map(({ held }) => held),
-    [false, false, false],
-  );
+  assert.ok(second.all.every(({ held }) => !held));
   assert.throws(() => second.of('mysql-0'), NotLeadingError);
   first.release();
   await lead(second);
@@ -105,10 +96,7 @@ test('an operator gives back a minority of the locks', LIMIT, async () => {
     (await first.all[index]?.take()) === true;
   await eventually('two locks of the first', async () => (await taken(0)) && taken(1));
   await second.maintain();
-  assert.deepEqual(
-    second.all.map(({ held }) => held),
-    [false, false, false],
-  );
+  assert.ok(second.all.every(({ held }) => !held));
   await leadAll(first);
 });
 

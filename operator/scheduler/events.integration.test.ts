@@ -10,7 +10,7 @@ import {
   textsOf,
   wellAgain,
 } from '../testing/cluster.ts';
-import { cluster, operator } from '../testing/shared-cluster.ts';
+import { cluster, operator, within } from '../testing/shared-cluster.ts';
 import { clientOf } from '../testing/status.ts';
 
 /** For a member to start, or to be re-seeded, on a busy machine. */
@@ -129,10 +129,9 @@ test('they run on a member that was re-seeded and has no binlog of them', async 
   rmSync(member.dataDir, { recursive: true });
   await purgeBinlogs(cluster.member(primary));
   cluster.down.clear();
-  await eventually('a re-seed', () => textsOf(operator).includes(`${member.name} was re-seeded`), {
-    deadlineMs: PATIENCE_MS,
-    why: () => textsOf(operator),
-  });
+  await within(PATIENCE_MS, 'a re-seed', () =>
+    textsOf(operator).includes(`${member.name} was re-seeded`),
+  );
   await wellAgain(operator, PATIENCE_MS);
   await switchover(member.name);
   await run('tick', 'zähler');

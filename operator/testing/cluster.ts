@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { readdirSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,46 +12,19 @@ import { localHost } from '../local/platform.ts';
 import { startOperator, type Operator } from '../operator.ts';
 import { NO_NOTICE, type MemberNotice } from '../ports.ts';
 
-/**
- * Members with something that starts each again when it ends, as the supervisor
- * does, and operators on demand.
- */
-export interface TestCluster {
-  readonly members: readonly TestMember[];
-  readonly passwords: Readonly<Record<string, string>>;
-  readonly mark: string;
-  /** An operator in this process. */
-  readonly operate: (name?: string) => Operator;
-  /** What the platform tells of members from now on; the rest hear of nothing. */
-  readonly notices: Map<string, MemberNotice>;
-  readonly member: (name: string) => TestMember;
-  /** Aborted when the cluster is stopped. */
-  readonly over: AbortSignal;
-  /** Members named here stay down once they end. */
-  readonly down: Set<string>;
-  /** Ends everything; safe to call twice. */
-  readonly stop: () => Promise<void>;
-}
+export type TestCluster = Readonly<Awaited<ReturnType<typeof startCluster>>>;
 
 /** Starts closed, empty members, which are started again whenever they end. */
-export async function startCluster(count = 3): Promise<TestCluster> {
+export async function startCluster(count = 3) {
   const folder = temporaryDirectory('operator-test-');
   const servers = await startMembers({ count });
   const mark = join(folder, 'initialised');
   const operators: Operator[] = [];
   const down = new Set<string>();
   const over = new AbortController();
-  for (const member of servers.members)
-    void keepUp(
-      member,
-      () => over.signal.aborted || down.has(member.name),
-      () => over.signal.aborted,
-    );
-  const member = (name: string): TestMember => {
-    const found = servers.members.find((one) => one.name === name);
-    if (found === undefined) throw new Error(`There is no member ${name}`);
-    return found;
-  };
+  for (const member of servers.members) void keepUp(member, down, over.signal);
+  const member = (name: string): TestMember =>
+    servers.members.find((one) => one.name === name) ?? assert.fail(`There is no member ${name}`);
   const notices = new Map<string, MemberNotice>();
   const { members, passwords } = servers;
   const local = localHost({
@@ -76,24 +50,25 @@ export async function startCluster(count = 3): Promise<TestCluster> {
     members,
     passwords,
     mark,
+    /** Starts an operator in this process. */
     operate,
+    /** What the platform reports about members. */
     notices,
     member,
+    /** Aborted when the cluster is stopped. */
     over: over.signal,
+    /** Members named here stay down once they exit. */
     down,
+    /** Safe to call twice. */
     stop,
   };
 }
 
-async function keepUp(
-  member: TestMember,
-  stays: () => boolean,
-  over: () => boolean,
-): Promise<void> {
-  while (!over()) {
+async function keepUp(member: TestMember, down: Set<string>, over: AbortSignal): Promise<void> {
+  while (!over.aborted) {
     await member.ended;
-    while (stays() && !over()) await sleep(20);
-    if (over()) return;
+    while (down.has(member.name) && !over.aborted) await sleep(20);
+    if (over.aborted) return;
     await member.start().catch(() => undefined);
   }
 }
@@ -113,9 +88,15 @@ export const epochOf = ({ loop }: Operator): number | undefined =>
 export const textsOf = ({ context }: Operator): string =>
   context.journal.events.map(({ text }) => text).join('\n');
 
+/** For the message of a failed test. */
+export function stateOf({ loop, context }: Operator): string {
+  const events = context.journal.events.slice(-25).map(({ at, text }) => `${at} ${text}`);
+  return [JSON.stringify(loop.decided), ...events].join('\n');
+}
+
 /** Waits until another member than the old one is the primary. @returns its name */
 export async function anotherPrimary(operator: Operator, old: string): Promise<string> {
-  const why = (): string => JSON.stringify(operator.loop.decided);
+  const why = (): string => stateOf(operator);
   const isThere = (): boolean => ![undefined, old].includes(primaryOf(operator));
   await eventually('another primary', isThere, { deadlineMs: 40_000, why });
   return primaryOf(operator) ?? '';
@@ -129,15 +110,6 @@ export async function takeDown({ down }: TestCluster, member: TestMember): Promi
 
 /** Waits until the operator finds all well: one primary, all others following it. */
 export async function wellAgain(operator: Operator, deadlineMs = 40_000): Promise<string> {
-  const why = (): string =>
-    JSON.stringify(
-      {
-        decided: operator.loop.decided,
-        events: operator.context.journal.events.slice(-12).map(({ text }) => text),
-      },
-      undefined,
-      1,
-    );
   await operator.context.watch.refresh();
   await eventually(
     'all to be well',
@@ -146,7 +118,7 @@ export async function wellAgain(operator: Operator, deadlineMs = 40_000): Promis
         .observe()
         .members.every(({ contact, work }) => contact.kind === 'answers' && work === undefined) &&
       decide(operator.loop.observe()).situation === 'healthy',
-    { deadlineMs, why },
+    { deadlineMs, why: () => stateOf(operator) },
   );
   return primaryOf(operator) ?? '';
 }
@@ -175,13 +147,15 @@ export async function eventually(
 
 /** Leaves it its newest binlog only, as after the days for which they are kept. */
 export async function purgeBinlogs(member: TestMember): Promise<void> {
-  const connection = await member.connect('operator');
-  await connection.query('FLUSH BINARY LOGS');
+  await member.run('FLUSH BINARY LOGS');
   const binlogs = readdirSync(member.dataDir)
     .filter((name) => /^binlog\.\d+$/.test(name))
     .sort();
   // mysqld goes by the time of the last change, and looks when it begins a new one.
   for (const name of binlogs.slice(0, -1)) utimesSync(join(member.dataDir, name), 0, 0);
-  await connection.query('FLUSH BINARY LOGS');
-  await connection.end();
+  await member.run('FLUSH BINARY LOGS');
 }
+
+/** Runs statements on a replica in spite of `super_read_only`. */
+export const writeInto = (member: TestMember, ...statements: readonly string[]): Promise<void> =>
+  member.run('SET GLOBAL super_read_only = OFF', ...statements, 'SET GLOBAL super_read_only = ON');

@@ -3,8 +3,8 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { DATABASE, EPOCH_TABLE, USERS } from '../../common/names.ts';
-import type { TestMember } from '../../testing/servers.ts';
-import { connectSql } from '../../testing/sql.ts';
+import { TEST_PASSWORDS, type TestMember } from '../../testing/servers.ts';
+import { connectSql, type SqlSession } from '../../testing/sql.ts';
 import type { Operator } from '../operator.ts';
 import { eventually, wellAgain, type Patience, type TestCluster } from './cluster.ts';
 import { valueOnEach } from './root.ts';
@@ -27,21 +27,16 @@ export interface Load {
 }
 
 /** Makes the table, on the primary. */
-export async function makeTable(primary: TestMember): Promise<void> {
-  const connection = await primary.connect('operator');
-  await connection.query(
-    `CREATE TABLE IF NOT EXISTS ${TABLE} (id BIGINT AUTO_INCREMENT PRIMARY ` +
-      'KEY, value VARCHAR(64) NOT NULL)',
-  );
-  await connection.end();
-}
+export const makeTable = (primary: TestMember): Promise<void> =>
+  primary.run(`CREATE TABLE IF NOT EXISTS ${TABLE}
+    (id BIGINT AUTO_INCREMENT PRIMARY KEY, value VARCHAR(64) NOT NULL)`);
 
 /**
  * Writers that each find the primary themselves, as the service does.
  * @param epochTable where they look for the epoch row
  */
 export function startLoad(
-  { members, passwords, over }: TestCluster,
+  { members, over }: TestCluster,
   writers = 4,
   epochTable: string = EPOCH_TABLE,
 ): Load {
@@ -51,7 +46,7 @@ export function startLoad(
   const acknowledged: string[] = [];
   const work = async (writer: number): Promise<void> => {
     for (let number = 0; !state.stopped; number += 1) {
-      const connection = await findPrimary(members, passwords, epochTable);
+      const connection = await findPrimary(members, epochTable);
       if (connection === undefined) {
         await sleep(LOOK_MS);
         continue;
@@ -90,15 +85,12 @@ export async function write(connection: Connection, value: string): Promise<stri
 /**
  * A client's connection to the member, without the rights that pass offline_mode and read_only.
  */
-export async function clientOf(
-  { host, port }: TestMember,
-  passwords: TestCluster['passwords'],
-): Promise<Connection> {
+export async function clientOf({ host, port }: TestMember): Promise<SqlSession> {
   return await connectSql({
     host,
     port,
     user: USERS.service,
-    password: passwords['service'] ?? '',
+    password: TEST_PASSWORDS.service,
     connectTimeout: 1000,
     multipleStatements: true,
     allowPublicKeyRetrieval: true,
@@ -107,11 +99,10 @@ export async function clientOf(
 
 async function findPrimary(
   members: readonly TestMember[],
-  passwords: TestCluster['passwords'],
   epochTable: string,
 ): Promise<Connection | undefined> {
   const found = await Promise.all(
-    members.map((member) => askPrimary(member, passwords, epochTable).catch(() => undefined)),
+    members.map((member) => askPrimary(member, epochTable).catch(() => undefined)),
   );
   const [best, ...rest] = found
     .filter((one) => one !== undefined)
@@ -125,12 +116,8 @@ interface Primary {
   readonly connection: Connection;
 }
 
-async function askPrimary(
-  member: TestMember,
-  passwords: TestCluster['passwords'],
-  epochTable: string,
-): Promise<Primary | undefined> {
-  const connection = await clientOf(member, passwords);
+async function askPrimary(member: TestMember, epochTable: string): Promise<Primary | undefined> {
+  const connection = await clientOf(member);
   try {
     const [rows] = await connection.query<RowDataPacket[]>(`SELECT epoch FROM ${epochTable}
       WHERE server_uuid = @@global.server_uuid

@@ -1,7 +1,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import { membersText } from '../../common/members.ts';
 import { freePorts } from '../../testing/ports.ts';
+import type { OperatorView } from '../view.ts';
 import { type TestCluster, eventually } from './cluster.ts';
 
 /** An operator as a process of its own, for killing and stopping. */
@@ -10,16 +12,7 @@ export interface OperatorProcess {
   /** Settles when it has ended. */
   readonly ended: Promise<unknown>;
   /** Its `GET /status`; undefined while it does not answer. */
-  readonly status: () => Promise<OperatorStatus | undefined>;
-}
-
-/** What tests read of `GET /status`. */
-export interface OperatorStatus {
-  readonly acting: boolean;
-  readonly primary: string | null;
-  readonly epoch: number;
-  readonly situation: string;
-  readonly events: readonly { readonly text: string }[];
+  readonly status: () => Promise<OperatorView | undefined>;
 }
 
 /**
@@ -31,14 +24,11 @@ export async function spawnOperator(
   name: string,
 ): Promise<OperatorProcess> {
   const [port = 0] = await freePorts(1);
-  const list = members
-    .map((member) => `${member.name}=${member.host}:${member.port}/${member.adminPort}`)
-    .join(',');
   const env = {
     ...process.env,
     NAME: name,
     OPERATOR_PORT: String(port),
-    MYSQL_MEMBERS: list,
+    MYSQL_MEMBERS: membersText(members),
     INITIALISED_MARK: mark,
     LOG_LEVEL: 'silent',
     MYSQL_OPERATOR_PASSWORD: passwords['operator'],
@@ -53,11 +43,11 @@ export async function spawnOperator(
   // A test that fails leaves it running, or stopped: it would keep the test's process alive.
   over.addEventListener('abort', leave);
   const ended = once(child, 'exit').then(() => process.removeListener('exit', leave));
-  const status = async (): Promise<OperatorStatus | undefined> => {
+  const status = async (): Promise<OperatorView | undefined> => {
     const response = await fetch(`http://127.0.0.1:${port}/status`, {
       signal: AbortSignal.timeout(500),
     }).catch(() => undefined);
-    return response?.ok === true ? ((await response.json()) as OperatorStatus) : undefined;
+    return response?.ok === true ? ((await response.json()) as OperatorView) : undefined;
   };
   await eventually(`${name} to answer`, async () => (await status()) !== undefined);
   return { kill: (signal) => void child.kill(signal), ended, status };

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after } from 'node:test';
 import type { TestMember } from '../../testing/servers.ts';
-import { primaryOf, startCluster, wellAgain } from './cluster.ts';
-import { checkNothingLost, makeTable, type Load } from './load.ts';
+import { eventually, primaryOf, startCluster, stateOf, wellAgain } from './cluster.ts';
+import { checkNothingLost, clientOf, type Load, makeTable, startLoad, write } from './load.ts';
 
 /* One healthy cluster, with an operator and the table of load.ts, for all tests of a file. */
 
@@ -25,3 +25,34 @@ export function replicas(of = primary()): readonly [TestMember, TestMember] {
 }
 
 export const nothingLost = (load: Load): Promise<void> => checkNothingLost(cluster, operator, load);
+
+/** Polls until a condition holds. A timeout shows the operator's state. */
+export const within = (deadlineMs: number, what: string, holds: () => boolean | Promise<boolean>) =>
+  eventually(what, holds, { deadlineMs, why: () => stateOf(operator) });
+
+/** The operator's last observation of a member. */
+export const observed = ({ name }: TestMember) =>
+  operator.loop.observe().members.find((one) => one.name === name) ?? assert.fail(name);
+
+/** @returns the text of the operator's events since this call */
+export function watchEvents(): () => string {
+  const since = new Date().toISOString();
+  return () =>
+    operator.context.journal.events
+      .filter(({ at }) => at >= since)
+      .map(({ text }) => text)
+      .join('\n');
+}
+
+/** Starts writers, and waits for their first acknowledgements. */
+export async function runningLoad(): Promise<Load> {
+  const load = startLoad(cluster);
+  await load.more();
+  return load;
+}
+
+/** One acknowledged write. */
+export async function insertOn(member: TestMember, value: string): Promise<void> {
+  using client = await clientOf(member);
+  await write(client, value);
+}

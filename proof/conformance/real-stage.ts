@@ -1,11 +1,17 @@
 import { rmSync } from 'node:fs';
+import { escape } from 'mysql2';
 import { DATABASE, USERS } from '../../common/names.ts';
 import { assemble } from '../../operator/assemble.ts';
 import type { RawStatus } from '../../operator/mysql/raw-status.ts';
 import { openSession, type Login, type Session } from '../../operator/mysql/session.ts';
 import { STATUS_STATEMENT, STATUS_STATEMENT_WITHOUT_ROW } from '../../operator/mysql/status.ts';
 import { CLOCK } from '../../operator/operator.ts';
-import { purgeBinlogs, startCluster, type TestCluster } from '../../operator/testing/cluster.ts';
+import {
+  purgeBinlogs,
+  startCluster,
+  type TestCluster,
+  writeInto,
+} from '../../operator/testing/cluster.ts';
 import type { TestMember } from '../../testing/servers.ts';
 import { NO_TALLY } from '../simulation/operators.ts';
 import { platformOf, type Stage } from './stage.ts';
@@ -22,12 +28,12 @@ export interface RealStage extends Stage {
 export async function startRealStage(): Promise<RealStage> {
   const cluster = await startCluster();
   const { members, passwords } = cluster;
-  const login = { user: USERS.operator, password: passwords['operator'] ?? '' };
-  const serviceLogin = { user: USERS.service, password: passwords['service'] ?? '' };
+  const login = { user: USERS.operator, password: passwords.operator };
+  const serviceLogin = { user: USERS.service, password: passwords.service };
   const { context } = assemble({
     platform: platformOf(members),
     login,
-    replicationPassword: passwords['replication'] ?? '',
+    replicationPassword: passwords.replication,
     clock: CLOCK,
     tally: NO_TALLY,
     open: openSession,
@@ -35,13 +41,10 @@ export async function startRealStage(): Promise<RealStage> {
   });
   const waiting: Session[] = [];
   const { status, endProbes } = probesOf(cluster, login);
-  const makeTable = async (): Promise<void> => {
-    const connection = await memberOf(cluster, 0).connect('operator');
-    await connection.query(
+  const makeTable = (): Promise<void> =>
+    memberOf(cluster, 0).run(
       `CREATE TABLE ${DATABASE}.conformance (value VARCHAR(64) NOT NULL PRIMARY KEY)`,
     );
-    await connection.end();
-  };
   const stop = async (): Promise<void> => {
     context.locks.close();
     for (const session of waiting) session.end();
@@ -113,19 +116,10 @@ async function wipe({ down }: TestCluster, { name, folder, kill }: TestMember): 
   down.delete(name);
 }
 
-async function occupy(member: TestMember, keys: readonly string[]): Promise<void> {
-  const connection = await member.connect('operator');
-  await connection.query('SET SESSION sql_log_bin = 0');
-  await connection.query('SET GLOBAL super_read_only = OFF');
-  await connection.query(`INSERT IGNORE INTO ${DATABASE}.conformance (value) VALUES ?`, [
-    keys.map((key) => [key]),
-  ]);
-  await connection.query('SET GLOBAL super_read_only = ON');
-  await connection.end();
+function occupy(member: TestMember, keys: readonly string[]): Promise<void> {
+  const rows = escape(keys.map((key) => [key]));
+  const insert = `INSERT IGNORE INTO ${DATABASE}.conformance (value) VALUES ${rows}`;
+  return writeInto(member, 'SET SESSION sql_log_bin = 0', insert);
 }
 
-function memberOf({ members }: TestCluster, index: number): TestCluster['members'][number] {
-  const member = members[index];
-  if (member === undefined) throw new Error(`There is no member ${index}.`);
-  return member;
-}
+const memberOf = ({ member }: TestCluster, index: number): TestMember => member(`mysql-${index}`);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { writeInto } from '../../operator/testing/cluster.ts';
 import { sharedCluster } from './test-bed.ts';
 
 const test = sharedCluster();
@@ -35,10 +36,8 @@ test('fails over while a backup tool holds the backup lock on a replica', async 
 
 // https://github.com/signal18/replication-manager/issues/258
 test('a global read lock on the primary causes no failover and blocks no switchover', async (bed) => {
-  const {
-    primary,
-    replicas: [target],
-  } = bed;
+  const { primary } = bed;
+  const [target] = bed.replicas;
   await bed.acceptsWrites();
   await bed.hold(primary, 'FLUSH LOCAL TABLES WITH READ LOCK');
   // Longer than any of the operator's failure detection timeouts.
@@ -51,10 +50,8 @@ test('a global read lock on the primary causes no failover and blocks no switcho
 // https://github.com/cybozu-go/moco/issues/787
 // https://github.com/signal18/replication-manager/issues/1815
 test('switches over while a large transaction must be rolled back', async (bed) => {
-  const {
-    primary,
-    replicas: [target],
-  } = bed;
+  const { primary } = bed;
+  const [target] = bed.replicas;
   await bed.run(primary, 'CREATE TABLE shop.bulk (id INT PRIMARY KEY, code CHAR(36), KEY (code))');
   await bed.hold(
     primary,
@@ -78,15 +75,7 @@ test('re-seeds a replica on which a read transaction is open', async (bed) => {
   await bed.replicated();
   // Without a preceding restart, which the operator needs only to save errant transactions.
   // With the operator's account, since the same statements by root would put the member on hold.
-  const session = await replica.connect('operator');
-  for (const statement of [
-    'SET GLOBAL super_read_only = OFF',
-    'SET sql_log_bin = 0',
-    'INSERT INTO shop.export VALUES (1)',
-    'SET GLOBAL super_read_only = ON',
-  ])
-    await session.query(statement);
-  await session.end();
+  await writeInto(replica, 'SET sql_log_bin = 0', 'INSERT INTO shop.export VALUES (1)');
   await bed.hold(replica, 'BEGIN', 'SELECT * FROM holdfast.probe');
   await bed.reseeds(replica, () => bed.run(bed.primary, 'INSERT INTO shop.export VALUES (1)'));
 });

@@ -39,10 +39,8 @@ test('switches over with another default SQL mode and with query limits', (bed) 
 
 // https://github.com/openark/orchestrator/issues/1408
 test('fails over when only a delayed replica has the last write', async (bed) => {
-  const {
-    primary,
-    replicas: [delayed, other],
-  } = bed;
+  const { primary } = bed;
+  const [delayed, other] = bed.replicas;
   await bed.withoutOperator(async () => {
     await bed.run(
       delayed,

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { after, test } from 'node:test';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
@@ -10,9 +11,10 @@ import {
   eventually,
   purgeBinlogs,
   startCluster,
+  stateOf,
   takeDown,
-  wellAgain,
   type TestCluster,
+  wellAgain,
 } from '../../operator/testing/cluster.ts';
 import {
   checkNothingLost,
@@ -58,15 +60,6 @@ export class TestBed {
     return [first, second];
   }
 
-  /** The end of the operator's event log. */
-  get events(): string {
-    const { events } = this.operator.context.journal;
-    return events
-      .slice(-25)
-      .map(({ at, text }) => `${at} ${text}`)
-      .join('\n');
-  }
-
   /** Runs statements as root, and keeps the session open until the end of the test. */
   async hold(member: TestMember, ...statements: readonly string[]): Promise<Connection> {
     const session = await member.connectAsRoot();
@@ -86,6 +79,13 @@ export class TestBed {
     const [rows] = await session.query<RowDataPacket[][]>({ sql, rowsAsArray: true });
     await session.end();
     return rows;
+  }
+
+  /** Settles, and asserts the rows of a query on every member. */
+  async assertEverywhere(sql: string, expected: readonly unknown[]): Promise<void> {
+    await this.settle();
+    for (const member of this.cluster.members)
+      assert.deepEqual(await this.rows(member, sql), expected, member.name);
   }
 
   /** Waits until a writer that looks for the primary gets new writes acknowledged. */
@@ -188,7 +188,7 @@ export function sharedCluster(): (name: string, replay: (bed: TestBed) => Promis
         await replay(bed);
         await bed.settle();
       } catch (error) {
-        context.diagnostic(bed.events);
+        context.diagnostic(stateOf(bed.operator));
         shared = undefined;
         await bed.cluster.stop();
         throw error;

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { eventually, purgeBinlogs, takeDown } from '../../operator/testing/cluster.ts';
+import { eventually, purgeBinlogs, takeDown, textsOf } from '../../operator/testing/cluster.ts';
 import { sharedCluster } from './test-bed.ts';
 
 const test = sharedCluster();
@@ -20,10 +20,7 @@ test('a prepared XA transaction can be committed after a failover', async (bed) 
   );
   await bed.failOver();
   await bed.run(bed.primary, "XA COMMIT 'pay'");
-  await bed.settle();
-  for (const member of bed.cluster.members) {
-    assert.deepEqual(await bed.rows(member, 'SELECT * FROM shop.payment'), [[1]], member.name);
-  }
+  await bed.assertEverywhere('SELECT * FROM shop.payment', [[1]]);
 });
 
 // https://github.com/percona/percona-xtrabackup/pull/689
@@ -38,10 +35,7 @@ test('a prepared XA transaction survives a re-seed', async (bed) => {
   await bed.switchOver(replica);
   await bed.run(replica, "XA COMMIT 'refund'");
   await bed.acceptsWrites();
-  await bed.settle();
-  for (const member of bed.cluster.members) {
-    assert.deepEqual(await bed.rows(member, 'SELECT * FROM shop.refund'), [[1]], member.name);
-  }
+  await bed.assertEverywhere('SELECT * FROM shop.refund', [[1]]);
 });
 
 // The same report, with the transaction on the recipient of the copy.
@@ -93,22 +87,14 @@ test('replicates an update whose row images exceed max_allowed_packet', async (b
   await bed.acceptsWrites();
   await bed.settle();
   assert.equal(bed.primary.name, primary.name);
-  for (const member of bed.cluster.members) {
-    assert.deepEqual(
-      await bed.rows(member, 'SELECT version, LENGTH(body) FROM shop.file'),
-      [[2, 40_000_016]],
-      member.name,
-    );
-  }
+  await bed.assertEverywhere('SELECT version, LENGTH(body) FROM shop.file', [[2, 40_000_016]]);
   await bed.run(primary, 'DROP TABLE shop.file');
 });
 
 // https://github.com/cybozu-go/moco/issues/731
 test('names the cause when the only follower needs purged binary logs, and recovers', async (bed) => {
-  const {
-    primary,
-    replicas: [current, lagging],
-  } = bed;
+  const { primary } = bed;
+  const [current, lagging] = bed.replicas;
   await bed.withoutOperator(async () => {
     await bed.run(lagging, "STOP REPLICA IO_THREAD FOR CHANNEL ''");
     await bed.acceptsWrites();
@@ -116,7 +102,7 @@ test('names the cause when the only follower needs purged binary logs, and recov
     await takeDown(bed.cluster, primary);
   });
   const refusal = new RegExp(`no longer in its binary logs.*Start ${primary.name}, even if`);
-  await eventually('the refusal', () => refusal.test(bed.events));
+  await eventually('the refusal', () => refusal.test(textsOf(bed.operator)));
   bed.cluster.down.clear();
   await bed.acceptsWrites();
 });
