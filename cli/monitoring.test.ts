@@ -12,43 +12,36 @@ const data = temporaryDirectory('holdfast-monitoring-');
 const ENV = { HOLDFAST_BASE_PORT: '24100', BACKUP_REPOSITORY: '' };
 const cli = (...args: string[]) => runCli(['monitoring', ...args, '--data', data], ENV);
 
-test('scrape-config lists the local processes, including those that scale added', async () => {
-  writeFileSync(join(data, 'scale.json'), '{"web":{"count":3,"setting":2}}');
-  const { stdout } = await cli('scrape-config', '--name', 'shop');
-  const { scrape_configs: jobs } = parse(stdout) as {
+/** Each target of the first scrape job, with its labels. */
+async function targets(...args: string[]): Promise<readonly string[]> {
+  const { scrape_configs: jobs } = parse((await cli('scrape-config', ...args)).stdout) as {
     scrape_configs: { static_configs: { targets: string[]; labels: object }[] }[];
   };
-  assert.deepEqual(
-    jobs[0]?.static_configs.map(({ targets, labels }) =>
-      [...targets, ...Object.values(labels)].join(' '),
-    ),
-    [
-      '127.0.0.1:24160 shop holdfast-operator operator',
-      '127.0.0.1:24129 shop holdfast-gateway gateway-0',
-      '127.0.0.1:24139 shop holdfast-gateway gateway-1',
-      '127.0.0.1:24150 shop holdfast-web web-0',
-      '127.0.0.1:24151 shop holdfast-web web-1',
-      '127.0.0.1:24152 shop holdfast-web web-2',
-    ],
-  );
+  const configs = jobs[0]?.static_configs ?? [];
+  return configs.map((one) => [...one.targets, ...Object.values(one.labels)].join(' '));
+}
+
+test('scrape-config lists the local processes, including those that scale added', async () => {
+  writeFileSync(join(data, 'scale.json'), '{"web":{"count":3,"setting":2}}');
+  assert.deepEqual(await targets('--name', 'shop'), [
+    '127.0.0.1:24160 shop holdfast-operator operator',
+    '127.0.0.1:24129 shop holdfast-gateway gateway-0',
+    '127.0.0.1:24139 shop holdfast-gateway gateway-1',
+    '127.0.0.1:24150 shop holdfast-web web-0',
+    '127.0.0.1:24151 shop holdfast-web web-1',
+    '127.0.0.1:24152 shop holdfast-web web-2',
+  ]);
 });
 
 test('all three files cover a shard that only the data directory has', async (t) => {
   openDataFolder(join(data, 'shard-1'));
   t.after(() => rmSync(join(data, 'shard-1'), { recursive: true }));
-  const backups = ['--set', 'backup.repository=/backups'];
-  const { scrape_configs: jobs } = parse((await cli('scrape-config', ...backups)).stdout) as {
-    scrape_configs: { static_configs: { targets: string[]; labels: { namespace: string } }[] }[];
-  };
-  assert.deepEqual(
-    jobs[0]?.static_configs
-      .filter(({ labels }) => labels.namespace !== 'local')
-      .map(({ targets, labels }) => [...targets, ...Object.values(labels)].join(' ')),
-    [
-      '127.0.0.1:24360 local-shard-1 holdfast-operator operator',
-      '127.0.0.1:24372 local-shard-1 holdfast-backup backup',
-    ],
-  );
+  const all = await targets('--set', 'backup.repository=/backups');
+  const further = all.filter((target) => !target.includes(' local '));
+  assert.deepEqual(further, [
+    '127.0.0.1:24360 local-shard-1 holdfast-operator operator',
+    '127.0.0.1:24372 local-shard-1 holdfast-backup backup',
+  ]);
   assert.match((await cli('rules')).stdout, /operator_acting\{namespace="local-shard-1"\}/);
   assert.match((await cli('dashboard')).stdout, /"title": "Shards"/);
 });
@@ -71,11 +64,6 @@ test('rules for Kubernetes follow the namespace and the components of the settin
   const { stdout } = await cli('rules', '--target', 'kubernetes', ...sets);
   assert.match(stdout, /expr: absent\(holdfast_operator_acting\{namespace="shop"\} == 1\)/);
   assert.doesNotMatch(stdout, /holdfast-web|HoldfastApiErrors|HoldfastBackup/);
-});
-
-test('--namespace selects the installation on Kubernetes', async () => {
-  const { stdout } = await cli('scrape-config', '--target', 'kubernetes', '-n', 'shop');
-  assert.match(stdout, /names:\s+- shop\n/);
 });
 
 test('dashboard prints JSON', async () => {

@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Browser, Page } from 'playwright-core';
@@ -13,7 +11,14 @@ import { slowTest } from '../testing/tiers.ts';
 import { waitFor } from '../testing/wait.ts';
 import type { Fault, Story } from './protocol.ts';
 import { connectApplication } from './testing/application.ts';
-import { findChromium, NO_BROWSER, openBrowser, openPage } from './testing/browser.ts';
+import {
+  assertAccessible,
+  findChromium,
+  NO_BROWSER,
+  openBrowser,
+  openPage,
+  SCREENS,
+} from './testing/browser.ts';
 import { FAULTS } from './world/faults.ts';
 
 const OPTIONS = { timeout: 170_000, skip: findChromium() === undefined ? NO_BROWSER : false };
@@ -259,41 +264,22 @@ test('the load can be turned off, and leaves no row behind', OPTIONS, async () =
   await allIsRight();
 });
 
-const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
-const VIOLATIONS = `axe.run().then(({ violations }) =>
-  violations.map(({ id, nodes }) => id + ': ' + nodes[0].target))`;
-
 test('the page is usable by keyboard, on a phone and by night', OPTIONS, async (context) => {
   // Two pages at once would only slow each other down.
   await page.goto('about:blank');
-  for (const [width, colorScheme] of [
-    [390, 'light'],
-    [1440, 'dark'],
-  ] as const) {
-    const visit = await browser.newContext({
-      viewport: { width, height: 844 },
-      colorScheme,
-      reducedMotion: 'reduce',
-      bypassCSP: true,
-    });
-    context.after(() => visit.close());
-    const one = await visit.newPage();
+  for (const screen of SCREENS) {
+    const one = await browser.newPage({ ...screen, reducedMotion: 'reduce', bypassCSP: true });
+    context.after(() => one.close());
     let bytes = 0;
     one.on('response', (response) => {
       bytes += Number(response.headers()['content-length'] ?? 0);
     });
     await one.goto(stack.dashboardUrl);
     await one.waitForSelector('#mysql-0[data-state=up]');
-    await one.focus('#sentinel-2');
-    await one.keyboard.press('Enter');
-    await one.waitForSelector('#actions-facts dd');
-    assert.equal(await one.evaluate('document.activeElement.dataset.do'), 'kill');
-    await one.addScriptTag({ content: AXE });
-    const violations = await one.evaluate(VIOLATIONS);
+    await assertAccessible(one, 'sentinel-2');
     await one.keyboard.press('Escape');
     assert.equal(await one.evaluate('document.activeElement.id'), 'sentinel-2');
-    assert.deepEqual(violations, []);
-    assert.equal(await one.evaluate('document.documentElement.scrollWidth'), width);
+    assert.equal(await one.evaluate('document.documentElement.scrollWidth'), screen.viewport.width);
     assert.equal(await one.evaluate('document.getAnimations().length'), 0);
     assert.ok(bytes > 0 && bytes < 60_000, `${bytes} bytes`);
     context.diagnostic(`${bytes} bytes over the wire`);

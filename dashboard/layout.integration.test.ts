@@ -95,10 +95,7 @@ for (const width of [1440, 390, 1200]) {
     await page.waitForSelector('#nginx-0[data-state=frozen]');
     await assertNoOverlap(page, 'faults');
   });
-}
 
-for (const width of [1440, 390, 1200]) {
-  const check = width === 1200 ? slowTest : test;
   check(`nothing overlaps at ${width} px with 3 and 8 shards`, OPTIONS, async (context) => {
     const [scene, page] = await visit(context, width);
     await scale(scene, page, DEFAULT);

@@ -132,11 +132,12 @@ test('tarball, local: start, dashboard, synth and both exports', LONG, async (t)
   });
 });
 
-slowTest('git URL, global: start, dashboard and synth', LONG, async (t) => {
-  const installed = await install('git-global', GIT_URL, 'global');
-  await checkSynth(installed);
-  await checkStart(t, installed);
-});
+for (const scope of ['global', 'local'] as const)
+  slowTest(`git URL, ${scope}: start, dashboard and synth`, LONG, async (t) => {
+    const installed = await install(`git-${scope}`, GIT_URL, scope);
+    await checkSynth(installed);
+    await checkStart(t, installed);
+  });
 
 slowTest('tarball, global: start, dashboard, synth, drill and simulate', LONG, async (t) => {
   const installed = await install('tarball-global', await tarball(), 'global');
@@ -146,12 +147,6 @@ slowTest('tarball, global: start, dashboard, synth, drill and simulate', LONG, a
   await user.run(cwd, `${holdfast} drill mysql-primary-kill --no-time-limits >&2`);
   assert.equal(globSync('drill-reports/*.jsonl', { cwd }).length, 1);
   await user.run(cwd, `${holdfast} simulate --seeds 2 >&2`);
-});
-
-slowTest('git URL, local: start, dashboard and synth', LONG, async (t) => {
-  const installed = await install('git-local', GIT_URL, 'local');
-  await checkSynth(installed);
-  await checkStart(t, installed);
 });
 
 slowTest('a checkout starts after npm ci --omit=dev, without a build', LONG, async (t) => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberView, OperatorView } from '../../operator/view.ts';
+import { operatorView } from '../../testing/views.ts';
 import { part } from '../testing/part.ts';
 import { partOf } from './parts.ts';
 import type { Seen } from './platform.ts';
@@ -13,14 +14,8 @@ const SEEN: Seen = {
   role: null,
   clients: null,
 };
-const view = (role: string, lastContactMs = 0): OperatorView => ({
-  acting: true,
-  paused: false,
-  epoch: 1,
-  primary: null,
-  events: [],
-  members: [{ name: 'mysql-0', role, lastContactMs }],
-});
+const view = (role: string, lastContactMs = 0): OperatorView =>
+  operatorView({ primary: null, members: [{ name: 'mysql-0', role, lastContactMs }] });
 const PRIMARY = part('mysql-0', 'primary');
 const seenAs = (seen: Partial<Seen>, operator: OperatorView | null, before = PRIMARY): string => {
   const { state, role } = partOf({ ...SEEN, ...seen }, { operator, before });

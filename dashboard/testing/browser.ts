@@ -1,4 +1,6 @@
-import { existsSync } from 'node:fs';
+import assert from 'node:assert/strict';
+import { existsSync, readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { delimiter, join } from 'node:path';
 import { type Browser, chromium, type Page } from 'playwright-core';
 
@@ -37,4 +39,24 @@ export async function openPage(browser: Browser, timeoutMs = 60_000): Promise<Pa
   const page = await browser.newPage({ viewport, reducedMotion: 'reduce' });
   page.setDefaultTimeout(timeoutMs);
   return page;
+}
+
+const AXE = createRequire(import.meta.url).resolve('axe-core/axe.min.js');
+const VIOLATIONS = `axe.run().then(({ violations }) =>
+  violations.map(({ id, nodes }) => id + ': ' + nodes[0].target))`;
+
+/** A phone by day and a desktop by night. */
+export const SCREENS = [
+  { viewport: { width: 390, height: 844 }, colorScheme: 'light' },
+  { viewport: { width: 1440, height: 844 }, colorScheme: 'dark' },
+] as const;
+
+/** Opens a card's actions by keyboard, and runs the accessibility checks of axe. */
+export async function assertAccessible(page: Page, card: string): Promise<void> {
+  await page.focus(`#${card}`);
+  await page.keyboard.press('Enter');
+  await page.waitForSelector('#actions-facts dd');
+  assert.equal(await page.evaluate('document.activeElement.dataset.do'), 'kill');
+  await page.addScriptTag({ content: readFileSync(AXE, 'utf8') });
+  assert.deepEqual(await page.evaluate(VIOLATIONS), []);
 }

@@ -6,7 +6,7 @@ import { pathsIn } from '../../platform/local/stack/layout.ts';
 import { onPrimary, type Account } from '../drills/gateway/database.ts';
 import { describeRecoveries } from '../drills/gateway/recoveries.ts';
 import { OwnStack } from '../drills/stack/own.ts';
-import { Stack } from '../drills/stack/stack.ts';
+import type { Stack } from '../drills/stack/stack.ts';
 import { primaryMovedFrom, primaryOf } from '../drills/stack/table.ts';
 import { outputOf } from './application.ts';
 import type { Context, Database, FaultKind, Holdfast, Row } from './row.ts';
@@ -16,7 +16,7 @@ const HEAL_MS = 120_000;
 /** A running local stack, operated as a user would: by commands and signals. */
 export class Installation {
   readonly #context: Context;
-  #stack: Stack;
+  readonly #stack: Stack;
   #reloads = 0;
 
   constructor(context: Context, stack: Stack) {
@@ -71,8 +71,6 @@ export class Installation {
         break;
       case 'password change':
         await this.holdfast('passwords', 'change');
-        // Reads root's new password.
-        this.#stack = await Stack.find(stack.dataDir);
     }
     await stack.waitForHealth(HEAL_MS, signal);
   }

@@ -14,69 +14,51 @@ import type { Outcome } from './results.ts';
 
 const START_MS = 120_000;
 
-test(
-  'drills break a stack of their own and judge it, and Ctrl-C ends what they have started',
-  {
-    timeout: 170_000,
-  },
-  async (t) => {
-    const folder = temporaryDirectory('holdfast-drill-test-');
-    const { child, ended } = startCli([
-      'drill',
-      'koa-kill',
-      'operator-kill',
-      '--no-time-limits',
-      '--json',
-      '--out',
-      folder,
-    ]);
-    t.after(() => child.kill('SIGTERM'));
-    let said = '';
-    child.stderr?.on('data', (text: string) => {
-      said += text;
-    });
-    const heard = async (pattern: RegExp): Promise<string> => {
-      await waitFor(
-        String(pattern),
-        async () => {
-          assert.equal(child.exitCode, null, said);
-          return pattern.test(said);
-        },
-        START_MS,
-      );
-      return pattern.exec(said)?.[1] ?? '';
-    };
+const LIMIT = { timeout: 170_000 };
 
-    const visitor = await Visitor.at(await heard(/Dashboard: (http:\S+)/));
-    const seen = await visitor.heard('fault', () => true, START_MS);
-    assert.deepEqual([seen.part, seen.fault], ['web-0', 'kill']);
-    visitor.leave();
-    assert.equal(await heard(/koa-kill, run 1: (passed|FAILED)/), 'passed', said);
-    await heard(/operator-kill, run 1 of 1/);
-    const dataDir = await heard(/Starting a stack in (\S+)/);
-    const record = readRecord(join(dataDir, 'supervisor.json'));
-    assert.ok(record !== undefined && isAlive(record.supervisor), said);
-    child.kill('SIGINT');
-    const { code, stdout } = await ended;
-    assert.equal(code, 1, said);
-    assert.deepEqual([record.supervisor, ...record.processes].filter(isAlive), []);
-    assert.equal(existsSync(dataDir), false, said);
+test('drills break and check a stack of their own, which Ctrl-C stops', LIMIT, async (t) => {
+  const folder = temporaryDirectory('holdfast-drill-test-');
+  const options = ['--no-time-limits', '--json', '--out', folder];
+  const { child, ended } = startCli(['drill', 'koa-kill', 'operator-kill', ...options]);
+  t.after(() => child.kill('SIGTERM'));
+  let said = '';
+  child.stderr?.on('data', (text: string) => {
+    said += text;
+  });
+  const heard = async (pattern: RegExp): Promise<string> => {
+    const isSettled = (): boolean => pattern.test(said) || child.exitCode !== null;
+    await waitFor(String(pattern), isSettled, START_MS);
+    assert.equal(child.exitCode, null, said);
+    return pattern.exec(said)?.[1] ?? '';
+  };
 
-    const { outcomes, complaints } = JSON.parse(stdout) as {
-      readonly outcomes: readonly Outcome[];
-      readonly complaints: readonly string[];
-    };
-    assert.deepEqual(complaints, ['The drill was interrupted.']);
-    const [outcome] = outcomes;
-    assert.ok(outcome?.kind === 'judged', said);
-    const { evidence, figures, comparedReads } = outcome.verdict;
-    assert.deepEqual([outcome.drill, figures.failed], ['koa-kill', 0], said);
-    assert.match(evidence.join('\n'), /^\d+ ms: web-0 was restarted with pid \d+\.$/m);
-    assert.ok(figures.acknowledgedWrites > 0 && comparedReads > 0, said);
-    const [, history = ''] = /npx holdfast dashboard (\S+)/.exec(said) ?? [];
-    assert.deepEqual(checkHistory(readFileSync(history, 'utf8')).wrong, [], said);
-    assert.ok(
-      readRecording(history).some((news) => news.kind === 'fault' && news.part === 'web-0'),
-    );
-  },
-);
+  const visitor = await Visitor.at(await heard(/Dashboard: (http:\S+)/));
+  const seen = await visitor.heard('fault', () => true, START_MS);
+  assert.deepEqual([seen.part, seen.fault], ['web-0', 'kill']);
+  visitor.leave();
+  assert.equal(await heard(/koa-kill, run 1: (passed|FAILED)/), 'passed', said);
+  await heard(/operator-kill, run 1 of 1/);
+  const dataDir = await heard(/Starting a stack in (\S+)/);
+  const record = readRecord(join(dataDir, 'supervisor.json'));
+  assert.ok(record !== undefined && isAlive(record.supervisor), said);
+  child.kill('SIGINT');
+  const { code, stdout } = await ended;
+  assert.equal(code, 1, said);
+  assert.deepEqual([record.supervisor, ...record.processes].filter(isAlive), []);
+  assert.equal(existsSync(dataDir), false, said);
+
+  const { outcomes, complaints } = JSON.parse(stdout) as {
+    readonly outcomes: readonly Outcome[];
+    readonly complaints: readonly string[];
+  };
+  assert.deepEqual(complaints, ['The drill was interrupted.']);
+  const [outcome] = outcomes;
+  assert.ok(outcome?.kind === 'judged', said);
+  const { evidence, figures, comparedReads } = outcome.verdict;
+  assert.deepEqual([outcome.drill, figures.failed], ['koa-kill', 0], said);
+  assert.match(evidence.join('\n'), /^\d+ ms: web-0 was restarted with pid \d+\.$/m);
+  assert.ok(figures.acknowledgedWrites > 0 && comparedReads > 0, said);
+  const [, history = ''] = /npx holdfast dashboard (\S+)/.exec(said) ?? [];
+  assert.deepEqual(checkHistory(readFileSync(history, 'utf8')).wrong, [], said);
+  assert.ok(readRecording(history).some((news) => news.kind === 'fault' && news.part === 'web-0'));
+});

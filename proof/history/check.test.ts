@@ -16,10 +16,18 @@ import {
 } from './testing.ts';
 import { countsOf } from './wrong.ts';
 
-const CREATED = create([0, 10], [7, 'a', 1]);
-const REPLACED = replace([20, 30], [7, 'a', 2]);
+/** Rows by name and value. */
+const A1 = [7, 'a', 1] as const;
+const A2 = [7, 'a', 2] as const;
+const A3 = [7, 'a', 3] as const;
+const B1 = [8, 'b', 1] as const;
+/** Under another ID. */
+const A1_AGAIN = [8, 'a', 1] as const;
+
+const CREATED = create([0, 10], A1);
+const REPLACED = replace([20, 30], A2);
 /** A write that got no answer. */
-const UNANSWERED = replace([20, null], [7, 'a', 2]);
+const UNANSWERED = replace([20, null], A2);
 /** A read of a client that does not ask for the newest state. */
 const usual = { newest: false };
 
@@ -27,13 +35,13 @@ test('a history in which all is as it was answered is fine', () => {
   const operations = [
     CREATED,
     REPLACED,
-    read([40, 50], [7, 'a', 2]),
-    page([40, 50], [[7, 'a', 2]]),
-    create([20, 60], [8, 'b', 1]),
+    read([40, 50], A2),
+    page([40, 50], [A2]),
+    create([20, 60], B1),
     remove([70, 80], 8),
     read([90, 95], [8, 'b', null]),
   ];
-  assert.deepEqual(verdictOf(operations, [[7, 'a', 2]]), {
+  assert.deepEqual(verdictOf(operations, [A2]), {
     writes: 4,
     reads: 3,
     rows: 2,
@@ -48,28 +56,28 @@ test('lost: an acknowledged creation, replacement or deletion is missing at the 
     'lost: Row a: value 1 was acknowledged; in the final table, the row is missing.',
   );
   assert.equal(
-    wrongIn([CREATED, REPLACED], [[7, 'a', 1]])[0],
+    wrongIn([CREATED, REPLACED], [A1])[0],
     'lost: Row a: value 2 was acknowledged; in the final table, the value is 1.',
   );
   assert.equal(
-    wrongIn([CREATED, remove([20, 30], 7)], [[7, 'a', 1]])[0],
+    wrongIn([CREATED, remove([20, 30], 7)], [A1])[0],
     'lost: Row a: its deletion was acknowledged; in the final table, the value is 1.',
   );
 });
 
 test('a write without an answer may have happened; of two that overlap either may be last', () => {
-  assert.deepEqual(wrongIn([CREATED, UNANSWERED], [[7, 'a', 1]]), []);
-  assert.deepEqual(wrongIn([CREATED, UNANSWERED], [[7, 'a', 2]]), []);
-  const overlapping = [CREATED, replace([20, 40], [7, 'a', 2]), replace([30, 50], [7, 'a', 3])];
-  assert.deepEqual(wrongIn(overlapping, [[7, 'a', 2]]), []);
-  assert.deepEqual(wrongIn(overlapping, [[7, 'a', 3]]), []);
-  assert.deepEqual(wrongIn([create([0, null], [7, 'a', 1])], []), []);
-  assert.deepEqual(wrongIn([create([0, null], [7, 'a', 1])], [[9, 'a', 1]]), []);
+  assert.deepEqual(wrongIn([CREATED, UNANSWERED], [A1]), []);
+  assert.deepEqual(wrongIn([CREATED, UNANSWERED], [A2]), []);
+  const overlapping = [CREATED, replace([20, 40], A2), replace([30, 50], A3)];
+  assert.deepEqual(wrongIn(overlapping, [A2]), []);
+  assert.deepEqual(wrongIn(overlapping, [A3]), []);
+  assert.deepEqual(wrongIn([create([0, null], A1)], []), []);
+  assert.deepEqual(wrongIn([create([0, null], A1)], [[9, 'a', 1]]), []);
 });
 
 test('an unanswered deletion explains a missing row, and a refused one does not', () => {
   assert.deepEqual(wrongIn([CREATED, remove([20, null], 7)], []), []);
-  assert.deepEqual(wrongIn([CREATED, remove([20, null], 7)], [[7, 'a', 1]]), []);
+  assert.deepEqual(wrongIn([CREATED, remove([20, null], 7)], [A1]), []);
   for (const status of [404, 412]) {
     assert.ok(
       kindsIn([CREATED, remove([20, 30], 7, { type: 'fail', status })], []).includes('lost'),
@@ -78,32 +86,16 @@ test('an unanswered deletion explains a missing row, and a refused one does not'
 });
 
 test('duplicated: one row under two ids, at the end, on a page, or in the answers', () => {
-  const twice: readonly Shown[] = [
-    [7, 'a', 1],
-    [8, 'a', 1],
-  ];
+  const twice: readonly Shown[] = [A1, A1_AGAIN];
   const expected = 'duplicated: Row a exists 2 times, as ids 7, 8.';
   assert.ok(wrongIn([CREATED], twice).includes(expected));
-  assert.ok(wrongIn([create([0, null], [7, 'a', 1])], twice).includes(expected));
+  assert.ok(wrongIn([create([0, null], A1)], twice).includes(expected));
   assert.ok(wrongIn([CREATED], [[9, 'a', 1]]).includes('duplicated: Row a has the ids 7 and 9.'));
-  assert.deepEqual(
-    wrongIn(
-      [
-        CREATED,
-        page(
-          [20, 30],
-          [
-            [7, 'a', 1],
-            [7, 'a', 1],
-          ],
-        ),
-      ],
-      [[7, 'a', 1]],
-    ),
-    ['duplicated: A row appears twice in read 2 of p.'],
-  );
+  assert.deepEqual(wrongIn([CREATED, page([20, 30], [A1, A1])], [A1]), [
+    'duplicated: A row appears twice in read 2 of p.',
+  ]);
   assert.ok(
-    wrongIn([CREATED, create([20, 30], [7, 'b', 1])], [[7, 'a', 1]]).includes(
+    wrongIn([CREATED, create([20, 30], [7, 'b', 1])], [A1]).includes(
       'duplicated: Id 7 was returned for both row a and row b.',
     ),
   );
@@ -113,42 +105,21 @@ test('invented: a value that nobody wrote, that was refused, or that was shown t
   const found = (operations: Parameters<typeof wrongIn>[0], final: readonly Shown[]) =>
     wrongIn(operations, final).filter((text) => text.startsWith('invented'));
   const stranger = ['invented: Id 9 is in the final table, but no client wrote it.'];
-  assert.deepEqual(
-    found(
-      [CREATED],
-      [
-        [7, 'a', 1],
-        [9, 'z', 1],
-      ],
-    ),
-    stranger,
-  );
-  assert.deepEqual(
-    found(
-      [CREATED],
-      [
-        [7, 'a', 1],
-        [9, null, 1],
-      ],
-    ),
-    stranger,
-  );
-  assert.deepEqual(found([CREATED], [[7, 'a', 3]]), [
+  assert.deepEqual(found([CREATED], [A1, [9, 'z', 1]]), stranger);
+  assert.deepEqual(found([CREATED], [A1, [9, null, 1]]), stranger);
+  assert.deepEqual(found([CREATED], [A3]), [
     'invented: Row a: value 3 is in the final table, but no client wrote it.',
   ]);
-  const refused = replace([20, 30], [7, 'a', 2], { type: 'fail', status: 422 });
-  assert.deepEqual(found([CREATED, refused], [[7, 'a', 2]]), [
+  const refused = replace([20, 30], A2, { type: 'fail', status: 422 });
+  assert.deepEqual(found([CREATED, refused], [A2]), [
     'invented: Row a: value 2 is in the final table, although its write failed (422).',
   ]);
-  assert.equal(
-    found([create([0, 10], [7, 'a', 1], { type: 'fail', status: 422 })], [[7, 'a', 1]]).length,
-    1,
-  );
-  assert.deepEqual(found([CREATED, refused, page([40, 50], [[7, 'a', 2]])], [[7, 'a', 1]]), [
+  assert.equal(found([create([0, 10], A1, { type: 'fail', status: 422 })], [A1]).length, 1);
+  assert.deepEqual(found([CREATED, refused, page([40, 50], [A2])], [A1]), [
     'invented: Row a: value 2 was returned by read 3 of p, although its write failed (422).',
   ]);
-  const early = page([0, 5], [[7, 'a', 1]], { fresh: 'no-primary' });
-  assert.deepEqual(found([early, create([10, 20], [7, 'a', 1])], [[7, 'a', 1]]), [
+  const early = page([0, 5], [A1], { fresh: 'no-primary' });
+  assert.deepEqual(found([early, create([10, 20], A1)], [A1]), [
     'invented: Row a: value 1 was returned by read 1 of p (no-primary) before it was sent.',
   ]);
 });
@@ -156,41 +127,35 @@ test('invented: a value that nobody wrote, that was refused, or that was shown t
 test('vanished: an answer showed a write without an answer, which is not there at the end', () => {
   for (const fresh of [undefined, 'no-primary']) {
     const more = fresh === undefined ? usual : { ...usual, fresh };
-    const seen = [CREATED, UNANSWERED, page([40, 50], [[7, 'a', 2]], more)];
+    const seen = [CREATED, UNANSWERED, page([40, 50], [A2], more)];
     const name = `read 3 of p${fresh === undefined ? '' : ' (no-primary)'}`;
     const text = `vanished: Row a: value 2 was returned by ${name}; in the final table,`;
-    assert.deepEqual(wrongIn(seen, [[7, 'a', 1]]), [`${text} the value is 1.`]);
+    assert.deepEqual(wrongIn(seen, [A1]), [`${text} the value is 1.`]);
     assert.ok(wrongIn(seen, []).includes(`${text} the row is missing.`));
-    assert.deepEqual(wrongIn(seen, [[7, 'a', 2]]), []);
+    assert.deepEqual(wrongIn(seen, [A2]), []);
     assert.deepEqual(wrongIn([...seen, remove([60, null], 7)], []), []);
-    assert.deepEqual(wrongIn([...seen, replace([60, 70], [7, 'a', 3])], [[7, 'a', 3]]), []);
+    assert.deepEqual(wrongIn([...seen, replace([60, 70], A3)], [A3]), []);
   }
-  const newest = [CREATED, UNANSWERED, read([30, 40], [7, 'a', 2])];
-  assert.deepEqual(kindsIn(newest, [[7, 'a', 1]]), ['not linearizable', 'vanished']);
+  const newest = [CREATED, UNANSWERED, read([30, 40], A2)];
+  assert.deepEqual(kindsIn(newest, [A1]), ['not linearizable', 'vanished']);
 });
 
 test('stale: an answer without a header is more than two seconds behind', () => {
   const written = [CREATED, REPLACED];
-  const late = read([2031, 2050], [7, 'a', 1], usual);
-  assert.deepEqual(wrongIn([...written, late], [[7, 'a', 2]]), [
+  const late = read([2031, 2050], A1, usual);
+  assert.deepEqual(wrongIn([...written, late], [A2]), [
     'stale: Row a: value 2 was acknowledged 2001 ms before read 3 of p, which returned value 1.',
   ]);
-  assert.deepEqual(
-    wrongIn([...written, read([2030, 2050], [7, 'a', 1], usual)], [[7, 'a', 2]]),
-    [],
-  );
-  assert.deepEqual(kindsIn([...written, page([2040, 2050], [[7, 'a', 1]], usual)], [[7, 'a', 2]]), [
+  assert.deepEqual(wrongIn([...written, read([2030, 2050], A1, usual)], [A2]), []);
+  assert.deepEqual(kindsIn([...written, page([2040, 2050], [A1], usual)], [A2]), ['stale']);
+  assert.deepEqual(kindsIn([...written, read([2040, 2050], [7, 'a', null], usual)], [A2]), [
     'stale',
   ]);
-  assert.deepEqual(
-    kindsIn([...written, read([2040, 2050], [7, 'a', null], usual)], [[7, 'a', 2]]),
-    ['stale'],
-  );
 });
 
 test('stale: an answer to a client that asked for the newest state is behind at all', () => {
   const asked = (fromMs: number, value: number | null) =>
-    kindsIn([CREATED, REPLACED, read([fromMs, 50], [7, 'a', value])], [[7, 'a', 2]]);
+    kindsIn([CREATED, REPLACED, read([fromMs, 50], [7, 'a', value])], [A2]);
   assert.deepEqual(asked(40, 1), ['not linearizable', 'stale']);
   assert.deepEqual(asked(40, null), ['not linearizable', 'stale']);
   assert.deepEqual(asked(29, 1), []);
@@ -199,7 +164,7 @@ test('stale: an answer to a client that asked for the newest state is behind at 
 test('stale: a deleted row is still shown; during the deletion it may be missing', () => {
   const deleted = [CREATED, remove([20, 40], 7)];
   assert.deepEqual(wrongIn([...deleted, read([30, 35], [7, 'a', null])], []), []);
-  assert.deepEqual(wrongIn([...deleted, read([2050, 2060], [7, 'a', 1], usual)], []), [
+  assert.deepEqual(wrongIn([...deleted, read([2050, 2060], A1, usual)], []), [
     'stale: Row a: its deletion was acknowledged 2010 ms before read 3 of p, which returned value ' +
       '1.',
   ]);
@@ -207,21 +172,21 @@ test('stale: a deleted row is still shown; during the deletion it may be missing
 
 test('an answer with X-Freshness may be old, and is not counted', () => {
   for (const fresh of ['edge-stale', 'no-primary']) {
-    const old = [CREATED, REPLACED, read([9000, 9010], [7, 'a', 1], { fresh })];
-    const { reads, wrong } = verdictOf(old, [[7, 'a', 2]]);
+    const old = [CREATED, REPLACED, read([9000, 9010], A1, { fresh })];
+    const { reads, wrong } = verdictOf(old, [A2]);
     assert.deepEqual([reads, wrong], [0, []]);
     const never = [CREATED, REPLACED, read([900, 910], [7, 'a', 5], { fresh })];
-    assert.deepEqual(kindsIn(never, [[7, 'a', 2]]), ['invented']);
+    assert.deepEqual(kindsIn(never, [A2]), ['invented']);
   }
 });
 
 test('own write: a client with the cookie of a write sees it, and every one before it', () => {
   const written = [
-    create([0, 10], [7, 'a', 1], { position: [1, 5] }),
-    replace([20, 30], [7, 'a', 2], { position: [1, 6] }),
+    create([0, 10], A1, { position: [1, 5] }),
+    replace([20, 30], A2, { position: [1, 6] }),
   ];
   const asked = (more: object) =>
-    wrongIn([...written, read([40, 50], [7, 'a', 1], { newest: false, ...more })], [[7, 'a', 2]]);
+    wrongIn([...written, read([40, 50], A1, { newest: false, ...more })], [A2]);
   const missed = [
     'own write: Row a: read 3 of p returned value 1, although its client has the cookie of value 2 or ' +
       'of a later write.',
@@ -246,16 +211,7 @@ test('stale: a page lacks a row in its middle, at its beginning or at its end', 
   const shown = (shownRows: readonly Shown[], more: object) =>
     wrongIn([...rows, page([20, 30], shownRows, more)], final);
   assert.deepEqual(shown(ab, { limit: 2 }), []);
-  assert.deepEqual(
-    shown(
-      [
-        [1, 'a', 1],
-        [3, 'c', 1],
-      ],
-      { limit: 2 },
-    ),
-    missing('b'),
-  );
+  assert.deepEqual(shown(final.slice(0, 3).toSpliced(1, 1), { limit: 2 }), missing('b'));
   assert.deepEqual(shown(bc, { limit: 2 }), missing('a'));
   assert.deepEqual(shown(bc, { limit: 2, start: 1 }), []);
   assert.deepEqual(shown(bc, { limit: 3, start: 1 }), missing('d'));
@@ -272,39 +228,15 @@ test('stale: a page lacks a row in its middle, at its beginning or at its end', 
 });
 
 test('order: a page has its rows in the wrong order', () => {
-  const rows = [CREATED, create([0, 10], [8, 'b', 1])];
-  const wrong = wrongIn(
-    [
-      ...rows,
-      page(
-        [20, 30],
-        [
-          [8, 'b', 1],
-          [7, 'a', 1],
-        ],
-      ),
-    ],
-    [
-      [7, 'a', 1],
-      [8, 'b', 1],
-    ],
-  );
+  const rows = [CREATED, create([0, 10], B1)];
+  const wrong = wrongIn([...rows, page([20, 30], [B1, A1])], [A1, B1]);
   assert.deepEqual(wrong, ['order: In read 3 of p row a is out of sort order.']);
 });
 
 test('idempotency: the same key gets the same answer, and is done once', () => {
-  const created = create([0, 10], [7, 'a', 1], { key: 'k' });
-  assert.deepEqual(
-    wrongIn([created, create([20, 30], [7, 'a', 1], { key: 'k' })], [[7, 'a', 1]]),
-    [],
-  );
-  const twice = wrongIn(
-    [created, create([20, 30], [8, 'a', 1], { key: 'k' })],
-    [
-      [7, 'a', 1],
-      [8, 'a', 1],
-    ],
-  );
+  const created = create([0, 10], A1, { key: 'k' });
+  assert.deepEqual(wrongIn([created, create([20, 30], A1, { key: 'k' })], [A1]), []);
+  const twice = wrongIn([created, create([20, 30], A1_AGAIN, { key: 'k' })], [A1, A1_AGAIN]);
   assert.ok(
     twice.includes(
       'idempotency: The idempotency key k of a create got 2 different responses: ' +
@@ -317,12 +249,12 @@ test('idempotency: the same key gets the same answer, and is done once', () => {
 test('a write that is done again for a repeated key undoes what came between', () => {
   const again = [
     CREATED,
-    replace([20, 30], [7, 'a', 2], { key: 'k' }),
-    replace([40, 50], [7, 'a', 3]),
-    replace([60, 70], [7, 'a', 2], { key: 'k' }),
+    replace([20, 30], A2, { key: 'k' }),
+    replace([40, 50], A3),
+    replace([60, 70], A2, { key: 'k' }),
   ];
-  assert.deepEqual(wrongIn([...again, read([80, 90], [7, 'a', 3])], [[7, 'a', 3]]), []);
-  assert.deepEqual(kindsIn([...again, read([80, 90], [7, 'a', 2])], [[7, 'a', 2]]), [
+  assert.deepEqual(wrongIn([...again, read([80, 90], A3)], [A3]), []);
+  assert.deepEqual(kindsIn([...again, read([80, 90], A2)], [A2]), [
     'lost',
     'not linearizable',
     'stale',
@@ -332,25 +264,17 @@ test('a write that is done again for a repeated key undoes what came between', (
 test('an unanswered attempt and its answered repetition are one write', () => {
   const attempts = [
     CREATED,
-    replace([20, null], [7, 'a', 2], { key: 'k' }),
-    replace([60, 70], [7, 'a', 2], { key: 'k' }),
+    replace([20, null], A2, { key: 'k' }),
+    replace([60, 70], A2, { key: 'k' }),
   ];
-  const reads = [read([30, 40], [7, 'a', 1]), read([50, 55], [7, 'a', 2])];
-  assert.deepEqual(wrongIn([...attempts, ...reads], [[7, 'a', 2]]), []);
-  assert.deepEqual(kindsIn([...attempts, read([80, 90], [7, 'a', 1])], [[7, 'a', 2]]), [
-    'not linearizable',
-    'stale',
-  ]);
+  const reads = [read([30, 40], A1), read([50, 55], A2)];
+  assert.deepEqual(wrongIn([...attempts, ...reads], [A2]), []);
+  assert.deepEqual(kindsIn([...attempts, read([80, 90], A1)], [A2]), ['not linearizable', 'stale']);
 });
 
 test('not linearizable: two reads see an unanswered write in the wrong order', () => {
-  const operations = [
-    CREATED,
-    UNANSWERED,
-    read([30, 40], [7, 'a', 2]),
-    read([50, 60], [7, 'a', 1]),
-  ];
-  assert.deepEqual(wrongIn(operations, [[7, 'a', 2]]), [
+  const operations = [CREATED, UNANSWERED, read([30, 40], A2), read([50, 60], A1)];
+  assert.deepEqual(wrongIn(operations, [A2]), [
     'not linearizable: Row a of "drill": no serial order explains read 1 (50–60 ms) after ' +
       'create 1 (0–10 ms), replace by 2 → unknown (20–? ms), read 2 (30–40 ms).',
   ]);
@@ -358,20 +282,20 @@ test('not linearizable: two reads see an unanswered write in the wrong order', (
 
 test('not linearizable: two conditional writes succeed on the same version', () => {
   const operations = [
-    create([0, 10], [7, 'a', 1], { etag: '"1"' }),
-    replace([20, 50], [7, 'a', 2], { ifMatch: '"1"', etag: '"2"' }),
-    replace([20, 50], [7, 'a', 3], { ifMatch: '"1"', etag: '"3"' }),
+    create([0, 10], A1, { etag: '"1"' }),
+    replace([20, 50], A2, { ifMatch: '"1"', etag: '"2"' }),
+    replace([20, 50], A3, { ifMatch: '"1"', etag: '"3"' }),
   ];
-  assert.deepEqual(kindsIn(operations, [[7, 'a', 3]]), ['not linearizable']);
+  assert.deepEqual(kindsIn(operations, [A3]), ['not linearizable']);
 });
 
 test('not linearizable: a true condition was refused, or an existing row was not found', () => {
-  const created = create([0, 10], [7, 'a', 1], { etag: '"1"' });
-  const refused = replace([40, 50], [7, 'a', 2], { ifMatch: '"1"', type: 'fail', status: 412 });
+  const created = create([0, 10], A1, { etag: '"1"' });
+  const refused = replace([40, 50], A2, { ifMatch: '"1"', type: 'fail', status: 412 });
   const notFound = remove([40, 50], 7, { type: 'fail', status: 404 });
-  assert.deepEqual(kindsIn([created, refused], [[7, 'a', 1]]), ['not linearizable']);
-  assert.deepEqual(wrongIn([created, replace([20, 30], [7, 'a', 3]), refused], [[7, 'a', 3]]), []);
-  assert.deepEqual(kindsIn([created, notFound], [[7, 'a', 1]]), ['not linearizable']);
+  assert.deepEqual(kindsIn([created, refused], [A1]), ['not linearizable']);
+  assert.deepEqual(wrongIn([created, replace([20, 30], A3), refused], [A3]), []);
+  assert.deepEqual(kindsIn([created, notFound], [A1]), ['not linearizable']);
   assert.deepEqual(wrongIn([created, remove([20, 30], 7), notFound], []), []);
 });
 
@@ -391,7 +315,7 @@ test('each kind counts in one figure of a report', () => {
 });
 
 test('a history that is not whole is refused, and the reason is named', () => {
-  const text = linesOf([CREATED], [[7, 'a', 1]]);
+  const text = linesOf([CREATED], [A1]);
   assert.throws(
     () => checkHistory(text.split('\n').slice(1).join('\n')),
     /its header line is missing/,

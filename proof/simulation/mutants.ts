@@ -8,21 +8,17 @@ interface Mutant {
   readonly edits: readonly Edit[];
 }
 
-const act = (file: string, find: string, replace: string): Edit => ({
-  file: `operator/act/${file}.ts`,
-  find,
-  replace,
-});
-const decide = (file: string, find: string, replace: string): Edit => ({
-  file: `operator/decide/${file}.ts`,
-  find,
-  replace,
-});
-const mysql = (file: string, find: string, replace: string): Edit => ({
-  file: `operator/mysql/${file}.ts`,
-  find,
-  replace,
-});
+const editIn =
+  (directory: string) =>
+  (file: string, find: string, replace: string): Edit => ({
+    file: `operator/${directory}/${file}.ts`,
+    find,
+    replace,
+  });
+const act = editIn('act');
+const decide = editIn('decide');
+const mysql = editIn('mysql');
+const observe = editIn('observe');
 
 const FENCES: readonly Mutant[] = [
   {
@@ -412,27 +408,17 @@ const OLD_COMMITS: readonly Mutant[] = [
   {
     name: 'unmarked-errant-wins',
     rule: 'A member with transactions that the writer of its epoch row lacks is not elected.',
-    edits: [
-      { file: 'operator/decide/election.ts', find: 'return isErrant ?', replace: 'return false ?' },
-    ],
+    edits: [decide('election', 'return isErrant ?', 'return false ?')],
   },
   {
     name: 'copy-of-an-errant-wins',
     rule: 'A member that has all that a marked one has is not elected.',
-    edits: [
-      { file: 'operator/decide/election.ts', find: '!isEligible(other) &&', replace: 'false &&' },
-    ],
+    edits: [decide('election', '!isEligible(other) &&', 'false &&')],
   },
   {
     name: 'inspects-half-open',
     rule: 'An inspection does not wait for a connection from before a power cut.',
-    edits: [
-      {
-        file: 'operator/observe/inspector.ts',
-        find: 'this.#connectedAt < time',
-        replace: 'false',
-      },
-    ],
+    edits: [observe('inspector', 'this.#connectedAt < time', 'false')],
   },
   {
     name: 'hung-row-stays-hidden',
@@ -476,11 +462,7 @@ const BYPASSES: readonly Mutant[] = [
     rule: 'A bypass is recorded before mysqld can forget it.',
     edits: [
       decide('integrity', 'return mark === undefined ? []', 'return mark !== null ? []'),
-      {
-        file: 'operator/observe/inspector.ts',
-        find: 'bypass ?? before?.bypass',
-        replace: 'bypass',
-      },
+      observe('inspector', 'bypass ?? before?.bypass', 'bypass'),
     ],
   },
   {

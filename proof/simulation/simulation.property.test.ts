@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runAll } from './pool.ts';
-import type { Fault, Schedule } from './schedule.ts';
+import type { Fault } from './schedule.ts';
 import { seededSchedules } from './seeds.ts';
+import { at, fault, scheduleOf } from './story.ts';
 
 /**
  * The same in each run, so that a red one says something of the change; `npx holdfast simulate` is
@@ -31,24 +32,10 @@ test(
  * follows R1 at its second promotion, and is repaired in the same moment.
  */
 const REPAIRED_AT_ONCE: readonly Fault[] = [
-  { at: 4965, kind: 'freeze', target: 0, operator: 0, forMs: 2172 },
-  {
-    at: 3000,
-    on: { statement: 'INSERT INTO', nth: 1, when: 'before' },
-    kind: 'isolate-from-members',
-    target: 'there',
-    operator: 'there',
-    forMs: 112,
-  },
-  {
-    at: 3000,
-    on: { statement: 'INSERT INTO', nth: 1, when: 'after' },
-    kind: 'power',
-    target: 'there',
-    operator: 'there',
-    forMs: 4180,
-  },
-  { at: 7313, kind: 'lose-disk', target: 2, operator: 0, forMs: 59 },
+  fault(4965, 'freeze', 0, 2172),
+  at(3000, ['before', 'INSERT INTO'], ['isolate-from-members', 'there', 112]),
+  at(3000, ['after', 'INSERT INTO'], ['power', 'there', 4180]),
+  fault(7313, 'lose-disk', 2, 59),
 ];
 
 test('a repair waits until the promotion has made the member a follower', async () => {
@@ -61,13 +48,9 @@ test('a repair waits until the promotion has made the member a follower', async 
     [3277, 290],
     [3507, 90],
   ] as const;
-  const schedules = times.map(([seed, pauseMs]): Schedule => ({
-    seed,
-    operators: 1,
-    lease: false,
-    load: { writers: 2, pauseMs },
-    faults: REPAIRED_AT_ONCE,
-  }));
+  const schedules = times.map(([seed, pauseMs]) =>
+    scheduleOf(REPAIRED_AT_ONCE, { seed, load: { writers: 2, pauseMs } }),
+  );
   const { violations } = await runAll(schedules);
   assert.deepEqual(violations, []);
 });

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { reportOf } from './report.ts';
 import { outside, run } from './run.ts';
-import type { Fault } from './schedule.ts';
 import { STORIES } from './stories.ts';
+import { fault, scheduleOf } from './story.ts';
 
 Error.stackTraceLimit = 5;
 
@@ -33,26 +33,11 @@ test('two-broken-appliers heals without an administrator at the times of seed 50
   assert.deepEqual([schedule.seed, violation, refused], [5_055_195, undefined, false]);
 });
 
-const fault = (at: number, kind: Fault['kind'], forMs: number): Fault => ({
-  at,
-  kind,
-  target: 'primary',
-  operator: 0,
-  forMs,
-});
-
 test('a failover that comes first does what a person asked for: no second one follows', async () => {
   const opened: string[] = [];
-  const faults = [fault(5000, 'freeze', 6000), fault(5800, 'switchover', 1)];
-  const schedule = {
-    seed: 1,
-    operators: 1,
-    lease: false,
-    load: { writers: 2, pauseMs: 150 },
-    faults,
-  } as const;
+  const faults = [fault(5000, 'freeze', 'primary', 6000), fault(5800, 'switchover', 'primary', 1)];
   await outside(() =>
-    run(schedule, (_, __, what) => {
+    run(scheduleOf(faults), (_, __, what) => {
       if (what.endsWith(' now accepts writes')) opened.push(what);
     }),
   );

@@ -26,7 +26,12 @@ export const at = (
   [kind, target, forMs]: readonly [FaultKind, Target, number],
 ): Fault => ({ at: from, on: { statement, nth: 1, when }, kind, target, operator: 'there', forMs });
 
-/** One operator, a write about every tenth of a second. */
+/** By default one operator, and a write about every tenth of a second. */
+export function scheduleOf(faults: readonly Fault[], rest: Partial<Schedule> = {}): Schedule {
+  const load = { writers: 2, pauseMs: 150 };
+  return { seed: 1, operators: 1, lease: false, load, faults, ...rest };
+}
+
 export const story = (
   name: string,
   text: string,
@@ -34,17 +39,5 @@ export const story = (
   rest: Partial<Story & Schedule> = {},
 ): Story => {
   const { ends, ...schedule } = rest;
-  return {
-    name,
-    text,
-    ...(ends === undefined ? {} : { ends }),
-    schedule: {
-      seed: 1,
-      operators: 1,
-      lease: false,
-      load: { writers: 2, pauseMs: 150 },
-      faults,
-      ...schedule,
-    },
-  };
+  return { name, text, ...(ends && { ends }), schedule: scheduleOf(faults, schedule) };
 };

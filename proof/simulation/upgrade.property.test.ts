@@ -4,6 +4,7 @@ import { runAll } from './pool.ts';
 import { outside, run } from './run.ts';
 import type { Fault } from './schedule.ts';
 import { seededSchedules } from './seeds.ts';
+import { scheduleOf } from './story.ts';
 
 const COUNT = Number(process.env['SIMULATION_SEEDS'] ?? 200);
 
@@ -23,9 +24,8 @@ for (const older of [[0, 1], [0]]) {
 /** The members that have accepted writes, in order. */
 async function primaries(older: readonly number[], faults: readonly Fault[]): Promise<string[]> {
   const opened: string[] = [];
-  const load = { writers: 2, pauseMs: 150 };
   const { violation } = await outside(() =>
-    run({ seed: 1, operators: 1, lease: false, load, faults, older }, (_, __, what) => {
+    run(scheduleOf(faults, { older }), (_, __, what) => {
       opened.push(...(/mysql-\d(?= now accepts writes$)/.exec(what) ?? []));
     }),
   );

@@ -2,13 +2,18 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
-import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import { extname, join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
-import { findChromium, NO_BROWSER, openBrowser } from '../../dashboard/testing/browser.ts';
+import {
+  assertAccessible,
+  findChromium,
+  NO_BROWSER,
+  openBrowser,
+  SCREENS,
+} from '../../dashboard/testing/browser.ts';
 import { temporaryDirectory } from '../../testing/directory.ts';
 import { outside, run } from '../simulation/run.ts';
 import { seededSchedule } from '../simulation/seeds.ts';
@@ -142,23 +147,12 @@ test('every story on the page can be begun', OPTIONS, async () => {
 });
 
 test('the site is usable by keyboard, on a phone and by night', OPTIONS, async () => {
-  const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
-  for (const [width, colorScheme] of [
-    [390, 'light'],
-    [1440, 'dark'],
-  ] as const) {
-    const one = await newPage({ viewport: { width, height: 844 }, colorScheme });
+  for (const screen of SCREENS) {
+    const one = await newPage(screen);
     await one.goto(url);
     await titled('Go on, break it', one);
-    await one.focus('#mysql-1');
-    await one.keyboard.press('Enter');
-    await one.waitForSelector('#actions-facts dd');
-    assert.equal(await one.evaluate('document.activeElement.dataset.do'), 'kill');
-    await one.addScriptTag({ content: axe });
-    const violations = await one.evaluate(`axe.run().then(({ violations }) =>
-      violations.map(({ id, nodes }) => id + ': ' + nodes[0].target))`);
-    assert.deepEqual(violations, []);
-    assert.equal(await one.evaluate('document.documentElement.scrollWidth'), width);
+    await assertAccessible(one, 'mysql-1');
+    assert.equal(await one.evaluate('document.documentElement.scrollWidth'), screen.viewport.width);
     await one.close();
   }
 });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { OperatorView } from '../../../operator/view.ts';
+import { operatorView } from '../../../testing/views.ts';
 import { judgeOperator } from '../../doctor/check-status.ts';
 import { passes } from '../../doctor/finding.ts';
 import { reportLines } from '../../doctor/report.ts';
@@ -60,15 +61,7 @@ test('a warning passes, and a check that could not run does not', () => {
 
 test("passes on the operator's reason and remedy", () => {
   const judged = (change: Partial<OperatorView>): readonly string[] =>
-    judgeOperator({
-      acting: true,
-      paused: false,
-      epoch: 1,
-      primary: 'mysql-0',
-      members: [],
-      events: [],
-      ...change,
-    })
+    judgeOperator(operatorView(change))
       .filter(({ result }) => result !== 'ok')
       .map(({ result, cause, remedy }) => `${result}: ${cause} ${remedy}`);
   assert.deepEqual(judged({ situation: 'healthy' }), []);

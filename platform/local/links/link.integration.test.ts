@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import { test } from 'node:test';
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../../../testing/ports.ts';
 import { waitFor } from '../../../testing/wait.ts';
@@ -9,12 +9,8 @@ import { Link } from './link.ts';
 
 const LIMIT = { timeout: 10_000 };
 
-/**
- * An echoing server, a link to it on a free port, and a client of the link; all ended after use.
- */
-async function withLink(
-  use: (client: Socket, link: Link, linkPort: number, server: Server) => Promise<void>,
-): Promise<void> {
+/** An echo server, a link to it and a client of the link, until the test ends. */
+async function openLink(t: TestContext) {
   const server = createServer((socket) => {
     socket.on('error', () => socket.destroy()).pipe(socket);
   }).listen(0, '127.0.0.1');
@@ -23,13 +19,12 @@ async function withLink(
   const link = await Link.open(linkPort, (server.address() as AddressInfo).port);
   const client = connect(linkPort, '127.0.0.1');
   await once(client, 'connect');
-  try {
-    await use(client, link, linkPort, server);
-  } finally {
+  t.after(async () => {
     client.destroy();
     await link.close();
     server.close();
-  }
+  });
+  return { client, link, port: linkPort, server };
 }
 
 const until = (holds: () => boolean): Promise<void> => waitFor('the link to get there', holds);
@@ -49,84 +44,80 @@ function heardBy(client: Socket): () => string {
   return () => heard;
 }
 
-test('a cut link delivers everything after it is mended', LIMIT, async () => {
-  await withLink(async (client, link, port) => {
-    assert.equal(await echo(client, 'one'), 'one');
-    assert.equal(link.connections, 1);
-    const heard = heardBy(client);
-    link.cut();
-    client.write('two');
-    const late = connect(port, '127.0.0.1');
-    const heardLate = heardBy(late);
-    late.write('three');
-    await sleep(200);
-    assert.deepEqual([heard(), heardLate(), client.destroyed], ['', '', false]);
-    link.mend();
-    await until(() => heard() === 'two' && heardLate() === 'three');
-    // When one side closes, the other side is closed.
-    for (const socket of [client, late]) socket.destroy();
-    await until(() => link.connections === 0);
-  });
+test('a cut link delivers everything after it is mended', LIMIT, async (t) => {
+  const { client, link, port } = await openLink(t);
+  assert.equal(await echo(client, 'one'), 'one');
+  assert.equal(link.connections, 1);
+  const heard = heardBy(client);
+  link.cut();
+  client.write('two');
+  const late = connect(port, '127.0.0.1');
+  const heardLate = heardBy(late);
+  late.write('three');
+  await sleep(200);
+  assert.deepEqual([heard(), heardLate(), client.destroyed], ['', '', false]);
+  link.mend();
+  await until(() => heard() === 'two' && heardLate() === 'three');
+  // When one side closes, the other side is closed.
+  for (const socket of [client, late]) socket.destroy();
+  await until(() => link.connections === 0);
 });
 
-test('a link can be cut in one direction, and for one client', LIMIT, async () => {
-  await withLink(async (client, link, port) => {
-    const other = connect(port, '127.0.0.1');
-    for (const socket of [client, other]) await echo(socket, 'one');
-    const heard = heardBy(client);
-    const cuts = [['to'], ['from'], ['both', [client.localPort ?? 0]]] as const;
-    for (const [side, only] of cuts) {
-      link.cut(side, only);
-      client.write('two,');
-      if (only !== undefined) assert.equal(await echo(other, 'two'), 'two');
-      await sleep(100);
-      assert.equal(heard(), '');
+test('a link can be cut in one direction, and for one client', LIMIT, async (t) => {
+  const { client, link, port } = await openLink(t);
+  const other = connect(port, '127.0.0.1');
+  for (const socket of [client, other]) await echo(socket, 'one');
+  const heard = heardBy(client);
+  const cuts = [['to'], ['from'], ['both', [client.localPort ?? 0]]] as const;
+  for (const [side, only] of cuts) {
+    link.cut(side, only);
+    client.write('two,');
+    if (only !== undefined) assert.equal(await echo(other, 'two'), 'two');
+    await sleep(100);
+    assert.equal(heard(), '');
+  }
+  link.mend();
+  await until(() => heard() === 'two,two,two,');
+  other.destroy();
+});
+
+test('with delays and losses everything arrives in its order', LIMIT, async (t) => {
+  const { client, link } = await openLink(t);
+  await echo(client, 'one');
+  link.expose({ delayMs: 60, lost: 0.3 });
+  const heard = heardBy(client);
+  // This timer fires before those of the link.
+  const early = sleep(50).then(heard);
+  const sent = Array.from({ length: 20 }, (_, index) => `${index},`);
+  for (const text of sent) {
+    client.write(text);
+    await sleep(3);
+  }
+  await until(() => heard() === sent.join(''));
+  assert.equal(await early, '');
+  link.mend();
+  assert.equal(await echo(client, 'last'), 'last');
+});
+
+test('a link refuses connections while its server does not listen', LIMIT, async (t) => {
+  const { client, link, port, server } = await openLink(t);
+  const { port: serverPort } = server.address() as AddressInfo;
+  const outcome = async (): Promise<string> => {
+    const socket = connect(port, '127.0.0.1');
+    try {
+      await once(socket, 'connect');
+      return await echo(socket, 'hello');
+    } catch (error) {
+      return (error as { code?: string }).code ?? 'no answer';
+    } finally {
+      socket.destroy();
     }
-    link.mend();
-    await until(() => heard() === 'two,two,two,');
-    other.destroy();
-  });
-});
-
-test('with delays and losses everything arrives in its order', LIMIT, async () => {
-  await withLink(async (client, link) => {
-    await echo(client, 'one');
-    link.expose({ delayMs: 60, lost: 0.3 });
-    const heard = heardBy(client);
-    // This timer fires before those of the link.
-    const early = sleep(50).then(heard);
-    const sent = Array.from({ length: 20 }, (_, index) => `${index},`);
-    for (const text of sent) {
-      client.write(text);
-      await sleep(3);
-    }
-    await until(() => heard() === sent.join(''));
-    assert.equal(await early, '');
-    link.mend();
-    assert.equal(await echo(client, 'last'), 'last');
-  });
-});
-
-test('a link refuses connections while its server does not listen', LIMIT, async () => {
-  await withLink(async (client, link, port, server) => {
-    const { port: serverPort } = server.address() as AddressInfo;
-    const outcome = async (): Promise<string> => {
-      const socket = connect(port, '127.0.0.1');
-      try {
-        await once(socket, 'connect');
-        return await echo(socket, 'hello');
-      } catch (error) {
-        return (error as { code?: string }).code ?? 'no answer';
-      } finally {
-        socket.destroy();
-      }
-    };
-    assert.equal(await echo(client, 'one'), 'one');
-    server.close();
-    client.destroy();
-    await until(() => link.connections === 0);
-    while ((await outcome()) !== 'ECONNREFUSED');
-    server.listen(serverPort, '127.0.0.1');
-    while ((await outcome()) !== 'hello');
-  });
+  };
+  assert.equal(await echo(client, 'one'), 'one');
+  server.close();
+  client.destroy();
+  await until(() => link.connections === 0);
+  while ((await outcome()) !== 'ECONNREFUSED');
+  server.listen(serverPort, '127.0.0.1');
+  while ((await outcome()) !== 'hello');
 });

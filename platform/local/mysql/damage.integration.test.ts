@@ -100,11 +100,7 @@ test('sets damaged data aside when the others have 25,000 GTID tags', LIMIT, asy
   t.after(() => stop());
   await openReplication(members);
   const declared = `+${largeGtidSet(crypto.randomUUID())}`;
-  for (const member of members) {
-    const session = await member.connect('operator');
-    await session.query('SET GLOBAL gtid_purged = ?', [declared]);
-    await session.end();
-  }
+  for (const member of members) await member.run(`SET GLOBAL gtid_purged = '${declared}'`);
   const { folder, repair } = await failToStart(
     t,
     ({ data }) => writeFileSync(join(data, 'ibdata1'), 'damage'),

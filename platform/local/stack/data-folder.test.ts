@@ -22,17 +22,16 @@ import {
 } from './data-folder.ts';
 
 let folder: string;
+/** Of its passwords. */
+let path: string;
 beforeEach(() => {
   folder = temporaryDirectory('holdfast-folder-');
+  path = join(folder, 'secrets.json');
 });
 
-const problem =
-  (text: RegExp) =>
-  (error: unknown): true => {
-    assert.ok(error instanceof Problem);
-    assert.match(error.message, text);
-    return true;
-  };
+function assertRefused(action: () => unknown, message: RegExp): void {
+  assert.throws(action, (error) => error instanceof Problem && message.test(error.message));
+}
 
 test('the first start makes the folder, with passwords that only its owner can read', () => {
   const dataDir = join(folder, 'deep', 'data');
@@ -48,7 +47,6 @@ test('the first start makes the folder, with passwords that only its owner can r
 
 test('a folder of an older version gets the passwords that it lacks', () => {
   openDataFolder(folder);
-  const path = join(folder, 'secrets.json');
   const { redis_service: _, ...old } = JSON.parse(readFileSync(path, 'utf8')) as Partial<
     Record<string, string>
   >;
@@ -60,27 +58,27 @@ test('a folder of an older version gets the passwords that it lacks', () => {
 
 test('a later start keeps the passwords', () => {
   openDataFolder(folder);
-  const before = readFileSync(join(folder, 'secrets.json'), 'utf8');
+  const before = readFileSync(path, 'utf8');
   openDataFolder(folder);
-  assert.equal(readFileSync(join(folder, 'secrets.json'), 'utf8'), before);
+  assert.equal(readFileSync(path, 'utf8'), before);
 });
 
 test('a first start that was interrupted after the passwords is continued', () => {
   openDataFolder(folder);
   for (const name of ['holdfast.json', 'logs']) rmSync(join(folder, name), { recursive: true });
-  const before = readFileSync(join(folder, 'secrets.json'), 'utf8');
+  const before = readFileSync(path, 'utf8');
   openDataFolder(folder);
   assert.equal(isDataFolder(folder), true);
-  assert.equal(readFileSync(join(folder, 'secrets.json'), 'utf8'), before);
+  assert.equal(readFileSync(path, 'utf8'), before);
 });
 
 test('a folder of another format is refused, and one that does not say it', () => {
   openDataFolder(folder);
   for (const text of ['{"format":2}', '{"format":10}', 'half of i']) {
     writeFileSync(join(folder, 'holdfast.json'), text);
-    assert.throws(
+    assertRefused(
       () => openDataFolder(folder),
-      problem(/holdfast\.json does not declare "format": 1, the data format of this holdfast/),
+      /holdfast\.json does not declare "format": 1, the data format of this holdfast/,
     );
   }
   writeFileSync(join(folder, 'holdfast.json'), '{"format":1}');
@@ -89,35 +87,28 @@ test('a folder of another format is refused, and one that does not say it', () =
 
 test('a folder with other files is refused', () => {
   mkdirSync(join(folder, 'photos'));
-  assert.throws(
+  assertRefused(
     () => openDataFolder(folder),
-    problem(/is not empty and is not a holdfast data directory\. Choose another/),
+    /is not empty and is not a holdfast data directory\. Choose another/,
   );
   assert.equal(isDataFolder(folder), false);
 });
 
 test('missing passwords are not replaced: the data was made with the old ones', () => {
   openDataFolder(folder);
-  writeFileSync(join(folder, 'secrets.json'), '{"redis":"x"}');
-  assert.throws(
-    () => readSecrets(join(folder, 'secrets.json')),
-    problem(/has no password for holdfast_operator\. Restore the complete file/),
-  );
-  writeFileSync(join(folder, 'secrets.json'), 'null');
-  assert.throws(
-    () => readSecrets(join(folder, 'secrets.json')),
-    problem(/has no password for holdfast_operator\. Restore the complete file/),
-  );
-  rmSync(join(folder, 'secrets.json'));
-  assert.throws(
-    () => readSecrets(join(folder, 'secrets.json')),
-    problem(/contains the passwords of this installation/),
-  );
+  for (const text of ['{"redis":"x"}', 'null']) {
+    writeFileSync(path, text);
+    assertRefused(
+      () => readSecrets(path),
+      /has no password for holdfast_operator\. Restore the complete file/,
+    );
+  }
+  rmSync(path);
+  assertRefused(() => readSecrets(path), /contains the passwords of this installation/);
 });
 
 test('the password of the backups is made once, and stays when another one is given', () => {
   openDataFolder(folder);
-  const path = join(folder, 'secrets.json');
   const before = readSecrets(path);
   const { password, isNew } = backupPassword(path);
   assert.deepEqual([isNew, password.length], [true, 32]);
@@ -132,16 +123,11 @@ test('the password of the backups is made once, and stays when another one is gi
 test('a folder that cannot be written is refused', () => {
   const file = join(folder, 'file');
   writeFileSync(file, '');
-  assert.throws(
+  assertRefused(
     () => openDataFolder(join(file, 'data')),
-    problem(
-      /^Opening the data directory in .* failed: .*(Check the path|choose another directory)/,
-    ),
+    /^Opening the data directory in .* failed: .*(Check the path|choose another directory)/,
   );
-  assert.throws(
-    () => openDataFolder(file),
-    problem(/failed: a file exists where a directory is expected/),
-  );
+  assertRefused(() => openDataFolder(file), /failed: a file exists where a directory is expected/);
 });
 
 test(
@@ -149,24 +135,22 @@ test(
   { skip: process.getuid?.() === 0 ? 'root may write everywhere' : false },
   () => {
     chmodSync(folder, 0o500);
-    assert.throws(() => openDataFolder(join(folder, 'data')), problem(/permission denied/));
+    assertRefused(() => openDataFolder(join(folder, 'data')), /permission denied/);
   },
 );
 
 test('a full disk is refused, with the space that is needed', () => {
-  assert.throws(
+  assertRefused(
     () => checkSpace('/data', 120_000_000, 300_000_000),
-    problem(/^Not enough disk space for \/data: 120 MB free, 300 MB required\. .* --data\.$/),
+    /^Not enough disk space for \/data: 120 MB free, 300 MB required\. .* --data\.$/,
   );
   checkSpace('/data', 300_000_000, 300_000_000);
 });
 
 test('a path that is too long for a socket is refused', () => {
-  assert.throws(
+  assertRefused(
     () => checkPath(`/${'x'.repeat(78)}`),
-    problem(
-      /too long for the Unix sockets in it\. Use --data to choose a path of at most 78 bytes/,
-    ),
+    /too long for the Unix sockets in it\. Use --data to choose a path of at most 78 bytes/,
   );
   checkPath(`/${'x'.repeat(77)}`);
 });

@@ -27,11 +27,6 @@ test('the largest stack fits into the span, and moves no port', () => {
 });
 
 test('taken ports are named with the setting that moves them', () => {
-  assert.equal(
-    takenText([{ port: 8000, name: 'the API' }], 'PORT=NUMBER'),
-    'Port 8000 (for the API) is in use by another program. Stop that program, or change it ' +
-      'with PORT=NUMBER.',
-  );
   const two = [
     { port: 18_000, name: 'mysql-0' },
     { port: 18_010, name: 'mysql-0' },

@@ -3,44 +3,41 @@ import { join } from 'node:path';
 import { UsageError } from '../../../common/command.ts';
 import { DRILL_LOAD } from '../../load/load.ts';
 import type { Figures } from '../../load/requests.ts';
-import { get, trafficOf } from '../load/traffic.ts';
+import { type Asked, get } from '../load/traffic.ts';
 import { rowOf } from '../results.ts';
-import { http, alternate, loadRow, type Case } from '../rounds.ts';
+import { alternate, type BenchContext, type Case, http, loadRow } from '../rounds.ts';
 import { PAGE, stack } from '../servers/stack.ts';
 import { killPrimary } from './failover.ts';
 import { POST } from './writes.ts';
 
+/** Sends the same requests to both stacks, past the cache of nginx. */
+async function compare(
+  context: BenchContext & { readonly clients?: number },
+  baseline: string,
+  request: Asked,
+) {
+  const [own, other] = [await stack(context.testBed), await stack(context.testBed, baseline)];
+  const [measured, results] = await alternate(
+    [
+      http(context, request.method, own.uncachedUrl, [request]),
+      http(context, 'baseline', other.uncachedUrl, [request]),
+    ],
+    context,
+  );
+  const beside = { what: 'baseline', results };
+  return [loadRow(request.method, measured, beside), loadRow('baseline', results)];
+}
+
 const post = (baseline: string, clients: number): Case => ({
   name: `post-${clients}`,
   says: `POST by ${clients === 1 ? '1 client' : `${clients} clients`}, compared with the baseline checkout`,
-  run: async (context) => {
-    const [own, other] = [await stack(context.testBed), await stack(context.testBed, baseline)];
-    const [posts, results] = await alternate(
-      [
-        http({ ...context, clients }, 'POST', own.uncachedUrl, [POST]),
-        http({ ...context, clients }, 'baseline', other.uncachedUrl, [POST]),
-      ],
-      context,
-    );
-    return [loadRow('POST', posts, { what: 'baseline', results }), loadRow('baseline', results)];
-  },
+  run: (context) => compare({ ...context, clients }, baseline, POST),
 });
 
 const page = (baseline: string): Case => ({
   name: 'page-redis',
   says: 'GET from the service cache through nginx, compared with the baseline checkout',
-  run: async (context) => {
-    const [own, other] = [await stack(context.testBed), await stack(context.testBed, baseline)];
-    const traffic = trafficOf([get(PAGE)]);
-    const [pages, results] = await alternate(
-      [
-        http(context, 'GET', own.uncachedUrl, traffic),
-        http(context, 'baseline', other.uncachedUrl, traffic),
-      ],
-      context,
-    );
-    return [loadRow('GET', pages, { what: 'baseline', results }), loadRow('baseline', results)];
-  },
+  run: (context) => compare(context, baseline, get(PAGE)),
 });
 
 const primaryKill = (baseline: string): Case => ({

@@ -3,8 +3,8 @@ import { readdirSync } from 'node:fs';
 import { test } from 'node:test';
 import type { Connection } from 'mysql2/promise';
 import { Recording } from '../../../dashboard/server/recording.ts';
-import type { OperatorView } from '../../../operator/view.ts';
 import { temporaryDirectory } from '../../../testing/directory.ts';
+import { operatorView } from '../../../testing/views.ts';
 import { MemoryService } from '../../load/testing.ts';
 import { sumsOf, verdictsOf } from '../results.ts';
 import type { Ground } from '../scenario.ts';
@@ -21,14 +21,7 @@ const LOAD = {
   readPauseMs: 60,
   timeoutMs: 2000,
 };
-const OPERATOR: OperatorView = {
-  acting: true,
-  paused: false,
-  epoch: 1,
-  primary: 'mysql-0',
-  members: [{ name: 'mysql-0', role: 'primary' }],
-  events: [],
-};
+const OPERATOR = operatorView({ members: [{ name: 'mysql-0', role: 'primary' }] });
 
 interface Asked {
   readonly sql: string;
@@ -60,6 +53,7 @@ const stackOf = (service: MemoryService): StackUnderTest => ({
     look: () => Promise.resolve({ ended: [], said: [] }),
     backup: () => Promise.resolve(null),
     virtualIp: () => null,
+    gateway: () => Promise.resolve(null),
     parts: () => [
       {
         name: 'mysql-0',

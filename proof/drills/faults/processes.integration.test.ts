@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { spawn, type ChildProcess } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { identify, isAlive, stateOf } from '../../../common/processes.ts';
 import { Recording } from '../../../dashboard/server/recording.ts';
@@ -21,9 +21,7 @@ const STAGE: Stage = {
 };
 
 /** A process with a child, in a group of its own. */
-async function withVictim(
-  use: (victim: Victim, child: ChildProcess) => Promise<void>,
-): Promise<void> {
+async function startVictim(t: TestContext) {
   const script = 'sleep 60 & echo ready; wait';
   const child = spawn('sh', ['-c', script], {
     detached: true,
@@ -32,11 +30,9 @@ async function withVictim(
   await once(child.stdout, 'data');
   const identity = identify(child.pid ?? 0);
   assert.ok(identity !== undefined);
-  try {
-    await use({ ...identity, name: 'victim' }, child);
-  } finally {
-    if (isAlive(identity)) process.kill(-identity.pid, 'SIGKILL');
-  }
+  t.after(() => isAlive(identity) && process.kill(-identity.pid, 'SIGKILL'));
+  const victim: Victim = { ...identity, name: 'victim' };
+  return { victim, child, choose: async () => victim };
 }
 
 const never = () => Promise.reject(new Error('It did not happen.'));
@@ -45,77 +41,64 @@ const never = () => Promise.reject(new Error('It did not happen.'));
 const texts = (evidence: readonly string[]): readonly string[] =>
   evidence.map((text) => text.replace(/^\d+ ms: /, ''));
 
-test('a killed process is gone, and what was seen is told in its order', LIMIT, async () => {
-  await withVictim(async (victim) => {
-    const proof = () => Promise.resolve('Another one runs.');
-    const { evidence, firstMs, lastMs } = await end(() => Promise.resolve(victim), 'SIGKILL', [
-      proof,
-    ])(STAGE);
-    assert.equal(isAlive(victim), false);
-    assert.deepEqual(texts(evidence), [
-      `victim (pid ${victim.pid}) received SIGKILL.`,
-      'The process exited.',
-      'Another one runs.',
-    ]);
-    assert.equal(firstMs, lastMs);
-  });
+test('a killed process is gone, and what was seen is told in its order', LIMIT, async (t) => {
+  const { victim, choose } = await startVictim(t);
+  const proof = () => Promise.resolve('Another one runs.');
+  const { evidence, firstMs, lastMs } = await end(choose, 'SIGKILL', [proof])(STAGE);
+  assert.equal(isAlive(victim), false);
+  assert.deepEqual(texts(evidence), [
+    `victim (pid ${victim.pid}) received SIGKILL.`,
+    'The process exited.',
+    'Another one runs.',
+  ]);
+  assert.equal(firstMs, lastMs);
 });
 
-test('a fault without its proof is an error', LIMIT, async () => {
-  await withVictim(async (victim) => {
-    await assert.rejects(
-      end(() => Promise.resolve(victim), 'SIGKILL', [never])(STAGE),
-      /did not happen/,
-    );
-  });
+test('a fault without its proof is an error', LIMIT, async (t) => {
+  const { choose } = await startVictim(t);
+  await assert.rejects(end(choose, 'SIGKILL', [never])(STAGE), /did not happen/);
 });
 
-test('a frozen process stands still for the time given, and then goes on', LIMIT, async () => {
-  await withVictim(async (victim) => {
-    const look = () => Promise.resolve(`It is ${stateOf(victim.pid)}.`);
-    const fault = freeze(() => Promise.resolve(victim), { forMs: 300, meanwhile: [look] });
-    // Timers fire in order, however late.
-    const midway = sleep(150, 'still frozen');
-    const ended = fault({ ...STAGE, now: () => 0 });
-    assert.equal(await Promise.race([midway, ended]), 'still frozen');
-    const { evidence } = await ended;
-    assert.deepEqual(texts(evidence).slice(1), [
-      'It is stopped.',
-      'The process was resumed (SIGCONT).',
-    ]);
-    while (stateOf(victim.pid) !== 'runs') await sleep(5);
-  });
+test('a frozen process stands still for the time given, and then goes on', LIMIT, async (t) => {
+  const { victim, choose } = await startVictim(t);
+  const look = () => Promise.resolve(`It is ${stateOf(victim.pid)}.`);
+  const fault = freeze(choose, { forMs: 300, meanwhile: [look] });
+  // Timers fire in order, however late.
+  const midway = sleep(150, 'still frozen');
+  const ended = fault({ ...STAGE, now: () => 0 });
+  assert.equal(await Promise.race([midway, ended]), 'still frozen');
+  const { evidence } = await ended;
+  assert.deepEqual(texts(evidence).slice(1), [
+    'It is stopped.',
+    'The process was resumed (SIGCONT).',
+  ]);
+  while (stateOf(victim.pid) !== 'runs') await sleep(5);
 });
 
-test('a frozen process goes on also when the drill breaks off', LIMIT, async () => {
-  await withVictim(async (victim) => {
-    await assert.rejects(
-      freeze(() => Promise.resolve(victim), { meanwhile: [never] })(STAGE),
-      /did not happen/,
-    );
-    while (stateOf(victim.pid) !== 'runs') await sleep(5);
-  });
+test('a frozen process goes on also when the drill breaks off', LIMIT, async (t) => {
+  const { victim, choose } = await startVictim(t);
+  await assert.rejects(freeze(choose, { meanwhile: [never] })(STAGE), /did not happen/);
+  while (stateOf(victim.pid) !== 'runs') await sleep(5);
 });
 
-test('the connections of a frozen process break when somebody ends it', LIMIT, async () => {
-  await withVictim(async (victim, child) => {
-    let clock = 0;
-    const ending = async () => {
-      await sleep(50);
-      clock = 1;
-      process.kill(-victim.pid, 'SIGKILL');
-      await once(child, 'exit');
-      // The fault's own timer is shorter, so it fires first.
-      await sleep(50);
-      clock = 2;
-      return 'The supervisor ended it.';
-    };
-    const stage = { ...STAGE, now: () => clock };
-    const damage = await freeze(() => Promise.resolve(victim), { meanwhile: [ending] })(stage);
-    assert.deepEqual(texts(damage.evidence).slice(1), [
-      'The supervisor ended it.',
-      'The supervisor terminated the frozen process.',
-    ]);
-    assert.equal(damage.broken?.untilMs, 1);
-  });
+test('the connections of a frozen process break when somebody ends it', LIMIT, async (t) => {
+  const { victim, child, choose } = await startVictim(t);
+  let clock = 0;
+  const ending = async () => {
+    await sleep(50);
+    clock = 1;
+    process.kill(-victim.pid, 'SIGKILL');
+    await once(child, 'exit');
+    // The fault's own timer is shorter, so it fires first.
+    await sleep(50);
+    clock = 2;
+    return 'The supervisor ended it.';
+  };
+  const stage = { ...STAGE, now: () => clock };
+  const damage = await freeze(choose, { meanwhile: [ending] })(stage);
+  assert.deepEqual(texts(damage.evidence).slice(1), [
+    'The supervisor ended it.',
+    'The supervisor terminated the frozen process.',
+  ]);
+  assert.equal(damage.broken?.untilMs, 1);
 });

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import type { MemberView } from '../../../operator/view.ts';
 import type { ProcessView } from '../../../platform/status/process.ts';
 import type { StackStatus } from '../../../platform/status/view.ts';
+import { operatorView } from '../../../testing/views.ts';
 import { problemsOf } from './health.ts';
 
 const process = (
@@ -29,14 +30,7 @@ const PROCESSES = [
 ];
 const PRIMARY: MemberView = { name: 'mysql-0', role: 'primary' };
 const REPLICA: MemberView = { name: 'mysql-1', role: 'replica', errant: '', lagSeconds: 0 };
-const OPERATOR = {
-  acting: true,
-  paused: false,
-  epoch: 1,
-  primary: 'mysql-0',
-  members: [PRIMARY, REPLICA],
-  events: [],
-};
+const OPERATOR = operatorView({ members: [PRIMARY, REPLICA] });
 const HEALTHY: StackStatus = {
   url: '',
   dataDir: '',
