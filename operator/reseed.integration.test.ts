@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { USERS } from '../common/names.ts';
+import { Link } from '../platform/local/links/link.ts';
+import { freePorts } from '../testing/ports.ts';
 import { controlOf } from './act/context.ts';
 import { clone } from './mysql/clone.ts';
 import { CLOCK } from './operator.ts';
@@ -49,17 +51,29 @@ test('a re-seed under load clones the replica, although it lags', LIMIT, async (
 });
 
 test('a re-seed clones the primary while the replica gives another clone', LIMIT, async () => {
+  const [port = 0] = await freePorts(1);
+  const link = await Link.open(port, other.port);
   const backup = await primary.connect('operator');
   await backup.query('SET GLOBAL clone_max_data_bandwidth = 1, GLOBAL clone_valid_donor_list = ?', [
-    `${other.host}:${other.port}`,
+    `${other.host}:${port}`,
   ]);
-  const login = [USERS.replication, other.host, other.port, cluster.passwords['replication']];
+  const login = [USERS.replication, other.host, port, cluster.passwords['replication']];
   const directory = join(primary.folder.root, 'copy');
   const copied = backup
     .query('CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? DATA DIRECTORY = ?', [...login, directory])
     .catch(() => undefined);
+  // Even at the lowest bandwidth, the clone could finish before the re-seed begins.
+  const progress = await primary.connect('operator');
+  await eventually('the first data of the clone', async () => {
+    const [rows] = await progress.query(
+      'SELECT 1 FROM performance_schema.clone_progress WHERE DATA',
+    );
+    return Array.isArray(rows) && rows.length > 0;
+  });
+  link.cut();
   assert.equal(await reseedVictim(), primary.name);
   await primary.run(`KILL ${backup.threadId}`);
+  await link.close();
   await copied;
 });
 
