@@ -4,7 +4,18 @@ import { serveDashboard } from '../server/server.ts';
 
 export type Counts = Readonly<Record<'nginx' | 'web' | 'redis' | 'sentinel' | 'gateway', number>>;
 
-export type Scene = Awaited<ReturnType<typeof openScene>>;
+/** The real dashboard on constructed news, without a stack. */
+export interface Scene {
+  readonly url: string;
+  /** The buttons that were pressed. */
+  readonly orders: readonly Order[];
+  readonly tell: (news: News) => void;
+  /** Changes the numbers of processes. All of them are up afterward. */
+  readonly scale: (counts: Counts) => void;
+  /** Raises the number of shards. Those from 1 are healthy afterward. */
+  readonly addShards: (count: number) => void;
+  readonly close: () => void;
+}
 
 const ROLES: Readonly<Record<string, readonly [first: string, other: string]>> = {
   mysql: ['primary', 'replica'],
@@ -69,10 +80,8 @@ const VERDICT = {
   longestPauseMs: 393,
 } as const;
 
-/** The real dashboard on constructed events, without a stack. */
-export async function openScene() {
+export async function openScene(): Promise<Scene> {
   const recording = new Recording();
-  /** The buttons that were pressed. */
   const orders: Order[] = [];
   const tell = (news: News): void => recording.add(news);
   tell({
@@ -92,7 +101,6 @@ export async function openScene() {
     obey: (order) => Promise.resolve(void orders.push(order)),
   });
   let names: readonly string[] = [];
-  /** Changes the numbers of processes. All of them are up afterward. */
   const scale = (counts: Counts): void => {
     const [before, parts] = [names, partsOf(counts)];
     names = parts.map(({ name }) => name);
@@ -105,7 +113,6 @@ export async function openScene() {
     const gateway = counts.gateway === 0 ? null : busyGateway(counts.gateway);
     tell({ kind: 'gateway', at: Date.now(), gateway });
   };
-  /** Raises the number of shards. Those from 1 are healthy afterward. */
   const addShards = (count: number): void => newsOfShards(count).forEach(tell);
   const close = (): void => {
     clearInterval(traffic);

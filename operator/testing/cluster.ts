@@ -3,6 +3,7 @@ import { readdirSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pino } from 'pino';
+import type { Passwords } from '../../servers/mysql/accounts.ts';
 import { temporaryDirectory } from '../../testing/directory.ts';
 import { startMembers, type TestMember } from '../../testing/servers.ts';
 import { decide } from '../decide/decide.ts';
@@ -12,10 +13,29 @@ import { localHost } from '../local/platform.ts';
 import { startOperator, type Operator } from '../operator.ts';
 import { NO_NOTICE, type MemberNotice } from '../ports.ts';
 
-export type TestCluster = Readonly<Awaited<ReturnType<typeof startCluster>>>;
+/**
+ * Members with something that starts each again when it ends, as the supervisor
+ * does, and operators on demand.
+ */
+export interface TestCluster {
+  readonly members: readonly TestMember[];
+  readonly passwords: Passwords;
+  readonly mark: string;
+  /** An operator in this process. */
+  readonly operate: (name?: string) => Operator;
+  /** What the platform tells of members from now on; the rest hear of nothing. */
+  readonly notices: Map<string, MemberNotice>;
+  readonly member: (name: string) => TestMember;
+  /** Aborted when the cluster is stopped. */
+  readonly over: AbortSignal;
+  /** Members named here stay down once they end. */
+  readonly down: Set<string>;
+  /** Ends everything; safe to call twice. */
+  readonly stop: () => Promise<void>;
+}
 
 /** Starts closed, empty members, which are started again whenever they end. */
-export async function startCluster(count = 3) {
+export async function startCluster(count = 3): Promise<TestCluster> {
   const folder = temporaryDirectory('operator-test-');
   const servers = await startMembers({ count });
   const mark = join(folder, 'initialised');
@@ -46,22 +66,7 @@ export async function startCluster(count = 3) {
     await Promise.all(operators.map((one) => one.stop()));
     await servers.stop();
   };
-  return {
-    members,
-    passwords,
-    mark,
-    /** Starts an operator in this process. */
-    operate,
-    /** What the platform reports about members. */
-    notices,
-    member,
-    /** Aborted when the cluster is stopped. */
-    over: over.signal,
-    /** Members named here stay down once they exit. */
-    down,
-    /** Safe to call twice. */
-    stop,
-  };
+  return { members, passwords, mark, operate, notices, member, over: over.signal, down, stop };
 }
 
 async function keepUp(member: TestMember, down: Set<string>, over: AbortSignal): Promise<void> {

@@ -4,6 +4,7 @@ import type { TestContext } from 'node:test';
 import { until } from '../../../../common/wait.ts';
 import {
   asEnvironment,
+  type Ended,
   freeConfig,
   type RunningCli,
   startCli,
@@ -23,8 +24,19 @@ export async function untilPrinted(
   if (!line.test(output())) assert.fail(JSON.stringify(await ended));
 }
 
-/** Has ports for three shards. Nothing is started yet, and all is stopped when the test ends. */
-export async function installation(t: TestContext) {
+/** A data directory with ports for three shards, and the CLI for it. */
+export interface Installation {
+  readonly data: string;
+  readonly origin: string;
+  readonly clients: RepeatingClients;
+  readonly run: (...args: string[]) => Promise<Ended>;
+  /** Like `run`, but it must succeed. Returns its output. */
+  readonly holdfast: (...args: string[]) => Promise<string>;
+  readonly spawn: (...args: string[]) => RunningCli;
+}
+
+/** Nothing is started yet. Whatever runs is stopped when the test ends. */
+export async function installation(t: TestContext): Promise<Installation> {
   const data = temporaryDirectory('holdfast-shards-');
   const config = await freeConfig(3);
   const origin = `http://127.0.0.1:${config.httpPort}`;
