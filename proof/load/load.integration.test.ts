@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { API_PATH } from '../../common/names.ts';
@@ -160,11 +163,24 @@ test('two addresses share the clients; one that ends costs only what it held', L
   );
 });
 
-test('a client does not wait for an address that does not answer', LIMIT, async () => {
+test('a client does not wait for an address that does not answer', LIMIT, async (t) => {
   const there = await MemoryService.start();
   const { url } = there;
-  // Reserved for documentation (RFC 5737): nobody answers there.
-  const client = new Client(['http://192.0.2.1:9', url], 5000, { now, nextConnection: () => 1 });
+  // A listener that accepts nothing drops each SYN once two connections fill its backlog.
+  const listen = `net.createServer().listen(0, '127.0.0.1', 1, function () {
+    fs.writeSync(1, String(this.address().port));
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ${LIMIT.timeout});
+    this.close();
+  })`;
+  const silent = spawn(process.execPath, ['-e', listen]);
+  t.after(() => silent.kill());
+  const port = Number(await once(silent.stdout, 'data'));
+  const queued = [0, 1].map(() => connect(port, '127.0.0.1').on('error', () => undefined));
+  await Promise.all(queued.map((socket) => once(socket, 'connect')));
+  const client = new Client([`http://127.0.0.1:${port}`, url], 5000, {
+    now,
+    nextConnection: () => 1,
+  });
   const answer = await client.ask({ method: 'GET', path: `${API_PATH}?start=0&limit=1` });
   client.close();
   await there.stop();
