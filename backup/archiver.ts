@@ -90,12 +90,8 @@ export class Archiver {
   #copyAgainMs = COPY_AGAIN_MS;
 
   constructor(options: ArchiverOptions) {
-    const {
-      members,
-      access,
-      programs: { mysqld, mysqlbinlog },
-      directory,
-    } = options;
+    const { members, access, directory } = options;
+    const { mysqld, mysqlbinlog } = options.programs;
     this.#options = options;
     const archive = Archive.open(join(directory, 'archive'), mysqld.version);
     const say = (code: BackupEventCode, text: string): void => this.#say(code, text);

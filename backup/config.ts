@@ -1,55 +1,35 @@
 import { MEMBERS_SETTING } from '../common/members.ts';
-import { type Config, integer, port, readConfig, text } from '../config/environment.ts';
+import {
+  type Config,
+  integer,
+  port,
+  readConfig,
+  MYSQL_CA_SETTING,
+  passwordSetting,
+  secretSetting,
+  textSetting,
+} from '../config/environment.ts';
 
 const SETTINGS = {
-  host: {
-    variable: 'HOST',
-    parse: text,
-    fallback: '127.0.0.1',
-    meaning: 'listen address of the status and metrics endpoints',
-  },
+  host: textSetting('HOST', 'listen address of the status and metrics endpoints', '127.0.0.1'),
   port: {
     variable: 'BACKUP_PORT',
     parse: port,
     meaning: 'port of the status and metrics endpoints',
   },
   members: MEMBERS_SETTING,
-  servicePassword: {
-    variable: 'MYSQL_SERVICE_PASSWORD',
-    parse: text,
-    secret: true,
-    meaning: 'password of the MySQL account that the API uses',
-  },
-  replicationPassword: {
-    variable: 'MYSQL_REPLICATION_PASSWORD',
-    parse: text,
-    secret: true,
-    meaning: 'password of the MySQL replication account',
-  },
-  ca: {
-    variable: 'MYSQL_CA',
-    parse: text,
-    fallback: '',
-    meaning:
-      'CA certificate (PEM) that signed the MySQL server certificates; if empty, ' +
-      'connections do not use TLS',
-  },
-  repository: {
-    variable: 'BACKUP_REPOSITORY',
-    parse: text,
-    meaning: 'location of the backup repository: a directory, s3:… or sftp:…',
-  },
-  password: {
-    variable: 'BACKUP_PASSWORD',
-    parse: text,
-    secret: true,
-    meaning: 'password of the backup repository',
-  },
-  directory: {
-    variable: 'BACKUP_FOLDER',
-    parse: text,
-    meaning: 'working directory for archived binary logs and for full backups in progress',
-  },
+  servicePassword: passwordSetting('service'),
+  replicationPassword: passwordSetting('replication'),
+  ca: MYSQL_CA_SETTING,
+  repository: textSetting(
+    'BACKUP_REPOSITORY',
+    'location of the backup repository: a directory, s3:… or sftp:…',
+  ),
+  password: secretSetting('BACKUP_PASSWORD', 'password of the backup repository'),
+  directory: textSetting(
+    'BACKUP_FOLDER',
+    'working directory for archived binary logs and for full backups in progress',
+  ),
   uploadSeconds: {
     variable: 'BACKUP_UPLOAD_SECONDS',
     parse: integer({ min: 1, max: 3600 }),

@@ -8,7 +8,13 @@ import { MEMBERS_SETTING, type MemberAddress } from '../common/members.ts';
 import { USERS } from '../common/names.ts';
 import { Problem } from '../common/problem.ts';
 import { parseTime } from '../common/time.ts';
-import { environment, readConfig, text } from '../config/environment.ts';
+import {
+  environment,
+  readConfig,
+  text,
+  secretSetting,
+  textSetting,
+} from '../config/environment.ts';
 import type { Account, Passwords } from '../servers/mysql/accounts.ts';
 import { memberFolder } from '../servers/mysql/files.ts';
 import { hasLowerCaseNames } from '../servers/mysql/name-case.ts';
@@ -24,30 +30,13 @@ import { announcement, carryOut, findRestore, hasBackupBefore } from './restore.
  */
 
 const SETTINGS = {
-  name: { variable: 'NAME', parse: text, meaning: 'name of this MySQL member' },
+  name: textSetting('NAME', 'name of this MySQL member'),
   members: MEMBERS_SETTING,
-  volume: { variable: 'VOLUME', parse: text, meaning: 'volume directory of this MySQL member' },
-  passwords: {
-    variable: 'PASSWORDS',
-    parse: text,
-    meaning: 'directory that contains one file per password',
-  },
-  state: {
-    variable: 'STATE',
-    parse: text,
-    meaning: "directory that contains the operator's state",
-  },
-  repository: {
-    variable: 'BACKUP_REPOSITORY',
-    parse: text,
-    meaning: 'location of the backup repository',
-  },
-  password: {
-    variable: 'BACKUP_PASSWORD',
-    parse: text,
-    secret: true,
-    meaning: 'password of the backup repository',
-  },
+  volume: textSetting('VOLUME', 'volume directory of this MySQL member'),
+  passwords: textSetting('PASSWORDS', 'directory that contains one file per password'),
+  state: textSetting('STATE', "directory that contains the operator's state"),
+  repository: textSetting('BACKUP_REPOSITORY', 'location of the backup repository'),
+  password: secretSetting('BACKUP_PASSWORD', 'password of the backup repository'),
   until: {
     variable: 'RESTORE_UNTIL',
     parse: text,
@@ -60,12 +49,11 @@ const SETTINGS = {
     fallback: undefined,
     meaning: 'ID of the cluster to restore, if the repository contains several',
   },
-  optional: {
-    variable: 'RESTORE_OPTIONAL',
-    parse: text,
-    fallback: '',
-    meaning: 'yes for a further shard, which may have been added after the recovery target',
-  },
+  optional: textSetting(
+    'RESTORE_OPTIONAL',
+    'yes for a further shard, which may have been added after the recovery target',
+    '',
+  ),
 } as const;
 
 const LOOK_EVERY_MS = 1000;

@@ -89,12 +89,8 @@ export async function executedOn({ query }: PrivateMysqld): Promise<GtidSet> {
  * @throws Problem when one cannot be applied
  */
 export async function replay(task: Replay): Promise<GtidSet> {
-  const {
-    server,
-    directory,
-    binlogs: { paths, gtids },
-    undone,
-  } = task;
+  const { server, directory, undone } = task;
+  const { paths, gtids } = task.binlogs;
   await server.query('STOP REPLICA; RESET REPLICA ALL');
   await skip(server, intersection(gtids, undone));
   if (gtids.size > 0) {

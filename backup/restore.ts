@@ -146,21 +146,18 @@ export interface Place {
  * @throws Problem
  */
 export async function carryOut(planned: PlannedRestore, place: Place): Promise<string> {
-  const {
-    plan,
-    others: [next, ...others],
-  } = planned;
-  const {
-    member: { directory },
-    report,
-  } = place;
+  const { plan } = planned;
+  const [next, ...others] = planned.others;
+  const { directory } = place.member;
   mkdirSync(directory.root, { recursive: true, mode: 0o700 });
   checkRoom(directory, plan);
   try {
     return conclusion(plan, await restoreFiles(planned, place));
   } catch (error) {
     if (!(error instanceof DamagedError) || next === undefined) throw error;
-    report(`the full backup of ${timeText(plan.copy.takenAt)} is corrupt; using an earlier one`);
+    place.report(
+      `the full backup of ${timeText(plan.copy.takenAt)} is corrupt; using an earlier one`,
+    );
     rmSync(directory.data, { recursive: true, force: true });
     return await carryOut({ ...planned, plan: next, others }, place);
   }
@@ -181,18 +178,11 @@ function checkRoom({ root }: MemberFolder, { copy, files }: Plan): void {
 }
 
 async function restoreFiles(planned: PlannedRestore, place: Place): Promise<CutBinlogs> {
-  const {
-    repository,
-    plan: { copy, undone },
-  } = planned;
-  const {
-    member: { directory },
-    mysqld,
-    report,
-    signal,
-  } = place;
+  const { copy, undone } = planned.plan;
+  const { mysqld, report, signal } = place;
+  const { directory } = place.member;
   report('downloading the full backup');
-  await repository.restore(copy.snapshot, { directory: directory.data, report }, signal);
+  await planned.repository.restore(copy.snapshot, { directory: directory.data, report }, signal);
   await checkVersion(directory, mysqld.version);
   const binlogs = await fetchBinlogs(planned, place);
   report('starting MySQL');

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { USERS } from '../common/names.ts';
 import { WORK_DIR } from '../common/paths.ts';
 import { parseDotenv, type Dotenv } from './dotenv.ts';
 import { readTextFile } from './text-file.ts';
@@ -120,3 +121,23 @@ export const oneOf =
 
 /** Any text that is not empty. */
 export const text: Parse<string> = (value) => value;
+
+/** A setting that takes any text. Without a default it must be set. */
+export function textSetting(variable: string, meaning: string, fallback?: string): Setting<string> {
+  return { variable, meaning, parse: text, ...(fallback !== undefined && { fallback }) };
+}
+
+/** A required text that never appears in messages. */
+export function secretSetting(variable: string, meaning: string): Setting<string> {
+  return { variable, meaning, parse: text, secret: true };
+}
+
+/** The password of one of holdfast's MySQL accounts. */
+export const passwordSetting = (account: keyof typeof USERS): Setting<string> =>
+  secretSetting(`MYSQL_${account.toUpperCase()}_PASSWORD`, `password of ${USERS[account]}`);
+
+export const MYSQL_CA_SETTING = textSetting(
+  'MYSQL_CA',
+  'CA certificate (PEM) that verifies the MySQL members; empty disables TLS',
+  '',
+);

@@ -145,7 +145,7 @@ test('splits in the same way wherever a chunk ends', async () => {
     const chunks = async function* () {
       for (let at = 0; at < padded.length; at += size) yield padded.slice(at, at + size);
     };
-    const splitter = new Splitter(chunks(), () => ({ backslashEscapes: true, ansiQuotes: false }));
+    const splitter = new Splitter(chunks(), () => ({ hasEscapes: true, hasAnsiQuotes: false }));
     assert.deepEqual(await Array.fromAsync(splitter.statements()), [
       { sql: 'A \'x;\\\\\' "\\";" `;\\` /* ; */ -- ;\n B', line: 1 },
       { sql: 'C; /*!50003 D */', line: 4 },

@@ -8,7 +8,11 @@ import {
   oneOf,
   port,
   readConfig,
-  text,
+  MYSQL_CA_SETTING,
+  passwordSetting,
+  secretSetting,
+  textSetting,
+  type Variables,
 } from '../config/environment.ts';
 import { ALLOW_PLAINTEXT_SETTING } from '../config/plaintext.ts';
 import { ACCESS_SETTINGS } from './access/access.ts';
@@ -36,13 +40,8 @@ const secret: Parse<string> = (value) => {
 const SETTINGS = {
   ...TUNING_SETTINGS,
   ...ACCESS_SETTINGS,
-  name: {
-    variable: 'NAME',
-    parse: text,
-    fallback: 'web-0',
-    meaning: 'name of this process in logs',
-  },
-  host: { variable: 'HOST', parse: text, fallback: '127.0.0.1', meaning: 'address to listen on' },
+  name: textSetting('NAME', 'name of this process in logs', 'web-0'),
+  host: textSetting('HOST', 'address to listen on', '127.0.0.1'),
   port: { variable: 'PORT', parse: port, fallback: 8080, meaning: 'port of the API' },
   metricsPort: {
     variable: 'METRICS_PORT',
@@ -51,18 +50,8 @@ const SETTINGS = {
     meaning: 'port of /metrics',
   },
   members: MEMBERS_SETTING,
-  servicePassword: {
-    variable: 'MYSQL_SERVICE_PASSWORD',
-    parse: text,
-    secret: true,
-    meaning: 'password of holdfast_service',
-  },
-  ca: {
-    variable: 'MYSQL_CA',
-    parse: text,
-    fallback: '',
-    meaning: 'CA certificate (PEM) that verifies the MySQL members; empty disables TLS',
-  },
+  servicePassword: passwordSetting('service'),
+  ca: MYSQL_CA_SETTING,
   allowPlaintext: ALLOW_PLAINTEXT_SETTING,
   cacheLayer: {
     variable: 'CACHE',
@@ -82,30 +71,22 @@ const SETTINGS = {
     fallback: NO_SERVERS,
     meaning: 'Redis servers, for CACHE=double and sharded: HOST:PORT, separated by commas',
   },
-  sentinelsFile: {
-    variable: 'REDIS_SENTINELS_FILE',
-    parse: text,
-    fallback: '',
-    meaning: 'a file that is polled, and overrides REDIS_SENTINELS once it exists',
-  },
-  redisServersFile: {
-    variable: 'REDIS_SERVERS_FILE',
-    parse: text,
-    fallback: '',
-    meaning: 'a file that is polled, and overrides REDIS_SERVERS once it exists',
-  },
-  redisPassword: {
-    variable: 'REDIS_PASSWORD',
-    parse: text,
-    secret: true,
-    meaning: 'password of holdfast_service in Redis',
-  },
-  redisCa: {
-    variable: 'REDIS_CA',
-    parse: text,
-    fallback: '',
-    meaning: 'CA certificate (PEM) that verifies Redis and the Sentinels; empty disables TLS',
-  },
+  sentinelsFile: textSetting(
+    'REDIS_SENTINELS_FILE',
+    'a file that is polled, and overrides REDIS_SENTINELS once it exists',
+    '',
+  ),
+  redisServersFile: textSetting(
+    'REDIS_SERVERS_FILE',
+    'a file that is polled, and overrides REDIS_SERVERS once it exists',
+    '',
+  ),
+  redisPassword: secretSetting('REDIS_PASSWORD', 'password of holdfast_service in Redis'),
+  redisCa: textSetting(
+    'REDIS_CA',
+    'CA certificate (PEM) that verifies Redis and the Sentinels; empty disables TLS',
+    '',
+  ),
   redisNat: {
     variable: 'REDIS_NAT',
     parse: parseNat,
@@ -141,28 +122,21 @@ const MIGRATION_SETTINGS = {
   ca,
   allowPlaintext,
   logLevel,
-  migrationPassword: {
-    variable: 'MYSQL_MIGRATION_PASSWORD',
-    parse: text,
-    secret: true,
-    meaning: 'password of holdfast_migration',
-  },
+  migrationPassword: passwordSetting('migration'),
 } as const;
-
-type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
  * Reads the settings of migrate.ts.
  * @throws ConfigError that names every wrong one
  */
-export const readMigrationConfig = (env: Environment): Config<typeof MIGRATION_SETTINGS> =>
+export const readMigrationConfig = (env: Variables): Config<typeof MIGRATION_SETTINGS> =>
   readConfig(MIGRATION_SETTINGS, env);
 
 /** The exit code for wrong settings. */
 export const WRONG_SETTINGS = 78;
 
 /** Reads the settings of this process. Wrong ones are told, and end it. */
-export function orExit<T>(read: (env: Environment) => T): T {
+export function orExit<T>(read: (env: Variables) => T): T {
   try {
     return read(environment());
   } catch (error) {
@@ -179,7 +153,7 @@ export type ServiceConfig = Config<typeof SETTINGS>;
  * Reads them all at once.
  * @throws ConfigError that names every wrong one
  */
-export function readServiceConfig(env: Environment): ServiceConfig {
+export function readServiceConfig(env: Variables): ServiceConfig {
   // Each way to keep pages needs the addresses of other servers.
   const needed = ['double', 'sharded'].includes(env['CACHE'] ?? '') ? 'redisServers' : 'sentinels';
   const { fallback: _, ...addresses } = SETTINGS[needed];

@@ -1,6 +1,7 @@
+import type { Quoting } from '../../common/sql/spans.ts';
 import { excerpt, Refusal, SCRATCH_SERVER } from '../errors.ts';
 import type { Statement } from './split.ts';
-import { findWords, type Quoting, splitList, type Token, unquoted } from './tokens.ts';
+import { findWords, splitList, type Token, unquoted } from './tokens.ts';
 
 /** The session variables that change the meaning of a statement. */
 const DEFAULTS = {
@@ -54,8 +55,8 @@ const AMBIGUOUS_CHARSETS = /^(?:big5|cp932|gb18030|gbk|sjis)$/;
 const REMOVED_MODES = /^(?:NO_AUTO_CREATE_USER|NO_(?:FIELD|KEY|TABLE)_OPTIONS)$/;
 
 export const quotingOf = ({ sql_mode: mode }: Settings): Quoting => ({
-  backslashEscapes: !mode.includes('NO_BACKSLASH_ESCAPES'),
-  ansiQuotes: mode.includes('ANSI'),
+  hasEscapes: !mode.includes('NO_BACKSLASH_ESCAPES'),
+  hasAnsiQuotes: mode.includes('ANSI'),
 });
 
 /** The statement that puts a session into these settings. The values need no escaping. */

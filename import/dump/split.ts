@@ -9,10 +9,10 @@ import {
   quoteEnd,
   QUOTES,
   UNTERMINATED,
+  type Quoting,
 } from '../../common/sql/spans.ts';
 import { DEFAULT_DIALECT } from '../../common/sql/tokenizer.ts';
 import { CLIENT_COMMAND, excerpt, Refusal } from '../errors.ts';
-import { dialectOf, type Quoting } from './tokens.ts';
 
 /** One statement, without its delimiter and the comments before it. */
 export interface Statement {
@@ -115,7 +115,7 @@ export class Splitter {
 
   /** @returns the position of the delimiter, or where to continue with more text */
   #scan(from: number, limit: number): { readonly position: number; readonly isEnd: boolean } {
-    const [bytes, delimiter, dialect] = [this.#bytes, this.#delimiter, dialectOf(this.#quoting())];
+    const [bytes, delimiter, quoting] = [this.#bytes, this.#delimiter, this.#quoting()];
     const first = delimiter[0];
     let at = from;
     while (at < limit) {
@@ -123,7 +123,7 @@ export class Splitter {
       if (bytes[at] === first && delimiter.equals(bytes.subarray(at, at + delimiter.length)))
         return { position: at, isEnd: true };
       if (bytes[at] === BYTE.backslash) this.#clientCommand(bytes.toString('latin1', at, at + 2));
-      const end = isAt(bytes, at, QUOTES) ? quoteEnd(bytes, at, dialect) : commentEnd(bytes, at);
+      const end = isAt(bytes, at, QUOTES) ? quoteEnd(bytes, at, quoting) : commentEnd(bytes, at);
       if (end === UNTERMINATED) break;
       at = Math.max(end, at + 1);
     }

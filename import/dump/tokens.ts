@@ -1,18 +1,7 @@
-import { DEFAULT_DIALECT, type Dialect, Tokenizer } from '../../common/sql/tokenizer.ts';
+import type { Quoting } from '../../common/sql/spans.ts';
+import { DEFAULT_DIALECT, Tokenizer } from '../../common/sql/tokenizer.ts';
 
 /* The tokens of a dump's statements, and edits of them. All SQL text here has one character for each byte. */
-
-/** The parts of `sql_mode` that change where a quoted string ends. */
-export interface Quoting {
-  readonly backslashEscapes: boolean;
-  readonly ansiQuotes: boolean;
-}
-
-export const dialectOf = ({ backslashEscapes, ansiQuotes }: Quoting): Dialect => ({
-  ...DEFAULT_DIALECT,
-  hasEscapes: backslashEscapes,
-  hasAnsiQuotes: ansiQuotes,
-});
 
 export interface Token {
   /** As in the statement, with its quotes. */
@@ -30,7 +19,7 @@ export interface Token {
  * and the `N` of `N'text'` are tokens of their own.
  */
 export function* tokenize(sql: string, quoting: Quoting): Generator<Token> {
-  const tokens = new Tokenizer(Buffer.from(sql, 'latin1'), dialectOf(quoting));
+  const tokens = new Tokenizer(Buffer.from(sql, 'latin1'), { ...DEFAULT_DIALECT, ...quoting });
   let depth = 0;
   const tokenAt = (start: number, end: number): Token => {
     const text = sql.slice(start, end);

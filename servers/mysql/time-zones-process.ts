@@ -1,6 +1,6 @@
 import { MEMBERS_SETTING } from '../../common/members.ts';
 import { USERS } from '../../common/names.ts';
-import { readConfig, text } from '../../config/environment.ts';
+import { readConfig, MYSQL_CA_SETTING, passwordSetting } from '../../config/environment.ts';
 import { encryptionBy } from '../../mysql-client/encryption.ts';
 import { SILENT } from '../../mysql-client/log.ts';
 import { WatchedTopology } from '../../mysql-client/topology.ts';
@@ -8,15 +8,12 @@ import { loadTimeZones } from './time-zones.ts';
 
 /* A program: fills the time zone tables, and ends. Whoever starts it retries after a failure. */
 
-const password = (variable: string, meaning: string) =>
-  ({ variable, parse: text, meaning, secret: true }) as const;
-
 const { members, ca, service, migration } = readConfig(
   {
     members: MEMBERS_SETTING,
-    ca: { variable: 'MYSQL_CA', parse: text, fallback: '', meaning: 'CA certificate (PEM)' },
-    service: password('MYSQL_SERVICE_PASSWORD', 'password of the service account'),
-    migration: password('MYSQL_MIGRATION_PASSWORD', 'password of the migration account'),
+    ca: MYSQL_CA_SETTING,
+    service: passwordSetting('service'),
+    migration: passwordSetting('migration'),
   },
   process.env,
 );

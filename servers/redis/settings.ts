@@ -108,8 +108,6 @@ export interface SentinelSettings extends RedisPasswords, Listening {
   readonly replicas: readonly Endpoint[];
   /** The other Sentinels. */
   readonly others: readonly (Endpoint & { readonly name: string })[];
-  /** Milliseconds of silence after which a server counts as down. */
-  readonly downAfterMs?: number;
 }
 
 /** The id by which Sentinels know each other, 40 hexadecimal digits. */
@@ -134,12 +132,12 @@ export const sentinelTimeouts = (downAfterMs = 2000): readonly string[] => [
 export function sharedSentinel(
   settings: Omit<SentinelSettings, keyof (Listening & RedisPasswords)>,
 ): string {
-  const { name, master, replicas, others, downAfterMs } = settings;
+  const { name, master, replicas, others } = settings;
   const quorum = Math.floor((others.length + 1) / 2) + 1;
   const lines = [
     `myid ${sentinelId(name)}`,
     `monitor ${REDIS_MASTER} ${master.host} ${master.port} ${quorum}`,
-    ...sentinelTimeouts(downAfterMs),
+    ...sentinelTimeouts(),
     `parallel-syncs ${REDIS_MASTER} ${Math.max(1, replicas.length)}`,
     ...replicas.map(({ host, port }) => `known-replica ${REDIS_MASTER} ${host} ${port}`),
     ...others.map(

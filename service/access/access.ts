@@ -1,7 +1,7 @@
 import type { Middleware } from 'koa';
 import type { Logger } from 'pino';
 import { builtInToken } from '../../common/api-token.ts';
-import { type Config, oneOf, text } from '../../config/environment.ts';
+import { type Config, oneOf, textSetting } from '../../config/environment.ts';
 import { AUTH_MODES, type AuthMode, parseOrigins } from '../../config/sections/api.ts';
 import { authenticate } from './authenticate.ts';
 import { refuseRebinding } from './rebinding.ts';
@@ -15,12 +15,7 @@ export const ACCESS_SETTINGS = {
     fallback: 'none',
     meaning: 'which requests need a bearer token',
   },
-  tokensFile: {
-    variable: 'API_TOKENS_FILE',
-    parse: text,
-    fallback: '',
-    meaning: 'path of the token file',
-  },
+  tokensFile: textSetting('API_TOKENS_FILE', 'path of the token file', ''),
   corsOrigins: {
     variable: 'API_CORS_ORIGINS',
     parse: parseOrigins,
