@@ -28,10 +28,11 @@ const receive = (archive: Archive, member: string): void =>
 const binlogs = (): readonly string[] => readdirSync(join(directory, 'binlogs'));
 const covered = (archive: Archive): string => formatGtidSet(archive.covered);
 
-function archiveWithBinlog(): Archive {
+/** Has a binlog of mysql-1, and then one of each of these members. */
+function archiveWithBinlog(...others: readonly string[]): Archive {
   const archive = Archive.open(directory, '9.7.4');
   archive.begin(parseGtidSet(`${UUID}:1-18:20-37`));
-  receive(archive, 'mysql-1');
+  for (const member of ['mysql-1', ...others]) receive(archive, member);
   archive.look();
   archive.save();
   return archive;
@@ -53,10 +54,7 @@ test('what a power cut has taken from the last binlog is missing, and streamed a
 });
 
 test('what follows a binlog that a power cut has shortened is streamed again', () => {
-  const archive = archiveWithBinlog();
-  receive(archive, 'mysql-2');
-  archive.look();
-  archive.save();
+  archiveWithBinlog('mysql-2');
   truncateSync(join(directory, 'binlogs', '000001-mysql-1-binlog.000001'), 1500);
   const again = Archive.open(directory, '9.7.4');
   assert.deepEqual(binlogs(), ['000001-mysql-1-binlog.000001']);
@@ -70,9 +68,7 @@ test('a new section is one also after the process was killed', () => {
 });
 
 test('what a loss has undone keeps no binlog', () => {
-  const archive = archiveWithBinlog();
-  receive(archive, 'mysql-2');
-  archive.look();
+  const archive = archiveWithBinlog('mysql-2');
   archive.note({ epoch: 2, undone: `${UUID}:39` });
   const copy = { snapshot: 'a', takenAt: 1, provenAt: 2, bytes: 3, executed: `${UUID}:1-38` };
   archive.setCopies([copy]);
@@ -81,10 +77,7 @@ test('what a loss has undone keeps no binlog', () => {
 });
 
 test('a binlog that somebody has removed ends a section, and the next one begins behind it', () => {
-  const archive = archiveWithBinlog();
-  receive(archive, 'mysql-2');
-  receive(archive, 'mysql-0');
-  archive.look();
+  const archive = archiveWithBinlog('mysql-2', 'mysql-0');
   assert.deepEqual(archive.splitAtLost(), []);
   const gone = '000002-mysql-2-binlog.000001';
   rmSync(join(directory, 'binlogs', gone));
@@ -114,9 +107,7 @@ test('what is missing between archived transactions is a hole, what comes later 
 });
 
 test('binlogs go when every daily copy has all of them, but not the one that grows', () => {
-  const archive = archiveWithBinlog();
-  receive(archive, 'mysql-2');
-  archive.look();
+  const archive = archiveWithBinlog('mysql-2');
   const copy = { snapshot: 'a', takenAt: 1, provenAt: 2, bytes: 3 };
   archive.setCopies([{ ...copy, executed: `${UUID}:1-38` }]);
   assert.equal(binlogs().length, 2);

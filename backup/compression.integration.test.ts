@@ -1,13 +1,5 @@
 import assert from 'node:assert/strict';
-import {
-  closeSync,
-  copyFileSync,
-  openSync,
-  readFileSync,
-  readdirSync,
-  statSync,
-  writeSync,
-} from 'node:fs';
+import { copyFileSync, readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { BinlogReader } from '../common/binlog/reader.ts';
@@ -30,12 +22,8 @@ import { Stream } from './stream.ts';
 const LIMIT = { timeout: 300_000 };
 
 const { mysqld, mysqlbinlog } = await testPrograms();
-const {
-  members: [member],
-  passwords,
-  stop,
-} = await startMembers({ count: 1 });
-assert.ok(member);
+const { members, passwords, stop } = await startMembers({ count: 1 });
+const member = members[0] ?? assert.fail();
 const directory = temporaryDirectory('holdfast-compression-');
 after(() => stop());
 
@@ -127,11 +115,9 @@ test('reads a 200 MB transaction in less than 100 MB of additional memory', asyn
 });
 
 test('detects a lost block inside a compressed transaction', () => {
-  const damaged = copyOfBinlog('damaged');
+  const damaged = join(directory, 'damaged');
   const { from = 0, to = 0 } = transactions.at(-1) ?? {};
-  const file = openSync(damaged, 'r+');
-  writeSync(file, Buffer.alloc(512), 0, 512, to - 1000);
-  closeSync(file);
+  writeFileSync(damaged, readFileSync(path).fill(0, to - 1000, to - 1000 + 512));
   assert.notDeepEqual(readFileSync(damaged), readFileSync(path));
   const reader = new BinlogReader(damaged);
   assert.throws(() => [...reader.read()], /damaged is corrupt at offset \d+/);

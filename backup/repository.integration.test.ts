@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { before, test } from 'node:test';
+import { test } from 'node:test';
 import { CACHE_DIR } from '../common/paths.ts';
-import type { Program } from '../common/run.ts';
 import { findRestic } from '../platform/local/programs/programs.ts';
 import { temporaryDirectory } from '../testing/directory.ts';
 import { Repository, type Upload } from './repository.ts';
@@ -12,15 +11,11 @@ import { startS3 } from './testing/s3.ts';
 const LIMIT = { timeout: 60_000 };
 const SIGNAL = new AbortController().signal;
 
-let restic: Program;
-let directory: string;
-before(async () => {
-  restic = await findRestic({ cacheDir: CACHE_DIR, report: () => undefined });
-  directory = temporaryDirectory('holdfast-repository-');
-  mkdirSync(join(directory, 'data'));
-  writeFileSync(join(directory, 'data', 'file'), 'x'.repeat(10_000));
-  writeFileSync(join(directory, 'data', 'archive.json'), '{"epoch":7}');
-});
+const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => undefined });
+const directory = temporaryDirectory('holdfast-repository-');
+mkdirSync(join(directory, 'data'));
+writeFileSync(join(directory, 'data', 'file'), 'x'.repeat(10_000));
+writeFileSync(join(directory, 'data', 'archive.json'), '{"epoch":7}');
 
 const at = (location: string, password = 'secret'): Repository =>
   new Repository({ restic, location, password, cacheDir: join(directory, 'cache') });
@@ -84,11 +79,7 @@ test('each trouble is one sentence with what to do', LIMIT, async () => {
   const location = join(directory, 'repository');
   const repository = at(location);
   const fails = (work: Promise<unknown>, message: RegExp): Promise<void> =>
-    assert.rejects(work, (error: Error) => {
-      assert.equal(error.name, 'Problem');
-      assert.match(error.message, message);
-      return true;
-    });
+    assert.rejects(work, { name: 'Problem', message });
   await fails(repository.archived(), /^There is no backup repository in \S+\. Mount its disk/);
   await repository.create();
   const { id } = await repository.upload(upload('one'), SIGNAL);

@@ -5,15 +5,14 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fetchJson } from '../common/http.ts';
 import { DATABASE } from '../common/names.ts';
-import { CACHE_DIR } from '../common/paths.ts';
 import { signalGroup } from '../common/processes.ts';
-import { findMysql } from '../platform/local/programs/programs.ts';
 import { pathsIn, portsFrom } from '../platform/local/stack/layout.ts';
 import type { StackStatus } from '../platform/status/view.ts';
 import { memberFolder } from '../servers/mysql/files.ts';
 import { startLoad } from '../service/testing/load.ts';
 import { asEnvironment, freeConfig, startCli, stdoutOf } from '../testing/cli.ts';
 import { temporaryDirectory } from '../testing/directory.ts';
+import { testPrograms } from '../testing/servers.ts';
 import { killStack, startUntilReady, connectAsRoot } from '../testing/stack.ts';
 import { waitFor } from '../testing/wait.ts';
 import { startPrivateMysqld } from './private-mysqld.ts';
@@ -25,11 +24,9 @@ type Environment = Readonly<Record<string, string>>;
 
 const directory = temporaryDirectory('holdfast-restore-');
 /** Data directories: of the stack that is lost, and of what is restored. */
-const [old, before, newest] = [
-  join(directory, 'old'),
-  join(directory, 'before'),
-  join(directory, 'newest'),
-];
+const old = join(directory, 'old');
+const before = join(directory, 'before');
+const newest = join(directory, 'newest');
 const config = await freeConfig();
 const status = async (): Promise<StackStatus> =>
   (await fetchJson(portsFrom(config.basePort).supervisor, '/status', 5000)) as StackStatus;
@@ -138,30 +135,16 @@ test('a mistake and a fire: what was acknowledged comes back', { timeout: 170_00
   await killStack(before);
   const there = new Set(rows.trim().split('\n'));
   assert.deepEqual(taggedIn(there), ['tagged 1', 'tagged 2', 'tagged 3']);
-  assert.deepEqual(
-    early.filter((address) => !there.has(address)),
-    [],
-  );
-  assert.deepEqual(
-    late.filter((address) => there.has(address)),
-    [],
-  );
+  for (const address of early) assert.ok(there.has(address), `${address} is lost`);
+  for (const address of late) assert.ok(!there.has(address), `${address} follows the target`);
 
   await restore(newest);
-  const { mysqld } = await findMysql({ cacheDir: CACHE_DIR, report: () => undefined });
+  const { mysqld } = await testPrograms();
   const member = memberFolder(pathsIn(newest).process('mysql-0'));
   const alone = await startPrivateMysqld({ mysqld, directory: member, signal: t.signal });
   const last = new Set((await alone.query(sql)).map(({ address }) => String(address)));
   await alone.kill();
   assert.deepEqual(taggedIn(last), ['tagged 4']);
-  assert.deepEqual(
-    late.filter((address) => !last.has(address)),
-    [],
-    'only the last seconds',
-  );
-  assert.deepEqual(
-    early.filter((address) => last.has(address)),
-    [],
-    'the mistake is there, too',
-  );
+  for (const address of late) assert.ok(last.has(address), `${address} is lost`);
+  for (const address of early) assert.ok(!last.has(address), `${address} survived the TRUNCATE`);
 });

@@ -38,9 +38,8 @@ async function asRoot(member: TestMember, sql: string): Promise<void> {
 
 async function replicated(sql: string): Promise<void> {
   await asRoot(primary, sql);
-  const operator = await primary.connect('operator');
+  using operator = await primary.connect('operator');
   const executed = await value<string>(operator, 'SELECT @@global.gtid_executed');
-  operator.destroy();
   await asRoot(replica, `DO WAIT_FOR_EXECUTED_GTID_SET('${executed}')`);
 }
 
@@ -143,8 +142,7 @@ slowTest('a checksum gives way to replicated DDL, and is repeated alone', LIMIT,
     INSERT INTO large WITH RECURSIVE n (id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM n WHERE id < 999)
       SELECT id FROM n;
     ALTER TABLE large ADD digest CHAR(64) AS (SHA2(REPEAT(id, 20000000), 256)) VIRTUAL`);
-  const watcher = await replica.connect('operator');
-  t.after(() => watcher.destroy());
+  using watcher = await replica.connect('operator');
   const isChecksumming = async (): Promise<boolean> =>
     (await value<number>(
       watcher,
@@ -191,10 +189,9 @@ slowTest('a stream ends when the disk is full, though nothing parses it', LIMIT,
   await waitFor('the end of the stream', async () => stream.ending !== undefined);
 });
 
-slowTest('nothing is downloaded after a binlog that cannot be parsed', LIMIT, async (t) => {
+slowTest('nothing is downloaded after a binlog that cannot be parsed', LIMIT, async () => {
   const dumps = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog%'";
-  const watcher = await replica.connect('operator');
-  t.after(() => watcher.destroy());
+  using watcher = await replica.connect('operator');
   assert.equal(await value(watcher, dumps), 1);
   const damaged = `${archive.nextPrefix('mysql-1')}binlog.000001`;
   clearInterval(looking);

@@ -35,37 +35,6 @@ const toModel = (set: GtidSet): Set<string> =>
     ),
   );
 
-test('every operation agrees with sets of single transactions', () => {
-  fc.assert(
-    fc.property(transactions, transactions, (a, b) => {
-      const [left, right] = [toSet(a), toSet(b)];
-      assert.deepEqual(toModel(union(left, right)), new Set([...a, ...b]));
-      assert.deepEqual(
-        toModel(subtract(left, right)),
-        new Set([...a].filter((one) => !b.has(one))),
-      );
-      assert.deepEqual(
-        toModel(intersection(left, right)),
-        new Set([...a].filter((one) => b.has(one))),
-      );
-      assert.equal(
-        contains(left, right),
-        [...b].every((one) => a.has(one)),
-      );
-      assert.equal(count(left), a.size);
-    }),
-  );
-});
-
-test('a set that was written is read as the same set', () => {
-  fc.assert(
-    fc.property(transactions, (model) => {
-      const set = toSet(model);
-      assert.equal(sameGtidSet(parseGtidSet(formatGtidSet(set)), set), true);
-    }),
-  );
-});
-
 /** Large sets are stored in blocks. These share most of theirs, or few, or are small. */
 const MANY = [KEYS[0], KEYS[2]].flatMap((uuid) =>
   Array.from({ length: 400 }, (_, index) => `${uuid}:t${index}`),
@@ -84,29 +53,28 @@ const largeModel = fc
     return model;
   });
 
-test('every operation on large sets agrees with sets of single transactions', () => {
-  function check(set: GtidSet, model: ReadonlySet<string>): void {
-    assert.deepEqual(toModel(set), model);
-    assert.equal(count(set), model.size);
-    assert.equal(set.size, new Map(set).size);
-    assert.equal(formatGtidSet(set), formatGtidSet(new Map(set)));
-    assert.equal(sameGtidSet(set, new Map(set)), true);
-  }
-  fc.assert(
-    fc.property(largeModel, largeModel, (a, b) => {
-      const left = toSet(a);
-      const right = parseGtidSet(formatGtidSet(toSet(b)).replaceAll(',', ',\n'));
-      check(union(left, right), new Set([...a, ...b]));
-      check(subtract(left, right), new Set([...a].filter((one) => !b.has(one))));
-      check(intersection(left, right), new Set([...a].filter((one) => b.has(one))));
-      check(union(subtract(left, right), intersection(right, left)), a);
-      check(ofServer(left, KEYS[2]), new Set([...a].filter((one) => one.startsWith('b'))));
-      assert.equal(
-        contains(left, right),
-        [...b].every((one) => a.has(one)),
-      );
-      assert.equal(contains(union(left, right), right), true);
-    }),
-    { numRuns: 50 },
-  );
+function check(set: GtidSet, model: ReadonlySet<string>): void {
+  assert.deepEqual(toModel(set), model);
+  assert.equal(count(set), model.size);
+  assert.equal(set.size, new Map(set).size);
+  assert.equal(formatGtidSet(set), formatGtidSet(new Map(set)));
+  assert.equal(sameGtidSet(set, new Map(set)), true);
+}
+
+function checkOperations(a: Set<string>, b: Set<string>): void {
+  const left = toSet(a);
+  const right = parseGtidSet(formatGtidSet(toSet(b)).replaceAll(',', ',\n'));
+  check(right, b);
+  check(union(left, right), a.union(b));
+  check(subtract(left, right), a.difference(b));
+  check(intersection(left, right), a.intersection(b));
+  check(union(subtract(left, right), intersection(right, left)), a);
+  check(ofServer(left, KEYS[2]), new Set([...a].filter((one) => one.startsWith('b'))));
+  assert.equal(contains(left, right), a.isSupersetOf(b));
+  assert.equal(contains(union(left, right), right), true);
+}
+
+test('every operation agrees with sets of single transactions', () => {
+  fc.assert(fc.property(transactions, transactions, checkOperations));
+  fc.assert(fc.property(largeModel, largeModel, checkOperations), { numRuns: 50 });
 });

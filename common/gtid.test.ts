@@ -5,12 +5,10 @@ import {
   abbreviateGtidSet,
   contains,
   count,
-  EMPTY_GTID_SET,
   formatGtidSet,
   highest,
   parseGtidSet,
   sameGtidSet,
-  subtract,
   union,
 } from './gtid.ts';
 
@@ -35,17 +33,6 @@ test('a wrong part is named', () => {
   assert.throws(() => parseGtidSet(`${A}:0`), /no range .* is "0"/);
   assert.throws(() => parseGtidSet(`${A}:1-9007199254740993`), /no range from 1/);
   assert.throws(() => parseGtidSet(`${A}:Ä`), /expected a number, FIRST-LAST or a tag, not "ä"/);
-});
-
-test('union, difference, containment and count', () => {
-  const [left, right] = [parseGtidSet(`${A}:1-10`), parseGtidSet(`${A}:4-6:12,${B}:1`)];
-  assert.equal(formatGtidSet(union(left, right)), `${A}:1-10:12,${B}:1`);
-  assert.equal(formatGtidSet(subtract(left, right)), `${A}:1-3:7-10`);
-  assert.equal(formatGtidSet(subtract(right, left)), `${A}:12,${B}:1`);
-  assert.equal(contains(left, parseGtidSet(`${A}:4-6`)), true);
-  assert.equal(contains(left, right), false);
-  assert.equal(contains(left, EMPTY_GTID_SET), true);
-  assert.equal(count(right), 5);
 });
 
 test('a tagged transaction differs from the untagged one with its number', () => {

@@ -16,13 +16,6 @@ test('a wrong entry is named', () => {
 });
 
 test('of N members A acknowledge and N − A are fenced', () => {
-  assert.deepEqual(
-    [3, 4, 5, 7].map((n) => [acknowledgements(n), quorum(n)]),
-    [
-      [1, 2],
-      [1, 3],
-      [2, 3],
-      [3, 4],
-    ],
-  );
+  assert.deepEqual([3, 4, 5, 7].map(acknowledgements), [1, 1, 2, 3]);
+  assert.deepEqual([3, 4, 5, 7].map(quorum), [2, 3, 3, 4]);
 });

@@ -3,15 +3,13 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import manifest from '../package.json' with { type: 'json' };
 import { temporaryDirectory } from '../testing/directory.ts';
+import { ROOT } from './paths.ts';
 
-const ROOT = join(import.meta.dirname, '..');
 const GUARD = join(import.meta.dirname, 'node-24.cjs');
 
-function guarded(
-  guard: string,
-  version: string,
-): { readonly status: number | null; readonly stdout: string; readonly stderr: string } {
+function guarded(guard: string, version: string) {
   const program = `Object.defineProperty(process.versions, 'node', { value: ${JSON.stringify(version)} }); require(${JSON.stringify(guard)}); process.stdout.write('went on')`;
   const { status, stdout, stderr } = spawnSync(process.execPath, ['-e', program], {
     encoding: 'utf8',
@@ -41,10 +39,7 @@ test('without packages the message says what to do', () => {
 });
 
 test('every script that starts Node is guarded', () => {
-  const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
-    readonly scripts: Readonly<Record<string, string>>;
-  };
-  const unguarded = Object.entries(scripts).filter(
+  const unguarded = Object.entries(manifest.scripts).filter(
     ([, script]) =>
       script.startsWith('node ') &&
       !/^node (-r .\/common\/node-24|cli\/holdfast|packaging\/\w+)\.cjs\b/.test(script),

@@ -32,12 +32,10 @@ test("the time in a file's name has only digits", () => {
 
 test('an error names the folder that cannot be made', () => {
   class Refusal extends Error {}
+  const make = (): void => makeOutDir(`${process.execPath}/reports`, Refusal);
+  assert.throws(make, Refusal);
   assert.throws(
-    () => makeOutDir(`${process.execPath}/reports`, Refusal),
-    (error) =>
-      error instanceof Refusal &&
-      /^Cannot create the --out directory .*\/reports: ENOTDIR: .*\. Choose another/.test(
-        error.message,
-      ),
+    make,
+    /: Cannot create the --out directory .*\/reports: ENOTDIR: .*\. Choose another/,
   );
 });

@@ -14,6 +14,9 @@ const problemsOf = (...layers: readonly unknown[]): readonly string[] => {
   }
 };
 
+const optionProblem = (name: string, value: unknown): string =>
+  problemsOf({ [`mysql.config.${name}`]: value }).join();
+
 test('later layers override earlier ones, setting by setting', () => {
   const { edge, mysql } = settingsFrom([
     {
@@ -131,38 +134,19 @@ test('refuses every spelling of a protected MySQL option', () => {
     'replicate-wild-ignore-table',
     'skip_innodb_doublewrite',
   ]) {
-    assert.match(
-      problemsOf({ mysql: { config: { [name]: 0 } } }).join(),
-      /is protected because/,
-      name,
-    );
+    assert.match(optionProblem(name, 0), /is protected because/, name);
   }
-  assert.match(problemsOf({ 'mysql.config.innodb_flush_method': 'nosync' }).join(), /only fsync/);
-  assert.match(
-    problemsOf({ 'mysql.config.sql_mode': 'ansi,no_backslash_escapes' }).join(),
-    /without NO_BACKSLASH/,
-  );
-  assert.deepEqual(
-    problemsOf({
-      mysql: {
-        config: {
-          innodb_flush_method: 'O_DIRECT',
-          sql_mode: '',
-          log_bin_trust_function_creators: 0,
-        },
-      },
-    }),
-    [],
-  );
+  assert.match(optionProblem('innodb_flush_method', 'nosync'), /only fsync/);
+  assert.match(optionProblem('sql_mode', 'ansi,no_backslash_escapes'), /without NO_BACKSLASH/);
+  assert.equal(optionProblem('innodb_flush_method', 'O_DIRECT'), '');
+  assert.equal(optionProblem('sql_mode', ''), '');
+  assert.equal(optionProblem('log_bin_trust_function_creators', 0), '');
 });
 
 test('a MySQL option cannot smuggle in another', () => {
-  assert.match(problemsOf({ 'mysql.config.init_connect': 'x\nsync_binlog=0' }).join(), /one line/);
-  assert.match(
-    problemsOf({ 'mysql.config.a=1\nsync_binlog': 0 }).join(),
-    /not the name of a MySQL option/,
-  );
-  assert.match(problemsOf({ 'mysql.config.sql_mode': ['ANSI'] }).join(), /expected a single value/);
+  assert.match(optionProblem('init_connect', 'x\nsync_binlog=0'), /one line/);
+  assert.match(optionProblem('a=1\nsync_binlog', 0), /not the name of a MySQL option/);
+  assert.match(optionProblem('sql_mode', ['ANSI']), /expected a single value/);
 });
 
 test('accepts the settings of 0.1.0 with a warning, and never weakens durability', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, before, test } from 'node:test';
+import { after, test } from 'node:test';
 import { type ConnectionOptions, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { ensureDatabase } from '../maintenance/databases/create.ts';
 import { onPrimary, type Query } from '../maintenance/databases/primary.ts';
@@ -10,29 +10,18 @@ import { temporaryDirectory } from '../testing/directory.ts';
 import { connectSql } from '../testing/sql.ts';
 import { killStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
-import { mysqldump, type Source, startSource } from './testing/source.ts';
+import { mysqldump, startSource } from './testing/source.ts';
 import { TestStack } from './testing/stack.ts';
 
 /* Compares what an application sees after an import with what the mysql client loads into a stock server. */
 
 const LIMIT = { timeout: 300_000 };
 const directory = temporaryDirectory('holdfast-client-');
-let stack: TestStack;
-let stock: Source;
-
-before(async () => {
-  await Promise.all([
-    TestStack.start(join(directory, 'data'), '--set', 'databaseOnly=true').then(
-      (one) => (stack = one),
-    ),
-    startSource(directory).then((one) => (stock = one)),
-  ]);
-}, LIMIT);
-
-after(async () => {
-  stock[Symbol.dispose]();
-  await killStack(stack.dataDir);
-}, LIMIT);
+const [stack, stock] = await Promise.all([
+  TestStack.start(join(directory, 'data'), '--set', 'databaseOnly=true'),
+  startSource(),
+]);
+after(() => Promise.all([killStack(stack.dataDir), stock[Symbol.asyncDispose]()]));
 
 const style = (name: string): string =>
   readFileSync(join(import.meta.dirname, `testing/styles/${name}.sql`), 'utf8');

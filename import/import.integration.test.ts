@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, before, test } from 'node:test';
+import { after, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { type Connection, createConnection } from 'mysql2/promise';
+import type { Connection } from 'mysql2/promise';
 import { USERS } from '../common/names.ts';
+import { ask } from '../service/testing/http.ts';
 import type { RunningCli } from '../testing/cli.ts';
 import { temporaryDirectory } from '../testing/directory.ts';
+import { connectSql } from '../testing/sql.ts';
 import { killStack } from '../testing/stack.ts';
 import { waitFor } from '../testing/wait.ts';
 import { writeLargeDump } from './testing/large-dump.ts';
@@ -16,7 +18,6 @@ import { TestStack } from './testing/stack.ts';
 const LIMIT = { timeout: 400_000 };
 const directory = temporaryDirectory('holdfast-import-');
 const at = (name: string): string => join(directory, name);
-let stack: TestStack;
 
 const PROGRAMS = ['--routines', '--events'];
 const DUMPS = {
@@ -45,16 +46,11 @@ const DUMPS = {
   rows: ['shop', '--no-create-info', '--skip-triggers'],
 };
 
-before(async () => {
-  await Promise.all([
-    dumpShop(directory, DUMPS),
-    writeLargeDump(at('large'), 10),
-    TestStack.start(at('data')).then((started) => {
-      stack = started;
-    }),
-  ]);
-}, LIMIT);
-
+const [stack] = await Promise.all([
+  TestStack.start(at('data')),
+  dumpShop(directory, DUMPS),
+  writeLargeDump(at('large'), 10),
+]);
 after(() => killStack(stack.dataDir), LIMIT);
 
 function fileWith(content: string | Buffer): string {
@@ -227,15 +223,9 @@ test("a stored object does not get root's privileges", LIMIT, async () => {
 });
 
 test('restores a dump of holdfast itself under the running service', LIMIT, async () => {
-  const url = `http://127.0.0.1:${stack.config.httpPort}/api/property`;
+  const url = `http://127.0.0.1:${stack.config.httpPort}`;
   const post = async (address: string): Promise<number> =>
-    (
-      await fetch(url, {
-        method: 'POST',
-        headers: { 'content-type': 'application/json' },
-        body: JSON.stringify({ address }),
-      })
-    ).status;
+    (await ask(url, '/api/property', { method: 'POST', body: { address } })).status;
   assert.equal(await post('dumped'), 201);
   const file = await mysqldump(
     at('own'),
@@ -269,20 +259,10 @@ async function heldImport(args: readonly string[], lock: (held: Connection) => P
   const held = await stack.connect(primary);
   const cli: RunningCli = stack.holdfast('import', at('large'), ...args);
   await waitFor('the lock', () => lock(held).then(() => true), 120_000);
-  await waitFor(
-    'the import to wait',
-    async () =>
-      (
-        await stack.query(
-          `SELECT 1
-    FROM performance_schema.processlist WHERE user REGEXP '^holdfast_(import|definer)'
-      AND state LIKE '%metadata lock'`,
-          primary,
-        )
-      ).length > 0,
-    120_000,
-    100,
-  );
+  const waiting = `SELECT 1 FROM performance_schema.processlist
+    WHERE user REGEXP '^holdfast_(import|definer)' AND state LIKE '%metadata lock'`;
+  const isWaiting = async () => (await stack.query(waiting, primary)).length > 0;
+  await waitFor('the import to wait', isWaiting, 120_000, 100);
   return { cli, primary, held };
 }
 
@@ -344,25 +324,14 @@ test('completes when the primary freezes while the tables are published', LIMIT,
 test('holdfast mysql gets in when max_connections is reached', LIMIT, async () => {
   const port = stack.config.basePort + Number((await stack.primary()).slice(-1));
   const login = { user: USERS.migration, password: stack.passwords.migration };
-  const idle: Connection[] = [];
-  try {
-    await assert.rejects(
-      async () => {
-        while (idle.length < 400) {
-          const options = { host: '127.0.0.1', port, ...login, allowPublicKeyRetrieval: true };
-          idle.push(await createConnection(options));
-        }
-      },
-      { errno: 1040 },
-    );
-    assert.deepEqual(await stack.holdfast('mysql', '-N', '-e', 'SELECT 1').ended, {
-      code: 0,
-      stdout: '1\n',
-      stderr: '',
-    });
-  } finally {
-    for (const connection of idle) connection.destroy();
-  }
+  const options = { host: '127.0.0.1', port, ...login, allowPublicKeyRetrieval: true };
+  using idle = new DisposableStack();
+  const exhaust = async (): Promise<void> => {
+    for (let count = 0; count < 400; count += 1) idle.use(await connectSql(options));
+  };
+  await assert.rejects(exhaust, { errno: 1040 });
+  const cli = stack.holdfast('mysql', '-N', '-e', 'SELECT 1');
+  assert.deepEqual(await cli.ended, { code: 0, stdout: '1\n', stderr: '' });
 });
 
 test('holdfast mysql connects as root to the primary when asked to', LIMIT, async () => {

@@ -11,11 +11,7 @@ interface Sent {
 }
 
 /** Batches whose sender only writes down what it was given, and answers when it is told to. */
-function recorded(pace: Partial<BatchPace> = {}): {
-  readonly batches: Batches<string, string>;
-  readonly sent: Sent[];
-  readonly splits: unknown[];
-} {
+function recorded(pace: Partial<BatchPace> = {}) {
   const sent: Sent[] = [];
   const splits: unknown[] = [];
   const together = (writes: readonly string[]): Promise<readonly string[]> => {

@@ -18,10 +18,10 @@ import {
   KeyReused,
   type WriteOptions,
   type Written,
-  connect,
 } from './index.ts';
 import { SILENT } from './log.ts';
 import { purgeKeys } from './once.ts';
+import { applyMigrations, clientOf } from './testing/client.ts';
 
 const LIMIT = { timeout: 60_000 };
 const TABLES = [
@@ -37,25 +37,11 @@ const members = cluster.members as readonly [TestMember, TestMember, TestMember]
 const sent: number[] = [];
 
 const open = (options: Pick<ClientOptions, 'deadlineMs' | 'log'> = {}): Client =>
-  connect({
-    members,
-    user: 'holdfast_service',
-    password: cluster.passwords.service,
-    database: 'holdfast',
-    poolSize: 20,
-    events: { sent: (writes) => sent.push(writes) },
-    ...options,
-  });
+  clientOf(members, { poolSize: 20, events: { sent: (writes) => sent.push(writes) }, ...options });
 
 await openReplication(members);
 const [db, other] = [open(), open()];
-const account = {
-  user: 'holdfast_migration',
-  password: cluster.passwords.migration,
-  database: 'holdfast',
-};
-const signal = AbortSignal.timeout(20_000);
-await db.migrate([{ name: 'test-1', statements: TABLES }], { account, signal });
+await applyMigrations(db, { name: 'test-1', statements: TABLES });
 let primary: Connection = await members[0].connect('operator', { database: 'holdfast' });
 after(async () => {
   primary.destroy();
@@ -265,38 +251,32 @@ test('of two transactions that block each other one is begun anew', LIMIT, async
   assert.equal(await value(primary, 'SELECT SUM(pieces) FROM stock'), String(before));
 });
 
-test('a client that freezes in a transaction loses its locks', LIMIT, async () => {
+test('a client that freezes in a transaction loses its locks', LIMIT, async (t) => {
   const before = await pieces();
   const program = join(import.meta.dirname, 'testing/frozen.ts');
   const argv = [program, String(members[0].port), cluster.passwords.service];
   const client = spawn(process.execPath, argv, { stdio: ['ignore', 'pipe', 'inherit'] });
-  try {
-    await once(client.stdout, 'data');
-    client.kill('SIGSTOP');
-    await db.write('UPDATE stock SET pieces = pieces - 10 WHERE id = 1');
-    assert.equal(await pieces(), before - 10);
-  } finally {
-    client.kill('SIGKILL');
-  }
+  t.after(() => client.kill('SIGKILL'));
+  await once(client.stdout, 'data');
+  client.kill('SIGSTOP');
+  await db.write('UPDATE stock SET pieces = pieces - 10 WHERE id = 1');
+  assert.equal(await pieces(), before - 10);
 });
 
-test('nothing is confirmed that no replica has, no refusal either', LIMIT, async () => {
+test('nothing is confirmed that no replica has, no refusal either', LIMIT, async (t) => {
   const known = { guest: 'known', day: '2028-01-01' };
   await db.insert('booking', known, { once: 'known' });
   await onReplicas('freeze');
+  t.after(() => onReplicas('thaw'));
   const signal = AbortSignal.timeout(1500);
-  try {
-    const calls = await Promise.allSettled([
-      db.insert('booking', known, { once: 'known', signal }),
-      db.insert('booking', { ...known, guest: 'other' }, { signal }),
-      db.write('UPDATE booking SET guest = guest', [], { signal }),
-      db.transaction(() => Promise.reject(new Error('sold out')), { signal }),
-    ]);
-    for (const call of calls)
-      assert.equal(call.status === 'rejected' && (call.reason as Error).name, 'TimeoutError');
-  } finally {
-    await onReplicas('thaw');
-  }
+  const calls = await Promise.allSettled([
+    db.insert('booking', known, { once: 'known', signal }),
+    db.insert('booking', { ...known, guest: 'other' }, { signal }),
+    db.write('UPDATE booking SET guest = guest', [], { signal }),
+    db.transaction(() => Promise.reject(new Error('sold out')), { signal }),
+  ]);
+  for (const call of calls)
+    assert.equal(call.status === 'rejected' && (call.reason as Error).name, 'TimeoutError');
 });
 
 test('a call that was repeated in vain says why', LIMIT, async () => {
@@ -304,13 +284,7 @@ test('a call that was repeated in vain says why', LIMIT, async () => {
   const log = { ...SILENT, warn: (_fields: object, text: string) => void warnings.push(text) };
   const client = open({ deadlineMs: 1000, log });
   const whyNot = async (call: Promise<unknown>): Promise<string> =>
-    inspect(
-      await call.then(
-        () => 'done',
-        (error: unknown) => error,
-      ),
-      { depth: 5 },
-    );
+    inspect(await call.catch((error: unknown) => error), { depth: 5 });
   assert.match(
     await whyNot(client.read('SELECT 1 FROM bok')),
     /^Unavailable.*'holdfast.bok' doesn/s,

@@ -103,13 +103,12 @@ test('an idle connection that the server ends is not used again', LIMIT, async (
   let lost = 0;
   open({ size: 2, onLost: () => (lost += 1) });
   const first = await id();
-  const operator = await member.connect('operator');
+  using operator = await member.connect('operator');
   const isThere = 'SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE ID = ?';
   assert.equal(await value(operator, isThere, [first]), 1);
   await operator.query(`KILL ${String(first)}`);
   await waitFor('the loss to be told', () => lost === 1);
   assert.notEqual(await id(), first);
-  operator.destroy();
 });
 
 /** What this machine lacks for a second network namespace. Any other setup error fails the test. */
@@ -125,13 +124,10 @@ function missingPrerequisite(): string | undefined {
   return /Unknown device type|not supported/.test(stderr) ? 'needs veth in the kernel' : undefined;
 }
 
+const NAMESPACES = { ...LIMIT, skip: missingPrerequisite() };
+
 // Else a later statement would wait in one.
-test('idle connections to a machine that lost its power are given up', LIMIT, async (t) => {
-  const missing = missingPrerequisite();
-  if (missing !== undefined) {
-    t.skip(missing);
-    return;
-  }
+test('idle connections to a machine that lost its power are given up', NAMESPACES, async (t) => {
   const machine = await startMachine(member.port);
   t.after(machine.end);
   let lost = 0;

@@ -1,36 +1,20 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { makeAuthority, makeCertificate } from '../common/certificate.ts';
+import { makeAuthority } from '../common/certificate.ts';
 import { USERS } from '../common/names.ts';
-import { temporaryDirectory } from '../testing/directory.ts';
+import { authority, renew, tls } from '../testing/certificate.ts';
 import { type TestMember, startMembers } from '../testing/servers.ts';
 import { waitFor } from '../testing/wait.ts';
-import { connect } from './client.ts';
 import { Session } from './connections.ts';
 import { encryptionBy } from './encryption.ts';
+import { clientOf } from './testing/client.ts';
 
 const LIMIT = { timeout: 30_000 };
 const REFUSED = { name: 'TlsRequired', code: 'HOLDFAST_TLS_REQUIRED' };
-const authority = makeAuthority();
-const folder = temporaryDirectory('certificates-');
-const FILES = {
-  ca: join(folder, 'ca.crt'),
-  certificate: join(folder, 'tls.crt'),
-  key: join(folder, 'tls.key'),
-};
-
-function renew(name: string): void {
-  const { certificate, key } = makeCertificate(authority, { names: [name], days: 1 });
-  writeFileSync(FILES.ca, authority.certificate);
-  writeFileSync(FILES.certificate, certificate);
-  writeFileSync(FILES.key, key);
-}
 
 renew('localhost');
 const clusters = await Promise.all(
-  [{}, { tls: FILES }].map((settings) => startMembers({ count: 1, settings })),
+  [{}, { tls }].map((settings) => startMembers({ count: 1, settings })),
 );
 const [plain, secure] = clusters.flatMap(({ members }) => members) as [TestMember, TestMember];
 after(() => Promise.all(clusters.map(({ stop }) => stop())));
@@ -74,14 +58,7 @@ test(
 );
 
 test('reads and writes name the missing TLS and its remedy', LIMIT, async (t) => {
-  const db = connect({
-    members: [`127.0.0.1:${plain.port}`],
-    user: USERS.service,
-    password: 'unsent',
-    database: 'holdfast',
-    ca: authority.certificate,
-    deadlineMs: 500,
-  });
+  const db = clientOf([`127.0.0.1:${plain.port}`], { ca: authority.certificate, deadlineMs: 500 });
   t.after(() => db.close());
   await waitFor('a failed poll', async () => db.topology.lastError !== undefined);
   const message = /127\.0\.0\.1, because it offers no TLS\. Enable TLS/;

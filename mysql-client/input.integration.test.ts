@@ -3,7 +3,8 @@ import { after, test } from 'node:test';
 import { raw } from 'mysql2';
 import { openReplication, value } from '../testing/replication.ts';
 import { type TestMember, startMembers } from '../testing/servers.ts';
-import { type Transaction, connect } from './index.ts';
+import type { Transaction } from './index.ts';
+import { applyMigrations, clientOf } from './testing/client.ts';
 
 // Unusual tables, values and statements. A call that is retried until its deadline ends with
 // Unconfirmed or Unavailable, so the name of an error shows that it came at once.
@@ -38,19 +39,9 @@ const [member] = cluster.members as readonly [TestMember];
 await openReplication(cluster.members);
 const operator = await member.connect('operator', { database: 'holdfast' });
 await operator.query('SET GLOBAL max_allowed_packet = 1048576');
-const db = connect({
-  members: [member],
-  user: 'holdfast_service',
-  password: cluster.passwords.service,
-  database: 'holdfast',
-});
-const account = {
-  user: 'holdfast_migration',
-  password: cluster.passwords.migration,
-  database: 'holdfast',
-};
+const db = clientOf([member]);
 const migrate = (name: string, statements: readonly string[]): Promise<void> =>
-  db.migrate([{ name, statements }], { account, signal: AbortSignal.timeout(60_000) });
+  applyMigrations(db, { name, statements });
 await migrate('schema', SCHEMA);
 await operator.query('SET SESSION sql_generate_invisible_primary_key = ON');
 await operator.query('CREATE TABLE generated_key (body TEXT)');
@@ -64,6 +55,8 @@ const idOf = async (table: string, row: object): Promise<unknown> =>
   (await db.insert(table, row)).result.id;
 const total = async (): Promise<number> =>
   Number(await value(operator, 'SELECT SUM(n) FROM counter'));
+const inTransaction = (sql: string, values?: readonly unknown[]): Promise<unknown> =>
+  db.transaction((tx) => tx.query(sql, values));
 const LETTERS = ['a', 'b', 'c', 'd', 'e'];
 
 test('concurrent inserts get their own ids when some bring one', LIMIT, async () => {
@@ -218,11 +211,7 @@ test('a write cannot commit ahead of its idempotency key', LIMIT, async () => {
   for (const end of ['COMMIT', 'BEGIN', 'ROLLBACK', 'SET autocommit = 1', 'DROP TABLE seat']) {
     const sql = `UPDATE counter SET n = n + 1; ${end}`;
     await assert.rejects(db.write(sql), INVALID, sql);
-    await assert.rejects(
-      db.transaction((tx) => tx.query(sql)),
-      INVALID,
-      sql,
-    );
+    await assert.rejects(inTransaction(sql), INVALID, sql);
   }
   await db.write('SAVEPOINT s; UPDATE counter SET n = n + 1; ROLLBACK TO s');
   assert.equal(await total(), 0);
@@ -236,9 +225,7 @@ test('objects are stored as JSON', LIMIT, async () => {
   assert.deepEqual(await stored(await idOf('note', row)), expected);
   await db.write('INSERT INTO note SET ?', [{ id: 1, ...row }]);
   await db.write('INSERT INTO note SET id = 2, body = ?, doc = ?', [row.body, '["x"]']);
-  await db.transaction((tx) =>
-    tx.query('INSERT INTO note (id, body, doc) VALUES ?', [[[3, row.body, '["x"]']]]),
-  );
+  await inTransaction('INSERT INTO note (id, body, doc) VALUES ?', [[[3, row.body, '["x"]']]]);
   for (const id of [1, 2, 3]) assert.deepEqual(await stored(id), expected);
   const others = [new URL('https://example.com'), new Date(0), raw('1 + 1'), Uint8Array.of(65)];
   assert.deepEqual(await db.read("SELECT CONCAT_WS(' ', ?) AS text", [others]), [
@@ -268,10 +255,7 @@ test('values that MySQL would not receive unchanged are refused', LIMIT, async (
     await assert.rejects(db.insert('note', { body: bad }), INVALID);
     await assert.rejects(db.write('UPDATE note SET body = ?', [bad]), INVALID);
     await assert.rejects(db.read('SELECT ?', [bad]), INVALID);
-    await assert.rejects(
-      db.transaction((tx) => tx.query('SELECT ?', [bad])),
-      INVALID,
-    );
+    await assert.rejects(inTransaction('SELECT ?', [bad]), INVALID);
   }
   await assert.rejects(db.read('SELECT ?', 'abc' as never), INVALID);
   await assert.rejects(db.write('UPDATE note SET ?', [{}]), INVALID);
@@ -312,10 +296,7 @@ test('statement errors with the general SQLSTATE are final', LIMIT, async () => 
   ] as const) {
     await assert.rejects(db.read(sql), { errno });
     await assert.rejects(db.write(sql), { errno });
-    await assert.rejects(
-      db.transaction((tx) => tx.query(sql)),
-      { errno },
-    );
+    await assert.rejects(inTransaction(sql), { errno });
   }
 });
 

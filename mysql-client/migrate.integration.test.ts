@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
-import { DATABASE as database, USERS } from '../common/names.ts';
+import { DATABASE as database } from '../common/names.ts';
 import { promote } from '../service/testing/promote.ts';
 import { openReplication } from '../testing/replication.ts';
 import { type TestMember, startMembers } from '../testing/servers.ts';
 import { waitFor } from '../testing/wait.ts';
-import { type Migration, connect } from './index.ts';
+import type { Migration } from './index.ts';
+import { applyMigrations, clientOf } from './testing/client.ts';
 
 const LIMIT = { timeout: 60_000 };
 const create = (table: string): string =>
@@ -16,26 +17,24 @@ const MIGRATIONS: readonly Migration[] = [
   { name: 'upgrade', after: 'an older version', statements: ['CREATE TABLE a mistake'] },
 ];
 const NAMES = ['mysql-client-2', 'one'];
-const { members, passwords, stop } = await startMembers({ count: 3 });
+const { members, stop } = await startMembers({ count: 3 });
 after(stop);
 const [first, second, third] = members as readonly [TestMember, TestMember, TestMember];
 
 /** Migrates as one of several processes does. */
 async function run(migrations = MIGRATIONS): Promise<void> {
-  const account = { user: USERS.migration, password: passwords.migration, database };
-  const db = connect({ members, user: USERS.service, password: passwords.service, database });
+  const db = clientOf(members);
   try {
-    await db.migrate(migrations, { account, signal: AbortSignal.timeout(30_000) });
+    await applyMigrations(db, ...migrations);
   } finally {
     await db.close();
   }
 }
 
 async function history(member: TestMember): Promise<readonly string[]> {
-  const connection = await member.connect('operator', { database });
+  using connection = await member.connect('operator', { database });
   const sql = 'SELECT name FROM migration ORDER BY name';
   const [rows] = await connection.query<RowDataPacket[]>(sql);
-  connection.destroy();
   return rows.map(({ name }) => String(name));
 }
 
@@ -47,9 +46,7 @@ test('of several processes one migrates, as soon as there is a primary', LIMIT, 
   await run();
   assert.deepEqual(await history(first), NAMES);
   // As after a failover between the last statement and the note that it is done.
-  const primary = await first.connect('operator', { database });
-  await primary.query("DELETE FROM migration WHERE name = 'one'");
-  primary.destroy();
+  await first.run(`DELETE FROM ${database}.migration WHERE name = 'one'`);
   await run();
   assert.deepEqual(await history(first), NAMES);
   const mistake = [{ name: 'three', statements: ['ALTER TABLE oen ADD COLUMN three INT NULL'] }];
@@ -75,7 +72,7 @@ test('a failover in the middle of the migrations is gone through', LIMIT, async 
 test('a statement on a frozen primary is abandoned when another is promoted', LIMIT, async () => {
   await first.start();
   await promote(second, [first, third], 3);
-  const blocker = await second.connect('operator', { database });
+  using blocker = await second.connect('operator', { database });
   await blocker.query('LOCK TABLES one WRITE');
   const slow = { name: 'wait', statements: ['ALTER TABLE one ADD COLUMN slow INT NULL'] };
   const migrated = run([...MIGRATIONS, slow]);
@@ -86,7 +83,6 @@ test('a statement on a frozen primary is abandoned when another is promoted', LI
   await second.freeze();
   await promote(third, [first], 4);
   await migrated;
-  blocker.destroy();
   assert.deepEqual(await history(third), [...NAMES, 'two', 'wait']);
   await second.kill('SIGKILL');
 });

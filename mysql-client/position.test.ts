@@ -14,21 +14,13 @@ const A = '3e11fa47-71ca-11e1-9e33-c80aa9429562';
 const B = '4d4e8dc4-71ca-11e1-9e33-c80aa9429562';
 
 test('positions are ordered by epoch, then by number', () => {
-  const positions = [
-    { epoch: 2, serverUuid: B, n: 1 },
-    { epoch: 1, serverUuid: A, n: 10 },
+  const ordered = [
     { epoch: 1, serverUuid: A, n: 9 },
+    { epoch: 1, serverUuid: A, n: 10 },
+    { epoch: 2, serverUuid: B, n: 1 },
     { epoch: 10, serverUuid: A, n: 11 },
   ];
-  assert.deepEqual(
-    positions.toSorted(comparePositions).map(({ epoch, n }) => [epoch, n]),
-    [
-      [1, 9],
-      [1, 10],
-      [2, 1],
-      [10, 11],
-    ],
-  );
+  assert.deepEqual(ordered.toReversed().sort(comparePositions), ordered);
 });
 
 test('the highest number of a server is found in a GTID set as MySQL writes it', () => {

@@ -2,13 +2,14 @@ import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, before, test } from 'node:test';
-import type { Connection, RowDataPacket } from 'mysql2/promise';
+import { after, test } from 'node:test';
+import type { RowDataPacket } from 'mysql2/promise';
 import { EPOCH_TABLE, OLD_EPOCH_TABLE } from '../common/names.ts';
+import { value } from '../testing/replication.ts';
 import { waitFor } from '../testing/wait.ts';
 import { type StoredValues, resource } from './property/fields-and-order.ts';
 import { ask, sameAnswer } from './testing/http.ts';
-import { type TestStack, type TestWeb, connectTo, startStack } from './testing/stack.ts';
+import { type TestWeb, startStack } from './testing/stack.ts';
 
 /** The tables and procedures that version 0.1.0 made. */
 const OLD = readFileSync(join(import.meta.dirname, 'testing/version-0.1.0.sql'), 'utf8');
@@ -21,9 +22,7 @@ const MIGRATIONS = [
 ];
 const LIMIT = { timeout: 60_000 };
 const PATH = '/api/property';
-let stack: TestStack;
 let web: TestWeb;
-let old: Connection;
 
 /** As a process of version 0.1.0 hashes a request. */
 const sha256 = (parts: readonly unknown[]): Buffer =>
@@ -64,36 +63,25 @@ const post = (address: string): ReturnType<typeof ask> =>
     body: bodyOf(address),
     headers: { 'idempotency-key': address },
   });
-const count = async (address: string): Promise<unknown> =>
-  (
-    await old.query<RowDataPacket[]>('SELECT COUNT(*) AS n FROM property WHERE address = ?', [
-      address,
-    ])
-  )[0][0]?.['n'];
+const count = (address: string): Promise<number> =>
+  value(old, 'SELECT COUNT(*) FROM property WHERE address = ?', [address]);
 
-before(async () => {
-  stack = await startStack();
-  const member = stack.mysql.members[0];
-  assert.ok(member);
-  const operator = await connectTo(stack, 0, 'operator');
-  // What a newer operator leaves at the old place (operator/mysql/epoch-row.ts).
-  await operator.query(
-    `CREATE SQL SECURITY INVOKER VIEW ${OLD_EPOCH_TABLE} AS SELECT * FROM ${EPOCH_TABLE}`,
-  );
-  operator.destroy();
-  const owner = await connectTo(stack, 0, 'migration');
-  await owner.query(`CREATE TABLE migration (
+const stack = await startStack();
+after(stack.stop);
+const operator = await stack.connect(0, 'operator');
+// What a newer operator leaves at the old place (operator/mysql/epoch-row.ts).
+await operator.query(
+  `CREATE SQL SECURITY INVOKER VIEW ${OLD_EPOCH_TABLE} AS SELECT * FROM ${EPOCH_TABLE}`,
+);
+operator.destroy();
+const owner = await stack.connect(0, 'migration');
+await owner.query(`CREATE TABLE migration (
     name VARCHAR(100) CHARACTER SET ascii NOT NULL PRIMARY KEY,
     executed_at DATETIME NOT NULL DEFAULT CURRENT_TIMESTAMP)`);
-  await owner.query('INSERT INTO migration (name) VALUES ?', [MIGRATIONS.map((name) => [name])]);
-  for (const statement of OLD.split(/;\n\n(?=CREATE|INSERT)/)) await owner.query(statement);
-  owner.destroy();
-  old = await member.connect('service', { port: 'normal', database: 'holdfast' });
-}, LIMIT);
-after(async () => {
-  (old as Connection | undefined)?.destroy();
-  await stack.stop();
-});
+await owner.query('INSERT INTO migration (name) VALUES ?', [MIGRATIONS.map((name) => [name])]);
+for (const statement of OLD.split(/;\n\n(?=CREATE|INSERT)/)) await owner.query(statement);
+owner.destroy();
+const old = await stack.connect(0, 'service');
 
 test(
   'a data folder of version 0.1.0 is taken over while its processes go on writing',
@@ -167,12 +155,9 @@ test('replays a POST and a PUT that 0.1.0 hashed with their null fields', LIMIT,
 
 test('stores and replays the hash of 0.2.0, without null fields', LIMIT, async () => {
   const first = await send('POST', PATH, '45', '5 Main Street');
-  const [[stored]] = await old.query<RowDataPacket[]>(
-    'SELECT body_hash FROM idempotency_key WHERE key_hash = ?',
-    [sha256(['client', 'POST', PATH, '45'])],
-  );
+  const sql = 'SELECT body_hash FROM idempotency_key WHERE key_hash = ?';
   assert.deepEqual(
-    stored?.['body_hash'],
+    await value(old, sql, [sha256(['client', 'POST', PATH, '45'])]),
     hash('sha256', '[[["address","5 Main Street"]],null]', 'buffer'),
   );
   assert.deepEqual(sameAnswer(await send('POST', PATH, '45', '5 Main Street')), sameAnswer(first));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join, matchesGlob } from 'node:path';
-import { after, before, test } from 'node:test';
+import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RowDataPacket } from 'mysql2/promise';
 import { mysqlFiles } from '../../charts-ts/components/mysql.ts';
@@ -28,24 +28,18 @@ const isListed = (name: string): boolean => LISTED.some((pattern) => matchesGlob
 const byName = (rows: readonly RowDataPacket[]): ReadonlyMap<string, string> =>
   new Map(rows.map((row) => [String(row['Variable_name']), String(row['Value'])]));
 
-let bed: GatewayBed;
-let stock: ReadonlyMap<string, string>;
-
-before(async () => {
-  const server = await Stock.start();
-  stock = byName(await server.globalVariables());
-  await server.stop();
-  bed = await GatewayBed.start();
-  await bed.startGateway(0);
-});
+const server = await Stock.start();
+const stock = byName(await server.globalVariables());
+await server.stop();
+const bed = await GatewayBed.start();
+await bed.startGateway(0);
 after(() => bed.stop());
 
 test(`${PAGE} lists each global variable that differs from a stock server's`, async () => {
   assert.ok(stock.size > 500);
   for (const member of bed.cluster.members) {
-    const connection = await member.connect('operator');
+    using connection = await member.connect('operator');
     const own = byName((await connection.query<RowDataPacket[]>('SHOW GLOBAL VARIABLES'))[0]);
-    connection.destroy();
     const unlisted = [...new Set([...stock.keys(), ...own.keys()])]
       .filter((name) => own.get(name) !== stock.get(name) && !isListed(name))
       .map((name) => `${name} is ${own.get(name)} instead of ${stock.get(name)}`);

@@ -3,13 +3,15 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, beforeEach, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Connection } from 'mysql2/promise';
+import type { RowDataPacket } from 'mysql2/promise';
 import { USERS } from '../../common/names.ts';
 import { run } from '../../common/run.ts';
+import { temporaryDirectory } from '../../testing/directory.ts';
 import { openReplication, value, untilCommitHangs } from '../../testing/replication.ts';
 import { type TestMember, startMembers, testPrograms } from '../../testing/servers.ts';
 import { waitFor } from '../../testing/wait.ts';
 import { supervisorClient } from './client.ts';
+import { makeData } from './initialise.ts';
 
 const LIMIT = { timeout: 120_000 };
 const cluster = await startMembers({ count: 2, settings: { members: 3 } });
@@ -31,26 +33,25 @@ beforeEach(async () => {
   await replica.run(`DO WAIT_FOR_EXECUTED_GTID_SET('${await executed(primary)}', 10)`);
 }, LIMIT);
 
-type Action<T> = (connection: Connection) => Promise<T>;
-async function using<T>(member: TestMember, action: Action<T>): Promise<T> {
+async function ask<T>(member: TestMember, query: string): Promise<T> {
   using connection = await member.connect('operator');
-  return await action(connection);
+  return await value<T>(connection, query);
 }
 
-const ask = <T>(member: TestMember, query: string): Promise<T> =>
-  using(member, (connection) => value<T>(connection, query));
 const notes = (member: TestMember): Promise<string | null> =>
   ask(member, 'SELECT GROUP_CONCAT(text ORDER BY id) FROM holdfast.note');
 
 /** Makes a client's commit wait for an acknowledgement that does not come. */
-async function hangCommit(): Promise<{ readonly outcome: Promise<string> }> {
+async function hangCommit(account: 'migration' | 'operator' = 'migration') {
   await replica.run('STOP REPLICA IO_THREAD');
-  const client = await primary.connect('migration', { port: 'normal' });
+  const port = account === 'operator' ? 'admin' : 'normal';
+  const client = await primary.connect(account, { port });
   const outcome = client.query("INSERT INTO holdfast.note VALUES (1, 'unacknowledged')").then(
     () => 'OK',
     () => 'closed without an answer',
   );
-  await using(primary, untilCommitHangs);
+  using observer = await primary.connect('operator');
+  await untilCommitHangs(observer);
   return { outcome };
 }
 
@@ -59,15 +60,14 @@ let cloner = 0;
 
 /** Replaces the replica's data by the primary's; resolves when CLONE has answered. */
 async function clone(): Promise<void> {
-  await using(replica, async (connection) => {
-    await connection.query('STOP REPLICA');
-    const allow = 'SET GLOBAL clone_valid_donor_list = ?, GLOBAL super_read_only = OFF';
-    await connection.query(allow, [`${primary.host}:${primary.port}`]);
-    cloner = await value<number>(connection, 'SELECT CONNECTION_ID()');
-    const { host, port } = primary;
-    const from = [USERS.replication, host, port, cluster.passwords.replication];
-    await connection.query('CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ?', from);
-  });
+  using connection = await replica.connect('operator');
+  await connection.query('STOP REPLICA');
+  const allow = 'SET GLOBAL clone_valid_donor_list = ?, GLOBAL super_read_only = OFF';
+  await connection.query(allow, [`${primary.host}:${primary.port}`]);
+  cloner = await value<number>(connection, 'SELECT CONNECTION_ID()');
+  const { host, port } = primary;
+  const from = [USERS.replication, host, port, cluster.passwords.replication];
+  await connection.query('CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ?', from);
 }
 
 const cloneMark = (name: string): boolean => existsSync(join(replica.dataDir, '#clone', name));
@@ -97,17 +97,12 @@ test('sigterm-ok: a normal stop gives a hung commit no answer', LIMIT, async () 
 });
 
 test('sigterm-ok: an administrator whose commit hangs gets no answer either', LIMIT, async () => {
-  await replica.run('STOP REPLICA IO_THREAD');
-  const outcome = primary.run("INSERT INTO holdfast.note VALUES (1, 'by the operator')").then(
-    () => 'OK',
-    () => 'closed without an answer',
-  );
-  await using(primary, untilCommitHangs);
+  const { outcome } = await hangCommit('operator');
   assert.equal(await primary.stop(), 'ended');
   assert.equal(await outcome, 'closed without an answer');
 });
 
-test('a client that disconnects before its KILL does not spare the others', async (t) => {
+test('a client that disconnects before its KILL does not spare the others', async () => {
   const client = `${supervisorClient((await testPrograms()).mysql)} --port=${primary.adminPort}`;
   const env = {
     MYSQL_PWD: cluster.passwords.supervisor,
@@ -125,8 +120,7 @@ test('a client that disconnects before its KILL does not spare the others', asyn
       ],
       { env },
     );
-  const session = await primary.connect('operator');
-  t.after(() => session.destroy());
+  using session = await primary.connect('operator');
 
   // The client ignores a --force before -e, and stops at the first error. That must not count.
   await assert.rejects(closeWith('"$@" -e "$s"'));
@@ -309,6 +303,31 @@ test('reissued-gtid: a CLONE that fails gives a new server_uuid', LIMIT, async (
   await replica.start();
   assert.equal(replica.prepared.reseeded, true);
   assert.notEqual(await uuid(replica), before);
+});
+
+test('a member opens all parent and child tables at startup', LIMIT, async () => {
+  using root = await primary.connectAsRoot();
+  await root.query(`CREATE DATABASE shop; USE shop; SET foreign_key_checks = 0;
+    CREATE TABLE parent (id INT PRIMARY KEY);
+    CREATE TABLE \`it's \`\`é\` (id INT, FOREIGN KEY (id) REFERENCES parent (id));
+    CREATE TABLE orphan (id INT, FOREIGN KEY (id) REFERENCES missing (id),
+      FOREIGN KEY (id) REFERENCES nowhere.missing (id))`);
+  await primary.stop();
+  await primary.start();
+  using operator = await primary.connect('operator');
+  const [open] = await operator.query<RowDataPacket[]>('SHOW OPEN TABLES FROM shop');
+  assert.deepEqual(open.map((row) => String(row['Table'])).sort(), ["it's `é", 'orphan', 'parent']);
+});
+
+test("a failed initialization reports mysqld's reason and a remedy", async () => {
+  const { mysqld } = await testPrograms();
+  const directory = temporaryDirectory('holdfast-initialize-');
+  const env = { ...mysqld.env, TMPDIR: join(directory, 'missing') };
+  await assert.rejects(makeData(join(directory, 'data'), { mysqld: { ...mysqld, env } }), {
+    name: 'Problem',
+    code: 'START_FAILED',
+    message: /^Initializing a MySQL data directory failed: .*\/missing.*\nCheck that /,
+  });
 });
 
 test('data of another MySQL series is refused', LIMIT, async () => {

@@ -1,32 +1,22 @@
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { Readable } from 'node:stream';
-import { after, before, test } from 'node:test';
+import { after, test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
 import { settingsFrom } from '../../config/settings.ts';
 import { asRoot } from '../../operator/testing/root.ts';
 import { value } from '../../testing/replication.ts';
-import {
-  startMembers,
-  testPrograms,
-  type TestMember,
-  type TestMembers,
-} from '../../testing/servers.ts';
+import { startMembers, testPrograms } from '../../testing/servers.ts';
 import { supervisorClient } from './client.ts';
 import { memberFolder, runOnFiles, type MemberFolder } from './files.ts';
 import { renderOptions } from './options.ts';
 
-let servers: TestMembers;
-let member: TestMember;
-
-before(async () => {
-  const given = { local_infile: true, lower_case_table_names: 1 };
-  const { config } = settingsFrom([{ mysql: { config: given } }]).mysql;
-  const settings = { config, binlogCompatibility: true, members: 3 };
-  servers = await startMembers({ count: 1, settings });
-  member = servers.members[0] ?? assert.fail('no member');
-  await asRoot(member, 'SET ROLE ALL; SET GLOBAL read_only = OFF; CREATE DATABASE Shop');
-});
+const given = { local_infile: true, lower_case_table_names: 1 };
+const { config } = settingsFrom([{ mysql: { config: given } }]).mysql;
+const settings = { config, binlogCompatibility: true, members: 3 };
+const servers = await startMembers({ count: 1, settings });
+const member = servers.members[0] ?? assert.fail('no member');
+await asRoot(member, 'SET ROLE ALL; SET GLOBAL read_only = OFF; CREATE DATABASE Shop');
 after(() => servers.stop());
 
 test('mysql.config enables LOAD DATA LOCAL and case-insensitive names', async () => {

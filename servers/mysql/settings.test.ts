@@ -2,77 +2,60 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { whyRefused } from '../../config/mysql-options.ts';
 import { settingsFrom } from '../../config/settings.ts';
-import { renderSettings } from './settings.ts';
+import { renderSettings, type MemberSettings } from './settings.ts';
 
 const SETTINGS = { port: 18_000, adminPort: 18_010, serverId: 1, members: 3, host: '127.0.0.1' };
 
-const values = (text: string): Map<string, string> =>
-  new Map(
-    [...text.matchAll(/^([a-z_]+) = ?(.*)$/gm)].map(([, name = '', value = '']) => [name, value]),
-  );
+/** The options in a member's my.cnf. */
+function options(more: Partial<MemberSettings> = {}, uid = 1000): Record<string, string> {
+  const lines = renderSettings({ ...SETTINGS, ...more }, uid).matchAll(/^([a-z_]+) = ?(.*)$/gm);
+  return Object.fromEntries(lines.map(([, name = '', value = '']) => [name, value]));
+}
 
 test('max_connections grows in steps with the number of Koa processes', () => {
-  const limits = [2, 40, 41, 100].map((webProcesses) =>
-    values(renderSettings({ ...SETTINGS, webProcesses }, 1000)).get('max_connections'),
-  );
-  assert.deepEqual(limits, ['300', '300', '600', '900']);
+  const limit = (webProcesses: number) => options({ webProcesses })['max_connections'];
+  assert.deepEqual([2, 40, 41, 100].map(limit), ['300', '300', '600', '900']);
 });
 
 test('a member starts closed, read-only and following nobody', () => {
-  const settings = values(renderSettings(SETTINGS, 1000));
-  assert.deepEqual(
-    ['offline_mode', 'super_read_only', 'skip_replica_start', 'bind_address', 'admin_address'].map(
-      (name) => settings.get(name),
-    ),
-    ['ON', 'ON', 'ON', '127.0.0.1', '127.0.0.1'],
-  );
+  for (const name of ['offline_mode', 'super_read_only', 'skip_replica_start'])
+    assert.equal(options()[name], 'ON', name);
+  for (const name of ['bind_address', 'admin_address']) assert.equal(options()[name], '127.0.0.1');
 });
 
-test('a commit is durable and never falls back to being unacknowledged', () => {
-  const settings = values(renderSettings(SETTINGS, 1000));
-  const names = [
-    'relay_log_recovery',
-    'sync_binlog',
-    'innodb_flush_log_at_trx_commit',
-    'rpl_semi_sync_source_wait_no_replica',
-    'rpl_semi_sync_source_wait_point',
-    'rpl_semi_sync_source_timeout',
-  ];
-  assert.deepEqual(
-    names.map((name) => settings.get(name)),
-    ['OFF', '1', '1', 'ON', 'AFTER_SYNC', '315360000000'],
-  );
+test('a commit is durable, also on replicas, and never goes unacknowledged', () => {
+  assert.partialDeepStrictEqual(options(), {
+    relay_log_recovery: 'OFF',
+    sync_binlog: '1',
+    sync_relay_log: '1',
+    innodb_flush_log_at_trx_commit: '1',
+    rpl_semi_sync_source_wait_no_replica: 'ON',
+    rpl_semi_sync_source_wait_point: 'AFTER_SYNC',
+    rpl_semi_sync_source_timeout: '315360000000',
+  });
 });
 
 test('the acknowledgements follow from the number of members', () => {
-  const count = (members: number): string | undefined =>
-    values(renderSettings({ ...SETTINGS, members }, 1000)).get(
-      'rpl_semi_sync_source_wait_for_replica_count',
-    );
+  const count = (members: number) =>
+    options({ members })['rpl_semi_sync_source_wait_for_replica_count'];
   assert.deepEqual([3, 4, 5].map(count), ['1', '1', '2']);
 });
 
 test('only root is told to mysqld as its user', () => {
-  assert.equal(values(renderSettings(SETTINGS, 0)).get('user'), 'root');
-  assert.equal(values(renderSettings(SETTINGS, 1000)).has('user'), false);
-});
-
-test('what a replica acknowledges is on its disk, in a power cut too', () => {
-  assert.equal(values(renderSettings(SETTINGS, 1000)).get('sync_relay_log'), '1');
+  assert.equal(options({}, 0)['user'], 'root');
+  assert.equal(options()['user'], undefined);
 });
 
 test('a member has TLS where it has a certificate, and nowhere else', () => {
   const tls = { ca: '/tls/ca.crt', certificate: '/tls/tls.crt', key: '/tls/tls.key' };
-  const read = (more: object): readonly (string | undefined)[] => {
-    const settings = values(renderSettings({ ...SETTINGS, ...more }, 1000));
-    return ['tls_version', 'ssl_cert', 'ssl_key', 'clone_ssl_ca'].map((name) => settings.get(name));
-  };
+  const read = (more: object) =>
+    ['tls_version', 'ssl_cert', 'ssl_key', 'clone_ssl_ca'].map((name) => options(more)[name]);
   assert.deepEqual(read({}), ['', undefined, undefined, undefined]);
   assert.deepEqual(read({ tls }), [undefined, '/tls/tls.crt', '/tls/tls.key', '/tls/ca.crt']);
 });
 
 test('mysql.config may override only these of the options that holdfast sets', () => {
-  const names = [...values(renderSettings(SETTINGS, 0)).keys()];
+  const names = Object.keys(options({}, 0));
   assert.deepEqual(
     names.filter(
       (name) => whyRefused(name, '+00:00') === undefined && !name.includes('performance_schema_'),
@@ -93,11 +76,8 @@ test('mysql.config may override only these of the options that holdfast sets', (
 
 test('the slow query log always has its file, and a threshold enables it', () => {
   const read = (thresholdMs: number): readonly (string | undefined)[] => {
-    const slowLog = { file: '/a #b/slow.log', thresholdMs };
-    const settings = values(renderSettings({ ...SETTINGS, slowLog }, 1000));
-    return ['slow_query_log_file', 'slow_query_log', 'long_query_time'].map((name) =>
-      settings.get(name),
-    );
+    const set = options({ slowLog: { file: '/a #b/slow.log', thresholdMs } });
+    return [set['slow_query_log_file'], set['slow_query_log'], set['long_query_time']];
   };
   assert.deepEqual(read(0), ['"/a #b/slow.log"', undefined, undefined]);
   assert.deepEqual(read(250), ['"/a #b/slow.log"', '"ON"', '"0.25"']);

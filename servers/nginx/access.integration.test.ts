@@ -1,18 +1,7 @@
 import assert from 'node:assert/strict';
-import { after, before, test } from 'node:test';
+import { test } from 'node:test';
 import type { AccessSettings } from './access.ts';
-import {
-  type Asked,
-  ask,
-  cleanUp,
-  findNginx,
-  isProblem,
-  startNginx,
-  startUpstream,
-} from './testing.ts';
-
-before(findNginx);
-after(cleanUp);
+import { type Asked, ask, isProblem, startNginx, startUpstream } from './testing.ts';
 
 async function start(given: Partial<AccessSettings>) {
   const upstream = await startUpstream();

@@ -1,22 +1,11 @@
 import assert from 'node:assert/strict';
-import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
-import { after, before, suite, test } from 'node:test';
+import type { ServerResponse } from 'node:http';
+import { suite, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { NginxTtl } from '../../service/http/response-cache.ts';
-import {
-  ask,
-  cleanUp,
-  findNginx,
-  isProblem,
-  startNginx,
-  startUpstream,
-  type Seen,
-} from './testing.ts';
+import { ask, isProblem, startNginx, startUpstream, type Seen } from './testing.ts';
 
 const LIMIT = { timeout: 30_000 };
-
-before(findNginx, { timeout: 120_000 });
-after(cleanUp);
 
 /** An answer that may be kept as long as nginx itself says, as the service gives it. */
 const kept = ({ headers }: Seen, response: ServerResponse): ServerResponse =>
@@ -24,6 +13,17 @@ const kept = ({ headers }: Seen, response: ServerResponse): ServerResponse =>
 
 /** Waits for the start of a second of the clock: pages are kept to its end. */
 const nextSecond = (): Promise<unknown> => sleep(1020 - (Date.now() % 1000));
+
+async function expiry(cacheSeconds: number): Promise<void> {
+  for (let second = 0; second < cacheSeconds; second += 1) await nextSecond();
+}
+
+/** The body of a successful read, then its X-Cache and X-Freshness. */
+async function shown(port: number, sent = {}): Promise<string> {
+  const { status, body, headers } = await ask(port, { headers: sent });
+  assert.equal(status, 200);
+  return [body, headers['x-cache'], headers['x-freshness'] ?? 'fresh'].join(', ');
+}
 
 // They mostly wait for pages to run out, so they run at once.
 suite('the cache of nginx', { concurrency: true }, () => {
@@ -69,78 +69,52 @@ suite('the cache of nginx', { concurrency: true }, () => {
   });
 
   for (const cacheSeconds of [1, 2]) {
-    test(
-      `an expired page that is the same is cached like a new one (${cacheSeconds} s)`,
-      LIMIT,
-      async () => {
-        const upstream = await startUpstream();
-        let version = 1;
-        upstream.answer = (seen, response) => {
-          response.setHeader('etag', `"${version}"`);
-          if (cacheSeconds === 1) kept(seen, response);
-          if (seen.headers['if-none-match'] === `"${version}"`) response.writeHead(304).end();
-          else response.end(`version ${version}`);
-        };
-        const { port } = await startNginx([upstream], { cacheSeconds });
-        const shown = async (): Promise<unknown[]> => {
-          const { status, body, headers } = await ask(port);
-          return [status, body, headers['x-cache'], headers['x-freshness']];
-        };
-        const runOut = async (): Promise<void> => {
-          for (let second = 0; second < cacheSeconds; second += 1) await nextSecond();
-        };
-        await nextSecond();
-        assert.deepEqual(await shown(), [200, 'version 1', 'MISS', undefined]);
-        await runOut();
-        assert.deepEqual(await shown(), [200, 'version 1', 'REVALIDATED', undefined]);
-        assert.deepEqual(await shown(), [
-          200,
-          'version 1',
-          'HIT',
-          cacheSeconds > 1 ? 'edge-cache' : undefined,
-        ]);
-        await runOut();
-        version = 2;
-        assert.deepEqual(await shown(), [200, 'version 2', 'EXPIRED', undefined]);
-        assert.deepEqual(await shown(), [
-          200,
-          'version 2',
-          'HIT',
-          cacheSeconds > 1 ? 'edge-cache' : undefined,
-        ]);
-        assert.equal(upstream.seen.length, 3);
-      },
-    );
-  }
+    test(`caches a revalidated page like a new one (${cacheSeconds} s)`, LIMIT, async () => {
+      const upstream = await startUpstream();
+      let version = 1;
+      upstream.answer = (seen, response) => {
+        response.setHeader('etag', `"${version}"`);
+        if (cacheSeconds === 1) kept(seen, response);
+        if (seen.headers['if-none-match'] === `"${version}"`) response.writeHead(304).end();
+        else response.end(`version ${version}`);
+      };
+      const { port } = await startNginx([upstream], { cacheSeconds });
+      const ofHit = cacheSeconds > 1 ? 'edge-cache' : 'fresh';
+      await nextSecond();
+      assert.equal(await shown(port), 'version 1, MISS, fresh');
+      await expiry(cacheSeconds);
+      assert.equal(await shown(port), 'version 1, REVALIDATED, fresh');
+      assert.equal(await shown(port), `version 1, HIT, ${ofHit}`);
+      await expiry(cacheSeconds);
+      version = 2;
+      assert.equal(await shown(port), 'version 2, EXPIRED, fresh');
+      assert.equal(await shown(port), `version 2, HIT, ${ofHit}`);
+      assert.equal(upstream.seen.length, 3);
+    });
 
-  for (const cacheSeconds of [1, 2]) {
-    test(
-      `after many requests for an expired page, it is cached again (${cacheSeconds} s)`,
-      LIMIT,
-      async () => {
-        const upstream = await startUpstream();
-        const edgeTtl = new NginxTtl();
-        upstream.answer = (seen, response) => {
-          const status = seen.headers['if-none-match'] === undefined ? 200 : 304;
-          const until = edgeTtl.until(seen, status, performance.now());
-          if (until !== undefined) response.setHeader('x-accel-expires', until);
-          // All of the crowd are under way before the first is answered.
-          const body = status === 200 ? 'ok' : undefined;
-          setTimeout(() => response.writeHead(status, { etag: '"1"' }).end(body), 100);
-        };
-        const { port } = await startNginx([upstream], { cacheSeconds });
-        const kinds = async (count: number): Promise<readonly string[]> => {
-          const answers = await Promise.all(Array.from({ length: count }, () => ask(port)));
-          return [...new Set(answers.map(({ headers }) => String(headers['x-cache'])))];
-        };
-        for (const first of ['MISS', 'REVALIDATED']) {
-          for (let second = 0; second < cacheSeconds; second += 1) await nextSecond();
-          assert.deepEqual(await kinds(50), [first]);
-          assert.deepEqual(await kinds(50), ['HIT']);
-        }
-        assert.equal(upstream.seen.length, 100);
-      },
-    );
+    test(`caches an expired page again after a burst (${cacheSeconds} s)`, LIMIT, async () => {
+      const upstream = await startUpstream();
+      const edgeTtl = new NginxTtl();
+      upstream.answer = (seen, response) => {
+        const status = seen.headers['if-none-match'] === undefined ? 200 : 304;
+        const until = edgeTtl.until(seen, status, performance.now());
+        if (until !== undefined) response.setHeader('x-accel-expires', until);
+        // All of the crowd are under way before the first is answered.
+        const body = status === 200 ? 'ok' : undefined;
+        setTimeout(() => response.writeHead(status, { etag: '"1"' }).end(body), 100);
+      };
+      const { port } = await startNginx([upstream], { cacheSeconds });
+      const kinds = async (count: number): Promise<readonly string[]> => {
+        const answers = await Promise.all(Array.from({ length: count }, () => ask(port)));
+        return [...new Set(answers.map(({ headers }) => String(headers['x-cache'])))];
+      };
+      for (const first of ['MISS', 'REVALIDATED']) {
+        await expiry(cacheSeconds);
+        assert.deepEqual(await kinds(50), [first]);
+        assert.deepEqual(await kinds(50), ['HIT']);
+      }
+      assert.equal(upstream.seen.length, 100);
+    });
   }
 
   test('the cache is bypassed after a write, and does not store old answers', LIMIT, async () => {
@@ -151,29 +125,17 @@ suite('the cache of nginx', { concurrency: true }, () => {
         .setHeader('x-freshness', 'no-primary')
         .end(`version ${(version += 1)}`);
     const { port } = await startNginx([upstream]);
-    const shown = async (headers: OutgoingHttpHeaders): Promise<unknown[]> => {
-      const answer = await ask(port, { headers });
-      return [answer.body, answer.headers['x-cache'], answer.headers['x-freshness']];
-    };
     await nextSecond();
-    assert.deepEqual(await shown({}), ['version 1', 'MISS', 'no-primary']);
-    assert.deepEqual(await shown({}), ['version 2', 'MISS', 'no-primary']);
+    assert.equal(await shown(port), 'version 1, MISS, no-primary');
+    assert.equal(await shown(port), 'version 2, MISS, no-primary');
     upstream.answer = (seen, response) => kept(seen, response).end(`version ${(version += 1)}`);
     await nextSecond();
-    assert.deepEqual(await shown({}), ['version 3', 'MISS', undefined]);
-    assert.deepEqual(await shown({ cookie: 'holdfast_seen=1:7' }), [
-      'version 4',
-      'BYPASS',
-      undefined,
-    ]);
-    assert.deepEqual(await shown({ 'cache-control': 'no-cache' }), [
-      'version 5',
-      'BYPASS',
-      undefined,
-    ]);
-    assert.deepEqual(await shown({}), ['version 5', 'HIT', undefined]);
-    assert.equal((await shown({ cookie: 'a=b; holdfast_seen_2=1' }))[1], 'BYPASS');
-    assert.notEqual((await shown({ cookie: 'not_holdfast_seen=1' }))[1], 'BYPASS');
+    assert.equal(await shown(port), 'version 3, MISS, fresh');
+    assert.equal(await shown(port, { cookie: 'holdfast_seen=1:7' }), 'version 4, BYPASS, fresh');
+    assert.equal(await shown(port, { 'cache-control': 'no-cache' }), 'version 5, BYPASS, fresh');
+    assert.equal(await shown(port), 'version 5, HIT, fresh');
+    assert.match(await shown(port, { cookie: 'a=b; holdfast_seen_2=1' }), /BYPASS/);
+    assert.doesNotMatch(await shown(port, { cookie: 'not_holdfast_seen=1' }), /BYPASS/);
   });
 
   test('when no Koa answers, a read gets an old page and a write a 502', LIMIT, async () => {
@@ -184,9 +146,7 @@ suite('the cache of nginx', { concurrency: true }, () => {
     assert.equal((await ask(port)).headers['x-cache'], 'MISS');
     await upstream.close();
     await nextSecond();
-    const { status, body, headers } = await ask(port);
-    const seen = [status, body, headers['x-cache'], headers['x-freshness']];
-    assert.deepEqual(seen, [200, 'ok', 'STALE', 'edge-stale']);
+    assert.equal(await shown(port), 'ok, STALE, edge-stale');
     isProblem(await ask(port, { path: '/api/property/1' }), 502);
     isProblem(await ask(port, { method: 'POST', body: '{}' }), 502);
   });

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { after, before, test } from 'node:test';
+import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Certified } from '../../common/certificate.ts';
 import {
@@ -14,14 +14,11 @@ import { temporaryDirectory } from '../../testing/directory.ts';
 import { freePorts } from '../../testing/ports.ts';
 import { testPrograms } from '../../testing/servers.ts';
 import { CertificateStore } from './certificate-store.ts';
-import { ask, cleanUp, findNginx, isProblem, startNginx, startUpstream } from './testing.ts';
+import { ask, isProblem, startNginx, startUpstream } from './testing.ts';
 
 const directory = temporaryDirectory('holdfast $https-');
 const install = ({ certificate, key }: Certified) =>
   new CertificateStore(directory).install({ pem: certificate + key, summary: '' });
-
-before(findNginx);
-after(() => cleanUp());
 
 async function start() {
   install(issue());
@@ -38,7 +35,7 @@ test('HTTP/2 reaches the service with its scheme and host, and shares no cache e
   assert.equal((await overHttp2(session, 'GET', { 'x-forwarded-proto': 'http' })).status, 200);
   assert.equal((await overHttp2(session)).headers['x-cache'], 'HIT');
   session.close();
-  const host = upstream.seen[0]?.headers.host;
+  const host = upstream.seen[0]?.headers.host ?? '';
   assert.equal(host, `localhost:${port}`);
   await ask(httpPort, { headers: { host, 'x-forwarded-proto': 'https' } });
   assert.deepEqual(

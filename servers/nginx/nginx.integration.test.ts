@@ -1,15 +1,18 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { connect } from 'node:net';
-import { after, before, suite, test } from 'node:test';
+import { suite, test } from 'node:test';
+import { statusesOf } from '../../service/testing/http.ts';
 import { waitFor } from '../../testing/wait.ts';
-import { ask, cleanUp, findNginx, isProblem, startNginx, startUpstream } from './testing.ts';
+import { ask, isProblem, startNginx, startUpstream, type Seen } from './testing.ts';
 
 const LIMIT = { timeout: 30_000 };
 
-before(findNginx, { timeout: 120_000 });
-after(cleanUp);
+/** All attempts have the same request ID, and this method, URL and body. */
+function assertOneRequest(attempts: readonly Seen[], expected: string): void {
+  for (const { method, url, body } of attempts) assert.equal(`${method} ${url} ${body}`, expected);
+  assert.equal(new Set(attempts.map(({ headers }) => headers['x-request-id'])).size, 1);
+}
 
 // They mostly wait for nginx's time limits, so they run at once.
 suite('nginx', { concurrency: true }, () => {
@@ -21,10 +24,7 @@ suite('nginx', { concurrency: true }, () => {
     const answered = await Promise.all(
       [1, 2].map((n) => ask(port, { method: 'POST', body: `{"n":${n}}` })),
     );
-    assert.deepEqual(
-      answered.map(({ status }) => status),
-      [201, 201],
-    );
+    assert.deepEqual(statusesOf(answered), [201, 201]);
     assert.equal(well.seen.length, 2);
     assert.equal(frozen.seen.length, 1);
     const again = well.seen.find(
@@ -55,18 +55,8 @@ suite('nginx', { concurrency: true }, () => {
     assert.deepEqual([status, headers.location, body], [201, '/api/property/7', 'made']);
     const seen = upstreams.flatMap((upstream) => upstream.seen);
     assert.ok(seen.length >= 8, `${seen.length} attempts`);
-    assert.deepEqual(
-      [
-        ...new Set(
-          seen.map(
-            (one) =>
-              `${one.method} ${one.url} ${one.body} ${String(one.headers['idempotency-key'])}`,
-          ),
-        ),
-      ],
-      ['POST /api/property?a=b {"address":"1 Quay"} k1'],
-    );
-    assert.equal(new Set(seen.map((one) => one.headers['x-request-id'])).size, 1);
+    assertOneRequest(seen, 'POST /api/property?a=b {"address":"1 Quay"}');
+    assert.ok(seen.every((one) => one.headers['idempotency-key'] === 'k1'));
     const waited = seen.map((one) => Number(one.headers['x-waited']));
     assert.ok(new Set(waited).size === seen.length, `waited ${waited.join(', ')}`);
     assert.ok(
@@ -145,11 +135,7 @@ suite('nginx', { concurrency: true }, () => {
     const { status, body } = await ask(port, { method: 'POST', body: '{"n":1}' });
     assert.deepEqual([status, body], [201, 'made']);
     const seen = upstreams.flatMap((upstream) => upstream.seen);
-    assert.equal(
-      new Set(seen.map((one) => `${one.method} ${one.body} ${String(one.headers['x-request-id'])}`))
-        .size,
-      1,
-    );
+    assertOneRequest(seen, 'POST /api/property {"n":1}');
   });
 
   test('a write whose connection to Koa is closed is sent again', LIMIT, async () => {
@@ -162,7 +148,7 @@ suite('nginx', { concurrency: true }, () => {
     const answered = await Promise.all(
       Array.from({ length: 20 }, (_, n) => ask(port, { method: 'POST', body: String(n) })),
     );
-    assert.deepEqual([...new Set(answered.map(({ status }) => status))], [200]);
+    assert.deepEqual([...new Set(statusesOf(answered))], [200]);
     const writes = well.seen
       .filter(({ method }) => method === 'POST')
       .map(({ body }) => Number(body));
@@ -176,17 +162,12 @@ suite('nginx', { concurrency: true }, () => {
     const upstream = await startUpstream();
     const first = await startNginx([upstream]);
     await startNginx([upstream], { httpPort: first.port });
-    const statuses = async (): Promise<number[]> => [
-      ...new Set(
-        (await Promise.all(Array.from({ length: 20 }, () => ask(first.port, { path: '/' })))).map(
-          ({ status }) => status,
-        ),
-      ),
-    ];
+    const statuses = async (): Promise<number[]> => {
+      const responses = Array.from({ length: 20 }, () => ask(first.port, { path: '/' }));
+      return [...new Set(statusesOf(await Promise.all(responses)))];
+    };
     assert.deepEqual(await statuses(), [200]);
-    assert.ok(first.child.pid);
-    process.kill(-first.child.pid, 'SIGKILL');
-    await once(first.child, 'exit');
+    await first.server.kill('SIGKILL');
     // The workers were killed with it, but may still be about to go: until then the kernel gives
     // them connections, and resets those.
     await waitFor('the workers to be gone', async () => (await statuses()).join() === '200');
@@ -211,5 +192,5 @@ test('one nginx carries three thousand requests at once', { timeout: 60_000 }, a
   const answered = await Promise.all(
     Array.from({ length: clients }, (_, n) => ask(port, { path: `/api/property/${n + 1}` })),
   );
-  assert.deepEqual([...new Set(answered.map(({ status }) => status))], [200]);
+  assert.deepEqual([...new Set(statusesOf(answered))], [200]);
 });

@@ -1,20 +1,12 @@
 import assert from 'node:assert/strict';
-import { Agent, request } from 'node:http';
-import { after, before, test } from 'node:test';
-import { ask, cleanUp, findNginx, startNginx, startUpstream } from './testing.ts';
+import { Agent } from 'node:http';
+import { test } from 'node:test';
+import { ask, startNginx, startUpstream } from './testing.ts';
 
-before(findNginx);
-after(cleanUp);
+const WRITE = { method: 'POST', path: '/api//a%2Fb?c=%20', body: '{"a":1}' };
 
 const post = (port: number, agent: Agent): Promise<string> =>
-  new Promise((resolve) => {
-    request({ host: '127.0.0.1', port, agent, method: 'POST', path: '/api//a%2Fb?c=%20' })
-      .on('response', (response) =>
-        response.resume().on('end', () => resolve(`${response.statusCode}`)),
-      )
-      .on('error', (error) => resolve(error.message))
-      .end('{"a":1}');
-  });
+  ask(port, { ...WRITE, agent }).then(({ status }) => `${status}`, String);
 
 test('a reload changes the upstreams without failing a request on a keep-alive connection', async () => {
   const [first, second] = [await startUpstream(), await startUpstream()];
@@ -26,8 +18,7 @@ test('a reload changes the upstreams without failing a request on a keep-alive c
     while (!done.signal.aborted) outcomes.add(await post(port, agent));
   });
   await reload({ webPorts: [`127.0.0.1:${second.port}`] });
-  while (second.seen.length === 0)
-    await ask(port, { method: 'POST', path: '/api//a%2Fb?c=%20', body: '{"a":1}' });
+  while (second.seen.length === 0) await ask(port, WRITE);
   done.abort();
   await Promise.all(clients);
   agent.destroy();

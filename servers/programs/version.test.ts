@@ -2,56 +2,31 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isNewEnough, upstreamVersion, versionOf } from './version.ts';
 
-test('the answers of the real programs are read', () => {
-  assert.equal(
-    versionOf('mysql', '/usr/sbin/mysqld  Ver 9.7.4-2 for Linux on x86_64 ((Debian))\n'),
-    '9.7.4',
-  );
-  assert.equal(versionOf('mysql', 'mysql  Ver 8.4.6 for macos15 on arm64 (Homebrew)'), '8.4.6');
-  assert.equal(
-    versionOf(
-      'redis',
-      'Redis server v=7.0.15 sha=00000000:0 malloc=jemalloc-5.3.0 bits=64 build=d81b8ff71cfb150e\n',
-    ),
-    '7.0.15',
-  );
-  assert.equal(versionOf('nginx', 'nginx version: nginx/1.22.1\n'), '1.22.1');
-  assert.equal(
-    versionOf('wrk', 'wrk debian/4.1.0-3+b2 [epoll] Copyright (C) 2012 Will Glozer\n'),
-    '4.1.0',
-  );
-  assert.equal(versionOf('wrk', 'wrk 4.2.0 [kqueue] Copyright (C) 2012 Will Glozer\n'), '4.2.0');
-});
+const OUTPUTS = [
+  ['mysql', '9.7.4', '/usr/sbin/mysqld  Ver 9.7.4-2 for Linux on x86_64 ((Debian))\n'],
+  ['mysql', '8.4.6', 'mysql  Ver 8.4.6 for macos15 on arm64 (Homebrew)'],
+  ['mysql', undefined, 'mysqld  Ver 10.11.14-MariaDB-0+deb12u2 for debian-linux-gnu on x86_64'],
+  ['redis', '7.0.15', 'Redis server v=7.0.15 sha=00000000:0 malloc=jemalloc-5.3.0 bits=64\n'],
+  ['redis', undefined, 'Valkey server v=8.0.1 sha=00000000:0 malloc=jemalloc-5.3.0 bits=64'],
+  ['nginx', '1.22.1', 'nginx version: nginx/1.22.1\n'],
+  ['nginx', undefined, 'nginx version: openresty/1.27.1.1'],
+  ['wrk', '4.1.0', 'wrk debian/4.1.0-3+b2 [epoll] Copyright (C) 2012 Will Glozer\n'],
+  ['wrk', '4.2.0', 'wrk 4.2.0 [kqueue] Copyright (C) 2012 Will Glozer\n'],
+] as const;
 
-test('MariaDB is not MySQL, Valkey is not Redis, and OpenResty is not nginx', () => {
-  assert.equal(
-    versionOf(
-      'mysql',
-      'mysqld  Ver 10.11.14-MariaDB-0+deb12u2 for debian-linux-gnu on x86_64 (Debian 12)',
-    ),
-    undefined,
-  );
-  assert.equal(
-    versionOf('redis', 'Valkey server v=8.0.1 sha=00000000:0 malloc=jemalloc-5.3.0 bits=64'),
-    undefined,
-  );
-  assert.equal(versionOf('nginx', 'nginx version: openresty/1.27.1.1'), undefined);
+test('reads the versions of the real programs, and none of MariaDB, Valkey or OpenResty', () => {
+  for (const [product, version, output] of OUTPUTS)
+    assert.equal(versionOf(product, output), version, output);
 });
 
 test('versions are compared as numbers, not as text', () => {
-  const answers = [
-    ['mysql', '8.4.0'],
-    ['mysql', '8.0.43'],
-    ['mysql', '10.0.0'],
-    ['redis', '7.0.15'],
-    ['redis', '6.2.9'],
-    ['nginx', '1.9.15'],
-    ['nginx', '1.22.1'],
-  ] as const;
-  assert.deepEqual(
-    answers.map(([product, version]) => isNewEnough(product, version)),
-    [true, false, true, true, false, false, true],
-  );
+  assert.equal(isNewEnough('mysql', '8.4.0'), true);
+  assert.equal(isNewEnough('mysql', '8.0.43'), false);
+  assert.equal(isNewEnough('mysql', '10.0.0'), true);
+  assert.equal(isNewEnough('redis', '7.0.15'), true);
+  assert.equal(isNewEnough('redis', '6.2.9'), false);
+  assert.equal(isNewEnough('nginx', '1.9.15'), false);
+  assert.equal(isNewEnough('nginx', '1.22.1'), true);
 });
 
 test('a Debian version loses its epoch, its revision and its suffixes', () => {

@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import Koa from 'koa';
@@ -11,7 +9,7 @@ import { temporaryDirectory } from '../../testing/directory.ts';
 import { waitFor } from '../../testing/wait.ts';
 import { answerError } from '../http/errors.ts';
 import { requestKeys } from '../http/headers.ts';
-import { ask } from '../testing/http.ts';
+import { ask, listen } from '../testing/http.ts';
 import { createAccess } from './access.ts';
 import { parseTokenFile } from './token-file.ts';
 
@@ -26,14 +24,11 @@ async function serve(t: TestContext, given: Partial<Parameters<typeof createAcce
     host: '127.0.0.1',
     cookieSecret: 'secret',
   } as const;
-  const server = new Koa()
+  const app = new Koa()
     .use((ctx, next) => next().catch((error: unknown) => answerError(ctx, error)))
     .use(createAccess({ ...defaults, ...given }, createLog('test', 'silent')).guard)
-    .use((ctx) => void (ctx.body = requestKeys(ctx).once))
-    .listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  t.after(() => server.close().closeAllConnections());
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    .use((ctx) => void (ctx.body = requestKeys(ctx).once));
+  const url = await listen(t, app.callback());
   return (method: string, headers: Record<string, string> = {}) =>
     ask(url, '/api/property', { method, headers: { 'idempotency-key': '42', ...headers } });
 }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test, beforeEach } from 'node:test';
 import type { Position } from '../../mysql-client/index.ts';
 import { type Basis, Changes } from './changes.ts';
 
@@ -10,9 +10,13 @@ const pageOf = (id: number, position: Position): Basis => ({
 });
 const change = (id: number, table = 't') => ({ table, id, from: 0, to: 0 });
 
-test('a page is up to date until a later change touches it', () => {
-  const changes = new Changes();
+let changes: Changes;
+beforeEach(() => {
+  changes = new Changes();
   changes.restart(at(10));
+});
+
+test('a page is up to date until a later change touches it', () => {
   changes.learn([change(1)], at(12));
   assert.equal(changes.isUpToDate(pageOf(1, at(11))), false);
   assert.equal(changes.isUpToDate(pageOf(1, at(12))), true, 'it has the change');
@@ -22,8 +26,6 @@ test('a page is up to date until a later change touches it', () => {
 });
 
 test('a page from before the first known change, or of another epoch, is out of date', () => {
-  const changes = new Changes();
-  changes.restart(at(10));
   assert.equal(changes.isUpToDate(pageOf(1, at(9))), false);
   changes.restart(at(1, 2));
   assert.equal(changes.isUpToDate(pageOf(1, at(50))), false);
@@ -35,8 +37,6 @@ test('a page from before the first known change, or of another epoch, is out of 
 });
 
 test('a page that is asked for again and again is up to date until it is touched', () => {
-  const changes = new Changes();
-  changes.restart(at(10));
   const page = pageOf(1, at(11));
   for (let n = 12; n < 20; n += 1) {
     changes.learn([change(n)], at(n));
@@ -47,16 +47,12 @@ test('a page that is asked for again and again is up to date until it is touched
 });
 
 test('of very many changes the oldest are forgotten, with the pages before them', () => {
-  const changes = new Changes();
-  changes.restart(at(10));
   for (let n = 11; n <= 100_010; n += 1) changes.learn([change(n)], at(n));
   assert.equal(changes.isUpToDate(pageOf(1, at(11))), false);
   assert.equal(changes.isUpToDate(pageOf(1, at(60_000))), true);
 });
 
 test('a page that is read often outlives forgotten changes, but not a new beginning', () => {
-  const changes = new Changes();
-  changes.restart(at(10));
   const [often, once] = [pageOf(1, at(10)), pageOf(11, at(10))];
   assert.equal(changes.isUpToDate(once), true);
   for (let n = 11; n <= 100_000; n += 1) {

@@ -5,7 +5,7 @@ import { fillList } from '../property/sql.ts';
 import { Cursors } from '../resource/parameters.ts';
 import { affects } from './changes.ts';
 import type { Feed } from './feed.ts';
-import { type Fill, Pages } from './pages.ts';
+import { type Fill, Pages, type PageStore } from './pages.ts';
 
 const POSITION = { epoch: 1, serverUuid: '3e11fa47-71ca-11e1-9e33-c80aa9429562', n: 7 };
 const FEED: Pick<Feed, 'catchUp' | 'isUpToDate' | 'position'> = {
@@ -18,20 +18,23 @@ const READER: Pick<Reader, 'upTo'> = {
     Promise.resolve({ rows: [{ id: 7, sold_time: null }], position: POSITION, source: 'replica' }),
 };
 
-test('a page is kept in the store, and takes the place of what is none', async () => {
-  let stored: string | undefined = 'set by a person';
-  const pages = new Pages({
+const pagesIn = (store: PageStore): Pages =>
+  new Pages({
     feed: FEED as Feed,
     reader: READER as Reader,
     clock: systemClock,
     ttlS: 60,
-    store: {
-      get: () => Promise.resolve(stored),
-      put: (_, text) => {
-        stored = text;
-      },
-    },
+    store,
     metrics: { hit: () => undefined, filled: () => undefined },
+  });
+
+test('a page is kept in the store, and takes the place of what is none', async () => {
+  let stored: string | undefined = 'set by a person';
+  const pages = pagesIn({
+    get: () => Promise.resolve(stored),
+    put: (_, text) => {
+      stored = text;
+    },
   });
   const read = () =>
     pages.read(
@@ -49,14 +52,7 @@ test('a page is kept in the store, and takes the place of what is none', async (
 });
 
 test('an update of an earlier row invalidates an offset page only if its SQL filters', async () => {
-  const pages = new Pages({
-    feed: FEED as Feed,
-    reader: READER as Reader,
-    clock: systemClock,
-    ttlS: 60,
-    store: { get: () => Promise.resolve(undefined), put: () => undefined },
-    metrics: { hit: () => undefined, filled: () => undefined },
-  });
+  const pages = pagesIn({ get: () => Promise.resolve(undefined), put: () => undefined });
   const list = fillList({ start: 20, limit: 10 }, new Cursors('a secret for tests only'));
   const filtered: Fill = (select) =>
     list((sql, values) => select(sql.replace('ORDER BY', 'WHERE bedrooms = 3 ORDER BY'), values));

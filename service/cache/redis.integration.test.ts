@@ -3,14 +3,14 @@ import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, type Socket, createConnection, createServer } from 'node:net';
 import { join } from 'node:path';
-import { after, before, test } from 'node:test';
+import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { pino } from 'pino';
-import { makeAuthority, makeCertificate } from '../../common/certificate.ts';
 import type { Endpoint } from '../../common/members.ts';
 import { argvOf } from '../../common/run.ts';
 import { renderRedis, renderSentinel } from '../../servers/redis/settings.ts';
+import { authority, renew, tls } from '../../testing/certificate.ts';
 import { freePorts } from '../../testing/ports.ts';
 import { ServerProcess, startGuardian } from '../../testing/process.ts';
 import { testPrograms } from '../../testing/servers.ts';
@@ -23,22 +23,11 @@ import { createStore } from './redis.ts';
 const LIMIT = { timeout: 60_000 };
 const PASSWORDS = { password: 'test-redis', servicePassword: 'test-redis-service' };
 const guardian = startGuardian('redis-tls');
-const authority = makeAuthority();
-const tls = {
-  ca: join(guardian.folder, 'ca.crt'),
-  certificate: join(guardian.folder, 'tls.crt'),
-  key: join(guardian.folder, 'tls.key'),
-};
-let [master, replica, sentinel]: readonly Endpoint[] = [];
+const { redisServer } = await testPrograms();
+const endpoints = (await freePorts(3)).map((port) => ({ host: 'localhost', port }));
+const [master, replica, sentinel] = endpoints as [Endpoint, Endpoint, Endpoint];
 
-function renew(name: string): void {
-  const { certificate, key } = makeCertificate(authority, { names: [name], days: 1 });
-  writeFileSync(tls.ca, authority.certificate);
-  writeFileSync(tls.certificate, certificate);
-  writeFileSync(tls.key, key);
-}
-
-const ask = (server: Endpoint | undefined): Redis => {
+const ask = (server: Endpoint): Redis => {
   const client = new Redis({
     ...server,
     password: PASSWORDS.password,
@@ -48,38 +37,24 @@ const ask = (server: Endpoint | undefined): Redis => {
   return client.on('error', () => undefined);
 };
 
-before(async () => {
-  renew('localhost');
-  const { redisServer } = await testPrograms();
-  [master, replica, sentinel] = (await freePorts(3)).map((port) => ({ host: 'localhost', port }));
-  assert.ok(master && replica && sentinel);
-  const names = 'sentinel resolve-hostnames yes\nsentinel announce-hostnames yes\n';
-  const texts = {
-    master: renderRedis({ ...master, ...PASSWORDS, tls }),
-    replica: renderRedis({ ...replica, ...PASSWORDS, tls, replicaOf: master }),
-    sentinel:
-      names +
-      renderSentinel({
-        ...sentinel,
-        ...PASSWORDS,
-        tls,
-        name: 'sentinel',
-        master,
-        replicas: [replica],
-        others: [],
-      }),
-  };
-  for (const [name, text] of Object.entries(texts)) {
-    const folder = join(guardian.folder, name);
-    mkdirSync(folder);
-    writeFileSync(join(folder, 'conf'), `${text}dir ${folder}\n`);
-    const mode = name === 'sentinel' ? ['--sentinel'] : [];
-    new ServerProcess(guardian, `${folder}.log`).spawn(
-      argvOf(redisServer, [join(folder, 'conf'), ...mode]),
-      {},
-    );
-  }
-}, LIMIT);
+renew('localhost');
+const names = 'sentinel resolve-hostnames yes\nsentinel announce-hostnames yes\n';
+const peers = { master, replicas: [replica], others: [] };
+const texts = {
+  master: renderRedis({ ...master, ...PASSWORDS, tls }),
+  replica: renderRedis({ ...replica, ...PASSWORDS, tls, replicaOf: master }),
+  sentinel: names + renderSentinel({ ...sentinel, ...PASSWORDS, tls, name: 'sentinel', ...peers }),
+};
+for (const [name, text] of Object.entries(texts)) {
+  const folder = join(guardian.folder, name);
+  mkdirSync(folder);
+  writeFileSync(join(folder, 'conf'), `${text}dir ${folder}\n`);
+  const mode = name === 'sentinel' ? ['--sentinel'] : [];
+  new ServerProcess(guardian, `${folder}.log`).spawn(
+    argvOf(redisServer, [join(folder, 'conf'), ...mode]),
+    {},
+  );
+}
 after(guardian.end);
 
 function storeWith(more: Readonly<Record<string, string>>): ReturnType<typeof createStore> {
@@ -95,17 +70,13 @@ function storeWith(more: Readonly<Record<string, string>>): ReturnType<typeof cr
 }
 
 const keeps = (store: ReturnType<typeof createStore>, key: string): Promise<void> =>
-  waitFor(
-    'a page to be kept',
-    async () => {
-      store.put(key, 'page', 60);
-      return (await store.get(key)) === 'page';
-    },
-    20_000,
-  );
+  waitFor('a page to be kept', async () => {
+    store.put(key, 'page', 60);
+    return (await store.get(key)) === 'page';
+  });
 
 test('the store reaches the master with TLS, and the master its replica', LIMIT, async () => {
-  await keeps(storeWith({ REDIS_SENTINELS: `localhost:${sentinel?.port}` }), 'by-sentinel');
+  await keeps(storeWith({ REDIS_SENTINELS: `localhost:${sentinel.port}` }), 'by-sentinel');
   const client = ask(replica);
   await waitFor(
     'the replica to have it',
@@ -116,7 +87,7 @@ test('the store reaches the master with TLS, and the master its replica', LIMIT,
 
 for (const layer of ['double', 'sharded'])
   test(`so does a store that is ${layer}`, LIMIT, async () => {
-    const REDIS_SERVERS = `localhost:${master?.port}`;
+    const REDIS_SERVERS = `localhost:${master.port}`;
     await keeps(storeWith({ CACHE: layer, REDIS_SERVERS }), layer);
   });
 
@@ -127,7 +98,7 @@ test('the store works with 30 ms of latency, and gives up on a hung server', LIM
       .on('data', (data: Buffer) => setTimeout(() => isHung || to.write(data), 15))
       .on('error', () => to.destroy());
   const proxy = createServer((near) => {
-    const far = createConnection({ host: 'localhost', port: master?.port ?? 0 });
+    const far = createConnection({ host: 'localhost', port: master.port });
     forward(near, far);
     forward(far, near);
   }).listen(0, 'localhost');
@@ -143,7 +114,7 @@ test('the store works with 30 ms of latency, and gives up on a hung server', LIM
 
 test('a server answers nothing without TLS', LIMIT, async () => {
   for (const server of [master, sentinel]) {
-    const socket = createConnection({ host: 'localhost', port: server?.port ?? 0 });
+    const socket = createConnection({ host: 'localhost', port: server.port });
     socket.write(`AUTH ${PASSWORDS.password}\r\nPING\r\n`);
     const said: Buffer[] = [];
     socket.on('data', (data: Buffer) => said.push(data)).on('error', () => undefined);

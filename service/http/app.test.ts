@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer, get as begin } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { get as begin } from 'node:http';
 import { type TestContext, test } from 'node:test';
 import { createLog } from '../../common/log.ts';
 import { type Client, Unavailable } from '../../mysql-client/index.ts';
@@ -11,7 +10,7 @@ import { DEFAULT_TUNING } from '../compat.ts';
 import { createMetrics } from '../metrics.ts';
 import { routes } from '../property/routes.ts';
 import { rowKey } from '../property/sql.ts';
-import { type Answer, ask } from '../testing/http.ts';
+import { ask, listen } from '../testing/http.ts';
 import { createApp } from './app.ts';
 import { SeenCookie } from './headers.ts';
 
@@ -32,37 +31,25 @@ const pageOf = (body: string, more: Partial<PageRead> = {}): PageRead => ({
   ...more,
 });
 
-type Get = (headers?: Readonly<Record<string, string>>, path?: string) => Promise<Answer>;
-
 /** Serves pages out of this cache. */
-async function serve(
-  t: TestContext,
-  cache: Partial<PageCache>,
-): Promise<{ readonly url: string; readonly get: Get }> {
+async function serve(t: TestContext, cache: Partial<PageCache>) {
   const whole: PageCache = {
     read: () => Promise.reject(new Error('not expected')),
     check: () => Promise.resolve('outdated'),
     ...cache,
   };
-  const server = createServer(
-    createApp({
-      resources: [routes],
-      db: undefined as unknown as Client,
-      cache: whole,
-      memorySize: 10_000,
-      secret: SECRET,
-      stopping: new AbortController().signal,
-      log: createLog('test', 'silent'),
-      metrics: createMetrics(),
-      tuning: DEFAULT_TUNING,
-    }),
-  );
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  t.after(() => {
-    server.close();
-    server.closeAllConnections();
+  const app = createApp({
+    resources: [routes],
+    db: undefined as unknown as Client,
+    cache: whole,
+    memorySize: 10_000,
+    secret: SECRET,
+    stopping: new AbortController().signal,
+    log: createLog('test', 'silent'),
+    metrics: createMetrics(),
+    tuning: DEFAULT_TUNING,
   });
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const url = await listen(t, app);
   return { url, get: (headers = {}, path = LIST) => ask(url, path, { headers }) };
 }
 

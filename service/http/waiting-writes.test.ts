@@ -1,12 +1,10 @@
 import assert from 'node:assert/strict';
 import { once, EventEmitter } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import Koa from 'koa';
 import type { Client } from '../../mysql-client/index.ts';
 import { DEFAULT_TUNING } from '../compat.ts';
-import { type Answer, ask } from '../testing/http.ts';
+import { type Answer, ask, listen } from '../testing/http.ts';
 import { answerError } from './errors.ts';
 import { SeenCookie } from './headers.ts';
 import { createWrite } from './waiting-writes.ts';
@@ -43,14 +41,7 @@ async function serve(
       throw signal.reason;
     }).catch((error: unknown) => answerError(ctx, error)),
   );
-  const handle = app.callback();
-  const server = createServer((request, response) => void handle(request, response));
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  t.after(() => {
-    server.close();
-    server.closeAllConnections();
-  });
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const url = await listen(t, app.callback());
   return async (waited) => {
     const headers = waited && { 'x-request-id': 'ab'.repeat(16), 'x-waited': waited };
     const response = ask(url, '/', { method: 'POST', headers: { ...headers } });

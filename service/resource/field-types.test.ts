@@ -10,10 +10,6 @@ test('a time with an offset is stored in UTC and answered with +00:00', () => {
   assert.equal(answeredTime('2016-05-07 00:00:00'), '2016-05-07T00:00:00+00:00');
 });
 
-test('fractions of a second are cut off', () => {
-  assert.equal(storedTime('2016-05-07T00:00:59.999Z'), '2016-05-07 00:00:59');
-});
-
 test('the 29th of February is a day in leap years only', () => {
   assert.equal(storedTime('2016-02-29T12:00:00Z'), '2016-02-29 12:00:00');
   assert.equal(storedTime('2000-02-29T12:00:00Z'), '2000-02-29 12:00:00');

@@ -69,18 +69,7 @@ test('every cursor comes back, and none that was changed', () => {
 });
 
 test('JSON is refused with a problem, or answered alike when its answer is sent back', () => {
-  const key = fc.constantFrom(
-    'address',
-    'suburb_name',
-    'property_type',
-    'bedrooms',
-    'price',
-    'sold_time',
-    'link',
-    'id',
-    '__proto__',
-    'constructor',
-  );
+  const key = fc.constantFrom(...Object.keys(resource.fields), 'id', '__proto__', 'constructor');
   const value = fc.oneof(
     fc.jsonValue(),
     fc.constant(null),

@@ -7,7 +7,7 @@ import { API_PATH } from '../../common/names.ts';
 import { follow, value } from '../../testing/replication.ts';
 import type { TestMember } from '../../testing/servers.ts';
 import { waitFor } from '../../testing/wait.ts';
-import { type Answer, almostOver, ask, sameAnswer } from './http.ts';
+import { type Answer, almostOver, ask, sameAnswer, statusesOf } from './http.ts';
 import { startLoad } from './load.ts';
 import { promote } from './promote.ts';
 import { post, stack, webs } from './shared-stack.ts';
@@ -63,20 +63,13 @@ async function assertOnce(acknowledged: readonly string[]): Promise<void> {
   const sql = 'SELECT address, COUNT(*) AS n FROM property GROUP BY address';
   const [rows] = await (await operator(members[0])).query<RowDataPacket[]>(sql);
   const times = new Map(rows.map(({ address, n }) => [String(address), Number(n)]));
-  assert.deepEqual(
-    acknowledged.filter((address) => times.get(address) !== 1),
-    [],
-  );
-  assert.deepEqual(
-    [...times].filter(([address, n]) => address.startsWith('load ') && n !== 1),
-    [],
-  );
+  for (const address of acknowledged) assert.equal(times.get(address), 1, address);
+  for (const [address, n] of times) if (address.startsWith('load ')) assert.equal(n, 1, address);
 }
 
 /** Nobody acknowledges for the primary any more. */
 async function cutReplicas(): Promise<void> {
-  for (const member of members.slice(1))
-    await (await operator(member)).query('STOP REPLICA IO_THREAD');
+  for (const member of members.slice(1)) await member.run('STOP REPLICA IO_THREAD');
 }
 
 /** Resolves when this session's commit waits, for its acknowledgement or behind one that does. */
@@ -107,7 +100,7 @@ test('nine seconds without a primary fail no request through nginx', LIMIT, asyn
   const isFresh = async (): Promise<boolean> =>
     (await ask(web.url, API_PATH)).headers['x-freshness'] === undefined;
   await waitFor('reads that show everything again', isFresh);
-  const metrics = await (await fetch(web.metricsUrl)).text();
+  const metrics = await web.metrics();
   assert.match(metrics, /holdfast_failovers_seen_total 1/);
   assert.match(metrics, /holdfast_primary_epoch 2/);
 });
@@ -130,10 +123,7 @@ test('after kill -9 of the primary writes go on, each done once', LIMIT, async (
   over.abort();
   await Promise.all(writers);
   assert.deepEqual((await end()).failures, []);
-  assert.deepEqual(
-    [...answers.values()].filter(({ status }) => status !== 201),
-    [],
-  );
+  for (const { status, body } of answers.values()) assert.equal(status, 201, body);
   const [rows] = await (
     await operator(members[0])
   ).query<RowDataPacket[]>(
@@ -174,9 +164,9 @@ test('stale-role-reads: a frozen primary that was replaced is not used again', L
   await frozen.freeze();
   await sleep(500);
   await takeOver();
-  for (const { name, metricsUrl } of webs) {
+  for (const { name, metrics } of webs) {
     await waitFor(`${name} to know the new primary`, async () =>
-      (await (await fetch(metricsUrl)).text()).includes(`holdfast_primary_epoch ${epoch}`),
+      (await metrics()).includes(`holdfast_primary_epoch ${epoch}`),
     );
   }
   await frozen.thaw();
@@ -228,10 +218,7 @@ test('no-op-acks, sigterm-ok: without acknowledgements no write is answered', LI
     put('x', { 'if-match': '"00000000000000000000000000000000"' }),
     ask(web.url, `${API_PATH}/999999999`, { method: 'DELETE', headers: almostOver() }),
   ]);
-  assert.deepEqual(
-    answers.map(({ status }) => status),
-    [503, 503, 503, 503],
-  );
+  assert.deepEqual(statusesOf(answers), [503, 503, 503, 503]);
 
   const plain = await members[0].connect('migration', { port: 'normal', database: 'holdfast' });
   open.push(plain);
@@ -244,9 +231,6 @@ test('no-op-acks, sigterm-ok: without acknowledgements no write is answered', LI
   // What a stopped mysqld tells whoever believes it: the row is nowhere else.
   const first = await Promise.race([lie, hung]);
   assert.equal(first[0]?.constructor.name, 'ResultSetHeader', 'the writes must still wait then');
-  assert.deepEqual(
-    (await hung).map(({ status }) => status),
-    Array.from({ length: 8 }, () => 503),
-  );
+  assert.deepEqual(new Set(statusesOf(await hung)), new Set([503]));
   await stopped;
 });

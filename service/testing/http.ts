@@ -1,5 +1,14 @@
 import { randomUUID } from 'node:crypto';
-import { Agent, type IncomingHttpHeaders, request } from 'node:http';
+import { once } from 'node:events';
+import {
+  Agent,
+  type IncomingHttpHeaders,
+  request,
+  type RequestListener,
+  createServer,
+} from 'node:http';
+import type { AddressInfo } from 'node:net';
+import type { TestContext } from 'node:test';
 
 /** What came back. */
 export interface Answer {
@@ -20,6 +29,13 @@ export const sameAnswer = ({ status, body, headers }: Answer): unknown => [
   headers.etag,
 ];
 
+export const statusesOf = (responses: readonly Answer[]): readonly number[] =>
+  responses.map(({ status }) => status);
+
+/** The cookie of a write, as its client sends it back. */
+export const cookieOf = ({ headers }: Answer): string =>
+  String(headers['set-cookie']).replace(/;.*/, '');
+
 /** As nginx sends a request that it has held for long: a write has 1.5 seconds left. */
 export const almostOver = (): Readonly<Record<string, string>> => ({
   'x-request-id': randomUUID().replaceAll('-', ''),
@@ -32,16 +48,18 @@ export interface Ask {
   /** An object is sent as JSON; text and bytes as they are. */
   readonly body?: object | string | Buffer;
   readonly headers?: Readonly<Record<string, string>>;
+  /** Default: shared keep-alive connections. False: a connection of its own. */
+  readonly agent?: Agent | false;
 }
 
-const agent = new Agent({ keepAlive: true, maxSockets: 256 });
+const shared = new Agent({ keepAlive: true, maxSockets: 256 });
 
 /** Closes the kept connections, as a client does that goes away. */
-export const hangUp = (): void => agent.destroy();
+export const hangUp = (): void => shared.destroy();
 
-/** One request, without retries, over kept connections; the path goes out as it is. */
+/** One request, without retries; the path goes out as it is. */
 export function ask(url: string, path: string, question: Ask = {}): Promise<Answer> {
-  const { method = 'GET', body, headers = {} } = question;
+  const { method = 'GET', body, headers = {}, agent = shared } = question;
   const { hostname, port } = new URL(url);
   const isRaw = typeof body === 'string' || Buffer.isBuffer(body);
   const bytes = body === undefined ? undefined : Buffer.from(isRaw ? body : JSON.stringify(body));
@@ -67,4 +85,14 @@ export function ask(url: string, path: string, question: Ask = {}): Promise<Answ
     sent.on('error', reject);
     sent.end(bytes);
   });
+}
+
+type Handler = (...args: Parameters<RequestListener>) => unknown;
+
+/** Serves requests on loopback until the test ends. @returns the URL */
+export async function listen(t: TestContext, handler: Handler): Promise<string> {
+  const server = createServer(handler).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  t.after(() => server.close().closeAllConnections());
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }

@@ -6,4 +6,5 @@ import './stories/pages.ts';
 import './stories/ordinary-input.ts';
 import './stories/by-hand.ts';
 import './stories/missing-triggers.ts';
+import './stories/stop.ts';
 import './stories/deposed.ts';

@@ -1,12 +1,12 @@
-import { after } from 'node:test';
-import type { Connection } from 'mysql2/promise';
+import { after, type TestContext } from 'node:test';
 import { membersText } from '../../common/members.ts';
 import { DATABASE } from '../../common/names.ts';
 import { type Client, connect } from '../../mysql-client/index.ts';
 import { openReplication } from '../../testing/replication.ts';
 import { type TestMember, startMembers } from '../../testing/servers.ts';
+import type { SqlSession } from '../../testing/sql.ts';
 import { readShards } from '../shards/config.ts';
-import { type TestWeb, startStack } from './stack.ts';
+import { startStack } from './stack.ts';
 
 /* Shard 0 has three members. The other clusters have one each, which keeps the tests light. */
 
@@ -51,13 +51,13 @@ export const variablesOf = (shards: number): Record<string, string> => ({
 
 let webs = 0;
 
-/** Starts a process that knows this many shards. */
-export const startWeb = (shards: number, more: object = {}, source?: string): Promise<TestWeb> =>
-  stack.startWeb(
-    `web-${(webs += 1)}`,
-    { ...variablesOf(shards), LOG_LEVEL: 'info', ...more },
-    source,
-  );
+/** Starts a process that knows this many shards, until the test ends. */
+export async function startWeb(t: TestContext, shards: number, more = {}, source?: string) {
+  const variables = { ...variablesOf(shards), LOG_LEVEL: 'info', ...more };
+  const web = await stack.startWeb(`web-${(webs += 1)}`, variables, source);
+  t.after(() => web.kill('SIGKILL'));
+  return web;
+}
 
 /** Clients of the first shards, each with a primary. */
 export async function clientsOf(shards: number): Promise<readonly Client[] & AsyncDisposable> {
@@ -70,8 +70,10 @@ export async function clientsOf(shards: number): Promise<readonly Client[] & Asy
 }
 
 /** A connection that may change the service's tables, and manage replication. */
-export async function sqlOn(member: TestMember | undefined): Promise<Connection & Disposable> {
+export async function sqlOn(member: TestMember | undefined): Promise<SqlSession> {
   if (member === undefined) throw new Error('There is no such member');
-  const connection = await member.connect('operator', { database: DATABASE });
-  return Object.assign(connection, { [Symbol.dispose]: () => connection.destroy() });
+  return await member.connect('operator', { database: DATABASE });
 }
+
+/** The primary of each shard, after the failover in the first story. */
+export const primaries = [stack.mysql.members[1], second, third];

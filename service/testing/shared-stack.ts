@@ -1,8 +1,8 @@
-import { after } from 'node:test';
+import { after, type TestContext } from 'node:test';
 import { API_PATH } from '../../common/names.ts';
 import { value } from '../../testing/replication.ts';
 import { type Answer, type Ask, ask } from './http.ts';
-import { connectTo, startStack } from './stack.ts';
+import { startStack } from './stack.ts';
 
 /*
  * One stack for all stories that a test file imports, since starting it takes longer than most of
@@ -14,10 +14,8 @@ after(() => stack.stop());
 export const webs = await Promise.all([stack.startWeb('web-0'), stack.startWeb('web-1')]);
 
 /** Connections to the primary: one may change tables, the other sees what all sessions do. */
-export const [primary, operator] = await Promise.all([
-  connectTo(stack, 0, 'migration'),
-  connectTo(stack, 0, 'operator'),
-]);
+export const primary = await stack.connect(0, 'migration');
+export const operator = await stack.connect(0, 'operator');
 
 /** Adds a property. */
 export const post = (
@@ -26,10 +24,30 @@ export const post = (
   web = webs[0],
 ): Promise<Answer> => ask(web.url, API_PATH, { method: 'POST', body: { address }, headers });
 
+/** Adds a property. @returns its ID */
+export const create = async (address: string): Promise<number> =>
+  ((await post(address)).json() as { readonly id: number }).id;
+
+/** The sum of the samples that begin with `name`; by default in the first process. */
+export async function metric(name: string, processes = [webs[0]]): Promise<number> {
+  const texts = await Promise.all(processes.map((web) => web.metrics()));
+  const lines = texts.flatMap((text) => text.split('\n')).filter((line) => line.startsWith(name));
+  return lines.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
+}
+
 /** How many properties have exactly this address. */
 export const count = (address: string): Promise<number> =>
   value<number>(primary, 'SELECT COUNT(*) FROM property WHERE BINARY address = ?', [address]);
 
 export async function onReplicas(change: 'freeze' | 'thaw'): Promise<void> {
   await Promise.all(stack.mysql.members.slice(1).map((member) => member[change]()));
+}
+
+/** Blocks the appliers until the test ends. The replicas still acknowledge, and serve reads. */
+export async function delayReplicas(t: TestContext): Promise<void> {
+  for (const index of [1, 2]) {
+    const replica = await stack.connect(index, 'operator');
+    t.after(() => replica.end());
+    await replica.query('LOCK TABLES property READ');
+  }
 }

@@ -1,8 +1,11 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Connection } from 'mysql2/promise';
+import { promisify } from 'node:util';
 import { membersText } from '../../common/members.ts';
-import { prepareNginx, workerUser } from '../../platform/local/nginx.ts';
+import { DATABASE } from '../../common/names.ts';
+import { startNginx } from '../../servers/nginx/testing.ts';
 import { freePorts } from '../../testing/ports.ts';
 import {
   type Guardian,
@@ -10,120 +13,69 @@ import {
   startGuardian,
   type TestSignal,
 } from '../../testing/process.ts';
-import { type TestRedisCluster, startRedis } from '../../testing/redis.ts';
+import { startRedis } from '../../testing/redis.ts';
 import { openReplication } from '../../testing/replication.ts';
-import { type TestMembers, startMembers, testPrograms } from '../../testing/servers.ts';
+import { startMembers } from '../../testing/servers.ts';
 import { waitFor } from '../../testing/wait.ts';
+import { ask } from './http.ts';
 
 /** A process of the service, as a test runs it. */
-export interface TestWeb {
-  readonly name: string;
-  readonly port: number;
-  /** `http://127.0.0.1:PORT`. */
-  readonly url: string;
-  readonly metricsUrl: string;
-  /** Everything that it logged, at level debug. */
-  readonly log: () => string;
-  /** SIGTERM and SIGKILL: resolves when it has ended. */
-  readonly kill: (signal: TestSignal) => Promise<void>;
-  /** Its exit code, once it has ended; null when a signal ended it. */
-  readonly exitCode: () => Promise<number | null>;
-}
-
-/** MySQL, Redis, and processes of the service. */
-export interface TestStack {
-  readonly mysql: TestMembers;
-  readonly redis: TestRedisCluster;
-  /** Starts a process of the service; resolves when it answers, and all tables are there. */
-  readonly startWeb: (name: string, settings?: Settings, source?: string) => Promise<TestWeb>;
-  /** Runs the migrations again, as a restart of the stack or of the operator's pod does. */
-  readonly migrate: (settings?: Settings, source?: string) => Promise<void>;
-  /** Starts nginx in front of them, without a cache of its own; resolves with its URL. */
-  readonly startEdge: (webs: readonly TestWeb[]) => Promise<string>;
-  /** The environment that a process of the service gets. */
-  readonly environment: Settings;
-  readonly stop: () => Promise<void>;
-}
+export type TestWeb = Awaited<ReturnType<typeof startWeb>>;
 
 type Settings = Readonly<Record<string, string>>;
 
 /** The directory of the service. A test may run a changed copy as its `source`. */
 export const SOURCE = join(import.meta.dirname, '..');
 
-const COOKIE_SECRET = 'a secret for tests only';
-
 /** Starts the servers, replication open, the first member the primary. */
-export async function startStack(): Promise<TestStack> {
+export async function startStack() {
   const [mysql, redis] = await Promise.all([startMembers({ count: 3 }), startRedis()]);
   const guardian = startGuardian('web');
-  const stop = async (): Promise<void> => {
-    await Promise.all([guardian.end(), mysql.stop(), redis.stop()]);
+  await openReplication(mysql.members);
+  const environment: Settings = {
+    MYSQL_MEMBERS: membersText(mysql.members),
+    MYSQL_SERVICE_PASSWORD: mysql.passwords.service,
+    REDIS_SENTINELS: redis.sentinels.map(({ host, port }) => `${host}:${port}`).join(','),
+    REDIS_PASSWORD: redis.passwords.servicePassword,
+    COOKIE_SECRET: 'a secret for tests only',
   };
-  try {
-    await openReplication(mysql.members);
-  } catch (error) {
-    await stop();
-    throw error;
+  async function migrate(settings: Settings = {}, source = SOURCE): Promise<void> {
+    const server = new ServerProcess(guardian, join(guardian.folder, 'migrations.log'));
+    server.spawn([process.execPath, join(source, 'migrate.ts')], {
+      ...environment,
+      ...settings,
+      MYSQL_MIGRATION_PASSWORD: mysql.passwords.migration,
+    });
+    await server.ended;
   }
-  const environment = connections(mysql, redis);
   let migrated: Promise<void> | undefined;
   return {
     mysql,
     redis,
-    stop,
+    /** The environment that a process of the service gets. */
     environment,
-    startWeb: async (name, settings = {}, source = SOURCE) => {
-      migrated ??= migrate(guardian, mysql, environment);
+    /** Runs the migrations again, as a restart of the stack or of the operator's pod does. */
+    migrate,
+    /** Starts a process of the service; resolves when it responds, and all tables exist. */
+    startWeb: async (name: string, settings: Settings = {}, source = SOURCE) => {
+      migrated ??= migrate();
       const web = await startWeb(guardian, name, { ...environment, ...settings }, source);
       await migrated;
       return web;
     },
-    migrate: (settings = {}, source = SOURCE) =>
-      migrate(guardian, mysql, { ...environment, ...settings }, source),
-    startEdge: (webs) => startEdge(guardian, webs),
+    /** Starts nginx in front of them, without a cache of its own; resolves with its URL. */
+    startEdge: async (webs: readonly TestWeb[]) =>
+      `http://127.0.0.1:${(await startNginx(webs, { cacheSeconds: 0 })).port}`,
+    /** Connects to the service's database on a member's client port. */
+    connect: (index: number, account: 'migration' | 'operator' | 'service') => {
+      const member = mysql.members[index] ?? assert.fail(`There is no member ${index}`);
+      return member.connect(account, { port: 'normal', database: DATABASE });
+    },
+    stop: () => Promise.all([guardian.end(), mysql.stop(), redis.stop()]),
   };
 }
 
-/** Connects to a member as a client does that may do anything with the service's tables. */
-export async function connectTo(
-  { mysql }: TestStack,
-  index: number,
-  account: 'migration' | 'operator',
-): Promise<Connection> {
-  const member = mysql.members[index];
-  if (member === undefined) throw new Error(`There is no member ${index}`);
-  return member.connect(account, { port: 'normal', database: 'holdfast' });
-}
-
-const connections = (mysql: TestMembers, redis: TestRedisCluster): Settings => ({
-  MYSQL_MEMBERS: membersText(mysql.members),
-  MYSQL_SERVICE_PASSWORD: mysql.passwords.service,
-  REDIS_SENTINELS: redis.sentinels.map(({ host, port }) => `${host}:${port}`).join(','),
-  REDIS_PASSWORD: redis.passwords.servicePassword,
-  COOKIE_SECRET,
-});
-
-/** Makes the tables. */
-async function migrate(
-  guardian: Guardian,
-  { passwords }: TestMembers,
-  settings: Settings,
-  source = SOURCE,
-): Promise<void> {
-  const server = new ServerProcess(guardian, join(guardian.folder, 'migrations.log'));
-  server.spawn([process.execPath, join(source, 'migrate.ts')], {
-    ...settings,
-    MYSQL_MIGRATION_PASSWORD: passwords.migration,
-  });
-  await server.ended;
-}
-
-async function startWeb(
-  guardian: Guardian,
-  name: string,
-  settings: Settings,
-  source: string,
-): Promise<TestWeb> {
+async function startWeb(guardian: Guardian, name: string, settings: Settings, source: string) {
   const [port = 0, metricsPort] = await freePorts(2);
   const logFile = join(guardian.folder, `${name}.log`);
   const server = new ServerProcess(guardian, logFile);
@@ -134,13 +86,18 @@ async function startWeb(
     LOG_LEVEL: 'debug',
     ...settings,
   });
-  const web: TestWeb = {
+  const metricsUrl = `http://127.0.0.1:${metricsPort}/metrics`;
+  const web = {
     name,
     port,
     url: `http://127.0.0.1:${port}`,
-    metricsUrl: `http://127.0.0.1:${metricsPort}/metrics`,
+    metricsUrl,
+    metrics: async () => (await ask(metricsUrl, '/metrics', { agent: false })).body,
+    /** Everything that it logged, at level debug. */
     log: () => readFileSync(logFile, 'utf8'),
-    kill: (signal) => server.kill(signal),
+    /** SIGTERM and SIGKILL: resolves when it has ended. */
+    kill: (signal: TestSignal) => server.kill(signal),
+    /** Its exit code, once it has ended; null when a signal ended it. */
     exitCode: async () => ((await server.ended) as readonly [number | null])[0],
   };
   await waitFor(`${name} to answer`, async () => {
@@ -150,21 +107,8 @@ async function startWeb(
   return web;
 }
 
-async function startEdge(guardian: Guardian, webs: readonly TestWeb[]): Promise<string> {
-  const { nginx } = await testPrograms();
-  const [httpPort = 0, healthPort = 0] = await freePorts(2);
-  const server = new ServerProcess(guardian, join(guardian.folder, 'nginx.log'));
-  const argv = prepareNginx(nginx, {
-    folder: join(guardian.folder, 'nginx'),
-    httpPort,
-    healthPort,
-    webPorts: webs.map(({ port }) => port),
-    cacheSeconds: 0,
-    ...workerUser(),
-  });
-  server.spawn(argv, nginx.env);
-  const isUp = async (): Promise<boolean> =>
-    (await fetch(`http://127.0.0.1:${healthPort}/healthz`)).ok;
-  await waitFor('nginx to answer', isUp);
-  return `http://127.0.0.1:${httpPort}`;
+/** Runs a process of the service with only these variables. Rejects unless it exits with 0. */
+export function runService(env: Settings, source = SOURCE): Promise<unknown> {
+  const options = { env, cwd: '/', timeout: 30_000 };
+  return promisify(execFile)(process.execPath, [join(source, 'main.ts')], options);
 }

@@ -1,20 +1,20 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync, spawn } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { after, before, test } from 'node:test';
+import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { ROOT } from '../../common/paths.ts';
 import type { StackStatus } from '../../platform/status/view.ts';
 import { asEnvironment, freeConfig } from '../../testing/cli.ts';
 import { temporaryDirectory } from '../../testing/directory.ts';
+import { killStack } from '../../testing/stack.ts';
 import { waitFor } from '../../testing/wait.ts';
 import { type Answer, ask } from './http.ts';
 
 // Follows docs/guides/your-own-resource.md in a copy of this checkout: every command and every line of
 // code is taken from there.
 
-const ROOT = join(import.meta.dirname, '../..');
 const LEFT_OUT = /^(?:node_modules|dist|drill-reports|bench\/results|\.(?!oxlintrc).*)$/;
 const LIMIT = { timeout: 180_000 };
 const [copy = '', fields = '', line = '', start = '', curl = '', migration = ''] = [
@@ -22,27 +22,16 @@ const [copy = '', fields = '', line = '', start = '', curl = '', migration = '']
     /^```(?:sh|ts)\n(.*?)^```$/gms,
   ),
 ].map(([, block = '']) => block);
-let folder: string;
-let stack: ChildProcess | undefined;
-let env: NodeJS.ProcessEnv;
-let url: string;
 
-before(async () => {
-  folder = temporaryDirectory('holdfast-booking-');
-  const isSource = (path: string): boolean => !LEFT_OUT.test(relative(ROOT, path));
-  cpSync(ROOT, folder, { recursive: true, filter: isSource });
-  mkdirSync(join(ROOT, '.cache'), { recursive: true });
-  for (const name of ['node_modules', '.cache']) symlinkSync(join(ROOT, name), join(folder, name));
-  const config = await freeConfig();
-  env = { ...process.env, ...asEnvironment(config) };
-  url = `http://127.0.0.1:${config.httpPort}`;
-});
-after(async () => {
-  if (stack?.exitCode === null) {
-    shell('npm stop');
-    await once(stack, 'exit');
-  }
-});
+const folder = temporaryDirectory('holdfast-booking-');
+const isSource = (path: string): boolean => !LEFT_OUT.test(relative(ROOT, path));
+cpSync(ROOT, folder, { recursive: true, filter: isSource });
+mkdirSync(join(ROOT, '.cache'), { recursive: true });
+for (const name of ['node_modules', '.cache']) symlinkSync(join(ROOT, name), join(folder, name));
+const config = await freeConfig();
+const env = { ...process.env, ...asEnvironment(config) };
+const url = `http://127.0.0.1:${config.httpPort}`;
+after(() => killStack(join(folder, '.data')));
 
 const shell = (command: string): string =>
   execFileSync('bash', ['-ec', command], {
@@ -67,12 +56,12 @@ test(
     shell('node_modules/.bin/tsc -p tsconfig.build.json --noEmit');
 
     let output = '';
-    stack = spawn('bash', ['-c', start], {
+    const stack = spawn('bash', ['-c', start], {
       cwd: folder,
       env,
       stdio: ['ignore', 'pipe', 'inherit'],
     });
-    stack.stdout?.setEncoding('utf8').on('data', (text: string) => (output += text));
+    stack.stdout.setEncoding('utf8').on('data', (text: string) => (output += text));
     await waitFor('the stack to be ready', () => /^ready in /m.test(output), 90_000);
     const answers = shell(curl.replaceAll('localhost:8000', new URL(url).host));
     const ada = String.raw`\{"id":1,"date":"2027-05-07","guest":"Ada"\}`;

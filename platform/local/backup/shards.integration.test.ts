@@ -87,16 +87,8 @@ async function checkRows(url: string, writes: readonly Write[], at: number): Pro
   const earlier = writes.filter(({ acknowledgedAt }) => acknowledgedAt <= at);
   const later = writes.filter(({ startedAt }) => startedAt > at);
   assert.ok(earlier.length > 20 && later.length > 10);
-  assert.deepEqual(
-    earlier.filter(({ address }) => !there.has(address)),
-    [],
-    'lost writes',
-  );
-  assert.deepEqual(
-    later.filter(({ address }) => there.has(address)),
-    [],
-    'later writes',
-  );
+  for (const { address } of earlier) assert.ok(there.has(address), `${address} is lost`);
+  for (const { address } of later) assert.ok(!there.has(address), `${address} follows the target`);
   return [...new Set(rows.map(({ id }) => Math.floor(id / 2 ** 44)))].toSorted((a, b) => a - b);
 }
 

@@ -58,10 +58,7 @@ function assertRefused({ status, headers, body }: Answer, code: string, method: 
   assert.equal(status, 401);
   assert.equal(headers['content-type'], 'application/problem+json');
   assert.match(headers['www-authenticate'] ?? '', /^Bearer realm="holdfast"/);
-  assert.deepEqual(
-    [headers.etag, headers['link'], headers['set-cookie']],
-    [undefined, undefined, undefined],
-  );
+  for (const name of ['etag', 'link', 'set-cookie']) assert.equal(headers[name], undefined, name);
   if (method !== 'HEAD') assert.equal((JSON.parse(body) as { code: string }).code, code);
   assert.doesNotMatch(body, /Confidential/);
 }
@@ -109,8 +106,5 @@ export async function refuseBadTokens(stack: SecuredStack): Promise<void> {
   assert.equal(foreign.status, 201);
   assert.notEqual(foreign.headers.location, path, 'keys are scoped by client');
   const logs = await stack.logs();
-  assert.deepEqual(
-    [OLD, NEW, OTHER, WRONG].filter((token) => logs.includes(token)),
-    [],
-  );
+  for (const token of [OLD, NEW, OTHER, WRONG]) assert.ok(!logs.includes(token), 'a logged token');
 }

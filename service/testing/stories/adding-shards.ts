@@ -1,8 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import { join } from 'node:path';
 import { test } from 'node:test';
-import { promisify } from 'node:util';
 import { membersText } from '../../../common/members.ts';
 import { API_PATH } from '../../../common/names.ts';
 import type { Client } from '../../../mysql-client/index.ts';
@@ -15,9 +12,10 @@ import { Creates } from '../../shards/creates.ts';
 import { grow } from '../../shards/grow.ts';
 import { ShardMap } from '../../shards/known-map.ts';
 import { routeOf, shardOfId } from '../../shards/map.ts';
-import { type Answer, ask, sameAnswer } from '../http.ts';
+import { type Answer, ask, sameAnswer, statusesOf } from '../http.ts';
 import { promote } from '../promote.ts';
 import { clientsOf, sqlOn, stack, startWeb } from '../shards.ts';
+import { runService } from '../stack.ts';
 
 // The interleavings in which adding a shard could duplicate or hide a row.
 
@@ -30,12 +28,8 @@ const quietly = (): void => undefined;
 function keyThrough(prefix: string, owners: string): string {
   for (let index = 0; ; index += 1) {
     const key = `${prefix} ${index}`;
-    if (
-      routeOf(key, 3)
-        .moves.map(({ to }) => to)
-        .join() === owners
-    )
-      return key;
+    const { moves } = routeOf(key, 3);
+    if (moves.map(({ to }) => to).join() === owners) return key;
   }
 }
 
@@ -81,11 +75,10 @@ const movesTwice = keyThrough('twice', '1,2');
 let firstResponses: readonly Answer[] = [];
 let movesTwiceId = 0;
 
-test('before a handover, all rows go to shard 0', LIMIT, async () => {
-  const web = await startWeb(1);
+test('before a handover, all rows go to shard 0', LIMIT, async (t) => {
+  const web = await startWeb(t, 1);
   firstResponses = await Promise.all(KEYS.map((key) => post(web.url, key)));
-  await web.kill('SIGTERM');
-  assert.deepEqual([...new Set(firstResponses.map(({ status }) => status))], [201]);
+  assert.deepEqual([...new Set(statusesOf(firstResponses))], [201]);
   movesTwiceId = await create(2, movesTwice);
   assert.equal(shardOfId(movesTwiceId), 0);
 });
@@ -128,9 +121,8 @@ const secondMove = keyThrough('second move', '1,2');
 
 test('shard 2 is added while the primary of shard 0 dies in its handover', LIMIT, async (t) => {
   const secondMoveId = await create(2, secondMove);
-  const outdated = await startWeb(2);
-  const current = await startWeb(3);
-  t.after(() => Promise.all([outdated.kill('SIGKILL'), current.kill('SIGKILL')]));
+  const outdated = await startWeb(t, 2);
+  const current = await startWeb(t, 3);
   assert.equal((await ask(outdated.url, API_PATH)).status, 200);
 
   // A POST in flight holds this lock.
@@ -169,7 +161,7 @@ test('shard 2 is added while the primary of shard 0 dies in its handover', LIMIT
     const quoted = await Promise.all(KEYS.map((key) => post(current.url, `"${key}"`, key)));
     assert.deepEqual(quoted.map(sameAnswer), firstResponses.map(sameAnswer));
     const reused = await Promise.all(KEYS.map((key) => post(current.url, key, 'another')));
-    assert.deepEqual([...new Set(reused.map(({ status }) => status))], [422]);
+    assert.deepEqual([...new Set(statusesOf(reused))], [422]);
   });
 
   await t.test('a key that moved twice is found on either previous owner', async () => {
@@ -198,12 +190,10 @@ test('shard 2 is added while the primary of shard 0 dies in its handover', LIMIT
 test('a process with one shard refuses to run on sharded data', LIMIT, async () => {
   const [port, metricsPort] = await freePorts(2);
   const env = { ...stack.environment, PORT: String(port), METRICS_PORT: String(metricsPort) };
-  const main = join(import.meta.dirname, '../../main.ts');
   const { members } = stack.mysql;
   // The second process cannot reach the primary.
   for (const known of [members, members.filter((member) => member !== heir)]) {
-    const options = { env: { ...env, MYSQL_MEMBERS: membersText(known) }, timeout: 30_000 };
-    await assert.rejects(promisify(execFile)(process.execPath, [main], options), {
+    await assert.rejects(runService({ ...env, MYSQL_MEMBERS: membersText(known) }), {
       code: 78,
       stdout: /The data has 3 shards/,
     });

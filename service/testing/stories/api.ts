@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { API_PATH as PATH } from '../../../common/names.ts';
 import { waitFor } from '../../../testing/wait.ts';
 import { type Answer, type Ask, ask } from '../http.ts';
-import { stack, webs } from '../shared-stack.ts';
+import { stack, webs, metric } from '../shared-stack.ts';
 
 const LIMIT = { timeout: 60_000 };
 const [web] = webs;
@@ -99,10 +100,7 @@ test('a page that the client has is not sent again, and HEAD sends none', LIMIT,
 });
 
 /** Answers that this process had in its memory. */
-async function hits(): Promise<number> {
-  const { body } = await ask(web.metricsUrl, '/metrics');
-  return Number(/^holdfast_cache_hits_total\{where="memory"\} (\d+)$/m.exec(body)?.[1] ?? 0);
-}
+const hits = (): Promise<number> => metric('holdfast_cache_hits_total{where="memory"}');
 
 test('a page has the same answer until a write changes it', LIMIT, async () => {
   const { path } = await create({ address: '7 Same Street', sold_time: '1990-01-01T00:00:00Z' });
@@ -226,16 +224,11 @@ test('each way in which a body can be wrong has its status', LIMIT, async () => 
 });
 
 /** Sends text as it is, and gives all that comes back. */
-const send = (...texts: readonly string[]): Promise<string> =>
-  new Promise((resolve, reject) => {
-    const socket = connect(web.port, '127.0.0.1');
-    let answer = '';
-    socket.on('data', (chunk) => {
-      answer += String(chunk);
-    });
-    socket.on('close', () => resolve(answer)).on('error', reject);
-    for (const text of texts) socket.write(text);
-  });
+function send(...parts: readonly string[]): Promise<string> {
+  const socket = connect(web.port, '127.0.0.1');
+  for (const part of parts) socket.write(part);
+  return text(socket);
+}
 
 test('a body in chunks is cut off at 100 kB as well', LIMIT, async () => {
   const head = [
@@ -322,8 +315,8 @@ const METRICS = [
 
 test('it is alive and ready, and its metrics are on a port of their own', LIMIT, async () => {
   for (const path of ['/healthz', '/readyz']) assert.equal((await call('GET', path)).status, 200);
-  const text = await (await fetch(web.metricsUrl)).text();
-  for (const name of METRICS) assert.ok(text.includes(name), name);
+  const metrics = await web.metrics();
+  for (const name of METRICS) assert.ok(metrics.includes(name), name);
   assert.equal((await fetch(web.metricsUrl.replace('/metrics', '/'))).status, 404);
 });
 

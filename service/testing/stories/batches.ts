@@ -6,9 +6,8 @@ import type { RowDataPacket } from 'mysql2/promise';
 import { API_PATH as PATH } from '../../../common/names.ts';
 import { claim } from '../../../mysql-client/once.ts';
 import { waitFor } from '../../../testing/wait.ts';
-import { type Answer, ask, sameAnswer } from '../http.ts';
-import { count, onReplicas, operator, primary, stack, webs } from '../shared-stack.ts';
-import { connectTo } from '../stack.ts';
+import { type Answer, ask, sameAnswer, statusesOf } from '../http.ts';
+import { count, onReplicas, operator, primary, stack, webs, metric } from '../shared-stack.ts';
 
 const LIMIT = { timeout: 60_000 };
 
@@ -19,16 +18,14 @@ const post = (address: string, key: string, web = webs[0]): Promise<Answer> =>
 const crowd = (what: string, count: number, web = webs[0]): Promise<Answer>[] =>
   Array.from({ length: count }, (_, index) => post(what, `${what} ${index}`, web));
 const statuses = (answers: readonly Answer[]): readonly number[] => [
-  ...new Set(answers.map(({ status }) => status)),
+  ...new Set(statusesOf(answers)),
 ];
 
 /** Transactions that this process has sent, and writes in them. */
-async function sent(): Promise<{ readonly transactions: number; readonly writes: number }> {
-  const metrics = await (await fetch(webs[0].metricsUrl)).text();
-  const read = (name: string): number =>
-    Number(new RegExp(`^holdfast_writes_per_transaction_${name} (\\d+)$`, 'm').exec(metrics)?.[1]);
-  return { transactions: read('count'), writes: read('sum') };
-}
+const sent = async () => ({
+  transactions: await metric('holdfast_writes_per_transaction_count'),
+  writes: await metric('holdfast_writes_per_transaction_sum'),
+});
 
 const BODIES: readonly object[] = [
   {
@@ -118,7 +115,7 @@ test('a repetition among new writes is answered as at first', LIMIT, async () =>
 });
 
 test('a key that becomes known in the middle of a batch is replayed', LIMIT, async () => {
-  const locker = await connectTo(stack, 0, 'migration');
+  using locker = await stack.connect(0, 'migration');
   const insertsWait = (expected: number): Promise<void> =>
     waitFor(`${expected} transactions to wait for the table`, async () => {
       const [rows] = await operator.query<RowDataPacket[]>('SHOW PROCESSLIST');
@@ -145,7 +142,6 @@ test('a key that becomes known in the middle of a batch is replayed', LIMIT, asy
   assert.deepEqual(statuses(await Promise.all([...before, ...waiting])), [201]);
   assert.equal((await known).headers['location'], '/api/property/777777');
   assert.deepEqual([await count('neighbour'), await count('stolen')], [8, 0]);
-  locker.destroy();
 });
 
 test('a client that goes away from a batch leaves its neighbours as they are', LIMIT, async () => {

@@ -2,18 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { API_PATH, DATABASE } from '../../../common/names.ts';
 import { waitFor } from '../../../testing/wait.ts';
-import { ask } from '../http.ts';
-import { post, primary, stack, webs } from '../shared-stack.ts';
-import { connectTo } from '../stack.ts';
+import { ask, cookieOf } from '../http.ts';
+import { post, primary, stack, webs, create, delayReplicas } from '../shared-stack.ts';
 
 // What a person can do with a MySQL client, and the API cannot.
 
 const LIMIT = { timeout: 60_000 };
 /** The promise, in milliseconds. */
 const SEEN_MS = 2000;
-
-const create = async (address: string): Promise<number> =>
-  ((await post(address)).json() as { readonly id: number }).id;
 
 /** Waits until all processes answer this address for a property, or 404. They keep that page. */
 const shown = (id: number, expected: string | 404): Promise<unknown> =>
@@ -40,9 +36,7 @@ test('a row that gets another id is gone under the old one', LIMIT, async () => 
 });
 
 test('writes with tagged GTIDs invalidate the cache, also while replicas lag', LIMIT, async (t) => {
-  const root = await (stack.mysql.members[0] ?? assert.fail()).connectAsRoot();
-  const replicas = await Promise.all([1, 2].map((index) => connectTo(stack, index, 'operator')));
-  t.after(() => Promise.all([root, ...replicas].map((connection) => connection.end())));
+  await using root = await (stack.mysql.members[0] ?? assert.fail()).connectAsRoot();
   await root.query('SET ROLE ALL');
   const id = await create('untagged');
   await shown(id, 'untagged');
@@ -52,7 +46,7 @@ test('writes with tagged GTIDs invalidate the cache, also while replicas lag', L
     await shown(id, address);
   };
   await update('g_0', 'tagged');
-  for (const replica of replicas) await replica.query('LOCK TABLES property READ');
+  await delayReplicas(t);
   await update('g_0', 'not applied');
   await update('g_1', 'another tag');
 });
@@ -70,7 +64,7 @@ test('after TRUNCATE the old rows are gone, and new ones are seen', LIMIT, async
 test('a client sees its own write right after a TRUNCATE', LIMIT, async () => {
   for (const address of ['first', 'second', 'third']) {
     await primary.query('TRUNCATE property');
-    const [cookie = ''] = String((await post(address)).headers['set-cookie']).split(';');
+    const cookie = cookieOf(await post(address));
     const list = await ask(webs[1].url, API_PATH, { headers: { cookie } });
     assert.deepEqual(
       (list.json() as { address: string }[]).map((row) => row.address),

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RowDataPacket } from 'mysql2/promise';
-import { API_PATH, DATABASE, USERS } from '../../../common/names.ts';
+import { API_PATH } from '../../../common/names.ts';
 import { randomFrom } from '../../../common/random.ts';
-import { type Client, type Primary, connect } from '../../../mysql-client/index.ts';
+import type { Client, Primary } from '../../../mysql-client/index.ts';
+import { clientOf } from '../../../mysql-client/testing/client.ts';
 import { waitFor } from '../../../testing/wait.ts';
 import { changeSources, openGaps, readFeed } from '../../cache/feed-table.ts';
-import { type Answer, type Ask, ask } from '../http.ts';
-import { onReplicas, primary, stack, webs } from '../shared-stack.ts';
-import { connectTo } from '../stack.ts';
+import { type Answer, type Ask, ask, cookieOf } from '../http.ts';
+import { onReplicas, primary, stack, webs, metric, delayReplicas } from '../shared-stack.ts';
 
 // What a client sees of its own writes and of everybody else's, on real servers, through the API
 // of two processes.
@@ -34,7 +34,7 @@ async function write(
   const body = { address: 'x', price: 1, ...values };
   const answer = await ask(to, path, method === 'DELETE' ? { method } : { method, body });
   assert.ok(answer.status < 300, answer.body);
-  return { ...answer, cookie: String(answer.headers['set-cookie']).split(';')[0] ?? '' };
+  return { ...answer, cookie: cookieOf(answer) };
 }
 
 /** All in the list's order, as MySQL has them. */
@@ -62,15 +62,6 @@ const priceOf = async (from: string, id: number): Promise<number | null> =>
 /** Adds a property with the price 1. */
 const create = async (): Promise<number> => ((await write('POST', API_PATH)).json() as Row).id;
 
-/** The sum of a metric over all processes. */
-async function counted(name: string): Promise<number> {
-  const texts = await Promise.all(
-    webs.map(async ({ metricsUrl }) => (await ask(metricsUrl, '/metrics')).body),
-  );
-  const lines = texts.flatMap((text) => text.split('\n')).filter((line) => line.startsWith(name));
-  return lines.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
-}
-
 test('a client sees each of its writes on every page of every process', LIMIT, async () => {
   for (let row = 0; row < ROWS; row += 1)
     await write('POST', API_PATH, { sold_time: TIMES[row % TIMES.length] });
@@ -83,7 +74,7 @@ test('a client sees each of its writes on every page of every process', LIMIT, a
   }
   // Those by whose place the cursors go stay where they are.
   const fixed = new Set(cursors.map(({ behind }) => behind));
-  const hits = await counted('holdfast_cache_hits_total');
+  const hits = await metric('holdfast_cache_hits_total', webs);
   const rounds = 150;
   for (let round = 0; round < rounds; round += 1) {
     const path = `${API_PATH}/${oneOf((await listed()).filter((row) => !fixed.has(row.id))).id}`;
@@ -108,7 +99,7 @@ test('a client sees each of its writes on every page of every process', LIMIT, a
       }
     }
   }
-  const part = ((await counted('holdfast_cache_hits_total')) - hits) / (rounds * 2 * 7);
+  const part = ((await metric('holdfast_cache_hits_total', webs)) - hits) / (rounds * 2 * 7);
   assert.ok(part > 0.5, `only ${(part * 100).toFixed(0)} % of the pages came from the cache`);
 });
 
@@ -129,7 +120,7 @@ test('others see a write eventually, or at once if they ask for that', LIMIT, as
 
 test('a manually changed row is seen after a late COMMIT', LIMIT, async () => {
   const id = await create();
-  const person = await connectTo(stack, 0, 'migration');
+  const person = await stack.connect(0, 'migration');
   await person.query('START TRANSACTION');
   await person.query('UPDATE property SET price = 77 WHERE id = ?', [id]);
   const end = Date.now() + 7000;
@@ -144,75 +135,54 @@ test('a manually changed row is seen after a late COMMIT', LIMIT, async () => {
     await waitFor('the change to be seen', async () => (await priceOf(one, id)) === 77);
 });
 
-function openClient(): Client {
-  const {
-    members,
-    passwords: { service: password },
-  } = stack.mysql;
-  return connect({ members, user: USERS.service, password, database: DATABASE });
+function openClient(t: TestContext): Client {
+  const db = clientOf(stack.mysql.members);
+  t.after(() => db.close());
+  return db;
 }
 
-/** Asks the primary as the cache of a process does. */
-async function askPrimary(work: (primary: Primary) => Promise<void>): Promise<void> {
-  const db = openClient();
-  try {
-    await work(await db.topology.waitForPrimary(AbortSignal.timeout(5000)));
-  } finally {
-    await db.close();
-  }
-}
+/** The primary, as the cache of a process reaches it. */
+const findPrimary = (t: TestContext): Promise<Primary> =>
+  openClient(t).topology.waitForPrimary(AbortSignal.timeout(5000));
 
-test('the feed tells of transactions that are still being committed', LIMIT, () =>
-  askPrimary(async (asked) => {
-    await onReplicas('freeze');
-    // Nobody acknowledges it.
-    const written = write('POST', API_PATH);
-    try {
-      await waitFor('the commit', async () => {
-        const { after, latest } = await readFeed(asked, []);
-        return latest.n === after.n + 1;
-      });
-    } finally {
-      await onReplicas('thaw');
-    }
-    await written;
-    const { after, latest } = await readFeed(asked, []);
-    assert.deepEqual(latest, after);
-  }),
-);
+test('the feed reports transactions that are still being committed', LIMIT, async (t) => {
+  const found = await findPrimary(t);
+  await onReplicas('freeze');
+  t.after(() => onReplicas('thaw'));
+  // Nobody acknowledges it.
+  const written = write('POST', API_PATH);
+  await waitFor('the commit', async () => {
+    const { after, latest } = await readFeed(found, []);
+    return latest.n === after.n + 1;
+  });
+  await onReplicas('thaw');
+  await written;
+  const { after, latest } = await readFeed(found, []);
+  assert.deepEqual(latest, after);
+});
 
-test('of thousands of gaps some are looked at, and the rest later', LIMIT, () =>
-  askPrimary(async (asked) => {
-    const gaps = Array.from({ length: 20_000 }, (_, index) => {
-      const number = 1_000_000 + index * 2;
-      return { from: number, to: number, since: 0 };
-    });
-    for (const source of changeSources([]))
-      assert.equal((await openGaps(asked, source, gaps)).length, 19_500);
-  }),
-);
+test('polls at most 500 gaps per query', LIMIT, async (t) => {
+  const found = await findPrimary(t);
+  const gaps = Array.from({ length: 20_000 }, (_, index) => {
+    const number = 1_000_000 + index * 2;
+    return { from: number, to: number, since: 0 };
+  });
+  for (const source of changeSources([]))
+    assert.equal((await openGaps(found, source, gaps)).length, 19_500);
+});
 
-test('replicas that lag: the page comes from the primary', LIMIT, async () => {
+test('replicas that lag: the page comes from the primary', LIMIT, async (t) => {
   const path = `${API_PATH}/${await create()}`;
-  const replicas = await Promise.all([1, 2].map((index) => connectTo(stack, index, 'operator')));
-  const before = await counted('holdfast_cache_fills_total{source="primary"}');
-  try {
-    // The applier waits, the receiver acknowledges, and reads go on: nothing shows that these are
-    // behind.
-    for (const replica of replicas) await replica.query('LOCK TABLES property READ');
-    const { cookie } = await write('PUT', path, { price: 5 });
-    const { body, headers } = await ask(other, path, { headers: { cookie } });
-    assert.deepEqual([(JSON.parse(body) as Row).price, headers['x-freshness']], [5, undefined]);
-    assert.ok((await counted('holdfast_cache_fills_total{source="primary"}')) > before);
-  } finally {
-    for (const replica of replicas) await replica.end();
-  }
+  const before = await metric('holdfast_cache_fills_total{source="primary"}', webs);
+  await delayReplicas(t);
+  const { cookie } = await write('PUT', path, { price: 5 });
+  const { body, headers } = await ask(other, path, { headers: { cookie } });
+  assert.deepEqual([(JSON.parse(body) as Row).price, headers['x-freshness']], [5, undefined]);
+  assert.ok((await metric('holdfast_cache_fills_total{source="primary"}', webs)) > before);
 });
 
 test('a replica is asked for its position only when it may be behind', LIMIT, async (t) => {
-  const client = openClient();
-  const replicas = await Promise.all([1, 2].map((index) => connectTo(stack, index, 'operator')));
-  t.after(() => Promise.all([client.close(), ...replicas.map((replica) => replica.end())]));
+  const client = openClient(t);
   const { position } = await client.insert('property', { address: 'early' });
   // The rows of the last statement before this one: 1 for the position, 2 for this question.
   const sql = 'SELECT FOUND_ROWS() AS earlier UNION ALL SELECT 0';
@@ -220,7 +190,7 @@ test('a replica is asked for its position only when it may be behind', LIMIT, as
     const { rows, source } = await client.reader.upTo(position, { sql, values: [] });
     return source === 'replica' && rows[0]?.['earlier'] === 2;
   });
-  for (const replica of replicas) await replica.query('LOCK TABLES property READ');
+  await delayReplicas(t);
   await client.insert('property', { address: 'not applied' });
   // Twice for each replica: an answer that was late must not count the next time.
   for (let turn = 0; turn < 4; turn += 1) {
@@ -229,16 +199,13 @@ test('a replica is asked for its position only when it may be behind', LIMIT, as
   }
 });
 
-test('reads and writes succeed while Redis hangs', LIMIT, async () => {
+test('reads and writes succeed while Redis hangs', LIMIT, async (t) => {
   const master = await stack.redis.master();
   await master.freeze();
-  try {
-    for (let round = 0; round < 50; round += 1) {
-      const { cookie } = await write('POST', API_PATH, { price: round });
-      const read = await ask(other, `${API_PATH}?start=${round}`, { headers: { cookie } });
-      assert.equal(read.status, 200);
-    }
-  } finally {
-    await master.thaw();
+  t.after(master.thaw);
+  for (let round = 0; round < 50; round += 1) {
+    const { cookie } = await write('POST', API_PATH, { price: round });
+    const read = await ask(other, `${API_PATH}?start=${round}`, { headers: { cookie } });
+    assert.equal(read.status, 200);
   }
 });

@@ -14,9 +14,7 @@ const LIMIT = { timeout: 120_000 };
 const ALLOWED_MS = 1000;
 
 /** Leads to a port of the loopback. Once it is cut nothing gets through, and nobody is told. */
-async function openWire(
-  target: number,
-): Promise<{ readonly port: number; readonly cut: () => void }> {
+async function openWire(target: number) {
   let isCut = false;
   const forward = (from: Socket, to: Socket): void => {
     from.on('data', (chunk) => isCut || to.write(chunk));

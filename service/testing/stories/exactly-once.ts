@@ -3,9 +3,8 @@ import { test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
 import { API_PATH as PATH } from '../../../common/names.ts';
 import { value } from '../../../testing/replication.ts';
-import { type Answer, type Ask, ask, sameAnswer } from '../http.ts';
+import { type Answer, type Ask, ask, sameAnswer, statusesOf } from '../http.ts';
 import { count, post, primary, stack, webs } from '../shared-stack.ts';
-import { connectTo } from '../stack.ts';
 
 const LIMIT = { timeout: 60_000 };
 const NONE = `${PATH}/999999999`;
@@ -48,10 +47,7 @@ test('key-theft: keys that differ in case, kind, method or path are different', 
     await post('theft', { 'x-request-id': id }),
     await post('theft', { 'x-request-id': id }),
   ];
-  assert.deepEqual(
-    answers.map(({ status }) => status),
-    [201, 201, 201, 201, 201],
-  );
+  assert.deepEqual(statusesOf(answers), [201, 201, 201, 201, 201]);
   assert.equal(new Set(answers.map(pathOf)).size, 5);
   const [path = ''] = answers.map(pathOf);
   assert.equal((await put(path, 'theft', { 'idempotency-key': id })).status, 200);
@@ -124,10 +120,9 @@ test('all members have the same rows in the end', LIMIT, async () => {
   const checksum = 'CHECKSUM TABLE property, idempotency_key';
   const [expected] = await primary.query<RowDataPacket[]>(checksum);
   for (const index of [1, 2]) {
-    const replica = await connectTo(stack, index, 'operator');
+    using replica = await stack.connect(index, 'operator');
     await replica.query('SELECT WAIT_FOR_EXECUTED_GTID_SET(?, 10)', [wanted]);
     assert.deepEqual((await replica.query<RowDataPacket[]>(checksum))[0], expected);
-    replica.destroy();
   }
 });
 
@@ -159,10 +154,7 @@ test('concurrent requests with both forms of a key write once', LIMIT, async () 
     const responses = await Promise.all(
       webs.flatMap((web) => [keyed(key, `"${key}"`, web), keyed(key, key, web)]),
     );
-    assert.deepEqual(
-      responses.map(({ status }) => status),
-      [201, 201, 201, 201],
-    );
+    assert.deepEqual(statusesOf(responses), [201, 201, 201, 201]);
     assert.equal(new Set(responses.map(pathOf)).size, 1);
     assert.equal(await count(key), 1);
   };

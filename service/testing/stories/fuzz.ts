@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
+import { resource } from '../../property/fields-and-order.ts';
 import { ask } from '../http.ts';
 import { webs } from '../shared-stack.ts';
 
@@ -149,16 +150,7 @@ const method = fc.oneof(
 );
 
 const field = fc.constantFrom(
-  'address',
-  'suburb_name',
-  'property_type',
-  'bedrooms',
-  'bathrooms',
-  'carparks',
-  'land_size',
-  'price',
-  'sold_time',
-  'link',
+  ...Object.keys(resource.fields),
   'id',
   '__proto__',
   'constructor',

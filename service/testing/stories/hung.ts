@@ -5,16 +5,11 @@ import { untilCommitHangs } from '../../../testing/replication.ts';
 import { type Answer, almostOver } from '../http.ts';
 import { startLoad } from '../load.ts';
 import { count, onReplicas, operator, post, stack, webs } from '../shared-stack.ts';
-import { connectTo } from '../stack.ts';
 
 const LIMIT = { timeout: 60_000 };
 
 async function askReplicas(sql: string): Promise<void> {
-  for (const index of [1, 2]) {
-    const connection = await connectTo(stack, index, 'operator');
-    await connection.query(sql);
-    connection.destroy();
-  }
+  for (const replica of stack.mysql.members.slice(1)) await replica.run(sql);
 }
 
 test('a hung first attempt that commits after all is replayed, not repeated', LIMIT, async () => {

@@ -3,16 +3,13 @@ import { test } from 'node:test';
 import { API_PATH } from '../../../common/names.ts';
 import { value } from '../../../testing/replication.ts';
 import { waitFor } from '../../../testing/wait.ts';
-import { ask } from '../http.ts';
-import { post, primary, stack, webs } from '../shared-stack.ts';
+import { ask, cookieOf } from '../http.ts';
+import { primary, stack, webs, create, metric } from '../shared-stack.ts';
 
 // Tables that change without an entry in the change feed.
 
 const LIMIT = { timeout: 60_000 };
 const [web] = webs;
-
-const create = async (address: string): Promise<number> =>
-  ((await post(address)).json() as { readonly id: number }).id;
 
 /** The address in the first response that does not say it may be stale, or its status. */
 async function shown(
@@ -26,20 +23,10 @@ async function shown(
   }
 }
 
-async function metric(name: string): Promise<number> {
-  const lines = (await (await fetch(web.metricsUrl)).text()).split('\n');
-  return Number(
-    lines
-      .find((line) => line.startsWith(`${name} `))
-      ?.split(' ')
-      .at(-1) ?? 0,
-  );
+async function bypassed(expected: 0 | 1): Promise<void> {
+  const sample = `holdfast_cache_table_bypassed{table="property"} ${expected}`;
+  await waitFor(sample, async () => (await web.metrics()).includes(sample));
 }
-const bypassed = (expected: 0 | 1): Promise<void> =>
-  waitFor(
-    `bypassed to be ${expected}`,
-    async () => (await metric('holdfast_cache_table_bypassed{table="property"}')) === expected,
-  );
 
 const move = (id: number, address: string): Promise<unknown> =>
   primary.query('UPDATE property SET address = ? WHERE id = ?', [address, id]);
@@ -59,7 +46,7 @@ test(
       method: 'PUT',
       body: { address: 'own' },
     });
-    const [cookie = ''] = String(put.headers['set-cookie']).split(';');
+    const cookie = cookieOf(put);
     assert.equal(await shown(id, { cookie }), 'own');
     await bypassed(1);
     assert.match(web.log(), /Table property is not cached: it lacks its change feed triggers/);

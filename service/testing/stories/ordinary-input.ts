@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { API_PATH as PATH } from '../../../common/names.ts';
-import { type Answer, type Ask, ask } from '../http.ts';
+import { type Answer, type Ask, ask, statusesOf } from '../http.ts';
 import { count, stack, webs } from '../shared-stack.ts';
 
 const LIMIT = { timeout: 60_000 };
@@ -107,10 +107,7 @@ for (const [name, url] of Object.entries({ nginx: edge, Koa: web.url })) {
       await post(JSON.stringify(fields), {}, url),
       await post(JSON.stringify({ ['ä'.repeat(50_000)]: 1 }), {}, url),
     ];
-    assert.deepEqual(
-      responses.map(({ status }) => status),
-      [400, 404, 422, 422],
-    );
+    assert.deepEqual(statusesOf(responses), [400, 404, 422, 422]);
     for (const { body } of responses) assert.ok(body.length < 5000, `${body.length} characters`);
   });
 

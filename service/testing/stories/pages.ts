@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import { join } from 'node:path';
 import { test } from 'node:test';
-import { promisify } from 'node:util';
 import type { RowDataPacket } from 'mysql2/promise';
+import { startCli, stdoutOf } from '../../../testing/cli.ts';
 import { value } from '../../../testing/replication.ts';
 import type { MadePage, Select } from '../../cache/pages.ts';
 import { fillList } from '../../property/sql.ts';
@@ -12,12 +10,8 @@ import { primary, stack } from '../shared-stack.ts';
 
 const LIMIT = { timeout: 90_000 };
 const ROWS = 20_000;
-const COMMAND = join(import.meta.dirname, '../../../cli/main.ts');
 
-const seed = (...args: readonly string[]): Promise<{ readonly stdout: string }> => {
-  const env = { ...process.env, ...stack.environment };
-  return promisify(execFile)(process.execPath, [COMMAND, 'seed', ...args], { env });
-};
+const seed = (...args: readonly string[]) => startCli(['seed', ...args], stack.environment);
 
 /** As the pool would: times and decimals are text. */
 const select: Select = async (sql, values) => {
@@ -46,12 +40,12 @@ const NONSENSE = [['--rows', '0'], ['--rows', 'many'], [], ['--rows', '1', '--co
 
 test('the seed adds its properties through the primary, and refuses nonsense', LIMIT, async () => {
   await primary.query('DELETE FROM property');
-  const { stdout } = await seed(...HALF);
+  const stdout = await stdoutOf(seed(...HALF));
   assert.match(stdout, /^1,000 of 10,000 rows\n(?:.*\n)*10,000 rows added in \d+\.\d s\n$/);
-  await seed(...HALF);
+  await stdoutOf(seed(...HALF));
   assert.equal(await value(primary, 'SELECT COUNT(*) FROM property'), ROWS);
   assert.equal(await value(primary, 'SELECT COUNT(DISTINCT link) FROM property'), ROWS / 2);
-  for (const args of NONSENSE) await assert.rejects(seed(...args), { code: 2 });
+  for (const args of NONSENSE) assert.equal((await seed(...args).ended).code, 2);
 });
 
 test('cursors walk the whole list, also where many have the same time or none', LIMIT, async () => {

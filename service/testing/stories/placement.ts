@@ -1,21 +1,28 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { promisify } from 'node:util';
 import { temporaryDirectory } from '../../../testing/directory.ts';
 import { value } from '../../../testing/replication.ts';
 import { waitFor } from '../../../testing/wait.ts';
-import { type Answer, ask } from '../http.ts';
-import { only, second, single, sqlOn, stack, startWeb, third, variablesOf } from '../shards.ts';
-import { SOURCE, type TestWeb } from '../stack.ts';
+import { type Answer, ask, cookieOf } from '../http.ts';
+import {
+  only,
+  second,
+  single,
+  sqlOn,
+  stack,
+  startWeb,
+  third,
+  variablesOf,
+  primaries,
+} from '../shards.ts';
+import { SOURCE, type TestWeb, runService } from '../stack.ts';
 
 // A resource with `shard` in its definition, in a copy of the service.
 
 const LIMIT = { timeout: 120_000 };
 const PATH = '/api/booking';
-const primaries = [stack.mysql.members[1], second, third];
 
 const root = temporaryDirectory('holdfast-placement-');
 const source = join(root, 'service');
@@ -34,11 +41,9 @@ function place(shard?: number): void {
   writeFileSync(file, definition.replace("name: 'property',", head));
 }
 
-async function start(t: TestContext, shard?: number): Promise<TestWeb> {
+function start(t: TestContext, shard?: number): Promise<TestWeb> {
   place(shard);
-  const web = await startWeb(3, {}, source);
-  t.after(() => web.kill('SIGKILL'));
-  return web;
+  return startWeb(t, 3, {}, source);
 }
 
 const onEachShard = (sql: string): Promise<readonly number[]> =>
@@ -66,8 +71,7 @@ async function untilStatus(url: string, path: string, status: number): Promise<A
 
 test('a resource on a shard that the installation lacks is refused at startup', LIMIT, async () => {
   place(3);
-  const options = { env: variablesOf(3), timeout: 60_000 };
-  await assert.rejects(promisify(execFile)(process.execPath, [join(source, 'main.ts')], options), {
+  await assert.rejects(runService(variablesOf(3), source), {
     code: 78,
     stderr: /booking is placed on shard 3, but .* the shards 0 to 2\. Set mysql\.shards to 4/,
   });
@@ -99,7 +103,7 @@ test('rows, keys, cookie and change feed of a resource are on its shard', LIMIT,
   const added = (await onEachShard(keys)).map((count, shard) => count > (before[shard] ?? 0));
   assert.deepEqual(added, [false, true, false]);
 
-  const [cookie = ''] = String(created.headers['set-cookie']).split(';');
+  const cookie = cookieOf(created);
   assert.match(cookie, /^holdfast_seen_1=/);
   assert.deepEqual(addresses(await ask(b.url, PATH, { headers: { cookie } })), ['Ada']);
   assert.equal((await ask(b.url, `${PATH}/1`, { headers: { cookie } })).status, 200);
@@ -108,7 +112,7 @@ test('rows, keys, cookie and change feed of a resource are on its shard', LIMIT,
   await waitFor('the cached list to change', async () =>
     addresses(await ask(b.url, PATH)).includes('Grace'),
   );
-  const metrics = await (await fetch(b.metricsUrl)).text();
+  const metrics = await b.metrics();
   assert.deepEqual(metrics.match(/(?<=bypassed\{table="booking",)[^}]*/g), ['shard="1"']);
 });
 

@@ -10,12 +10,11 @@ import { Cursors } from '../../resource/parameters.ts';
 import { fillMergedList } from '../../shards/list.ts';
 import { idRange, shardOfId } from '../../shards/map.ts';
 import { type Answer, type Ask, ask } from '../http.ts';
-import { only, second, single, sqlOn, stack, startWeb, third } from '../shards.ts';
+import { only, second, single, sqlOn, stack, startWeb, third, primaries } from '../shards.ts';
 
 // The API on three shards.
 
 const LIMIT = { timeout: 120_000 };
-const primaries = [stack.mysql.members[1], second, third];
 
 interface Property {
   readonly id: number;
@@ -60,8 +59,7 @@ async function onAllShards(sql: string): Promise<void> {
 
 test('seeded requests give the same rows on three shards as on one', LIMIT, async (t) => {
   await onAllShards('DELETE FROM property');
-  const webs = await Promise.all([startWeb(3), startWeb(3), stack.startWeb('one', only(single))]);
-  t.after(() => Promise.all(webs.map((web) => web.kill('SIGKILL'))));
+  const webs = await Promise.all([startWeb(t, 3), startWeb(t, 3), startWeb(t, 1, only(single))]);
   const urls = webs.map(({ url }) => url);
   const [sharded, plain] = [browser(urls.slice(0, 2)), browser(urls.slice(2))];
   const random = randomFrom(30);
@@ -108,10 +106,9 @@ test('seeded requests give the same rows on three shards as on one', LIMIT, asyn
 
 test('a shard that is down delays no other, and no list omits its rows', LIMIT, async (t) => {
   const [patient, web] = await Promise.all([
-    startWeb(3, { READ_DEADLINE_MS: '60000' }),
-    startWeb(3),
+    startWeb(t, 3, { READ_DEADLINE_MS: '60000' }),
+    startWeb(t, 3),
   ]);
-  t.after(() => Promise.all([patient.kill('SIGKILL'), web.kill('SIGKILL')]));
   const rows = await byCursor(browser([patient.url]), 100);
   const row = `${API_PATH}/${rows.find(({ id }) => shardOfId(id) === 1)?.id}`;
   await third.freeze();
@@ -149,8 +146,7 @@ test(
 test('an offset that spans several chunks finds its rows', LIMIT, async (t) => {
   await onAllShards('DELETE FROM property');
   await onAllShards(seeding(4000));
-  const web = await startWeb(3);
-  t.after(() => web.kill('SIGKILL'));
+  const web = await startWeb(t, 3);
   const pageAt = async (start: number) =>
     ((await ask(web.url, `${API_PATH}?start=${start}&limit=4`)).json() as Property[]).map(
       ({ id, address }) => `${address} on ${shardOfId(id)}`,

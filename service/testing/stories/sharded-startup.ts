@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { type TestContext, test } from 'node:test';
+import { test, suite } from 'node:test';
 import { membersText } from '../../../common/members.ts';
 import { API_PATH } from '../../../common/names.ts';
 import { freePorts } from '../../../testing/ports.ts';
@@ -7,17 +7,10 @@ import { waitFor } from '../../../testing/wait.ts';
 import { idRange } from '../../shards/map.ts';
 import { ask } from '../http.ts';
 import { second, single, stack, startWeb, third } from '../shards.ts';
-import type { TestWeb } from '../stack.ts';
 
 // The probes and metrics of a new process on three shards.
 
 const LIMIT = { timeout: 120_000 };
-
-async function start(t: TestContext, shards: number, more: object = {}): Promise<TestWeb> {
-  const web = await startWeb(shards, more);
-  t.after(() => web.kill('SIGKILL'));
-  return web;
-}
 
 const until = (what: string, holds: () => Promise<boolean>) => waitFor(what, holds, 60_000);
 
@@ -32,13 +25,12 @@ for (const [down, members, up] of [
     async (t) => {
       await Promise.all(members.map((member) => member.freeze()));
       t.after(() => Promise.all(members.map((member) => member.thaw())));
-      const { url, metricsUrl } = await start(t, 3);
+      const { url, metrics } = await startWeb(t, 3);
       await until('the startup probe', async () => (await ask(url, '/startupz')).status === 200);
       assert.equal((await ask(url, '/readyz')).status, 200);
       const row = `${API_PATH}/${idRange(up).last}`;
       assert.equal((await ask(url, row, { method: 'PUT', body: { address: 'a' } })).status, 404);
       const epochs = [2, 1, 1].with(down, 0).map((epoch, shard) => `{shard="${shard}"} ${epoch}`);
-      const metrics = async (): Promise<string> => (await fetch(metricsUrl)).text();
       await until(
         'the epochs of the other shards',
         async () =>
@@ -53,7 +45,7 @@ for (const [down, members, up] of [
 const [port = 0] = await freePorts(1);
 const nobody = `mysql-0=127.0.0.1:${port}/${port}`;
 
-for (const [what, shards, variables, reason] of [
+const MISCONFIGURED = [
   ['lacks an announced shard', 2, {}, /knows 2 of 3 shards/],
   [
     'reaches no shard',
@@ -69,11 +61,14 @@ for (const [what, shards, variables, reason] of [
     { MYSQL_MEMBERS_2: membersText([single]) },
     /2 lacks a table/,
   ],
-] as const) {
-  test(`the startup probe fails in a process that ${what}`, LIMIT, async (t) => {
-    const { url } = await start(t, shards, variables);
-    // The first success would be permanent, so the reason could not follow it.
-    await until('the reason', async () => reason.test((await ask(url, '/startupz')).body));
-    assert.equal((await ask(url, '/startupz')).status, 503);
-  });
-}
+] as const;
+
+suite('the startup probe fails', { concurrency: true }, () => {
+  for (const [what, shards, variables, reason] of MISCONFIGURED)
+    test(`in a process that ${what}`, LIMIT, async (t) => {
+      const { url } = await startWeb(t, shards, variables);
+      // The first success would be permanent, so the reason could not follow it.
+      await until('the reason', async () => reason.test((await ask(url, '/startupz')).body));
+      assert.equal((await ask(url, '/startupz')).status, 503);
+    });
+});

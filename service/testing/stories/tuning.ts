@@ -24,18 +24,16 @@ test('the tuning variables of 0.1.0 take effect', { timeout: 60_000 }, async (t)
     return (await redis.ttl(key)) > 3600;
   });
   await waitFor('Redis to be usable', async () =>
-    /^holdfast_cache_redis_usable 1$/m.test((await ask(web.metricsUrl, '/metrics')).body),
+    /^holdfast_cache_redis_usable 1$/m.test(await web.metrics()),
   );
 
   // With the default timeout, 5 seconds would be left and the write would go back to nginx.
   await onReplicas('freeze');
-  try {
-    const waited = { 'x-request-id': 'ef'.repeat(16), 'x-waited': '5.000' };
-    const { status, headers } = await post('tuned', waited, web);
-    assert.deepEqual([status, headers['x-accel-redirect']], [503, undefined]);
-  } finally {
-    await onReplicas('thaw');
-  }
+  t.after(() => onReplicas('thaw'));
+  const waited = { 'x-request-id': 'ef'.repeat(16), 'x-waited': '5.000' };
+  const { status, headers } = await post('tuned', waited, web);
+  await onReplicas('thaw');
+  assert.deepEqual([status, headers['x-accel-redirect']], [503, undefined]);
   await waitFor('the slow request in the log', () =>
     /"status":503.*"Slow request"/.test(web.log()),
   );

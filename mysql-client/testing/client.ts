@@ -1,0 +1,13 @@
+import { DATABASE as database, USERS } from '../../common/names.ts';
+import { TEST_PASSWORDS } from '../../testing/servers.ts';
+import { type Client, type ClientOptions, type Migration, connect } from '../index.ts';
+
+const SERVICE = { user: USERS.service, password: TEST_PASSWORDS.service, database };
+const MIGRATION = { user: USERS.migration, password: TEST_PASSWORDS.migration, database };
+
+/** A client of test members, with the service's account. */
+export const clientOf = (members: ClientOptions['members'], more?: Partial<ClientOptions>) =>
+  connect({ members, ...SERVICE, ...more });
+
+export const applyMigrations = (db: Client, ...migrations: readonly Migration[]): Promise<void> =>
+  db.migrate(migrations, { account: MIGRATION, signal: AbortSignal.timeout(30_000) });
