@@ -8,20 +8,18 @@ import { onPrimary, type Query } from '../maintenance/databases/primary.ts';
 import { localDatabases } from '../platform/local/databases/home.ts';
 import { temporaryDirectory } from '../testing/directory.ts';
 import { connectSql } from '../testing/sql.ts';
-import { killStack } from '../testing/stack.ts';
+import { TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { mysqldump, startSource } from './testing/source.ts';
-import { TestStack } from './testing/stack.ts';
 
 /* Compares what an application sees after an import with what the mysql client loads into a stock server. */
 
 const LIMIT = { timeout: 300_000 };
 const directory = temporaryDirectory('holdfast-client-');
-const [stack, stock] = await Promise.all([
-  TestStack.start(join(directory, 'data'), '--set', 'databaseOnly=true'),
-  startSource(),
-]);
-after(() => Promise.all([killStack(stack.dataDir), stock[Symbol.asyncDispose]()]));
+const stock = await startSource();
+after(stock[Symbol.asyncDispose]);
+const stack = await TestStack.start('--set', 'databaseOnly=true');
+after(stack.kill);
 
 const style = (name: string): string =>
   readFileSync(join(import.meta.dirname, `testing/styles/${name}.sql`), 'utf8');
@@ -31,7 +29,7 @@ function fileWith(script: string): string {
   return join(directory, 'script.sql');
 }
 
-const holdfast = (...args: readonly string[]) => stack.output(...args);
+const holdfast = stack.output;
 
 const accountFor = (database: string, ...options: readonly string[]): Promise<string> =>
   holdfast(
@@ -171,8 +169,7 @@ slowTest('refuses what it would load differently, and changes nothing', LIMIT, a
       /violates the foreign key/,
     ],
   ] as const) {
-    const { stderr } = await stack.holdfast('import', fileWith(`USE live; ${script}`), ...options)
-      .ended;
+    const { stderr } = await stack.run('import', fileWith(`USE live; ${script}`), ...options);
     assert.match(stderr, message, script);
   }
   await assertEqual('live', await accountFor('live'));
@@ -186,7 +183,7 @@ slowTest(
     CREATE TABLE t (id INT); INSERT INTO t VALUES (1);
     CREATE TABLE two.t (id INT); INSERT INTO two.t SELECT id + 1 FROM t;
     CREATE VIEW two.v AS SELECT * FROM one.t;`);
-    const { stderr } = await stack.holdfast('database', 'create', 'two', '--user', 'two_app').ended;
+    const { stderr } = await stack.run('database', 'create', 'two', '--user', 'two_app');
     assert.match(stderr, /view two.v keeps its locked definer: it uses one/);
     assert.deepEqual(await stack.query('SELECT * FROM two.v'), ['1']);
     await assertEqual('two', await accountFor('two', '--also', 'one'));
@@ -221,6 +218,6 @@ test('lists a trigger that is dropped with its table', LIMIT, async () => {
     'import',
     fileWith(`${table} CREATE TRIGGER g AFTER INSERT ON t FOR EACH ROW DO 1;`),
   );
-  const { stdout, stderr } = await stack.holdfast('import', fileWith(table), '--replace').ended;
+  const { stdout, stderr } = await stack.run('import', fileWith(table), '--replace');
   assert.match(stdout + stderr, /Dropped with their tables, and not in the file: trigger lost\.g/);
 });

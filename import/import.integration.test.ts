@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { after, test, before } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import type { Connection } from 'mysql2/promise';
 import { USERS } from '../common/names.ts';
@@ -9,11 +9,10 @@ import { ask } from '../service/testing/http.ts';
 import type { RunningCli } from '../testing/cli.ts';
 import { temporaryDirectory } from '../testing/directory.ts';
 import { connectSql } from '../testing/sql.ts';
-import { killStack } from '../testing/stack.ts';
+import { TestStack } from '../testing/stack.ts';
 import { waitFor } from '../testing/wait.ts';
 import { writeLargeDump } from './testing/large-dump.ts';
 import { dumpShop, mysqldump } from './testing/source.ts';
-import { TestStack } from './testing/stack.ts';
 
 const LIMIT = { timeout: 400_000 };
 const directory = temporaryDirectory('holdfast-import-');
@@ -46,12 +45,12 @@ const DUMPS = {
   rows: ['shop', '--no-create-info', '--skip-triggers'],
 };
 
-const [stack] = await Promise.all([
-  TestStack.start(at('data')),
-  dumpShop(directory, DUMPS),
-  writeLargeDump(at('large'), 10),
-]);
-after(() => killStack(stack.dataDir), LIMIT);
+const stack = await TestStack.create();
+before(
+  () => Promise.all([stack.start(), dumpShop(directory, DUMPS), writeLargeDump(at('large'), 10)]),
+  LIMIT,
+);
+after(stack.kill, LIMIT);
 
 function fileWith(content: string | Buffer): string {
   writeFileSync(at('written'), content);
@@ -59,14 +58,14 @@ function fileWith(content: string | Buffer): string {
 }
 
 async function imported(...args: readonly string[]): Promise<string> {
-  const { code, stdout, stderr } = await stack.holdfast('import', ...args).ended;
+  const { code, stdout, stderr } = await stack.run('import', ...args);
   assert.deepEqual([code, stderr], [0, ''], stdout);
   assert.doesNotMatch(stdout, /Cleanup failed/);
   return stdout;
 }
 
 async function refused(...args: readonly string[]): Promise<string> {
-  const { code, stdout, stderr } = await stack.holdfast('import', ...args).ended;
+  const { code, stdout, stderr } = await stack.run('import', ...args);
   assert.equal(code, 1, stdout);
   assert.match(stderr, /Nothing was imported/);
   return stderr;
@@ -137,8 +136,7 @@ test('imports --all-databases without its accounts', LIMIT, async () => {
   await assertShop('shop');
   await stack.assertEverywhere(ACCOUNTS, untouched);
   await stack.assertEverywhere(LEFTOVERS, []);
-  const { stdout } = await stack.holdfast('mysql', '-N', '-e', 'SELECT COUNT(*) FROM crm.names')
-    .ended;
+  const { stdout } = await stack.run('mysql', '-N', '-e', 'SELECT COUNT(*) FROM crm.names');
   assert.equal(stdout, '1\n');
 });
 
@@ -223,9 +221,8 @@ test("a stored object does not get root's privileges", LIMIT, async () => {
 });
 
 test('restores a dump of holdfast itself under the running service', LIMIT, async () => {
-  const url = `http://127.0.0.1:${stack.config.httpPort}`;
   const post = async (address: string): Promise<number> =>
-    (await ask(url, '/api/property', { method: 'POST', body: { address } })).status;
+    (await ask(stack.url, '/api/property', { method: 'POST', body: { address } })).status;
   assert.equal(await post('dumped'), 201);
   const file = await mysqldump(
     at('own'),
@@ -239,7 +236,7 @@ test('restores a dump of holdfast itself under the running service', LIMIT, asyn
     ],
     stack.passwords.root,
   );
-  assert.equal((await stack.holdfast('switchover').ended).code, 0);
+  assert.equal((await stack.run('switchover')).code, 0);
   const [epoch] = await stack.query('SELECT epoch FROM holdfast_operator.epoch');
   // As in a new installation.
   for (const table of ['property', 'idempotency_key'])

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { print } from '../../common/command.ts';
 import { startCli } from '../../testing/cli.ts';
 import { temporaryDirectory } from '../../testing/directory.ts';
+import { TestStack } from '../../testing/stack.ts';
 import { waitFor } from '../../testing/wait.ts';
 import { writeLargeDump } from './large-dump.ts';
-import { TestStack } from './stack.ts';
 
 /*
  * Imports a dump of each size in megabytes, kills the primary halfway, and prints the peak memory:
@@ -42,7 +42,7 @@ async function measure(stack: TestStack, file: string, megabytes: number): Promi
 }
 
 const directory = temporaryDirectory('holdfast-import-');
-const stack = await TestStack.start(join(directory, 'data'));
+const stack = await TestStack.start();
 try {
   for (const size of process.argv.slice(2))
     await measure(stack, join(directory, 'large.sql'), Number(size));
