@@ -118,6 +118,14 @@ slowTest(
     await eventually('The members of shard 1', () => leftoversOn(data).includes('shard-1/mysql-2'));
     killed.child.kill('SIGKILL');
     await eventually('The end of the supervisor', () => killed.child.signalCode !== null);
+    for (const step of ['migrating the schema of shard 1', 'announcing 2 shards']) {
+      const { child } = spawn('start', ...backups);
+      await eventually(step, async () =>
+        (await requireStatus(data)).events.some(({ text }) => text.includes(step)),
+      );
+      child.kill('SIGKILL');
+      await eventually('The end of the supervisor', () => child.signalCode !== null);
+    }
     await untilPrinted(spawn('start', ...backups), /Dashboard: /);
     const second = shardDirectory(data, 1);
     const { backup } = await requireStatus(second);
