@@ -49,6 +49,15 @@ test('replicas that are slow to sync a transaction cause no failover', TRACED, a
   assert.doesNotMatch(events(), /A new primary is needed/);
 });
 
+test('a prepared statement that waits in its commit is observed', TRACED, async (t) => {
+  const { primary, replicas, connection } = await begin();
+  for (const replica of replicas) t.after(await traceSyncs(replica, 'relay', 2500));
+  await Promise.all([
+    connection.execute('INSERT INTO slow (data) VALUES (?)', ['b']),
+    eventually('the waiting commit', () => observed(primary).status?.waiting === 1),
+  ]);
+});
+
 test('a failover waits for an applier that needs 13 s, and blames no error', LIMIT, async () => {
   const { primary, connection, events } = await begin();
   const id = await value<number>(connection, 'SELECT @@server_id');

@@ -58,7 +58,7 @@ const PROMISE = `(SELECT ${object({ host: 'HOST', user: 'USER', mark: 'SSL_CA_PA
  * transactions to a replica. Only counted on a primary, since it costs a look at all sessions.
  */
 const SESSIONS = `IF(@@global.rpl_semi_sync_source_enabled, (SELECT ${object({
-  waiting: `COUNT(IF(COMMAND = 'Query' AND STATE IN (
+  waiting: `COUNT(IF(COMMAND IN ('Query', 'Execute') AND STATE IN (
     'Waiting for semi-sync ACK from replica', 'waiting for handler commit'), 1, NULL))`,
   unacknowledged: "COUNT(IF(STATE = 'Waiting for semi-sync ACK from replica', 1, NULL))",
   // A slow consumer of the binary log must not hide a hung commit.
