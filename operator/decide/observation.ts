@@ -119,7 +119,7 @@ export type Contact =
   /** No answer, and no reason known. */
   | { readonly kind: 'silent'; readonly forMs: number }
   /** It runs, but turns the operator away: a wrong password, say, or too many connections. */
-  | { readonly kind: 'unusable'; readonly problem: string };
+  | { readonly kind: 'unusable'; readonly problem: string; readonly isDiskError?: true };
 
 /** One member as the operator sees it now. */
 export interface MemberObservation {

@@ -206,13 +206,13 @@ export class ClusterWatch {
 
   /**
    * For how long the commits of the last primary have hung, as it says itself, or as its silence
-   * shows: see {@link HungDisk}.
+   * or its disk errors show: see {@link HungDisk}.
    */
   #stalledPrimary(members: readonly MemberObservation[], now: number): Stall {
     const primary = lastPrimary(members);
     const watcher = this.#watcherOf(primary?.name);
     if (primary === undefined || watcher === undefined) return { name: '', ms: 0 };
-    const { name } = primary;
+    const { name, contact } = primary;
     const { answeredAt } = watcher.times;
     const received = members.flatMap((member) =>
       member.name === name || member.status === undefined ? [] : [member.status.received],
@@ -229,7 +229,7 @@ export class ClusterWatch {
       received,
       now,
     });
-    if (primary.contact.kind === 'silent') {
+    if (contact.kind === 'silent' || (contact.kind === 'unusable' && contact.isDiskError)) {
       return { name, ms: Math.max(0, hungMs - this.#hungCommits.allowanceMs) };
     }
     return { name, ms: servingPrimary(members) === undefined ? 0 : stalledMs };
