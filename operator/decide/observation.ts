@@ -83,6 +83,8 @@ export interface MemberStatus {
   readonly sending: boolean;
   /** On a primary: bytes written to the binary log, and InnoDB syncs, since mysqld started. */
   readonly disk: { readonly binlogBytes: number; readonly syncs: number };
+  /** Its binary log has recently waited for free space. Only read while commits wait. */
+  readonly isDiskFull?: boolean;
   /**
    * As a replica it acknowledges commits. Otherwise it is receiving a backlog, and its relay log may
    * not be synced: see `act/backlog.ts`.

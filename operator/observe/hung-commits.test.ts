@@ -66,4 +66,6 @@ test('completed syncs show that a disk is only busy, but excuse no missing ackno
   commits.lastingMs(writing(0, 1), at(1000));
   assert.equal(commits.lastingMs(writing(0, 2), at(5000)), 0);
   assert.equal(commits.lastingMs(writing(0, 3, true), at(7000)), 2000);
+  const full = member(0, { waiting: 1, disk: { binlogBytes: 0, syncs: 4 }, isDiskFull: true });
+  assert.equal(commits.lastingMs(full, at(8000)), 3000, 'InnoDB still syncs on a full disk');
 });

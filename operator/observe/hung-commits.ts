@@ -65,7 +65,7 @@ export class HungCommits {
 const hasAdvanced = (before: MemberStatus, now: MemberStatus): boolean =>
   now.waiting === 0 ||
   !sameGtidSet(before.executed, now.executed) ||
-  (!now.awaitsAcknowledgement && now.disk.syncs > before.disk.syncs);
+  (!now.awaitsAcknowledgement && now.isDiskFull !== true && now.disk.syncs > before.disk.syncs);
 
 /**
  * Whether a transaction is on its way into a relay log. A connection that was cut looks the same

@@ -1,5 +1,6 @@
 import type { MemberAddress } from '../../common/members.ts';
 import type { Contact, MemberStatus } from '../decide/observation.ts';
+import { isDiskFull, syncsWithoutCommits } from '../mysql/full-disk.ts';
 import { WAS_RESET, wasResetBetween } from '../mysql/gap.ts';
 import {
   codeOf,
@@ -7,6 +8,7 @@ import {
   errnoOf,
   type Login,
   type OpenSession,
+  type Row,
   type Session,
 } from '../mysql/session.ts';
 import { askStatus } from '../mysql/status.ts';
@@ -140,7 +142,11 @@ export class MemberWatcher {
       const session = (this.#session ??= await this.#connect());
       const { clock, members } = this.#options;
       const askedAt = clock.now();
-      this.#answered(await askStatus((sql) => session.query(sql, ANSWER_MS), members), askedAt);
+      const run = (sql: string): Promise<readonly Row[]> => session.query(sql, ANSWER_MS);
+      let status = await askStatus(run, members);
+      if (this.#status !== undefined && syncsWithoutCommits(this.#status, status))
+        status = { ...status, isDiskFull: await isDiskFull(run) };
+      this.#answered(status, askedAt);
       if (askedAt - this.#sleepsSince > SLEEP_AGAIN_MS) void this.#watchShutdown(askedAt);
     } catch (error) {
       this.#failed(error);

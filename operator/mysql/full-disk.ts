@@ -1,0 +1,25 @@
+import { sameGtidSet } from '../../common/gtid.ts';
+import type { MemberStatus } from '../decide/observation.ts';
+import { errnoOf, type Row } from './session.ts';
+
+const ER_TABLEACCESS_DENIED = 1142;
+
+/** A commit that waits for free space has no state of its own. mysqld logs it every ten minutes. */
+const WAITS_FOR_SPACE = `SELECT 1 FROM performance_schema.error_log
+  WHERE ERROR_CODE = 'MY-000035' AND LOGGED > NOW() - INTERVAL 11 MINUTE LIMIT 1`;
+
+/** Whether InnoDB completed syncs while no commit finished: the disk is either busy or full. */
+export const syncsWithoutCommits = (before: MemberStatus, now: MemberStatus): boolean =>
+  now.waiting > 0 &&
+  (before.isDiskFull === true || now.disk.syncs > before.disk.syncs) &&
+  sameGtidSet(before.executed, now.executed);
+
+/** False on a member that an earlier release started, whose error log the operator may not read. */
+export async function isDiskFull(run: (sql: string) => Promise<readonly Row[]>): Promise<boolean> {
+  try {
+    return (await run(WAITS_FOR_SPACE)).length > 0;
+  } catch (error) {
+    if (errnoOf(error) === ER_TABLEACCESS_DENIED) return false;
+    throw error;
+  }
+}
