@@ -57,7 +57,7 @@ export const serverTestOptions = (isOnCluster: boolean): readonly string[] => [
   '--require=./testing/whole-reports.cjs',
   '--test-force-exit',
   `--test-timeout=${isOnCluster ? 1_200_000 : 180_000}`,
-  `--test-concurrency=${(!isOnCluster && process.env['TESTS_AT_ONCE']) || 1}`,
+  `--test-concurrency=${isOnCluster ? 1 : (process.env['TESTS_AT_ONCE'] ?? 1)}`,
 ];
 
 /** Declares a test that the suites skip. The release check and `node --test FILE` run it. */

@@ -297,7 +297,7 @@ const WIPES: readonly Mutant[] = [
   {
     name: 'wipes-side-by-side',
     rule: 'Two wipes never rely on each other.',
-    edits: [act('context', '    await before;\n', '    void before;\n')],
+    edits: [{ file: 'common/mutex.ts', find: 'await before;', replace: 'void before;' }],
   },
   {
     name: 'given-up-copies',
