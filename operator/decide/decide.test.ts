@@ -97,15 +97,6 @@ const FAILURES: readonly Case[] = [
     'nothing (unreachable-from-here)',
   ],
   [
-    'the primary accepts logins, fails the status query and commits nothing: its disk is full',
-    [
-      primary(0, { contact: { kind: 'unusable', problem: 'The table is full' }, stalledMs: 3100 }),
-      member(1),
-      member(2),
-    ],
-    'failover stalled: fence 1+2',
-  ],
-  [
     'commits hang, and the replicas have lost the primary',
     [primary(0, { stalledMs: 1600 }), lost(1), lost(2)],
     'failover stalled: fence 1+2',

@@ -57,7 +57,7 @@ export function decide(observation: ClusterObservation): Decision {
     case 'silent':
       return whenSilent(observation, primary, contact.forMs);
     case 'unusable':
-      return whenUnusable(observation, primary, contact.problem);
+      return unreachableFromHere(name, contact.problem);
   }
   return contact satisfies never;
 }
@@ -258,17 +258,6 @@ function whenSilent(
   const reason =
     `${from} accepts connections, but has not completed a query for ${Math.round(stalledMs)} ms,` +
     ' and sends no transactions to its replicas: its disk is stalled';
-  return planFailover(observation, 'stalled', { from, reason });
-}
-
-/** On a full disk, the status query can fail, because the process list needs a temporary table. */
-function whenUnusable(
-  observation: ClusterObservation,
-  { name: from, stalledMs }: MemberObservation,
-  problem: string,
-): Decision {
-  if (stalledMs < HEARD_STALL_MS) return unreachableFromHere(from, problem);
-  const reason = `${from} sends no transactions to its replicas, and its status query fails: ${problem}`;
   return planFailover(observation, 'stalled', { from, reason });
 }
 

@@ -83,7 +83,7 @@ export interface MemberStatus {
   readonly sending: boolean;
   /** On a primary: bytes written to the binary log, and InnoDB syncs, since mysqld started. */
   readonly disk: { readonly binlogBytes: number; readonly syncs: number };
-  /** Its binary log has recently waited for free space. Only read while commits wait. */
+  /** No commit has finished since mysqld began to wait for free space. */
   readonly isDiskFull?: boolean;
   /**
    * As a replica it acknowledges commits. Otherwise it is receiving a backlog, and its relay log may
@@ -121,7 +121,7 @@ export type Contact =
   /** No answer, and no reason known. */
   | { readonly kind: 'silent'; readonly forMs: number }
   /** It runs, but turns the operator away: a wrong password, say, or too many connections. */
-  | { readonly kind: 'unusable'; readonly problem: string; readonly isDiskError?: true };
+  | { readonly kind: 'unusable'; readonly problem: string };
 
 /** One member as the operator sees it now. */
 export interface MemberObservation {

@@ -4,9 +4,9 @@ import { errnoOf, type Row } from './session.ts';
 
 const ER_TABLEACCESS_DENIED = 1142;
 
-/** A commit that waits for free space has no state of its own. mysqld logs it every ten minutes. */
+/** A commit that waits for free space has no state of its own, but mysqld logs the wait. */
 const WAITS_FOR_SPACE = `SELECT 1 FROM performance_schema.error_log
-  WHERE ERROR_CODE = 'MY-000035' AND LOGGED > NOW() - INTERVAL 11 MINUTE LIMIT 1`;
+  WHERE ERROR_CODE = 'MY-000035' AND LOGGED > NOW() - INTERVAL 15 SECOND LIMIT 1`;
 
 /** Whether InnoDB completed syncs while no commit finished: the disk is either busy or full. */
 export const syncsWithoutCommits = (before: MemberStatus, now: MemberStatus): boolean =>

@@ -56,6 +56,7 @@ const PROMISE = `(SELECT ${object({ host: 'HOST', user: 'USER', mark: 'SSL_CA_PA
 /**
  * Sessions that wait in a commit, for an acknowledgement or for the disk; and those that send
  * transactions to a replica. Only counted on a primary, since it costs a look at all sessions.
+ * The list in INFORMATION_SCHEMA needs a temporary table, so it fails on a full disk.
  */
 const SESSIONS = `IF(@@global.rpl_semi_sync_source_enabled, (SELECT ${object({
   waiting: `COUNT(IF(COMMAND IN ('Query', 'Execute') AND STATE IN (
@@ -64,7 +65,7 @@ const SESSIONS = `IF(@@global.rpl_semi_sync_source_enabled, (SELECT ${object({
   // A slow consumer of the binary log must not hide a hung commit.
   sending: `COUNT(IF(COMMAND = 'Binlog Dump GTID' AND STATE LIKE 'Sending%'
     AND USER = '${USERS.replication}', 1, NULL))`,
-})} FROM information_schema.processlist), NULL)`;
+})} FROM performance_schema.processlist), NULL)`;
 
 /** The activity of a primary's disk. Nearly all miscellaneous operations are syncs. */
 const DISK = `IF(@@global.rpl_semi_sync_source_enabled, (SELECT ${object({

@@ -7,7 +7,7 @@ const LIFETIME_S = 10;
 const QUICK_MS = 2000;
 const POLL_MS = 5;
 
-const IS_QUEUED = `SELECT COUNT(*) AS queued FROM information_schema.processlist
+const IS_QUEUED = `SELECT COUNT(*) AS queued FROM performance_schema.processlist
   WHERE ID = ? AND STATE LIKE 'Waiting for%'`;
 
 /**

@@ -177,8 +177,8 @@ export class ClusterWatch {
 
   #coldStartMs(members: readonly MemberObservation[], now: number): number | undefined {
     const there = answering(members);
-    if (!there.every(isClosed)) this.#coldStartAt = undefined;
-    else if (there.length >= quorum(members.length)) this.#coldStartAt ??= now;
+    const isCold = there.every(isClosed) && there.length >= quorum(members.length);
+    this.#coldStartAt = isCold ? (this.#coldStartAt ?? now) : undefined;
     return this.#coldStartAt === undefined ? undefined : now - this.#coldStartAt;
   }
 
@@ -206,13 +206,13 @@ export class ClusterWatch {
 
   /**
    * For how long the commits of the last primary have hung, as it says itself, or as its silence
-   * or its disk errors show: see {@link HungDisk}.
+   * shows: see {@link HungDisk}.
    */
   #stalledPrimary(members: readonly MemberObservation[], now: number): Stall {
     const primary = lastPrimary(members);
     const watcher = this.#watcherOf(primary?.name);
     if (primary === undefined || watcher === undefined) return { name: '', ms: 0 };
-    const { name, contact } = primary;
+    const { name } = primary;
     const { answeredAt } = watcher.times;
     const received = members.flatMap((member) =>
       member.name === name || member.status === undefined ? [] : [member.status.received],
@@ -229,7 +229,7 @@ export class ClusterWatch {
       received,
       now,
     });
-    if (contact.kind === 'silent' || (contact.kind === 'unusable' && contact.isDiskError)) {
+    if (primary.contact.kind === 'silent') {
       return { name, ms: Math.max(0, hungMs - this.#hungCommits.allowanceMs) };
     }
     return { name, ms: servingPrimary(members) === undefined ? 0 : stalledMs };

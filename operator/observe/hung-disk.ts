@@ -29,7 +29,7 @@ export interface PrimaryView {
 /**
  * Notices a primary whose disk hangs: it accepts logins and answers no question, while its
  * replicas receive nothing new. Its heartbeats go on, so they say nothing. mysqld may need the
- * disk for the status itself (tried: 9.7.4, information_schema.processlist). A primary that cannot
+ * disk for the status itself (it reads the epoch row). A primary that cannot
  * be reached accepts no login.
  */
 export class HungDisk {

@@ -28,8 +28,6 @@ const SLEEP_TIMEOUT_MS = 7_200_000;
 const SLEEP_AGAIN_MS = 1000;
 
 const ER_SERVER_SHUTDOWN = 1053;
-/** ER_CANT_CREATE_TABLE, ER_GET_ERRNO, ER_RECORD_FILE_FULL and ER_DISK_FULL_NOWAIT. */
-const DISK_ERRORS = new Set([1005, 1030, 1114, 3675]);
 /**
  * The name is unknown, as that of a pod that waits for its node, or the
  * name server does not answer.
@@ -145,7 +143,10 @@ export class MemberWatcher {
       const run = (sql: string): Promise<readonly Row[]> => session.query(sql, ANSWER_MS);
       let status = await askStatus(run, members);
       if (this.#status !== undefined && syncsWithoutCommits(this.#status, status))
-        status = { ...status, isDiskFull: await isDiskFull(run) };
+        status = {
+          ...status,
+          isDiskFull: this.#status.isDiskFull === true || (await isDiskFull(run)),
+        };
       this.#answered(status, askedAt);
       if (askedAt - this.#sleepsSince > SLEEP_AGAIN_MS) void this.#watchShutdown(askedAt);
     } catch (error) {
@@ -229,8 +230,7 @@ function troubleOf(error: unknown): Trouble | undefined {
   const errno = errnoOf(error) ?? 0;
   if (errno === ER_SERVER_SHUTDOWN) return { kind: 'stopping' };
   if (errno === 0 || error instanceof DeadlineError) return undefined;
-  const problem = error instanceof Error ? error.message : String(error);
-  return { kind: 'unusable', problem, ...(DISK_ERRORS.has(errno) && { isDiskError: true }) };
+  return { kind: 'unusable', problem: error instanceof Error ? error.message : String(error) };
 }
 
 /** What a decision may rest on, but for transactions and ages, which change all the time. */

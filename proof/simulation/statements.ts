@@ -40,7 +40,7 @@ const afterDisk =
   (mysqld, session, statement) =>
     mysqld.member.whenDisk(() => handler(mysqld, session, statement));
 
-/** The status has such a list where commits wait for acknowledgements. */
+/** The worst case: a primary needs the disk for its status, too. */
 const status =
   (handler: Handler): Handler =>
   (mysqld, session, statement) =>

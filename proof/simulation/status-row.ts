@@ -16,14 +16,8 @@ const DURABLE = {
 } as const;
 const STATES = { on: 'ON', connecting: 'CONNECTING', off: 'OFF' } as const;
 
-/**
- * Sessions in the middle of a commit, the applier's among them; one that was killed shows as that.
- */
-function waiting({ hung, waitingForDisk }: Mysqld): number {
-  return hung.length === 0
-    ? waitingForDisk.size
-    : waitingForDisk.size + hung.filter(({ session }) => session?.killed !== true).length;
-}
+/** Sessions in the middle of a commit, including the applier's and those that were killed. */
+const waiting = ({ hung, waitingForDisk }: Mysqld): number => waitingForDisk.size + hung.length;
 
 /** What the status statement shows of a member whose mysqld runs. */
 export function statusOf(member: Member): RawStatus {

@@ -47,7 +47,7 @@ export const diskFull = (forMs: number): Fault =>
     try {
       steps.did(`The disk of ${victim.name} is filled.`);
       steps.saw(`${Math.round((await disks.fill(victim.name)) / 1024 / 1024)} MiB were free.`);
-      // With a long statement in it, the process list needs disk space too. The failover may end it.
+      // With a long statement, INFORMATION_SCHEMA.PROCESSLIST needs disk space, and fails.
       const longStatement = `SLEEP(8) + LENGTH('${'x'.repeat(60_000)}')`;
       void valueOn(stage.stack, victim.name, longStatement).catch(() => undefined);
       steps.saw(await primaryMoved(stage, victim));
