@@ -20,8 +20,7 @@ import {
 } from './testing/shared-cluster.ts';
 import { NEEDS_STRACE, traceSyncs } from './testing/syncs.ts';
 
-const LIMIT = { timeout: 170_000 };
-const TRACED = { ...LIMIT, skip: NEEDS_STRACE };
+const TRACED = { timeout: 170_000, skip: NEEDS_STRACE };
 const INSERT = "INSERT INTO holdfast.probe (value) VALUES ('backlog')";
 const MODE =
   "SELECT CONCAT(@@sync_relay_log, ' ', VARIABLE_VALUE) FROM performance_schema.global_status" +
@@ -50,13 +49,17 @@ test('a transaction of several statements costs a replica two syncs', TRACED, as
   assert.equal(await detach(), 2);
 });
 
-test('the only follower of a new primary receives its backlog without syncs', LIMIT, async () => {
+test('the only follower of a new primary receives its backlog without syncs', TRACED, async () => {
   const { primary, first, second } = await roles();
   await leaveBehind(primary, second, 1000);
   await takeDown(cluster, primary);
+  // Where a sync costs nothing, the backlog can arrive before the operator has measured it.
+  const detach = await traceSyncs(second, 'relay', 10);
   replaceOperator();
   const load = startLoad(cluster);
   assert.equal(await anotherPrimary(operator, primary.name), first.name);
+  const syncs = await detach();
+  assert.ok(syncs < 1000, `${syncs} syncs; normal replication needs 2,000`);
   await load.more();
   assert.match(
     textsOf(operator),
