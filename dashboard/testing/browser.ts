@@ -43,7 +43,7 @@ export async function openPage(browser: Browser, timeoutMs = 60_000): Promise<Pa
 
 const AXE = createRequire(import.meta.url).resolve('axe-core/axe.min.js');
 const VIOLATIONS = `axe.run().then(({ violations }) =>
-  violations.map(({ id, nodes }) => id + ': ' + nodes[0].target))`;
+  violations.map(({ id, nodes }) => id + ': ' + nodes[0].target + nodes[0].failureSummary))`;
 
 /** A phone by day and a desktop by night. */
 export const SCREENS = [
@@ -57,6 +57,8 @@ export async function assertAccessible(page: Page, card: string): Promise<void> 
   await page.keyboard.press('Enter');
   await page.waitForSelector('#actions-facts dd');
   assert.equal(await page.evaluate('document.activeElement.dataset.do'), 'kill');
+  // axe measures over many frames, so the layout must not change. A hidden page draws none.
+  await page.evaluate("void Object.defineProperty(document, 'hidden', { value: true })");
   await page.addScriptTag({ content: readFileSync(AXE, 'utf8') });
   assert.deepEqual(await page.evaluate(VIOLATIONS), []);
 }
