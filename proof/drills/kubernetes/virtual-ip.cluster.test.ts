@@ -34,6 +34,7 @@ slowTest(
     const container = {
       name: 'keepalived',
       command: ['sh', '-c', 'trap exit TERM; sleep 600 & wait'],
+      startupProbe: null,
       readinessProbe: null,
       livenessProbe: null,
     };
