@@ -23,7 +23,8 @@ const list = (values: Readonly<Record<string, string>>, from: string): string =>
   `COALESCE((SELECT JSON_ARRAYAGG(${object(values)}) FROM ${from}), JSON_ARRAY())`;
 const oneOf = (texts: readonly string[]): string => `('${texts.join("', '")}')`;
 
-const PROCESSES = 'information_schema.processlist';
+/** The list in INFORMATION_SCHEMA needs a temporary table, so it fails on a full disk. */
+const PROCESSES = 'performance_schema.processlist';
 const THREADS = 'performance_schema.threads';
 /** GET_LOCK and its relatives are an application's own business: waiting there is normal. */
 const LOCKS = `performance_schema.metadata_locks l
