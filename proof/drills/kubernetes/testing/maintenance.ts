@@ -17,8 +17,10 @@ export const untilRecorded = (
     return value !== undefined && holds(value) ? value : null;
   });
 
+const leaseOf = async (kube: Kube) => (await kube.get('leases', 'holdfast-maintenance')).spec;
+
 export const activeReconciler = async (kube: Kube): Promise<string> =>
-  (await kube.get('leases', 'holdfast-maintenance')).spec.holderIdentity ?? '';
+  (await leaseOf(kube)).holderIdentity ?? '';
 
 export const signalReconciler = (
   kube: Kube,
@@ -41,17 +43,23 @@ export async function requestAndLeave(
 
 /** Kills the process, or deletes the pod where kubelet would delay another restart. */
 async function endReconciler(kube: Kube): Promise<true> {
-  const name = await activeReconciler(kube);
-  const restarts = async (): Promise<number | undefined> =>
-    (await kube.find('pods', name))?.status.containerStatuses?.[0]?.restartCount;
-  const before = await restarts();
-  assert.ok(before !== undefined, `The Lease still names ${name}, which is gone.`);
+  const { holderIdentity: name = '', renewTime = 0 } = await leaseOf(kube);
+  const container = async () => (await kube.find('pods', name))?.status.containerStatuses?.[0];
+  const { restartCount: before, state } = (await container()) ?? {};
+  // A process that is still starting does no work, and would leave the Lease to expire.
+  const startedAt = new Date(state?.running?.startedAt ?? NaN);
+  assert.ok(new Date(renewTime) > startedAt, `No running process of ${name} has the Lease.`);
   // The exec may end with its container.
   if (before === 0) await signalReconciler(kube, name, 'KILL').catch(() => undefined);
   else await kube.delete('pods', name);
   const wait = { what: `The end of ${name}`, limitMs: 120_000, everyMs: 250 };
-  return await until(wait, async () => (await restarts()) !== before || null);
+  return await until(wait, async () => (await container())?.restartCount !== before || null);
 }
+
+export const killReconciler = (kube: Kube): Promise<true> =>
+  until({ what: 'An active reconciler', limitMs: 120_000, everyMs: 200 }, () =>
+    endReconciler(kube),
+  );
 
 /** Ends the reconciler at each step of the current operation, which must succeed. */
 export async function killReconcilerAtEachStep(t: TestContext, kube: Kube): Promise<void> {
@@ -63,7 +71,7 @@ export async function killReconcilerAtEachStep(t: TestContext, kube: Kube): Prom
     );
     if (outcome !== null) return assert.equal(outcome.kind, 'done', outcome.reason);
     steps.add(step);
-    await until({ what: 'An active reconciler', limitMs: 120_000 }, () => endReconciler(kube));
+    await killReconciler(kube);
     t.diagnostic(`ended the reconciler at: ${step}`);
   }
 }
