@@ -10,6 +10,7 @@ import {
   Installation,
   MYSQL_ONLY,
 } from '../../proof/drills/kubernetes/testing/installation.ts';
+import { killReconciler } from '../../proof/drills/kubernetes/testing/maintenance.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { waitFor } from '../../testing/wait.ts';
 import { secretValues } from './objects.ts';
@@ -126,11 +127,20 @@ slowTest(
     await holdfast(old, 'database', 'rotate', 'shop', '--discard-old');
     assert.deepEqual([await read(url), await read(newest)], [DENIED, ROWS]);
 
+    // This lock stops the reconciler between a new Secret and its database.
+    old.start('mysql', '-e', 'LOCK INSTANCE FOR BACKUP; DO SLEEP(900)');
+    const holder = () =>
+      old.query("SELECT id FROM performance_schema.processlist WHERE info = 'DO SLEEP(900)'");
+    await old.until('The lock', async () => (await holder()) !== '');
     // Another declaration: the pods run again, and leave the rotated password and the data alone.
     await old.change(`databases={${SHOP}, wiki: }`, 'accounts={ops: {role: admin}}');
     await until('the new Secret', () =>
       Promise.resolve(secretIn(OLD, 'database-wiki')['user'] === 'wiki'),
     );
+    const { url: wiki = '' } = secretIn(OLD, 'database-wiki');
+    await killReconciler(old);
+    assert.equal(await old.query(`SHOW DATABASES LIKE 'wiki'; KILL ${await holder()}`), '');
+    await until('the new database', async () => (await run('SELECT 7 AS id', wiki)) === ROWS);
     assert.deepEqual([secretIn(OLD)['url'], secretIn(APP)['url']], [newest, newest]);
     assert.equal(await holdfast(old, 'database', 'url', 'My_Shop'), newest);
     assert.match(await holdfast(old, 'database', 'list'), /^My_Shop +shop@%$/m);
