@@ -24,7 +24,7 @@ export const SERVERS = {
  */
 const find = (pattern: string): string => `found=
 for one in /proc/[0-9]*; do
-  first=$(tr '\\0' '\\n' <"$one/cmdline" 2>/dev/null | head -n 1)
+  first=$(tr '\\0' '\\n' 2>/dev/null <"$one/cmdline" | head -n 1)
   case $first in ${pattern}) found="$found \${one#/proc/}" ;; esac
 done
 [ -n "$found" ] || { echo 'No such process runs here.' >&2; exit 1; }
