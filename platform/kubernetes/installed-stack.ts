@@ -84,8 +84,9 @@ export class InstalledStack {
     return [...deployments, ...sets];
   }
 
-  pods(signal: AbortSignal): Promise<readonly Pod[]> {
-    return this.kube.list('pods', `${LABELS.name}=${APP}`, polling(signal));
+  pods(signal: AbortSignal, component?: string): Promise<readonly Pod[]> {
+    const only = component === undefined ? '' : `,${LABELS.component}=${component}`;
+    return this.kube.list('pods', `${LABELS.name}=${APP}${only}`, polling(signal));
   }
 
   /** Without the control plane. */
@@ -120,7 +121,7 @@ export class InstalledStack {
     readonly pod: Pod;
     readonly status: OperatorView;
   } | null> {
-    const pods = podsOf(await this.pods(signal), WORKLOADS.operator);
+    const pods = podsOf(await this.pods(signal, WORKLOADS.operator), WORKLOADS.operator);
     const acting = pods.map(async (pod) => {
       const status = await this.statusOf(pod, signal);
       if (!status.acting)

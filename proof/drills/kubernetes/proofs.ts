@@ -44,7 +44,7 @@ export async function podReplaced(
   const known = new Set(before.map((pod) => pod.metadata.uid));
   const { name, uid } = old.metadata;
   return await until({ ...WAIT, what: `A ready pod in place of ${name}`, signal }, async () => {
-    const pods = await stack.pods(signal);
+    const pods = await stack.pods(signal, component);
     const ready = podsOf(pods, component).filter((pod) => has(pod, 'Ready'));
     const added = ready.find((pod) => !known.has(pod.metadata.uid))?.metadata;
     const isGone = !pods.some((pod) => pod.metadata.uid === uid);
@@ -94,7 +94,8 @@ export async function allRestarted(
   before: readonly Pod[],
 ): Promise<string> {
   const old = new Set(before.map(startsOf));
-  return await until({ ...WAIT, what: 'The restart of all affected pods', signal }, async () => {
+  const wait = { ...WAIT, everyMs: 1000, what: 'The restart of all affected pods', signal };
+  return await until(wait, async () => {
     const isUnchanged = (await stack.pods(signal)).some((pod) => old.has(startsOf(pod)));
     return isUnchanged ? null : `All ${before.length} affected pods were restarted.`;
   });

@@ -28,7 +28,8 @@ type Member = VirtualIpOnNodes['nodes'][number];
 const WAIT = { limitMs: 120_000, everyMs: 100 } as const;
 
 async function statusOf({ stack, signal }: ClusterStage): Promise<VirtualIpOnNodes> {
-  const found = await observeVirtualIp(stack.kube, await stack.pods(signal), { signal });
+  const edges = await stack.pods(signal, WORKLOADS.edge);
+  const found = await observeVirtualIp(stack.kube, edges, { signal });
   if (found !== undefined) return found.view;
   throw new Problem(
     `The installation in ${stack.kube.namespace} has no virtual IP. Set edge.virtualIp.enabled (see docs/guides/virtual-ip-kubernetes.md).`,

@@ -85,9 +85,7 @@ export const scaleWeb: ClusterFault = inSteps(async (stage, steps) => {
       await stack.kubectl.run(command(to), { signal });
       const wait = { what: `Scaling to ${to} web pods`, limitMs: STEP_MS, everyMs: 250, signal };
       await until(wait, async () => {
-        const there = (await stack.pods(signal)).filter(
-          (pod) => pod.metadata.labels?.[LABELS.component] === WORKLOADS.web,
-        );
+        const there = await stack.pods(signal, WORKLOADS.web);
         return there.length === to && there.every((pod) => has(pod, 'Ready')) ? true : null;
       });
       steps.saw(`${to} web pods are ready.`);
