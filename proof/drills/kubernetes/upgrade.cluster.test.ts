@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { podNames } from '../../../common/kubernetes.ts';
 import { signalGroup } from '../../../common/processes.ts';
@@ -60,7 +60,8 @@ const passwords = async (): Promise<Secrets> => (await secretStore(installation)
 async function rotateWithPrevious(): Promise<Secrets> {
   const args = [...installation.where, 'passwords', 'change'];
   const { child, output, ended } = startCli(args, {}, join(previous, 'cli/main.ts'));
-  if (readFileSync(join(previous, 'package.json'), 'utf8').includes('"version": "0.2.0"')) {
+  // The gateway came with 0.3.0. The version in package.json does not identify these releases.
+  if (!existsSync(join(previous, 'gateway'))) {
     const { code, stderr } = await ended;
     assert.equal(code, 0, stderr);
     assert.deepEqual(await installation.exposing(), ['Secret/holdfast-passwords']);
