@@ -70,6 +70,14 @@ test('all pods get the node selector, the tolerations and the pull secrets', () 
   }
 });
 
+test('Redis requires no spread, because its claims can pin two pods to one node', () => {
+  const constraints = podsOf({}).get('redis')?.topologySpreadConstraints;
+  assert.deepEqual(
+    constraints?.map((one) => one.whenUnsatisfiable),
+    ['ScheduleAnyway', 'ScheduleAnyway'],
+  );
+});
+
 test('required zones apply to all but Redis, and edges on labeled nodes', () => {
   const requiring = (settings: object): string =>
     [...podsOf(settings)]

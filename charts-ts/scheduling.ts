@@ -26,18 +26,17 @@ const DEPLOYMENTS: readonly Workload[] = ['web', 'edge', 'operator', 'maintenanc
 const isOnEdgeNodes = ({ edge }: Settings, workload: Workload): boolean =>
   workload === 'edge' && edge.service === 'NodePort';
 
-/**
- * A required zone excludes all nodes without the label, so it cannot be the default. Redis is
- * exempt: it is only a cache, and its unused claims may have pinned it to a zone.
- */
-const isZoneRequired = (settings: Settings, workload: Workload): boolean =>
-  settings.scheduling.zones === 'required' &&
-  workload !== 'redis' &&
-  !isOnEdgeNodes(settings, workload);
+/** At most one topology is required. Both could not be met where zones differ in size. */
+function requiredTopology(settings: Settings, workload: Workload): string | undefined {
+  // After scaling, unused claims can pin two of its pods to one node. One would stay Pending.
+  if (workload === 'redis') return undefined;
+  // A required zone excludes all nodes without the label, so it cannot be the default.
+  const needsZones = settings.scheduling.zones === 'required' && !isOnEdgeNodes(settings, workload);
+  return needsZones ? ZONE_LABEL : NODE;
+}
 
-/** Only one of the two is required. Both could not be met where zones differ in size. */
 function spread(settings: Settings, workload: Workload): V1TopologySpreadConstraint[] {
-  const required = isZoneRequired(settings, workload) ? ZONE_LABEL : NODE;
+  const required = requiredTopology(settings, workload);
   return [NODE, ZONE_LABEL].map((topologyKey) => ({
     maxSkew: 1,
     topologyKey,
@@ -91,6 +90,7 @@ function affinityOf(settings: Settings, workload: Workload): Pick<V1PodSpec, 'af
   if (DEPLOYMENTS.includes(workload)) return {};
   const preferredDuringSchedulingIgnoredDuringExecution = [
     ...(workload === 'gateway' ? AWAY_FROM_MEMBERS : []),
+    ...(workload === 'redis' ? [awayFrom(selectorOf(workload), NODE)] : []),
     awayFrom(selectorOf(workload), ZONE_LABEL),
   ];
   return { affinity: { podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution } } };

@@ -467,6 +467,13 @@ spec:
                   matchLabels:
                     app.kubernetes.io/component: redis
                     app.kubernetes.io/name: holdfast
+                topologyKey: kubernetes.io/hostname
+              weight: 100
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/component: redis
+                    app.kubernetes.io/name: holdfast
                 topologyKey: topology.kubernetes.io/zone
               weight: 100
       automountServiceAccountToken: false
@@ -565,7 +572,7 @@ spec:
           maxSkew: 1
           nodeTaintsPolicy: Honor
           topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: DoNotSchedule
+          whenUnsatisfiable: ScheduleAnyway
         - labelSelector:
             matchLabels:
               app.kubernetes.io/component: redis
