@@ -21,7 +21,7 @@ const SCRIPT_MOUNT: V1VolumeMount = {
 const SCRIPT = `${SCRIPT_MOUNT.mountPath}/hosts.sh`;
 
 /** kubelet mounts its own file, which only root may write, unless the pod mounts another one. */
-export const HOSTS_MOUNT = { name: 'hosts', mountPath: '/etc/hosts', subPath: 'hosts' } as const;
+const HOSTS_MOUNT = { name: 'hosts', mountPath: '/etc/hosts', subPath: 'hosts' } as const;
 
 /** `hosts.sh` for an installation. */
 export const hostsScript = (settings: Settings): string =>
@@ -52,7 +52,7 @@ export function withMemberHosts(pod: Plain<V1PodSpec>): V1PodSpec {
     containers: [first, ...others],
     volumes = [],
   } = pod;
-  if (first?.command === undefined) throw new Error('The first container needs a command.');
+  if (first === undefined) throw new Error('The pod needs a container.');
   const main: Plain<V1Container> = first;
   const { image, imagePullPolicy, resources, securityContext } = main;
   const env = main.env?.filter(({ name }) => name === SHARDS_VARIABLE) ?? [];
@@ -66,19 +66,28 @@ export function withMemberHosts(pod: Plain<V1PodSpec>): V1PodSpec {
     ...(env.length === 0 ? {} : { env }),
     volumeMounts: [SCRIPT_MOUNT, { name: 'hosts', mountPath: '/hosts' }],
   } as V1Container;
-  const watching = {
-    ...main,
-    command: ['sh', '-c', `bash ${SCRIPT} watch /etc/hosts & exec "$@"`, 'sh', ...first.command],
-  };
   return {
     ...pod,
     initContainers: [create, ...initContainers],
     containers: [
-      withMounts(watching, SCRIPT_MOUNT, HOSTS_MOUNT),
+      watchingHosts(main),
       ...others.map((other) => withMounts(other, { ...HOSTS_MOUNT, readOnly: true })),
     ],
     volumes: [...volumes, { name: NAME, configMap: { name: NAME } }, scratch('hosts', '1Mi')],
   };
+}
+
+/**
+ * Lets a container keep the hosts file up to date. An init container that waits for MySQL must do so
+ * too: just after a reinstallation, a DNS cache still has the addresses of the deleted Services.
+ * @param secret a variable that the background process must not inherit
+ */
+export function watchingHosts(container: Plain<V1Container>, secret?: string): V1Container {
+  if (container.command === undefined) throw new Error(`${container.name} needs a command.`);
+  const bash = secret === undefined ? 'bash' : `env -u ${secret} bash`;
+  const watch = ['sh', '-c', `${bash} ${SCRIPT} watch /etc/hosts & exec "$@"`, 'sh'];
+  const command = [...watch, ...container.command];
+  return withMounts({ ...container, command }, SCRIPT_MOUNT, HOSTS_MOUNT);
 }
 
 const withMounts = (

@@ -9,7 +9,7 @@ import { SETTINGS_VARIABLE } from '../../common/gateway-settings.ts';
 import { PORTS, TLS_FILES } from '../../common/kubernetes.ts';
 import { USERS } from '../../common/names.ts';
 import type { Settings } from '../../config/settings.ts';
-import { HOSTS_MOUNT, withMemberHosts } from '../member-hosts.ts';
+import { watchingHosts, withMemberHosts } from '../member-hosts.ts';
 import {
   disruptionBudget,
   metaOf,
@@ -93,7 +93,7 @@ const installerOf = (settings: Settings): V1Container => ({
   command: ['node', 'gateway/install-process.ts'],
   env: [...installerVariables(settings), FOLLOWS_SETTINGS],
   terminationMessagePolicy: 'FallbackToLogsOnError',
-  volumeMounts: [{ ...HOSTS_MOUNT, readOnly: true }, SETTINGS_MOUNT],
+  volumeMounts: [SETTINGS_MOUNT],
 });
 
 const containerOf = (settings: Settings): V1Container => ({
@@ -144,7 +144,7 @@ const podOf = (settings: Settings): V1PodSpec => ({
   shareProcessNamespace: true,
   terminationGracePeriodSeconds:
     PRE_STOP_S + settings.gateway.graceSeconds + drainSeconds(settings) + 10,
-  initContainers: [installerOf(settings)],
+  initContainers: [watchingHosts(installerOf(settings), 'MYSQL_OPERATOR_PASSWORD')],
   containers: [containerOf(settings)],
   volumes: [certificateOf(settings), GATEWAY_SETTINGS_VOLUME],
 });

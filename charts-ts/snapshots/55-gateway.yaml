@@ -248,6 +248,10 @@ spec:
             - mountPath: /hosts
               name: hosts
         - command:
+            - sh
+            - -c
+            - env -u MYSQL_OPERATOR_PASSWORD bash /etc/holdfast-hosts/hosts.sh watch /etc/hosts & exec "$@"
+            - sh
             - node
             - gateway/install-process.ts
           env:
@@ -282,13 +286,15 @@ spec:
             readOnlyRootFilesystem: true
           terminationMessagePolicy: FallbackToLogsOnError
           volumeMounts:
-            - mountPath: /etc/hosts
-              name: hosts
-              readOnly: true
-              subPath: hosts
             - mountPath: /etc/holdfast
               name: settings
               readOnly: true
+            - mountPath: /etc/holdfast-hosts
+              name: member-hosts
+              readOnly: true
+            - mountPath: /etc/hosts
+              name: hosts
+              subPath: hosts
       priorityClassName: holdfast-service
       securityContext:
         fsGroup: 1000
