@@ -23,7 +23,7 @@ const member = (
     labels: { 'app.kubernetes.io/component': 'mysql', 'controller-revision-hash': revision },
     ...(deleted ? { deletionTimestamp: new Date() } : {}),
   },
-  spec: { containers: [] },
+  spec: { containers: [], initContainers: [{ name: 'hosts' }] },
   status: {
     phase,
     containerStatuses: [{ name: 'mysql', state: runs ? { running: {} } : {} } as V1ContainerStatus],
@@ -72,7 +72,7 @@ test('an evicted pod is leaving', () => {
   assert.equal(pods.notice('mysql-0').leaving, true);
 });
 
-test('a member of an older revision is outdated', () => {
+test('a member of an older revision is outdated, unless it depends on DNS', () => {
   const pods = new Pods();
   pods.replace([member('mysql-0'), member('mysql-2', { revision: 'r2' })]);
   assert.equal(pods.notice('mysql-0').outdated, false);
@@ -81,4 +81,6 @@ test('a member of an older revision is outdated', () => {
     [pods.notice('mysql-0').outdated, pods.notice('mysql-2').outdated],
     [true, false],
   );
+  pods.apply('MODIFIED', { ...member('mysql-0'), spec: { containers: [] } });
+  assert.equal(pods.notice('mysql-0').outdated, false);
 });

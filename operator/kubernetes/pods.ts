@@ -7,6 +7,13 @@ export type ChangeType = 'ADDED' | 'MODIFIED' | 'DELETED';
 
 const ENDED = new Set(['Failed', 'Succeeded']);
 
+/**
+ * Pods of 0.2.0 have none, and a DNS cache can hide a replaced member from them. They do not count as
+ * outdated, so that a rollout first promotes the lowest ordinal, whose address has not changed yet.
+ */
+const hasHostsFile = (pod: Pod | undefined): boolean =>
+  pod?.spec.initContainers?.some(({ name }) => name === 'hosts') === true;
+
 /** Remembers the pods, as the API server has reported them. */
 export class Pods {
   readonly #pods = new Map<string, Pod>();
@@ -60,6 +67,7 @@ export class Pods {
         pod?.metadata.deletionTimestamp !== undefined ||
         ENDED.has(pod?.status?.phase ?? ''),
       outdated:
+        hasHostsFile(pod) &&
         this.#updateRevision !== undefined &&
         revision !== undefined &&
         revision !== this.#updateRevision,
