@@ -72,6 +72,8 @@ test('beside a primary and its replica, sets damaged data aside', LIMIT, async (
   follow('mysql-1');
   follow('mysql-2');
   await until('the table', () => sql('mysql-2', 'SELECT COUNT(*) FROM shop.item') === '0');
+  // A dirty page of a deleted file would crash the shutdown.
+  sql('mysql-2', 'FLUSH TABLES shop.item FOR EXPORT; UNLOCK TABLES');
   // After a clean shutdown, mysqld starts without the tablespace, and is stopped for the repair.
   sh('mysql-2', 'rm /var/lib/mysql/data/shop/item.ibd');
   sql('mysql-2', 'RESTART');
