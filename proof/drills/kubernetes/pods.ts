@@ -20,6 +20,9 @@ export const DELETION = {
   'by force': ['--wait=false', '--grace-period=0', '--force'],
 } as const;
 
+/** After a forced deletion, kubelet gives the preStop hook one second, and the process two more. */
+const FORCED_MS = 3000;
+
 /** Deletes the pod that has a role. */
 export const podDelete = (role: Role, how: keyof typeof DELETION): ClusterFault =>
   inSteps(async (stage, steps) => {
@@ -30,6 +33,8 @@ export const podDelete = (role: Role, how: keyof typeof DELETION): ClusterFault 
     steps.did(`kubectl ${command.join(' ')} (${role.name}, ${victim.metadata.uid})`);
     await stack.kubectl.run(command, { signal });
     steps.saw(await roleMoved(stage, role, victim));
+    // The fault lasts until the old nginx has ended, even if its replacement is ready sooner.
+    if (how === 'by force' && role.name === 'edge') await sleep(FORCED_MS, undefined, { signal });
     steps.saw(await podReplaced(stage, victim, before));
     return brokenWith(victim, stage, steps);
   });
