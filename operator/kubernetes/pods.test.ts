@@ -81,6 +81,6 @@ test('a member of an older revision is outdated, unless it depends on DNS', () =
     [pods.notice('mysql-0').outdated, pods.notice('mysql-2').outdated],
     [true, false],
   );
-  pods.apply('MODIFIED', { ...member('mysql-0'), spec: { containers: [] } });
+  pods.apply('MODIFIED', Object.assign(member('mysql-0'), { spec: { containers: [] } }));
   assert.equal(pods.notice('mysql-0').outdated, false);
 });
