@@ -1,6 +1,5 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { quoted, shellCommand, supervisorClient } from '../../../servers/mysql/client.ts';
 import { type MemberFolder, runOnFiles } from '../../../servers/mysql/files.ts';
 import { emptyDataIn } from '../../../servers/mysql/initialise.ts';
@@ -28,8 +27,6 @@ export interface RepairOptions {
 const SCRIPT = join(import.meta.dirname, '../../../servers/mysql/damage.sh');
 /** A failure after such a long run is the first in a row, ms. */
 const HEALTHY_MS = 30_000;
-/** The failover needs the same CPUs as the diagnosis and the restart, and goes first, ms. */
-const FAILOVER_FIRST_MS = 400;
 /** What a shell reports for SIGKILL. */
 const KILLED = 137;
 
@@ -69,7 +66,6 @@ export class MemberRepair implements Recovery {
 
   async failed(ending: Ending, signal: AbortSignal): Promise<readonly string[]> {
     const { answeredMs, wasKilled, error = '' } = ending;
-    if (answeredMs > 0) await sleep(FAILOVER_FIRST_MS, undefined, { signal });
     this.#failures = answeredMs > HEALTHY_MS ? 1 : this.#failures + 1;
     const call = `review_failure ${this.#failures} ${wasKilled ? KILLED : 1}`;
     const { repair, events } = await this.#review(call, error, signal);
