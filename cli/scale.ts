@@ -42,7 +42,10 @@ export async function scale(
   print(isJson ? JSON.stringify(counts, undefined, 2) : countsText(counts));
   if (Object.keys(tiers).length > 0 && !isJson) {
     print('\nThese counts apply until their settings change. To record them in holdfast.yaml:\n');
-    if (where.target === 'local') print('  platforms: [local, kubernetes]');
+    if (where.target === 'local')
+      print(
+        '  # Shares all settings of the file, also its backup repository.\n  platforms: [local, kubernetes]',
+      );
     for (const line of settingLines(tiers)) print(`  ${line}`);
   }
   if (shards > 1 && where.target === 'kubernetes' && !isJson)

@@ -89,7 +89,8 @@ export const ERROR_CODES = {
   },
   OPERATION_REFUSED: {
     description: 'The request is unsafe or impossible in the current state of the cluster.',
-    remedy: 'Check `holdfast status`, and retry when the cluster is healthy.',
+    remedy:
+      'Check `holdfast status`, and retry when the cluster is healthy and no operation is running.',
   },
   KUBECTL_FAILED: {
     description: 'A request to Kubernetes failed, or no cluster is configured.',

@@ -38,7 +38,9 @@ export function whyNotHealthy(operator: OperatorView | null, except?: string): s
   // Without durations: a new reason counts as progress.
   const reason = decision?.reason?.replaceAll(/ for \d+ ms/g, '');
   if (primary === null || !['healthy', 'degraded'].includes(situation))
-    return reason ?? 'there is no primary';
+    return (
+      reason ?? (situation === 'starting' ? 'the operator is starting' : 'there is no primary')
+    );
   const reasons = members
     .filter(({ name }) => name !== except)
     .flatMap((one) => whyNotReady(one) ?? []);

@@ -183,7 +183,7 @@ export class Reconciler {
   async #record(result: Wait | Outcome, record: OperationRecord, journal: Journal): Promise<void> {
     if (result.kind !== 'wait') {
       await journal.update((current) => ({ ...current, waiting: null, outcome: result }));
-      this.#options.log(`${record.request.kind}: ${result.reason}`);
+      if (result.reason !== '') this.#options.log(`${record.request.kind}: ${result.reason}`);
     } else if (result.reason !== record.waiting?.reason) {
       const since = record.waiting?.since ?? new Date().toISOString();
       const waiting = { reason: result.reason, since };

@@ -92,10 +92,9 @@ async function readPatiently(store: RecordStore): Promise<OperationRecord | unde
       return (await store.read()).value;
     } catch (cause) {
       if (!(cause instanceof NotRunningError) && performance.now() < deadline) continue;
-      throw new Problem(
-        `${(cause as Error).message}\nThe operation is recorded, and continues whenever holdfast runs.`,
-        { code: 'UNAVAILABLE', cause },
-      );
+      const message = `${(cause as Error).message}\nThe operation is recorded, and continues whenever holdfast runs.`;
+      if (cause instanceof NotRunningError) throw new NotRunningError(message, { cause });
+      throw new Problem(message, { code: 'UNAVAILABLE', cause });
     }
   }
 }
