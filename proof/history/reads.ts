@@ -112,9 +112,10 @@ class List {
 
   /**
    * The rows between the first and the last one of a page. Outside of these nothing is known,
-   * unless the page begins the list or ends it.
+   * unless the page begins the list or ends it. Leaves out the rows that did not exist at the time,
+   * which in a long history are nearly all.
    */
-  belongingOn({ page, shown }: Read): readonly RowWrites[] {
+  belongingOn({ page, shown, endMs }: Read): readonly RowWrites[] {
     if (page === null) return [];
     const ours = shown.flatMap(([, name]) => this.#soldOf(name) ?? []);
     const previous =
@@ -123,7 +124,9 @@ class List {
     const to = shown.length < page.limit ? '~' : ours.at(-1);
     if (from === undefined || to === undefined) return [];
     // Several rows may have the same time: those at the very ends may stand on the next page.
-    return this.#between(from, to).filter(({ sold }) => sold !== previous && sold !== to);
+    return this.#between(from, to).filter(
+      (row) => !row.mayBeMissing(endMs) && row.sold !== previous && row.sold !== to,
+    );
   }
 
   #soldOf(name: string | null | undefined): string | undefined {
