@@ -54,6 +54,12 @@ const SETTINGS = {
     meaning: 'how stale the read port may be while there is no primary',
     fallback: 300,
   },
+  flowControlSeconds: {
+    variable: 'GATEWAY_FLOW_CONTROL_SECONDS',
+    parse: integer({ min: 0, max: 3600 }),
+    meaning: 'target time for a replica to take over; 0 turns flow control off',
+    fallback: 2,
+  },
   tags: {
     variable: 'GATEWAY_GTID_TAGS',
     parse: oneOf(['yes', 'no']),

@@ -50,7 +50,8 @@ export class Gateway {
 
   /** In the order of their numbers, also while clients are served. */
   addShard(own: Pick<ShardOptions, 'topology' | 'ca' | 'log'>): void {
-    const shard = new Shard({ ...this.#options, ...own }, () => this.#shards.length);
+    const count = (): number => this.#shards.length;
+    const shard = new Shard({ ...this.#options, ...own }, count(), count);
     this.#shards.push(shard);
     this.#reception.router.add(shard);
     if (this.#version() !== undefined) void shard.readVersion();

@@ -33,6 +33,9 @@ export interface GatewayMetrics {
   readonly closedConnections: Counter<'reason'>;
   readonly refusedLogins: Counter;
   readonly statefulDatabases: Gauge;
+  readonly throttling: Gauge<'shard'>;
+  readonly throttledSessions: Gauge<'shard'>;
+  readonly throttledSeconds: Counter<'shard'>;
 }
 
 export function createMetrics(): GatewayMetrics {
@@ -77,6 +80,9 @@ export function createMetrics(): GatewayMetrics {
       'reason',
       CLOSE_REASONS,
     ),
+    throttling: new Gauge({ ...named('throttling', '1 while flow control limits writes'), labelNames: ['shard'] }),
+    throttledSessions: new Gauge({ ...named('throttled_sessions', 'Sessions that flow control is delaying'), labelNames: ['shard'] }),
+    throttledSeconds: new Counter({ ...named('throttled_seconds_total', 'Sum of the delays of flow control'), labelNames: ['shard'] }),
     refusedLogins: new Counter(named('refused_logins_total', 'Logins that were refused')),
     statefulDatabases: new Gauge(
       named(

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ReplayBarrier } from './barrier.ts';
 import type { GatewayConfig } from './config.ts';
+import { FlowControl } from './flow/control.ts';
 import { LogMemory } from './log-memory.ts';
 import { Credentials } from './login/credentials.ts';
 import { StoredPrograms } from './programs.ts';
@@ -37,7 +38,7 @@ export class Shard {
   #reading: Promise<void> | undefined;
 
   /** @param count of all shards, which share the memory for replay logs */
-  constructor({ config, ...options }: ShardOptions, count: () => number) {
+  constructor({ config, ...options }: ShardOptions, shard: number, count: () => number) {
     const { topology, index } = options;
     const holdMs = (): number => config().holdSeconds * 1000;
     this.context = {
@@ -57,6 +58,7 @@ export class Shard {
         },
       ),
       programs: new StoredPrograms(options),
+      flow: new FlowControl({ ...options, shard, targetMs: () => config().flowControlSeconds * 1000 }),
       tags: new Tags(topology, index),
       switchover: new SwitchoverDrain(topology, index, {
         exist: () => this.#sessions.size > 0,

@@ -78,6 +78,10 @@ export const gateway = section({
     description:
       'How stale the data on the read port may be while there is no primary, seconds. 0: reads wait for a primary.',
   }),
+  flowControlSeconds: integer(2, [0, 3600], {
+    description:
+      'The gateway slows the sessions that write most, so that a replica can take over within this time, seconds. 0 turns flow control off.',
+  }),
   tls: section({
     certificate: text('', {
       description:
@@ -102,6 +106,7 @@ export const gateway = section({
 export const liveVariables = (settings: Settings): Readonly<Record<string, string>> => ({
   LOG_LEVEL: settings.logLevel,
   GATEWAY_STALE_READ_SECONDS: String(settings.gateway.staleReadSeconds),
+  GATEWAY_FLOW_CONTROL_SECONDS: String(settings.gateway.flowControlSeconds),
   GATEWAY_GTID_TAGS: settings.mysql.binlogCompatibility ? 'no' : 'yes',
 });
 

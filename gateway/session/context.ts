@@ -1,6 +1,7 @@
 import type { Log } from '../../mysql-client/log.ts';
 import type { Topology } from '../../mysql-client/topology.ts';
 import type { ReplayBarrier } from '../barrier.ts';
+import type { FlowControl } from '../flow/control.ts';
 import type { LogMemory } from '../log-memory.ts';
 import type { Credentials } from '../login/credentials.ts';
 import type { GatewayMetrics } from '../metrics.ts';
@@ -27,6 +28,7 @@ export interface Context {
   readonly barrier: ReplayBarrier;
   readonly programs: StoredPrograms;
   readonly switchover: SwitchoverDrain;
+  readonly flow: FlowControl;
   readonly metrics: GatewayMetrics;
   readonly log: Log;
 }

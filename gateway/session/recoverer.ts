@@ -91,6 +91,24 @@ export class Recoverer {
     }
   }
 
+  /**
+   * Sends the rest of a response, after the delay that flow control gives to its commit.
+   * @returns undefined if it was sent at once
+   */
+  respond(packets: readonly Buffer[], isDraining: () => boolean): Promise<void> | undefined {
+    const { meter } = this.#runner;
+    const { due } = meter;
+    const { state } = this.recorder;
+    // A prepared XA transaction keeps its locks outside of the session.
+    if (due !== undefined && !state.handles.hasLockedTables && state.pin !== 'XA') {
+      const delay = this.#context.flow.delay(due, () => isDraining() || this.#mustRespond());
+      if (delay !== undefined) return this.#respondAfter(delay, packets);
+      meter.paid();
+    }
+    this.#client.reply(packets);
+    return undefined;
+  }
+
   /** Resolves when no recovery is running. @throws SessionEnded, ServerError */
   async settled(): Promise<void> {
     while (this.#recovery !== undefined) await this.#recovery;
@@ -108,6 +126,21 @@ export class Recoverer {
     this.link.backend.onClose = undefined;
     this.recorder.log.clear();
     return this.link;
+  }
+
+  #mustRespond(): boolean {
+    const isLost = this.#recovery !== undefined || this.link.backend.isClosed;
+    return isLost || this.#client.isClosed || this.#context.switchover.hold !== undefined;
+  }
+
+  /** The client learns of its commit before a recovery can close the connection. */
+  async #respondAfter(delay: Promise<void>, packets: readonly Buffer[]): Promise<void> {
+    this.#isBusy = true;
+    await delay;
+    this.#runner.meter.paid();
+    this.#client.reply(packets);
+    this.#isBusy = false;
+    if (this.link.backend.isClosed && !this.#client.isClosed) this.#recoverWhileIdle();
   }
 
   async #read(command: Command): Promise<readonly Buffer[]> {

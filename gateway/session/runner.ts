@@ -23,6 +23,7 @@ import type { Recorder } from './recorder.ts';
 import type { Step } from './step.ts';
 import { Digest } from './transaction-log.ts';
 import { dropScratchWarnings, Warnings } from './warnings.ts';
+import { WriteMeter } from './write-meter.ts';
 
 const BEGIN: Step = { packet: queryPacket('BEGIN') };
 const COMMIT: Command = { packet: queryPacket('COMMIT') };
@@ -52,6 +53,7 @@ export class Runner {
   ifCommitted: (() => readonly Buffer[]) | undefined;
   /** An autocommit write is in flight. As on a direct connection, it finishes without its client. */
   isWrapping = false;
+  readonly meter: WriteMeter;
   readonly #context: Context;
   readonly #client: Wire;
   readonly #recorder: Recorder;
@@ -60,6 +62,7 @@ export class Runner {
 
   constructor(context: Context, client: Wire, recorder: Recorder) {
     [this.#context, this.#client, this.#recorder] = [context, client, recorder];
+    this.meter = new WriteMeter((cost) => context.flow.record(cost));
     this.#prelude = new Prelude(context.programs, recorder);
     this.#inspector = new Inspector(recorder.state, recorder.log);
   }
@@ -116,6 +119,7 @@ export class Runner {
       : undefined;
 
     this.#count(link, response);
+    this.meter.observe(command, response, elapsedMs);
     recorder.record(command, response, { digest, elapsedMs, finding });
     recorder.previous.repeatWarningCount(command, response);
     this.settle();
@@ -152,6 +156,7 @@ export class Runner {
       return withAdvisoryFlags(outcome);
     };
 
+    this.meter.observe(command, response);
     const commits = response.error === undefined;
     if (commits) {
       setStatus(response, state.status);
@@ -164,6 +169,7 @@ export class Runner {
     if (end.status & STATUS.inTransaction)
       throw new SessionEnded('a wrapped statement did not end');
     this.#count(link, end);
+    this.meter.observe(commits ? COMMIT : ROLLBACK, end);
     this.settle();
     if (end.error === undefined) return finish(response, warnings);
     link.commits.isExact = false;

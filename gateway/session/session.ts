@@ -43,6 +43,7 @@ export class Session {
   async run(): Promise<void> {
     const client = this.#client;
     const { version, id } = this.#arrival;
+    const isDraining = (): boolean => this.#isDraining;
     try {
       const handshake = await this.#inTime(
         this.#reception.authenticator.greet(client, version, id),
@@ -54,11 +55,13 @@ export class Session {
         const packet = await client.readCommand(commands.recoverer.link.entry.maxPacketBytes);
         this.#idleSince = undefined;
         if (packet[0] === COM.quit) break;
+        let delay: Promise<void> | undefined;
         if (packet[0] === COM.resetConnection) commands = await this.#reset(commands);
         else if (packet[0] === COM.changeUser) {
           const request = parseChangeUser(packet, handshake.request.capabilities);
           commands = await this.#logIn({ ...handshake, request });
-        } else client.reply(await commands.serve(packet));
+        } else delay = commands.recoverer.respond(await commands.serve(packet), isDraining);
+        if (delay !== undefined) await delay;
         if (client.isCongested) await client.drained();
       }
     } catch (error) {

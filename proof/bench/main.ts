@@ -6,10 +6,11 @@ import { circumstancesNow, hardware, readFigures, type Circumstances } from '../
 import { publish } from '../report.ts';
 import { backup } from './cases/backup.ts';
 import { besideBaseline } from './cases/baseline.ts';
+import { batchFailover, batchFailoverUnthrottled } from './cases/batch-failover.ts';
 import { capacity, capacityOfShards } from './cases/capacity.ts';
 import { failover } from './cases/failover.ts';
 import { gatewayMemory } from './cases/gateway-memory.ts';
-import { gatewayReadWrite, gatewaySelect } from './cases/gateway.ts';
+import { flowControlCost, gatewayReadWrite, gatewaySelect } from './cases/gateway.ts';
 import { largeDatabase } from './cases/large-database.ts';
 import { connections, pageCached, pageRedis } from './cases/pages.ts';
 import { deep, pageMysql } from './cases/reads.ts';
@@ -34,6 +35,9 @@ export const CASES: readonly Case[] = [
   gatewaySelect,
   gatewayReadWrite,
   gatewayMemory,
+  flowControlCost,
+  batchFailover,
+  batchFailoverUnthrottled,
   failover,
   capacity,
   capacityOfShards,

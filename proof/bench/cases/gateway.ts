@@ -5,7 +5,7 @@ import { findSysbench } from '../../../platform/local/programs/programs.ts';
 import type { LoadResult } from '../load/result.ts';
 import { rowOf, type Row } from '../results.ts';
 import { alternate, type BenchContext, type Case, type Subject } from '../rounds.ts';
-import { APPLICATION, application, startHaproxy } from '../servers/application.ts';
+import { APPLICATION, application, startHaproxy, startLoneGateway } from '../servers/application.ts';
 
 const THREADS = 4;
 const ROWS = 10_000;
@@ -43,22 +43,25 @@ function resultOf(report: string): LoadResult {
   return { perSecond, p99Ms: Number(/99th percentile: +([\d.]+)/.exec(report)?.[1]), failed: 0 };
 }
 
-async function compare(context: BenchContext, workload: string): Promise<readonly Row[]> {
-  const { testBed } = context;
-  const { primaryPort, gatewayPort } = await application(testBed);
-  const proxyPort = await testBed.part('sysbench', async () => {
-    const port = await startHaproxy(testBed, primaryPort);
-    // The gateway's login fills the primary's authentication cache for the other two ways.
-    await sysbench(context, gatewayPort, ['oltp_read_write', 'prepare']);
-    return port;
-  });
-  const subject = (what: string, port: number): Subject => ({
+/** Creates sysbench's table. @returns makes the subject for a port */
+async function prepare(context: BenchContext, workload: string): Promise<(what: string, port: number) => Subject> {
+  const { gatewayPort } = await application(context.testBed);
+  // The gateway's login fills the primary's authentication cache for direct connections.
+  await context.testBed.part('sysbench', () => sysbench(context, gatewayPort, ['oltp_read_write', 'prepare']));
+  return (what, port) => ({
     what,
     run: async (seconds) => {
       const options = [`--threads=${THREADS}`, `--time=${seconds}`, '--percentile=99'];
       return resultOf(await sysbench(context, port, [workload, ...options, 'run']));
     },
   });
+}
+
+async function compare(context: BenchContext, workload: string): Promise<readonly Row[]> {
+  const { testBed } = context;
+  const { primaryPort, gatewayPort } = await application(testBed);
+  const proxyPort = await testBed.part('haproxy', () => startHaproxy(testBed, primaryPort));
+  const subject = await prepare(context, workload);
   const results = await alternate(
     [
       subject('direct', primaryPort),
@@ -88,3 +91,16 @@ const sysbenchCase = (name: string, workload: string): Case => ({
 
 export const gatewaySelect: Case = sysbenchCase('gateway-select', 'oltp_point_select');
 export const gatewayReadWrite: Case = sysbenchCase('gateway-read-write', 'oltp_read_write');
+
+export const flowControlCost: Case = {
+  name: 'flow-control-cost',
+  says: `sysbench oltp_read_write with ${THREADS} threads, with and without flow control`,
+  run: async (context) => {
+    const subject = await prepare(context, 'oltp_read_write');
+    const on = await startLoneGateway(context.testBed, 61);
+    const off = await startLoneGateway(context.testBed, 62, { GATEWAY_FLOW_CONTROL_SECONDS: '0' });
+    const results = await alternate([subject('with flow control', on.port), subject('without', off.port)], context);
+    const [limited = [], values = []] = results.map((runs) => runs.map(({ perSecond }) => perSecond));
+    return [rowOf('with flow control', 'transactions/s', limited, { what: 'without', values, target: ['≥', 0.97] })];
+  },
+};

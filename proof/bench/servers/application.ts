@@ -70,20 +70,23 @@ export async function startHaproxy(testBed: TestBed, target: number): Promise<nu
 /** Starts another gateway with a port of its own, so that it gets all connections. */
 export async function startLoneGateway(
   testBed: TestBed,
+  index = 63,
+  env: Readonly<Record<string, string>> = {},
 ): Promise<{ readonly pid: number; readonly port: number }> {
   const { stack: running } = await stack(testBed);
   const [port = 0, readPort, metricsPort] = await freePorts(3);
   const pid = await testBed.start(
-    'lone-gateway',
+    `lone-gateway-${index}`,
     [process.execPath, ...GATEWAY_NODE_OPTIONS, programPath('gateway/main.ts')],
     {
       HOST: LOOPBACK,
-      GATEWAY_INDEX: '63',
+      GATEWAY_INDEX: String(index),
       GATEWAY_PORT: String(port),
       GATEWAY_READ_PORT: String(readPort),
       METRICS_PORT: String(metricsPort),
       MYSQL_MEMBERS: membersText(membersFrom(running.basePort)),
       MYSQL_SERVICE_PASSWORD: running.password(USERS.service),
+      ...env,
     },
     `http://${LOOPBACK}:${metricsPort}/healthz`,
   );

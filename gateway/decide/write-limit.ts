@@ -1,0 +1,94 @@
+/** The limit never falls below this cost per second, whatever causes the lag. */
+const MIN_LIMIT = 500;
+/** Replicas that finish nothing for so long are not slow because of the rate of writes. */
+const STALL_MS = 5000;
+/** The limit is lifted when a replica has kept up for so long. */
+const CALM_MS = 1000;
+/** The period over which the speed of the replicas is measured. */
+const [MIN_WINDOW_MS, WINDOW_MS] = [400, 2000];
+/** Above this length, the history keeps every second entry. */
+const MAX_ENTRIES = 2000;
+
+/** The primary's commit timestamps of the last transactions that any replica has received and applied. */
+export interface Positions {
+  readonly received: number;
+  readonly applied: number;
+}
+
+interface Total {
+  /** On the gateway's monotonic clock, ms. */
+  readonly at: number;
+  /** A running total of the cost of this gateway's commits. */
+  readonly cost: number;
+}
+
+export interface Sample extends Total {
+  /** Undefined: no replica has reported. */
+  readonly positions: Positions | undefined;
+}
+
+/**
+ * Decides how much a gateway may write to one primary. It measures how fast the best replica applies
+ * this gateway's own writes, and steers their backlog to half the target time. Gateways therefore need
+ * no coordination, and the unit of cost cancels out.
+ */
+export class WriteLimit {
+  /** Cost per second. Undefined: writes are not limited. */
+  value: number | undefined;
+  /** What had been committed at each sample, from the last one that a replica has applied. */
+  #history: (Total & { readonly received: number })[] = [];
+  /** What had been applied at each recent sample that showed both lag and progress. */
+  #progress: Total[] = [];
+  #applied = 0;
+  #advancedAt = 0;
+  #laggedAt = 0;
+
+  update({ at, cost, positions }: Sample, targetMs: number): void {
+    if (at - this.#advancedAt > STALL_MS) [this.value, this.#progress] = [undefined, []];
+    if (positions === undefined) return;
+    const { received, applied } = positions;
+    const hasAdvanced = applied > this.#applied;
+    this.#applied = applied;
+    if (hasAdvanced) this.#advancedAt = at;
+    this.#history.push({ at, cost, received });
+    const oldest = this.#oldestUnapplied();
+    if (oldest === undefined || oldest.at === at) return this.#relax(at);
+    this.#laggedAt = at;
+    if (!hasAdvanced) return;
+    const speed = this.#speed({ at, cost: oldest.cost });
+    if (speed === undefined || (this.value === undefined && at - oldest.at < targetMs / 2)) return;
+    const excess = cost - oldest.cost - speed * (targetMs / 2);
+    const wanted = speed - excess / Math.max(targetMs, WINDOW_MS);
+    // The constant term also moves the gateways toward equal shares.
+    this.value = MIN_LIMIT + 1000 * Math.max(wanted, speed / 2);
+  }
+
+  #relax(at: number): void {
+    this.#progress = [];
+    if (this.value !== undefined)
+      this.value = at - this.#laggedAt < CALM_MS ? this.value * 1.25 : undefined;
+  }
+
+  /** When that transaction was first seen, and the cost before it. Prunes the history. */
+  #oldestUnapplied(): Total | undefined {
+    const index = this.#history.findIndex(({ received }) => received > this.#applied);
+    const [before, after] = [this.#history[index - 1], this.#history[index]];
+    this.#history = this.#history.slice(index > 0 ? index - 1 : index);
+    if (this.#history.length > MAX_ENTRIES)
+      this.#history = this.#history.filter((_, place) => place % 2 === 0);
+    if (before === undefined || after === undefined) return after;
+    const part = (this.#applied - before.received) / (after.received - before.received);
+    return { at: after.at, cost: before.cost + part * (after.cost - before.cost) };
+  }
+
+  /** Cost per millisecond. Undefined until the replicas have worked on a backlog for long enough. */
+  #speed(latest: Total): number | undefined {
+    const start = this.#progress.findLastIndex(({ at }) => latest.at - at >= WINDOW_MS);
+    this.#progress = [...this.#progress.slice(Math.max(0, start)), latest];
+    const [first = latest] = this.#progress;
+    const elapsedMs = latest.at - first.at;
+    // Without a cost, the backlog is older than the history, or belongs to other writers.
+    if (elapsedMs < MIN_WINDOW_MS || latest.cost <= first.cost) return undefined;
+    return (latest.cost - first.cost) / elapsedMs;
+  }
+}

@@ -1,0 +1,22 @@
+import type { MemberPool } from '../../mysql-client/connections.ts';
+import type { Positions } from '../decide/write-limit.ts';
+
+/** Unlike GTID sets, timestamps have a fixed size. A replica that waits for `SOURCE_DELAY` has no row. */
+const READ_POSITIONS = `SELECT
+  UNIX_TIMESTAMP(LAST_QUEUED_TRANSACTION_IMMEDIATE_COMMIT_TIMESTAMP) AS received,
+  (SELECT MAX(UNIX_TIMESTAMP(LAST_APPLIED_TRANSACTION_IMMEDIATE_COMMIT_TIMESTAMP))
+    FROM performance_schema.replication_applier_status_by_worker WHERE CHANNEL_NAME = '') AS applied
+FROM performance_schema.replication_connection_status
+  JOIN performance_schema.replication_applier_status USING (CHANNEL_NAME)
+WHERE CHANNEL_NAME = '' AND REMAINING_DELAY IS NULL`;
+
+/** Never rejects. @returns undefined if no replica reports that it has applied anything */
+export async function readPositions(replicas: readonly MemberPool[]): Promise<Positions | undefined> {
+  const results = await Promise.all(
+    replicas.map((pool) => pool.run(READ_POSITIONS, [], { deadlineMs: 1000 }).catch(() => undefined)),
+  );
+  const latest = (column: keyof Positions): number =>
+    Math.max(0, ...results.map((result) => Number(result?.sets[0]?.[0]?.[column] ?? 0)));
+  const positions = { received: latest('received'), applied: latest('applied') };
+  return positions.applied > 0 ? positions : undefined;
+}
