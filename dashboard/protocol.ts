@@ -64,6 +64,8 @@ export interface GatewayView {
   readonly connections: Readonly<Record<string, number>>;
   /** Sessions and logins that wait for a member now. */
   readonly waiting: number;
+  /** Sessions that flow control delays, on all shards. Undefined while it limits none. */
+  readonly throttled?: number;
   /** Of all processes, including what was read from those that have been restarted since. */
   readonly counts: GatewayCounts;
 }
@@ -183,6 +185,7 @@ type Content =
       readonly epoch: number | null;
       readonly primary: string | null;
       readonly reason: string;
+      readonly expectedFailoverSeconds?: number | null;
     }
   /** Up to when everything could be restored, and when a full copy was last proven to be whole. */
   | {

@@ -80,9 +80,18 @@ export function createMetrics(): GatewayMetrics {
       'reason',
       CLOSE_REASONS,
     ),
-    throttling: new Gauge({ ...named('throttling', '1 while flow control limits writes'), labelNames: ['shard'] }),
-    throttledSessions: new Gauge({ ...named('throttled_sessions', 'Sessions that flow control is delaying'), labelNames: ['shard'] }),
-    throttledSeconds: new Counter({ ...named('throttled_seconds_total', 'Sum of the delays of flow control'), labelNames: ['shard'] }),
+    throttling: new Gauge({
+      ...named('throttling', '1 while flow control limits writes'),
+      labelNames: ['shard'],
+    }),
+    throttledSessions: new Gauge({
+      ...named('throttled_sessions', 'Sessions that flow control is delaying'),
+      labelNames: ['shard'],
+    }),
+    throttledSeconds: new Counter({
+      ...named('throttled_seconds_total', 'Sum of the delays of flow control'),
+      labelNames: ['shard'],
+    }),
     refusedLogins: new Counter(named('refused_logins_total', 'Logins that were refused')),
     statefulDatabases: new Gauge(
       named(

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import type { Connection } from 'mysql2/promise';
 import { waitFor } from '../testing/wait.ts';
+import { throttlesHeavyWriters } from './testing/flow-control.ts';
 import { outcomeOf, rows, run, value } from './testing/queries.ts';
 import { bed, watchHolds } from './testing/shared-bed.ts';
 
@@ -223,3 +224,8 @@ test('a switchover waits for the release of a named lock', async () => {
   await Promise.all([switchover, moved]);
   assert.notEqual(await value(holder, 'SELECT @@port'), port);
 });
+
+test(
+  'flow control delays heavy writers, after they have released their locks',
+  throttlesHeavyWriters,
+);

@@ -58,7 +58,11 @@ export class Shard {
         },
       ),
       programs: new StoredPrograms(options),
-      flow: new FlowControl({ ...options, shard, targetMs: () => config().flowControlSeconds * 1000 }),
+      flow: new FlowControl({
+        ...options,
+        shard,
+        targetMs: () => config().flowControlSeconds * 1000,
+      }),
       tags: new Tags(topology, index),
       switchover: new SwitchoverDrain(topology, index, {
         exist: () => this.#sessions.size > 0,

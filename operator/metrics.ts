@@ -9,6 +9,7 @@ import { lastPrimary, servingPrimary } from './decide/roles.ts';
 import { BLOCKER_KINDS } from './diagnose/blockers.ts';
 import type { Diagnosis } from './diagnose/diagnosis.ts';
 import { errantOn } from './diagnose/errant.ts';
+import { expectedFailoverSeconds } from './diagnose/failover-time.ts';
 import type { Tally } from './ports.ts';
 
 const PREFIX = 'holdfast_operator_';
@@ -163,7 +164,12 @@ function diagnosisGauges(registers: Registry[]): (snapshot: Snapshot) => void {
     ['member'],
   );
   const errant = gauge('errant', '1 while the member has errant transactions', ['member']);
+  const failover = gauge(
+    'expected_failover_seconds',
+    'Estimated pause of writes if the primary crashed now; +Inf while it cannot be replaced',
+  );
   return ({ observation: { members }, diagnosis }) => {
+    failover.set(expectedFailoverSeconds(members, diagnosis) ?? Infinity);
     const onPrimary = diagnosis.get(lastPrimary(members)?.name ?? '')?.blockers ?? [];
     const serving = servingPrimary(members);
     blocked.set(Number(serving === undefined || onPrimary.length > 0));

@@ -6,6 +6,7 @@ import type { AnsweringMember, Contact, MemberObservation } from './decide/obser
 import { isFenced, isOpen, servingPrimary } from './decide/roles.ts';
 import type { Diagnosis } from './diagnose/diagnosis.ts';
 import { errantOn } from './diagnose/errant.ts';
+import { expectedFailoverSeconds } from './diagnose/failover-time.ts';
 import { summarize, type Findings, type Summary } from './diagnose/summary.ts';
 import type { ControlLoop, Decided } from './loop.ts';
 
@@ -47,6 +48,7 @@ export function statusOf(
       lastContactMs: Math.round(contactMs.get(member.name) ?? 0),
       problem: loop.repairs.problem(member.name) ?? null,
     })),
+    expectedFailoverSeconds: expectedFailoverSeconds(members, diagnosis),
     keylessTables: keylessTablesOf(members),
     events: context.journal.events,
   };

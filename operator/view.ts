@@ -53,6 +53,8 @@ export interface OperatorView {
   readonly situation?: string;
   readonly decision?: DecisionView | null;
   readonly members: readonly MemberView[];
+  /** If the primary crashed now; null: it could not be replaced. Operators up to 0.3.0 send none. */
+  readonly expectedFailoverSeconds?: number | null;
   /** The largest tables without a primary key. Operators up to 0.3.0 send none. */
   readonly keylessTables?: readonly KeylessTable[];
   readonly events: readonly EventView[];

@@ -48,13 +48,18 @@ test('a terminating pod outlasts the grace period and the hold time', () => {
 test('settings that a running gateway follows change only its ConfigMap', () => {
   const changed = {
     logLevel: 'warn',
-    gateway: { staleReadSeconds: 7 },
+    gateway: { staleReadSeconds: 7, flowControlSeconds: 0 },
     mysql: { binlogCompatibility: true, shards: 2 },
   };
   const [config, ...others] = manifestsOf(settingsFrom([changed]))['55-gateway.yaml'] ?? [];
   assert.deepEqual(others, manifestsOf(settingsFrom([]))['55-gateway.yaml']?.slice(1));
   assert.partialDeepStrictEqual(config, {
-    data: { LOG_LEVEL: 'warn', GATEWAY_STALE_READ_SECONDS: '7', GATEWAY_GTID_TAGS: 'no' },
+    data: {
+      LOG_LEVEL: 'warn',
+      GATEWAY_STALE_READ_SECONDS: '7',
+      GATEWAY_FLOW_CONTROL_SECONDS: '0',
+      GATEWAY_GTID_TAGS: 'no',
+    },
   });
 });
 

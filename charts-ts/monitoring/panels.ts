@@ -65,7 +65,10 @@ const CLUSTER: readonly Panel[] = [
   {
     title: 'Replication lag',
     unit: 's',
-    queries: { '{{member}}': active('replication_lag_seconds') },
+    queries: {
+      '{{member}}': active('replication_lag_seconds'),
+      'expected failover time': active('expected_failover_seconds'),
+    },
   },
   {
     title: 'Time since a member last responded',
@@ -98,6 +101,10 @@ const CLUSTER: readonly Panel[] = [
 
 const GATEWAY: readonly Panel[] = [
   { title: 'Connections', queries: { '{{instance}}': `holdfast_gateway_connections${OWN}` } },
+  {
+    title: 'Sessions delayed by flow control',
+    queries: { 'shard {{shard}}': `sum by (shard) (holdfast_gateway_throttled_sessions${OWN})` },
+  },
   {
     title: 'Sessions that lost their member in 5 minutes',
     queries: { '{{outcome}}': `sum by (outcome) (${recent('gateway_recoveries_total')})` },

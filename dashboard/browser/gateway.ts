@@ -1,4 +1,4 @@
-import { connectionsOf } from '../world/gateway.ts';
+import { connectionsOf, waitingText } from '../world/gateway.ts';
 import { number } from '../world/words.ts';
 import type { World } from '../world/world.ts';
 import { all, byId, write } from './elements.ts';
@@ -24,9 +24,6 @@ export function drawGateway(world: World): void {
   }
   write('endpoint', gateway?.address ?? '–');
   write('read-endpoint', gateway?.readAddress ?? '–');
-  write(
-    'holding',
-    `${waiting === 0 ? 'no' : number(waiting)} ${waiting === 1 ? 'session' : 'sessions'} waiting`,
-  );
-  byId('holding').dataset['holds'] = String(waiting > 0);
+  write('holding', waitingText(gateway, world.expectedFailoverSeconds));
+  byId('holding').dataset['holds'] = String(waiting > 0 || gateway?.throttled !== undefined);
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createMetrics, type GatewayMetrics } from '../../gateway/metrics.ts';
+import { waitingText } from '../world/gateway.ts';
 import { entryOfEpisode, GatewayWatch } from './gateway-watch.ts';
 
 const ZERO = { held: 0, resume: 0, replay: 0, committed: 0, abort: 0, close: 0 };
@@ -60,6 +61,19 @@ test('a long hold is reported when it has an outcome', async () => {
   await poll();
   const { sign, text } = entryOfEpisode((await poll())?.episode ?? ZERO, 0);
   assert.deepEqual([sign, text], ['cut', 'The gateway held 1 statement and closed 1 connection']);
+});
+
+test('adds up the throttled sessions of all gateways and shards', async () => {
+  const { watch, gateways, poll } = watched();
+  gateways[0].throttling.set({ shard: 0 }, 0);
+  await poll();
+  assert.equal(waitingText(watch.view, null), 'no sessions waiting');
+  for (const [shard, { throttling, throttledSessions }] of gateways.entries()) {
+    throttling.set({ shard }, 1);
+    throttledSessions.set({ shard }, 10);
+  }
+  await poll();
+  assert.equal(waitingText(watch.view, 1.3), '20 throttled; failover 1.3 s');
 });
 
 test('a KILL is no episode, and does not add to the next one', async () => {

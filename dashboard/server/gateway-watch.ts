@@ -1,3 +1,4 @@
+import { throttlingIn } from '../../platform/status/throttling.ts';
 import type { GatewayCounts, GatewayView, News } from '../protocol.ts';
 import { connectionsOf, counted, outcomesText } from '../world/gateway.ts';
 import type { Entry } from './event-log.ts';
@@ -15,6 +16,13 @@ const add = (a: GatewayCounts, b: GatewayCounts, factor = 1): GatewayCounts =>
   KEYS.reduce((sum, key) => ({ ...sum, [key]: a[key] + b[key] * factor }), NONE);
 
 const isNone = (counts: GatewayCounts): boolean => KEYS.every((key) => counts[key] === 0);
+
+function throttledIn({ processes }: SeenGateway): Pick<GatewayView, 'throttled'> {
+  const shards = throttlingIn(processes.map(({ metrics }) => metrics ?? ''));
+  return shards.length === 0
+    ? {}
+    : { throttled: shards.reduce((sum, one) => sum + one.sessions, 0) };
+}
 
 /**
  * Follows the metrics of the gateway processes. A hold can be shorter than the polling interval, so
@@ -56,6 +64,7 @@ export class GatewayWatch {
       readAddress: seen.readAddress,
       connections,
       waiting,
+      ...throttledIn(seen),
       counts: this.#total,
     };
     const episode = this.#finishedEpisode(increase, waiting, at);

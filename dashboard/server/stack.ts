@@ -253,10 +253,15 @@ export class WatchedStack {
   }
 
   #operatorNews(): News & { kind: 'operator' } {
-    const { epoch = null, primary = null, decision } = this.#operator ?? {};
+    const {
+      epoch = null,
+      primary = null,
+      decision,
+      expectedFailoverSeconds = null,
+    } = this.#operator ?? {};
     const remedy = decision?.remedy?.replace(/\.$/, '');
     const reason = [decision?.reason, remedy].filter(Boolean).join('. ');
-    return { kind: 'operator', at: Date.now(), epoch, primary, reason };
+    return { kind: 'operator', at: Date.now(), epoch, primary, reason, expectedFailoverSeconds };
   }
 
   /** Tells the parts that are otherwise than before. */

@@ -9,6 +9,20 @@ export const counted = (count: number, noun: string): string =>
 export const connectionsOf = (gateway: GatewayView | null): number =>
   Object.values(gateway?.connections ?? {}).reduce((sum, one) => sum + one, 0);
 
+/** Such as "3 throttled; failover 1.3 s". */
+export function waitingText(gateway: GatewayView | null, failoverSeconds: number | null): string {
+  const { waiting = 0, throttled } = gateway ?? {};
+  if (waiting > 0) return `${counted(waiting, 'session')} waiting`;
+  if (failoverSeconds === null)
+    return throttled === undefined
+      ? 'no sessions waiting'
+      : `${counted(throttled, 'session')} throttled`;
+  const failover = `failover ${failoverSeconds.toFixed(1)} s`;
+  return throttled === undefined
+    ? `expected ${failover}`
+    : `${number(throttled)} throttled; ${failover}`;
+}
+
 /** The outcomes that occurred, such as "2 sessions resumed, 1 transaction replayed". */
 export function outcomesText({ resume, replay, committed, abort, close }: GatewayCounts): string {
   const outcomes = [

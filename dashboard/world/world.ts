@@ -51,6 +51,7 @@ export class World {
   primary: string | null = null;
   /** Why the operator does what it does. */
   reason = '';
+  expectedFailoverSeconds: number | null = null;
   backup: Extract<News, { kind: 'backup' }> | null = null;
   where: Hello['where'] = 'machine';
   /** The ways in which a click can break a part here. */
@@ -89,6 +90,7 @@ export class World {
         return this.#update(news);
       case 'operator':
         Object.assign(this, { epoch: news.epoch, primary: news.primary, reason: news.reason });
+        this.expectedFailoverSeconds = news.expectedFailoverSeconds ?? null;
         return;
       case 'backup':
         this.backup = news;

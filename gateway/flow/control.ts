@@ -54,7 +54,8 @@ export class FlowControl {
   /** @returns undefined if the session need not wait */
   delay(charge: Charge, isInterrupted: () => boolean): Promise<void> | undefined {
     const limit = this.#limit.value;
-    if (limit === undefined || isInterrupted() || this.#share.admits(charge, limit)) return undefined;
+    if (limit === undefined || isInterrupted() || this.#share.admits(charge, limit))
+      return undefined;
     return new Promise((resolve) => this.#share.add({ resolve, isInterrupted }, charge.cost));
   }
 

@@ -11,9 +11,13 @@ FROM performance_schema.replication_connection_status
 WHERE CHANNEL_NAME = '' AND REMAINING_DELAY IS NULL`;
 
 /** Never rejects. @returns undefined if no replica reports that it has applied anything */
-export async function readPositions(replicas: readonly MemberPool[]): Promise<Positions | undefined> {
+export async function readPositions(
+  replicas: readonly MemberPool[],
+): Promise<Positions | undefined> {
   const results = await Promise.all(
-    replicas.map((pool) => pool.run(READ_POSITIONS, [], { deadlineMs: 1000 }).catch(() => undefined)),
+    replicas.map((pool) =>
+      pool.run(READ_POSITIONS, [], { deadlineMs: 1000 }).catch(() => undefined),
+    ),
   );
   const latest = (column: keyof Positions): number =>
     Math.max(0, ...results.map((result) => Number(result?.sets[0]?.[0]?.[column] ?? 0)));

@@ -17,6 +17,7 @@ import { Kube } from '../../operator/kubernetes/client.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import type { RunningStack } from '../running-stack.ts';
 import type { TableRow } from '../status/process.ts';
+import { throttlingIn } from '../status/throttling.ts';
 import type { StatusView } from '../status/view.ts';
 import {
   BACKUP_CONTAINER,
@@ -120,13 +121,16 @@ async function backupStatus(
 /** Why a member's mysqld fails: see charts-ts/scripts/mysql.sh. */
 const READ_PROBLEM = 'cat /run/mysqld/problem';
 const READ_REDIS_ROLE = `. /etc/holdfast/access.sh; redis_cli -p ${PORTS.redis} ROLE | head -n 1`;
+/** A second Node.js process would count against the gateway's memory limit. */
+const READ_GATEWAY_METRICS = `timeout 2 bash -c 'exec 3<>/dev/tcp/127.0.0.1/${PORTS.gatewayMetrics} &&
+  printf "GET /metrics HTTP/1.0\\r\\n\\r\\n" >&3 && cat <&3'`;
 const REDIS_ROLES: Readonly<Record<string, string>> = { master: 'master', slave: 'replica' };
 
 /** What a script prints in each pod of a workload, by name; empty where it fails. */
 async function outputs(
   kube: Kube,
   pods: readonly Pod[],
-  container: 'mysql' | 'redis',
+  container: 'mysql' | 'redis' | 'gateway',
   script: string,
 ): Promise<ReadonlyMap<string, string>> {
   const own = pods.filter((pod) => componentOf(pod) === container);
@@ -151,11 +155,12 @@ async function statusOfAll(kube: Kube): Promise<StatusView> {
   const further = furtherShards(shardsIn(pods)).map((shard) =>
     kube.in(shardNamespace(kube.namespace, shard)),
   );
-  const [record, first, ...others] = await Promise.all([
+  const [record, gateways, first, ...others] = await Promise.all([
     // The user may lack the permission to read ConfigMaps.
     recordStore(kube)
       .read()
       .catch(() => undefined),
+    outputs(kube, pods, WORKLOADS.gateway, READ_GATEWAY_METRICS),
     status(kube, pods),
     ...further.map((own) =>
       podsIn(own)
@@ -163,7 +168,12 @@ async function statusOfAll(kube: Kube): Promise<StatusView> {
         .catch((error: Error) => error),
     ),
   ]);
-  const view = { ...first, ...operationStatus(record?.value) };
+  const throttling = throttlingIn([...gateways.values()]);
+  const view = {
+    ...first,
+    ...(throttling.length > 0 && { throttling }),
+    ...operationStatus(record?.value),
+  };
   if (others.length === 0) return view;
   return { ...view, shards: await shardViews(kube, [first, ...others]) };
 }

@@ -35,6 +35,7 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
       headLine(status),
       ...decisionLines(operator),
       ...backupLines(status),
+      ...flowLines(status),
       ...(status.operation ? printableLines(describeOperation(status.operation)).split('\n') : []),
       ...(status.virtualIp === undefined ? [] : [virtualIpLine(status.virtualIp)]),
     ],
@@ -109,6 +110,20 @@ function backupLines({ backup }: StatusView): readonly string[] {
         `point-in-time recovery from ${from.slice(0, 19)}Z to ${ago(until)}`;
   const text = `backup: ${range}${work === null ? '' : `; ${work}`}`;
   return [text, ...(problem === null ? [] : [styleText('red', problem)])];
+}
+
+function flowLines({ operator, throttling = [], shards }: StatusView): readonly string[] {
+  const seconds = operator?.expectedFailoverSeconds;
+  return [
+    ...(typeof seconds === 'number' ? [`expected failover time: ${seconds.toFixed(1)} s`] : []),
+    ...throttling.map(({ shard, sessions }) =>
+      styleText(
+        'yellow',
+        `flow control: throttling writes${shards === undefined ? '' : ` on shard ${shard}`} because no replica ` +
+          `keeps up; ${sessions} ${sessions === 1 ? 'session' : 'sessions'} delayed`,
+      ),
+    ),
+  ];
 }
 
 const memberLines = (operator: OperatorView): readonly string[] =>

@@ -4,6 +4,7 @@ import type { KeylessTable } from '../../operator/decide/inspection.ts';
 import type { EventView, MemberView, OperatorView } from '../../operator/view.ts';
 import type { VirtualIpView } from '../../servers/keepalived/status.ts';
 import type { TableRow, ProcessView } from './process.ts';
+import type { Throttling } from './throttling.ts';
 
 /** Where applications connect. */
 export interface GatewayAddress {
@@ -42,6 +43,8 @@ export interface StackStatus {
   readonly databaseOnly?: true;
   /** Undefined without a gateway. */
   readonly gateway?: GatewayAddress;
+  /** Of all shards. Undefined while flow control limits none. */
+  readonly throttling?: readonly Throttling[];
   readonly dataDir: string;
   readonly basePort: number;
   readonly pid: number;
@@ -80,7 +83,13 @@ export interface StatusView
     Partial<
       Pick<
         StackStatus,
-        'url' | 'databaseOnly' | 'gateway' | 'readySeconds' | 'stopping' | 'operation'
+        | 'url'
+        | 'databaseOnly'
+        | 'gateway'
+        | 'readySeconds'
+        | 'stopping'
+        | 'operation'
+        | 'throttling'
       >
     > {
   /** On Kubernetes. */

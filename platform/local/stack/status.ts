@@ -1,10 +1,11 @@
 import type { BackupView } from '../../../backup/status.ts';
-import { fetchJson } from '../../../common/http.ts';
+import { ask, fetchJson } from '../../../common/http.ts';
 import { LOOPBACK } from '../../../common/names.ts';
 import type { VirtualIpSettings } from '../../../config/sections/virtual-ip.ts';
 import type { MemberView, OperatorView, EventView } from '../../../operator/view.ts';
 import type { VirtualIpView } from '../../../servers/keepalived/status.ts';
 import type { ProcessStatus, ProcessView } from '../../status/process.ts';
+import { throttlingIn } from '../../status/throttling.ts';
 import type { StackStatus } from '../../status/view.ts';
 import { askRedis, type Question } from '../redis/ask.ts';
 import type { SupervisorEvent } from '../supervisor/supervisor.ts';
@@ -20,6 +21,8 @@ export interface KnownStatus extends Omit<StackStatus, Learned> {
 
 const EVENTS_SHOWN = 100;
 const STATUS_TIMEOUT_MS = 1000;
+/** A frozen gateway must not hold up the status for long. */
+const GATEWAY_TIMEOUT_MS = 300;
 
 /**
  * Adds what the other processes say to what the supervisor knows.
@@ -31,10 +34,11 @@ export async function wholeStatus(
   virtualIpSettings?: VirtualIpSettings,
 ): Promise<StackStatus> {
   const running = known.processes.filter(({ pid }) => pid !== null);
-  const [operator, backup, vrrp, redisRoles] = await Promise.all([
+  const [operator, backup, vrrp, throttling, redisRoles] = await Promise.all([
     statusOf<OperatorView>(running.find(({ kind }) => kind === 'operator')),
     statusOf<BackupView>(running.find(({ kind }) => kind === 'backup')),
     observeVirtualIp(virtualIpSettings, known.processes),
+    Promise.all(running.filter(({ kind }) => kind === 'gateway').map(metricsOf)).then(throttlingIn),
     Promise.all(
       running
         .filter(({ kind }) => kind === 'redis')
@@ -65,9 +69,16 @@ export async function wholeStatus(
     operator,
     ...(hasBackups ? { backup } : {}),
     ...(vrrp && { virtualIp: vrrp.view }),
+    ...(throttling.length > 0 && { throttling }),
     events,
   };
 }
+
+const metricsOf = ({ port }: ProcessStatus): Promise<string> =>
+  ask(port, { method: 'GET', path: '/metrics' }, AbortSignal.timeout(GATEWAY_TIMEOUT_MS)).then(
+    ({ body }) => body,
+    () => '',
+  );
 
 async function statusOf<T>(process: ProcessStatus | undefined): Promise<T | null> {
   if (process === undefined) return null;

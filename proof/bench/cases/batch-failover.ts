@@ -23,7 +23,12 @@ const SETUP = [
 type Figures = Readonly<Record<'pauseMs' | 'lag' | 'batches' | 'light' | 'slowestMs', number>>;
 
 /** Client 0 is the light writer. Each write adds its duration to `latencies`. */
-async function write(connection: Connection, client: number, latencies: number[], stop: AbortSignal): Promise<void> {
+async function write(
+  connection: Connection,
+  client: number,
+  latencies: number[],
+  stop: AbortSignal,
+): Promise<void> {
   const range = [(client - 1) * ROWS + 1, client * ROWS];
   while (!stop.aborted) {
     const began = performance.now();
@@ -33,11 +38,18 @@ async function write(connection: Connection, client: number, latencies: number[]
   }
 }
 
-async function loadAndKill({ testBed, seconds, signal }: BenchContext, connections: readonly Connection[]): Promise<Figures> {
+async function loadAndKill(
+  { testBed, seconds, signal, say }: BenchContext,
+  connections: readonly Connection[],
+): Promise<Figures> {
   const { stack: running } = await stack(testBed);
   const [light, batches]: [number[], number[]] = [[], []];
   const stop = new AbortController();
-  const writing = Promise.all(connections.map((one, client) => write(one, client, client === 0 ? light : batches, stop.signal)));
+  const writing = Promise.all(
+    connections.map((one, client) =>
+      write(one, client, client === 0 ? light : batches, stop.signal),
+    ),
+  );
   await Promise.race([writing, sleep(seconds * 1000, undefined, { signal })]);
   const before = {
     batches: batches.length / seconds,
@@ -47,12 +59,17 @@ async function loadAndKill({ testBed, seconds, signal }: BenchContext, connectio
   const name = await primaryOf(running, signal);
   const [primary, operator] = await Promise.all([running.process(name), running.operator()]);
   if (primary === null || operator === null) throw new Error('The stack failed before the kill.');
-  const lags = operator.members.filter((one) => one.name !== name).map((one) => one.lagSeconds ?? 0);
+  const lags = operator.members
+    .filter((one) => one.name !== name)
+    .map((one) => one.lagSeconds ?? 0);
   light.length = 0;
+  const killedAt = Date.now();
   process.kill(primary.pid, 'SIGKILL');
   await primaryMovedFrom({ stack: running, signal }, name, 500);
   stop.abort();
   await writing;
+  for (const { at, text } of (await running.operator())?.events ?? [])
+    if (Date.parse(at) >= killedAt) say(`${Date.parse(at) - killedAt} ms: ${text}`);
   return { ...before, lag: Math.min(...lags), pauseMs: Math.max(...light) };
 }
 
@@ -64,7 +81,11 @@ async function measure(context: BenchContext, port: number): Promise<readonly Ro
   const runs: Figures[] = [];
   for (let run = 1; run <= pairs; run += 1) {
     say(`run ${run} of ${pairs}`);
-    const connections = await Promise.all(Array.from({ length: CLIENTS + 1 }, () => connectSql({ ...login, allowPublicKeyRetrieval: true })));
+    const connections = await Promise.all(
+      Array.from({ length: CLIENTS + 1 }, () =>
+        connectSql({ ...login, allowPublicKeyRetrieval: true }),
+      ),
+    );
     try {
       for (const sql of SETUP) await connections[0]?.query(sql);
       runs.push(await loadAndKill(context, connections));
@@ -75,7 +96,11 @@ async function measure(context: BenchContext, port: number): Promise<readonly Ro
   }
   const all = (figure: keyof Figures): readonly number[] => runs.map((one) => one[figure]);
   return [
-    rowOf('writes resume after', 'ms', all('pauseMs'), { what: 'limit', values: runs.map(() => TARGET_MS), target: ['≤', 1] }),
+    rowOf('writes resume after', 'ms', all('pauseMs'), {
+      what: 'limit',
+      values: runs.map(() => TARGET_MS),
+      target: ['≤', 1],
+    }),
     rowOf('lag at the kill', 's', all('lag')),
     rowOf('batch job', 'transactions/s', all('batches')),
     rowOf('light writer', 'transactions/s', all('light')),
@@ -93,7 +118,9 @@ export const batchFailoverUnthrottled: Case = {
   name: 'batch-failover-off',
   says: 'batch-failover without flow control',
   run: async (context) => {
-    const { port } = await startLoneGateway(context.testBed, 60, { GATEWAY_FLOW_CONTROL_SECONDS: '0' });
+    const { port } = await startLoneGateway(context.testBed, 60, {
+      GATEWAY_FLOW_CONTROL_SECONDS: '0',
+    });
     return measure(context, port);
   },
 };

@@ -5,7 +5,12 @@ import { findSysbench } from '../../../platform/local/programs/programs.ts';
 import type { LoadResult } from '../load/result.ts';
 import { rowOf, type Row } from '../results.ts';
 import { alternate, type BenchContext, type Case, type Subject } from '../rounds.ts';
-import { APPLICATION, application, startHaproxy, startLoneGateway } from '../servers/application.ts';
+import {
+  APPLICATION,
+  application,
+  startHaproxy,
+  startLoneGateway,
+} from '../servers/application.ts';
 
 const THREADS = 4;
 const ROWS = 10_000;
@@ -44,10 +49,15 @@ function resultOf(report: string): LoadResult {
 }
 
 /** Creates sysbench's table. @returns makes the subject for a port */
-async function prepare(context: BenchContext, workload: string): Promise<(what: string, port: number) => Subject> {
+async function prepare(
+  context: BenchContext,
+  workload: string,
+): Promise<(what: string, port: number) => Subject> {
   const { gatewayPort } = await application(context.testBed);
   // The gateway's login fills the primary's authentication cache for direct connections.
-  await context.testBed.part('sysbench', () => sysbench(context, gatewayPort, ['oltp_read_write', 'prepare']));
+  await context.testBed.part('sysbench', () =>
+    sysbench(context, gatewayPort, ['oltp_read_write', 'prepare']),
+  );
   return (what, port) => ({
     what,
     run: async (seconds) => {
@@ -99,8 +109,19 @@ export const flowControlCost: Case = {
     const subject = await prepare(context, 'oltp_read_write');
     const on = await startLoneGateway(context.testBed, 61);
     const off = await startLoneGateway(context.testBed, 62, { GATEWAY_FLOW_CONTROL_SECONDS: '0' });
-    const results = await alternate([subject('with flow control', on.port), subject('without', off.port)], context);
-    const [limited = [], values = []] = results.map((runs) => runs.map(({ perSecond }) => perSecond));
-    return [rowOf('with flow control', 'transactions/s', limited, { what: 'without', values, target: ['≥', 0.97] })];
+    const results = await alternate(
+      [subject('with flow control', on.port), subject('without', off.port)],
+      context,
+    );
+    const [limited = [], values = []] = results.map((runs) =>
+      runs.map(({ perSecond }) => perSecond),
+    );
+    return [
+      rowOf('with flow control', 'transactions/s', limited, {
+        what: 'without',
+        values,
+        target: ['≥', 0.97],
+      }),
+    ];
   },
 };

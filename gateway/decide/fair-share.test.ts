@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { FairShare } from './fair-share.ts';
+
+/** The delay of each cost at a limit of 10,000 a second. */
+function delays(costs: readonly number[], eachTick?: (share: FairShare<number>) => void) {
+  const share = new FairShare<number>();
+  const result: number[] = [];
+  for (const [index, cost] of costs.entries()) share.add(index, cost);
+  for (let ms = 10; share.waiting.size > 0; ms += 10) {
+    eachTick?.(share);
+    for (const index of share.advance(10, 10_000)) result[index] = ms;
+  }
+  return result;
+}
+
+test('waiters share the limit equally', () => {
+  assert.deepEqual(delays([3000, 1000]), [400, 200]);
+});
+
+test('a huge commit waits five seconds, and does not hold up others', () => {
+  assert.deepEqual(delays([1e9, 100]), [5000, 20]);
+});
+
+test('small commits go first, but cannot starve a large one or exceed the limit', () => {
+  let admitted = 0;
+  const flood = (share: FairShare<number>): void => {
+    while (share.admits({ cost: 10, sinceMs: 1 }, 10_000)) admitted += 10;
+  };
+  assert.deepEqual(delays([5000], flood), [1000]);
+  assert.equal(admitted, 7450);
+});
+
+test('a light writer is admitted at any limit', () => {
+  const share = new FairShare();
+  assert.equal(share.admits({ cost: 11, sinceMs: 110 }, 1), true);
+  assert.equal(share.admits({ cost: 11, sinceMs: 1 }, 1), false);
+});
