@@ -30,6 +30,11 @@ export const EVENT_CODES = {
   BACKLOG_RECEIVED: info('A lagging replica has received its backlog of transactions.'),
   APPLIER_FAILED: warning('The applier thread of a replica has stopped with an error.'),
   ERRANT_TRANSACTIONS: warning('A member has transactions that the primary never had.'),
+  REWIND_RESTART: info('An old primary with hung commits is killed, so that it can be rewound.'),
+  REWIND_STARTED: info(
+    'An old primary drops unacknowledged commits. The text says where they are saved.',
+  ),
+  REWIND_SKIPPED: info('A crashed member cannot be rewound safely, and may need a re-seed.'),
   BINLOGS_PURGED: info('A member needs transactions that the primary has purged.'),
   REPAIR_POSTPONED: warning(
     'The repair of a member failed or is not yet safe, and will be retried.',

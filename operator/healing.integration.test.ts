@@ -3,7 +3,6 @@ import { beforeEach, test } from 'node:test';
 import { parseGtidSet, subtract } from '../common/gtid.ts';
 import { FENCED_HOST, promisedEpochHost } from '../common/names.ts';
 import { outcomeOf } from '../gateway/testing/queries.ts';
-import { untilCommitHangs } from '../testing/replication.ts';
 import type { TestMember } from '../testing/servers.ts';
 import {
   anotherPrimary,
@@ -14,8 +13,10 @@ import {
   wellAgain,
   writeInto,
 } from './testing/cluster.ts';
+import { hangCommits } from './testing/hung-commits.ts';
 import { readKeptBinlogs } from './testing/kept-binlogs.ts';
 import { clientOf, rowsOn, sameEverywhere, startLoad, write } from './testing/load.ts';
+import { valueOnEach } from './testing/root.ts';
 import {
   cluster,
   insertOn,
@@ -30,6 +31,7 @@ import {
 } from './testing/shared-cluster.ts';
 
 const LIMIT = { timeout: 150_000 };
+const INSERT_HUNG = "INSERT INTO holdfast.probe (value) VALUES ('hung')";
 
 /** What has happened in this test so far. */
 let texts: () => string;
@@ -52,23 +54,20 @@ async function fenceByHand(members: readonly TestMember[], epoch: number): Promi
     );
 }
 
-test('a commit that hangs on an old primary fails, and is saved for a person', LIMIT, async () => {
+test('an old primary is re-seeded if a hung commit cannot be rolled back', LIMIT, async () => {
   const old = primary();
   await operator.stop();
   await fenceByHand(replicas(old), 2);
-  const client = await clientOf(old);
-  const hung = outcomeOf(write(client, 'hung'));
-  const observer = await old.connect('operator');
-  await untilCommitHangs(observer);
-  await observer.end();
+  // MySQL logs a DROP that does nothing without an XID.
+  const [hung] = await hangCommits(old, [], [INSERT_HUNG, 'DROP TABLE IF EXISTS holdfast.none']);
   replaceOperator();
   await anotherPrimary(operator, old.name);
   assert.notEqual(await hung, 'ok');
   await wellAgain(operator, 60_000);
   assert.match(texts(), /A new primary is needed: an earlier failover was interrupted/);
   const steps = [
-    `${old.name} demoted`,
-    `${old.name} is errant: it has 1 transaction `,
+    `${old.name} starts without a rewind: crash recovery cannot roll back`,
+    `${old.name} is errant: it has 2 transactions `,
     `${old.name} was re-seeded`,
   ];
   assert.match(texts(), new RegExp(steps.join('[\\s\\S]*')));
@@ -81,7 +80,7 @@ test('mysqlbinlog can read the errant transaction after the data is replaced', L
     ({ code }) => code === 'ERRANT_TRANSACTIONS_SAVED',
   );
   const errant = /for a week: (\S+)$/.exec(saved?.text ?? '')?.[1] ?? '';
-  assert.match(errant, /^[0-9a-f-]{36}:\d+$/);
+  assert.match(errant, /^[0-9a-f-]{36}:\d+-\d+$/);
   const kept = parseGtidSet(await keptBy(cluster.member(saved?.member ?? '')));
   assert.equal(subtract(parseGtidSet(errant), kept).size, 0);
 });
@@ -92,6 +91,35 @@ test('a member with replaced data has a new server_uuid', LIMIT, () => {
   const member =
     operator.context.journal.events.find(({ code }) => code === 'RESEED_COMPLETED')?.member ?? '';
   assert.equal(cluster.member(member).prepared?.reseeded, true);
+});
+
+test('an old primary drops its hung commits, and rejoins without a clone', LIMIT, async () => {
+  const old = primary();
+  await old.run('CREATE TABLE holdfast.altered (id INT PRIMARY KEY)');
+  await insertOn(old, 'before-the-rewind');
+  await operator.stop();
+  await fenceByHand(replicas(old), (epochOf(operator) ?? 0) + 1);
+  const outcomes = await hangCommits(
+    old,
+    [],
+    [
+      INSERT_HUNG,
+      "SET gtid_next = 'AUTOMATIC:gw0_1'; DELETE FROM holdfast.probe ORDER BY id LIMIT 1",
+      `SET binlog_transaction_compression = OFF; ${INSERT_HUNG}`,
+      'ALTER TABLE holdfast.altered ADD COLUMN dropped INT, ALGORITHM = COPY',
+    ],
+  );
+  replaceOperator();
+  await anotherPrimary(operator, old.name);
+  assert.equal((await Promise.all(outcomes)).includes('ok'), false);
+  await wellAgain(operator, 60_000);
+  assert.match(texts(), /drops 4 unacknowledged transactions, saved in its directory binlogs-kept/);
+  assert.doesNotMatch(texts(), /errant|Re-seeding/);
+  assert.match(await readKeptBinlogs(old), /ADD COLUMN dropped/);
+  await sameEverywhere(cluster.members);
+  assert.deepEqual([...(await rowsOn(old))], [['before-the-rewind', 1]]);
+  const columns = "SELECT COUNT(*) FROM information_schema.columns WHERE table_name = 'altered'";
+  assert.deepEqual((await valueOnEach(cluster.members, columns)).map(Number), [1, 1, 1]);
 });
 
 test('a frozen primary is replaced, and demoted when it thaws', LIMIT, async () => {

@@ -2,6 +2,7 @@ import { AbandonedError, forTask, RefusedError, type Context } from './act/conte
 import { failover } from './act/failover.ts';
 import { firstStart } from './act/first-start.ts';
 import { Repairs } from './act/repairs.ts';
+import { Rewinds } from './act/rewind.ts';
 import { RequestError } from './api-error.ts';
 import { decide } from './decide/decide.ts';
 import type { Decision, Failover } from './decide/decision.ts';
@@ -27,6 +28,7 @@ export type Decided = Decision & { readonly at: string };
 export class ControlLoop {
   readonly repairs: Repairs;
   readonly #context: Context;
+  readonly #rewinds: Rewinds;
   #decided: Decided | undefined;
   #stopped = false;
   #running = false;
@@ -43,6 +45,7 @@ export class ControlLoop {
 
   constructor(context: Context) {
     this.#context = context;
+    this.#rewinds = new Rewinds(context);
     this.repairs = new Repairs(context, () => this.nudge());
   }
 
@@ -99,6 +102,7 @@ export class ControlLoop {
   }
 
   async #act(decision: Decision, { members }: ClusterObservation): Promise<void> {
+    if (decision.kind === 'nothing' || decision.kind === 'repair') this.#rewinds.poll(members);
     switch (decision.kind) {
       case 'nothing':
       case 'wait':

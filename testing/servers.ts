@@ -7,6 +7,7 @@ import type { Program } from '../common/run.ts';
 import { findPrograms, type Programs } from '../platform/local/programs/programs.ts';
 import type { Account, Passwords } from '../servers/mysql/accounts.ts';
 import { memberFolder, type MemberFolder } from '../servers/mysql/files.ts';
+import { killOnRequest, type Peers } from '../servers/mysql/rewind.ts';
 import type { MemberSettings } from '../servers/mysql/settings.ts';
 import {
   prepareMember,
@@ -80,6 +81,8 @@ export class TestMember {
   readonly adminPort: number;
   readonly folder: MemberFolder;
   readonly dataDir: string;
+  /** Without them it is never rewound. */
+  peers: Peers | undefined;
   readonly #server: ServerProcess;
   readonly #log: string;
   readonly #start: MemberStart;
@@ -192,9 +195,12 @@ export class TestMember {
   };
 
   async #spawn(): Promise<PreparedMember> {
-    const prepared = await prepareMember(this.#start);
+    const prepared = await prepareMember({ ...this.#start, peers: this.peers });
     this.#events = [...this.#events, ...prepared.events];
     this.#server.spawn(prepared.argv, prepared.env);
+    const over = new AbortController();
+    void this.ended.then(() => over.abort());
+    void killOnRequest(this.folder, this.pid, over.signal);
     return prepared;
   }
 }

@@ -37,7 +37,7 @@ const RELEASE_FILES: readonly string[] = [
   'platform/kubernetes/databases.*',
   'platform/kubernetes/doctor/*',
   'proof/{bench,conformance,site,workloads}/**',
-  'proof/drills/{alerts,upgrade}/**',
+  'proof/drills/{alerts,rewind,upgrade}/**',
   'proof/drills/shards/operating.*',
 ];
 

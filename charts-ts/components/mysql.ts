@@ -129,6 +129,7 @@ export const mysqlFiles = (settings: Settings): Record<string, string> => ({
   'mysql-files.sh': shared('files.sh'),
   'mysql-prestop.sh': script('mysql-prestop.sh'),
   'mysql-ready.sh': script('mysql-ready.sh'),
+  'mysql-rewind.sh': shared('rewind.sh'),
   'mysql.sh': script('mysql.sh'),
 });
 

@@ -14,6 +14,7 @@ say() { printf 'holdfast: %s\n' "$*" >&2; }
 . "$settings/accounts.sh"
 . "$settings/mysql-files.sh"
 . "$settings/mysql-damage.sh"
+. "$settings/mysql-rewind.sh"
 
 # --- stopping ---
 
@@ -99,10 +100,11 @@ prepare() {
   accounts >"$run/accounts.sql" || return 1
   # A killed mysqld leaves the lock. The next one would respect it if another process has the pid.
   rm -f "$run/mysqld.sock" "$run/mysqld.sock.lock"
+  rewind "$POD_NAME"
   prepare_start "$run/first-start.sql"
 }
 
-# --- when mysqld fails: what mysql-damage.sh needs ---
+# --- when mysqld fails: what mysql-damage.sh and mysql-rewind.sh need ---
 
 peers=
 for member in $MEMBERS; do [ "$member" = "$POD_NAME" ] || peers="$peers $member"; done
@@ -154,6 +156,12 @@ kill_when_damaged() {
   done
 }
 
+kill_on_request() {
+  until [ -e "$kill_request" ]; do sleep 1; done
+  say "killing mysqld for a rewind, as the operator has requested"
+  kill -KILL "$mysqld_pid"
+}
+
 # --- the slow query log ---
 
 # mysqld writes it only to a regular file, which my.cnf names. tail copies that to the pod's log.
@@ -180,6 +188,8 @@ start_mysqld() {
   # Without the pipe of hold_pipe, for which the next pod would wait.
   kill_when_damaged 9>&- &
   watcher_pid=$!
+  kill_on_request 9>&- &
+  killer_pid=$!
 }
 
 # Returns mysqld's exit code. Does not return when the pod is stopped.
@@ -193,8 +203,8 @@ run_mysqld() {
     kill -0 "$mysqld_pid" 2>/dev/null || break
   done
   mysqld_pid=
-  kill -KILL "$watcher_pid"
-  wait "$watcher_pid" "$tee_pid" 2>/dev/null
+  kill -KILL "$watcher_pid" "$killer_pid" 2>/dev/null
+  wait "$watcher_pid" "$killer_pid" "$tee_pid" 2>/dev/null
   return "$code"
 }
 

@@ -11,6 +11,8 @@ export interface TaggedGtid {
   readonly number: number;
   /** Commit time on the primary, microseconds since 1970. */
   readonly committedAtUs: number;
+  /** Bytes of all events of the transaction. */
+  readonly length: number;
 }
 
 const FIELD = {
@@ -22,6 +24,7 @@ const FIELD = {
   sequenceNumber: 5,
   immediateCommitTime: 6,
   originalCommitTime: 7,
+  transactionLength: 8,
 } as const;
 
 const UUID_BYTES = 16;
@@ -79,5 +82,7 @@ export function decodeTaggedGtid(body: Buffer): TaggedGtid {
   const immediate = message.field(FIELD.immediateCommitTime).unsigned();
   // Only a replica's binlog has both times.
   const hasOriginal = Number(message.unsigned()) === FIELD.originalCommitTime;
-  return { uuid, tag, number, committedAtUs: Number(hasOriginal ? message.unsigned() : immediate) };
+  const committedAtUs = Number(hasOriginal ? message.unsigned() : immediate);
+  if (hasOriginal) message.field(FIELD.transactionLength);
+  return { uuid, tag, number, committedAtUs, length: Number(message.unsigned()) };
 }

@@ -91,12 +91,17 @@ export async function closeQuickly(
   const control = controlOf(context, name);
   await closeClients(context, control);
   if ((await control.status()).waiting > 0) return demote(context, name);
+  return (await tryReadOnly(control)) ? 'closed' : demote(context, name);
+}
+
+/** @returns false if a commit or a locked table is still in the way after a second */
+export async function tryReadOnly(control: MemberControl): Promise<boolean> {
   try {
     await becomeReadOnly(control, 1);
-    return 'closed';
+    return true;
   } catch (error) {
     if (errnoOf(error) !== ER_LOCK_WAIT_TIMEOUT) throw error;
-    return await demote(context, name);
+    return false;
   }
 }
 

@@ -3,6 +3,7 @@ import { compare } from '../decide/compare.ts';
 import { remedyFor } from '../decide/findings.ts';
 import type { UnloggedMark } from '../decide/inspection.ts';
 import { answering, type MemberStatus } from '../decide/observation.ts';
+import { withoutRewound } from '../decide/rewind.ts';
 import { declaredOnly, isHeld, isProtected, markFor } from '../decide/unlogged.ts';
 import { writeMark } from '../mysql/unlogged-mark.ts';
 import { controlOf, type Context } from './context.ts';
@@ -67,7 +68,9 @@ export async function whyHold(
   let own = await holdIfNeeded(context, member);
   const theirs = await readPrimary(context, primary);
   const comparison = compare(own, theirs);
-  const unsaved = comparison.kind === 'errant' && intersection(comparison.errant, own.purged);
+  const unsaved =
+    comparison.kind === 'errant' &&
+    withoutRewound(intersection(comparison.errant, own.purged), own.serverUuid);
   if (unsaved !== false && unsaved.size > 0 && own.mark.state === 'none' && !own.isGivenUp) {
     const mark = heldFor(
       own,

@@ -4,6 +4,7 @@ import { controlOf, forTask, type Context } from './context.ts';
 import { detach, stopWrites } from './demote.ts';
 import { declareGtids, giveUpForGap, holdIfNeeded, releaseHold } from './hold.ts';
 import { rejoin } from './rejoin.ts';
+import { killIfHung } from './rewind.ts';
 
 /** Pause after the first failure, ms. It doubles with each further one, up to the longest. */
 const [FIRST_PAUSE_MS, LONGEST_PAUSE_MS] = [250, 60_000];
@@ -98,7 +99,7 @@ export class Repairs {
     }
   }
 
-  #repair({ member, action }: Repair, primary: string, signal: AbortSignal): Promise<void> {
+  async #repair({ member, action }: Repair, primary: string, signal: AbortSignal): Promise<void> {
     const context = forTask(this.#context, signal);
     const report = (text: string): void => {
       const running = this.#running.get(member);
@@ -106,6 +107,7 @@ export class Repairs {
     };
     switch (action) {
       case 'rejoin':
+        if (await killIfHung(context, member)) return;
         return rejoin(context, { member, primary, signal, report });
       case 'detach':
         return detach(context, member);

@@ -1,4 +1,5 @@
 import { parseGtidSet } from '../../common/gtid.ts';
+import { isSameLineage, lineageOf } from '../../common/lineage.ts';
 import { EPOCH_CHANNEL, EPOCH_TABLE, OLD_EPOCH_TABLE, USERS } from '../../common/names.ts';
 import type { EpochPromise, MemberStatus } from '../decide/observation.ts';
 import { isElsewhere } from './epoch-row.ts';
@@ -165,8 +166,7 @@ export const promiserOf = (serverUuid: string): string =>
   serverUuid.replaceAll('-', '').toLowerCase();
 
 /** SOURCE_USER of a member that is marked as errant. Seven digits go, to stay at 32 characters. */
-export const errantPromiserOf = (serverUuid: string): string =>
-  promiserOf(serverUuid).replace(/^(.{8}).{7}/, `${ERRANT}$1`);
+export const errantPromiserOf = (serverUuid: string): string => ERRANT + lineageOf(serverUuid);
 
 const ERRANT = 'errant-';
 
@@ -231,7 +231,7 @@ function readPromise(raw: RawStatus): EpochPromise | undefined {
   const { promise, serverUuid } = raw;
   const [, epoch, lastCopy] = PROMISED.exec(promise?.host ?? '') ?? [];
   if (epoch === undefined) return undefined;
-  const own = promise?.user === promiserOf(serverUuid) || isMarkedErrant(raw);
+  const own = isSameLineage(promise?.user ?? '', promiserOf(serverUuid)) || isMarkedErrant(raw);
   return { epoch: Number(epoch), own, isLastCopy: own && lastCopy !== undefined };
 }
 

@@ -1,3 +1,4 @@
+import { isSameLineage } from '../../common/lineage.ts';
 import type { UnloggedMark } from '../decide/inspection.ts';
 import { FOREIGN_ROWS, NO_MARK } from '../decide/unlogged.ts';
 
@@ -27,7 +28,7 @@ export function readMark(text: string, serverUuid: string): UnloggedMark {
   const [stored, origin = '', seen = '', generation = '', cause = ''] = text.split(SEPARATOR);
   const state = STATES.find((one) => one === stored) ?? 'held';
   const mark = { state, origin, seen, generation, cause };
-  if (origin === serverUuid) return mark;
+  if (isSameLineage(origin, serverUuid)) return { ...mark, origin: serverUuid };
   // The donor's clock is not this member's.
   const copy = { ...mark, seen: '' };
   if (state === 'none' || state === 'keep') return copy;

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { pino } from 'pino';
 import type { Passwords } from '../../servers/mysql/accounts.ts';
 import { temporaryDirectory } from '../../testing/directory.ts';
-import { startMembers, type TestMember } from '../../testing/servers.ts';
+import { startMembers, testPrograms, type TestMember } from '../../testing/servers.ts';
 import { decide } from '../decide/decide.ts';
 import { highestRow } from '../decide/epoch.ts';
 import { servingPrimary } from '../decide/roles.ts';
@@ -42,7 +42,12 @@ export async function startCluster(count = 3): Promise<TestCluster> {
   const operators: Operator[] = [];
   const down = new Set<string>();
   const over = new AbortController();
-  for (const member of servers.members) void keepUp(member, down, over.signal);
+  const { mysql } = await testPrograms();
+  for (const member of servers.members) {
+    const adminPorts = servers.members.filter((one) => one !== member).map((one) => one.adminPort);
+    member.peers = { mysql, adminPorts, password: servers.passwords.supervisor };
+    void keepUp(member, down, over.signal);
+  }
   const member = (name: string): TestMember =>
     servers.members.find((one) => one.name === name) ?? assert.fail(`There is no member ${name}`);
   const notices = new Map<string, MemberNotice>();

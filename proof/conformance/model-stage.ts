@@ -34,7 +34,10 @@ export class ModelStage implements Stage {
       initialised: true,
       watchStatement: () => undefined,
     });
-    for (const member of this.#world.members) member.startSoon();
+    for (const member of this.#world.members) {
+      member.rewinds = false;
+      member.startSoon();
+    }
     const process = newProcess('conformance');
     this.open = simulatedSessions(this.#world, { process, host: HOST.operators });
     this.context = assemble({

@@ -28,6 +28,8 @@ export interface RealStage extends Stage {
 export async function startRealStage(): Promise<RealStage> {
   const cluster = await startCluster();
   const { members, passwords } = cluster;
+  // No control loop runs here, so a killed primary would wait for its order in vain.
+  for (const member of members) member.peers = undefined;
   const login = { user: USERS.operator, password: passwords.operator };
   const serviceLogin = { user: USERS.service, password: passwords.service };
   const { context } = assemble({

@@ -18,6 +18,11 @@ export interface Disk {
   log: Transaction[];
   purgedUntil: number;
   purged: Gtids;
+  /** Where the file that mysqld began at its last start begins in `log`. */
+  lastLogFrom: number;
+  /** mysqld did not close that file, and has not started since. */
+  awaitsRecovery: boolean;
+  isKillRequested: boolean;
   /** What came with a CLONE. */
   base: readonly Transaction[];
   /** Everything that is committed. */
@@ -52,6 +57,9 @@ export function emptyDisk(uuid = ''): Disk {
     log: [],
     purgedUntil: 0,
     purged: new Gtids(),
+    lastLogFrom: 0,
+    awaitsRecovery: false,
+    isKillRequested: false,
     base: [],
     executed: new Gtids(),
     content: new Set(),
@@ -105,6 +113,8 @@ export function commitTo(disk: Disk, transaction: Transaction): void {
  * not.
  */
 export function recover(disk: Disk): void {
+  disk.lastLogFrom = disk.log.length;
+  disk.awaitsRecovery = disk.isKillRequested = false;
   for (const transaction of disk.log)
     if (!disk.content.has(transaction)) commitTo(disk, transaction);
 }

@@ -2,6 +2,7 @@ import { emptyDisk, recover, type Disk } from './disk.ts';
 import { Gtids } from './gtids.ts';
 import type { Mysqld, World, Member } from './model.ts';
 import { SimulatedMysqld } from './mysqld.ts';
+import { Rewind } from './rewind.ts';
 import { newModel } from './timeline.ts';
 import { type Transaction, copies, shortUuid, uuidOf } from './transaction.ts';
 
@@ -40,6 +41,7 @@ export class SimulatedMember implements Member {
   clockJump: { readonly at: number; readonly by: number } = { at: -1, by: 0 };
   applyMs = 1;
   version = '9.7.4';
+  rewinds = true;
   isForgetful = false;
   getsIncomplete = false;
   cloning = false;
@@ -54,6 +56,7 @@ export class SimulatedMember implements Member {
   #isFresh = false;
   #generation = 0;
   #starting = false;
+  #rewind: Rewind | undefined;
   /** Hosts that were refused since it runs no more. */
   readonly #refused = new Set<number>();
   readonly world: World;
@@ -120,15 +123,23 @@ export class SimulatedMember implements Member {
     const wait =
       Math.max(random.between(...AGAIN_MS), this.downUntil - timeline.now) +
       (this.#isFresh ? random.between(...FIRST_START_MS) : 0);
-    timeline.after(wait + random.between(...LISTENS_MS), () => {
+    const listensMs = random.between(...LISTENS_MS);
+    const listen = (): void => {
       this.#starting = false;
       if (this.downUntil > timeline.now) this.startSoon();
       else if (!this.isUp) this.start();
+    };
+    if (!Rewind.isNeeded(this)) return void timeline.after(wait + listensMs, listen);
+    timeline.after(wait, () => {
+      if (this.downUntil > timeline.now || !Rewind.isNeeded(this)) return listen();
+      this.#rewind = new Rewind(this, () => timeline.after(listensMs, listen));
+      this.#rewind.start();
     });
   }
 
   end(how: 'process' | 'machine'): void {
     const mysqld = this.mysqld;
+    this.#rewind?.end();
     if (mysqld === undefined) return this.#startBreaksOff();
     this.world.history?.note(
       this.name,
@@ -138,6 +149,7 @@ export class SimulatedMember implements Member {
     this.#isTorn ||= mysqld.receivesCopy !== undefined;
     // Crash recovery removes an incomplete transaction. A clean shutdown keeps it (tried: 9.7.4).
     if (!mysqld.stopping) this.disk.endsIncomplete = false;
+    this.disk.awaitsRecovery = !mysqld.stopping;
     this.downSince = this.world.timeline.now;
     mysqld.process.alive = false;
     mysqld.process.pausedAt ??= this.world.timeline.now;

@@ -66,6 +66,8 @@ export interface Member {
   applyMs: number;
   /** Of its mysqld. */
   version: string;
+  /** Its supervisor takes part in rewinds, unlike one of release 0.3.0. */
+  rewinds: boolean;
   /** relay_log_recovery is ON. */
   isForgetful: boolean;
   /** Its connections to a primary end in the middle of a transaction. */

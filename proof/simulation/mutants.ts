@@ -1,4 +1,5 @@
 import type { Edit } from './mutate.ts';
+import { REWIND_MUTANTS } from './rewind-mutants.ts';
 
 /** A rule of the operator's, taken away: the simulation must notice. */
 interface Mutant {
@@ -509,6 +510,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...EPOCHS,
   ...LOCKS,
   ...DEMOTIONS,
+  ...REWIND_MUTANTS,
   ...WIPES,
   ...LAST_COPY,
   ...TRUST,

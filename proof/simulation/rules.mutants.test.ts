@@ -21,7 +21,8 @@ for (const { name, rule, edits } of MUTANTS) {
         : STORIES.flatMap(({ schedule }) =>
             [...new Set([schedule.seed, ...TIMES])].map((seed) => ({ ...schedule, seed })),
           );
-    const schedules = [...stories, ...seededSchedules(1, ALONE > 0 ? ALONE : SEEDS)];
+    const fallbacks = stories.map((one) => ({ ...one, rewind: 'unsupported' as const }));
+    const schedules = [...stories, ...fallbacks, ...seededSchedules(1, ALONE > 0 ? ALONE : SEEDS)];
     const { violations, done } = await runAll(schedules, { edits, stopAtFirst: true });
     assert.notEqual(
       violations.length,

@@ -1,5 +1,6 @@
+import { isSameLineage } from '../../common/lineage.ts';
 import { quorum } from '../../common/members.ts';
-import { errantPromiserOf, promiserOf } from '../../operator/mysql/status.ts';
+import { errantPromiserOf } from '../../operator/mysql/status.ts';
 import { Random } from '../random.ts';
 import { INCOMPLETE_MS } from './applier.ts';
 import { Clients } from './clients.ts';
@@ -85,11 +86,13 @@ export class Simulation {
   readonly #resumeMs: number;
   readonly #equalMs: number;
   readonly #losesDisks: boolean;
+  readonly #mayClone: boolean;
 
   constructor(schedule: Schedule, tell: Tell | undefined) {
     this.#losesDisks = schedule.faults.some(
       ({ kind }) => kind === 'lose-disk' || kind === 'lose-replicas',
     );
+    this.#mayClone = schedule.rewind !== 'required';
     this.#gapMs = schedule.gapMs ?? Infinity;
     // MySQL waits for an incomplete transaction before it stops. Writes need one replica back, and
     // equal members need both.
@@ -108,6 +111,7 @@ export class Simulation {
     for (const member of members) {
       member.isForgetful = member.index === schedule.forgetful;
       if (schedule.older?.includes(member.index) === true) member.version = '8.4.2';
+      member.rewinds = schedule.rewind !== 'unsupported';
       member.getsIncomplete = schedule.incomplete ?? false;
       member.startSoon();
     }
@@ -156,6 +160,9 @@ export class Simulation {
       () => this.#isWhole(),
     );
     this.#runUntil(LEAST_MS);
+    const cloned = this.world.members.find(({ disk }) => disk.base.length > 0);
+    if (cloned !== undefined && !this.#mayClone)
+      throw new Violation('an old primary needs no clone', `${cloned.name} was re-seeded`);
     return this.outcome(undefined);
   }
 
@@ -214,7 +221,7 @@ export class Simulation {
       (row?.epoch ?? 0) < checks.newestWritten || checks.kept.some((one) => !content.has(one));
     // A member that is marked as errant cannot win: it needs the writer of its epoch row.
     const hasPromised = ({ promise, uuid, row }: Disk): boolean =>
-      promise?.user === promiserOf(uuid) ||
+      isSameLineage(promise?.user ?? '', uuid) ||
       (promise?.user === errantPromiserOf(uuid) &&
         members.some(({ disk }) => disk.uuid === row?.serverUuid));
     const counting = members.filter(

@@ -100,6 +100,8 @@ export interface Schedule {
   readonly incomplete?: boolean;
   /** Writes must never stop for longer, ms. */
   readonly gapMs?: number;
+  /** `unsupported`: the members have the scripts of release 0.3.0. `required`: none may be cloned. */
+  readonly rewind?: 'unsupported' | 'required';
 }
 
 /** By then all faults are over, ms. */

@@ -62,6 +62,8 @@ const STATEMENTS = [
   'super_read_only = ON',
   'CLONE',
   'RESTART',
+  'holdfast_rewind_order',
+  'innodb_buffer_pool_dump_now',
   "SOURCE_USER = 'wiped'",
 ] as const;
 
@@ -69,12 +71,16 @@ const STATEMENTS = [
 const INCOMPLETE = 0.25;
 /** The share in which clients give a failed write up. */
 const NO_RETRIES = 0.3;
+/** The share without rewinds, in which more old primaries are demoted and re-seeded. */
+const NO_REWINDS = 0.25;
 
 /** What stays broken when two disks are lost is no pattern for a schedule that must end well. */
 const PATTERNS = STORIES
   // These need an administrator at the right moment, which another fault would spoil.
   .filter((story) => story.ends !== 'refused' && !BYPASSES.includes(story))
-  .map(({ schedule }) => schedule);
+  .map(({ schedule }) => schedule)
+  // A commit without a replica can be lost at other times.
+  .filter(({ faults }) => faults.every(({ kind }) => kind !== 'stale-ack'));
 
 /** The schedules of several seeds. */
 export function* seededSchedules(first: number, count: number): Generator<Schedule> {
@@ -93,6 +99,7 @@ export function seededSchedule(seed: number): Schedule {
     ...schedule,
     ...(random.chance(INCOMPLETE) && { incomplete: true }),
     load: { ...schedule.load, retries: !random.chance(NO_RETRIES) },
+    ...(random.chance(NO_REWINDS) && { rewind: 'unsupported' }),
   };
 }
 
@@ -120,7 +127,7 @@ function near(pattern: Schedule, seed: number, random: Random): Schedule {
         ]
       : [];
   const operators = random.chance(0.3) ? 2 : pattern.operators;
-  const { gapMs, ...rest } = pattern;
+  const { gapMs, rewind: _, ...rest } = pattern;
   const same =
     gapMs !== undefined && gapMs >= LONG_GAP_MS && more.length === 0 ? { ...rest, gapMs } : rest;
   return {

@@ -7,6 +7,11 @@ import {
   VARIABLES_STATEMENT,
 } from '../../operator/mysql/inspection.ts';
 import {
+  KILL_STATEMENT,
+  ORDER_STATEMENT,
+  REQUESTS_STATEMENT,
+} from '../../operator/mysql/rewind-messages.ts';
+import {
   STATUS_STATEMENT,
   STATUS_STATEMENT_OLD,
   STATUS_STATEMENT_WITHOUT_ROW,
@@ -16,6 +21,7 @@ import { clone } from './clone.ts';
 import type { Mysqld, Handler } from './model.ts';
 import { type ServerSession, type Statement, OK, ModelError } from './protocol.ts';
 import { changeSource, startReplica, stopReplica } from './replica-statements.ts';
+import { listRequests, requestKill, setOrder } from './rewind.ts';
 import { statusOf } from './status-row.ts';
 import { setGlobal } from './variables.ts';
 import { commitNothing, find, write, writeEpochRow, writeSchema } from './writes.ts';
@@ -132,6 +138,7 @@ const QUESTIONS: readonly (readonly [beginning: string, Handler])[] = [
   [SESSIONS_STATEMENT, (_, __, { done }) => done({ rows: [] })],
   // The model has no gateways.
   [BUSY_GATEWAY_STATEMENT, answer(() => ({ busy: 0 }))],
+  [REQUESTS_STATEMENT, listRequests],
   ['DO 0', (_, __, { done }) => done(OK)],
   ['DO SLEEP(', sleep],
   ['SET SESSION ', setSession],
@@ -180,6 +187,8 @@ const QUESTIONS: readonly (readonly [beginning: string, Handler])[] = [
  * What changes something; the session must hold the member's lock, but where it says otherwise.
  */
 const CHANGES: readonly (readonly [beginning: string, Handler])[] = [
+  [ORDER_STATEMENT, setOrder],
+  [KILL_STATEMENT, requestKill],
   ['SET GLOBAL gtid_purged = ?', addPurged],
   ['SET GLOBAL ', setGlobal],
   ['STOP REPLICA ', stopReplica],

@@ -1,3 +1,4 @@
+import { REWINDS } from './rewind-stories.ts';
 import type { Fault, Schedule } from './schedule.ts';
 import { BORN_AGAIN_EMPTY, LATE_APPLIERS, SLEEPY_OPERATOR } from './site-stories.ts';
 import { at, fault, story, type Story } from './story.ts';
@@ -742,6 +743,7 @@ export const BYPASSES: readonly Story[] = [
 /** All of them. */
 export const STORIES: readonly Story[] = [
   ...PRIMARY_DIES,
+  ...REWINDS,
   ...GONE,
   ...RELAY_LOGS,
   ...HALF_DONE,

@@ -28,9 +28,9 @@ export interface Transaction {
 export const describe = ({ uuid, number, kind, key, row }: Transaction): string =>
   `${shortUuid(uuid)}:${number} (${row === undefined ? (key ?? kind) : `epoch ${row.epoch}`})`;
 
-/** The part of a simulated server_uuid that tells it apart: member and generation. */
+/** The part of a simulated server_uuid that tells it apart: member, generation, and a ' for each rewind. */
 export const shortUuid = (uuid: string): string =>
-  `${Number(uuid.slice(0, 8))}.${Number(uuid.slice(-12))}`;
+  `${Number(uuid.slice(0, 8))}.${Number(uuid.slice(-12))}` + "'".repeat(Number(uuid.slice(9, 13)));
 
 /** server_uuid of the so-manieth data folder of a member. */
 export const uuidOf = (member: number, generation: number): string =>

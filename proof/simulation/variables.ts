@@ -10,6 +10,7 @@ const IGNORED = new Set([
   'rpl_semi_sync_source_wait_point',
   'rpl_semi_sync_source_timeout',
   'event_scheduler',
+  'innodb_buffer_pool_filename',
 ]);
 
 /**

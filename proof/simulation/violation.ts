@@ -14,6 +14,9 @@ export type Rule =
   | 'no last copy is wiped'
   | 'errant transactions are not cloned'
   | 'no clone across MySQL series'
+  | 'no GTID is used twice'
+  | 'only a crashed log is cut'
+  | 'an old primary needs no clone'
   | 'writes resume'
   | 'all members converge';
 

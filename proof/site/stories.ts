@@ -59,13 +59,13 @@ const FENCED: ToldStory = {
     },
     {
       when: /^mysql-0: offline_mode = on/,
-      title: 'mysql-0 is back, and the operator demotes it.',
+      title: 'mysql-0 is back, and the operator rewinds it.',
       text: 'Its clients’ last writes were never acknowledged: they were retried.',
     },
     {
       when: /^mysql-0: offline_mode = off/,
       title: 'mysql-0 is a replica. Nothing was lost.',
-      text: 'Its errant transactions are saved. Next, the same scenario without fencing.',
+      text: 'The commits that it dropped are saved. Next, the same scenario without fencing.',
     },
   ],
 };

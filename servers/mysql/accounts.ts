@@ -102,6 +102,8 @@ const GRANTS: Readonly<Record<keyof typeof USERS, readonly string[]>> = {
       'SYSTEM_USER, REPLICATION CLIENT ON *.*',
     // For the readiness of a pod.
     ...replicationTables(['connection_status', 'applier_status', 'applier_status_by_worker']),
+    // For the operator's order in rewind.sh.
+    'SELECT ON performance_schema.user_variables_by_thread',
   ],
 };
 

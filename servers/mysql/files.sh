@@ -4,12 +4,15 @@
 # The caller sets `volume`, the member's folder, and a function `say` for events. The folder has:
 #   data/             mysqld's own files
 #   binlogs-kept/ID/  hard links of the binlogs that this member wrote with the server_uuid ID
+#   binlogs-kept/rewound-ID/  what a rewind has cut from them: see rewind.sh
 #   data-damaged-TIME/  data that was set aside: see damage.sh
 #   upgrade           "FROM TO": the series from and to which `holdfast upgrade-mysql` upgrades
 #   partial/          data that is being made, or is to be deleted
 data=$volume/data
 kept=$volume/binlogs-kept
 week_s=604800
+kill_request=$data/kill.requested
+recovery_mark=$data/recovery.begun
 
 # --- before a member without data is initialised ---
 
@@ -62,12 +65,24 @@ prepare_start() {
     rm -rf "$data/corrupt"
     more=$(first_start "$1") || return 1
   fi
+  rm -f "$kill_request"
+  # Crash recovery may commit part of this log, so it is not cut after this start.
+  { binlog_state >"$recovery_mark" && sync "$recovery_mark"; } 2>/dev/null
   # mysqld may have been killed while it received a backlog without syncs. From this start on it
   # acknowledges again, which vouches for all earlier relay logs.
   for log in "$data"/relay.[0-9]*; do [ ! -e "$log" ] || sync "$log" || return 1; done
   # first-start.pid must be on the disk, or gone from it, also after a power cut.
   sync "$data"
 }
+
+last_binlog() {
+  listed=$(tail -n 1 "$data/binlog.index" 2>/dev/null)
+  echo "$data/${listed##*/}"
+}
+
+size_of() { links_changed_size "$1" | cut -d ' ' -f 3; }
+
+binlog_state() { echo "$(server_uuid) $(basename "$(last_binlog)") $(size_of "$(last_binlog)")"; }
 
 # Until the first start after a CLONE has ended normally, mysqld may fail to start for ever. So
 # nobody can reach the member in that start, and it ends by itself, with the exit code that asks
@@ -99,7 +114,11 @@ renew_identity() {
   uuid=$(server_uuid)
   [ -z "$uuid" ] || clone_is_complete || history_restarted "$uuid" || return 0
   [ -z "$uuid" ] || say "has a new data directory, so it gets a new server_uuid"
-  new=$(new_uuid) && printf '[auto]\nserver-uuid=%s\n' "$new" >"$data/auto.cnf.new" &&
+  write_identity "$(new_uuid)"
+}
+
+write_identity() {
+  [ ${#1} -eq 36 ] && printf '[auto]\nserver-uuid=%s\n' "$1" >"$data/auto.cnf.new" &&
     sync "$data/auto.cnf.new" && mv "$data/auto.cnf.new" "$data/auto.cnf" && sync "$data"
 }
 

@@ -5,6 +5,7 @@ import { accountStatements, type Passwords } from './accounts.ts';
 import { runOnFiles } from './files.ts';
 import { initialiseMember, type Initialisation } from './initialise.ts';
 import { wantsLowerCaseNames } from './name-case.ts';
+import { type Peers, rewindMember } from './rewind.ts';
 import { renderSettings, type MemberSettings } from './settings.ts';
 
 /** The exit code with which mysqld asks for a restart, after CLONE and RESTART. */
@@ -15,6 +16,8 @@ export interface MemberStart extends Omit<Initialisation, 'lowerCaseNames'> {
   readonly settings: MemberSettings;
   /** The process that restarts mysqld after {@link RESTART_CODE}. */
   readonly supervisorPid: number;
+  /** Without them, the member is never rewound. */
+  readonly peers?: Peers | undefined;
 }
 
 /** How to start mysqld this time. */
@@ -32,7 +35,7 @@ export interface PreparedMember {
  * @throws Problem when the data is of another MySQL series, or cannot be written
  */
 export async function prepareMember(member: MemberStart): Promise<PreparedMember> {
-  const { mysqld, folder, passwords, settings, supervisorPid } = member;
+  const { mysqld, folder, passwords, settings, supervisorPid, peers, signal } = member;
   const lowerCaseNames = wantsLowerCaseNames(settings.config);
   const initialised = await initialiseMember({ ...member, lowerCaseNames });
   try {
@@ -45,13 +48,14 @@ export async function prepareMember(member: MemberStart): Promise<PreparedMember
   } catch (error) {
     throw diskProblem(error, 'Writing the configuration of a MySQL member', folder.root);
   }
+  const rewound = peers === undefined ? [] : await rewindMember(folder, peers, signal);
   const prepare = 'prepare_start "$1/first-start.sql" && printf "%s" "$more"';
   const { lines: more, events } = await runOnFiles(folder, prepare);
   const files = [`--defaults-file=${folder.settings}`, `--datadir=${folder.data}`];
   return {
     argv: argvOf(mysqld, [...files, ...more]),
     env: { ...mysqld.env, MYSQLD_PARENT_PID: String(supervisorPid) },
-    events: [...initialised, ...events],
+    events: [...initialised, ...rewound, ...events],
     endsByItself: more.length > 0,
   };
 }

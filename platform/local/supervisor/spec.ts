@@ -102,5 +102,5 @@ export interface ProcessSpec {
   readonly restartCodes?: readonly number[];
   readonly recovery?: Recovery;
   /** Runs beside each run of the process, until the signal is aborted at its end. */
-  readonly housekeeping?: (signal: AbortSignal) => Promise<void>;
+  readonly housekeeping?: (signal: AbortSignal, pid: number) => Promise<unknown>;
 }

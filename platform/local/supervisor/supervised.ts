@@ -181,7 +181,7 @@ export class Supervised {
     this.#listener.onChange();
     void this.#watch(run, over.signal);
     if (recovery !== undefined) void this.#killWhenDamaged(recovery, run, over.signal);
-    void this.spec.housekeeping?.(over.signal);
+    void this.spec.housekeeping?.(over.signal, pid);
     try {
       return await ended;
     } finally {

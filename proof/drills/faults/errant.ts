@@ -10,6 +10,7 @@ import {
   subtract,
   type GtidSet,
 } from '../../../common/gtid.ts';
+import { isSameLineage } from '../../../common/lineage.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { argvOf, run } from '../../../common/run.ts';
 import { findMysql } from '../../../platform/local/programs/programs.ts';
@@ -17,7 +18,7 @@ import { memberFolder } from '../../../servers/mysql/files.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { primaryOf, valueOn, withSql } from '../stack/table.ts';
 import { waitUntil } from '../wait.ts';
-import { reseeded, serverUuid } from './data.ts';
+import { serverUuid } from './data.ts';
 import { suspend, killPrimary } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';
 import { named, primary, primaryMoved, replicaNames, type Victim } from './victims.ts';
@@ -27,8 +28,8 @@ const SERVES_MS = 5000;
 
 /**
  * The primary gets transactions that no replica has, and loses its place. Its replicas stop
- * receiving, so its commits hang; then it is killed or frozen. At the end `mysqlbinlog` must find
- * these transactions in the binlogs that were saved.
+ * receiving, so its commits hang; then it is killed or frozen. It must be rewound, and
+ * `mysqlbinlog` must find these transactions in the binlogs that were saved.
  */
 export const errant = (how: 'killed' | 'frozen'): Fault =>
   inSteps(async (stage, steps) => {
@@ -37,7 +38,7 @@ export const errant = (how: 'killed' | 'frozen'): Fault =>
     const before = await savedErrants(stage, victim.name);
     await hang(stage, victim, steps);
     await (how === 'killed' ? killPrimary(stage, victim, steps) : frozen(stage, victim, steps));
-    steps.saw(await reseeded(stage, victim.name, uuid));
+    steps.saw(await rewound(stage, victim.name, uuid));
     const saved = subtract(await savedErrants(stage, victim.name), before);
     if (saved.size === 0) {
       throw new Error(
@@ -49,6 +50,16 @@ export const errant = (how: 'killed' | 'frozen'): Fault =>
         `${formatGtidSet(saved)}.`,
     );
   });
+
+async function rewound(stage: Stage, name: string, before: string): Promise<string> {
+  const wait = { signal: stage.signal, everyMs: 250 };
+  const uuid = await waitUntil(wait, `The rewind of ${name}`, async () => {
+    const now = await serverUuid(stage, name);
+    return now === before ? null : now;
+  });
+  if (isSameLineage(uuid, before)) return `${name} was rewound; its new server UUID is ${uuid}.`;
+  throw new Error(`${name} was re-seeded, not rewound. The operator's events say why.`);
+}
 
 /** Stops the replicas' receivers until a commit hangs. The operator would repair them. */
 async function hang(stage: Stage, victim: Victim, steps: Steps): Promise<void> {

@@ -231,12 +231,12 @@ slowTest('fails over and re-seeds while the members have different series', OPTI
     );
   await waitFor('mysql-0 to be detached', isDetached, HEALTH_MS, 500);
   await test.sql('INSERT INTO shop.item VALUES (3)');
-  assert.equal(await valueOn(stack, 'mysql-0', ids), '1,2');
+  assert.equal(await valueOn(stack, 'mysql-0', ids), '1');
   assert.match((await test.run('switchover', 'mysql-0')).stderr, /a downgrade is not supported/);
   assert.match(await test.start().succeeded(), /POINT OF NO RETURN[^]*All members run MySQL 9\.7/);
   await healthy();
   assert.equal(await valueOn(stack, 'mysql-0', ids), '1,3');
-  assert.match(await events(stack), /1 errant transactions of mysql-0 are saved/);
+  assert.match(await events(stack), /Rewinding mysql-0: it drops 1 unacknowledged transaction/);
 });
 
 slowTest(

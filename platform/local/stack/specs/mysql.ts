@@ -3,6 +3,7 @@ import { CACHE_DIR } from '../../../../common/paths.ts';
 import type { Program } from '../../../../common/run.ts';
 import { memberFolder } from '../../../../servers/mysql/files.ts';
 import type { UserOptions } from '../../../../servers/mysql/options.ts';
+import { killOnRequest } from '../../../../servers/mysql/rewind.ts';
 import { renderSettings } from '../../../../servers/mysql/settings.ts';
 import { prepareMember, RESTART_CODE } from '../../../../servers/mysql/start.ts';
 import { askMysqldToEnd, drainReaders } from '../../../../servers/mysql/stop.ts';
@@ -65,8 +66,10 @@ export function mysqlSpec(parts: StackParts, index: number): ProcessSpec {
     supervisorPid: process.pid,
   };
   const launch = async (signal: AbortSignal): Promise<Launch> => {
+    const password = readSecrets(pathsIn(dataDir).secrets).mysql.supervisor;
+    const peers = { mysql, adminPorts: peersOf(parts, name), password };
     // A member whose data was lost starts empty. The operator copies the data to it.
-    const { argv, env, events } = await prepareMember({ ...start, signal });
+    const { argv, env, events } = await prepareMember({ ...start, peers, signal });
     return { argv, env: { ...inherited(), ...env }, events };
   };
   return {
@@ -83,21 +86,27 @@ export function mysqlSpec(parts: StackParts, index: number): ProcessSpec {
     ready: { port: settings.adminPort },
     restartCodes: [RESTART_CODE],
     recovery: repairOf(parts, index),
-    housekeeping: (signal) => dropOldBinlogs(folder, signal),
+    housekeeping: (signal, pid) =>
+      Promise.all([dropOldBinlogs(folder, signal), killOnRequest(folder, pid, signal)]),
   };
 }
 
+/** The admin ports of the other members. */
+const peersOf = ({ config }: StackParts, name: string): readonly number[] =>
+  membersFrom(config.basePort)
+    .filter((member) => member.name !== name)
+    .map(({ adminPort }) => adminPort);
+
 function repairOf(parts: StackParts, index: number): MemberRepair {
-  const { dataDir, config } = parts;
+  const { dataDir } = parts;
   const [paths, name] = [pathsIn(dataDir), `mysql-${index}`];
-  const others = membersFrom(config.basePort).filter((member) => member.name !== name);
   return new MemberRepair({
     folder: memberFolder(paths.process(name)),
     logFile: paths.log(name),
     programs: mysqlOf(parts, name),
     cacheDir: CACHE_DIR,
     lowerCaseNames: usesLowerCaseNames(parts),
-    peers: others.map(({ adminPort }) => adminPort),
+    peers: peersOf(parts, name),
     password: () => readSecrets(paths.secrets).mysql.supervisor,
     // Different for each member, so that two damaged replicas do not stop at the same moment.
     everyMs: 5000 + index * 1000,

@@ -1,0 +1,31 @@
+import type { RowDataPacket } from 'mysql2';
+import { outcomeOf } from '../../gateway/testing/queries.ts';
+import type { TestMember } from '../../testing/servers.ts';
+import { eventually } from './cluster.ts';
+
+/**
+ * Stops the replicas' receivers, and runs each script on the primary until its commit is in the binary
+ * log. No operator may be running.
+ * @returns what the clients will be told
+ */
+export async function hangCommits(
+  primary: TestMember,
+  replicas: readonly TestMember[],
+  scripts: readonly string[],
+): Promise<readonly Promise<unknown>[]> {
+  for (const replica of replicas) await replica.run("STOP REPLICA IO_THREAD FOR CHANNEL ''");
+  using observer = await primary.connect('operator');
+  const position = async (): Promise<unknown> =>
+    (await observer.query<RowDataPacket[]>('SHOW BINARY LOG STATUS'))[0][0]?.['Position'];
+  const outcomes = [];
+  for (const script of scripts) {
+    const before = await position();
+    const client = await primary.connect('operator');
+    const run = async (): Promise<void> => {
+      for (const statement of script.split(';')) await client.query(statement);
+    };
+    outcomes.push(outcomeOf(run()).finally(() => client.destroy()));
+    await eventually(`the commit of ${script}`, async () => (await position()) !== before);
+  }
+  return outcomes;
+}

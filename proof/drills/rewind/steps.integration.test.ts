@@ -1,0 +1,244 @@
+import assert from 'node:assert/strict';
+import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { after, beforeEach, test } from 'node:test';
+import { isSameLineage } from '../../../common/lineage.ts';
+import { run } from '../../../common/run.ts';
+import {
+  anotherPrimary,
+  primaryOf,
+  takeDown,
+  wellAgain,
+} from '../../../operator/testing/cluster.ts';
+import { hangCommits } from '../../../operator/testing/hung-commits.ts';
+import { readKeptBinlogs } from '../../../operator/testing/kept-binlogs.ts';
+import { rowsOn, sameEverywhere } from '../../../operator/testing/load.ts';
+import { valueOnEach } from '../../../operator/testing/root.ts';
+import {
+  cluster,
+  insertOn,
+  operator,
+  replaceOperator,
+  replicas,
+  within,
+} from '../../../operator/testing/shared-cluster.ts';
+import { runOnFiles } from '../../../servers/mysql/files.ts';
+import { rewindDefinitions } from '../../../servers/mysql/rewind.ts';
+import { REWINDS } from '../../simulation/rewind-stories.ts';
+import { outside, run as simulate } from '../../simulation/run.ts';
+import { Disks } from '../stack/disks.ts';
+
+/* Rewinds that are interrupted or wrong. Put MySQL 8.4 first on the PATH to test that series. */
+
+const LIMIT = { timeout: 150_000 };
+const missing = Disks.missingPrerequisite();
+const WITH_DISK = { ...LIMIT, skip: missing !== undefined && `requires ${missing}` };
+const victim = cluster.member('mysql-0');
+const others = replicas(victim);
+const disks = missing === undefined ? await moveToOwnDisk() : undefined;
+after(() => disks?.close());
+
+async function moveToOwnDisk(): Promise<Disks> {
+  const { root } = victim.folder;
+  await takeDown(cluster, victim);
+  renameSync(root, `${root}-moved`);
+  const opened = await Disks.open(dirname(root), [victim.name]);
+  await run(['cp', '-a', `${root}-moved/.`, root]);
+  await run(['sync', '-f', root]);
+  rmSync(`${root}-moved`, { recursive: true });
+  cluster.down.clear();
+  return opened;
+}
+
+async function cutPower(): Promise<void> {
+  await disks?.powerOff();
+  await disks?.powerOn(victim.name);
+}
+
+const uuid = async () => String(await valueOnEach([victim], 'SELECT @@server_uuid'));
+const insert = (value: string) => `INSERT INTO holdfast.probe (value) VALUES ('${value}')`;
+const acknowledged: string[] = [];
+let [oldUuid, hung] = ['', ''];
+
+// The victim is the primary, and no operator runs.
+beforeEach(async () => {
+  if ((await wellAgain(operator)) !== victim.name) operator.loop.requestSwitchover(victim.name);
+  await within(60_000, 'the switchover', () => primaryOf(operator) === victim.name);
+  await wellAgain(operator);
+  [oldUuid, hung] = [await uuid(), `hung-${acknowledged.length}.`];
+  const value = `acknowledged-${acknowledged.length}`;
+  await insertOn(victim, value);
+  acknowledged.push(value);
+  await operator.stop();
+});
+
+const hang = (...more: readonly string[]) => hangCommits(victim, others, [insert(hung), ...more]);
+
+async function crashAndFailOver(): Promise<void> {
+  await takeDown(cluster, victim);
+  replaceOperator();
+  await anotherPrimary(operator, victim.name);
+}
+
+function runScript(commands: string): Promise<unknown> {
+  const peers = victim.peers ?? assert.fail();
+  const env = { MYSQL_PWD: peers.password };
+  return runOnFiles(victim.folder, `${rewindDefinitions(peers)}\n${commands}`, { env });
+}
+
+/** Starts what is down, and checks all data. @returns what became of the victim */
+async function heal(): Promise<'unchanged' | 'rewound' | 're-seeded'> {
+  cluster.down.clear();
+  await wellAgain(operator, 100_000);
+  await sameEverywhere(cluster.members);
+  const rows = await rowsOn(victim);
+  assert.deepEqual(
+    acknowledged.filter((value) => rows.get(value) !== 1),
+    [],
+  );
+  for (const other of others) assert.deepEqual(await rowsOn(other), rows);
+  assert.ok((await readKeptBinlogs(victim)).includes(hung), 'the hung commit is saved');
+  const now = await uuid();
+  if (now === oldUuid) return 'unchanged';
+  return isSameLineage(now, oldUuid) ? 'rewound' : 're-seeded';
+}
+
+/** The operator must have done to real servers what it does to the model in this story. */
+async function assertAsModeled(story: string): Promise<void> {
+  const { schedule } = REWINDS.find(({ name }) => name === story) ?? assert.fail(story);
+  const modeled: string[] = [];
+  await outside(() =>
+    simulate(schedule, (_at, _who, _what, about) => modeled.push(about?.code ?? '')),
+  );
+  const steps = (codes: readonly string[]) => [
+    ...new Set(codes.filter((code) => /^(REWIND|ERRANT|UNLOGGED|RESEED_COMPLETED)/.test(code))),
+  ];
+  assert.notDeepEqual(steps(modeled), []);
+  assert.deepEqual(steps(operator.context.journal.events.map(({ code }) => code)), steps(modeled));
+}
+
+/** What the script has written when it calls `sync`. */
+const STEPS = ['saving the tail', 'writing the UUID', 'replacing auto.cnf', 'the truncation'];
+
+for (const [index, step] of STEPS.entries()) {
+  for (const fault of ['a kill', 'a power cut']) {
+    test(`${fault} after ${step}`, fault === 'a kill' ? LIMIT : WITH_DISK, async () => {
+      await hang();
+      await crashAndFailOver();
+      await assert.rejects(
+        runScript(`syncs=0
+          sync() {
+            [ $syncs -lt ${index} ] || { say interrupted; kill -KILL $$; }
+            syncs=$((syncs + 1)); command sync "$@"
+          }
+          rewind ${victim.name}`),
+        /interrupted/,
+      );
+      if (fault === 'a power cut') await cutPower();
+      assert.equal(await heal(), 'rewound');
+    });
+  }
+}
+
+test('power cuts before the rewind, after it, and during the next start', WITH_DISK, async () => {
+  await hang();
+  await crashAndFailOver();
+  await cutPower();
+  await runScript(`rewind ${victim.name}`);
+  await cutPower();
+  const index = join(victim.dataDir, 'binlog.index');
+  const { size } = statSync(index);
+  cluster.down.clear();
+  await within(
+    60_000,
+    'a new binary log',
+    () => (statSync(index, { throwIfNoEntry: false })?.size ?? 0) > size,
+  );
+  await takeDown(cluster, victim);
+  await cutPower();
+  assert.equal(await heal(), 'rewound');
+  await assertAsModeled('rewound-after-crash');
+});
+
+test('a long tail that fills a new log, with a large transaction, XA and DDL', LIMIT, async () => {
+  await victim.run(
+    'CREATE TABLE holdfast.large (id SERIAL PRIMARY KEY, bytes BLOB)',
+    'CREATE TABLE holdfast.emptied (id INT PRIMARY KEY) SELECT 1 AS id',
+    'CREATE TABLE holdfast.dropped (id INT PRIMARY KEY) SELECT 1 AS id',
+    'FLUSH BINARY LOGS',
+  );
+  await hang(
+    `INSERT INTO holdfast.large (bytes) SELECT RANDOM_BYTES(1000)
+      FROM information_schema.collations a, information_schema.character_sets b LIMIT 3000`,
+    ...Array.from({ length: 70 }, () => insert(hung)),
+    `XA START 'x'; ${insert(hung)}; XA END 'x'; XA PREPARE 'x'`,
+    'TRUNCATE holdfast.emptied',
+    'DROP TABLE holdfast.dropped',
+    'CREATE TABLE holdfast.created (id INT PRIMARY KEY)',
+  );
+  await crashAndFailOver();
+  assert.equal(await heal(), 'rewound');
+  const counts = ['large', 'emptied', 'dropped'].map(
+    (name) => `(SELECT COUNT(*) FROM holdfast.${name})`,
+  );
+  assert.deepEqual(await valueOnEach([victim], `SELECT CONCAT(${counts.join()})`), ['011']);
+  assert.deepEqual(await valueOnEach([victim], 'XA RECOVER'), [undefined]);
+  assert.equal(existsSync(join(victim.dataDir, 'holdfast/created.ibd')), false);
+});
+
+test('a frozen primary is killed and rewound', LIMIT, async () => {
+  await hang();
+  await victim.freeze();
+  replaceOperator();
+  await anotherPrimary(operator, victim.name);
+  await victim.thaw();
+  assert.equal(await heal(), 'rewound');
+  await assertAsModeled('rewound-after-freeze');
+});
+
+test('nothing is cut after a full outage', LIMIT, async () => {
+  await hang();
+  await Promise.all(cluster.members.map((member) => takeDown(cluster, member)));
+  replaceOperator();
+  cluster.down.delete(victim.name);
+  cluster.down.delete(others[0].name);
+  await within(60_000, 'a primary', () => primaryOf(operator) !== undefined);
+  assert.equal(await heal(), 'unchanged');
+  assert.equal((await rowsOn(victim)).get(hung), 1);
+});
+
+test('nothing is cut from a log that was closed', LIMIT, async () => {
+  await hang();
+  cluster.down.add(victim.name);
+  await victim.kill('SIGTERM');
+  replaceOperator();
+  await anotherPrimary(operator, victim.name);
+  assert.equal(await heal(), 're-seeded');
+  await assertAsModeled('stopped-with-hung-commits');
+});
+
+test('nothing is cut once a start has begun', LIMIT, async () => {
+  await hang();
+  await crashAndFailOver();
+  await runScript('prepare_start /dev/null');
+  assert.equal(await heal(), 're-seeded');
+});
+
+test('a wrong cut of a committed transaction ends in a re-seed', LIMIT, async () => {
+  const outcomes = await hang();
+  await victim.run('SET GLOBAL rpl_semi_sync_source_enabled = OFF');
+  await Promise.all(outcomes);
+  await victim.run('FLUSH LOCAL ENGINE LOGS');
+  await crashAndFailOver();
+  assert.equal(await heal(), 're-seeded');
+  await assertAsModeled('wrong-cut');
+});
+
+test('a wrong cut in the middle of an acknowledged transaction loses nothing', LIMIT, async () => {
+  await hang();
+  await crashAndFailOver();
+  await runScript(`binlog=$(last_binlog) old_uuid=$(server_uuid)
+    offset=$(last_transactions 2 | head -n 1)
+    cut_at $((offset + $(number_at $((offset + 9)) 4)))`);
+  assert.equal(await heal(), 'rewound');
+});

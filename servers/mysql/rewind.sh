@@ -1,0 +1,134 @@
+# Drops the unacknowledged commits of an old primary before mysqld starts, on this machine
+# (rewind.ts) and in a pod (charts-ts/scripts/mysql.sh). See docs/internals/rewind.md.
+#
+# It decides nothing: it describes the end of the last binary log to the operator, through a session
+# on the primary, and cuts where the operator says (operator/mysql/rewind-messages.ts).
+#
+# The caller loads files.sh first, sets LC_ALL=C, and defines `peers` and `ask` as for damage.sh.
+
+# Seconds to wait for an order: while all other members respond, while one does not, and while none
+# does after the operator had mysqld killed. That is a partition, in which a start would not help.
+order_wait_s=5 outage_wait_s=1 partition_wait_s=600
+chunk_bytes=1048576
+
+# rewind MEMBER: may be interrupted at any point. Whatever it returns, mysqld can start.
+rewind() {
+  if [ -e "$kill_request" ]; then was_requested=yes; else was_requested=; fi
+  rm -f "$kill_request"
+  binlog=$(last_binlog) old_uuid=$(server_uuid)
+  awaits_recovery && wrote_last_transaction || return 0
+  for most in 64 512 4096; do
+    await_order "$1 $old_uuid $(describe_tail $most)"
+    [ "$order" = more ] || break
+  done
+  case $order in '' | *[!0-9]*) return 0 ;; esac
+  cut_at "$order" || say "could not be rewound, and may need a re-seed: check its disk"
+}
+
+# Only then are its last commits still prepared. Byte 21 has the flag that a clean close removes.
+awaits_recovery() {
+  [ -f "$binlog" ] && [ -n "$old_uuid" ] && [ "$(number_at 21 1)" = 1 ] &&
+    [ "$(cat "$recovery_mark" 2>/dev/null)" != "$(binlog_state)" ] &&
+    ! clone_is_complete && ! history_restarted "$old_uuid"
+}
+
+# Compares server IDs, so that a crashed replica starts at once.
+wrote_last_transaction() {
+  newest=$(last_transactions 1)
+  [ -n "$newest" ] && [ "$(number_at $((newest + 5)) 4)" = "$(number_at 9 4)" ]
+}
+
+# --- describing the log ---
+
+# number_at OFFSET BYTES
+number_at() { od -An -j "$1" -N "$2" -t "u$2" "$binlog" 2>/dev/null | tr -d ' \n'; }
+
+# last_transactions COUNT: the offsets of what look like the last GTID events, by their type, server
+# ID and length. The operator discards false matches, and notices a missed event.
+last_transactions() {
+  header=$(printf '[!*][\001-\011]\377\377\377[\100-\240]\377\377\377')
+  from=$(($(size_of "$binlog") / chunk_bytes * chunk_bytes)) matches=0
+  while [ "$from" -ge 0 ] && [ "$matches" -lt "$1" ]; do
+    # Chunks overlap by one byte less than a match. A pattern cannot contain a zero byte.
+    for match in $(tail -c +$((from + 1)) "$binlog" 2>/dev/null | head -c $((chunk_bytes + 8)) |
+      tr '\000\377' '\377\376' | grep -a -b -o "$header" | cut -d : -f 1 | tail -n "$1"); do
+      echo $((from + match - 4))
+      matches=$((matches + 1))
+    done
+    from=$((from - chunk_bytes))
+  done | sort -n | tail -n "$1"
+}
+
+# describe_tail COUNT: "SIZE COUNT OFFSET:HEX,OFFSET:HEX,…"
+describe_tail() {
+  printf '%s %s ' "$(size_of "$binlog")" "$1"
+  for offset in $(last_transactions "$1"); do
+    printf '%s:' "$offset"
+    od -An -v -j "$offset" -N 512 -t x1 "$binlog"
+    printf ,
+  done | tr -d ' \n'
+}
+
+# --- asking the operator ---
+
+# request_statements ID REQUEST: on a primary they wait up to a second for the order.
+request_statements() {
+  response="(SELECT SUBSTRING_INDEX(variable_value, ' ', -1)
+    FROM performance_schema.user_variables_by_thread
+    WHERE thread_id = PS_THREAD_ID(IS_USED_LOCK('holdfast.operator'))
+      AND variable_name = 'holdfast_rewind_order' AND variable_value LIKE '$1 %')"
+  echo "SET @holdfast_rewind_request = '$1 $2';"
+  for _ in 1 2 3 4 5 6 7 8 9 10; do
+    echo "DO IF(@@read_only OR $response IS NOT NULL, 0, SLEEP(0.1));"
+  done
+  echo "SELECT IFNULL($response, 'none');"
+}
+
+# await_order REQUEST: sets `order` to an offset or a word, or to nothing after a timeout.
+await_order() {
+  statements=$(request_statements "$(new_uuid)" "$1")
+  asked_at=$(date +%s)
+  since=$asked_at
+  while sleep 0.2; do
+    patience=$order_wait_s is_alone=yes
+    for peer in $peers; do
+      order=$(ask "$peer" "$statements" 2>/dev/null)
+      case $order in
+        '') [ -n "$was_requested" ] || patience=$outage_wait_s ;;
+        none) is_alone= ;;
+        *) return 0 ;;
+      esac
+    done
+    now=$(date +%s)
+    if [ -n "$was_requested" ] && [ -n "$is_alone" ]; then
+      [ $((now - asked_at)) -gt $partition_wait_s ] || since=$now
+    fi
+    [ $((now - since)) -le $patience ] || break
+  done
+  order=
+}
+
+# --- cutting ---
+
+# Each step is durable before the next begins.
+cut_at() {
+  saved=$kept/rewound-$old_uuid/${binlog##*/}
+  save_tail "$1" || { rm -f "$saved"; return 1; }
+  # Links to the live logs. prepare_start makes them again under the new server_uuid.
+  rm -rf "${kept:?}/$old_uuid" &&
+    write_identity "$(next_uuid)" &&
+    dd if=/dev/null of="$binlog" bs=1 seek="$1" 2>/dev/null && sync "$binlog" &&
+    say "was rewound: its unacknowledged transactions are saved for one week in $saved"
+}
+
+# A copy, since a hard link would be cut too. With the log's first event, mysqlbinlog can read it.
+save_tail() {
+  mkdir -p "${saved%/*}" &&
+    { head -c $((4 + $(number_at 13 4))) "$binlog" && tail -c +$(($1 + 1)) "$binlog"; } >"$saved" &&
+    sync "$saved" "${saved%/*}" "$kept" "$volume"
+}
+
+# The dropped GTIDs must never be used again. Only seven digits change: see common/lineage.ts.
+next_uuid() {
+  printf '%s' "${old_uuid%%-*}-$(new_uuid | cut -c 20-27)$(echo "$old_uuid" | cut -c 18-)"
+}

@@ -1,0 +1,63 @@
+import { existsSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { KILL_REQUEST_FILE } from '../../common/lineage.ts';
+import { signalProcess } from '../../common/processes.ts';
+import type { Program } from '../../common/run.ts';
+import { quoted, supervisorClient } from './client.ts';
+import { type MemberFolder, runOnFiles } from './files.ts';
+
+/* Runs rewind.sh for a member on this machine, as its pod does on Kubernetes. */
+
+/** How the supervisor's account reaches the other members. */
+export interface Peers {
+  /** The mysql client. */
+  readonly mysql: Program;
+  readonly adminPorts: readonly number[];
+  readonly password: string;
+}
+
+const SCRIPT = join(import.meta.dirname, 'rewind.sh');
+/** The mysql client would wait forever for a member that freezes during a query. */
+const TIMEOUT_MS = 30_000;
+const POLL_MS = 200;
+
+/** Shell commands that load rewind.sh, after files.sh. They need MYSQL_PWD. */
+export const rewindDefinitions = ({ mysql, adminPorts }: Peers): string =>
+  `. ${quoted([SCRIPT])}; peers='${adminPorts.join(' ')}'
+  ask() { printf '%s\\n' "$2" | ${supervisorClient(mysql)} "--port=$1"; }`;
+
+/**
+ * Rewinds a crashed primary if the operator orders it. mysqld must not run, and can start afterward
+ * whatever the result.
+ * @returns events
+ */
+export async function rewindMember(
+  folder: MemberFolder,
+  peers: Peers,
+  signal?: AbortSignal,
+): Promise<readonly string[]> {
+  const commands = `${rewindDefinitions(peers)}\nrewind ${quoted([basename(folder.root)])}`;
+  const timeout = AbortSignal.timeout(TIMEOUT_MS);
+  try {
+    const { events } = await runOnFiles(folder, commands, {
+      env: { MYSQL_PWD: peers.password },
+      signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
+    });
+    return events;
+  } catch (error) {
+    signal?.throwIfAborted();
+    return [`could not be rewound, and may need a re-seed: ${(error as Error).message}`];
+  }
+}
+
+/** Kills mysqld when the operator requests it. @param signal aborted when that mysqld has ended */
+export async function killOnRequest(
+  { data }: MemberFolder,
+  pid: number,
+  signal: AbortSignal,
+): Promise<void> {
+  while (await sleep(POLL_MS, true, { signal, ref: false }).catch(() => false)) {
+    if (existsSync(join(data, KILL_REQUEST_FILE))) signalProcess(pid, 'SIGKILL');
+  }
+}
