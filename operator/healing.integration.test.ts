@@ -59,10 +59,10 @@ test('an old primary is re-seeded if a hung commit cannot be rolled back', LIMIT
   await operator.stop();
   await fenceByHand(replicas(old), 2);
   // MySQL logs a DROP that does nothing without an XID.
-  const [hung] = await hangCommits(old, [], [INSERT_HUNG, 'DROP TABLE IF EXISTS holdfast.none']);
+  const outcomes = await hangCommits(old, [], [INSERT_HUNG, 'DROP TABLE IF EXISTS holdfast.none']);
   replaceOperator();
   await anotherPrimary(operator, old.name);
-  assert.notEqual(await hung, 'ok');
+  assert.equal((await outcomes()).includes('ok'), false);
   await wellAgain(operator, 60_000);
   assert.match(texts(), /A new primary is needed: an earlier failover was interrupted/);
   const steps = [
@@ -111,7 +111,7 @@ test('an old primary drops its hung commits, and rejoins without a clone', LIMIT
   );
   replaceOperator();
   await anotherPrimary(operator, old.name);
-  assert.equal((await Promise.all(outcomes)).includes('ok'), false);
+  assert.equal((await outcomes()).includes('ok'), false);
   await wellAgain(operator, 60_000);
   assert.match(texts(), /drops 4 unacknowledged transactions, saved in its directory binlogs-kept/);
   assert.doesNotMatch(texts(), /errant|Re-seeding/);

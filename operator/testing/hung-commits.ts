@@ -6,18 +6,18 @@ import { eventually } from './cluster.ts';
 /**
  * Stops the replicas' receivers, and runs each script on the primary until its commit is in the binary
  * log. No operator may be running.
- * @returns what the clients will be told
+ * @returns waits for what the clients are told
  */
 export async function hangCommits(
   primary: TestMember,
   replicas: readonly TestMember[],
   scripts: readonly string[],
-): Promise<readonly Promise<unknown>[]> {
+): Promise<() => Promise<unknown[]>> {
   for (const replica of replicas) await replica.run("STOP REPLICA IO_THREAD FOR CHANNEL ''");
   using observer = await primary.connect('operator');
   const position = async (): Promise<unknown> =>
     (await observer.query<RowDataPacket[]>('SHOW BINARY LOG STATUS'))[0][0]?.['Position'];
-  const outcomes = [];
+  const outcomes: Promise<unknown>[] = [];
   for (const script of scripts) {
     const before = await position();
     const client = await primary.connect('operator');
@@ -27,5 +27,5 @@ export async function hangCommits(
     outcomes.push(outcomeOf(run()).finally(() => client.destroy()));
     await eventually(`the commit of ${script}`, async () => (await position()) !== before);
   }
-  return outcomes;
+  return () => Promise.all(outcomes);
 }

@@ -43,7 +43,7 @@ const hex = (value: number, bytes: number): string =>
       .padStart(bytes * 2, '0')
       .match(/../g) ?? []
   )
-    .reverse()
+    .toReversed()
     .join('');
 
 /** A GTID event, and the start of a compressed payload. */
@@ -113,7 +113,7 @@ export class Rewind {
   /** @returns the peers that respond */
   #send(request: string): readonly Mysqld[] {
     const { world, index } = this.#member;
-    const peers = world.members.flatMap((one) => (one.reachable(index, 0) && one.mysqld) || []);
+    const peers = world.members.flatMap((one) => (one.reachable(index, 0) ? (one.mysqld ?? []) : []));
     for (const peer of peers)
       requests.set(
         peer,

@@ -22,7 +22,8 @@ async function install(t: TestContext, series: string, path: string): Promise<Ta
     env: { ...withBackups, [LINK_SETTING]: String(linkPort) },
   });
   const links = await Links.open(linkPort, stack.config.basePort);
-  t.after(() => stack.kill().finally(() => links.close()));
+  t.after(stack.kill);
+  t.after(() => links.close());
   await stack.start();
   assert.deepEqual(await stack.query('SELECT LEFT(@@version, 3)'), [series]);
   const created = await stack.output('database', 'create', 'unused', '--json');

@@ -227,7 +227,7 @@ test('nothing is cut once a start has begun', LIMIT, async () => {
 test('a wrong cut of a committed transaction ends in a re-seed', LIMIT, async () => {
   const outcomes = await hang();
   await victim.run('SET GLOBAL rpl_semi_sync_source_enabled = OFF');
-  await Promise.all(outcomes);
+  await outcomes();
   await victim.run('FLUSH LOCAL ENGINE LOGS');
   await crashAndFailOver();
   assert.equal(await heal(), 're-seeded');

@@ -151,7 +151,9 @@ export async function faultsUnderLoad(
 ): Promise<void> {
   const faults = faultsOf(process.env['REWIND_FAULTS'] ?? counts);
   const writers = await startWriters(target);
-  const rewinds = await injectAll(t, target, writers, faults).finally(() => writers.stop());
+  t.after(() => writers.stop());
+  const rewinds = await injectAll(t, target, writers, faults);
+  await writers.stop();
   const { acknowledged, schemaChanges } = writers;
   t.diagnostic(`${rewinds} rewinds, ${acknowledged.length} writes, ${schemaChanges} rounds of DDL`);
   assert.ok(rewinds > 0 && schemaChanges > 0, 'The run must include a rewind and DDL');
