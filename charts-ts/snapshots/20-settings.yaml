@@ -154,6 +154,7 @@ data:
   mysql-files.sh: (charts-ts/scripts)
   mysql-prestop.sh: (charts-ts/scripts)
   mysql-ready.sh: (charts-ts/scripts)
+  mysql-rewind.sh: (charts-ts/scripts)
   mysql.sh: (charts-ts/scripts)
 kind: ConfigMap
 metadata:

@@ -5,17 +5,25 @@ import { planRewind, type BinlogTail } from './rewind.ts';
 
 const LATER: Sketch = { row: [2, 1], promise: 2, executed: '0:1-10,1:1' };
 
-const head = (number: number) => ({ offset: number * 1000, length: 1000, gtid: `${uuidOf(0)}:${number}`, isAtomic: true });
+const head = (number: number) => ({
+  offset: number * 1000,
+  length: 1000,
+  gtid: `${uuidOf(0)}:${number}`,
+  isAtomic: true,
+});
 
 const plan = (tail: Partial<BinlogTail>, successor: Sketch = {}, replica: Sketch = {}) =>
-  planRewind([gone(0), primary(1, { ...LATER, ...successor }), member(2, { ...LATER, ...replica })], {
-    member: 'mysql-0',
-    serverUuid: uuidOf(0),
-    size: 13_000,
-    transactions: [9, 10, 11, 12].map(head),
-    isWhole: false,
-    ...tail,
-  });
+  planRewind(
+    [gone(0), primary(1, { ...LATER, ...successor }), member(2, { ...LATER, ...replica })],
+    {
+      member: 'mysql-0',
+      serverUuid: uuidOf(0),
+      size: 13_000,
+      transactions: [9, 10, 11, 12].map(head),
+      isWhole: false,
+      ...tail,
+    },
+  );
 
 test('cuts after the last transaction that the primary has', () => {
   assert.deepEqual(plan({}), { kind: 'cut', offset: 11_000, dropped: gtids('0:11-12') });

@@ -113,7 +113,9 @@ export class Rewind {
   /** @returns the peers that respond */
   #send(request: string): readonly Mysqld[] {
     const { world, index } = this.#member;
-    const peers = world.members.flatMap((one) => (one.reachable(index, 0) ? (one.mysqld ?? []) : []));
+    const peers = world.members.flatMap((one) =>
+      one.reachable(index, 0) ? (one.mysqld ?? []) : [],
+    );
     for (const peer of peers)
       requests.set(
         peer,
