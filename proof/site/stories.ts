@@ -65,7 +65,7 @@ const FENCED: ToldStory = {
     {
       when: /^mysql-0: offline_mode = off/,
       title: 'mysql-0 is a replica. Nothing was lost.',
-      text: 'The commits that it dropped are saved. Next, the same scenario without fencing.',
+      text: 'Its dropped commits are saved. Next, the same scenario without fencing.',
     },
   ],
 };
