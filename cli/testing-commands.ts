@@ -37,6 +37,7 @@ function addDrills(program: Command): void {
       "multiply the clients' pauses by this factor, for a slow machine",
       decimal(1, 20),
     )
+    .option('--minutes <n>', 'duration of the cpu-shortage drills (default: 10)', decimal(0.1, 60))
     .option('--no-time-limits', 'check data, requests and recovery, but not how long they take')
     .option('--here', 'use the running installation instead of a temporary one')
     .action(does(async () => (await import('../proof/drills/main.ts')).drill));

@@ -17,6 +17,7 @@ import { details, isPassed } from './results.ts';
 import { withoutTimeLimits, type Scenario } from './scenario.ts';
 import { SCENARIOS } from './scenarios.ts';
 import { Clocks } from './stack/clocks.ts';
+import { missingForQuota } from './stack/cpu-quota.ts';
 import { Disks } from './stack/disks.ts';
 import { OwnStages } from './stages.ts';
 
@@ -32,6 +33,7 @@ async function missingFor({ name, needs }: Scenario): Promise<string | undefined
   if (needs === 'clocks') return Clocks.missingPrerequisite();
   if (needs === 'virtual IP' && spawnSync('unshare', ['-Urn', 'true']).status !== 0)
     return 'unprivileged user namespaces';
+  if (name.startsWith('cpu-shortage')) return missingForQuota();
   if (name === 'gateway-drivers') return (await missingToolchains(DRIVER_TOOLCHAINS))[0];
   if (name === 'gateway-django') return (await missingToolchains([PYTHON]))[0];
   if (name === 'gateway-wordpress') return await findWordpress().then(() => undefined, reasonOf);

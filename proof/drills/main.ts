@@ -119,10 +119,10 @@ function checkMedians(name: string, bounds: Bounds, runs: readonly Outcome[]): r
 export async function runOne<S extends Ground>(
   scenario: Scenario<S>,
   run: number,
-  { runs, out }: Pick<DrillOptions, 'runs' | 'out'>,
+  { runs, out, minutes }: Pick<DrillOptions, 'runs' | 'out' | 'minutes'>,
   stages: Stages<S>,
 ): Promise<Outcome> {
-  const stage = await stages.stageFor(scenario);
+  const stage = { ...(await stages.stageFor(scenario)), minutes };
   say(`${scenario.name}, run ${run} of ${runs}: ${scenario.says} …`);
   const [marker, file] = [newMarker(), join(out, `${scenario.name}-${stampNow()}.jsonl`)];
   try {

@@ -19,7 +19,7 @@ test('drills run in the order in which they are named', () => {
   );
   assert.deepEqual(
     chosen(['all'], SCENARIOS, 'drill'),
-    SCENARIOS.filter(({ name }) => !/^(virtual-ip-saturated$|gateway-)/.test(name)),
+    SCENARIOS.filter(({ name }) => !/^(virtual-ip-saturated$|cpu-shortage|gateway-)/.test(name)),
   );
   assert.throws(() => chosen(['koa-kil'], SCENARIOS, 'drill'), {
     name: 'UsageError',

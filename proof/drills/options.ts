@@ -18,6 +18,8 @@ export interface DrillOptions extends SharedOptions {
   readonly runs: number;
   /** The clients' pauses are multiplied by it. */
   readonly slowdown?: number;
+  /** The duration of the `cpu-shortage` drills. */
+  readonly minutes?: number;
   /** False: durations are reported, but not checked. */
   readonly timeLimits?: boolean;
   /** Uses the stack that runs already. */

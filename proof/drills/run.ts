@@ -70,6 +70,7 @@ async function carriedOut<S extends Ground>(
   const { stack, signal, now, recording } = stage;
   await stack.waitForHealth(HEALTHY_BEFORE_MS, signal);
   await scenario.prepare?.(stage);
+  const loadOptions = (await scenario.fitLoad?.(stage, scenario.load)) ?? scenario.load;
   const entries: Entry[] = [];
   const write = (entry: Entry): void => void entries.push(entry);
   const notes = takeNotes(marker, now, write);
@@ -91,7 +92,7 @@ async function carriedOut<S extends Ground>(
       clients ??
       startLoad(
         { urls: stack.urls, marker, now, notes: recorder.notesFor(notes), onEnd },
-        scenario.load,
+        loadOptions,
       );
     const struck = await strike(scenario, stage, load);
     recorder.stop();

@@ -21,6 +21,8 @@ export interface Ground {
   readonly recording: Recording;
   /** Prints a line for the user. */
   readonly note: (text: string) => void;
+  /** How long a fault with a selectable duration lasts. */
+  readonly minutes?: number | undefined;
 }
 
 /** The same on this machine. */
@@ -101,6 +103,8 @@ export interface Scenario<S extends Ground = Stage> {
   /** Default: `sentinel`. */
   readonly cache?: CacheLayer;
   readonly load: LoadOptions;
+  /** Adapts the load to the stack, before it begins. */
+  readonly fitLoad?: (stage: S, load: LoadOptions) => Promise<LoadOptions>;
   /** Starts the clients that replace the HTTP load. */
   readonly clients?: (stage: S, reports: Reports) => Promise<Clients>;
   /** Default: three seconds before the fault, five after it. */

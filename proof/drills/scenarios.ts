@@ -1,6 +1,8 @@
 import { DRILL_LOAD } from '../load/load.ts';
 import { LOCAL_KINDS, twoAtRandom } from './chaos/faults.ts';
 import { longTransaction, storm } from './faults/clients.ts';
+import { cpuShortageDrills } from './faults/cpu-shortage.ts';
+import { THROTTLED_STACK } from './faults/cpu.ts';
 import { diverged, replicasWiped, wiped } from './faults/data.ts';
 import { errant } from './faults/errant.ts';
 import {
@@ -379,6 +381,7 @@ export const SCENARIOS = scenariosOf(
     ...OPERATORS,
     ...NETWORK,
     ...MACHINES,
+    ...cpuShortageDrills(THROTTLED_STACK),
     ...VIRTUAL_IP,
     ...GATEWAY,
     ...OTHERS,

@@ -1,6 +1,11 @@
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
+import { signalGroup } from '../../../common/processes.ts';
+import type { Stage } from '../scenario.ts';
+import { limitCpu } from '../stack/cpu-quota.ts';
+import type { CpuShortage } from './cpu-shortage.ts';
 import type { Steps } from './steps.ts';
+import { named } from './victims.ts';
 
 const THREADS_PER_CPU = 2;
 
@@ -15,3 +20,11 @@ export function saturateCpus(steps: Steps): AsyncDisposable {
   }
   return threads;
 }
+
+/** Limits the stack to a third of this machine's CPUs. The drill's clients are not limited. */
+export const THROTTLED_STACK: CpuShortage<Stage> = {
+  throttle: ({ stack }) => limitCpu(stack.dataDir, availableParallelism() / 3),
+  starts: async ({ stack }) =>
+    new Map((await stack.status()).processes.map(({ name, pid }) => [name, String(pid)])),
+  kill: async (stage, member) => signalGroup((await named(member)(stage)).pid, 'SIGKILL'),
+};

@@ -9,6 +9,8 @@ export const COMMANDS = {
   'node-heal': 'HOLDFAST_NODE_HEAL',
   'node-pause': 'HOLDFAST_NODE_PAUSE',
   'node-resume': 'HOLDFAST_NODE_RESUME',
+  'node-throttle': 'HOLDFAST_NODE_THROTTLE',
+  'node-unthrottle': 'HOLDFAST_NODE_UNTHROTTLE',
   'api-stop': 'HOLDFAST_API_STOP',
   'api-start': 'HOLDFAST_API_START',
 } as const;

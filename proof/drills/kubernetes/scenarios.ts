@@ -1,8 +1,10 @@
 import { CLUSTER_LOAD } from '../../load/load.ts';
 import { twoAtRandom, type Kind } from '../chaos/faults.ts';
 import { longTransaction } from '../faults/clients.ts';
+import { cpuShortageDrills } from '../faults/cpu-shortage.ts';
 import { NOTHING_FAILS, scenariosOf, type Bounds, type Written } from '../scenario.ts';
 import type { ClusterStage } from './cluster.ts';
+import { THROTTLED_NODES } from './cpu-shortage.ts';
 import {
   allNodesFail,
   nodeFails,
@@ -158,6 +160,7 @@ const WHOLE: readonly Written<ClusterStage>[] = [
     fault: allNodesFail,
     bounds: { failures: 'any', healMs: 300_000 },
   },
+  ...cpuShortageDrills(THROTTLED_NODES),
   {
     name: 'long-transaction',
     says: 'a switchover while a transaction with 20,000 rows is open',

@@ -31,6 +31,7 @@ const REQUIRED_COMMANDS: readonly (readonly [drills: RegExp, ...CommandName[]])[
   [/^(node-kill|zone-kill|all-nodes)/, 'node-kill', 'node-start'],
   [/^(node|virtual-ip)-cut/, 'node-cut', 'node-heal'],
   [/^(node|virtual-ip)-pause/, 'node-pause', 'node-resume'],
+  [/^cpu-shortage/, 'node-throttle', 'node-unthrottle'],
   [/^api-away/, 'api-stop', 'api-start'],
 ];
 

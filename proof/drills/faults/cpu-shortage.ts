@@ -1,0 +1,102 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { takeNotes } from '../../history/notes.ts';
+import { slowed, startLoad, type LoadOptions } from '../../load/load.ts';
+import { newMarker, removeRowsOf } from '../run.ts';
+import type { Fault, Ground, Written } from '../scenario.ts';
+import { primaryMovedFrom, primaryOf } from '../stack/table.ts';
+import { waitUntil } from '../wait.ts';
+import { inSteps } from './steps.ts';
+
+const DEFAULT_MINUTES = 10;
+/** Factors for the clients' pauses, from the lightest load to the full one. */
+const SLOWDOWNS = [16, 8, 4, 2, 1] as const;
+const TRIAL_MS = 8000;
+/** A load is served if nine in ten requests take less than this. */
+const SERVED_MS = 300;
+
+/** What differs between the platforms. */
+export interface CpuShortage<S extends Ground> {
+  /** Takes two thirds of the CPU away until the result is disposed. */
+  readonly throttle: (stage: S) => Disposable | Promise<AsyncDisposable>;
+  /** By process or pod, a text that changes when it restarts. */
+  readonly starts: (stage: S) => Promise<ReadonlyMap<string, string>>;
+  /** Sends SIGKILL to a member's mysqld. */
+  readonly kill: (stage: S, member: string) => Promise<void>;
+}
+
+async function isServed(stage: Ground, options: LoadOptions, marker: string): Promise<boolean> {
+  const { stack, now, signal } = stage;
+  const notes = takeNotes(marker, now, () => undefined);
+  const load = startLoad({ urls: stack.urls, marker, now, notes }, options);
+  await sleep(TRIAL_MS, undefined, { signal }).finally(load.stop);
+  const { all } = await load.stop();
+  const slow = all.filter(({ startedMs, endedMs }) => endedMs - startedMs > SERVED_MS);
+  return slow.length < all.length / 10 && all.every(({ failure }) => failure === null);
+}
+
+/** Doubles the load for as long as the throttled stack serves it. The lightest one is the minimum. */
+const servableLoad =
+  <S extends Ground>({ throttle }: CpuShortage<S>) =>
+  async (stage: S, full: LoadOptions): Promise<LoadOptions> => {
+    await using cleanup = new AsyncDisposableStack();
+    await using _throttled = await throttle(stage);
+    let served: number = SLOWDOWNS[0];
+    for (const slowdown of SLOWDOWNS.slice(1)) {
+      const marker = newMarker();
+      cleanup.defer(() => removeRowsOf(stage, marker));
+      if (!(await isServed(stage, slowed(full, slowdown), marker))) break;
+      served = slowdown;
+    }
+    stage.note(`The clients' pauses are multiplied by ${served} to suit the remaining CPU.`);
+    return slowed(full, served);
+  };
+
+const epochOf = ({ stack, signal }: Ground): Promise<number> =>
+  waitUntil({ signal }, 'Reading the epoch', async () => (await stack.operator(signal))?.epoch ?? null);
+
+const shortage = <S extends Ground>(platform: CpuShortage<S>, kills: 0 | 1): Fault<S> =>
+  inSteps(async (stage, steps) => {
+    const { stack, signal, minutes = DEFAULT_MINUTES } = stage;
+    const [epoch, before] = [await epochOf(stage), await platform.starts(stage)];
+    const victim = kills === 1 ? await primaryOf(stack, signal) : undefined;
+    {
+      await using _throttled = await platform.throttle(stage);
+      steps.did('Two thirds of the CPU were taken away.');
+      if (victim !== undefined) {
+        await steps.lasted((minutes * 60_000) / 3);
+        steps.did(`${victim} received SIGKILL.`);
+        await platform.kill(stage, victim);
+        steps.saw(await primaryMovedFrom(stage, victim, 1000));
+      }
+      await steps.lasted(minutes * 60_000);
+    }
+    steps.did('The CPU was given back.');
+    const [failovers, after] = [(await epochOf(stage)) - epoch, await platform.starts(stage)];
+    const restarted = [...before.keys()].filter(
+      (name) => name !== victim && after.get(name) !== before.get(name),
+    );
+    const seen = `New epochs: ${failovers}. Other restarts: ${restarted.join(', ') || 'none'}.`;
+    if (failovers !== kills || restarted.length > 0)
+      throw new Error(`The shortage of CPU caused a failover or a restart. ${seen}`);
+    steps.saw(seen);
+  });
+
+/** The drills of a platform in which nothing may fail, fail over or restart for lack of CPU. */
+export const cpuShortageDrills = <S extends Ground>(platform: CpuShortage<S>): readonly Written<S>[] =>
+  [
+    {
+      name: 'cpu-shortage',
+      says: 'two thirds of the CPU are taken away for ten minutes; no failover or restart is allowed',
+      fault: shortage(platform, 0),
+    },
+    {
+      name: 'cpu-shortage-kill',
+      says: 'like cpu-shortage, with one kill -9 of the primary',
+      fault: shortage(platform, 1),
+    },
+  ].map((one) => ({
+    ...one,
+    onlyByName: true,
+    fitLoad: servableLoad(platform),
+    bounds: { healMs: 120_000 },
+  }));

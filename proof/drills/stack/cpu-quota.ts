@@ -1,0 +1,60 @@
+import { existsSync, mkdtempSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Problem } from '../../../common/problem.ts';
+import { groupMembers } from '../../../common/processes.ts';
+import { pathsIn } from '../../../platform/local/stack/layout.ts';
+import { runningRecord } from '../../../platform/local/supervisor/record.ts';
+
+/** The kernel's default. */
+const PERIOD_US = 100_000;
+const V1 = { root: '/sys/fs/cgroup/cpu', quota: 'cpu.cfs_quota_us', line: /[:,]cpu(?:,.*)?:(.*)/ };
+const V2 = { root: '/sys/fs/cgroup', quota: 'cpu.max', line: /^0::(.*)/m };
+const { root, quota, line } = existsSync(join(V1.root, V1.quota)) ? V1 : V2;
+
+/** What this machine lacks for {@link limitCpu}. */
+export function missingForQuota(): string | undefined {
+  const missing = 'root on Linux, and a writable cgroup with the CPU controller';
+  try {
+    const group = mkdtempSync(join(root, 'holdfast-'));
+    const hasQuota = existsSync(join(group, quota));
+    rmdirSync(group);
+    return hasQuota ? undefined : missing;
+  } catch {
+    return missing;
+  }
+}
+
+function move(pid: number, group: string): void {
+  try {
+    writeFileSync(join(group, 'cgroup.procs'), String(pid));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+  }
+}
+
+const pidsIn = (group: string): readonly number[] =>
+  readFileSync(join(group, 'cgroup.procs'), 'utf8').split('\n').filter(Boolean).map(Number);
+
+/**
+ * Makes a running stack, with all processes that it starts later, share so many CPUs until the
+ * result is disposed.
+ */
+export function limitCpu(dataDir: string, cpus: number): Disposable {
+  const [missing, record] = [missingForQuota(), runningRecord(pathsIn(dataDir).record)];
+  if (missing !== undefined || record === undefined)
+    throw new Problem(`This drill requires ${missing ?? 'a running stack'}.`);
+  const { supervisor, processes } = record;
+  const path = line.exec(readFileSync(`/proc/${supervisor.pid}/cgroup`, 'utf8'))?.[1] ?? '';
+  // In a container, the mount can begin at the container's own cgroup.
+  const original = existsSync(join(root, path)) ? join(root, path) : root;
+  const group = mkdtempSync(join(root, 'holdfast-'));
+  using cleanup = new DisposableStack();
+  cleanup.defer(() => {
+    while (pidsIn(group).length > 0) for (const pid of pidsIn(group)) move(pid, original);
+    rmdirSync(group);
+  });
+  writeFileSync(join(group, quota), String(Math.round(cpus * PERIOD_US)));
+  for (const { pid } of [supervisor, ...processes.flatMap((one) => groupMembers(one.pid))])
+    move(pid, group);
+  return cleanup.move();
+}
