@@ -30,7 +30,7 @@ function readOrNothing(path: string): string | undefined {
   }
 }
 
-function linuxStat(pid: number): Stat | undefined {
+function linuxStat(pid: number | `${number}/task/${string}`): Stat | undefined {
   const text = readOrNothing(`/proc/${pid}/stat`);
   if (text === undefined) return undefined;
   // The program's name is in parentheses and may contain blanks and parentheses itself.
@@ -119,10 +119,32 @@ function groupMembersByPs(group: number): readonly { pid: number; program: strin
 /** Processor time that a process has used, in milliseconds; 0 when it is gone, and off Linux. */
 export const cpuMsOf = (pid: number): number => (linuxStat(pid)?.cpuTicks ?? 0) * TICK_MS;
 
-/** The same for a process group. */
-export function cpuMs(group: number): number {
-  if (process.platform !== 'linux') return 0;
-  return groupMembers(group).reduce((sum, { pid }) => sum + cpuMsOf(pid), 0);
+/** How a process group uses the CPU. */
+export interface CpuUse {
+  /** Since its start. */
+  readonly usedMs: number;
+  /** A thread is running or waits for a CPU. */
+  readonly isRunnable: boolean;
+}
+
+function isRunnable(pid: number): boolean {
+  try {
+    return readdirSync(`/proc/${pid}/task`).some(
+      (id) => linuxStat(`${pid}/task/${id}`)?.state === 'R',
+    );
+  } catch {
+    // The process has ended.
+    return false;
+  }
+}
+
+/** Off Linux, every group looks idle. */
+export function cpuMs(group: number): CpuUse {
+  const pids = process.platform === 'linux' ? groupMembers(group).map(({ pid }) => pid) : [];
+  return {
+    usedMs: pids.reduce((sum, pid) => sum + cpuMsOf(pid), 0),
+    isRunnable: pids.some(isRunnable),
+  };
 }
 
 /** The program that a process runs; empty when the process is gone. */

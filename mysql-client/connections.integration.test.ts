@@ -99,6 +99,23 @@ test('a frozen member costs a deadline, not more, also for new connections', LIM
   await waitFor('an answer again', async () => (await run('SELECT 1')).sets.length === 1);
 });
 
+test('a login that outlasts its caller serves the next one', LIMIT, async () => {
+  using operator = await member.connect('operator');
+  await operator.query(`SET GLOBAL init_connect = "DO GET_LOCK('login', 20)"`);
+  await operator.query("DO GET_LOCK('login', 0)");
+  open({ size: 1 });
+  const gone = new AbortController();
+  const first = assert.rejects(run('DO 0', 20_000, gone.signal), /gone/);
+  const waiting = "SELECT MAX(ID) FROM information_schema.PROCESSLIST WHERE STATE = 'User lock'";
+  await waitFor('the login to wait', async () => (await value(operator, waiting)) !== null);
+  const loginId = await value(operator, waiting);
+  gone.abort(new Error('gone'));
+  await first;
+  await operator.query("DO RELEASE_LOCK('login')");
+  await operator.query("SET GLOBAL init_connect = ''");
+  assert.equal(Number(await id()), Number(loginId));
+});
+
 test('an idle connection that the server ends is not used again', LIMIT, async () => {
   let lost = 0;
   open({ size: 2, onLost: () => (lost += 1) });

@@ -1,8 +1,9 @@
 import { type Connection, type QueryError, type RowDataPacket, createConnection } from 'mysql2';
 import { Deadline, Semaphore, endOfTurn, unlessAborted } from './async.ts';
-import { cutOff } from './cut-off.ts';
+import { cutOff, wasGreeted } from './cut-off.ts';
 import { type Encryption, driverOptions, encrypted } from './encryption.ts';
 import { DeadlineError, InvalidInput } from './errors.ts';
+import { LATE_LOGIN_MS, type Latency } from './latency.ts';
 import { type Results, type Row, readResults } from './results.ts';
 
 export type { Results, Row };
@@ -67,15 +68,17 @@ export class Session {
   /**
    * Connects and logs in.
    * @param onLost called once when the connection ends by itself, not by {@link destroy}
+   * @param lateMs how long a login that the server has begun continues after the signal
    * @throws the driver's error, or the signal's reason
    */
   static open(
     target: Target,
     signal: AbortSignal,
     onLost: (session: Session) => void,
+    lateMs = 0,
   ): Promise<Session> {
     return encrypted(target.member.host, target.encryption, (encryption) =>
-      Session.#attempt({ ...target, encryption }, signal, onLost),
+      Session.#attempt({ ...target, encryption }, signal, onLost, lateMs),
     );
   }
 
@@ -83,6 +86,7 @@ export class Session {
     target: Target,
     signal: AbortSignal,
     onLost: (session: Session) => void,
+    lateMs: number,
   ): Promise<Session> {
     const session = new Session(target);
     const end = (): void => {
@@ -95,7 +99,11 @@ export class Session {
       const { selectMs = 0, readOnly = false } = target;
       const sql = `SET SESSION ${SETTINGS}, max_execution_time=${selectMs},
         transaction_read_only=${Number(readOnly)}; SELECT @@max_allowed_packet AS bytes`;
-      const { sets } = await unlessAborted(session.send(sql), signal);
+      const sent = session.send(sql);
+      const { sets } = await unlessAborted(sent, signal).catch((error: unknown) => {
+        if (lateMs === 0 || !wasGreeted(session.#connection)) throw error;
+        return unlessAborted(sent, AbortSignal.timeout(lateMs));
+      });
       session.#maxPacketBytes = Number(sets[0]?.[0]?.['bytes']);
       return session;
     } catch (error) {
@@ -217,6 +225,10 @@ export interface PoolOptions {
   readonly size: number;
   /** Called when the server ends an idle connection: the first sign of a member's death. */
   readonly onLost?: () => void;
+  /** Extends each `deadlineMs`. */
+  readonly latency?: Latency;
+  /** Called with the duration of each successful login. */
+  readonly onLogin?: (ms: number) => void;
 }
 
 /** The connection that was used last is used first, so that the others can time out. */
@@ -249,7 +261,8 @@ export class Pool implements MemberPool {
     { deadlineMs, signal }: RunOptions,
     work: (session: Session) => Promise<T>,
   ): Promise<T> {
-    using deadline = statementDeadline(this.member, deadlineMs, signal);
+    const graceMs = this.#options.latency?.graceMs ?? 0;
+    using deadline = statementDeadline(this.member, deadlineMs + graceMs, signal);
     return await this.use(deadline.signal, work);
   }
 
@@ -261,23 +274,40 @@ export class Pool implements MemberPool {
     signal.throwIfAborted();
     await this.#places.acquire(signal);
     this.#busy += 1;
+    const session = this.#idle.pop() ?? (await this.#open(signal));
     try {
-      const session =
-        this.#idle.pop() ??
-        (await Session.open(this.#target, signal, (lost) => this.#onLost(lost)));
-      try {
-        const result = await unlessAborted(work(session), signal);
-        if (this.#closed || this.#busy + this.#idle.length > this.#size) session.destroy();
-        else if (!session.lost) this.#idle.push(session);
-        return result;
-      } catch (error) {
-        session.destroy();
-        throw error;
-      }
+      return await unlessAborted(work(session), signal);
+    } catch (error) {
+      session.destroy();
+      throw error;
     } finally {
-      this.#busy -= 1;
-      this.#places.release();
+      this.#release(session);
     }
+  }
+
+  /** A login that outlasts its caller serves the next one, for whom a new one would be as slow. */
+  async #open(signal: AbortSignal): Promise<Session> {
+    const startedAt = performance.now();
+    const login = Session.open(this.#target, signal, (lost) => this.#onLost(lost), LATE_LOGIN_MS);
+    const settled = login.catch(() => undefined);
+    void settled.then(
+      (session) => session && this.#options.onLogin?.(performance.now() - startedAt),
+    );
+    try {
+      return await unlessAborted(login, signal);
+    } catch (error) {
+      void settled.then((session) => this.#release(session));
+      throw error;
+    }
+  }
+
+  #release(session: Session | undefined): void {
+    if (session?.lost === false) {
+      if (this.#closed || this.#busy + this.#idle.length > this.#size) session.destroy();
+      else this.#idle.push(session);
+    }
+    this.#busy -= 1;
+    this.#places.release();
   }
 
   /** For new connections. The open ones stay. */

@@ -1,5 +1,11 @@
-import type { Duplex } from 'node:stream';
+import type { Socket } from 'node:net';
 import type { Connection } from 'mysql2';
+
+const socketOf = (connection: Connection): Socket =>
+  (connection as unknown as { readonly stream: Socket }).stream;
+
+/** Whether the server has sent its greeting. A frozen or unreachable one has not. */
+export const wasGreeted = (connection: Connection): boolean => socketOf(connection).bytesRead > 0;
 
 /**
  * Closes a connection and its socket at once. The driver alone says goodbye and goes on reading, so
@@ -7,5 +13,5 @@ import type { Connection } from 'mysql2';
  */
 export function cutOff(connection: Connection): void {
   connection.destroy();
-  (connection as unknown as { readonly stream: Duplex }).stream.destroy();
+  socketOf(connection).destroy();
 }

@@ -1,5 +1,6 @@
 import { between, unlessAborted, withResolvers } from './async.ts';
 import { type MemberPool, Pool, type Target } from './connections.ts';
+import { Latency } from './latency.ts';
 import type { Log } from './log.ts';
 import { type KnownMember, type Roles, rolesOf } from './roles.ts';
 import { ConnectionShare } from './share.ts';
@@ -97,6 +98,7 @@ interface Watch extends KnownMember {
   readonly writes: Pool;
   /** A connection of its own, so that a busy pool delays no question. */
   readonly probe: Pool;
+  readonly latency: Latency;
   last?: Status;
   /** Ends the pause before the next question. */
   wake: () => void;
@@ -197,11 +199,14 @@ export class WatchedTopology implements Topology {
   #watch(target: Target): Watch {
     const { database: _, ...login } = target;
     const size = this.#options.poolSize;
+    const latency = new Latency();
+    const onLogin = (ms: number): void => latency.record(ms);
     const watch: Watch = {
       name: target.member.name,
-      pool: new Pool({ ...target, selectMs: READ_MS, readOnly: true }, { size }),
-      writes: new Pool(target, { size }),
-      probe: new Pool(login, { size: 1, onLost: () => this.#lost(watch) }),
+      pool: new Pool({ ...target, selectMs: READ_MS, readOnly: true }, { size, latency }),
+      writes: new Pool(target, { size, latency }),
+      probe: new Pool(login, { size: 1, latency, onLogin, onLost: () => this.#lost(watch) }),
+      latency,
       wake: () => undefined,
       doubtedAt: 0,
       problem: '',
@@ -246,9 +251,12 @@ export class WatchedTopology implements Topology {
   async #ask(watch: Watch): Promise<Status | undefined> {
     const { probe, name, problem } = watch;
     try {
+      const askedAt = now();
       const status = await askStatus(probe, PACE.answer);
+      watch.latency.record(now() - askedAt);
       watch.problem = '';
-      return status;
+      // A late response must not extend the time for which the primary counts as current.
+      return status && { ...status, answeredAt: Math.min(now(), askedAt + PACE.answer) };
     } catch (error) {
       this.lastError = error;
       watch.problem = (error as Error).message;

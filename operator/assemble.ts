@@ -27,7 +27,7 @@ export function assemble({
   platform,
   login,
   replicationPassword,
-  open,
+  open: connect,
   clock,
   listen,
   tally,
@@ -37,6 +37,8 @@ export function assemble({
     members.map(({ name }) => name),
     listen,
   );
+  const open: OpenSession = (session) =>
+    connect({ ...session, graceMs: () => watch.graceMs(session.member.name) });
   const standstill = new StandstillReport();
   const locks = new Locks(members, { login, open, clock, platform });
   const watch = new ClusterWatch({

@@ -176,7 +176,8 @@ const containerOf = (settings: Settings): V1Container => ({
     exec: { command: ['sh', `${SETTINGS_PATH}/mysql-ready.sh`] },
     initialDelaySeconds: 2,
     periodSeconds: 3,
-    timeoutSeconds: 3,
+    // The operator withdraws a silent pod much sooner. A slow primary must stay in its Service.
+    timeoutSeconds: 10,
     failureThreshold: 2,
   },
   lifecycle: { preStop: { exec: { command: ['sh', `${SETTINGS_PATH}/mysql-prestop.sh`] } } },

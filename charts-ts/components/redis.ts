@@ -151,7 +151,7 @@ const redisContainer = (settings: Settings): V1Container => ({
   startupProbe: {
     exec: { command: ['sh', '-c', `. ${SETTINGS_PATH}/access.sh; redis_cli PING`] },
     periodSeconds: 3,
-    timeoutSeconds: 3,
+    timeoutSeconds: 10,
     failureThreshold: 100,
   },
   lifecycle: { preStop: { exec: { command: ['sh', `${SETTINGS_PATH}/redis-prestop.sh`] } } },

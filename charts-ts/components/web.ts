@@ -114,7 +114,8 @@ const containerOf = (settings: Settings): V1Container => ({
   ),
   readinessProbe: httpProbe('/readyz', 'web', {
     periodSeconds: 1,
-    timeoutSeconds: 2,
+    // On busy nodes all pods are slow at once. The operator withdraws a silent one sooner.
+    timeoutSeconds: 5,
     failureThreshold: 3,
   }),
   livenessProbe: liveness('web'),

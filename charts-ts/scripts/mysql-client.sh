@@ -35,6 +35,8 @@ run_client() {
   if [ -n "${ASK:-}" ] && [ -e "$ca" ]; then
     set -- --ssl-mode=VERIFY_IDENTITY --ssl-ca="$ca" "$@"
   fi
+  # No packet to the pod's own address is lost, so a slow login is worth waiting for.
+  [ -n "${ASK:-}" ] || set -- --connect-timeout=5 "$@"
   mysql --defaults-file="$client_settings" --host="${ASK:-$POD_IP}" --batch --skip-column-names \
     "$@"
 }

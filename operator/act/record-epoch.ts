@@ -51,7 +51,7 @@ async function watchFollowers(
   let received = 0;
   let isReleased = false;
   let progressAt = clock.now();
-  while (clock.now() - progressAt < NO_PROGRESS_MS) {
+  while (clock.now() - progressAt < NO_PROGRESS_MS + watch.commitGraceMs(name)) {
     await clock.sleep(POLL_MS, signal);
     const statuses = answering(watch.known())
       .filter((member) => followers.some((follower) => follower.name === member.name))

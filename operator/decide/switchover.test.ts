@@ -6,8 +6,11 @@ import { cluster, gone, member, primary } from './fixtures.ts';
 const TO_1 = { switchover: { to: 'mysql-1' } };
 
 test('a switchover waits while its target applies a large transaction', () => {
-  const members = [primary(0), member(1, { applier: { applyingMs: 5000 } }), member(2)];
-  assert.equal(decide(cluster(members, TO_1)).kind, 'wait');
+  const target = member(1, { executed: '0:1-10', applier: { applyingMs: 5000 } });
+  const whenPrimaryHas = (executed: string) =>
+    decide(cluster([primary(0, { executed }), target, member(2, { executed })], TO_1)).kind;
+  assert.equal(whenPrimaryHas('0:1-11'), 'wait');
+  assert.equal(whenPrimaryHas('0:1-10'), 'failover', 'a target that lacks nothing is ready');
 });
 
 test('a switchover waits until the remaining replica is close', () => {

@@ -69,7 +69,7 @@ function handOver(
       !leaving.includes(name) &&
       work === undefined &&
       missing <= MAY_LACK &&
-      (member.status.applier.applyingMs ?? 0) <= MAY_APPLY_MS &&
+      (missing === 0 || (member.status.applier.applyingMs ?? 0) <= MAY_APPLY_MS) &&
       hears(member, primary) &&
       whyRejoin(member, primary) === undefined
     );

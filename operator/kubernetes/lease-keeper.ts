@@ -22,6 +22,8 @@ import {
 const TICK_MS = 50;
 /** How long an answer may take, ms. So there are two attempts before the lease is given up. */
 const DEADLINE_MS = 800;
+/** The same after a failure: a timeout closes the connection, so a TLS handshake comes first. */
+const RECONNECT_MS = 3000;
 /** The same where a person waits for it, ms. */
 const PERSON_MS = 2000;
 const [NOT_FOUND, CONFLICT] = [404, 409];
@@ -56,6 +58,7 @@ export class LeaseKeeper {
   #state: LeaseState;
   #lease: Lease | undefined;
   #working: Promise<void> | undefined;
+  #timeoutMs = DEADLINE_MS;
   #stopped = false;
   #cancel: (() => void) | undefined;
 
@@ -171,6 +174,7 @@ export class LeaseKeeper {
       if (hasStatus(error, CONFLICT) || hasStatus(error, NOT_FOUND)) {
         return this.look().catch(() => undefined);
       }
+      this.#timeoutMs = RECONNECT_MS;
       await clock.sleep(LEASE_MS.look);
     }
   }
@@ -185,15 +189,25 @@ export class LeaseKeeper {
     );
   }
 
-  async #fetch(deadlineMs = DEADLINE_MS): Promise<Lease | undefined> {
-    const { api, path, name } = this.#options;
+  async #fetch(deadlineMs = this.#timeoutMs): Promise<Lease | undefined> {
+    const { path, name } = this.#options;
     const call = { verb: 'get', path: `${path}/${name}`, deadlineMs } as const;
-    return await api.call<Lease>(call).catch(ignoreMissing);
+    return await this.#request(call).catch(ignoreMissing);
+  }
+
+  async #request(call: Parameters<Api['call']>[0]): Promise<Lease> {
+    const { api, clock } = this.#options;
+    const sentAt = clock.now();
+    const lease = await api.call<Lease>(call);
+    // A fast read does not show that a write, which waits for etcd's disk, will be fast.
+    if (clock.now() - sentAt < DEADLINE_MS / 2 && (call.verb !== 'get' || this.heldByAnother))
+      this.#timeoutMs = DEADLINE_MS;
+    return lease;
   }
 
   /** Replaces the lease that was read last. Fails with 409 when it has changed since. */
   async #write(holder: string): Promise<LeaseRecord> {
-    const { api, path, name } = this.#options;
+    const { path, name } = this.#options;
     const before = this.#lease;
     const now = new Date().toISOString().replace('Z', '000Z');
     const changesHands = before?.spec?.holderIdentity !== holder;
@@ -211,7 +225,7 @@ export class LeaseKeeper {
       before === undefined
         ? ({ verb: 'create', path } as const)
         : ({ verb: 'update', path: `${path}/${name}` } as const);
-    this.#lease = await api.call<Lease>({ ...target, body, deadlineMs: DEADLINE_MS });
+    this.#lease = await this.#request({ ...target, body, deadlineMs: this.#timeoutMs });
     return recordOf(this.#lease);
   }
 }

@@ -95,9 +95,10 @@ export class Publisher {
       const { name, uid } = pod.metadata;
       const since = this.#firstSeen.get(uid) ?? clock.now();
       this.#firstSeen.set(uid, since);
+      const overdueMs = Math.max(0, (silence.get(name) ?? 0) - watch.graceMs(name));
       return {
         ...viewOf(pod),
-        silentMs: hasAnswered.has(name) ? silence.get(name) : undefined,
+        silentMs: hasAnswered.has(name) ? overdueMs : undefined,
         knownMs: clock.now() - since,
       };
     });

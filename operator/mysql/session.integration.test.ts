@@ -12,7 +12,7 @@ const LIMIT = { timeout: 60_000 };
 const servers = await startMembers({ count: 1 });
 after(() => servers.stop());
 
-const open = () => {
+const open = (graceMs = 0) => {
   const [member] = servers.members;
   assert.ok(member !== undefined);
   return openSession({
@@ -20,6 +20,7 @@ const open = () => {
     login: { user: USERS.operator, password: servers.passwords.operator },
     via: 'admin',
     deadlineMs: 5000,
+    graceMs: () => graceMs,
   }).then((session) => ({ session, member }));
 };
 
@@ -29,6 +30,12 @@ test('a statement that takes too long is given up, and its session lives', LIMIT
   assert.equal(session.alive, true);
   session.end();
   assert.equal(session.alive, false);
+});
+
+test('a slow member gets extra time for a statement', LIMIT, async () => {
+  const { session } = await open(20_000);
+  assert.deepEqual(await session.query('SELECT SLEEP(0.2) AS slept', 20), [{ slept: 0 }]);
+  session.end();
 });
 
 test('the status is of now, however often it was asked for', LIMIT, async () => {

@@ -1,7 +1,7 @@
 import { createConnection, type Connection, type QueryError } from 'mysql2';
 import { TLS_FILES } from '../../common/kubernetes.ts';
 import type { Endpoint, MemberAddress } from '../../common/members.ts';
-import { cutOff } from '../../mysql-client/cut-off.ts';
+import { cutOff, wasGreeted } from '../../mysql-client/cut-off.ts';
 import {
   driverOptions,
   encrypted,
@@ -9,6 +9,7 @@ import {
   hasFallenBack,
   type Encryption,
 } from '../../mysql-client/encryption.ts';
+import { LATE_LOGIN_MS } from '../../mysql-client/latency.ts';
 
 /**
  * A silent connection is probed after so long, and given up ten seconds later, ms. Else a CLONE,
@@ -87,6 +88,8 @@ export interface SessionOptions {
   readonly via: 'admin' | 'clients';
   /** For connecting and logging in. */
   readonly deadlineMs: number;
+  /** Extends that timeout, and those of the session's statements. */
+  readonly graceMs?: () => number;
 }
 
 /**
@@ -122,7 +125,7 @@ export const cloneTls = (recipient: Endpoint, donor: Endpoint): string =>
   `REQUIRE ${canEncrypt(recipient, donor) ? 'SSL' : 'NO SSL'}`;
 
 async function attempt(
-  { member, login, via, deadlineMs }: SessionOptions,
+  { member, login, via, deadlineMs, graceMs = () => 0 }: SessionOptions,
   encryption: Encryption | undefined,
 ): Promise<Session> {
   const port = via === 'admin' ? member.adminPort : member.port;
@@ -130,7 +133,7 @@ async function attempt(
     host: member.host,
     port,
     ...login,
-    connectTimeout: deadlineMs,
+    connectTimeout: 0,
     enableKeepAlive: true,
     keepAliveInitialDelay: KEEP_ALIVE_MS,
     dateStrings: true,
@@ -138,7 +141,9 @@ async function attempt(
     ...driverOptions(encryption),
   });
   const lost = watchLoss(connection);
-  await within(deadlineMs, `Connecting to ${member.name}`, (done) =>
+  // A server that has greeted is alive, and a new login would be as slow as this one.
+  const loginGraceMs = (): number => graceMs() + (wasGreeted(connection) ? LATE_LOGIN_MS : 0);
+  await within({ deadlineMs, graceMs: loginGraceMs }, `Connecting to ${member.name}`, (done) =>
     connection.connect((error) =>
       error === null ? void connection.query(SESSION_SETTINGS, done) : done(error),
     ),
@@ -146,7 +151,7 @@ async function attempt(
     cutOff(connection);
     throw named(error, `Connecting to ${member.name} (${member.host}:${port})`);
   });
-  return wrap(connection, member.name, lost);
+  return wrap(connection, member.name, lost, graceMs);
 }
 
 type Done = (error: Error | null | undefined, result?: unknown) => void;
@@ -173,7 +178,7 @@ function watchLoss(connection: Connection): Loss {
   return loss;
 }
 
-function wrap(connection: Connection, name: string, loss: Loss): Session {
+function wrap(connection: Connection, name: string, loss: Loss, graceMs: () => number): Session {
   let last = '';
   return {
     id: connection.threadId ?? 0,
@@ -191,7 +196,7 @@ function wrap(connection: Connection, name: string, loss: Loss): Session {
       const isRepeated = sql === last && sql.startsWith('SELECT') && values.length === 0;
       last = sql;
       try {
-        const rows = await within<unknown>(deadlineMs, what, (done) => {
+        const rows = await within<unknown>({ deadlineMs, graceMs }, what, (done) => {
           loss.pending.add(done);
           const answered = (error: QueryError | null, result: unknown): void => {
             loss.pending.delete(done);
@@ -212,15 +217,17 @@ function wrap(connection: Connection, name: string, loss: Loss): Session {
 
 /** Waits for a callback, but not longer than the deadline. */
 async function within<T>(
-  deadlineMs: number,
+  { deadlineMs, graceMs }: Required<Pick<SessionOptions, 'deadlineMs' | 'graceMs'>>,
   what: string,
   start: (done: (error: Error | null | undefined, result?: T) => void) => void,
 ): Promise<T | undefined> {
   const { promise, resolve, reject } = Promise.withResolvers<T | undefined>();
-  const timer = setTimeout(
-    () => reject(new DeadlineError(`${what}: no response within ${deadlineMs} ms`)),
-    deadlineMs,
-  );
+  // Node runs overdue timers before it reads sockets. The second timer runs after that.
+  let timer = setTimeout(() => {
+    const extraMs = graceMs();
+    const message = `${what}: no response within ${deadlineMs + extraMs} ms`;
+    timer = setTimeout(() => reject(new DeadlineError(message)), extraMs);
+  }, deadlineMs);
   start((error, result) =>
     error === null || error === undefined ? resolve(result) : reject(error),
   );

@@ -130,13 +130,14 @@ export class ClusterWatch {
     this.knowEpoch(highestRow(members)?.epoch ?? 0);
     const primary = servingPrimary(members);
     const stalled = this.#stalledPrimary(members, now);
+    const stalledMs = Math.max(0, stalled.ms - this.commitGraceMs(stalled.name));
     const noticed = (what: keyof MemberNotice): readonly string[] =>
       platform.members.map(({ name }) => name).filter((name) => platform.notice(name)[what]);
     return {
       members: members.map((member) => ({
         ...member,
         work: work.get(member.name),
-        stalledMs: member.name === stalled.name ? stalled.ms : 0,
+        stalledMs: member.name === stalled.name ? stalledMs : 0,
         errantMs: this.#errantMs(member, primary?.name, now),
       })),
       leaving: noticed('leaving'),
@@ -175,6 +176,18 @@ export class ClusterWatch {
     );
   }
 
+  /** How much longer than usual a member may take, because its recent responses were slow. */
+  graceMs(name: string): number {
+    return this.#watcherOf(name)?.latency.graceMs ?? 0;
+  }
+
+  /** The same for a commit, which needs the primary and its fastest replica. */
+  commitGraceMs(primary: string): number {
+    const replicas = this.watchers.filter(({ member }) => member.name !== primary);
+    const [fastest = 0] = replicas.map(({ latency }) => latency.graceMs).toSorted((a, b) => a - b);
+    return Math.max(this.graceMs(primary), fastest);
+  }
+
   #coldStartMs(members: readonly MemberObservation[], now: number): number | undefined {
     const there = answering(members);
     const isCold = there.every(isClosed) && there.length >= quorum(members.length);
@@ -198,10 +211,12 @@ export class ClusterWatch {
   #checkStandstill(now: number): void {
     const lateMs = this.#standstill.check(now);
     if (lateMs === 0) return;
+    this.#options.stoodStill(lateMs);
+    // The timeouts allow for this delay. An operator that is always late must still detect failures.
+    if (this.watchers.every(({ latency }) => 2 * lateMs < latency.graceMs)) return;
     for (const watcher of this.watchers) watcher.discard();
     this.#errant.forgetAll();
     this.#hungCommits.forget();
-    this.#options.stoodStill(lateMs);
   }
 
   /**

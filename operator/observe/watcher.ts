@@ -1,4 +1,5 @@
 import type { MemberAddress } from '../../common/members.ts';
+import { Latency } from '../../mysql-client/latency.ts';
 import type { Contact, MemberStatus } from '../decide/observation.ts';
 import { isDiskFull, syncsWithoutCommits } from '../mysql/full-disk.ts';
 import { WAS_RESET, wasResetBetween } from '../mysql/gap.ts';
@@ -55,6 +56,7 @@ type Trouble = Extract<Contact, { kind: 'refused' | 'stopping' | 'unusable' }>;
  */
 export class MemberWatcher {
   readonly member: MemberAddress;
+  readonly latency = new Latency();
   readonly #options: WatcherOptions;
   #session: Session | undefined;
   /** The question that is waiting for its answer. */
@@ -98,7 +100,8 @@ export class MemberWatcher {
   contact(): Contact {
     if (this.#trouble !== undefined) return this.#trouble;
     const forMs = this.#options.clock.now() - this.#answeredAt;
-    const answers = this.#session !== undefined && this.#isFresh && forMs <= FRESH_MS;
+    const isRecent = forMs <= FRESH_MS + this.latency.graceMs;
+    const answers = this.#session !== undefined && this.#isFresh && isRecent;
     return answers ? { kind: 'answers' } : { kind: 'silent', forMs };
   }
 
@@ -170,6 +173,7 @@ export class MemberWatcher {
     this.#isFresh = true;
     this.#askedAt = askedAt;
     this.#answeredAt = this.#options.clock.now();
+    this.latency.record(this.#answeredAt - askedAt);
     if (isNews) this.#options.nudge();
   }
 
@@ -186,8 +190,10 @@ export class MemberWatcher {
   }
 
   async #connect(): Promise<Session> {
+    const startedAt = this.#options.clock.now();
     const session = await this.#open();
     this.#openedAt = this.#options.clock.now();
+    this.latency.record(this.#openedAt - startedAt);
     void session.lost.then(() => {
       if (this.#session === session) this.#session = undefined;
       this.#options.nudge();
@@ -206,9 +212,10 @@ export class MemberWatcher {
   /** Keeps a statement running that only a shutdown ends before its time. */
   async #watchShutdown(now: number): Promise<void> {
     if (this.#sleeper?.alive === true || this.#stopped) return;
-    this.#sleepsSince = now;
+    // No second login begins while this one is in flight.
+    this.#sleepsSince = Infinity;
     try {
-      const sleeper = await this.#open();
+      const sleeper = await this.#open().finally(() => (this.#sleepsSince = now));
       this.#sleeper = sleeper;
       // An interrupted SLEEP can succeed. In a shutdown, the next one fails at once.
       do await sleeper.query(SLEEP, SLEEP_TIMEOUT_MS);

@@ -36,7 +36,7 @@ const OFFLINE = sessionError('The server is currently in offline mode', {
  */
 export const simulatedSessions =
   (world: World, caller: Caller): OpenSession =>
-  ({ member: { name }, login, deadlineMs }) => {
+  ({ member: { name }, login, deadlineMs, graceMs = () => 0 }) => {
     const member = world.members.find((one) => one.name === name);
     if (member === undefined) throw new Error(`There is no simulated member ${name}.`);
     const { promise, resolve, reject } = Promise.withResolvers<Session>();
@@ -46,7 +46,7 @@ export const simulatedSessions =
       deadline.call = undefined;
     };
     const deadline = world.timeline.after(
-      deadlineMs,
+      deadlineMs + graceMs(),
       () => {
         end();
         reject(new DeadlineError(`Connecting to ${name}: no response within ${deadlineMs} ms`));
@@ -57,7 +57,7 @@ export const simulatedSessions =
       if (isOver && answer instanceof ClientSession) answer.end();
       end();
       if (answer instanceof Error) reject(answer);
-      else resolve(answer);
+      else resolve(Object.assign(answer, { graceMs }));
     });
     return promise;
   };
@@ -125,6 +125,7 @@ interface Pending {
 class ClientSession implements Session {
   readonly lost: Promise<Error>;
   alive = true;
+  graceMs = (): number => 0;
   readonly #process: Process;
   readonly #up: Way;
   readonly #mysqld: Mysqld;
@@ -153,7 +154,7 @@ class ClientSession implements Session {
     }
     const { timeline, network } = this.#mysqld.world;
     const deadline = timeline.after(
-      deadlineMs,
+      deadlineMs + this.graceMs(),
       () =>
         reject(
           new DeadlineError(

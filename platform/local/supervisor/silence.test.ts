@@ -34,3 +34,18 @@ test('a silent process is frozen when it used hardly any processor time for a se
   assert.equal(isFrozen([0, 500], [900, 500]), false);
   assert.equal(isFrozen([0, 0], [500, 400], [1000, 800], [1500, 800], [2000, 800]), true);
 });
+
+test('a process that waits for a CPU is starved until it has had a quarter of its limit', () => {
+  const silence = new Silence(0);
+  assert.equal(silence.isStarved({ usedMs: 500, isRunnable: false }, 10_000), false);
+  assert.equal(silence.isStarved({ usedMs: 2990, isRunnable: true }, 10_000), true);
+  assert.equal(silence.isStarved({ usedMs: 3000, isRunnable: true }, 10_000), false);
+});
+
+test("the observer's own delays do not count as silence", () => {
+  const silence = new Silence(0);
+  assert.deepEqual(
+    [700, 1400, 2100].map((now) => silence.look(now)),
+    [300, 600, 900],
+  );
+});

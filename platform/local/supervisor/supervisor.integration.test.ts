@@ -117,7 +117,7 @@ test('a frozen process is killed, a busy one later, others never', LIMIT, async 
   );
   const [first = '', second = ''] = texts().filter((text) => text.endsWith('is killed'));
   assert.match(first, /^web-0 did not respond for [23]\./);
-  assert.match(second, /^web-1 did not respond for 4\./);
+  assert.match(second, /^web-1 did not respond for ([4-9]|\d\d)\./);
   assert.equal(status('mysql-0').pid, unwatched);
   process.kill(unwatched, 'SIGCONT');
 });

@@ -1,11 +1,12 @@
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LOOPBACK } from '../../../common/names.ts';
+import type { CpuUse } from '../../../common/processes.ts';
 import { OBSERVED_MS, Silence } from './silence.ts';
 import type { Patience, Probe } from './spec.ts';
 
 /** Milliseconds between two probes of a process that starts, and the time for each answer. */
-const [START_EVERY_MS, START_ANSWER_MS] = [100, 700];
+const [START_EVERY_MS, START_ANSWER_MS] = [100, 5000];
 /** A process with a liveness probe must answer for the first time within this; in milliseconds. */
 const START_LIMIT_MS = 60_000;
 /** Milliseconds between two looks at a running process. It is asked at every second look. */
@@ -28,8 +29,8 @@ export interface Watcher {
 export interface Watched {
   readonly ready: Probe;
   readonly alive?: Probe & Patience;
-  /** Processor time that the process has used, in milliseconds. Read only while it is silent. */
-  readonly cpuMs: () => number;
+  /** Read only while the process is silent. */
+  readonly cpuMs: () => CpuUse;
 }
 
 /**
@@ -43,10 +44,12 @@ export async function watch(
 ): Promise<void> {
   const { ready, alive, cpuMs } = watched;
   const startedAt = performance.now();
+  const silence = new Silence(startedAt);
   while (!signal.aborted && !(await answers(ready, START_ANSWER_MS))) {
     await pause(START_EVERY_MS, signal);
     const ms = performance.now() - startedAt;
-    if (alive !== undefined && ms > START_LIMIT_MS && !signal.aborted) return watcher.onSilent(ms);
+    if (alive === undefined || ms <= START_LIMIT_MS || signal.aborted) continue;
+    if (!silence.isStarved(cpuMs(), START_LIMIT_MS)) return watcher.onSilent(ms);
   }
   if (signal.aborted) return;
   watcher.onReady();
@@ -72,8 +75,10 @@ async function watchSilence(
     if (isPaused) silence.heard(now);
     const ms = silence.look(now);
     watcher.onHealth(isPaused || ms > SILENT_AFTER_MS ? 'silent' : 'ok');
-    const isSuspicious = ms >= alive.silentMs - OBSERVED_MS - LOOK_EVERY_MS;
-    const isFrozen = isSuspicious && silence.isFrozen(now, alive.cpuMs());
+    if (ms < alive.silentMs - OBSERVED_MS - LOOK_EVERY_MS) continue;
+    const use = alive.cpuMs();
+    if (silence.isStarved(use, alive.busyMs)) continue;
+    const isFrozen = silence.isFrozen(now, use.usedMs);
     if (ms >= alive.busyMs || (ms >= alive.silentMs && isFrozen)) return watcher.onSilent(ms);
   }
 }

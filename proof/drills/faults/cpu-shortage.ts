@@ -28,8 +28,9 @@ async function isServed(stage: Ground, options: LoadOptions, marker: string): Pr
   const { stack, now, signal } = stage;
   const notes = takeNotes(marker, now, () => undefined);
   const load = startLoad({ urls: stack.urls, marker, now, notes }, options);
-  await sleep(TRIAL_MS, undefined, { signal }).finally(load.stop);
+  await sleep(TRIAL_MS, undefined, { signal }).catch(() => undefined);
   const { all } = await load.stop();
+  signal.throwIfAborted();
   const slow = all.filter(({ startedMs, endedMs }) => endedMs - startedMs > SERVED_MS);
   return slow.length < all.length / 10 && all.every(({ failure }) => failure === null);
 }
@@ -52,7 +53,11 @@ const servableLoad =
   };
 
 const epochOf = ({ stack, signal }: Ground): Promise<number> =>
-  waitUntil({ signal }, 'Reading the epoch', async () => (await stack.operator(signal))?.epoch ?? null);
+  waitUntil(
+    { signal },
+    'Reading the epoch',
+    async () => (await stack.operator(signal))?.epoch ?? null,
+  );
 
 const shortage = <S extends Ground>(platform: CpuShortage<S>, kills: 0 | 1): Fault<S> =>
   inSteps(async (stage, steps) => {
@@ -82,7 +87,9 @@ const shortage = <S extends Ground>(platform: CpuShortage<S>, kills: 0 | 1): Fau
   });
 
 /** The drills of a platform in which nothing may fail, fail over or restart for lack of CPU. */
-export const cpuShortageDrills = <S extends Ground>(platform: CpuShortage<S>): readonly Written<S>[] =>
+export const cpuShortageDrills = <S extends Ground>(
+  platform: CpuShortage<S>,
+): readonly Written<S>[] =>
   [
     {
       name: 'cpu-shortage',

@@ -21,7 +21,8 @@ export const THROTTLED_NODES: CpuShortage<ClusterStage> = {
     const starts = new Map<string, string>();
     for (const pod of await stage.stack.pods(stage.signal)) {
       // mysqld restarts inside its container.
-      const pids = componentOf(pod) === 'mysql' ? await pidsOf(stage, pod, role('mysql-replica')) : '';
+      const pids =
+        componentOf(pod) === 'mysql' ? await pidsOf(stage, pod, role('mysql-replica')) : '';
       starts.set(pod.metadata.name, `${startsOf(pod)} ${pids}`);
     }
     return starts;

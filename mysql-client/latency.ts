@@ -1,0 +1,34 @@
+/** About ten seconds of polls. */
+const SAMPLES = 40;
+/** One pause of either side delays a poll and a login, and says nothing about the next ones. */
+const OUTLIERS = 2;
+/** Polls and logins are faster on a machine that has enough CPU. */
+const HEALTHY_MS = 100;
+/** A statement, or the burst of work in a failover, costs several times as much as a poll. */
+const FACTOR = 8;
+const MAX_GRACE_MS = 8000;
+
+/** How long a login may continue after its timeout, if the server has sent its greeting. */
+export const LATE_LOGIN_MS = 5000;
+
+/**
+ * Adapts timeouts to a member's recent response times, which grow when either side is short of CPU.
+ * Only responses count, so a member that fails suddenly gets no extra time.
+ */
+export class Latency {
+  readonly #samples: number[] = [];
+  #graceMs = 0;
+
+  /** To be added to a timeout. It is 0 for a member that responds promptly. */
+  get graceMs(): number {
+    return this.#graceMs;
+  }
+
+  /** Records the duration of a successful poll or login. */
+  record(ms: number): void {
+    if (this.#samples.push(ms) > SAMPLES) this.#samples.shift();
+    const slow = this.#samples.filter((sample) => sample > HEALTHY_MS).toSorted((a, b) => b - a);
+    const excessMs = (slow[OUTLIERS] ?? HEALTHY_MS) - HEALTHY_MS;
+    this.#graceMs = Math.min(MAX_GRACE_MS, Math.round(FACTOR * excessMs));
+  }
+}
