@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { connect, createServer, type AddressInfo } from 'node:net';
+import { pipeline } from 'node:stream';
 import { after, beforeEach, test } from 'node:test';
 import type { Endpoint } from '../common/members.ts';
 import { USERS } from '../common/names.ts';
@@ -99,21 +102,21 @@ test('a frozen member costs a deadline, not more, also for new connections', LIM
   await waitFor('an answer again', async () => (await run('SELECT 1')).sets.length === 1);
 });
 
-test('a login that outlasts its caller serves the next one', LIMIT, async () => {
-  using operator = await member.connect('operator');
-  await operator.query(`SET GLOBAL init_connect = "DO GET_LOCK('login', 20)"`);
-  await operator.query("DO GET_LOCK('login', 0)");
-  open({ size: 1 });
+test('a login that outlasts its caller serves the next one', LIMIT, async (t) => {
   const gone = new AbortController();
-  const first = assert.rejects(run('DO 0', 20_000, gone.signal), /gone/);
-  const waiting = "SELECT MAX(ID) FROM information_schema.PROCESSLIST WHERE STATE = 'User lock'";
-  await waitFor('the login to wait', async () => (await value(operator, waiting)) !== null);
-  const loginId = await value(operator, waiting);
-  gone.abort(new Error('gone'));
-  await first;
-  await operator.query("DO RELEASE_LOCK('login')");
-  await operator.query("SET GLOBAL init_connect = ''");
-  assert.equal(Number(await id()), Number(loginId));
+  let logins = 0;
+  const relay = createServer((client) => {
+    logins += 1;
+    // The caller gives up when the client has responded to the server's greeting.
+    client.once('data', () => gone.abort(new Error('gone')));
+    pipeline(client, connect(member.port, member.host), client, () => undefined);
+  }).listen(0, '127.0.0.1');
+  t.after(() => relay.close());
+  await once(relay, 'listening');
+  open({ size: 1 }, 0, { host: '127.0.0.1', port: (relay.address() as AddressInfo).port });
+  await assert.rejects(run('DO 0', 20_000, gone.signal), /gone/);
+  await run('DO 0', 20_000);
+  assert.equal(logins, 1);
 });
 
 test('an idle connection that the server ends is not used again', LIMIT, async () => {

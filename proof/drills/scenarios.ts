@@ -131,14 +131,13 @@ const MEMBERS: readonly Written[] = [
   },
   {
     name: 'errant-crashed',
-    says: 'the primary is killed with unreplicated transactions, which must be saved as errant',
+    says: 'the primary is killed with unreplicated transactions, which a rewind must drop and save',
     fault: errant('killed'),
     bounds: { healMs: 20_000 },
   },
   {
     name: 'errant-thawed',
     says: 'the primary is frozen with unreplicated transactions and resumes after the failover',
-    // It heals later than a killed one: it must first be demoted and restarted to save its binlog.
     fault: errant('frozen'),
   },
   {
