@@ -181,7 +181,7 @@ spec:
             failureThreshold: 2
             initialDelaySeconds: 2
             periodSeconds: 3
-            timeoutSeconds: 3
+            timeoutSeconds: 10
           resources:
             limits:
               memory: 4Gi

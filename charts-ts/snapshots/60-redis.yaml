@@ -529,7 +529,7 @@ spec:
                 - . /etc/holdfast/access.sh; redis_cli PING
             failureThreshold: 100
             periodSeconds: 3
-            timeoutSeconds: 3
+            timeoutSeconds: 10
           volumeMounts:
             - mountPath: /run/redis
               name: run

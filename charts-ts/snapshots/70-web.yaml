@@ -182,7 +182,7 @@ spec:
               path: /readyz
               port: web
             periodSeconds: 1
-            timeoutSeconds: 2
+            timeoutSeconds: 5
           resources:
             limits:
               memory: 320Mi

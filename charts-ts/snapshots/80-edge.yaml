@@ -114,7 +114,7 @@ spec:
               path: /healthz
               port: health
             periodSeconds: 1
-            timeoutSeconds: 2
+            timeoutSeconds: 5
           resources:
             limits:
               memory: 128Mi
