@@ -9,6 +9,7 @@ import { Server as NetServer } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { LIMITS } from '../../servers/nginx/limits.ts';
 import { HTTP_PROBLEMS } from '../../servers/nginx/problems.ts';
+import { skipAbandoned } from './abandoned.ts';
 import { PROBLEM_TYPE, Problem } from './errors.ts';
 
 /** How the server ends, in milliseconds from the beginning of its end. */
@@ -47,11 +48,12 @@ export function createApiServer(handler: RequestListener): Server {
     requestTimeout: 30_000,
     connectionsCheckingInterval: 1000,
   };
+  const handle = skipAbandoned(handler);
   return createServer(options, (request, response) => {
     const { method = '', url = '' } = request;
     if (`${method} ${url} HTTP/1.1\r\n`.length > LIMITS.line)
       return answer(response, standard(414));
-    if (URL_CHARACTERS.test(url)) return handler(request, response);
+    if (URL_CHARACTERS.test(url)) return handle(request, response);
     const detail = 'The URL contains characters that must be percent-encoded';
     return answer(response, new Problem(400, { detail }));
   })
