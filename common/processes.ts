@@ -139,7 +139,7 @@ function isRunnable(pid: number): boolean {
 }
 
 /** Off Linux, every group looks idle. */
-export function cpuMs(group: number): CpuUse {
+export function cpuUse(group: number): CpuUse {
   const pids = process.platform === 'linux' ? groupMembers(group).map(({ pid }) => pid) : [];
   return {
     usedMs: pids.reduce((sum, pid) => sum + cpuMsOf(pid), 0),

@@ -136,6 +136,9 @@ export class ControlLoop {
       await this.#change('the primary is changing', async (context) => {
         winner = await failover(context, plan);
         tally.writeGap(clock.now() - lastAnswer);
+        // A late poll may have begun before the promotion, which would then look interrupted.
+        if (!answering(watch.known()).some(({ name }) => name === winner))
+          await watch.refresh([winner]);
       });
       this.#fulfilled(from, winner);
       if (situation === 'switchover') tally.switchover();

@@ -123,9 +123,12 @@ async function becomeReadOnly(control: MemberControl, waitS: number): Promise<vo
  * offline_mode. Later sessions are not waited for: mysqld refuses ordinary ones, and a privileged
  * client that reconnects at once would never be gone.
  */
-export async function closeClients({ clock }: Context, control: MemberControl): Promise<void> {
+export async function closeClients(
+  { clock, watch }: Context,
+  control: MemberControl,
+): Promise<void> {
   await control.run('SET GLOBAL offline_mode = ON, GLOBAL event_scheduler = OFF');
-  const until = clock.now() + CLIENTS_GONE_MS;
+  const until = clock.now() + CLIENTS_GONE_MS + watch.graceMs(control.name);
   let newest: number | undefined;
   for (;;) {
     const sessions = await control.run(CLIENTS);

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { closeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
-  cpuMs,
+  cpuUse,
   endGroup,
   identify,
   programOf,
@@ -222,7 +222,7 @@ export class Supervised {
       if (this.restarts > 0)
         this.#listener.onEvent('PROCESS_RESTARTED', `is running again, pid ${run.pid}`);
     };
-    const watched = { ...this.spec, cpuMs: () => cpuMs(run.pid) };
+    const watched = { ...this.spec, cpuUse: () => cpuUse(run.pid) };
     return watch(watched, { onReady, onHealth, onSilent }, signal);
   }
 }

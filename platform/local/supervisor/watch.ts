@@ -30,7 +30,7 @@ export interface Watched {
   readonly ready: Probe;
   readonly alive?: Probe & Patience;
   /** Read only while the process is silent. */
-  readonly cpuMs: () => CpuUse;
+  readonly cpuUse: () => CpuUse;
 }
 
 /**
@@ -42,22 +42,22 @@ export async function watch(
   watcher: Watcher,
   signal: AbortSignal,
 ): Promise<void> {
-  const { ready, alive, cpuMs } = watched;
+  const { ready, alive, cpuUse } = watched;
   const startedAt = performance.now();
   const silence = new Silence(startedAt);
   while (!signal.aborted && !(await answers(ready, START_ANSWER_MS))) {
     await pause(START_EVERY_MS, signal);
     const ms = performance.now() - startedAt;
     if (alive === undefined || ms <= START_LIMIT_MS || signal.aborted) continue;
-    if (!silence.isStarved(cpuMs(), START_LIMIT_MS)) return watcher.onSilent(ms);
+    if (!silence.isStarved(cpuUse(), START_LIMIT_MS)) return watcher.onSilent(ms);
   }
   if (signal.aborted) return;
   watcher.onReady();
-  if (alive !== undefined) await watchSilence({ ...alive, cpuMs }, watcher, signal);
+  if (alive !== undefined) await watchSilence({ ...alive, cpuUse }, watcher, signal);
 }
 
 async function watchSilence(
-  alive: Probe & Patience & Pick<Watched, 'cpuMs'>,
+  alive: Probe & Patience & Pick<Watched, 'cpuUse'>,
   watcher: Watcher,
   signal: AbortSignal,
 ): Promise<void> {
@@ -76,7 +76,7 @@ async function watchSilence(
     const ms = silence.look(now);
     watcher.onHealth(isPaused || ms > SILENT_AFTER_MS ? 'silent' : 'ok');
     if (ms < alive.silentMs - OBSERVED_MS - LOOK_EVERY_MS) continue;
-    const use = alive.cpuMs();
+    const use = alive.cpuUse();
     if (silence.isStarved(use, alive.busyMs)) continue;
     const isFrozen = silence.isFrozen(now, use.usedMs);
     if (ms >= alive.busyMs || (ms >= alive.silentMs && isFrozen)) return watcher.onSilent(ms);
