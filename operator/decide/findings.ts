@@ -28,6 +28,8 @@ export function withFindings(
     ...describeEngines(there),
     ...there.flatMap(describePersisted),
     ...there.flatMap(describeOutsideReplicas),
+    ...there.flatMap(describeChannels),
+    ...describeSource(primary, members),
   ];
   const advice = describeAdvice(inspectionOf(primary));
   if (problems.length === 0 && advice.length === 0) return decision;
@@ -107,6 +109,31 @@ function describeOutsideReplicas(member: AnsweringMember): readonly string[] {
       'commits, which a failover could then lose. On that replica, set ' +
       'rpl_semi_sync_replica_enabled = OFF and restart its replication',
   );
+}
+
+function describeChannels(member: AnsweringMember): readonly string[] {
+  return (inspectionOf(member)?.channels ?? []).map(
+    (channel) =>
+      `${member.name} has the replication channel ${channel}, which does not move with the primary, ` +
+      'and writes errant transactions on a replica. As root on that member, run ' +
+      `SET ROLE ${UNSAFE_ROLE}; STOP REPLICA FOR CHANNEL ${channel}; ` +
+      `RESET REPLICA ALL FOR CHANNEL ${channel}`,
+  );
+}
+
+/** The operator repairs the default channel only on replicas. */
+function describeSource(
+  { name, status: { receiver } }: AnsweringMember,
+  members: readonly MemberObservation[],
+): readonly string[] {
+  const isMember = members.some(
+    ({ address }) => address.host === receiver.host && address.port === receiver.port,
+  );
+  if (receiver.state !== 'on' || isMember) return [];
+  return [
+    `the primary ${name} replicates from outside the cluster, which ends at the next failover. ` +
+      "As root on that member, run STOP REPLICA IO_THREAD FOR CHANNEL ''",
+  ];
 }
 
 /** What endangers no data. */

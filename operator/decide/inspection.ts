@@ -61,4 +61,6 @@ export interface Inspection {
   readonly wildcardGrants: readonly string[];
   /** Accounts of replicas that acknowledge commits, but are no members. MySQL counts them too. */
   readonly outsideReplicas: readonly string[];
+  /** Replication channels that are not holdfast's, as SQL strings. */
+  readonly channels: readonly string[];
 }

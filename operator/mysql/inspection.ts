@@ -1,5 +1,6 @@
-import { USERS } from '../../common/names.ts';
+import { EPOCH_CHANNEL, USERS } from '../../common/names.ts';
 import type { Bypass, ForeignTable, Inspection } from '../decide/inspection.ts';
+import { printable } from '../diagnose/text.ts';
 import { quoted } from './identifier.ts';
 import { readKeylessTables } from './keyless-tables.ts';
 import { errnoOf, type Row } from './session.ts';
@@ -64,6 +65,9 @@ export const CATALOG_STATEMENT = `${found('engine', 'TABLE_SCHEMA', 'TABLE_NAME'
   UNION ALL ${found('persisted', "''", 'VARIABLE_NAME')} FROM performance_schema.persisted_variables
     WHERE VARIABLE_NAME IN ${quotedList(PROTECTED)} OR VARIABLE_NAME LIKE 'rpl_semi_sync%'
   UNION ALL ${found('grant', "''", 'Db')} FROM mysql.db WHERE INSTR(Db, '%') OR INSTR(Db, CHAR(92))
+  UNION ALL ${found('channel', "''", 'QUOTE(CHANNEL_NAME)')}
+  FROM performance_schema.replication_connection_configuration
+    WHERE CHANNEL_NAME NOT IN ${quotedList(['', EPOCH_CHANNEL])}
   UNION ALL ${found('replica', "''", 'PROCESSLIST_USER')}
   FROM performance_schema.user_variables_by_thread JOIN performance_schema.threads USING (THREAD_ID)
     WHERE VARIABLE_NAME LIKE 'rpl_semi_sync%' AND PROCESSLIST_USER <> '${USERS.replication}'`;
@@ -96,7 +100,7 @@ export async function readVariables(run: Run): Promise<Variables> {
   return { bypass, wasWritable: rows.some((row) => !isBypassing(row)) };
 }
 
-/** Reads the tables, grants, replicas and persisted variables that need attention. */
+/** Reads the tables, grants, replicas, channels and persisted variables that need attention. */
 export async function readCatalog(run: Run, before?: Catalog): Promise<Catalog> {
   const rows = (await ifAllowed(run, CATALOG_STATEMENT)).map((row) => row['found'] as Row);
   const of = (kind: string): readonly Row[] => rows.filter((row) => row['kind'] === kind);
@@ -111,6 +115,7 @@ export async function readCatalog(run: Run, before?: Catalog): Promise<Catalog> 
     keylessTables: (await readKeylessTables(run, of('key'))) ?? before?.keylessTables ?? [],
     wildcardGrants: of('grant').map(({ name }) => String(name)),
     outsideReplicas: [...new Set(of('replica').map(({ name }) => String(name)))],
+    channels: of('channel').map(({ name }) => printable(String(name))),
     persisted: of('persisted').map(({ name }) => String(name)),
   };
 }
