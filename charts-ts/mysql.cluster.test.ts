@@ -33,6 +33,7 @@ test('a member starts without clients, transactions and passwords', LIMIT, () =>
   const ofProcess1 = sh('tr "\\0" "\\n" </proc/1/environ');
   assert.ok(passwords.every((password) => !ofProcess1.includes(password)));
   assert.match(sh('sh /etc/holdfast/mysql-ready.sh || true'), /^closed$/);
+  assert.equal(sql('SELECT @@myisam_max_sort_file_size BETWEEN 1 AND 1e18'), '1', 'free space');
 });
 
 test('mysqld is restarted within the container', LIMIT, async () => {

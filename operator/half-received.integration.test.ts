@@ -93,7 +93,8 @@ for (const { title, upTo, meanwhile } of [
   });
 }
 
-test('a replica with a row of its own and half a transaction gets a copy', LIMIT, async (t) => {
+/** An errant replica with a part of a transaction is re-seeded without a stop that times out. */
+async function reseedsWithPart(t: TestContext, upTo: string, meanwhile: typeof restart) {
   const { cluster, members } = await start(t);
   const first = cluster.operate();
   assert.equal(await wellAgain(first), 'mysql-0');
@@ -103,8 +104,8 @@ test('a replica with a row of its own and half a transaction gets a copy', LIMIT
   await replica.query('SET GLOBAL super_read_only = OFF');
   await replica.query("INSERT INTO letter (text) VALUES ('errant')");
   await replica.query('SET GLOBAL super_read_only = ON');
-  await sendPart(members, 'BEGIN');
-  await restart(members[1]);
+  await sendPart(members, upTo);
+  await meanwhile(members[1]);
 
   const operator = cluster.operate();
   // Less than the 60 seconds that STOP REPLICA hangs on an incomplete transaction.
@@ -112,7 +113,15 @@ test('a replica with a row of its own and half a transaction gets a copy', LIMIT
   assert.match(textsOf(operator), /mysql-1 was re-seeded/);
   const rows = 'SELECT GROUP_CONCAT(text ORDER BY text) FROM letter';
   assert.equal(await value(await open(members[1]), rows), 'sent');
-});
+}
+
+test('a replica with a row of its own and half a transaction gets a copy', LIMIT, (t) =>
+  reseedsWithPart(t, 'BEGIN', restart),
+);
+
+test('a re-seed does not wait for the transaction that the applier has begun', LIMIT, (t) =>
+  reseedsWithPart(t, 'sent', (member) => member.run("START REPLICA SQL_THREAD FOR CHANNEL ''")),
+);
 
 /**
  * An update hangs on the first member. The second takes over, and acknowledges a newer update of

@@ -26,6 +26,8 @@ export interface Platform {
   readonly yields: () => boolean;
   /** What the platform knows about a member's process. Must be quick: every decision asks. */
   readonly notice: (member: string) => MemberNotice;
+  /** The free space at a member's data directory, if the members run on the operator's machine. */
+  readonly freeBytes?: (directory: string) => Promise<number>;
 }
 
 /** What a platform knows about a member's process. */

@@ -11,9 +11,11 @@ import { eventually, primaryOf, wellAgain, writeInto } from './testing/cluster.t
 import {
   cluster,
   nothingLost,
+  observed,
   operator,
   replicas,
   runningLoad,
+  watchEvents,
   within,
 } from './testing/shared-cluster.ts';
 
@@ -75,6 +77,18 @@ test('a re-seed clones the primary while the replica gives another clone', LIMIT
   await primary.run(`KILL ${backup.threadId}`);
   await link.close();
   await copied;
+});
+
+test('a member keeps its data and counts while CLONE would refuse its donors', LIMIT, async () => {
+  const events = watchEvents();
+  await victim.run('SET GLOBAL collation_server = utf8mb4_bin');
+  await writeInto(victim, 'CREATE DATABASE errant');
+  await within(60_000, 'the refusal', () => /would fail.*collation_server/.test(events()));
+  assert.doesNotMatch(events(), /Re-seeding|restarted/);
+  assert.equal(observed(victim).status?.promise?.own, true);
+  await victim.run('SET GLOBAL collation_server = utf8mb4_0900_ai_ci');
+  await within(90_000, 'the re-seed', () => events().includes('was re-seeded'));
+  await wellAgain(operator, 60_000);
 });
 
 test('a clone that makes no progress is killed', LIMIT, async () => {

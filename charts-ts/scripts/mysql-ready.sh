@@ -8,8 +8,12 @@ if [ /etc/holdfast-tls/tls.crt -nt "$certificate_read" ]; then
   query 'ALTER INSTANCE RELOAD TLS' && mv "$certificate_read.new" "$certificate_read"
 fi
 
+# The operator reads the volume's free space from this variable: see operator/mysql/disk-space.ts.
+free=$(stat -f -c '%a * %S' /var/lib/mysql 2>/dev/null)
+
 # Both times are from the primary's clock.
 answer=$(query "
+SET GLOBAL myisam_max_sort_file_size = ${free:-DEFAULT};
 SELECT CASE
   WHEN @@GLOBAL.offline_mode THEN 'closed'
   WHEN NOT @@GLOBAL.super_read_only AND NOT @@GLOBAL.read_only THEN

@@ -1,8 +1,8 @@
-import { USERS } from '../../common/names.ts';
 import { epochAfterLoss } from '../decide/epoch.ts';
 import { isLastCopy } from '../decide/observation.ts';
 import { needsDemotion } from '../decide/roles.ts';
 import type { MemberControl } from '../mysql/control.ts';
+import { clientSessions } from '../mysql/process-list.ts';
 import { errnoOf } from '../mysql/session.ts';
 import { behindWriteBarrier } from '../mysql/write-barrier.ts';
 import { controlOf, type Context } from './context.ts';
@@ -21,14 +21,6 @@ const ANSWER_MS = 1000;
 const LOCK_WAIT_S = 5;
 const ER_NO_SUCH_THREAD = 1094;
 const ER_LOCK_WAIT_TIMEOUT = 1205;
-
-const PROCESSES = 'information_schema.processlist';
-/** Accounts of replication, the operators, what starts mysqld, and mysqld itself. */
-const NO_CLIENTS = [USERS.operator, USERS.replication, USERS.supervisor, 'system user'];
-/** Sessions of clients. A killed session that still waits has no client any more. */
-const CLIENTS = `SELECT ID AS id FROM ${PROCESSES}
-  WHERE COMMAND NOT IN ('Killed', 'Daemon', 'Binlog Dump GTID', 'Binlog Dump')
-  AND USER NOT IN ('${NO_CLIENTS.join("', '")}')`;
 
 /**
  * Closes a member that is or was a primary. The order matters:
@@ -127,13 +119,14 @@ export async function closeClients(
   { clock, watch }: Context,
   control: MemberControl,
 ): Promise<void> {
-  await control.run('SET GLOBAL offline_mode = ON, GLOBAL event_scheduler = OFF');
+  await control.run(`SET GLOBAL offline_mode = ON, GLOBAL event_scheduler = OFF,
+    GLOBAL performance_schema_show_processlist = OFF`);
   const until = clock.now() + CLIENTS_GONE_MS + watch.graceMs(control.name);
   let newest: number | undefined;
   for (;;) {
-    const sessions = await control.run(CLIENTS);
-    newest ??= Math.max(0, ...sessions.map(({ id }) => Number(id)));
-    const left = sessions.filter(({ id }) => Number(id) <= (newest ?? 0));
+    const sessions = await clientSessions(control);
+    newest ??= Math.max(0, ...sessions.map(({ id }) => id));
+    const left = sessions.filter(({ id }) => id <= (newest ?? 0));
     if (left.length === 0) return;
     if (clock.now() > until) {
       throw new Error(
@@ -141,7 +134,7 @@ export async function closeClients(
           `${CLIENTS_GONE_MS} ms after offline_mode = ON; KILL them or restart mysqld`,
       );
     }
-    for (const { id } of left) await endSession(control, Number(id));
+    for (const { id } of left) await endSession(control, id);
     await clock.sleep(CLIENTS_LOOK_MS);
   }
 }

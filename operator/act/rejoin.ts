@@ -16,6 +16,7 @@ import { mustBeCopied } from '../decide/unlogged.ts';
 import { mayDiscardRelayLog } from '../decide/wipe.ts';
 import { counted } from '../diagnose/text.ts';
 import { setAcknowledging } from '../mysql/acknowledging.ts';
+import { postponeForOutsideCause } from './applier-error.ts';
 import { receiveBacklog } from './backlog.ts';
 import { controlOf, type Context, type Rejoining } from './context.ts';
 import { demote } from './demote.ts';
@@ -132,8 +133,7 @@ async function stopAndApply(
   await control.stopReceiver();
   const stopped = await control.status();
   if (await isResetPrimary(context, task, stopped)) return stopped;
-  // Start the applier only if it has work. It may find an incomplete transaction in the relay log.
-  // STOP REPLICA then hangs for a minute, and a re-seed times out.
+  // Start the applier only if it has work. A start counts as a write, which can cost a restart.
   if (!hasAppliedAll(stopped)) await control.startApplier(stopped);
   if (await isOnlyLagging(context, task, stopped)) return stopped;
   if (await isOnlyAwaitingCopy(context, task, stopped)) return stopped;
@@ -265,9 +265,10 @@ async function replaceBroken(
   );
   await control.stopReceiver();
   const isItsSource = follows(status, controlOf(context, primary).address);
-  await reseedOr(context, task, () =>
-    isItsSource ? control.startReceiver() : followWithoutRelayLog(context, task),
-  );
+  const receive = (): Promise<void> =>
+    isItsSource ? control.startReceiver() : followWithoutRelayLog(context, task);
+  await postponeForOutsideCause(control, status, receive);
+  await reseedOr(context, task, receive);
 }
 
 /**

@@ -1,9 +1,12 @@
 import { contains, count, abbreviateGtidSet, subtract, type GtidSet } from '../../common/gtid.ts';
 import { compare } from '../decide/compare.ts';
 import { pickDonors } from '../decide/donor.ts';
+import type { Inspection } from '../decide/inspection.ts';
 import { answering, type MemberStatus } from '../decide/observation.ts';
 import { whyNotWipe } from '../decide/wipe.ts';
+import { killWaitingApplier } from '../mysql/applier.ts';
 import { clone, isDonorBusy } from '../mysql/clone.ts';
+import { whyNotClone } from './check-clone.ts';
 import { controlOf, type Context, type Rejoining } from './context.ts';
 import { whyHold } from './hold.ts';
 
@@ -11,6 +14,7 @@ import { whyHold } from './hold.ts';
 const START_MS = 15_000;
 /** So often it is looked whether it has, ms. */
 const LOOK_MS = 20;
+const NO_DONOR = 'no member of its MySQL series is healthy enough to be cloned';
 
 /** A member whose data is replaced. */
 export interface Reseeding extends Rejoining {
@@ -22,13 +26,15 @@ export interface Reseeding extends Rejoining {
 
 /**
  * Replaces a member's data by a copy.
- * @throws MustWaitError while that could lose the last copy of a write
+ * @throws MustWaitError while that could lose the last copy of a write, or the copy would fail
  */
 export async function reseed(context: Context, task: Reseeding): Promise<void> {
   const { clock, journal } = context;
   const { member } = task;
   const began = clock.now();
-  const [preferred, other] = await context.wiping.run(() => giveUpData(context, task));
+  const unfit = await unfitDonors(context, task);
+  const [preferred, other] = await context.wiping.run(() => giveUpData(context, task, unfit));
+  await killWaitingApplier(controlOf(context, member), clock);
   if (preferred === undefined) return controlOf(context, member).restart();
   const donor = await cloneFrom(context, task, preferred).catch((error: unknown) => {
     // A server gives one clone at a time, and a full backup may need this replica for hours.
@@ -45,11 +51,43 @@ export async function reseed(context: Context, task: Reseeding): Promise<void> {
   await started(context, task);
 }
 
+async function donorsFor(
+  context: Context,
+  { member, primary }: Rejoining,
+): Promise<readonly string[]> {
+  const members = context.watch.known();
+  const primaryStatus = await controlOf(context, primary).status();
+  return pickDonors({ members, recipient: member, primary, primaryStatus });
+}
+
+/**
+ * Checks the donors in turn, until one could be cloned. An empty member has nothing to lose.
+ * @returns those that could not
+ * @throws MustWaitError when none could
+ */
+async function unfitDonors(context: Context, task: Reseeding): Promise<readonly string[]> {
+  if (task.before.row === undefined && task.before.executed.size === 0) return [];
+  // The checks can be slow, and the primary may need this member's acknowledgements.
+  await checkWipe(context, task);
+  const unfit: string[] = [];
+  let reason: string | undefined = NO_DONOR;
+  for (const donor of await donorsFor(context, task)) {
+    reason = await whyNotClone(context, task.member, donor).catch(
+      (error: unknown) => `a clone of ${donor} could not be checked: ${(error as Error).message}`,
+    );
+    if (reason === undefined) return unfit;
+    unfit.push(donor);
+  }
+  throw new MustWaitError(reason);
+}
+
 /** @returns the donor */
 async function cloneFrom(context: Context, task: Reseeding, donor: string): Promise<string> {
   const { clock, journal } = context;
   const { member } = task;
-  journal.note('RESEED_STARTED', `Re-seeding ${member} with a clone of ${donor}`);
+  const { channels = [] } = inspectionOf(context, member) ?? {};
+  const lost = channels.map((name) => `, which removes its replication channel ${name}`).join('');
+  journal.note('RESEED_STARTED', `Re-seeding ${member} with a clone of ${donor}${lost}`);
   const report = (text: string): void => task.report(`cloning from ${donor}: ${text}`);
   await clone(controlOf(context, member), controlOf(context, donor).address, { clock, report });
   return donor;
@@ -75,9 +113,13 @@ async function started(
  * Lets the member count no more, if its data may go.
  * @returns the members to copy from, best first; none when this member must be restarted first
  */
-async function giveUpData(context: Context, task: Reseeding): Promise<readonly string[]> {
+async function giveUpData(
+  context: Context,
+  task: Reseeding,
+  unfit: readonly string[],
+): Promise<readonly string[]> {
   const { journal, tally } = context;
-  const { member, primary, signal, errant, before } = task;
+  const { member, signal, errant, before } = task;
   await checkWipe(context, task);
   signal.throwIfAborted();
   // At each start the binlogs are hard-linked to a place outside of the data folder.
@@ -95,12 +137,8 @@ async function giveUpData(context: Context, task: Reseeding): Promise<readonly s
     );
     return [];
   }
-  const members = context.watch.known();
-  const primaryStatus = await controlOf(context, primary).status();
-  const donors = pickDonors({ members, recipient: member, primary, primaryStatus });
-  if (donors.length === 0) {
-    throw new MustWaitError('no member of its MySQL series is healthy enough to be cloned');
-  }
+  const donors = (await donorsFor(context, task)).filter((donor) => !unfit.includes(donor));
+  if (donors.length === 0) throw new MustWaitError(NO_DONOR);
   await copyPromise(context, member);
   if (logged.size > 0) {
     const kept = `${count(logged)} errant transactions of ${member} are saved`;
@@ -140,9 +178,12 @@ export const isResetPrimary = async (
   row?.member === member &&
   contains((await controlOf(context, primary).status()).executed, subtract(received, executed));
 
+const inspectionOf = ({ watch }: Context, member: string): Inspection | undefined =>
+  watch.known().find(({ name }) => name === member)?.inspection;
+
 /** An administrator can write to a member that the operator has never let write. */
-const wasWritable = ({ watch }: Context, member: string): boolean =>
-  watch.known().find(({ name }) => name === member)?.inspection?.wasWritable === true;
+const wasWritable = (context: Context, member: string): boolean =>
+  inspectionOf(context, member)?.wasWritable === true;
 
 /** A member's data must be replaced, and may not be yet. Nothing was done to it. */
 export class MustWaitError extends Error {

@@ -16,7 +16,7 @@ const WORKERS = `SELECT THREAD_ID FROM performance_schema.replication_applier_st
  * and the seconds for which it still holds back a transaction because of SOURCE_DELAY.
  */
 const IS_BLOCKED = `SELECT (
-  EXISTS (SELECT 1 FROM information_schema.processlist
+  EXISTS (SELECT 1 FROM performance_schema.processlist
     WHERE USER = 'system user' AND (STATE LIKE 'Waiting for%lock' OR STATE LIKE '%table flush'))
   OR EXISTS (SELECT 1 FROM performance_schema.data_lock_waits
     WHERE REQUESTING_THREAD_ID IN (${WORKERS}) AND BLOCKING_THREAD_ID NOT IN (${WORKERS}))) AS blocked,

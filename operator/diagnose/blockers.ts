@@ -41,9 +41,10 @@ export interface Suspect extends Blocker {
   readonly blocksApplier: boolean;
 }
 
-/** A sample, and the name of its member. */
+/** A sample, with the name and the free disk space of its member. */
 export interface MemberSample extends Sample {
   readonly member: string;
+  readonly freeBytes: number;
 }
 
 /** Everything in one sample that keeps a write waiting, or would. Pure. */
@@ -236,19 +237,20 @@ function connectionLimit(sample: MemberSample): readonly Suspect[] {
   ];
 }
 
-const fullDisk = ({ member, diskError }: MemberSample): readonly Suspect[] =>
-  diskError === null
-    ? []
-    : [
-        {
-          ...NO_SESSION,
-          kind: 'disk',
-          key: 'disk',
-          blocksApplier: true,
-          reason: `its disk is full (${diskError} in its error log)`,
-          remedy: `Free space on the volume of ${member}, or enlarge it.`,
-        },
-      ];
+/** InnoDB extends a large table by this much at a time. */
+const FULL_BELOW_BYTES = 4 * 2 ** 20;
+
+function fullDisk(sample: MemberSample): readonly Suspect[] {
+  const { member, diskError, freeBytes, waitingForSpace } = sample;
+  const [reason] = [
+    ...(diskError === null ? [] : [`its disk is full (${diskError} in its error log)`]),
+    ...(freeBytes < FULL_BELOW_BYTES ? ['its disk is full'] : []),
+    ...(waitingForSpace > 0 ? ['its disk was full, and MySQL retries once a minute'] : []),
+  ];
+  if (reason === undefined) return [];
+  const remedy = `Free space on the volume of ${member}, or enlarge it.`;
+  return [{ ...NO_SESSION, kind: 'disk', key: 'disk', blocksApplier: true, reason, remedy }];
+}
 
 const readOnlySettings = ({ transactionsReadOnly, schemaReadOnly }: Sample): readonly Suspect[] =>
   [

@@ -2,6 +2,7 @@ import { contains } from '../../common/gtid.ts';
 import type { Context } from '../act/context.ts';
 import type { MemberObservation } from '../decide/observation.ts';
 import { lastPrimary, servingPrimary } from '../decide/roles.ts';
+import { readFreeBytes } from '../mysql/disk-space.ts';
 import { pollMember, type Access } from '../mysql/poller.ts';
 import { errnoOf, type Session } from '../mysql/session.ts';
 import { applyingIn } from './applying.ts';
@@ -53,12 +54,13 @@ export class Diagnostics {
   }
 
   async #poll(member: string, session: Session): Promise<number> {
-    const { clock, journal, locks } = this.#context;
+    const { clock, journal, locks, platform } = this.#context;
     const suspects = this.#sampled.get(member)?.suspects ?? new LastingSuspects();
     const sample = await takeSample(session, suspects.hasAny);
+    const freeBytes = await readFreeBytes(session, platform);
     const known = new Set(suspects.blockers.map(({ key }) => key));
     const at = clock.now();
-    suspects.update(suspectsIn({ ...sample, member }), sample.transactions, at);
+    suspects.update(suspectsIn({ ...sample, member, freeBytes }), sample.transactions, at);
     this.#sampled.set(member, { sample, at, suspects });
     const members = this.#context.watch.known();
     const isPrimary = member === lastPrimary(members)?.name;

@@ -35,7 +35,7 @@ export const killOrder =
     const session = await adminSession(access, member);
     try {
       const [found] = await session.query(
-        'SELECT USER AS user FROM information_schema.processlist WHERE ID = ?',
+        'SELECT USER AS user FROM performance_schema.processlist WHERE ID = ?',
         DEADLINE_MS,
         [id],
       );

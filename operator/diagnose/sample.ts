@@ -67,6 +67,8 @@ export interface Overview {
   readonly schemaReadOnly: boolean;
   /** The error code with which mysqld has just logged a full disk. */
   readonly diskError: string | null;
+  /** Threads that wait for free space. Each retries once a minute. */
+  readonly waitingForSpace: number;
   /** Oldest first. */
   readonly workers: readonly Worker[];
 }

@@ -47,6 +47,7 @@ const OVERVIEW = `SELECT ${object({
   diskError: `(SELECT MAX(ERROR_CODE) FROM performance_schema.error_log
     WHERE LOGGED > NOW() - INTERVAL ${DISK_ERROR_SECONDS} SECOND AND DATA REGEXP
       'No space left on device|Disk is full|Disk quota exceeded|(error|errno|number):? 28[^0-9]')`,
+  waitingForSpace: "COUNT(IF(STATE = 'Waiting for disk space', 1, NULL))",
   workers: list(
     {
       session: 't.PROCESSLIST_ID',

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { open, rename } from 'node:fs/promises';
+import { open, rename, statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { LocalConfig } from '../config.ts';
 import type { Host } from '../operator.ts';
@@ -40,6 +40,7 @@ function platformOf({ members, initialisedMark: mark, outdated = '' }: Settings)
     mayTakeLocks: () => Promise.resolve(false),
     yields: () => false,
     notice: (member) => ({ leaving: false, outdated: outdated.split(',').includes(member) }),
+    freeBytes: (directory) => statfs(directory).then(({ bavail, bsize }) => bavail * bsize),
   };
 }
 

@@ -1,4 +1,4 @@
-import type { Endpoint } from '../../common/members.ts';
+import type { Endpoint, MemberAddress } from '../../common/members.ts';
 import { USERS } from '../../common/names.ts';
 import type { Clock } from '../ports.ts';
 import { dropNamesWithBackticks, rollBackPrepared } from './before-clone.ts';
@@ -12,6 +12,8 @@ const STALLED_MS = 30 * 60_000;
 /** Between two looks at its progress, ms. */
 const PROGRESS_MS = 500;
 const QUICK_MS = 2000;
+const TRIAL_MS = 15_000;
+const ER_CANT_CREATE_DB = 1006;
 const ER_LOCK_WAIT_TIMEOUT = 1205;
 const ER_RESTART_SERVER_FAILED = 3707;
 const ER_CLONE_DONOR = 3862;
@@ -48,7 +50,7 @@ export async function clone(
   const { host, port } = donor;
   await control.stopReplica();
   await control.run('SET GLOBAL read_only = ON, GLOBAL super_read_only = OFF');
-  await control.run('SET GLOBAL clone_valid_donor_list = ?', undefined, [`${host}:${port}`]);
+  await allowDonor(control, donor);
   const copying = new AbortController();
   const stalled = new AbortController();
   void watchProgress(control, { ...reporting, stalled }, copying.signal);
@@ -68,6 +70,33 @@ export async function clone(
     copying.abort();
   }
   await control.gone();
+}
+
+const allowDonor = (control: MemberControl, { host, port }: Endpoint): Promise<unknown> =>
+  control.run('SET GLOBAL clone_valid_donor_list = ?', undefined, [`${host}:${port}`]);
+
+/** CLONE checks all of its preconditions before it creates the directory, and this one cannot exist. */
+export const TRIAL_CLONE_STATEMENT =
+  "CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? DATA DIRECTORY = '/dev/null/trial'";
+
+/**
+ * Lets the member log in to the donor and compare versions, plugins and settings. Copies nothing.
+ * @returns MySQL's objection; undefined when it has none
+ */
+export async function whyCloneFails(
+  control: MemberControl,
+  donor: MemberAddress,
+): Promise<string | undefined> {
+  await allowDonor(control, donor);
+  const sql = `${TRIAL_CLONE_STATEMENT} ${cloneTls(control.address, donor)}`;
+  const login = [USERS.replication, donor.host, donor.port, control.replicationPassword];
+  try {
+    await control.inOwnSession((session) => session.query(sql, TRIAL_MS, login));
+  } catch (error) {
+    if (errnoOf(error) !== ER_CANT_CREATE_DB)
+      return `a clone of ${donor.name} would fail until this is corrected: ${(error as Error).message}`;
+  }
+  return undefined;
 }
 
 const isEndOfServer = (error: unknown): boolean =>

@@ -1,9 +1,10 @@
 import type { Disk } from './disk.ts';
+import { fullDisks, TABLE_FULL } from './full-disk.ts';
 import type { Mysqld, Applier } from './model.ts';
 import { type Transaction, describe } from './transaction.ts';
 
 /** An applier that is told to stop waits this long for the rest of a transaction, ms (9.7.4). */
-export const INCOMPLETE_MS = 60_000;
+const INCOMPLETE_MS = 60_000;
 
 /** Why a transaction cannot be applied to this data; undefined when it can. */
 function obstacleTo({ kind, key }: Transaction, disk: Disk): string | undefined {
@@ -75,7 +76,7 @@ export class SimulatedApplier implements Applier {
       this.#applied(transaction);
       return;
     }
-    const obstacle = obstacleTo(transaction, member.disk);
+    const obstacle = fullDisks.has(member) ? TABLE_FULL : obstacleTo(transaction, member.disk);
     if (obstacle !== undefined) {
       this.running = false;
       this.error = `Could not execute ${describe(transaction)}: ${obstacle}`;

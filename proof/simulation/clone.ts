@@ -1,5 +1,6 @@
 import { checkUnloggedStays } from './bypass.ts';
 import { clonedDisk } from './disk.ts';
+import { checkRoom } from './full-disk.ts';
 import type { Mysqld, Handler, Copy } from './model.ts';
 import type { Way } from './network.ts';
 import { type Done, type Outcome, type ServerSession, ModelError } from './protocol.ts';
@@ -20,6 +21,16 @@ const donorError = (message: string): Outcome => ({
   errno: 3862,
   message: `Clone Donor Error: ${message}`,
 });
+
+/** A CLONE into a directory that cannot be created (tried: 9.7.4). */
+export const trialClone: Handler = ({ member, world, receivesCopy }, _, { values, done }) => {
+  const from = world.members.find((one) => world.addresses[one.index]?.host === values[1])?.mysqld;
+  if (receivesCopy !== undefined) done({ errno: 3634, message: TOO_MANY });
+  else if (!from || from.stopping || world.network.isCut(member.index, from.member.index))
+    done(donorError('Connect failed'));
+  else if (from.givesCopy !== undefined) done(donorError(`3634 : ${TOO_MANY}`));
+  else done({ errno: 1006, message: "Can't create database" });
+};
 
 /** CLONE: removes all data, copies the donor's, ends mysqld. */
 export const clone: Handler = (mysqld, session, { values, done }) => {
@@ -43,6 +54,7 @@ export const clone: Handler = (mysqld, session, { values, done }) => {
     // and then the donor would not refuse.
     world.checks.wiped(member);
     checkUnloggedStays(member);
+    checkRoom(member);
     if (from.givesCopy !== undefined) return done(donorError(`3634 : ${TOO_MANY}`));
     world.checks.copied(member, donor);
     new SimulatedCopy(mysqld, from).begin(session, done);

@@ -1,6 +1,7 @@
 import { discard, keep } from '../../operator/data-orders.ts';
 import { declareGtids, receiveStaleAck, resetGtids, writeUnlogged } from './bypass.ts';
 import { emptyDisk } from './disk.ts';
+import { fullDisks } from './full-disk.ts';
 import type { Member, World } from './model.ts';
 import { HOST } from './network.ts';
 import type { OperatorHost } from './operators.ts';
@@ -16,6 +17,7 @@ import {
 const JUMP_MS = 3_600_000;
 /** What applying takes on a member that lags, ms. */
 const LAG_MS = [50, 1500] as const;
+const STOP_TIMEOUT_MS = 20_000;
 const SLOW_MS = 50;
 const LEASE_LOST_MS = 3000;
 const OPERATORS = [HOST.operators, HOST.operators + 1];
@@ -124,6 +126,10 @@ export class Faults {
         by: this.#world.random.chance(0.5) ? JUMP_MS : -JUMP_MS,
       }),
     'applier-breaks': ({ member }) => (member.disk.isBroken = true),
+    'disk-full': ({ member, forMs }) => {
+      fullDisks.set(member, this.#world.timeline.now);
+      this.#later(forMs, () => fullDisks.delete(member));
+    },
     lag: ({ member, forMs }) => {
       member.applyMs = this.#world.random.spread(...LAG_MS);
       this.#later(forMs, () => (member.applyMs = 1));
@@ -217,7 +223,7 @@ export class Faults {
       this.#down(member, forMs * this.#world.random.between(0.2, 1), how);
   }
 
-  /** As the supervisor stops it: offline first, then SIGTERM. */
+  /** As the supervisor stops it: offline first, then SIGTERM, and at last SIGKILL. */
   #stop(member: Member, forMs: number): void {
     const { mysqld } = member;
     if (mysqld === undefined || mysqld.process.pausedAt !== undefined) return;
@@ -229,6 +235,7 @@ export class Faults {
       () => mysqld.stop(),
       mysqld.process,
     );
+    this.#world.timeline.after(STOP_TIMEOUT_MS, () => member.end('process'), mysqld.process);
   }
 
   #freeze(member: Member, forMs: number): void {

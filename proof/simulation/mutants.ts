@@ -427,9 +427,9 @@ const OLD_COMMITS: readonly Mutant[] = [
     edits: [act('elect', 'writers.length === 0 ||', 'writers.length >= 0 ||')],
   },
   {
-    name: 'applier-started-without-work',
-    rule: 'A repair starts no applier that would only find an incomplete transaction.',
-    edits: [act('rejoin', 'if (!hasAppliedAll(stopped)) await', 'await')],
+    name: 'clone-without-room',
+    rule: 'A member is erased only if the clone fits on its disk.',
+    edits: [act('check-clone', 'missing <= 0', 'missing <= Infinity')],
   },
 ];
 

@@ -2,7 +2,6 @@ import { isSameLineage } from '../../common/lineage.ts';
 import { quorum } from '../../common/members.ts';
 import { errantPromiserOf } from '../../operator/mysql/status.ts';
 import { Random } from '../random.ts';
-import { INCOMPLETE_MS } from './applier.ts';
 import { Clients } from './clients.ts';
 import { type Disk, lateWrite } from './disk.ts';
 import { Faults } from './faults.ts';
@@ -83,8 +82,6 @@ export class Simulation {
   readonly operators: readonly OperatorHost[];
   readonly #faults: Faults;
   readonly #gapMs: number;
-  readonly #resumeMs: number;
-  readonly #equalMs: number;
   readonly #losesDisks: boolean;
   readonly #mayClone: boolean;
 
@@ -94,10 +91,6 @@ export class Simulation {
     );
     this.#mayClone = schedule.rewind !== 'required';
     this.#gapMs = schedule.gapMs ?? Infinity;
-    // MySQL waits for an incomplete transaction before it stops. Writes need one replica back, and
-    // equal members need both.
-    const stopMs = schedule.incomplete === true ? INCOMPLETE_MS : 0;
-    [this.#resumeMs, this.#equalMs] = [RESUME_MS + stopMs, EQUAL_MS + 2 * stopMs];
     const { seed, lease } = schedule;
     this.world = newWorld({
       seed,
@@ -142,9 +135,9 @@ export class Simulation {
     const healed = timeline.now;
     this.#until(
       {
-        ms: this.#resumeMs,
+        ms: RESUME_MS,
         rule: 'writes resume',
-        what: `no write has succeeded within ${this.#resumeMs / 1000} s after the last fault`,
+        what: `no write has succeeded within ${RESUME_MS / 1000} s after the last fault`,
       },
       () => this.clients.lastBegun > healed || this.#isRefused(healed),
     );
@@ -153,9 +146,9 @@ export class Simulation {
     this.#finishUpgrade();
     this.#until(
       {
-        ms: this.#equalMs,
+        ms: EQUAL_MS,
         rule: 'all members converge',
-        what: `the members are not equal ${this.#equalMs / 1000} s after the last fault`,
+        what: `the members are not equal ${EQUAL_MS / 1000} s after the last fault`,
       },
       () => this.#isWhole(),
     );
@@ -189,11 +182,11 @@ export class Simulation {
     ask();
     this.#until(
       {
-        ms: this.#resumeMs,
+        ms: RESUME_MS,
         rule: 'writes resume',
         what:
           'an administrator accepted data loss, but no write has succeeded within ' +
-          `${this.#resumeMs / 1000} s`,
+          `${RESUME_MS / 1000} s`,
       },
       () => this.clients.lastBegun > healed,
     );

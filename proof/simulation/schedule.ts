@@ -23,6 +23,8 @@ export type FaultKind =
   /** What it sends is held, what it gets is not. */
   | 'mute'
   | 'disk-hangs'
+  /** No table can grow, so the applier fails. The logs still have room. */
+  | 'disk-full'
   /** Its data folder is lost, and made anew. */
   | 'lose-disk'
   /** Both replicas lose theirs, and the primary no longer has its first binlogs. */

@@ -1,4 +1,5 @@
 import { Random, weighted } from '../random.ts';
+import { RESEEDS } from './reseed-stories.ts';
 import {
   HEALED_MS,
   type Fault,
@@ -78,6 +79,7 @@ const NO_REWINDS = 0.25;
 const PATTERNS = STORIES
   // These need an administrator at the right moment, which another fault would spoil.
   .filter((story) => story.ends !== 'refused' && !BYPASSES.includes(story))
+  .filter((story) => !RESEEDS.includes(story))
   .map(({ schedule }) => schedule)
   // A commit without a replica can be lost at other times.
   .filter(({ faults }) => faults.every(({ kind }) => kind !== 'stale-ack'));

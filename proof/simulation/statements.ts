@@ -1,6 +1,12 @@
 import { USERS } from '../../common/names.ts';
 import { BUSY_GATEWAY_STATEMENT } from '../../operator/act/drain-gateways.ts';
+import {
+  APPLIER_ERRORS_STATEMENT,
+  WAITING_APPLIER_STATEMENT,
+} from '../../operator/mysql/applier.ts';
 import { BACKTICKS_STATEMENT } from '../../operator/mysql/before-clone.ts';
+import { TRIAL_CLONE_STATEMENT } from '../../operator/mysql/clone.ts';
+import { TABLESPACES_STATEMENT, VOLUME_STATEMENT } from '../../operator/mysql/disk-space.ts';
 import {
   CATALOG_STATEMENT,
   SESSIONS_STATEMENT,
@@ -16,8 +22,15 @@ import {
   STATUS_STATEMENT_OLD,
   STATUS_STATEMENT_WITHOUT_ROW,
 } from '../../operator/mysql/status.ts';
+import {
+  applierErrors,
+  COORDINATOR_ID,
+  killApplier,
+  waitingApplier,
+} from './applier-statements.ts';
 import { addPurged } from './bypass.ts';
-import { clone } from './clone.ts';
+import { clone, trialClone } from './clone.ts';
+import { fullDisks } from './full-disk.ts';
 import type { Mysqld, Handler } from './model.ts';
 import { type ServerSession, type Statement, OK, ModelError } from './protocol.ts';
 import { changeSource, startReplica, stopReplica } from './replica-statements.ts';
@@ -40,7 +53,7 @@ const answer =
   (mysqld, _, { done }) =>
     done({ rows: [row(mysqld)] });
 
-/** The same of a list of sessions: it is made in a table that needs the disk (tried: 9.7.4). */
+/** Waits for a hung disk. For a list of sessions, that is the worst case. */
 const afterDisk =
   (handler: Handler): Handler =>
   (mysqld, session, statement) =>
@@ -94,7 +107,7 @@ const clients: Handler = ({ sessions }, _, { done }) => {
   const found = [...sessions.values()].filter(
     ({ user, killed }) => user === USERS.service && !killed,
   );
-  done({ rows: found.map(({ id }) => ({ id })) });
+  done({ rows: found.map(({ id, user }) => ({ Id: id, User: user, Command: 'Query' })) });
 };
 
 /** As `half-received.ts` asks. A transaction without a row has not reached any worker. */
@@ -148,8 +161,14 @@ const QUESTIONS: readonly (readonly [beginning: string, Handler])[] = [
     answer(({ lockHolder }) => ({ free: Number(lockHolder === undefined) })),
   ],
   ['SELECT IS_USED_LOCK(?) AS id', holders],
+  [APPLIER_ERRORS_STATEMENT, applierErrors],
+  [WAITING_APPLIER_STATEMENT, waitingApplier],
+  [`KILL ${COORDINATOR_ID}`, killApplier],
+  [TRIAL_CLONE_STATEMENT, trialClone],
+  [VOLUME_STATEMENT, answer(({ member }) => ({ free: fullDisks.has(member) ? 0 : 1e10 }))],
+  [TABLESPACES_STATEMENT, answer(() => ({ total: 1e9, user: 9e8 }))],
   ['KILL ', kill],
-  ['SELECT ID AS id FROM information_schema.processlist', afterDisk(clients)],
+  ['SHOW PROCESSLIST', afterDisk(clients)],
   [
     "SELECT QUEUEING_TRANSACTION <> '' AS half",
     answer(({ member }) => ({ half: Number(member.disk.endsIncomplete) })),
@@ -177,7 +196,7 @@ const QUESTIONS: readonly (readonly [beginning: string, Handler])[] = [
   ['FLUSH TABLES WITH READ LOCK', (_, __, { done }) => done(OK)],
   ['SELECT COUNT(*) AS queued', afterDisk(answer(() => ({ queued: 0 })))],
   [
-    'SELECT (\n  EXISTS (SELECT 1 FROM information_schema',
+    'SELECT (\n  EXISTS (SELECT 1 FROM performance_schema.processlist',
     afterDisk(answer(() => ({ blocked: 0 }))),
   ],
   ['FIND', find],

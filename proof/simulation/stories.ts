@@ -1,3 +1,4 @@
+import { RESEEDS } from './reseed-stories.ts';
 import { REWINDS } from './rewind-stories.ts';
 import type { Fault, Schedule } from './schedule.ts';
 import { BORN_AGAIN_EMPTY, LATE_APPLIERS, SLEEPY_OPERATOR } from './site-stories.ts';
@@ -755,5 +756,6 @@ export const STORIES: readonly Story[] = [
   ...OLD_COMMITS,
   ...BACKLOGS,
   ...OBSERVERS,
+  ...RESEEDS,
   ...BYPASSES,
 ];

@@ -11,6 +11,7 @@ const IGNORED = new Set([
   'rpl_semi_sync_source_timeout',
   'event_scheduler',
   'innodb_buffer_pool_filename',
+  'performance_schema_show_processlist',
 ]);
 
 /**

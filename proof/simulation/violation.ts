@@ -17,6 +17,7 @@ export type Rule =
   | 'no GTID is used twice'
   | 'only a crashed log is cut'
   | 'an old primary needs no clone'
+  | 'no clone without room'
   | 'writes resume'
   | 'all members converge';
 

@@ -6,15 +6,31 @@
 # The caller defines MYSQL_REPLICATION_USER, and `query STATEMENTS [OPTION…]`, which runs the mysql
 # client in batch mode as the supervisor, with the options after -e: before it, --force is ignored.
 
+# Reads the caller's connection ID, then the process list. Prints a KILL or "administrator" for each
+# client.
+kill_statements() {
+  # In a multibyte locale, a truncated statement could swallow the end of its line.
+  LC_ALL=C
+  tab=$(printf '\t')
+  read -r own_id
+  while IFS=$tab read -r id user _ _ command _; do
+    [ "$id" != "$own_id" ] || continue
+    case $user in "$MYSQL_REPLICATION_USER" | 'system user' | event_scheduler) continue ;; esac
+    case $user:$command in
+      *:Daemon) ;;
+      holdfast_* | *:Killed | *:Connect) echo "KILL $id;" ;;
+      *) echo administrator ;;
+    esac
+  done
+}
+
 close_clients() {
   # offline_mode disconnects ordinary clients, but neither holdfast's privileged accounts nor
   # administrators. Replicas stay connected to receive the last commits.
-  kills=$(query "SET GLOBAL offline_mode = ON;
-    SELECT IF(LEFT(user, 9) = 'holdfast_' OR command IN ('Killed', 'Connect'),
-      CONCAT('KILL ', id, ';'), 'administrator')
-    FROM information_schema.processlist
-    WHERE id <> CONNECTION_ID() AND command <> 'Daemon'
-      AND user NOT IN ('$MYSQL_REPLICATION_USER', 'system user', 'event_scheduler')") || return 1
+  # The list in INFORMATION_SCHEMA needs a temporary table, which can crash mysqld on a full disk.
+  sessions=$(query 'SET GLOBAL offline_mode = ON; SELECT CONNECTION_ID(); SHOW PROCESSLIST') ||
+    return 1
+  kills=$(printf '%s\n' "$sessions" | kill_statements) || return 1
   case $kills in
     '') return 0 ;;
     # An administrator could reconnect despite offline_mode, and commit again.
@@ -29,6 +45,6 @@ close_clients() {
 # gateways move each reader to another member at the end of its transaction: see gateway/replicas.ts.
 drain_readers() {
   query "SELECT GET_LOCK('holdfast.leaving', 0), SLEEP(2.5) FROM DUAL WHERE @@global.read_only
-    AND EXISTS (SELECT 1 FROM information_schema.processlist WHERE LEFT(user, 9) <> 'holdfast_'
+    AND EXISTS (SELECT 1 FROM performance_schema.processlist WHERE LEFT(user, 9) <> 'holdfast_'
       AND user NOT IN ('root', 'system user', 'event_scheduler', 'unauthenticated user'))"
 }

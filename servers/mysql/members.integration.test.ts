@@ -114,7 +114,7 @@ test('a client that disconnects before its KILL does not spare the others', asyn
       [
         'sh',
         '-c',
-        `query() { s=$1; shift; [ $# -gt 0 ] || echo 'KILL 999999;'; ${client} ${call}; }; . "$1"; close_clients`,
+        `query() { s=$1; shift; [ $# -eq 0 ] || s="KILL 999999; $s"; ${client} ${call}; }; . "$1"; close_clients`,
         'sh',
         join(import.meta.dirname, 'close-clients.sh'),
       ],

@@ -1,0 +1,35 @@
+import { whyCloneFails } from '../mysql/clone.ts';
+import { readFreeBytes, readTablespaces } from '../mysql/disk-space.ts';
+import { controlOf, type Context } from './context.ts';
+
+const MIB = 2 ** 20;
+/** For the redo log that is copied with the data, and the first relay and binary logs. */
+const SPARE_BYTES = 128 * MIB;
+
+/** Why a clone of the donor could not replace the member's data; undefined when it could. */
+export const whyNotClone = async (
+  context: Context,
+  member: string,
+  donor: string,
+): Promise<string | undefined> =>
+  (await whyNoRoom(context, member, donor)) ??
+  (await whyCloneFails(controlOf(context, member), controlOf(context, donor).address));
+
+/** CLONE checks the free space only after it has dropped the recipient's data. */
+async function whyNoRoom(
+  context: Context,
+  member: string,
+  donor: string,
+): Promise<string | undefined> {
+  const recipient = controlOf(context, member);
+  const free = await recipient.inOwnSession((session) => readFreeBytes(session, context.platform));
+  const { total } = await controlOf(context, donor).inOwnSession(readTablespaces);
+  if (free >= total + SPARE_BYTES) return undefined;
+  const { user } = await recipient.inOwnSession(readTablespaces);
+  const missing = Math.max(0, total - user) + SPARE_BYTES - free;
+  if (missing <= 0) return undefined;
+  return (
+    `its disk lacks ${Math.ceil(missing / MIB)} MiB for a clone of ${donor}. ` +
+    'Free space on its volume, or enlarge it'
+  );
+}

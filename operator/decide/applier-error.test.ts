@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { outsideCause } from './applier-error.ts';
+
+const causeOf = (errno: number, message: string) =>
+  outsideCause([
+    { errno: 3030, message: 'Replica worker has stopped' },
+    { errno, message },
+  ])?.split('.')[0];
+
+test('finds a cause outside the data in the error of any worker', () => {
+  assert.equal(causeOf(1114, "The table 't' is full"), 'its disk is full');
+  assert.equal(causeOf(3, "Error writing file 'ML' (OS errno 28 - No space)"), 'its disk is full');
+  assert.equal(causeOf(1016, "Can't open file: 't' (errno: 24)"), 'it has too many open files');
+});
+
+test('blames the data for other errors, whatever their rows contain', () => {
+  assert.equal(causeOf(1062, "Duplicate entry 'errno 28' for key 'PRIMARY'"), undefined);
+  assert.equal(causeOf(1030, 'Got error 194 from storage engine'), undefined);
+});

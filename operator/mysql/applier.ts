@@ -1,0 +1,51 @@
+import type { Clock } from '../ports.ts';
+import type { MemberControl } from './control.ts';
+import { errnoOf } from './session.ts';
+
+const APPLIER = 'performance_schema.replication_applier_status';
+
+const errorsOf = (threads: string): string =>
+  `SELECT LAST_ERROR_NUMBER AS errno, LAST_ERROR_MESSAGE AS message FROM ${APPLIER}_by_${threads}
+  WHERE CHANNEL_NAME = '' AND LAST_ERROR_NUMBER > 0`;
+
+export const APPLIER_ERRORS_STATEMENT = `${errorsOf('worker')} UNION ALL ${errorsOf('coordinator')}`;
+
+/** The errors with which the applier's threads have stopped. */
+export const readApplierErrors = async (
+  control: MemberControl,
+): Promise<readonly { errno: number; message: string }[]> =>
+  (await control.run(APPLIER_ERRORS_STATEMENT)).map(({ errno, message }) => ({
+    errno: Number(errno),
+    message: String(message),
+  }));
+
+/** The running coordinator of an applier whose relay log ends inside a transaction. */
+export const WAITING_APPLIER_STATEMENT = `SELECT PROCESSLIST_ID AS id
+  FROM ${APPLIER}_by_coordinator JOIN performance_schema.threads USING (THREAD_ID)
+    JOIN performance_schema.replication_connection_status USING (CHANNEL_NAME)
+  WHERE CHANNEL_NAME = '' AND (QUEUEING_TRANSACTION <> '' OR PROCESSING_TRANSACTION <> '')`;
+
+const [WAIT_MS, POLL_MS] = [5000, 20];
+const ER_NO_SUCH_THREAD = 1094;
+/** On a member that release 0.1.0 started. */
+const ER_KILL_DENIED = 1095;
+
+/**
+ * STOP REPLICA and a shutdown wait a minute for the rest of a partially received transaction. After
+ * a KILL, the applier rolls it back at once, and stops with an error. The relay log stays.
+ */
+export async function killWaitingApplier(control: MemberControl, clock: Clock): Promise<void> {
+  const [coordinator] = await control.run(WAITING_APPLIER_STATEMENT);
+  if (coordinator === undefined) return;
+  try {
+    await control.run(`KILL ${Number(coordinator['id'])}`);
+  } catch (error) {
+    if (errnoOf(error) === ER_NO_SUCH_THREAD || errnoOf(error) === ER_KILL_DENIED) return;
+    throw error;
+  }
+  // A stop that overtakes the KILL would still wait.
+  const deadline = clock.now() + WAIT_MS;
+  while ((await control.status()).applier.running && clock.now() < deadline) {
+    await clock.sleep(POLL_MS);
+  }
+}
