@@ -6,12 +6,14 @@ import {
   readdirSync,
   rmSync,
   truncateSync,
+  writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, test } from 'node:test';
 import { formatGtidSet, parseGtidSet } from '../common/gtid.ts';
 import { temporaryDirectory } from '../testing/directory.ts';
 import { Archive } from './archive.ts';
+import { rangesOf } from './catalogue.ts';
 
 /** Has transactions 19, 38 and 39. */
 const BINLOG = join(import.meta.dirname, 'testing/three-transactions.binlog');
@@ -61,10 +63,66 @@ test('what follows a binlog that a power cut has shortened is streamed again', (
   assert.equal(covered(again), `${UUID}:1-38`);
 });
 
+test('a binlog that lost whole transactions ends the archive and its restorable time', () => {
+  const archive = archiveWithBinlog('mysql-2');
+  archive.wasComplete(Date.parse('2100-01-01'));
+  archive.save();
+  truncateSync(join(directory, 'binlogs', '000001-mysql-1-binlog.000001'), 1161);
+  const again = Archive.open(directory, '9.7.4');
+  assert.equal(covered(again), `${UUID}:1-38`);
+  const [section] = again.catalogue.sections;
+  assert.equal(section?.until, section?.files[0]?.to);
+});
+
+/** Gives transaction 39 the `server_id` of the file's writer, as after its promotion. */
+function promoteSender(): void {
+  const bytes = readFileSync(BINLOG);
+  bytes.writeUInt32LE(bytes.readUInt32LE(4 + 5), 1161 + 5);
+  writeFileSync(join(directory, 'binlogs', '000001-mysql-1-binlog.000001'), bytes);
+}
+
+for (const isRestarted of [false, true]) {
+  test(`takes a sender's own transaction only from another member; restart: ${isRestarted}`, () => {
+    const first = Archive.open(directory, '9.7.4');
+    first.begin(parseGtidSet(`${UUID}:1-18:20-37`));
+    receive(first, 'mysql-1');
+    promoteSender();
+    copyFileSync(BINLOG, join(directory, 'binlogs', '000001-mysql-1-binlog.000002'));
+    first.look();
+    first.save();
+    const archive = isRestarted ? Archive.open(directory, '9.7.4') : first;
+    assert.equal(archive.cutAtOwn()?.number, 39);
+    archive.look();
+    assert.equal(covered(archive), `${UUID}:1-38`);
+    assert.deepEqual(
+      binlogs().map((name) => readFileSync(join(directory, 'binlogs', name)).length),
+      [1161],
+    );
+    receive(archive, 'mysql-2');
+    archive.look();
+    assert.equal(covered(archive), `${UUID}:1-39`);
+  });
+}
+
+test("keeps a sender's own transaction that an earlier release has listed", () => {
+  archiveWithBinlog();
+  promoteSender();
+  assert.equal(covered(Archive.open(directory, '9.7.4')), `${UUID}:1-39`);
+});
+
 test('a new section is one also after the process was killed', () => {
   const archive = archiveWithBinlog();
   archive.begin(parseGtidSet(`${UUID}:1-50`));
   assert.equal(Archive.open(directory, '9.7.4').catalogue.sections.length, 2);
+});
+
+test('an idle period before a gap stays restorable', () => {
+  const archive = Archive.open(directory, '9.7.4');
+  archive.begin(parseGtidSet(`${UUID}:1-5`));
+  archive.wasComplete(9);
+  archive.begin(parseGtidSet(`${UUID}:1-6`));
+  archive.setCopies([{ snapshot: 'a', takenAt: 1, provenAt: 2, bytes: 3, executed: `${UUID}:1-5` }]);
+  assert.deepEqual(rangesOf(archive.catalogue), [{ from: 1, to: 9 }]);
 });
 
 test('what a loss has undone keeps no binlog', () => {

@@ -12,7 +12,13 @@ import {
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { BinlogReader, GtidTally, SLICE_BYTES } from '../common/binlog/reader.ts';
+import {
+  BinlogReader,
+  GtidTally,
+  holds,
+  SLICE_BYTES,
+  type Transaction,
+} from '../common/binlog/reader.ts';
 import {
   type GtidSet,
   contains,
@@ -29,6 +35,8 @@ import {
   type Section,
   dailyOf,
   gtidsOf,
+  lastCommitOf,
+  sectionOf,
 } from './catalogue.ts';
 
 const [CATALOGUE, BINLOGS, EXPIRED] = ['archive.json', 'binlogs', 'expired'];
@@ -51,7 +59,10 @@ interface Growing {
   to: number;
 }
 
-/** The binlogs of one cluster in a directory, in the order in which they came. */
+/**
+ * The binlogs of one cluster in a directory, in the order in which they came. It accepts only
+ * transactions that their sender has replayed: MySQL can log one that no applier can execute.
+ */
 export class Archive {
   readonly directory: string;
   #catalogue: Catalogue;
@@ -62,18 +73,27 @@ export class Archive {
   /** Files of an earlier process that have yet to be read again, in order. */
   #unsure: readonly string[];
   #isBehind = false;
+  /** What an earlier process listed. Releases up to 0.3.0 also listed a sender's own transactions. */
+  readonly #inherited: GtidSet;
+  /** Nothing is read beyond this transaction until {@link cutAtOwn}. */
+  #own: { readonly name: string; readonly transaction: Transaction } | undefined;
 
   private constructor(directory: string, catalogue: Catalogue) {
     this.directory = directory;
     this.#catalogue = catalogue;
-    const names = readdirSync(join(directory, BINLOGS)).toSorted();
-    this.#streams = Math.max(0, ...names.map((name) => Number.parseInt(name, 10)));
-    this.#noteSection({ files: this.#certain(catalogue.sections.at(-1)?.files ?? []) });
+    this.#streams = Math.max(0, ...this.#names.map((name) => Number.parseInt(name, 10)));
+    const noted = catalogue.sections.at(-1)?.files ?? [];
+    this.#inherited = union(...noted.map(({ gtids }) => parseGtidSet(gtids)));
+    const certain = this.#certain(noted);
+    const short = noted.slice(certain.length).find(({ name, bytes }) => this.#sizeOf(name) < bytes);
+    if (short !== undefined) this.#expireAfter(short.name);
+    this.#noteSection({ files: certain });
     const { sections } = this.#catalogue;
     const listed = new Set(sections.flatMap(({ files }) => files.map(({ name }) => name)));
     const section = sections.at(-1);
-    this.#unsure = section === undefined ? [] : names.filter((name) => !listed.has(name));
+    this.#unsure = section === undefined ? [] : this.#names.filter((name) => !listed.has(name));
     this.#covered = new GtidTally(section === undefined ? new Map() : gtidsOf(section));
+    if (short !== undefined) this.#noteLoss();
     this.look();
   }
 
@@ -84,6 +104,14 @@ export class Archive {
     const end = Math.max(...times) - UNSURE_MS;
     const first = times.findIndex((time) => time > end);
     return first < 0 ? files : files.slice(0, first);
+  }
+
+  get #names(): readonly string[] {
+    return readdirSync(join(this.directory, BINLOGS)).toSorted();
+  }
+
+  #sizeOf(name: string): number {
+    return statSync(this.#pathOf(name), { throwIfNoEntry: false })?.size ?? 0;
   }
 
   #pathOf(name: string): string {
@@ -147,9 +175,9 @@ export class Archive {
   }
 
   /** Starts a new section: at the first backup, or after a gap in the binlogs. */
-  begin(before: GtidSet): void {
+  begin(before: GtidSet, variant = ''): void {
     const { sections } = this.#catalogue;
-    const section: Section = { before: formatGtidSet(before), files: [], until: 0 };
+    const section: Section = { before: formatGtidSet(before), files: [], until: 0, variant };
     this.#catalogue = { ...this.#catalogue, sections: [...sections, section] };
     this.#covered = new GtidTally(before);
     this.#growing = undefined;
@@ -163,7 +191,7 @@ export class Archive {
    * @returns the names of such files
    */
   splitAtLost(): readonly string[] {
-    const there = new Set(readdirSync(join(this.directory, BINLOGS)));
+    const there = new Set(this.#names);
     const lost: string[] = [];
     const split = (section: Section): readonly Section[] => {
       const { files } = section;
@@ -171,7 +199,7 @@ export class Archive {
       if (at < 0) return [section];
       lost.push(files[at]?.name ?? '');
       const before = formatGtidSet(gtidsOf({ ...section, files: files.slice(0, at + 1) }));
-      const until = files[at - 1]?.to ?? 0;
+      const until = lastCommitOf(files.slice(0, at));
       const rest = split({ ...section, before, files: files.slice(at + 1) });
       return [...(at === 0 ? [] : [{ ...section, files: files.slice(0, at), until }]), ...rest];
     };
@@ -202,8 +230,9 @@ export class Archive {
     this.#isBehind = false;
     let budget = SLICE_BYTES;
     try {
-      for (const name of readdirSync(join(this.directory, BINLOGS)).toSorted()) {
-        const size = statSync(this.#pathOf(name), { throwIfNoEntry: false })?.size ?? 0;
+      for (const name of this.#names) {
+        if (this.hasOwn) break;
+        const size = this.#sizeOf(name);
         const known = files.get(name)?.bytes ?? 0;
         if (older.has(name) || size === known) continue;
         this.#isBehind = budget <= 0;
@@ -216,8 +245,8 @@ export class Archive {
       // Empty files, and those that somebody has removed, are never read.
       if (!this.#isBehind) this.#unsure = [];
     } finally {
-      const last = Math.max(section.until, ...[...files.values()].slice(-2).map(({ to }) => to));
-      this.#noteSection({ files: [...files.values()], until: last });
+      this.#noteSection({ files: [...files.values()] });
+      this.wasComplete(lastCommitOf([...files.values()]));
     }
     return isNew;
   }
@@ -245,6 +274,10 @@ export class Archive {
     const { reader, tally } = growing;
     try {
       for (const transaction of reader.read(SLICE_BYTES)) {
+        if (transaction.isOwn && !holds(this.#inherited, transaction)) {
+          this.#own = { name, transaction };
+          break;
+        }
         tally.add(transaction);
         this.#covered.add(transaction);
         growing.from ||= transaction.committedAt;
@@ -253,8 +286,8 @@ export class Archive {
     } catch (error) {
       if (!isUnsure) throw error;
     }
-    const end = isUnsure && !reader.hasMore ? this.#recover(growing, size) : size;
-    const bytes = reader.hasMore ? reader.position : end;
+    const end = isUnsure && !reader.hasMore && !this.hasOwn ? this.#recover(growing, size) : size;
+    const bytes = this.#own?.transaction.from ?? (reader.hasMore ? reader.position : end);
     return { name, bytes, gtids: formatGtidSet(tally.set), from: growing.from, to: growing.to };
   }
 
@@ -269,7 +302,36 @@ export class Archive {
     for (const later of this.#unsure) this.#expire(later);
     this.#unsure = [];
     truncateSync(this.#pathOf(name), whole);
+    if (!contains(this.covered, this.#inherited)) this.#noteLoss();
     return whole;
+  }
+
+  /** Listed transactions are gone. The next read derives the time from those that are left. */
+  #noteLoss(): void {
+    this.#noteSection({ until: 0 });
+  }
+
+  /** Whether the stream has reached a transaction that originated on its sender. */
+  get hasOwn(): boolean {
+    return this.#own !== undefined;
+  }
+
+  /**
+   * Removes the sender's own transaction and all that follows it. The stream must have ended.
+   * @returns that transaction, which another member must supply
+   */
+  cutAtOwn(): Transaction | undefined {
+    if (this.#own === undefined) return undefined;
+    const { name, transaction } = this.#own;
+    this.#expireAfter(name);
+    if (this.#sizeOf(name) > transaction.from) truncateSync(this.#pathOf(name), transaction.from);
+    this.#own = undefined;
+    this.#growing = undefined;
+    return transaction;
+  }
+
+  #expireAfter(name: string): void {
+    for (const later of this.#names.filter((one) => one > name)) this.#expire(later);
   }
 
   /** Only moves it: deleting a day's binlogs would block the event loop. */
@@ -310,6 +372,8 @@ export class Archive {
     const oldest: GtidSet =
       first === undefined ? new Map() : union(parseGtidSet(first.executed), undone);
     const isLast = (section: Section): boolean => section === this.#catalogue.sections.at(-1);
+    // Even without files, a section says until when its copy was current.
+    const used = new Set(dailyOf(copies).map((copy) => sectionOf(this.#catalogue, copy)));
     const sections = this.#catalogue.sections.flatMap((section): readonly Section[] => {
       // The last file of all may still grow.
       const old = isLast(section) ? section.files.slice(0, -1) : section.files;
@@ -318,7 +382,8 @@ export class Archive {
       for (const { name } of gone) this.#expire(name);
       const files = section.files.slice(gone.length);
       const before = formatGtidSet(subtract(gtidsOf({ ...section, files: gone }), undone));
-      return files.length > 0 || isLast(section) ? [{ ...section, before, files }] : [];
+      const isKept = files.length > 0 || isLast(section) || used.has(section);
+      return isKept ? [{ ...section, before, files }] : [];
     });
     this.#catalogue = { ...this.#catalogue, copies, sections };
   }

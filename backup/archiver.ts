@@ -1,18 +1,26 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { contains, parseGtidSet } from '../common/gtid.ts';
 import type { MemberAddress } from '../common/members.ts';
-import { diskProblem } from '../common/problem.ts';
+import { diskProblem, Problem } from '../common/problem.ts';
 import type { Program } from '../common/run.ts';
 import { printable } from '../common/terminal/printable.ts';
 import { Archive } from './archive.ts';
-import { type Copy, copiesToKeep, rangesOf, timeText } from './catalogue.ts';
+import {
+  type Copy,
+  copiesToKeep,
+  gapsOf,
+  needsCopy,
+  rangesOf,
+  sectionOf,
+  timeText,
+} from './catalogue.ts';
 import { makeCopy } from './copy.ts';
 import type { BackupEventCode } from './events.ts';
 import { Follower } from './follow.ts';
 import type { Access } from './members.ts';
 import type { Repository } from './repository.ts';
+import { DamagedError } from './restic-errors.ts';
 import type { BackupView } from './status.ts';
 import { Uploader } from './uploader.ts';
 
@@ -27,6 +35,9 @@ const CHECKED_IN_DAYS = 7;
 /** From a failed full copy to the next try, ms. It doubles with each failure, up to the second. */
 const [COPY_AGAIN_MS, COPY_AGAIN_MOST_MS] = [10_000, 10 * 60 * 1000];
 const EVENTS_KEPT = 20;
+const OPEN_GAP =
+  'New transactions cannot be restored until the next full backup is verified. It starts ' +
+  'automatically while all members are healthy.';
 
 /** What {@link Archiver} needs. */
 export interface ArchiverOptions {
@@ -86,6 +97,8 @@ export class Archiver {
   #cleared: Promise<unknown> = Promise.resolve();
   #copying: Promise<string> | undefined;
   #isToCheck = false;
+  /** Since when checks find the repository corrupt, ms since 1970; otherwise 0. */
+  #damagedAt = 0;
   #nextCopyAt = 0;
   #copyAgainMs = COPY_AGAIN_MS;
 
@@ -107,7 +120,7 @@ export class Archiver {
     this.#cleared = left.catch(() => undefined);
     this.#running = Promise.all([
       this.#repeat(LOOK_MS, () => this.#look()),
-      this.#repeat(this.#options.uploadMs, () => this.#uploader.uploadNew(this.#over.signal)),
+      this.#repeat(this.#options.uploadMs, () => this.#upload()),
       this.#repeat(LOOK_MS, () => this.#maintain()),
     ]);
   }
@@ -122,7 +135,11 @@ export class Archiver {
 
   get status(): BackupView {
     const { catalogue, currentAt } = this.#uploader;
-    const [copy, range] = [catalogue.copies.at(-1), rangesOf(catalogue).at(-1)];
+    const copies = catalogue.copies.filter(({ takenAt }) => takenAt > this.#damagedAt);
+    const [copy, range] = [catalogue.copies.at(-1), rangesOf({ ...catalogue, copies }).at(-1)];
+    const gaps = gapsOf(catalogue);
+    const problems = new Set(this.#problems.values());
+    if (gaps.at(-1)?.to === null) problems.add(OPEN_GAP);
     const iso = (ms = 0): string | null => (ms === 0 ? null : new Date(ms).toISOString());
     return {
       repository: this.#options.repository.location,
@@ -130,9 +147,10 @@ export class Archiver {
       provenAt: iso(copy?.provenAt),
       restorableFrom: iso(range?.from),
       restorableUntil: iso(range?.to),
+      gaps: gaps.map(({ from, to }) => ({ from: new Date(from).toISOString(), to: iso(to ?? 0) })),
       uploadedAt: new Date(currentAt).toISOString(),
       work: this.#work ?? this.#upkeep,
-      problem: [...new Set(this.#problems.values())].join(' ') || null,
+      problem: [...problems].join(' ') || null,
       events: this.#events,
     };
   }
@@ -157,7 +175,12 @@ export class Archiver {
     }
   }
 
+  async #upload(): Promise<void> {
+    if (!this.#follower.isInDoubt) await this.#uploader.uploadNew(this.#over.signal);
+  }
+
   #say(code: BackupEventCode, text: string): void {
+    if (code === 'BINLOG_ARCHIVE_GAP') this.#nextCopyAt = 0;
     this.#events = [...this.#events, { at: new Date().toISOString(), code, text }].slice(
       -EVENTS_KEPT,
     );
@@ -207,8 +230,7 @@ export class Archiver {
     const [last, section] = [copies.at(-1), sections.at(-1)];
     if (this.#archive.isRecovering) return;
     if (section === undefined || !this.#follower.isWhole || Date.now() < this.#nextCopyAt) return;
-    const isOfSection =
-      last !== undefined && contains(parseGtidSet(last.executed), parseGtidSet(section.before));
+    const isOfSection = last !== undefined && !needsCopy(this.#archive.catalogue);
     // A clock that was wrong may have dated it far in the future.
     const isFresh = isOfSection && Math.abs(Date.now() - last.takenAt) < COPY_EVERY_MS;
     if (isFresh && !this.#problems.has('copy')) return;
@@ -229,12 +251,15 @@ export class Archiver {
     this.#upkeep = 'checking the integrity of the repository';
     const part = (Math.floor(Date.now() / DAY_MS) % CHECKED_IN_DAYS) + 1;
     const check = (): Promise<void> => repository.check(part, CHECKED_IN_DAYS, signal);
-    const problem = await this.#uploader.withoutPrune(check).then(
+    const failure = await this.#uploader.withoutPrune(check).then(
       () => undefined,
-      (error: Error) => error.message,
+      (error: Error) => error,
     );
     this.#upkeep = null;
     if (signal.aborted) return;
+    if (failure === undefined) this.#damagedAt = 0;
+    if (failure instanceof DamagedError) this.#damagedAt ||= Date.now();
+    const problem = failure?.message;
     const isNew = problem !== undefined && !this.#problems.has('check');
     this.#settle('check', problem);
     // A new copy uploads again what it finds missing.
@@ -259,12 +284,30 @@ export class Archiver {
         this.#work = text;
       },
     });
+    await this.#awaitBinlogs(copy);
     // It counts once the repository knows of it.
     await this.#uploader.upload(signal, () => {
       const { catalogue } = archive;
       archive.setCopies(copiesToKeep({ ...catalogue, copies: [...catalogue.copies, copy] }));
     });
     return copy;
+  }
+
+  /** The clone of a lagging replica reaches its own time only with the binlogs up to then. */
+  async #awaitBinlogs(copy: Copy): Promise<void> {
+    for (;;) {
+      const { catalogue } = this.#archive;
+      const section = sectionOf(catalogue, copy);
+      if (section !== undefined && section.until >= copy.takenAt) return;
+      if (section !== catalogue.sections.at(-1)) {
+        throw new Problem(
+          'The full backup precedes a gap in the binary logs. It is discarded and retried.',
+          { code: 'BACKUP_FAILED' },
+        );
+      }
+      this.#work = `waiting for the binary logs up to ${timeText(copy.takenAt)}`;
+      await sleep(LOOK_MS, undefined, { signal: this.#over.signal });
+    }
   }
 
   async #copy(): Promise<string> {

@@ -6,6 +6,8 @@ import {
   type Copy,
   type Target,
   copiesToKeep,
+  gapsOf,
+  needsCopy,
   plansFor,
   rangesOf,
   stateBefore,
@@ -61,6 +63,23 @@ test('what can be restored ends at a gap, and begins again with the next copy', 
     { from: at(1), to: at(4) },
     { from: at(7), to: at(9) },
   ]);
+});
+
+test('a gap stays open until a copy follows it', () => {
+  assert.deepEqual(
+    [gapsOf(CATALOGUE), needsCopy(CATALOGUE)],
+    [[{ from: at(4), to: at(7) }], false],
+  );
+  const open = { ...CATALOGUE, copies: CATALOGUE.copies.slice(0, 1) };
+  assert.deepEqual([gapsOf(open), needsCopy(open)], [[{ from: at(4), to: null }], true]);
+});
+
+test('binlogs do not continue a copy with undone transactions, or of another variant', () => {
+  const undone = { ...CATALOGUE, undone: `${UUID}:450` };
+  const other = { ...CATALOGUE, copies: [{ ...copy('held', 450, 7), variant: 'other' }] };
+  for (const catalogue of [undone, other]) {
+    assert.deepEqual([ways({ at: at(8) }, catalogue), needsCopy(catalogue)], [[], true]);
+  }
 });
 
 test('a restore takes the last copy before its target, and the binlogs up to it', () => {

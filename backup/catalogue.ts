@@ -1,5 +1,5 @@
 import { UsageError } from '../common/command.ts';
-import { type GtidSet, contains, parseGtidSet, union } from '../common/gtid.ts';
+import { type GtidSet, contains, intersection, parseGtidSet, union } from '../common/gtid.ts';
 
 /*
  * What a repository has of one cluster, and what can be restored from it. Times are milliseconds
@@ -23,6 +23,8 @@ export interface Section {
   readonly files: readonly BinlogFile[];
   /** Every transaction that was committed up to then is in the files, or before them. */
   readonly until: number;
+  /** Of the members that applied them: see variant.ts. Default: empty. */
+  readonly variant?: string;
 }
 
 /** A full copy that was restored and compared. */
@@ -33,6 +35,8 @@ export interface Copy {
   readonly takenAt: number;
   readonly provenAt: number;
   readonly executed: string;
+  /** Of the member that was cloned. Default: empty. */
+  readonly variant?: string;
   readonly bytes: number;
 }
 
@@ -92,10 +96,25 @@ export const rangeText = ({ from, to }: Range): string =>
 export const gtidsOf = (section: Section): GtidSet =>
   union(parseGtidSet(section.before), ...section.files.map(({ gtids }) => parseGtidSet(gtids)));
 
+/** 0 if they have no transaction. */
+export const lastCommitOf = (files: readonly BinlogFile[]): number =>
+  files.findLast(({ to }) => to > 0)?.to ?? 0;
+
 /** The binlogs that go on where a copy ends; none where those were removed already. */
-function sectionOf({ sections }: Catalogue, copy: Copy): Section | undefined {
+export function sectionOf({ sections, undone }: Catalogue, copy: Copy): Section | undefined {
   const executed = parseGtidSet(copy.executed);
-  return sections.findLast(({ before }) => contains(executed, parseGtidSet(before)));
+  // Later transactions may conflict with undone ones, which a restore cannot remove from a copy.
+  if (intersection(parseGtidSet(undone), executed).size > 0) return undefined;
+  return sections.findLast(
+    ({ before, variant = '' }) =>
+      variant === (copy.variant ?? '') && contains(executed, parseGtidSet(before)),
+  );
+}
+
+/** Whether the binlogs that are being archived cannot be restored without a new copy. */
+export function needsCopy(catalogue: Catalogue): boolean {
+  const copy = catalogue.copies.at(-1);
+  return copy === undefined || sectionOf(catalogue, copy) !== catalogue.sections.at(-1);
 }
 
 const endOf = (catalogue: Catalogue, copy: Copy): number =>
@@ -111,6 +130,29 @@ export function rangesOf(catalogue: Catalogue): readonly Range[] {
   }
   return ranges;
 }
+
+/** A period that cannot be restored. Both of its ends can. */
+export interface Gap {
+  readonly from: number;
+  /** Null: it lasts until the next full backup. */
+  readonly to: number | null;
+}
+
+/** Oldest first. The periods after weekly copies, whose binlogs have expired, are not included. */
+export function gapsOf(catalogue: Catalogue): readonly Gap[] {
+  const ranges = rangesOf(catalogue);
+  const { copies, sections } = catalogue;
+  const isOpen = !copies.some((copy) => sectionOf(catalogue, copy) === sections.at(-1));
+  const retainedFrom = dailyOf(copies)[0]?.takenAt ?? 0;
+  return ranges.flatMap(({ to }, index) => {
+    const next = ranges[index + 1];
+    const isGap = next === undefined ? isOpen : to >= retainedFrom;
+    return isGap ? [{ from: to, to: next?.from ?? null }] : [];
+  });
+}
+
+export const gapText = ({ from, to }: Gap): string =>
+  `a gap from ${timeText(from)} to ${to === null ? 'the next full backup' : timeText(to)}`;
 
 /** How to get from one copy to a target; undefined where its binlogs do not lead there. */
 function planFrom(catalogue: Catalogue, copy: Copy, target: Target): Plan | undefined {

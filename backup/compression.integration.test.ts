@@ -3,7 +3,7 @@ import { copyFileSync, readFileSync, readdirSync, statSync, writeFileSync } from
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { BinlogReader } from '../common/binlog/reader.ts';
-import { contains, formatGtidSet, parseGtidSet } from '../common/gtid.ts';
+import { formatGtidSet } from '../common/gtid.ts';
 import { run } from '../common/run.ts';
 import { memberFolder } from '../servers/mysql/files.ts';
 import { makeData } from '../servers/mysql/initialise.ts';
@@ -35,7 +35,8 @@ const workload = (table: string): string => `
   XA START 'x'; INSERT INTO ${table} VALUES (0, 'xa'); XA END 'x'; XA PREPARE 'x'; XA COMMIT 'x';
   DELETE FROM ${table} WHERE id > 400`;
 await root.query(`SET ROLE ALL; SET GLOBAL super_read_only = OFF; CREATE DATABASE shop; USE shop;
-  CREATE TABLE numbers (id INT PRIMARY KEY);
+  SET innodb_strict_mode = OFF;
+  CREATE TABLE numbers (id INT PRIMARY KEY) ROW_FORMAT = FIXED;
   INSERT INTO numbers
     WITH RECURSIVE n (id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM n WHERE id < 500) TABLE n;
   SET binlog_transaction_compression = OFF; ${workload('plain')};
@@ -56,18 +57,17 @@ const stream = new Stream({
   prefix: archive.nextPrefix(member.name),
   access: { ...passwords, encryption: undefined, caFile: '' },
 });
+const binlogs = join(archive.directory, 'binlogs');
+const lastBinlog = (): string => join(binlogs, readdirSync(binlogs).toSorted().at(-1) ?? '');
 await waitFor(
-  'the archive to catch up',
-  async () => {
-    archive.look();
-    return contains(archive.covered, parseGtidSet(executed));
-  },
+  'the last transaction',
+  async () =>
+    new BinlogReader(lastBinlog()).read().some(({ number }) => executed.endsWith(`-${number}`)),
   60_000,
 );
 await stream.stop();
 await stop();
-const binlogs = join(archive.directory, 'binlogs');
-const path = join(binlogs, readdirSync(binlogs).toSorted().at(-1) ?? '');
+const path = lastBinlog();
 const transactions = [...new BinlogReader(path).read()];
 
 function copyOfBinlog(name: string): string {
@@ -82,6 +82,11 @@ test('finds the end of every transaction, including XA', () => {
     transactions.slice(0, -1).map(({ to }) => to),
   );
   assert.equal(transactions.at(-1)?.to, statSync(path).size);
+});
+
+test('does not archive transactions that their sender has not replayed', () => {
+  archive.look();
+  assert.deepEqual([archive.hasOwn, archive.covered.size], [true, 0]);
 });
 
 test('lists mass changes alike in compressed and uncompressed transactions', async () => {

@@ -7,6 +7,7 @@ import { formatGtidSet } from '../common/gtid.ts';
 import { USERS } from '../common/names.ts';
 import { Problem } from '../common/problem.ts';
 import type { Program } from '../common/run.ts';
+import type { Member } from '../mysql-client/connections.ts';
 import { memberFolder } from '../servers/mysql/files.ts';
 import { makeData } from '../servers/mysql/initialise.ts';
 import { markLowerCaseNames } from '../servers/mysql/name-case.ts';
@@ -76,14 +77,15 @@ async function copyAndVerify(options: CopyOptions): Promise<Copy> {
     options.report(`uploading the full backup: ${Math.round(share * 100)} %`);
   for (const { member } of options.follower.members) await checkEngines({ ...options, member });
   await checkRoom(options);
-  const path = await cloneReplica(options);
+  const { member: donor, variant } = options.follower.replica;
+  const path = await cloneReplica(options, donor);
   const takenAt = Date.now();
   const { cluster } = archive.catalogue;
   const upload = { cluster, kind: 'copy', directory: path, names: ['.'], report } as const;
   const { id, bytes } = await repository.upload(upload, signal);
   await clear(directory);
   const executed = await restoreAndVerify(options, id);
-  return { snapshot: id, takenAt, provenAt: Date.now(), executed, bytes };
+  return { snapshot: id, takenAt, provenAt: Date.now(), executed, bytes, variant };
 }
 
 /** The estimate before a copy lacks undo logs, unused pages, and the binlogs of the next hours. */
@@ -121,10 +123,9 @@ const LIMITS = `SET GLOBAL clone_max_data_bandwidth = ${MIB_PER_S},
  * neither writes nor changes of tables wait.
  * @returns the path of the copy, which is a mysqld's data directory
  */
-async function cloneReplica(options: CopyOptions): Promise<string> {
+async function cloneReplica(options: CopyOptions, member: Member): Promise<string> {
   const { mysqld, follower, access, signal } = options;
   const own = memberFolder(options.directory);
-  const { member } = follower.replica;
   const { name, host, port } = member;
   const lowerCaseNames = await readLowerCaseNames({ member, access, signal });
   const copy = join(options.directory, 'copy');

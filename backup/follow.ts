@@ -1,10 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Transaction } from '../common/binlog/reader.ts';
 import { freeBytes, LEAST_FREE_BYTES } from '../common/folders.ts';
 import {
   type GtidSet,
   abbreviateGtidSet,
   contains,
   formatGtidSet,
+  ofServer,
   parseGtidSet,
   subtract,
   union,
@@ -16,6 +18,7 @@ import type { Pool } from '../mysql-client/connections.ts';
 import type { Archive } from './archive.ts';
 import type { BackupEventCode } from './events.ts';
 import { type Access, type OpenMember, openMembers, poolOf } from './members.ts';
+import { type Position, replicaOf, sourcesFor, whyNoSource } from './sources.ts';
 import { Stream } from './stream.ts';
 
 /**
@@ -61,6 +64,8 @@ export class Follower {
   #surplus = { set: '', since: 0 };
   /** What the last stream said when it ended. */
   #lastError = '';
+  readonly #cuts = new Map<string, Transaction>();
+  #isInDoubt = false;
 
   constructor(options: FollowerOptions) {
     this.#options = options;
@@ -72,7 +77,7 @@ export class Follower {
    * @throws Problem while there is none
    */
   get replica(): OpenMember {
-    const replica = this.#open.find(({ role }) => role === 'replica');
+    const replica = replicaOf(this.#open, this.#position.variant);
     if (replica !== undefined) return replica;
     throw new Problem(
       'A full backup needs a replica, and no replica is replicating from the primary. The ' +
@@ -98,6 +103,11 @@ export class Follower {
   get isWhole(): boolean {
     const isAll = this.#open.length === this.#options.members.length;
     return isAll && this.#open.some(({ role }) => role === 'primary');
+  }
+
+  /** Whether a failover may have undone archived transactions that a restore would not skip yet. */
+  get isInDoubt(): boolean {
+    return this.#isInDoubt;
   }
 
   /** Why the archive lacks something, and what to do; undefined while all is well. */
@@ -162,21 +172,24 @@ export class Follower {
   async stop(): Promise<void> {
     const { archive } = this.#options;
     const until = performance.now() + LAST_MS;
+    const polledAt = Date.now();
     const open = await openMembers(this.#pools);
     const last = union(...open.map(({ executed }) => executed));
     while (!contains(archive.covered, last) && performance.now() < until) {
       await sleep(50);
       await archive.catchUp(until - performance.now()).catch(() => undefined);
     }
-    archive.wasComplete(contains(archive.covered, last) && open.length > 0 ? Date.now() : 0);
+    const hasPrimary = open.some(({ role }) => role === 'primary');
+    if (hasPrimary && contains(archive.covered, last)) archive.wasComplete(polledAt);
     await this.#stream?.stop();
     for (const pool of this.#pools) pool.close();
   }
 
   /** Notes the epoch, and what a failover has undone: only the archive has that. */
-  #compare({ epoch, executed }: OpenMember, archived: GtidSet): void {
+  #compare({ epoch, executed, uuid }: OpenMember, archived: GtidSet): void {
     const { archive, say } = this.#options;
-    const [set, now] = [formatGtidSet(subtract(archived, executed)), performance.now()];
+    const surplus = subtract(archived, executed);
+    const [set, now] = [formatGtidSet(surplus), performance.now()];
     if (set !== this.#surplus.set) this.#surplus = { set, since: now };
     const { catalogue } = archive;
     const undone = now - this.#surplus.since >= UNDONE_MS ? set : catalogue.undone;
@@ -187,6 +200,8 @@ export class Follower {
         `a failover discarded the archived transactions ${shown}; restores will skip them`,
       );
     }
+    // The primary's own commits may only be waiting for their acknowledgment.
+    this.#isInDoubt = !contains(union(parseGtidSet(undone), ofServer(surplus, uuid)), surplus);
     archive.note({ epoch: Math.max(epoch, catalogue.epoch), undone });
   }
 
@@ -199,6 +214,8 @@ export class Follower {
     }
     await stream?.stop();
     await this.#options.archive.catchUp();
+    const own = this.#options.archive.cutAtOwn();
+    if (stream !== undefined && own !== undefined) this.#cuts.set(stream.member.name, own);
     this.#stream = this.#start(stream?.member.name);
   }
 
@@ -208,40 +225,43 @@ export class Follower {
 
   #isOver({ ending, member: { name } }: Stream): boolean {
     if (ending !== undefined || this.#isDiskFull || this.#isStalled) return true;
+    if (this.#options.archive.hasOwn) return true;
     const isSource = (one: OpenMember): boolean => one.member.name === name;
+    const source = this.#open.find(isSource);
+    if (source !== undefined && source.variant !== this.#position.variant) return true;
     // It was promoted, or the replicas lacked binlogs that the archive has by now.
-    return this.#open.find(isSource)?.role === 'primary' && !this.#sources.some(isSource);
+    return source?.role === 'primary' && !this.#sources.some(isSource);
   }
 
-  /** Members with all that the archive lacks: replicas, or the primary if none of them has it. */
+  get #position(): Position {
+    const { covered, catalogue } = this.#options.archive;
+    return { covered, variant: catalogue.sections.at(-1)?.variant ?? '', cuts: this.#cuts };
+  }
+
   get #sources(): readonly OpenMember[] {
-    const { covered } = this.#options.archive;
-    const able = this.#open.filter(({ purged }) => contains(covered, purged));
-    const replicas = able.filter(({ role }) => role === 'replica');
-    return replicas.length > 0 ? replicas : able;
+    return sourcesFor(this.#position, this.#open);
+  }
+
+  #restartAt({ executed, variant }: OpenMember, reason: string): void {
+    this.#options.archive.begin(executed, variant);
+    this.#options.say(
+      'BINLOG_ARCHIVE_GAP',
+      `${reason}; archiving restarts with a new full backup, and the gap cannot be restored`,
+    );
   }
 
   /** @param last whose stream has just ended: another comes first */
   #start(last: string | undefined): Stream | undefined {
-    const { archive, mysqlbinlog, access, say } = this.#options;
-    const replica = this.#open.find(({ role }) => role === 'replica');
+    const { archive, mysqlbinlog, access } = this.#options;
+    const primary = this.#open.find(({ role }) => role === 'primary');
+    const replica = replicaOf(this.#open, primary?.variant);
     if (replica === undefined || this.#isDiskFull) return undefined;
-    if (archive.catalogue.sections.length === 0) archive.begin(replica.executed);
+    if (archive.catalogue.sections.length === 0) archive.begin(replica.executed, replica.variant);
     if (archive.hasHole(replica.executed)) {
-      say(
-        'BINLOG_ARCHIVE_GAP',
-        'the local binary log archive has a gap; archiving restarts at the current ' +
-          'position, and the gap cannot be restored',
-      );
-      archive.begin(replica.executed);
+      this.#restartAt(replica, 'the local binary log archive has a gap');
     }
     if (this.#sources.length === 0 && this.isWhole) {
-      say(
-        'BINLOG_ARCHIVE_GAP',
-        'all members have purged binary logs that were not archived yet; archiving ' +
-          'restarts at the current position, and the gap cannot be restored',
-      );
-      archive.begin(replica.executed);
+      this.#restartAt(replica, whyNoSource(this.#position, this.#open));
     }
     const sources = this.#sources;
     const source = sources.find(({ member }) => member.name !== last) ?? sources[0];

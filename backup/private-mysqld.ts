@@ -52,6 +52,8 @@ const OPTIONS = [
   '--innodb-redo-log-capacity=512M',
   // Binlogs of earlier releases may create tables with any engine.
   '--disabled-storage-engines=',
+  // It lacks `mysql.config`, with which the members may have accepted more DDL.
+  '--innodb-strict-mode=OFF',
   // For a CLONE from a member with TLS.
   '--tls-version=TLSv1.2,TLSv1.3',
 ];

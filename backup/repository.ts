@@ -1,11 +1,11 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, lstatSync, readFileSync, writeFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Program, type RunOptions, argvOf, run } from '../common/run.ts';
 import { environment } from '../config/environment.ts';
 import type { Archive } from './archive.ts';
 import type { Catalogue } from './catalogue.ts';
-import { DamagedError, explained, LockedError, MissingError } from './restic-errors.ts';
+import { DamagedError, explained, LockedError, MissingError, unreadable } from './restic-errors.ts';
 
 /** What {@link Repository} needs. */
 export interface RepositoryOptions {
@@ -118,6 +118,21 @@ export class Repository {
     await this.#restic(['cat', 'config', '--no-lock']);
   }
 
+  /** False only if nothing is at its location. @throws Problem when that cannot be determined */
+  async exists(): Promise<boolean> {
+    try {
+      await this.find();
+      return true;
+    } catch (error) {
+      // A mount point without its disk, a dangling link, or a repository that has lost a file.
+      const isAbsent =
+        error instanceof MissingError &&
+        !(isAbsolute(this.location) && lstatSync(this.location, { throwIfNoEntry: false }));
+      if (isAbsent) return false;
+      throw error;
+    }
+  }
+
   /** Makes the repository, unless it is there. */
   async create(): Promise<void> {
     try {
@@ -157,14 +172,19 @@ export class Repository {
 
   /** All clusters that are archived here. */
   async archived(): Promise<readonly Archived[]> {
-    const found = await this.#snapshots(['--tag', 'binlogs']);
-    const latest = new Map(found.map((one) => [one.hostname, one]));
-    return await Promise.all(
+    const { stdout, stderr } = await this.#execute([...SNAPSHOTS, '--tag', 'binlogs']);
+    const latest = new Map(oldestFirst(stdout).map((one) => [one.hostname, one]));
+    const all = await Promise.all(
       latest.values().map(async ({ id }) => {
         const text = await this.read(id, 'archive.json');
         return { snapshot: id, catalogue: JSON.parse(text) as Catalogue };
       }),
     );
+    // restic only warns of uploads that it cannot list or read. That must not look like no backup.
+    const [warning] = /^.*(?:could not load|failed to load|Ignoring).*$/m.exec(stderr) ?? [];
+    if (warning === undefined || all.some(({ catalogue }) => catalogue.copies.length > 0))
+      return all;
+    throw unreadable(this.location, warning);
   }
 
   /** A file of an upload, as text. */
@@ -264,9 +284,7 @@ export class Repository {
 
   /** Oldest first. */
   async #snapshots(which: readonly string[]): Promise<readonly Snapshot[]> {
-    const said = await this.#restic(['snapshots', '--no-lock', '--json', ...which]);
-    const found = JSON.parse(said) as readonly Snapshot[];
-    return found.toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time));
+    return oldestFirst(await this.#restic([...SNAPSHOTS, ...which]));
   }
 
   async #restic(args: readonly string[], options: Omit<RunOptions, 'env'> = {}): Promise<string> {
@@ -299,12 +317,19 @@ export class Repository {
   }
 
   async #run(args: readonly string[], options: Omit<RunOptions, 'env'> = {}): Promise<string> {
+    return (await this.#execute(args, options)).stdout;
+  }
+
+  async #execute(
+    args: readonly string[],
+    options: Omit<RunOptions, 'env'> = {},
+  ): ReturnType<typeof run> {
     const { restic, location } = this.#options;
     // Older versions, such as Debian's 0.14, ignore the variable.
     const { RESTIC_CACERT: ca = '' } = this.#env;
     const argv = argvOf(restic, ca === '' ? args : [`--cacert=${ca}`, ...args]);
     try {
-      return (await run(argv, { ...options, env: this.#env })).stdout;
+      return await run(argv, { ...options, env: this.#env });
     } catch (error) {
       options.signal?.throwIfAborted();
       throw explained(error, location);
@@ -336,6 +361,13 @@ export async function findRepository(
   }
   writeFileSync(noted, repository.location);
 }
+
+const SNAPSHOTS = ['snapshots', '--no-lock', '--json'];
+
+const oldestFirst = (json: string): readonly Snapshot[] =>
+  (JSON.parse(json) as readonly Snapshot[]).toSorted(
+    (a, b) => Date.parse(a.time) - Date.parse(b.time),
+  );
 
 const binlogUploads = (cluster: string): readonly string[] => [
   '--host',

@@ -78,7 +78,10 @@ const TROUBLES: readonly (readonly [
   ],
 ];
 
-const NONE = /is there a repository at the following location|unable to open config file/i;
+/** restic says this of a missing repository, and also after an I/O, TLS or server error. */
+const UNOPENED = /^.*unable to open config file.*$/im;
+/** How its backends report a missing file. */
+const ABSENT = /no such file|(?:does not|doesn't) exist|not ?found|[ (=]404\b/i;
 
 const DAMAGED = new RegExp(
   'does not exist|not found|unknown blob|no matching|ciphertext' +
@@ -96,8 +99,10 @@ export function explained(error: unknown, location: string): unknown {
   }
   const [, code = 'FAILED', sentence] = TROUBLES.find(([said]) => said.test(output)) ?? [];
   if (sentence !== undefined) return new Problem(sentence(location), { code, cause: error });
-  if (NONE.test(output)) return new MissingError(location, { cause: error });
-  if (DAMAGED.test(output)) {
+  const [unopened] = UNOPENED.exec(output) ?? [];
+  if (ABSENT.test(unopened?.replaceAll(location, '') ?? ''))
+    return new MissingError(location, { cause: error });
+  if (unopened === undefined && DAMAGED.test(output)) {
     return new DamagedError(
       `The backup repository ${location} is corrupt. Recover its missing files if you ` +
         'can. Otherwise set BACKUP_REPOSITORY to a new location, and keep this repository ' +
@@ -108,8 +113,14 @@ export function explained(error: unknown, location: string): unknown {
   const lines = output.trim().split('\n');
   // A program that crashes says why at first, and then where.
   const reason = lines.find((line) => line.startsWith('Fatal: ')) ?? lines[0];
-  return new Problem(`Accessing the backup repository ${location} failed: ${reason}`, {
-    code: 'BACKUP_REPOSITORY_UNAVAILABLE',
-    cause: error,
-  });
+  return unreadable(location, reason ?? '', error);
 }
+
+export const unreadable = (location: string, reason: string, cause?: unknown): Problem =>
+  new Problem(
+    `Accessing the backup repository ${location} failed: ${reason}. Check its disk or its server.`,
+    {
+      code: 'BACKUP_REPOSITORY_UNAVAILABLE',
+      cause,
+    },
+  );

@@ -1,9 +1,9 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { summaryOf, type Transaction, gtidOf } from '../common/binlog/reader.ts';
+import { summaryOf, type Transaction, gtidOf, holds } from '../common/binlog/reader.ts';
 import { UsageError } from '../common/command.ts';
 import { freeBytes } from '../common/folders.ts';
-import { contains, parseGtidSet } from '../common/gtid.ts';
+import { contains, parseGtidSet, union } from '../common/gtid.ts';
 import { EPOCH_CHANNEL, EPOCH_TABLE, lastCopyHost, USERS } from '../common/names.ts';
 import { Problem } from '../common/problem.ts';
 import type { Program } from '../common/run.ts';
@@ -13,11 +13,21 @@ import type { Passwords } from '../servers/mysql/accounts.ts';
 import type { MemberFolder } from '../servers/mysql/files.ts';
 import { checkVersion } from '../servers/mysql/initialise.ts';
 import { binlogPath } from './archive.ts';
-import { type Plan, type Target, plansFor, rangeText, rangesOf, timeText } from './catalogue.ts';
+import {
+  type Plan,
+  type Target,
+  gapText,
+  gapsOf,
+  lastCommitOf,
+  plansFor,
+  rangeText,
+  rangesOf,
+  timeText,
+} from './catalogue.ts';
 import { PRIVATE_FILES, type PrivateMysqld, startPrivateMysqld } from './private-mysqld.ts';
 import { type CutBinlogs, cutBinlogs, replay } from './replay.ts';
 import type { Archived, Repository } from './repository.ts';
-import { DamagedError, MissingError } from './restic-errors.ts';
+import { DamagedError } from './restic-errors.ts';
 
 /*
  * A restore, from top to bottom: locally (platform/local/backup/restore.ts) and on Kubernetes
@@ -52,9 +62,19 @@ export async function findRestore(
   const check = isGtid ? ' Check that the GTID exists, with npx holdfast backup changes.' : '';
   throw new Problem(
     `Cannot restore the data ${wordsOf(target, archived)}: no full backup with ` +
-      `continuous binary logs covers that point.${check} Restorable ranges: ${momentsOf(archived)}.`,
+      `continuous binary logs covers that point.${gapNote(archived, target)}${check} ` +
+      `Restorable ranges: ${momentsOf(archived)}.`,
     { code: 'BACKUP_NOT_FOUND' },
   );
+}
+
+/** Names the gaps that may hide a target. */
+function gapNote({ catalogue }: Archived, target: Target): string {
+  const gaps = gapsOf(catalogue).filter(({ from, to }) => {
+    if (target === 'newest') return to === null;
+    return 'before' in target || (from < target.at && target.at < (to ?? Infinity));
+  });
+  return gaps.length === 0 ? '' : ` The backups have ${gaps.map(gapText).join(', and ')}.`;
 }
 
 /**
@@ -68,10 +88,7 @@ export async function hasBackupBefore(
   cluster?: string,
 ): Promise<boolean> {
   if (cluster !== undefined) return true;
-  const archived = await repository.archived().catch((error: unknown) => {
-    if (error instanceof MissingError) return [];
-    throw error;
-  });
+  const archived = (await repository.exists()) ? await repository.archived() : [];
   const at = target !== 'newest' && 'at' in target ? target.at : Infinity;
   return archived.some(({ catalogue }) => catalogue.copies.some(({ takenAt }) => takenAt <= at));
 }
@@ -117,10 +134,12 @@ function wordsOf(target: Target, { catalogue }: Archived): string {
 export function announcement({ archived, plan, target }: PlannedRestore): readonly string[] {
   const { copy, files } = plan;
   const binlogs = files.length === 1 ? '1 binary log' : `${files.length} binary logs`;
+  const gap = target === 'newest' ? gapNote(archived, target) : '';
   return [
     `Restores:  all transactions committed ${wordsOf(target, archived)}`,
     `Excludes:  later transactions${target === 'newest' ? ', if any' : ''}`,
     `Source:    the full backup of ${timeText(copy.takenAt)} (${mega(copy.bytes)}) and ` + binlogs,
+    ...(gap === '' ? [] : [`Warning:  ${gap}`]),
   ];
 }
 
@@ -233,7 +252,10 @@ async function fetchBinlogs(
     report(`checking binary logs: ${index + 1} of ${paths.length}`);
     if (!(await has(paths[index] ?? '', gtids))) throw gapAt(plan, index);
   }
-  return cutBinlogs(paths, isBehind(target));
+  // A file can be uploaded before the archive has cut its sender's own transactions from it.
+  const listed = union(...plan.files.map(({ gtids }) => parseGtidSet(gtids)));
+  const isLate = isBehind(target);
+  return cutBinlogs(paths, (one) => isLate(one) || (one.isOwn && !holds(listed, one)));
 }
 
 /** Whether a binlog can be read, and has what is listed of it. It may have grown since then. */
@@ -246,7 +268,7 @@ async function has(path: string, gtids: string): Promise<boolean> {
 }
 
 function gapAt({ files, copy }: Plan, index: number): Problem {
-  const until = timeText(Math.max(copy.takenAt, Math.floor(files[index - 1]?.to ?? 0)));
+  const until = timeText(Math.max(copy.takenAt, lastCommitOf(files.slice(0, index))));
   return new Problem(
     `The archived binary log ${files[index]?.name ?? ''} is missing or corrupt. To ` +
       `restore the transactions before it, use --at ${until}.`,

@@ -11,6 +11,11 @@ export interface BackupView {
   readonly restorableFrom: string | null;
   readonly restorableUntil: string | null;
   /**
+   * Periods that cannot be restored, oldest first. `to` is null until a new full backup is verified.
+   * Absent in the status of releases up to 0.3.0.
+   */
+  readonly gaps?: readonly { readonly from: string; readonly to: string | null }[];
+  /**
    * When an upload of binlogs last ended, or was last unnecessary because nothing was new. Before
    * the first one, when the process started. Absent in the status of releases before 0.3.
    */

@@ -50,7 +50,9 @@ async function lock(location: string): Promise<() => Promise<unknown>> {
 }
 
 test('the age of the last upload grows under a lock, but not while idle', LIMIT, async (t) => {
-  const { location, archive, uploader } = await setUp('age');
+  const { directory, location, repository, archive, uploader } = await setUp('age');
+  const copiesAfterRestart = (): number =>
+    new Uploader({ archive, repository, directory, uploadMs: 5000 }).catalogue.copies.length;
   const uploadedAt = uploader.currentAt;
   const unlock = await lock(location);
   await uploader.uploadNew(SIGNAL);
@@ -60,6 +62,7 @@ test('the age of the last upload grows under a lock, but not while idle', LIMIT,
   archive.setCopies([{ snapshot: 'a', takenAt: 1, provenAt: 2, bytes: 3, executed: '' }]);
   await uploader.uploadNew(SIGNAL);
   assert.deepEqual([uploader.currentAt, uploader.problem], [idleAt, undefined]);
+  assert.equal(copiesAfterRestart(), 0, 'only what was uploaded is offered');
   const later = performance.now() + 66_000;
   const clock = t.mock.method(performance, 'now', () => later);
   assert.match(uploader.problem ?? '', /is not responding, or is locked by a prune/);
@@ -68,6 +71,7 @@ test('the age of the last upload grows under a lock, but not while idle', LIMIT,
   await unlock();
   await uploader.uploadNew(SIGNAL);
   assert.ok(uploader.currentAt > idleAt);
+  assert.equal(copiesAfterRestart(), 1);
 });
 
 slowTest('uploads go on during a prune, which never runs during a check', LIMIT, async () => {

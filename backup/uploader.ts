@@ -1,3 +1,5 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { type Archive, UPLOADED } from './archive.ts';
 import type { Catalogue } from './catalogue.ts';
 import { type Repository, findRepository } from './repository.ts';
@@ -11,6 +13,13 @@ const STUCK_MS = 60_000;
 const UPLOADS_TO_PRUNE = 500;
 /** Between two prunes, when the first one has left work. */
 const UPLOADS_TO_RESUME = 12;
+/** A file with the catalogue of the last upload. The archive's own can be ahead of it. */
+const RECEIPT = 'uploaded.json';
+
+interface Receipt {
+  readonly location: string;
+  readonly catalogue: Catalogue;
+}
 
 /** What {@link Uploader} needs. */
 export interface UploaderOptions {
@@ -40,7 +49,7 @@ export class Uploader {
 
   constructor(options: UploaderOptions) {
     this.#options = options;
-    this.#uploaded = { revision: '', at: 0, catalogue: options.archive.catalogue };
+    this.#uploaded = { revision: '', at: 0, catalogue: lastUploaded(options) };
   }
 
   /** As in the last upload. */
@@ -101,6 +110,8 @@ export class Uploader {
       const what = { cluster: catalogue.cluster, kind: 'binlogs', names: UPLOADED } as const;
       await repository.upload({ ...what, directory: archive.directory, report }, signal);
       this.#uploaded = { revision: revisionOf(catalogue), at: Date.now(), catalogue };
+      const receipt: Receipt = { location: repository.location, catalogue };
+      writeFileSync(join(directory, RECEIPT), JSON.stringify(receipt), { mode: 0o600 });
       this.#uploadsToPrune -= 1;
       this.#failure = undefined;
       this.#noteCurrent();
@@ -128,7 +139,8 @@ export class Uploader {
     if (this.#users > 0 || this.#pruning !== undefined) return;
     const { archive, repository } = this.#options;
     const { cluster, copies } = archive.catalogue;
-    const ids = copies.map(({ snapshot }) => snapshot);
+    // After a failed upload, the repository's catalogue still offers copies that have expired here.
+    const ids = [...copies, ...this.catalogue.copies].map(({ snapshot }) => snapshot);
     this.#uploadsToPrune = UPLOADS_TO_PRUNE;
     // A step is not interrupted: restic would leave its lock behind.
     const tidying = repository.tidy(cluster, ids, async (step) => {
@@ -158,5 +170,17 @@ export class Uploader {
   }
 }
 
-const revisionOf = ({ sections, copies }: Catalogue): string =>
-  JSON.stringify([sections.map(({ files }) => files), copies]);
+function lastUploaded({ archive, repository, directory }: UploaderOptions): Catalogue {
+  try {
+    const { location, catalogue } = JSON.parse(
+      readFileSync(join(directory, RECEIPT), 'utf8'),
+    ) as Receipt;
+    if (location === repository.location) return catalogue;
+  } catch {
+    // Nothing is offered until the next upload.
+  }
+  return { ...archive.catalogue, sections: [], copies: [] };
+}
+
+const revisionOf = ({ sections, copies, undone }: Catalogue): string =>
+  JSON.stringify([sections.map(({ files }) => files), copies, undone]);

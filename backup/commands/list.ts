@@ -1,5 +1,5 @@
 import { EXIT, print } from '../../common/command.ts';
-import { type Catalogue, rangeText, rangesOf, timeText } from '../catalogue.ts';
+import { type Catalogue, gapText, gapsOf, rangeText, rangesOf, timeText } from '../catalogue.ts';
 import type { Repository } from '../repository.ts';
 
 const row = (copy: string, size: string, verified: string): string =>
@@ -12,6 +12,7 @@ export function listLines(catalogue: Catalogue): readonly string[] {
   return [
     `Cluster ${cluster} can be restored to any point in time in these ranges:`,
     ...rangesOf(catalogue).map((range) => `  ${rangeText(range)}`),
+    ...gapsOf(catalogue).map((gap) => `The backups have ${gapText(gap)}.`),
     '',
     row('FULL BACKUP', 'SIZE', 'VERIFIED AT'),
     ...copies.map(({ takenAt, bytes, provenAt }) =>
@@ -25,6 +26,7 @@ export function listLines(catalogue: Catalogue): readonly string[] {
 export const listEntry = (catalogue: Catalogue) => ({
   cluster: catalogue.cluster,
   ranges: rangesOf(catalogue),
+  gaps: gapsOf(catalogue),
   copies: catalogue.copies,
 });
 

@@ -28,6 +28,8 @@ export const EVENT = {
 /** An event in a file. */
 export interface Event {
   readonly type: number;
+  /** `server_id` of the server where it originated. */
+  readonly serverId: number;
   /** Offset of its header in the file. */
   readonly at: number;
   /** Bytes, with header and checksum. */
@@ -59,7 +61,7 @@ export function eventAt(read: ReadAt, at: number): Event {
   const length = header.readUInt32LE(9);
   const body = (most: number): Buffer =>
     read(at + HEADER, Math.min(length - HEADER - CHECKSUM, most));
-  return { type: header[4] ?? 0, at, length, body };
+  return { type: header[4] ?? 0, serverId: header.readUInt32LE(5), at, length, body };
 }
 
 /** Whether an event matches its CRC32 checksum. */
@@ -99,7 +101,7 @@ function packedAt(bytes: Buffer, at: number): readonly [value: number, next: num
 }
 
 /** Reads the type-length-value fields at the start of a Transaction_payload event. */
-export function payloadOf({ at, length, body }: Event): Payload {
+export function payloadOf({ at, length, body }: Omit<Event, 'serverId'>): Payload {
   const bytes = body(FIELDS);
   const fields = new Map<number, number>();
   let [type, next] = packedAt(bytes, 0);

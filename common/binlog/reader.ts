@@ -34,6 +34,8 @@ export interface Transaction {
   readonly tag?: string;
   /** By the primary's clock, milliseconds since 1970. */
   readonly committedAt: number;
+  /** Whether it originated on the server that wrote this binlog, which then never replayed it. */
+  readonly isOwn: boolean;
   /** Its first byte in the file, and the first one behind it. */
   readonly from: number;
   readonly to: number;
@@ -48,7 +50,7 @@ export interface Transaction {
 /** What the last event of a transaction adds to it. */
 type Ending = Pick<Transaction, 'statement' | 'database' | 'payload'>;
 
-interface Draft extends Omit<Transaction, 'to' | keyof Ending> {
+interface Draft extends Omit<Transaction, 'to' | 'isOwn' | keyof Ending> {
   /** Whether BEGIN was read: what follows are rows, up to the commit. */
   hasRows: boolean;
 }
@@ -74,6 +76,9 @@ export class BinlogReader {
   #whole = MAGIC;
   #hasMore = false;
   #draft: Draft | undefined;
+  /** `server_id` of the file's writer, and of the current transaction's origin. */
+  #writer: number | undefined;
+  #origin = 0;
 
   constructor(path: string) {
     this.#path = path;
@@ -128,18 +133,23 @@ export class BinlogReader {
     const { hasRows: _, ...rest } = this.#draft as Draft;
     this.#draft = undefined;
     this.#whole = this.#at;
-    return { ...rest, to: this.#at, ...ending };
+    return { ...rest, to: this.#at, isOwn: this.#origin === this.#writer, ...ending };
   }
 
   /** @returns something when the transaction ends with this event */
   #take(event: Event, read: ReadAt): Ending | undefined {
     const draft = this.#draft;
     switch (event.type) {
+      case EVENT.formatDescription:
+        this.#writer ??= event.serverId;
+        return undefined;
       case EVENT.gtid:
+        this.#origin = event.serverId;
         this.#draft = draftOf(event);
         return undefined;
       case EVENT.taggedGtid:
         if (!isIntact(read, event)) throw this.#damaged();
+        this.#origin = event.serverId;
         this.#draft = taggedDraftOf(event);
         return undefined;
       case EVENT.query:

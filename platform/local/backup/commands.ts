@@ -9,7 +9,7 @@ import { requireStatus } from '../commands/running.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
 import { isDataFolder, readSecrets } from '../stack/data-folder.ts';
 import { pathsIn } from '../stack/layout.ts';
-import { exists, openRepository } from './repository.ts';
+import { openRepository } from './repository.ts';
 
 interface Scope {
   readonly data: string;
@@ -50,8 +50,13 @@ async function repositoriesIn(scope: Scope): Promise<readonly Repository[]> {
   const found = directoriesIn(scope).map((_, shard) => (shard === 0 ? repository : ofShard(shard)));
   if (scope.shard !== undefined || isDataFolder(scope.data)) return found;
   await repository.find();
-  while (await exists(ofShard(found.length))) found.push(ofShard(found.length));
-  return found;
+  for (;;) {
+    const next = ofShard(found.length);
+    // An unreadable one is included, so that it is reported after the others.
+    const exists = await next.exists().catch(() => undefined);
+    if (exists !== false) found.push(next);
+    if (exists !== true) return found;
+  }
 }
 
 /** `holdfast backup list`. */

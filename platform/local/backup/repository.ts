@@ -1,7 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { NOTED, Repository } from '../../../backup/repository.ts';
-import { MissingError } from '../../../backup/restic-errors.ts';
 import { UsageError } from '../../../common/command.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { shardRepository } from '../../../common/shards.ts';
@@ -61,15 +60,4 @@ export async function openRepository(
   const ofShard = (number: number): Repository =>
     new Repository({ restic, location: shardRepository(location, number), password, cacheDir });
   return { repository: ofShard(shard), password, ofShard };
-}
-
-/** @throws Problem when that cannot be determined */
-export async function exists(repository: Repository): Promise<boolean> {
-  try {
-    await repository.find();
-    return true;
-  } catch (error) {
-    if (error instanceof MissingError) return false;
-    throw error;
-  }
 }

@@ -74,15 +74,25 @@ export async function planShard(shard: number, source: ShardSource): Promise<Pla
  * Whether the target includes a shard that no restored one announces. It can have rows when the
  * backups of the earlier shards were failing as it was added, and with `databaseOnly`.
  * @param say told of such a shard if it is left out
+ * @throws Problem when its repository cannot be read, unless `--cluster` excludes the shard
  */
 export async function isUnannounced(
   shard: number,
   { repositories, target, clusters }: ShardSource,
   say: (line: string) => void,
 ): Promise<boolean> {
-  // Credentials for a repository without shards need not reach its subdirectories.
-  const exists = await hasBackupBefore(repositories.ofShard(shard), target).catch((error: Error) =>
-    say(`If the installation had a shard ${shard}, it is left out: ${error.message}`),
+  const exists = await hasBackupBefore(repositories.ofShard(shard), target).catch(
+    (cause: Error) => {
+      // Credentials for a repository without shards need not reach its subdirectories.
+      if (clusters.length === shard)
+        return say(`If the installation had a shard ${shard}, it is left out: ${cause.message}`);
+      throw new Problem(
+        `Nothing was restored, because shard ${shard} may have backups that cannot be read. ` +
+          `${cause.message} To restore without it, name the ID of each earlier shard with ` +
+          '--cluster; npx holdfast backup list shows them.',
+        { code: 'BACKUP_REPOSITORY_UNAVAILABLE', cause },
+      );
+    },
   );
   if (exists !== true) return false;
   const isGtid = target !== 'newest' && 'before' in target;

@@ -1,0 +1,126 @@
+import assert from 'node:assert/strict';
+import { delimiter, join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { pathsIn } from '../platform/local/stack/layout.ts';
+import { memberFolder } from '../servers/mysql/files.ts';
+import { runCli } from '../testing/cli.ts';
+import { temporaryDirectory } from '../testing/directory.ts';
+import { testPrograms } from '../testing/servers.ts';
+import { set, TestStack } from '../testing/stack.ts';
+import { slowTest } from '../testing/tiers.ts';
+import { startPrivateMysqld } from './private-mysqld.ts';
+import type { BackupView } from './status.ts';
+
+/* Transactions that a restore cannot replay. MYSQL_84_DIR is an installation of MySQL 8.4. */
+
+const OLD = process.env['MYSQL_84_DIR'] ?? '';
+const OPTIONS = { skip: OLD === '' && 'needs the setting MYSQL_84_DIR', timeout: 600_000 };
+if (OLD !== '') process.env['PATH'] = join(OLD, 'bin') + delimiter + (process.env['PATH'] ?? '');
+
+const SCHEMA = [
+  'CREATE DATABASE shop',
+  'CREATE TABLE shop.parent (id INT PRIMARY KEY)',
+  `CREATE TABLE shop.child (id INT PRIMARY KEY,
+    FOREIGN KEY (id) REFERENCES shop.parent (id) ON DELETE CASCADE)`,
+  'INSERT INTO shop.parent VALUES (1), (2)',
+  'INSERT INTO shop.child VALUES (1), (2)',
+];
+
+async function startStack(t: TestContext): Promise<TestStack> {
+  const BACKUP_REPOSITORY = join(temporaryDirectory('holdfast-gap-'), 'backups');
+  const stack = await TestStack.create({ env: { BACKUP_REPOSITORY } });
+  t.after(stack.kill);
+  await stack.start(...set('databaseOnly=true'));
+  for (const sql of SCHEMA) await stack.query(sql);
+  await restorableNow(stack);
+  return stack;
+}
+
+async function restorableNow(stack: TestStack): Promise<BackupView> {
+  const now = new Date().toISOString();
+  const status = await stack.until(
+    'the upload',
+    ({ backup }) => (backup?.restorableUntil ?? '') > now,
+  );
+  return status.backup ?? assert.fail();
+}
+
+/** Waits until some work has got both replicas re-seeded. */
+async function reseedBy(stack: TestStack, work: () => Promise<unknown>): Promise<void> {
+  const uuids = (await stack.status()).operator?.members.map(({ serverUuid }) => serverUuid) ?? [];
+  await work();
+  await stack.until(
+    'two re-seeds',
+    ({ operator }) =>
+      operator?.members.filter(
+        ({ role, serverUuid }) => role === 'replica' && !uuids.includes(serverUuid),
+      ).length === 2,
+  );
+}
+
+/** MySQL bug 102586: the log deletes a child that the applier's cascade has already deleted. */
+const breakAppliers = (stack: TestStack): Promise<void> =>
+  reseedBy(stack, async () => {
+    using root = await stack.connect();
+    await root.query('USE shop');
+    await root.query(
+      'DELETE p, c FROM parent p STRAIGHT_JOIN child c ON c.id = p.id WHERE p.id = 1',
+    );
+  });
+
+/** @returns the restored parents, or the error message */
+async function restored(stack: TestStack, at: string, signal: AbortSignal): Promise<string> {
+  const data = join(temporaryDirectory('holdfast-gap-'), 'data');
+  const { code, stderr } = await runCli(
+    ['restore', '--data', data, '--of', stack.dataDir, '--at', at],
+    stack.env,
+  );
+  if (code !== 0) return stderr;
+  const { mysqld } = await testPrograms();
+  const directory = memberFolder(pathsIn(data).process('mysql-0'));
+  const server = await startPrivateMysqld({ mysqld, directory, signal });
+  const rows = await server.query('SELECT id FROM shop.parent ORDER BY id');
+  await server.kill();
+  return rows.map(({ id }) => String(id)).join();
+}
+
+/** Asserts that the present is in a gap, and that both of its sides can be restored. */
+async function assertGap(stack: TestStack, after: string, signal: AbortSignal): Promise<void> {
+  const { restorableUntil, gaps = [], problem } = await restorableNow(stack);
+  assert.equal(await restored(stack, restorableUntil ?? '', signal), after);
+  assert.deepEqual([gaps.length, problem], [1, null]);
+  const { from } = gaps[0] ?? assert.fail();
+  const inside = new Date(Date.parse(from) + 1).toISOString();
+  assert.match(await restored(stack, inside, signal), /The backups have a gap from .* Restorable/s);
+  assert.equal(await restored(stack, from, signal), '1,2');
+}
+
+slowTest('a transaction that stops the appliers leaves a gap', OPTIONS, async (t) => {
+  const stack = await startStack(t);
+  await breakAppliers(stack);
+  await assertGap(stack, '2', t.signal);
+});
+
+slowTest('the gap is found after downtime of the backup and a switchover', OPTIONS, async (t) => {
+  const stack = await startStack(t);
+  stack.signal('backup', 'SIGSTOP');
+  await breakAppliers(stack);
+  await stack.primary();
+  await stack.output('switchover');
+  stack.signal('backup', 'SIGKILL');
+  await assertGap(stack, '2', t.signal);
+});
+
+slowTest('keeping unlogged data leaves a gap', OPTIONS, async (t) => {
+  const stack = await startStack(t);
+  const primary = await stack.primary();
+  {
+    using root = await stack.connect();
+    await root.query('SET sql_log_bin = 0');
+    await root.query('INSERT INTO shop.parent VALUES (3)');
+    await root.query('SET sql_log_bin = 1');
+  }
+  await reseedBy(stack, () => stack.output('data', 'keep', primary, '--yes'));
+  await stack.query('UPDATE shop.parent SET id = 4 WHERE id = 3');
+  await assertGap(stack, '1,2,4', t.signal);
+});

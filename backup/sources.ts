@@ -1,0 +1,42 @@
+import { holds, type Transaction } from '../common/binlog/reader.ts';
+import { type GtidSet, contains } from '../common/gtid.ts';
+import type { OpenMember } from './members.ts';
+
+/** Where an archive ends. */
+export interface Position {
+  readonly covered: GtidSet;
+  readonly variant: string;
+  /** By member: the transaction of its own at which its last stream was cut. */
+  readonly cuts: ReadonlyMap<string, Transaction>;
+}
+
+/** Members that can continue an archive: replicas, or the primary if none of them can. */
+export function sourcesFor(
+  { covered, variant, cuts }: Position,
+  open: readonly OpenMember[],
+): readonly OpenMember[] {
+  const able = open.filter((one) => {
+    const cut = cuts.get(one.member.name);
+    const isCut = cut !== undefined && holds(one.executed, cut) && !holds(covered, cut);
+    return !isCut && one.variant === variant && contains(covered, one.purged);
+  });
+  const replicas = able.filter(({ role }) => role === 'replica');
+  // A primary can supply only what it applied before its promotion.
+  return replicas.length > 0 ? replicas : able.filter((one) => !contains(covered, one.executed));
+}
+
+/** Why {@link sourcesFor} found no member. */
+export function whyNoSource({ covered, variant }: Position, open: readonly OpenMember[]): string {
+  if (open.every((one) => one.role === 'primary' || one.variant !== variant)) {
+    return 'the replicas may have data that is in no binary log';
+  }
+  return open.some(({ purged }) => contains(covered, purged))
+    ? 'no replica has applied some transactions, so a restore might fail at them'
+    : 'all members have purged binary logs that were not archived yet';
+}
+
+/** A replica, if possible of this variant. */
+export function replicaOf(open: readonly OpenMember[], variant = ''): OpenMember | undefined {
+  const replicas = open.filter(({ role }) => role === 'replica');
+  return replicas.find((one) => one.variant === variant) ?? replicas[0];
+}
