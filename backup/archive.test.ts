@@ -121,7 +121,9 @@ test('an idle period before a gap stays restorable', () => {
   archive.begin(parseGtidSet(`${UUID}:1-5`));
   archive.wasComplete(9);
   archive.begin(parseGtidSet(`${UUID}:1-6`));
-  archive.setCopies([{ snapshot: 'a', takenAt: 1, provenAt: 2, bytes: 3, executed: `${UUID}:1-5` }]);
+  archive.setCopies([
+    { snapshot: 'a', takenAt: 1, provenAt: 2, bytes: 3, executed: `${UUID}:1-5` },
+  ]);
   assert.deepEqual(rangesOf(archive.catalogue), [{ from: 1, to: 9 }]);
 });
 

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { delimiter, join } from 'node:path';
 import type { TestContext } from 'node:test';
+import { signalGroup } from '../common/processes.ts';
+import { requireRunning } from '../platform/local/commands/running.ts';
 import { pathsIn } from '../platform/local/stack/layout.ts';
 import { memberFolder } from '../servers/mysql/files.ts';
 import { runCli } from '../testing/cli.ts';
@@ -84,7 +86,7 @@ async function restored(stack: TestStack, at: string, signal: AbortSignal): Prom
   return rows.map(({ id }) => String(id)).join();
 }
 
-/** Asserts that the present is in a gap, and that both of its sides can be restored. */
+/** Asserts that the status shows one gap, and that both of its sides can be restored. */
 async function assertGap(stack: TestStack, after: string, signal: AbortSignal): Promise<void> {
   const { restorableUntil, gaps = [], problem } = await restorableNow(stack);
   assert.equal(await restored(stack, restorableUntil ?? '', signal), after);
@@ -103,11 +105,18 @@ slowTest('a transaction that stops the appliers leaves a gap', OPTIONS, async (t
 
 slowTest('the gap is found after downtime of the backup and a switchover', OPTIONS, async (t) => {
   const stack = await startStack(t);
-  stack.signal('backup', 'SIGSTOP');
+  // The supervisor replaces a frozen process, so each replacement is frozen too.
+  const signal = (name: NodeJS.Signals): void => {
+    const backup = requireRunning(stack.dataDir).processes.find((one) => one.name === 'backup');
+    if (backup !== undefined) signalGroup(backup.pid, name);
+  };
+  signal('SIGSTOP');
+  using freezing = setInterval(signal, 100, 'SIGSTOP');
   await breakAppliers(stack);
   await stack.primary();
   await stack.output('switchover');
-  stack.signal('backup', 'SIGKILL');
+  clearInterval(freezing);
+  signal('SIGKILL');
   await assertGap(stack, '2', t.signal);
 });
 

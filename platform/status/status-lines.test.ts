@@ -132,6 +132,14 @@ test('with backups it says what can be restored and how old the last proof is', 
     'backup: last full backup verified 2 h 0 min ago; ' +
       'point-in-time recovery from 2025-12-25Thh:mm:ssZ to 4 s ago',
   );
+  const restorableFrom = '2025-12-25T08:00:00.250Z';
+  const gaps = [{ from: '2025-12-25T07:00:00.125Z', to: restorableFrom }];
+  const [range, gap] = linesOf({ ...STATUS, backup: { ...backup, restorableFrom, gaps } }).slice(2);
+  assert.match(range ?? '', /from 2025-12-25Thh:mm:ss\.250Z to/);
+  assert.equal(
+    gap,
+    'backup: cannot restore between 2025-12-25Thh:mm:ss.125Z and 2025-12-25Thh:mm:ss.250Z',
+  );
   const problem = 'The disk is full.';
   assert.equal(linesOf({ ...STATUS, backup: { ...backup, problem } })[3], problem);
   assert.equal(linesOf({ ...STATUS, backup: null })[2], 'backup: not responding');

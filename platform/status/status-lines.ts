@@ -105,11 +105,16 @@ function backupLines({ backup }: StatusView): readonly string[] {
   const ago = (iso: string): string => `${duration(Math.max(0, Date.now() - Date.parse(iso)))} ago`;
   const range =
     from === null || until === null || provenAt === null
-      ? 'no verified full backup yet'
+      ? provenAt === null
+        ? 'no verified full backup yet'
+        : 'no full backup is known to be intact'
       : `last full backup verified ${ago(provenAt)}; ` +
-        `point-in-time recovery from ${from.slice(0, 19)}Z to ${ago(until)}`;
+        `point-in-time recovery from ${from.replace('.000Z', 'Z')} to ${ago(until)}`;
   const text = `backup: ${range}${work === null ? '' : `; ${work}`}`;
-  return [text, ...(problem === null ? [] : [styleText('red', problem)])];
+  const gaps = (backup.gaps ?? []).map(
+    (gap) => `backup: cannot restore between ${gap.from} and ${gap.to ?? 'the next full backup'}`,
+  );
+  return [text, ...gaps, ...(problem === null ? [] : [styleText('red', problem)])];
 }
 
 function flowLines({ operator, throttling = [], shards }: StatusView): readonly string[] {
