@@ -100,7 +100,7 @@ export class Recoverer {
     const { due } = meter;
     const { state } = this.recorder;
     // A prepared XA transaction keeps its locks outside of the session.
-    if (due !== undefined && !state.handles.hasLockedTables && state.pin !== 'XA') {
+    if (due !== undefined && !state.handles.hasLockedTables && !state.hasUsedXa) {
       const delay = this.#context.flow.delay(due, () => isDraining() || this.#mustRespond());
       if (delay !== undefined) return this.#respondAfter(delay, packets);
       meter.paid();

@@ -44,6 +44,7 @@ export class SessionState {
   mayBeSerializable = false;
   mayLackGapLocks = false;
   hasRequestedReadWrite = false;
+  hasUsedXa = false;
   dependsOnVersion = false;
   /** The values of `CONNECTION_ID()` that the client may know. */
   readonly #threadIds = new Set<number>();
@@ -119,7 +120,8 @@ export class SessionState {
     if (characteristics !== undefined) this.#noteIsolation(characteristics);
     this.hasRequestedReadWrite ||= characteristics?.includes('READ WRITE') === true;
     if (statement !== undefined) this.#observeText(statement, response);
-    if (characteristics?.includes('XA START') === true) this.pinTo('XA');
+    this.hasUsedXa ||= characteristics?.includes('XA START') === true;
+    if (this.hasUsedXa) this.pinTo('XA');
     if (tracked.variables.length > 0 || tracked.schema !== undefined)
       this.#observeSettings(
         tracked,
