@@ -14,6 +14,7 @@ import { flowControlCost, gatewayReadWrite, gatewaySelect } from './cases/gatewa
 import { largeDatabase } from './cases/large-database.ts';
 import { connections, pageCached, pageRedis } from './cases/pages.ts';
 import { deep, pageMysql } from './cases/reads.ts';
+import { recovery } from './cases/recovery.ts';
 import { shardDown } from './cases/shard-down.ts';
 import { mixed, post } from './cases/writes.ts';
 import { HEADS, rowsOf, type CaseResult } from './results.ts';
@@ -45,6 +46,7 @@ export const CASES: readonly Case[] = [
   deep,
   backup,
   largeDatabase,
+  recovery,
 ];
 
 export interface BenchOptions extends Pick<BenchContext, 'pairs' | 'seconds' | 'gigabytes'> {

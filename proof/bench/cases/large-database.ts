@@ -1,13 +1,10 @@
 import { rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freeBytes } from '../../../common/folders.ts';
-import { Problem } from '../../../common/problem.ts';
 import { newMarker } from '../../drills/run.ts';
 import { OwnStack } from '../../drills/stack/own.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { DRILL_LOAD, type LoadOptions, startLoad } from '../../load/load.ts';
-import { fill } from '../large/fill.ts';
+import { fill, requireSpace } from '../large/fill.ts';
 import { type Observed, Observer } from '../large/observer.ts';
 import {
   LIMIT_MS,
@@ -25,8 +22,6 @@ import type { BenchContext, Case } from '../rounds.ts';
 const SCALE = 10;
 /** Peak RSS may grow by this factor. */
 const FLAT = 1.25;
-/** Disk space for each byte of data: three members, one copy, binlogs and the repository. */
-const SPACE = { perByte: 6, bytes: 4e9 };
 /** At most 20 writes and 10 reads a second. */
 const LOAD: LoadOptions = {
   ...DRILL_LOAD,
@@ -58,14 +53,7 @@ export const largeDatabase: Case = {
   says: 're-seed, backup and restore under load: 1 GB (--gigabytes) against a tenth of it (Linux)',
   run: async (context) => {
     const { gigabytes } = context;
-    const needed = gigabytes * 1e9 * SPACE.perByte + SPACE.bytes;
-    if (freeBytes(tmpdir()) < needed) {
-      throw new Problem(
-        `The benchmark needs ${Math.ceil(needed / 1e9)} GB in ${tmpdir()}. Free disk space, set ` +
-          'TMPDIR, or lower --gigabytes.',
-        { code: 'DISK_FULL' },
-      );
-    }
+    requireSpace(gigabytes);
     const small = await withStack(context, gigabytes / SCALE);
     return rowsFor(await withStack(context, gigabytes), small, gigabytes);
   },

@@ -1,4 +1,7 @@
+import { tmpdir } from 'node:os';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
+import { freeBytes } from '../../../common/folders.ts';
+import { Problem } from '../../../common/problem.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { primaryOf } from '../../drills/stack/table.ts';
 
@@ -28,6 +31,21 @@ async function tuneForLoading(sql: Connection): Promise<() => Promise<void>> {
   const [[before = {}]] = await sql.query<RowDataPacket[]>(`SELECT ${columns.join()}`);
   await set(FOR_LOADING);
   return () => set(before);
+}
+
+/** Disk space for each byte of data: three members, one copy, binlogs and the repository. */
+const SPACE = { perByte: 6, bytes: 4e9 };
+
+/** @throws Problem when the temporary directory has no room for a stack with that much data */
+export function requireSpace(gigabytes: number): void {
+  const needed = gigabytes * 1e9 * SPACE.perByte + SPACE.bytes;
+  if (freeBytes(tmpdir()) < needed) {
+    throw new Problem(
+      `The benchmark needs ${Math.ceil(needed / 1e9)} GB in ${tmpdir()}. Free disk space, set ` +
+        'TMPDIR, or lower --gigabytes.',
+      { code: 'DISK_FULL' },
+    );
+  }
 }
 
 /** Fills the database `bulk` until its tables have about so many bytes of pages. */

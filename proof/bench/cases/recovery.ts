@@ -1,0 +1,87 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { signalProcess } from '../../../common/processes.ts';
+import { until } from '../../../common/wait.ts';
+import { newMarker } from '../../drills/run.ts';
+import { OwnStack } from '../../drills/stack/own.ts';
+import type { Stack } from '../../drills/stack/stack.ts';
+import { primaryOf } from '../../drills/stack/table.ts';
+import { DRILL_LOAD, type LoadOptions, startLoad } from '../../load/load.ts';
+import { fill, requireSpace } from '../large/fill.ts';
+import { LIMIT_MS } from '../large/operations.ts';
+import { figure, rowOf, type Row } from '../results.ts';
+import type { BenchContext, Case } from '../rounds.ts';
+
+const SMALL_BYTES = 50e6;
+const LOAD: LoadOptions = { ...DRILL_LOAD, writers: 16, readers: 0, contenders: 0 };
+
+interface Recovery {
+  readonly seconds: number;
+  /** The codes of the events since the kill. */
+  readonly events: readonly (string | undefined)[];
+}
+
+async function stackWith(context: BenchContext, bytes: number): Promise<Stack> {
+  const { testBed, signal, say } = context;
+  say(`starting a stack with ${figure(bytes / 1e6)} MB`);
+  const stack = await testBed.use(await OwnStack.create({})).start(signal);
+  await fill(stack, bytes, context);
+  await stack.waitForHealth(LIMIT_MS, signal);
+  return stack;
+}
+
+async function killAndRecover({ signal, seconds }: BenchContext, stack: Stack): Promise<Recovery> {
+  const now = (): number => performance.now();
+  const notes = () => (): void => undefined;
+  const load = startLoad({ urls: stack.urls, marker: newMarker(), now, notes }, LOAD);
+  try {
+    await sleep(seconds * 1000, undefined, { signal });
+    const primary = await primaryOf(stack, signal);
+    const { pid } = (await stack.process(primary)) ?? {};
+    if (pid === undefined) throw new Error(`${primary} is not running.`);
+    const [killedMs, killedAt] = [now(), new Date().toISOString()];
+    signalProcess(pid, 'SIGKILL');
+    const wait = { what: `The recovery of ${primary}`, limitMs: LIMIT_MS, everyMs: 100, signal };
+    return await until(wait, async () => {
+      const { operator } = await stack.status();
+      if (operator?.situation !== 'healthy' || operator.primary === primary) return null;
+      const elapsedMs = now() - killedMs;
+      const events = (await stack.status()).events.filter(({ at }) => at >= killedAt);
+      return { seconds: elapsedMs / 1000, events: events.map(({ code }) => code) };
+    });
+  } finally {
+    await load.stop();
+  }
+}
+
+async function measure(context: BenchContext): Promise<readonly Row[]> {
+  const { gigabytes, pairs, say } = context;
+  requireSpace(gigabytes);
+  const largeStack = await stackWith(context, gigabytes * 1e9);
+  const smallStack = await stackWith(context, SMALL_BYTES);
+  const [small, large]: [Recovery[], Recovery[]] = [[], []];
+  for (let pair = 1; pair <= pairs; pair += 1) {
+    say(`pair ${pair} of ${pairs}`);
+    small.push(await killAndRecover(context, smallStack));
+    large.push(await killAndRecover(context, largeStack));
+  }
+  const seconds = (runs: readonly Recovery[]): number[] => runs.map((run) => run.seconds);
+  const count = (what: string, code: string): Row =>
+    rowOf(`${what} in ${pairs} kills, ${gigabytes} GB`, 'count', [
+      large.filter(({ events }) => events.includes(code)).length,
+    ]);
+  return [
+    rowOf(`from the kill until healthy, ${gigabytes} GB`, 's', seconds(large), {
+      what: '50 MB',
+      values: seconds(small),
+      target: ['≤', 1.5],
+    }),
+    count('rewinds', 'REWIND_STARTED'),
+    count('re-seeds', 'RESEED_STARTED'),
+  ];
+}
+
+export const recovery: Case = {
+  name: 'recovery',
+  says: 'from kill -9 of the primary until healthy, with 16 writers: 1 GB (--gigabytes) against 50 MB',
+  run: measure,
+};
