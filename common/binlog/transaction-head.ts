@@ -1,8 +1,9 @@
+import { decompress, firstBlockOf } from './payload-start.ts';
 import { decodeTaggedGtid } from './tagged-gtid-event.ts';
 
 /*
  * Decodes the first bytes of a transaction in a binary log. The simulation also runs this module in
- * a browser, so it does not import events.ts, and uses Buffer only for tagged GTIDs.
+ * a browser, so it does not import events.ts, and uses Buffer only for tagged GTIDs and payloads.
  */
 
 export interface TransactionHead {
@@ -14,6 +15,9 @@ export interface TransactionHead {
   readonly gtid: string;
   /** Whether it leaves no trace if crash recovery finds it prepared, and not in the binary log. */
   readonly isAtomic: boolean;
+  /** How many of its bytes it takes to tell that, and whether fewer were at hand. */
+  readonly headBytes: number;
+  readonly isTooShort: boolean;
 }
 
 const HEADER = 19;
@@ -36,8 +40,7 @@ export function decodeHead(offset: number, bytes: Uint8Array): TransactionHead |
     const size = integer(bytes, 9, 4);
     if (integer(bytes, 13, 4) !== (offset + size) % 2 ** 32) return undefined;
     const decode = bytes[4] === TYPE.gtid ? untagged : tagged;
-    const isAtomic = beginsAtomically(bytes.subarray(size));
-    return { offset, ...decode(bytes.subarray(HEADER, size)), isAtomic };
+    return { offset, ...decode(bytes.subarray(HEADER, size)), ...inspect(bytes, size) };
   } catch {
     return undefined;
   }
@@ -64,21 +67,36 @@ function tagged(body: Uint8Array): Identity {
   return { gtid: `${uuidOf(uuid)}:${tag}:${number}`, length };
 }
 
-/** Statements that begin an InnoDB transaction, or change no data. */
-const HARMLESS = /^(?:BEGIN|XA START |FLUSH |OPTIMIZE )/i;
-/** MySQL 8.4 leaves the directory behind, so that the statement can never succeed again. */
-const CREATES_DIRECTORY = /\bCREATE\s+(?:DATABASE|SCHEMA)\b/i;
+/** @param at where the event after the GTID event begins */
+function inspect(bytes: Uint8Array, at: number): Omit<TransactionHead, keyof Identity | 'offset'> {
+  const event = bytes.subarray(at);
+  const unknown = { isAtomic: false, headBytes: bytes.length, isTooShort: false };
+  try {
+    const block = event[4] === TYPE.payload ? firstBlockOf(event) : undefined;
+    const needed = block?.to ?? integer(event, 9, 4);
+    if (needed > event.length) return { ...unknown, headBytes: at + needed, isTooShort: true };
+    return { ...unknown, isAtomic: beginsAtomically(block ? decompress(event, block) : event) };
+  } catch {
+    return unknown;
+  }
+}
+
+/**
+ * Statements that begin an InnoDB transaction, or change no data. XA START is not among them:
+ * recovery commits an XA transaction if the log has an earlier commit with the same ID.
+ */
+const HARMLESS = /^(?:BEGIN|FLUSH |OPTIMIZE )/i;
+/** Recovery restores no discarded tablespace, and 8.4 leaves a new database's directory behind. */
+const CHANGES_FILES = /(?<![a-z_])(?:DATABASE|SCHEMA|TABLESPACE)/i;
 const STATUS_VARIABLES = HEADER + 13;
 
 function beginsAtomically(event: Uint8Array): boolean {
-  // MySQL compresses only transactional changes.
-  if (event[4] === TYPE.payload) return true;
-  if (event[4] !== TYPE.query || event.length < STATUS_VARIABLES) return false;
+  if (event[4] !== TYPE.query || integer(event, 9, 4) > event.length) return false;
   const end = STATUS_VARIABLES + integer(event, HEADER + 11, 2);
   const text = event.subarray(end + integer(event, HEADER + 8, 1) + 1, integer(event, 9, 4));
-  const sql = String.fromCharCode(...text);
+  const sql = new TextDecoder().decode(text);
   if (HARMLESS.test(sql)) return true;
-  return hasXid(event.subarray(STATUS_VARIABLES, end)) && !CREATES_DIRECTORY.test(sql);
+  return hasXid(event.subarray(STATUS_VARIABLES, end)) && !CHANGES_FILES.test(sql);
 }
 
 const STATUS = { timeZone: 5, catalog: 6, invoker: 11, databases: 12, xid: 17 } as const;

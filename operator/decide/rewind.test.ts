@@ -10,6 +10,8 @@ const head = (number: number) => ({
   length: 1000,
   gtid: `${uuidOf(0)}:${number}`,
   isAtomic: true,
+  headBytes: 500,
+  isTooShort: false,
 });
 
 const plan = (tail: Partial<BinlogTail>, successor: Sketch = {}, replica: Sketch = {}) =>
@@ -38,6 +40,12 @@ test('asks for more transactions unless the file has no others', () => {
   const transactions = [11, 12].map(head);
   assert.equal(plan({ transactions }).kind, 'more');
   assert.equal(plan({ transactions, isWhole: true }).kind, 'cut');
+});
+
+test('asks for more bytes of a compressed transaction, up to a limit', () => {
+  const withHead = (headBytes: number) =>
+    plan({ transactions: [head(10), head(11), { ...head(12), headBytes, isTooShort: true }] });
+  assert.deepEqual([withHead(900).kind, withHead(9_000_000).kind], ['read', 'refuse']);
 });
 
 test('refuses without a confirmed primary of the latest epoch', () => {

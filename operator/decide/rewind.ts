@@ -26,10 +26,14 @@ export type RewindOrder =
   | { readonly kind: 'keep' }
   /** The tail does not reach back to a transaction that the primary has. */
   | { readonly kind: 'more' }
+  /** Send these transactions again, each with its `headBytes`. */
+  | { readonly kind: 'read'; readonly transactions: readonly TransactionHead[] }
   | { readonly kind: 'refuse'; readonly reason: string };
 
 /** A crash can tear the last GTID event, which is never longer than this. */
 const TORN_BYTES = 160;
+/** Enough for 60 large transactions. In hexadecimal it must fit into `max_allowed_packet`. */
+const MOST_BYTES = 8_000_000;
 
 /**
  * The primary, if it certainly has every write that this member ever acknowledged. It is open, so
@@ -53,7 +57,8 @@ export function planRewind(members: readonly MemberObservation[], tail: BinlogTa
     contains(primary.status.executed, parseGtidSet(gtid));
   const lastKept = tail.transactions.findLastIndex(isKept);
   if (lastKept < 0 && !tail.isWhole) return { kind: 'more' };
-  if (!isContiguous(tail.transactions.slice(Math.max(0, lastKept)), tail.size))
+  const transactions = tail.transactions.slice(Math.max(0, lastKept));
+  if (!isContiguous(transactions, tail.size))
     return refuse('the end of its binary log cannot be read');
   // Crash recovery drops an incomplete transaction by itself.
   const dropped = tail.transactions
@@ -61,6 +66,12 @@ export function planRewind(members: readonly MemberObservation[], tail: BinlogTa
     .filter(({ offset, length }) => offset + length <= tail.size);
   const [first] = dropped;
   if (first === undefined) return { kind: 'keep' };
+  if (dropped.some(({ isTooShort }) => isTooShort)) {
+    const bytes = transactions.reduce((sum, { headBytes }) => sum + headBytes, 0);
+    return bytes > MOST_BYTES
+      ? refuse('too many large transactions must be checked')
+      : { kind: 'read', transactions };
+  }
   const lasting = dropped.find(
     ({ gtid, isAtomic }) => !isAtomic || !isSameLineage(uuidIn(gtid), tail.serverUuid),
   );

@@ -28,8 +28,13 @@ export const KILL_STATEMENT = `SET GLOBAL innodb_buffer_pool_filename = '${KILL_
   GLOBAL innodb_buffer_pool_dump_now = ON`;
 export const AFTER_KILL_STATEMENT = 'SET GLOBAL innodb_buffer_pool_filename = DEFAULT';
 
-const bytesOf = (hex: string): Uint8Array =>
-  Uint8Array.from(hex.match(/../g) ?? [], (digits) => Number.parseInt(digits, 16));
+/** Without Buffer, since the simulation also runs in a browser. */
+function bytesOf(hex: string): Uint8Array {
+  const digit = (at: number): number => (hex.charCodeAt(at) & 15) + (hex.charCodeAt(at) >> 6) * 9;
+  const bytes = new Uint8Array(hex.length >> 1);
+  for (let at = 0; at < bytes.length; at += 1) bytes[at] = digit(at * 2) * 16 + digit(at * 2 + 1);
+  return bytes;
+}
 
 /** @param text `ID MEMBER UUID SIZE MOST OFFSET:HEX,OFFSET:HEX,…` */
 export function parseRequest(text: string): RewindRequest {
@@ -48,11 +53,16 @@ export async function readRequests(primary: MemberControl): Promise<readonly Rew
   return rows.map(({ request }) => parseRequest(String(request)));
 }
 
+function wordFor(order: RewindOrder): string {
+  if (order.kind === 'read')
+    return order.transactions.map(({ offset, headBytes }) => `${offset}+${headBytes}`).join(',');
+  return order.kind === 'cut' ? String(order.offset) : order.kind;
+}
+
 export async function sendOrder(
   primary: MemberControl,
   { id }: RewindRequest,
   order: RewindOrder,
 ): Promise<void> {
-  const word = order.kind === 'cut' ? order.offset : order.kind;
-  await primary.run(ORDER_STATEMENT, undefined, [`${id} ${word}`]);
+  await primary.run(ORDER_STATEMENT, undefined, [`${id} ${wordFor(order)}`]);
 }

@@ -46,11 +46,13 @@ const hex = (value: number, bytes: number): string =>
     .toReversed()
     .join('');
 
-/** A GTID event, and the start of a compressed payload. */
+const BEGIN = `${hex(0, 4)}02${hex(1, 4)}${hex(38, 4)}${hex(0, 20)}424547494e`;
+
+/** A GTID event, and a Query event. */
 function listed({ uuid, number }: Transaction, offset: number): string {
   const header = `${hex(0, 4)}21${hex(1, 4)}${hex(GTID_BYTES, 4)}${hex(offset + GTID_BYTES, 6)}`;
   const body = `00${uuid.replaceAll('-', '')}${hex(number, 8)}${hex(0, 24)}${hex(BYTES, 1)}`;
-  return `${offset}:${header}${body}${hex(0, 4)}28,`;
+  return `${offset}:${header}${body}${BEGIN},`;
 }
 
 /** One run of the script, before a start of mysqld. */

@@ -18,9 +18,12 @@ rewind() {
   binlog=$(last_binlog) old_uuid=$(server_uuid)
   awaits_recovery && wrote_last_transaction || return 0
   for most in 64 512 4096; do
-    await_order "$1 $old_uuid $(describe_tail $most)"
+    await_order "$1 $old_uuid $(last_transactions $most | describe $most)"
     [ "$order" = more ] || break
   done
+  case $order in *+*)
+    await_order "$1 $old_uuid $(echo "$order" | tr ,+ '\n ' | describe $((most + 1)))" ;;
+  esac
   case $order in '' | *[!0-9]*) return 0 ;; esac
   cut_at "$order" || say "could not be rewound, and may need a re-seed: check its disk"
 }
@@ -59,12 +62,12 @@ last_transactions() {
   done | sort -n | tail -n "$1"
 }
 
-# describe_tail COUNT: "SIZE COUNT OFFSET:HEX,OFFSET:HEX,…"
-describe_tail() {
+# describe MOST: reads lines of "OFFSET [BYTES]", and prints "SIZE MOST OFFSET:HEX,OFFSET:HEX,…"
+describe() {
   printf '%s %s ' "$(size_of "$binlog")" "$1"
-  for offset in $(last_transactions "$1"); do
+  while read -r offset length; do
     printf '%s:' "$offset"
-    od -An -v -j "$offset" -N 512 -t x1 "$binlog"
+    od -An -v -j "$offset" -N "${length:-1024}" -t x1 "$binlog"
     printf ,
   done | tr -d ' \n'
 }
@@ -84,7 +87,8 @@ request_statements() {
   echo "SELECT IFNULL($response, 'none');"
 }
 
-# await_order REQUEST: sets `order` to an offset or a word, or to nothing after a timeout.
+# await_order REQUEST: sets `order` to an offset, a word, or "OFFSET+BYTES,…" to describe next.
+# It is empty after a timeout.
 await_order() {
   statements=$(request_statements "$(new_uuid)" "$1")
   asked_at=$(date +%s)

@@ -160,7 +160,7 @@ test('power cuts before the rewind, after it, and during the next start', WITH_D
   await assertAsModeled('rewound-after-crash');
 });
 
-test('a long tail that fills a new log, with a large transaction, XA and DDL', LIMIT, async () => {
+test('a long tail that fills a new log, with a large transaction and DDL', LIMIT, async () => {
   await victim.run(
     'CREATE TABLE holdfast.large (id SERIAL PRIMARY KEY, bytes BLOB)',
     'CREATE TABLE holdfast.emptied (id INT PRIMARY KEY) SELECT 1 AS id',
@@ -171,7 +171,6 @@ test('a long tail that fills a new log, with a large transaction, XA and DDL', L
     `INSERT INTO holdfast.large (bytes) SELECT RANDOM_BYTES(1000)
       FROM information_schema.collations a, information_schema.character_sets b LIMIT 3000`,
     ...Array.from({ length: 70 }, () => insert(hung)),
-    `XA START 'x'; ${insert(hung)}; XA END 'x'; XA PREPARE 'x'`,
     'TRUNCATE holdfast.emptied',
     'DROP TABLE holdfast.dropped',
     'CREATE TABLE holdfast.created (id INT PRIMARY KEY)',
@@ -182,8 +181,28 @@ test('a long tail that fills a new log, with a large transaction, XA and DDL', L
     (name) => `(SELECT COUNT(*) FROM holdfast.${name})`,
   );
   assert.deepEqual(await valueOnEach([victim], `SELECT CONCAT(${counts.join()})`), ['011']);
-  assert.deepEqual(await valueOnEach([victim], 'XA RECOVER'), [undefined]);
   assert.equal(existsSync(join(victim.dataDir, 'holdfast/created.ibd')), false);
+});
+
+test(
+  'an XA transaction is not cut, since its ID may have been committed before',
+  LIMIT,
+  async () => {
+    const xa = (sql: string) => ["XA START 'x'", sql, "XA END 'x'", "XA COMMIT 'x' ONE PHASE"];
+    await victim.run(...xa(insert('first')));
+    await hang(xa(insert('second')).join(';'));
+    await crashAndFailOver();
+    assert.equal(await heal(), 're-seeded');
+    assert.ok(operator.context.journal.events.some(({ code }) => code === 'REWIND_SKIPPED'));
+  },
+);
+
+test('DISCARD TABLESPACE is not cut, even after a long comment', LIMIT, async () => {
+  await victim.run('CREATE TABLE holdfast.discarded (id INT PRIMARY KEY)');
+  await hang(`ALTER /* ${'x'.repeat(2000)} */ TABLE holdfast.discarded DISCARD TABLESPACE`);
+  await crashAndFailOver();
+  assert.equal(await heal(), 're-seeded');
+  await victim.run('SELECT * FROM holdfast.discarded');
 });
 
 test('a frozen primary is killed and rewound', LIMIT, async () => {

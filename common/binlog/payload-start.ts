@@ -1,0 +1,33 @@
+/* Finds the first events in a Transaction_payload event, of which only the start is at hand. */
+
+const HEADER = 19;
+const ZSTD_MAGIC = 0xfd_2f_b5_28;
+
+/** The first block of a zstd frame: the least that can be decompressed, into at most 128 KiB. */
+export interface FirstBlock {
+  /** Offsets in the event: of the frame, and after the block. */
+  readonly from: number;
+  readonly to: number;
+}
+
+/** @throws Error if the payload is not a zstd frame (RFC 8878), or its headers are incomplete */
+export function firstBlockOf(event: Uint8Array): FirstBlock {
+  const bytes = Buffer.from(event);
+  let from = HEADER;
+  // Fields of a type, a length and a value, up to the type 0.
+  while (bytes.readUInt8(from) !== 0) from += 2 + bytes.readUInt8(from + 1);
+  from += 1;
+  if (bytes.readUInt32LE(from) !== ZSTD_MAGIC) throw new Error('The payload is not compressed');
+  const descriptor = bytes.readUInt8(from + 4);
+  const [sizeFlag, isSingleSegment] = [descriptor >> 6, (descriptor >> 5) & 1];
+  const sizeBytes = sizeFlag === 0 ? isSingleSegment : 2 ** sizeFlag;
+  const block = from + 5 + (1 - isSingleSegment) + sizeBytes;
+  return { from, to: block + 3 + (bytes.readUIntLE(block, 3) >> 3) };
+}
+
+/** @throws Error if the block is corrupt */
+export function decompress(event: Uint8Array, { from, to }: FirstBlock): Uint8Array {
+  // Not imported, since the simulation loads this module in a browser.
+  const { zstdDecompressSync, constants } = process.getBuiltinModule('node:zlib');
+  return zstdDecompressSync(event.subarray(from, to), { finishFlush: constants.ZSTD_e_flush });
+}
