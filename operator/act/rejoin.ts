@@ -12,6 +12,7 @@ import { compare } from '../decide/compare.ts';
 import { answering, hasAppliedAll, type MemberStatus } from '../decide/observation.ts';
 import { whyNotReceive } from '../decide/quorum.ts';
 import { needsDemotion } from '../decide/roles.ts';
+import { isCloneFaster } from '../decide/seed.ts';
 import { mustBeCopied } from '../decide/unlogged.ts';
 import { mayDiscardRelayLog } from '../decide/wipe.ts';
 import { counted } from '../diagnose/text.ts';
@@ -29,6 +30,7 @@ import {
   reseed,
   type Reseeding,
 } from './reseed.ts';
+import { trySeed } from './seed.ts';
 
 /** Between two looks at a member that applies or catches up, ms. */
 const LOOK_MS = 20;
@@ -63,6 +65,10 @@ export async function rejoin(context: Context, task: Rejoining): Promise<void> {
   if (!before.acknowledges) await setAcknowledging(control, true, before);
   const source = await compareConnected(context, task, before);
   if (source !== undefined) return catchUp(context, reseeding, source);
+  if (isCloneFaster(context.watch.known(), task, before)) {
+    if (before.promise === undefined) await checkNoLaterEpoch(context, task);
+    if (await trySeed(context, reseeding)) return;
+  }
   const own = await stopAndApply(context, task, before);
   if (own.promise === undefined) await checkNoLaterEpoch(context, task);
   const theirs = await readPrimary(context, primary);

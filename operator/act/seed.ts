@@ -1,0 +1,22 @@
+import { compare } from '../decide/compare.ts';
+import { controlOf, type Context } from './context.ts';
+import { readPrimary } from './read-primary.ts';
+import { MustWaitError, reseed, type Reseeding } from './reseed.ts';
+
+/**
+ * Clones a member that could also catch up by replication.
+ * @returns false when that is not safe now. Its receiver is stopped, and its data is unchanged
+ */
+export async function trySeed(context: Context, task: Reseeding): Promise<boolean> {
+  const control = controlOf(context, task.member);
+  await control.stopReceiver();
+  const own = await control.status();
+  if (compare(own, await readPrimary(context, task.primary)).kind !== 'contained') return false;
+  try {
+    await reseed(context, task);
+    return true;
+  } catch (error) {
+    if (error instanceof MustWaitError) return false;
+    throw error;
+  }
+}
