@@ -1,3 +1,4 @@
+import { lineageOf } from '../common/lineage.ts';
 import { FOREIGN_ROWS } from '../operator/decide/unlogged.ts';
 import { readMark } from '../operator/mysql/unlogged-mark.ts';
 
@@ -10,5 +11,5 @@ export function variantOf(storedMark: string, serverUuid: string): string {
   const { state, generation, origin, cause } = readMark(storedMark, serverUuid);
   // Rows outside of InnoDB prevent full backups, so a new variant could never be restored.
   const isShared = state === 'none' || state === 'keep' || cause === FOREIGN_ROWS;
-  return isShared ? generation : `${generation}|${origin}|${cause}`;
+  return isShared ? generation : `${generation}|${lineageOf(origin)}|${cause}`;
 }

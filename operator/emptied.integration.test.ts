@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TestMember } from '../testing/servers.ts';
+import { slowTest } from '../testing/tiers.ts';
 import {
   anotherPrimary,
   eventually,
@@ -98,6 +99,22 @@ test('a wiped primary: another is promoted, and it comes back as a replica', LIM
   bringBack(victim);
   await everywhere('before-the-wipe');
   await everywhere('while-it-is-wiped');
+});
+
+slowTest('after an outage, a wiped member with a long history is cloned', LIMIT, async () => {
+  const victim = await primary();
+  {
+    using root = await victim.connectAsRoot();
+    await root.query('CREATE DATABASE history; CREATE TABLE history.step (id SERIAL)');
+    await root.query('INSERT INTO history.step VALUES ();'.repeat(4000));
+  }
+  await insert('after-the-history');
+  await sameEverywhere(cluster.members);
+  await Promise.all(cluster.members.map((member) => takeDown(cluster, member)));
+  rmSync(victim.folder.data, { recursive: true });
+  bringBack(...cluster.members);
+  await within(90_000, 'the clone', () => texts().includes(`${victim.name} was re-seeded`));
+  await everywhere('after-the-history');
 });
 
 test(
