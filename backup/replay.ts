@@ -9,6 +9,7 @@ import {
   intersection,
   parseGtidSet,
   subtract,
+  union,
 } from '../common/gtid.ts';
 import { Problem, saysDiskFull } from '../common/problem.ts';
 import type { MemberFolder } from '../servers/mysql/files.ts';
@@ -20,6 +21,7 @@ import { type PrivateMysqld, diskFull } from './private-mysqld.ts';
 export interface CutBinlogs {
   readonly paths: readonly string[];
   readonly gtids: GtidSet;
+  readonly gtidsByFile: readonly GtidSet[];
   /** The last transaction that stays, and the first one that does not. */
   readonly last: Transaction | undefined;
   readonly next: Transaction | undefined;
@@ -34,34 +36,45 @@ export async function cutBinlogs(
   paths: readonly string[],
   isOver: (transaction: Transaction) => boolean,
 ): Promise<CutBinlogs> {
-  const tally = new GtidTally();
+  const tallies: GtidTally[] = [];
   let last: Transaction | undefined;
   const isFirstUnwanted = (transaction: Transaction): boolean => {
     if (isOver(transaction)) return true;
-    tally.add(transaction);
+    tallies.at(-1)?.add(transaction);
     last = transaction;
     return false;
   };
-  for (const [index, path] of paths.entries()) {
+  const before = (next: Transaction | undefined): CutBinlogs => {
+    const gtidsByFile = tallies.map(({ set }) => set);
+    return {
+      paths: paths.slice(0, tallies.length),
+      gtids: union(...gtidsByFile),
+      gtidsByFile,
+      last,
+      next,
+    };
+  };
+  for (const path of paths) {
+    tallies.push(new GtidTally());
     const reader = new BinlogReader(path);
     do {
       await nextTurn();
       const next = reader.read(SLICE_BYTES).find(isFirstUnwanted);
       if (next !== undefined) {
         truncateSync(path, next.from);
-        return { paths: paths.slice(0, index + 1), gtids: tally.set, last, next };
+        return before(next);
       }
     } while (reader.hasMore);
     truncateSync(path, reader.whole);
   }
-  return { paths, gtids: tally.set, last, next: undefined };
+  return before(undefined);
 }
 
 /** What {@link replay} needs. */
 export interface Replay {
   readonly server: PrivateMysqld;
   readonly directory: MemberFolder;
-  /** They are moved, and gone when it is done. */
+  /** Those with a transaction are moved, and gone when it is done. */
   readonly binlogs: CutBinlogs;
   /** Transactions to skip. */
   readonly undone: GtidSet;
@@ -72,10 +85,10 @@ export interface Replay {
 
 const LOOK_EVERY_MS = 100;
 
-const relayLog = (index: number): string => `archived.${String(index + 1).padStart(6, '0')}`;
+const RELAY_LOG = 'archived.000001';
 
 const CREATE_CHANNEL = "CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'archive.invalid'";
-const FROM = `CHANGE REPLICATION SOURCE TO RELAY_LOG_FILE = '${relayLog(0)}', RELAY_LOG_POS = 4`;
+const FROM = `CHANGE REPLICATION SOURCE TO RELAY_LOG_FILE = '${RELAY_LOG}', RELAY_LOG_POS = 4`;
 
 /** The transactions that a server has executed. */
 export async function executedOn({ query }: PrivateMysqld): Promise<GtidSet> {
@@ -89,29 +102,36 @@ export async function executedOn({ query }: PrivateMysqld): Promise<GtidSet> {
  * @throws Problem when one cannot be applied
  */
 export async function replay(task: Replay): Promise<GtidSet> {
-  const { server, directory, undone } = task;
-  const { paths, gtids } = task.binlogs;
+  const { server, undone } = task;
+  const { paths, gtids, gtidsByFile } = task.binlogs;
   await server.query('STOP REPLICA; RESET REPLICA ALL');
   await skip(server, intersection(gtids, undone));
-  if (gtids.size > 0) {
-    // Before the files are in place: mysqld scans the relay logs of a new channel, and silently
-    // truncates them where an XA transaction id is used a second time.
-    await server.query(CREATE_CHANNEL);
-    for (const [index, path] of paths.entries()) {
-      renameSync(path, join(directory.data, relayLog(index)));
-    }
-    // mysqld's own relay log stays the last one.
-    const index = join(directory.data, 'relay.index');
-    const archived = paths.map((_, at) => `./${relayLog(at)}\n`).join('');
-    writeFileSync(index, `${archived}${readFileSync(index, 'utf8')}`);
-    // Makes mysqld read the index again.
-    await server.query('FLUSH RELAY LOGS');
-    await server.query(FROM);
-    await server.query('START REPLICA SQL_THREAD');
-    await applied(task);
-    await server.query('STOP REPLICA; RESET REPLICA ALL');
+  for (const [index, path] of paths.entries()) {
+    const inFile = gtidsByFile[index];
+    if (inFile !== undefined && inFile.size > 0) await replayFile(task, path, inFile);
   }
   return executedOn(server);
+}
+
+/**
+ * Each file gets a new applier. The logical clocks of two members' logs are unrelated, and an applier
+ * that continues from one into the other can ignore dependencies, or wait for one forever.
+ */
+async function replayFile(task: Replay, path: string, gtids: GtidSet): Promise<void> {
+  const { server, directory } = task;
+  // Before the file is in place: mysqld scans the relay logs of a new channel, and silently
+  // truncates them where an XA transaction id is used a second time.
+  await server.query(CREATE_CHANNEL);
+  renameSync(path, join(directory.data, RELAY_LOG));
+  // mysqld's own relay log stays the last one.
+  const index = join(directory.data, 'relay.index');
+  writeFileSync(index, `./${RELAY_LOG}\n${readFileSync(index, 'utf8')}`);
+  // Makes mysqld read the index again.
+  await server.query('FLUSH RELAY LOGS');
+  await server.query(FROM);
+  await server.query('START REPLICA SQL_THREAD');
+  await applied(task, gtids);
+  await server.query('STOP REPLICA; RESET REPLICA ALL');
 }
 
 const APPLIER = 'performance_schema.replication_applier_status_by';
@@ -119,11 +139,14 @@ const lastErrorOf = (threads: 'worker' | 'coordinator'): string =>
   `(SELECT MAX(LAST_ERROR_MESSAGE) FROM ${APPLIER}_${threads} WHERE LAST_ERROR_NUMBER > 0)`;
 const ERROR = `SELECT COALESCE(${lastErrorOf('worker')}, ${lastErrorOf('coordinator')}) AS error`;
 
-async function applied({ server, directory, binlogs, report, signal }: Replay): Promise<void> {
+async function applied(
+  { server, directory, binlogs, report, signal }: Replay,
+  gtids: GtidSet,
+): Promise<void> {
   for (;;) {
     signal.throwIfAborted();
     const executed = await executedOn(server);
-    if (contains(executed, binlogs.gtids)) return;
+    if (contains(executed, gtids)) return;
     report(
       `applying binary logs: ${count(subtract(binlogs.gtids, executed))} transactions ` +
         'remaining',
