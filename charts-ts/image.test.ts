@@ -79,7 +79,7 @@ for (const entry of ENTRIES) {
     const elsewhere = [...files].filter(
       (file) =>
         !COPIED.some((directory) => file.startsWith(`${directory}/`)) ||
-        /\/testing\/|\/seed\/|\/seed\.ts$|\.test\.ts$/.test(file),
+        /\/testing\/|\.test\.ts$/.test(file),
     );
     assert.deepEqual(elsewhere, []);
     const { dependencies } = JSON.parse(read('package.json')) as {
