@@ -1,18 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { signalProcess } from '../../../common/processes.ts';
 import { until } from '../../../common/wait.ts';
-import { newMarker } from '../../drills/run.ts';
 import { OwnStack } from '../../drills/stack/own.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { primaryOf } from '../../drills/stack/table.ts';
-import { DRILL_LOAD, type LoadOptions, startLoad } from '../../load/load.ts';
 import { fill, requireSpace } from '../large/fill.ts';
 import { LIMIT_MS } from '../large/operations.ts';
 import { figure, rowOf, type Row } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
 
 const SMALL_BYTES = 50e6;
-const LOAD: LoadOptions = { ...DRILL_LOAD, writers: 16, readers: 0, contenders: 0 };
+const WRITERS = 16;
 
 interface Recovery {
   readonly seconds: number;
@@ -29,28 +27,28 @@ async function stackWith(context: BenchContext, bytes: number): Promise<Stack> {
   return stack;
 }
 
+/** Writes until the member fails. Without pauses, a kill usually leaves commits to rewind. */
+async function write(stack: Stack, member: string): Promise<never> {
+  using session = await stack.root(member);
+  for (;;) await session.query('INSERT INTO bulk.t0 (text) VALUES (UUID())');
+}
+
 async function killAndRecover({ signal, seconds }: BenchContext, stack: Stack): Promise<Recovery> {
-  const now = (): number => performance.now();
-  const notes = () => (): void => undefined;
-  const load = startLoad({ urls: stack.urls, marker: newMarker(), now, notes }, LOAD);
-  try {
-    await sleep(seconds * 1000, undefined, { signal });
-    const primary = await primaryOf(stack, signal);
-    const { pid } = (await stack.process(primary)) ?? {};
-    if (pid === undefined) throw new Error(`${primary} is not running.`);
-    const [killedMs, killedAt] = [now(), new Date().toISOString()];
-    signalProcess(pid, 'SIGKILL');
-    const wait = { what: `The recovery of ${primary}`, limitMs: LIMIT_MS, everyMs: 100, signal };
-    return await until(wait, async () => {
-      const { operator } = await stack.status();
-      if (operator?.situation !== 'healthy' || operator.primary === primary) return null;
-      const elapsedMs = now() - killedMs;
-      const events = (await stack.status()).events.filter(({ at }) => at >= killedAt);
-      return { seconds: elapsedMs / 1000, events: events.map(({ code }) => code) };
-    });
-  } finally {
-    await load.stop();
-  }
+  const primary = await primaryOf(stack, signal);
+  const { pid } = (await stack.process(primary)) ?? {};
+  if (pid === undefined) throw new Error(`${primary} is not running.`);
+  const writers = Array.from({ length: WRITERS }, () => write(stack, primary));
+  await Promise.race([...writers, sleep(seconds * 1000, undefined, { signal })]);
+  const [killedMs, killedAt] = [performance.now(), new Date().toISOString()];
+  signalProcess(pid, 'SIGKILL');
+  const wait = { what: `The recovery of ${primary}`, limitMs: LIMIT_MS, everyMs: 100, signal };
+  return until(wait, async () => {
+    const { operator } = await stack.status();
+    if (operator?.situation !== 'healthy' || operator.primary === primary) return null;
+    const elapsedMs = performance.now() - killedMs;
+    const events = (await stack.status()).events.filter(({ at }) => at >= killedAt);
+    return { seconds: elapsedMs / 1000, events: events.map(({ code }) => code) };
+  });
 }
 
 async function measure(context: BenchContext): Promise<readonly Row[]> {
@@ -66,8 +64,8 @@ async function measure(context: BenchContext): Promise<readonly Row[]> {
   }
   const seconds = (runs: readonly Recovery[]): number[] => runs.map((run) => run.seconds);
   const count = (what: string, code: string): Row =>
-    rowOf(`${what} in ${pairs} kills, ${gigabytes} GB`, 'count', [
-      large.filter(({ events }) => events.includes(code)).length,
+    rowOf(`${what} in ${2 * pairs} kills`, 'count', [
+      [...small, ...large].filter(({ events }) => events.includes(code)).length,
     ]);
   return [
     rowOf(`from the kill until healthy, ${gigabytes} GB`, 's', seconds(large), {
@@ -82,6 +80,6 @@ async function measure(context: BenchContext): Promise<readonly Row[]> {
 
 export const recovery: Case = {
   name: 'recovery',
-  says: 'from kill -9 of the primary until healthy, with 16 writers: 1 GB (--gigabytes) against 50 MB',
+  says: 'from kill -9 of a primary with 16 writers until healthy: 1 GB (--gigabytes) against 50 MB',
   run: measure,
 };
