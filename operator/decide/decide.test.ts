@@ -576,3 +576,11 @@ test('a failover prefers a member that nobody is about to stop', () => {
     'mysql-2',
   );
 });
+
+test('suggests killing a silent old primary, but not a silent replica', () => {
+  const contact = { kind: 'silent', forMs: 20_000 } as const;
+  const remedyWith = (source: boolean) =>
+    Reflect.get(decide(cluster([primary(0), member(1), member(2, { contact, source })])), 'remedy');
+  assert.match(remedyWith(true), /on mysql-2 .* kill -9/);
+  assert.equal(remedyWith(false), undefined);
+});

@@ -180,6 +180,15 @@ function isCutOff(
 const describeStall = ({ name, stalledMs }: MemberObservation): string =>
   `commits on ${name} have been stalled for ${Math.round(stalledMs)} ms`;
 
+/** An unacknowledged CREATE USER or GRANT keeps a lock that every login needs, also the operator's. */
+function remedyForHungPrimary(members: readonly MemberObservation[]): { remedy?: string } {
+  const hung = members.find(({ contact, status }) => contact.kind === 'silent' && status?.source);
+  if (hung === undefined) return {};
+  return {
+    remedy: `If mysqld still runs on ${hung.name} but completes no login, end it with kill -9 or delete its pod.`,
+  };
+}
+
 /** The primary works, and there is nothing to repair. */
 function whenWorking(members: readonly MemberObservation[], primary: AnsweringMember): Decision {
   const away = members.filter(({ contact }) => contact.kind !== 'answers').map(({ name }) => name);
@@ -206,7 +215,12 @@ function whenWorking(members: readonly MemberObservation[], primary: AnsweringMe
     ...working.map(({ name, work }) => `${name}: ${work}`),
   ];
   if (trouble.length > 0) {
-    return { kind: 'nothing', situation: 'degraded', reason: trouble.join('; ') };
+    return {
+      kind: 'nothing',
+      situation: 'degraded',
+      reason: trouble.join('; '),
+      ...remedyForHungPrimary(members),
+    };
   }
   return {
     kind: 'nothing',

@@ -90,7 +90,7 @@ export const ACCEPT_LOSS =
 
 /** What the operator does next. */
 export type Decision =
-  | (Base & { readonly kind: 'nothing' })
+  | (Base & { readonly kind: 'nothing'; readonly remedy?: string })
   | (Base & { readonly kind: 'wait' })
   | (Base & { readonly kind: 'refuse'; readonly remedy: string })
   | (Base & { readonly kind: 'first-start'; readonly primary: string })
