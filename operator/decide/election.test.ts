@@ -152,6 +152,12 @@ const CASES: readonly (readonly [
     { accept: 'mysql-1' },
   ],
   [
+    'a forced failover is refused if its plan relied on a relay log that cannot be applied',
+    [fenced(1, { received: '0:11', applier: BROKEN })],
+    /^refused: more would be lost than was accepted: mysql-1 .*Duplicate entry/,
+    { accept: 'mysql-1' },
+  ],
+  [
     'the member that a person chose wins, whatever the others have',
     [fenced(1), fenced(2, { executed: '0:1-99' })],
     'mysql-1',

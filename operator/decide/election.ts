@@ -115,8 +115,14 @@ function acceptedByPerson(members: Members, name: string): Election {
       remedy: 'Run the command again to get a new failover plan.',
     };
   }
-  if (leftToApply(member).size > 0 && member.status.applier.error === '') {
-    return { kind: 'wait', members: [name], reason: describeBacklog(member) };
+  if (leftToApply(member).size > 0) {
+    const { error } = member.status.applier;
+    if (error === '') return waitFor([member]);
+    return {
+      kind: 'refused',
+      reason: `more would be lost than was accepted: ${name} cannot apply its relay log (${error})`,
+      remedy: 'Correct the applier error, or run the command again to get a new failover plan.',
+    };
   }
   return {
     kind: 'elected',
