@@ -5,6 +5,7 @@ import { planGtidRepair, repairing, withIntegrityRepairs } from './integrity.ts'
 import { planCopy } from './last-copy.ts';
 import {
   answering,
+  hasAppliedAll,
   isLastCopy,
   type AnsweringMember,
   type ClusterObservation,
@@ -100,12 +101,17 @@ function withoutData({ members, initialised }: ClusterObservation): Decision {
 }
 
 /** Only older data is left. To go on with it would silently drop what was acknowledged since. */
-const withOldData = ({ lastEpoch }: ClusterObservation, epoch: number): Decision => ({
-  kind: 'refuse',
-  situation: 'emptied',
-  reason: `the data of epoch ${lastEpoch} is lost, and only older data of epoch ${epoch} remains`,
-  remedy: `Restore the newer data directory. If it is permanently lost, run ${ACCEPT_LOSS}.`,
-});
+function withOldData({ members, lastEpoch }: ClusterObservation, epoch: number): Decision {
+  const behind = answering(members).filter(({ status }) => !hasAppliedAll(status));
+  const names = behind.map(({ name }) => name).join(' or ');
+  const fate = names === '' ? 'is lost' : `is lost or unapplied in the relay log of ${names}`;
+  return {
+    kind: 'refuse',
+    situation: 'emptied',
+    reason: `the data of epoch ${lastEpoch} ${fate}, and only older data of epoch ${epoch} remains`,
+    remedy: `Restore the newer data directory. If it is permanently lost, run ${ACCEPT_LOSS}.`,
+  };
+}
 
 /** The last primary answers. */
 function whenAnswering(observation: ClusterObservation, primary: AnsweringMember): Decision {

@@ -6,11 +6,16 @@ import { type Transaction, describe } from './transaction.ts';
 /** An applier that is told to stop waits this long for the rest of a transaction, ms (9.7.4). */
 const INCOMPLETE_MS = 60_000;
 
+/** Whether the applier fails at this transaction, whatever it applies first. */
+export const isRejected = ({ key }: Transaction, disk: Disk): boolean =>
+  disk.isBroken || (key !== undefined && disk.keys.has(key));
+
 /** Why a transaction cannot be applied to this data; undefined when it can. */
-function obstacleTo({ kind, key }: Transaction, disk: Disk): string | undefined {
-  if (disk.isBroken) return 'the applier is broken';
-  if (key !== undefined && disk.keys.has(key)) return 'Duplicate entry';
-  if (kind === 'schema') return disk.hasLeftovers ? 'Schema directory already exists' : undefined;
+function obstacleTo(transaction: Transaction, disk: Disk): string | undefined {
+  if (isRejected(transaction, disk))
+    return disk.isBroken ? 'the applier is broken' : 'Duplicate entry';
+  if (transaction.kind === 'schema')
+    return disk.hasLeftovers ? 'Schema directory already exists' : undefined;
   return disk.hasTable ? undefined : "Table doesn't exist";
 }
 

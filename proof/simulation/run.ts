@@ -2,6 +2,7 @@ import { isSameLineage } from '../../common/lineage.ts';
 import { quorum } from '../../common/members.ts';
 import { errantPromiserOf } from '../../operator/mysql/status.ts';
 import { Random } from '../random.ts';
+import { isRejected } from './applier.ts';
 import { Clients } from './clients.ts';
 import { type Disk, lateWrite } from './disk.ts';
 import { Faults } from './faults.ts';
@@ -217,9 +218,11 @@ export class Simulation {
       isSameLineage(promise?.user ?? '', uuid) ||
       (promise?.user === errantPromiserOf(uuid) &&
         members.some(({ disk }) => disk.uuid === row?.serverUuid));
+    const cannotApply = (disk: Disk): boolean =>
+      disk.relay.some((one) => !disk.content.has(one) && isRejected(one, disk));
     const counting = members.filter(
       ({ disk, isForgetful }) =>
-        hasPromised(disk) && !isForgetful && !(disk.isBroken && !disk.relay.every(applied)),
+        hasPromised(disk) && !isForgetful && !(cannotApply(disk) && !disk.relay.every(applied)),
     );
     return (
       this.#losesDisks &&

@@ -33,6 +33,28 @@ test('two-broken-appliers heals without an administrator at the times of seed 50
   assert.deepEqual([schedule.seed, violation, refused], [5_055_195, undefined, false]);
 });
 
+test('waits for an administrator when only the relay log of an errant member has the last writes', async () => {
+  const faults = [
+    fault(3952, 'isolate', 0, 1404),
+    fault(8000, 'kill', 1, 155),
+    fault(8660, 'lose-disk', 2, 98),
+  ];
+  const load = { writers: 1, pauseMs: 408, retries: true };
+  const schedule = scheduleOf(faults, {
+    seed: 87_444,
+    operators: 2,
+    lease: true,
+    load,
+    rewind: 'unsupported',
+  });
+  const lines: string[] = [];
+  const { violation, refused } = await outside(() =>
+    run(schedule, (_, __, what) => lines.push(what)),
+  );
+  assert.deepEqual([violation, refused], [undefined, true]);
+  assert.match(lines.join(), /epoch 3 is lost or unapplied in the relay log of mysql-0/);
+});
+
 test('a failover that comes first does what a person asked for: no second one follows', async () => {
   const opened: string[] = [];
   const faults = [fault(5000, 'freeze', 'primary', 6000), fault(5800, 'switchover', 'primary', 1)];
