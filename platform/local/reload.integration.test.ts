@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { whyNotHealthy } from '../../maintenance/health.ts';
 import { startLoad } from '../../service/testing/load.ts';
 import { temporaryDirectory } from '../../testing/directory.ts';
 import { TestStack } from '../../testing/stack.ts';
@@ -107,6 +108,24 @@ test('nginx is reloaded in place', async () => {
     readFileSync(join(data, 'nginx-1/nginx.conf'), 'utf8'),
     /proxy_cache_valid 200 3599s;/,
   );
+  assert.deepEqual(await pids(), running);
+});
+
+test('flow control can be changed while a replica lags', async () => {
+  const running = await pids();
+  {
+    using replica = await stack.connect(
+      (await stack.primary()) === 'mysql-0' ? 'mysql-1' : 'mysql-0',
+    );
+    await replica.query('LOCK TABLES holdfast.property READ');
+    await stack.query('DELETE FROM holdfast.property ORDER BY id LIMIT 1');
+    await stack.until('replication lag', ({ operator }) =>
+      (operator?.members ?? []).some(({ lagSeconds }) => (lagSeconds ?? 0) > 3),
+    );
+    const { stdout, stderr } = await holdfast('reload', '--set', 'gateway.flowControlSeconds=1');
+    assert.match(stdout, /updating gateway-0\nupdating gateway-1\nReloaded/, stderr);
+  }
+  await stack.until('the end of the lag', ({ operator }) => whyNotHealthy(operator) === undefined);
   assert.deepEqual(await pids(), running);
 });
 

@@ -39,9 +39,12 @@ const SWITCHOVER_ATTEMPTS = 3;
 /** For nginx and the MySQL clients to notice that a process is back. */
 const SETTLE_MS = 1000;
 
+/** A gateway takes new settings without a restart, and flow control may be what MySQL needs. */
+const needsHealthyMysql = (kind: ProcessKind): boolean => kind !== 'gateway';
+
 const isHealthy = ({ operator, processes }: StackStatus, kind: ProcessKind): boolean =>
-  (whyNotHealthy(operator) ?? whyNotRunning(processes.filter((one) => one.kind === kind))) ===
-  undefined;
+  (!needsHealthyMysql(kind) || whyNotHealthy(operator) === undefined) &&
+  whyNotRunning(processes.filter((one) => one.kind === kind)) === undefined;
 
 /**
  * Applies new specs to a running stack, one process at a time. The primary is restarted after the
@@ -78,7 +81,9 @@ async function nextOf(
 ): Promise<ProcessSpec> {
   const [first] = pending;
   if (first === undefined) throw new RangeError('No process is pending.');
-  const step = nextRestart(pending, await rollout.status());
+  const status = await rollout.status();
+  if (!needsHealthyMysql(first.kind) && isHealthy(status, first.kind)) return first;
+  const step = nextRestart(pending, status);
   if (step?.kind === 'restart') return step.unit;
   if (step?.kind !== 'switch over') {
     throw new Problem(
