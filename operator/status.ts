@@ -120,7 +120,7 @@ function evidenceOf(
   const evidence = [describeContact(contact)];
   const error = (text: string): string => (text === '' ? '' : `: ${text}`);
   // A primary's receiver is off, and its last error is from before the promotion.
-  if (status !== undefined && status.receiver.host !== '' && name !== primary?.name) {
+  if (status?.source === false && status.receiver.host !== '' && name !== primary?.name) {
     evidence.push(`receiver ${status.receiver.state}${error(status.receiver.error)}`);
   }
   if (status !== undefined && status.applier.error !== '') {

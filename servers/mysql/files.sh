@@ -193,7 +193,7 @@ drop_old_binlogs() {
     [ "$history" = "$kept/$(server_uuid)" ] || rm -f "$history"/purged.*
     rmdir "$history" 2>/dev/null
   done
-  [ $files -eq 0 ] || say "retains $files binary logs of replaced data ($bytes bytes) for one week"
+  [ $files -eq 0 ] || say "retains binary logs from before a rewind or re-seed for one week (files: $files, bytes: $bytes)"
 }
 
 # The second one is for macOS.

@@ -102,7 +102,7 @@ for (const shell of SHELLS) {
         run(`date() { echo ${time}; }; keep_binlogs ${UUID}`);
       assert.equal(
         keepAt(now + 6 * DAY_S),
-        'retains 1 binary logs of replaced data (3 bytes) for one week',
+        'retains binary logs from before a rewind or re-seed for one week (files: 1, bytes: 3)',
       );
       assert.equal(keepAt(now + 8 * DAY_S), '');
       assert.deepEqual(readdirSync(join(volume, 'binlogs-kept')), []);

@@ -172,7 +172,7 @@ test('a CLONE gives a new server_uuid, and the old binlogs are kept', LIMIT, asy
     readFileSync(join(replica.folder.binlogsKept, before, name), 'latin1'),
   );
   assert.ok(kept.some((content) => content.includes('an errant transaction')));
-  assert.match(replica.prepared.events.join(), /retains \d binary logs of replaced data/);
+  assert.match(replica.prepared.events.join(), /retains binary logs .*files: \d/);
 
   const after = await uuid(replica);
   await replica.stop();
