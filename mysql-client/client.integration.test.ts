@@ -279,6 +279,24 @@ test('nothing is confirmed that no replica has, no refusal either', LIMIT, async
     assert.equal(call.status === 'rejected' && (call.reason as Error).name, 'TimeoutError');
 });
 
+test('an aborted write keeps its connection, and a queued one is not sent', LIMIT, async (t) => {
+  const client = clientOf(members, { poolSize: 1 });
+  t.after(() => client.close());
+  const connection = async () =>
+    (await client.write(BOOK, ['probe'], { returning: { id: 'CONNECTION_ID()' } })).result;
+  const first = await connection();
+  await primary.query("DO GET_LOCK('gate', 0)");
+  const caller = new AbortController();
+  const blocked = "INSERT INTO booking (guest) VALUES (GET_LOCK('gate', 30))";
+  const calls = [client.write(blocked, [], caller), client.write(BOOK, ['queued'], caller)];
+  const waiting = "SELECT COUNT(*) FROM information_schema.processlist WHERE state = 'User lock'";
+  await waitFor('the blocked write', async () => (await value(primary, waiting)) === 1);
+  caller.abort(new Error('gone'));
+  await Promise.all(calls.map((call) => assert.rejects(call, /gone/)));
+  await primary.query("DO RELEASE_LOCK('gate')");
+  assert.deepEqual([await connection(), await guests('queued')], [first, 0]);
+});
+
 test('a call that was repeated in vain says why', LIMIT, async () => {
   const warnings: string[] = [];
   const log = { ...SILENT, warn: (_fields: object, text: string) => void warnings.push(text) };

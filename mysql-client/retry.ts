@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { between, systemClock } from './async.ts';
+import { between, systemClock, unlessAborted } from './async.ts';
 import { type Session, statementDeadline } from './connections.ts';
 import { type Failure, KeyReused, Superseded, Unconfirmed, classify, isRefusal } from './errors.ts';
 import { type Log, warnOfMissing } from './log.ts';
@@ -133,11 +133,21 @@ export class Writer {
 
   /**
    * Sends one packet that ends with {@link commitOnce}. A connection without a commit is closed.
+   * It is kept if only the caller gives up: closing it cannot recall the packet, and on a busy
+   * server the next login would make the retry time out too.
    */
-  commit(attempt: Attempt, sql: string, values: readonly unknown[]): Promise<Commit> {
-    return this.onPrimary(attempt, async (session) =>
-      readCommit(await session.send(sql, values), attempt.primary),
+  async commit(
+    { primary, signal }: Attempt,
+    sql: string,
+    values: readonly unknown[],
+  ): Promise<Commit> {
+    signal?.throwIfAborted();
+    const sent = this.onPrimary({ primary }, async (session) =>
+      signal?.aborted ? undefined : readCommit(await session.send(sql, values), primary),
     );
+    const commit = await (signal === undefined ? sent : unlessAborted(sent, signal));
+    if (commit === undefined) throw signal?.reason;
+    return commit;
   }
 
   /**

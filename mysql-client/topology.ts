@@ -40,6 +40,7 @@ export interface Topology {
   /**
    * Polls all members immediately, and more often for two seconds.
    * - `slow`: a statement on the primary hangs. It remains the primary until another is found.
+   *   Ignored while its polls are slow too, since more polls would worsen a shortage of CPU.
    * - `failed`: it refused a statement or closed the connection. It counts as the primary again
    *   only after a successful poll.
    */
@@ -185,7 +186,7 @@ export class WatchedTopology implements Topology {
     if (symptom === 'failed') {
       watch.doubtedAt = now();
       this.#lost(watch);
-    } else if (now() >= this.#slowUntil) {
+    } else if (now() >= this.#slowUntil && watch.latency.graceMs === 0) {
       this.#slowUntil = now() + PACE.suspicion;
       this.#wakeAll();
     }
