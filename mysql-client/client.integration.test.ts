@@ -341,6 +341,10 @@ test('kill -9 of the primary under load: each write is there once', LIMIT, async
     await waitFor('some writes', () => done.length > before + 150);
   };
   await more();
+  // Only the third member acknowledges the last commits.
+  using successor = await candidate.connect('operator');
+  await successor.query("STOP REPLICA IO_THREAD FOR CHANNEL ''");
+  await more();
   await old.kill('SIGKILL');
   await promote(candidate, [third], 2);
   await more();

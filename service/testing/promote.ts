@@ -1,3 +1,4 @@
+import { contains } from '../../common/gtid.ts';
 import type { MemberAddress } from '../../common/members.ts';
 import { USERS } from '../../common/names.ts';
 import { controlOf } from '../../operator/act/context.ts';
@@ -14,7 +15,8 @@ import { waitFor } from '../../testing/wait.ts';
 /**
  * Makes a member the primary with the operator's own steps, but no operator: fence, apply, epoch
  * row acknowledged, then clients.
- * @param to the member that is promoted
+ * @param to the member that is promoted. Since there is no election, it first fetches the commits
+ *   that only a follower has received, and may have acknowledged
  * @param followers the other members that still serve
  * @param mayOpen settles when clients may get in; at once when it is left out
  */
@@ -47,7 +49,16 @@ export async function promote(
   };
   try {
     await context.locks.force();
-    const [first, others] = await Promise.all([fence(to), Promise.all(followers.map(fence))]);
+    const others = await Promise.all(followers.map(fence));
+    let first = await fence(to);
+    for (const { name, status } of others) {
+      const control = controlOf(context, to.name);
+      const hasAll = async () => contains((await control.status()).executed, status.received);
+      if (await hasAll()) continue;
+      await control.follow(controlOf(context, name).address, first.status);
+      await waitFor(`the commits of ${name}`, hasAll);
+      first = await fence(to);
+    }
     await makePrimary(context, { ...first, epoch, followers: others, acknowledgements: 1 });
     await Promise.all(context.followings.values());
   } finally {
