@@ -1,5 +1,6 @@
 import { FIELDS } from './fields.ts';
 import type { Platform, Violation } from './kinds.ts';
+import { MYSQLD_MIB } from './memory.ts';
 import { undoesBinlogCompatibility } from './mysql-options.ts';
 import { mebibytes } from './quantity.ts';
 import { PORT_SPAN, type Settings } from './schema.ts';
@@ -13,9 +14,7 @@ import { storageViolations } from './sections/storage.ts';
 import { virtualIpViolations } from './sections/virtual-ip.ts';
 import { valueAt } from './tree.ts';
 
-/** Memory of mysqld in addition to its buffer pool, MiB: 293 when idle, plus 300 connections. */
-const MYSQLD_MIB = 450;
-/** What `mysql.performanceSchema: full` adds to that, MiB. */
+/** What `mysql.performanceSchema: full` adds to mysqld's memory, MiB. */
 const INSTRUMENTATION_MIB = 300;
 /** Memory of Redis in addition to its data, MiB: buffers, and the fork of a full resynchronization. */
 const REDIS_MIB = 64;

@@ -74,7 +74,8 @@ const mysql = section({
   }),
   shards,
   bufferPoolMiB: integer(128, [32, MAX_MIB], {
-    description: 'Size of the InnoDB buffer pool, MiB.',
+    description:
+      'Size of the InnoDB buffer pool, MiB. On Kubernetes, the default grows to about half of `mysql.resources.memory`.',
     localDefault: 96,
   }),
   burstMemoryMiB: integer(3328, [64, MAX_MIB], {

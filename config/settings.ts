@@ -3,6 +3,7 @@ import { DEPRECATED_SETTINGS } from './deprecated.ts';
 import { ConfigError } from './environment.ts';
 import { appliesTo, defaultOf, fieldAt, FIELDS, MYSQL_CONFIG, type Field } from './fields.ts';
 import type { Node, Platform } from './kinds.ts';
+import { bufferPoolFor } from './memory.ts';
 import { canonicalOption, whyRefused } from './mysql-options.ts';
 import { violations } from './rules.ts';
 import type { Settings } from './schema.ts';
@@ -150,6 +151,13 @@ class Merger {
   }
 }
 
+function deriveBufferPool(given: Map<string, Effective>): void {
+  const [path, source] = ['mysql.bufferPoolMiB', 'mysql.resources.memory'];
+  const memory = given.get(source)?.value;
+  if (typeof memory === 'string' && !given.has(path))
+    given.set(path, { value: bufferPoolFor(memory), source });
+}
+
 /**
  * Merges layers over the defaults, and validates the result.
  * @param layers later ones override earlier ones
@@ -160,6 +168,7 @@ export function resolveSettings(layers: readonly Layer[], platform: Platform): R
   for (const layer of layers) merger.add(layer);
   const { given, problems, warnings } = merger;
   if (problems.size > 0) throw new ConfigError([...problems.values()]);
+  if (platform === 'kubernetes') deriveBufferPool(given);
   const tree: Tree = {};
   const effective = new Map<string, Effective>();
   for (const field of FIELDS) {

@@ -21,6 +21,7 @@ import {
 } from '../../common/kubernetes.ts';
 import { USERS } from '../../common/names.ts';
 import { ROOT } from '../../common/paths.ts';
+import { mebibytes } from '../../config/quantity.ts';
 import type { Settings } from '../../config/settings.ts';
 import { accountStatements, NO_ACCOUNTS, type Account } from '../../servers/mysql/accounts.ts';
 import { renderOptions } from '../../servers/mysql/options.ts';
@@ -95,6 +96,9 @@ const SLOW_LOG = '/tmp/slow.log';
 const sharedOf = ({ mysql, web }: Settings): string =>
   sharedSettings({
     ...mysql,
+    memoryMiB: mebibytes(mysql.resources.memory),
+    // Not the expanded size, since an expansion can fail.
+    volumeMiB: mebibytes(mysql.storage.size),
     members: COUNTS.mysql,
     webProcesses: web.replicas,
     slowLog: { file: SLOW_LOG, thresholdMs: mysql.slowQueryMs },

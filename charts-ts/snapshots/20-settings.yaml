@@ -22,6 +22,15 @@ data:
     rpl_semi_sync_source_wait_for_replica_count = 1
     sync_relay_log = 1
     innodb_buffer_pool_size = 128M
+    innodb_redo_log_capacity = 64M
+    innodb_log_buffer_size = 8M
+    temptable_max_ram = 16M
+    table_open_cache = 400
+    table_definition_cache = 400
+    innodb_read_io_threads = 2
+    innodb_write_io_threads = 2
+    innodb_page_cleaners = 1
+    innodb_purge_threads = 1
 
     # An acknowledged commit is on disk here, and in the relay logs of wait_for_replica_count replicas.
     gtid_mode = ON
@@ -91,21 +100,12 @@ data:
 
     max_connections = 300
     thread_cache_size = 32
-    table_open_cache = 400
-    table_definition_cache = 400
     table_open_cache_instances = 4
-    innodb_log_buffer_size = 8M
-    innodb_redo_log_capacity = 64M
     # The kernel allows few requests on a machine (fs.aio-max-nr): a third stack would not start.
     innodb_use_native_aio = OFF
-    innodb_read_io_threads = 2
-    innodb_write_io_threads = 2
-    innodb_page_cleaners = 1
-    innodb_purge_threads = 1
     innodb_buffer_pool_dump_at_shutdown = OFF
     innodb_buffer_pool_load_at_startup = OFF
     key_buffer_size = 1M
-    temptable_max_ram = 16M
     # When no worker is free, the applier's coordinator yields again and again instead of sleeping.
     # With 4 workers that took half a core on each replica, and more than half of the write rate; 16
     # cost no more than 32. Each worker takes 9 MiB, for a queue whose length is fixed (9.7.4).

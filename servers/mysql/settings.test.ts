@@ -55,7 +55,7 @@ test('a member has TLS where it has a certificate, and nowhere else', () => {
 });
 
 test('mysql.config may override only these of the options that holdfast sets', () => {
-  const names = Object.keys(options({}, 0));
+  const names = Object.keys(options({}, 0)).toSorted();
   assert.deepEqual(
     names.filter(
       (name) => whyRefused(name, '+00:00') === undefined && !name.includes('performance_schema_'),
@@ -70,7 +70,9 @@ test('mysql.config may override only these of the options that holdfast sets', (
     innodb_use_native_aio innodb_read_io_threads innodb_write_io_threads innodb_page_cleaners
     innodb_purge_threads innodb_buffer_pool_dump_at_shutdown
     innodb_buffer_pool_load_at_startup key_buffer_size temptable_max_ram
-    replica_parallel_workers`.split(/\s+/),
+    replica_parallel_workers`
+      .split(/\s+/)
+      .toSorted(),
   );
 });
 

@@ -2,6 +2,7 @@ import type { CertificateFiles } from '../../common/certificate.ts';
 import { acknowledgements } from '../../common/members.ts';
 import { renderOptions, type UserOptions } from './options.ts';
 import { performanceSchemaOptions } from './performance-schema.ts';
+import { sizeOptions, type Resources } from './sizes.ts';
 
 /** The slow query log. Whatever starts mysqld limits the size of the file. */
 export interface SlowLog {
@@ -12,13 +13,11 @@ export interface SlowLog {
 }
 
 /** Settings that are the same on all members. */
-export interface SharedSettings {
+export interface SharedSettings extends Resources {
   /** How many members the whole cluster has. */
   readonly members: number;
   /** The configured number of Koa processes, for `max_connections`. Default: 2. */
   readonly webProcesses?: number;
-  /** InnoDB's cache of pages, MiB. */
-  readonly bufferPoolMiB?: number;
   /** Default: minimal. */
   readonly performanceSchema?: 'minimal' | 'full';
   /** `mysql.binlogCompatibility`. Default: false. */
@@ -146,21 +145,12 @@ const slowLogOptions = ({ file, thresholdMs }: SlowLog): string =>
 
 const SMALL = `
 thread_cache_size = 32
-table_open_cache = 400
-table_definition_cache = 400
 table_open_cache_instances = 4
-innodb_log_buffer_size = 8M
-innodb_redo_log_capacity = 64M
 # The kernel allows few requests on a machine (fs.aio-max-nr): a third stack would not start.
 innodb_use_native_aio = OFF
-innodb_read_io_threads = 2
-innodb_write_io_threads = 2
-innodb_page_cleaners = 1
-innodb_purge_threads = 1
 innodb_buffer_pool_dump_at_shutdown = OFF
 innodb_buffer_pool_load_at_startup = OFF
 key_buffer_size = 1M
-temptable_max_ram = 16M
 # When no worker is free, the applier's coordinator yields again and again instead of sleeping.
 # With 4 workers that took half a core on each replica, and more than half of the write rate; 16
 # cost no more than 32. Each worker takes 9 MiB, for a queue whose length is fixed (9.7.4).
@@ -170,11 +160,11 @@ replica_parallel_workers = 16`;
 export const sharedSettings = ({
   members,
   webProcesses = 2,
-  bufferPoolMiB = 96,
   performanceSchema = 'minimal',
   binlogCompatibility = false,
   slowLog,
   tls,
+  ...resources
 }: SharedSettings): string => `create_admin_listener_thread = ON
 pid_file = mysqld.pid
 plugin_load_add = semisync_source.so
@@ -182,7 +172,7 @@ plugin_load_add = semisync_replica.so
 plugin_load_add = mysql_clone.so
 rpl_semi_sync_source_wait_for_replica_count = ${acknowledgements(members)}
 sync_relay_log = 1
-innodb_buffer_pool_size = ${bufferPoolMiB}M
+${sizeOptions(resources)}
 ${DURABLE}${binlogCompatibility ? COMPATIBLE : COMPRESSED}
 ${REPLICABLE}
 ${CLOSED}${tls === undefined ? PLAIN : encrypted(tls)}

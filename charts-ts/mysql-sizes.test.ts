@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { resolveSettings, settingsFrom } from '../config/settings.ts';
+import { mysqlFiles } from './components/mysql.ts';
+
+const NAMES = [
+  'innodb_buffer_pool_size',
+  'innodb_redo_log_capacity',
+  'table_open_cache',
+  'temptable_max_ram',
+  'innodb_read_io_threads',
+];
+
+function sizes(memory, size, more = {}) {
+  const settings = settingsFrom([{ mysql: { resources: { memory }, storage: { size }, ...more } }]);
+  const file = mysqlFiles(settings)['my.cnf'];
+  return NAMES.map((name) => new RegExp(`^${name} = (.*)$`, 'm').exec(file)[1]).join(' ');
+}
+
+test("MySQL's sizes follow the memory of its pod", () => {
+  assert.equal(sizes('768Mi', '2Gi'), '128M 64M 400 16M 2');
+  assert.equal(sizes('8Gi', '100Gi'), '3840M 1024M 4096 256M 8');
+  assert.equal(sizes('64Gi', '1000Gi'), '32512M 4096M 16384 1024M 32');
+});
+
+test('the redo log stays small on a small volume', () => {
+  assert.equal(sizes('8Gi', '2Gi'), '3840M 64M 4096 256M 8');
+});
+
+test('caches use only the memory that a configured buffer pool leaves', () => {
+  assert.equal(sizes('8Gi', '100Gi', { bufferPoolMiB: 7700 }), '7700M 1024M 400 16M 8');
+});
+
+test('the default buffer pool always leaves room for full instrumentation', () => {
+  for (let memory = 878; memory < 1400; memory += 73)
+    assert.doesNotThrow(() => sizes(`${memory}Mi`, '2Gi', { performanceSchema: 'full' }));
+});
+
+test("a pod's memory does not size a local member", () => {
+  const layers = [{ source: 'file', values: { 'mysql.resources.memory': '64Gi' } }];
+  const pool = (platform) => resolveSettings(layers, platform).effective.get('mysql.bufferPoolMiB');
+  assert.deepEqual(pool('local'), { value: 96, source: 'default' });
+  assert.deepEqual(pool('kubernetes'), { value: 32_512, source: 'mysql.resources.memory' });
+});

@@ -1,0 +1,38 @@
+import { MYSQLD_MIB } from '../../config/memory.ts';
+
+/** What a member may use. */
+export interface Resources {
+  /** Default: 96. */
+  readonly bufferPoolMiB?: number;
+  /** Default: twice the buffer pool. */
+  readonly memoryMiB?: number;
+  /** Default: unlimited. */
+  readonly volumeMiB?: number;
+}
+
+/** Rounds down to a power of two, within a range. */
+const step = (value: number, least: number, most: number): number =>
+  value <= least ? least : Math.min(most, Math.max(least, 2 ** Math.floor(Math.log2(value))));
+
+/** The options that grow with a member's memory. `mysql.config` overrides them. */
+export function sizeOptions({
+  bufferPoolMiB = 96,
+  memoryMiB = 2 * bufferPoolMiB,
+  volumeMiB = Infinity,
+}: Resources): string {
+  const spareMiB = memoryMiB - bufferPoolMiB - MYSQLD_MIB;
+  const tables = step(2 * spareMiB, 400, 16_384);
+  const threads = (least: number, most: number): number => step(memoryMiB / 1024, least, most);
+  // The redo log always takes its whole capacity on disk, and a larger one slows crash recovery.
+  const redoMiB = step(Math.min(memoryMiB / 8, volumeMiB / 20), 64, 4096);
+  return `innodb_buffer_pool_size = ${bufferPoolMiB}M
+innodb_redo_log_capacity = ${redoMiB}M
+innodb_log_buffer_size = ${step(spareMiB / 32, 8, 64)}M
+temptable_max_ram = ${step(spareMiB / 8, 16, 1024)}M
+table_open_cache = ${tables}
+table_definition_cache = ${tables}
+innodb_read_io_threads = ${threads(2, 32)}
+innodb_write_io_threads = ${threads(2, 16)}
+innodb_page_cleaners = ${threads(1, 8)}
+innodb_purge_threads = ${threads(1, 4)}`;
+}
