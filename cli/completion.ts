@@ -25,6 +25,7 @@ const NAMES: Readonly<Record<string, (dataDir: string) => Promise<readonly strin
   measure: async () => ['stack', ...(await drills())],
   bench: async () => [
     'all',
+    'peers',
     ...(await import('../proof/bench/main.ts')).CASES.map(({ name }) => name),
   ],
   logs: async (dataDir) => (await import('../platform/local/commands/logs.ts')).logsOf(dataDir),

@@ -9,10 +9,11 @@ import { besideBaseline } from './cases/baseline.ts';
 import { batchFailover, batchFailoverUnthrottled } from './cases/batch-failover.ts';
 import { capacity, capacityOfShards } from './cases/capacity.ts';
 import { failover } from './cases/failover.ts';
+import { flowControlCost } from './cases/flow-control.ts';
 import { gatewayMemory } from './cases/gateway-memory.ts';
-import { flowControlCost, gatewayReadWrite, gatewaySelect } from './cases/gateway.ts';
 import { largeDatabase } from './cases/large-database.ts';
 import { connections, pageCached, pageRedis } from './cases/pages.ts';
+import { PEER_CASES } from './cases/peers.ts';
 import { deep, pageMysql } from './cases/reads.ts';
 import { recovery } from './cases/recovery.ts';
 import { shardDown } from './cases/shard-down.ts';
@@ -33,8 +34,6 @@ export const CASES: readonly Case[] = [
   post(256),
   mixed('on'),
   mixed('off'),
-  gatewaySelect,
-  gatewayReadWrite,
   gatewayMemory,
   flowControlCost,
   batchFailover,
@@ -47,6 +46,7 @@ export const CASES: readonly Case[] = [
   backup,
   largeDatabase,
   recovery,
+  ...PEER_CASES,
 ];
 
 export interface BenchOptions extends Pick<BenchContext, 'pairs' | 'seconds' | 'gigabytes'> {
@@ -63,17 +63,26 @@ export async function bench(options: BenchOptions, names: readonly string[]): Pr
     throw new UsageError('--keep records only the standard cases: omit --keep or --baseline.');
   }
   const all = baseline === undefined ? CASES : besideBaseline(baseline);
+  const suites = suitesOf(all);
   if (names.length === 0) {
-    list(all);
+    list([...all, ...[...suites].map(([name, parts]) => ({ name, says: parts.join(', ') }))]);
     return EXIT.ok;
   }
-  const cases = chosen(names, all, 'case');
+  const cases = chosen(
+    names.flatMap((name) => suites.get(name) ?? name),
+    all,
+    'case',
+  );
   const circumstances = options.keep ? circumstancesNow() : undefined;
   const signal = untilInterrupted('The measurement was interrupted.');
-  const testBed = await TestBed.create(signal, say);
+  let testBed = await TestBed.create(signal, say);
   const results: CaseResult[] = [];
   try {
-    for (const [index, { name, says, run }] of cases.entries()) {
+    for (const [index, { name, says, suite, run }] of cases.entries()) {
+      if (index > 0 && suite !== cases[index - 1]?.suite) {
+        await testBed.end();
+        testBed = await TestBed.create(signal, say);
+      }
       const tell = (text: string): void => say(`${index + 1} of ${cases.length}, ${name}: ${text}`);
       results.push(
         await run({ ...options, testBed, signal, say: tell }).then(
@@ -92,6 +101,14 @@ export async function bench(options: BenchOptions, names: readonly string[]): Pr
     await testBed.end();
   }
   return results.some(({ broken }) => broken !== undefined) ? EXIT.failed : EXIT.ok;
+}
+
+/** The names of the cases in each suite. */
+function suitesOf(cases: readonly Case[]): ReadonlyMap<string, readonly string[]> {
+  const suites = new Map<string, readonly string[]>();
+  for (const { name, suite } of cases)
+    if (suite !== undefined) suites.set(suite, [...(suites.get(suite) ?? []), name]);
+  return suites;
 }
 
 function report(results: readonly CaseResult[], { pairs, seconds }: BenchOptions): void {

@@ -24,6 +24,11 @@ export interface Row {
   /** The lowest and the highest of all runs. */
   readonly range: readonly [number, number];
   readonly p99Ms?: number;
+  /** CPU time of all server processes for each operation, and the proxy's part of it. */
+  readonly cpuUs?: number;
+  readonly proxyCpuUs?: number;
+  /** How long the replicas needed after a run to apply its backlog. */
+  readonly catchUpMs?: number;
   /** Requests that failed in all runs. */
   readonly failed?: number;
   readonly beside?: { readonly what: string; readonly value: number };
@@ -90,6 +95,11 @@ export function rowsOf({ name, rows, broken }: CaseResult): readonly (readonly s
   return rows.map((row, index) => [index === 0 ? name : '', ...cellsOf(row)]);
 }
 
+const costsOf = ({ cpuUs, proxyCpuUs, catchUpMs }: Row): string =>
+  (cpuUs === undefined ? '' : `, CPU ${figure(cpuUs)} µs`) +
+  (proxyCpuUs === undefined ? '' : ` (proxy ${figure(proxyCpuUs)})`) +
+  (catchUpMs === undefined ? '' : `, catch-up ${figure(catchUpMs)} ms`);
+
 function cellsOf(row: Row): readonly string[] {
   const {
     what,
@@ -104,6 +114,7 @@ function cellsOf(row: Row): readonly string[] {
     `${what}: ${unit === 'count' ? Math.round(value) : `${figure(value)} ${unit}`}` +
     (lowest === highest ? '' : ` (${figure(lowest)} to ${figure(highest)})`) +
     (p99Ms === undefined ? '' : `, p99 ${figure(p99Ms)} ms`) +
+    costsOf(row) +
     (failed === 0 ? '' : `, ${failed} failed`);
   if (beside === undefined) return [measured, '', '', '', ''];
   const baseline = `${beside.what}: ${figure(beside.value)}`;

@@ -22,6 +22,8 @@ export interface BenchContext {
 /** Something whose cost is measured, and its limit. */
 export interface Case {
   readonly name: string;
+  /** A name that runs several cases. No servers of other cases run beside them. */
+  readonly suite?: string;
   /** What is compared with what. */
   readonly says: string;
   readonly run: (context: BenchContext) => Promise<readonly Row[]>;
@@ -59,23 +61,36 @@ const warmUpFor = (seconds: number): number => Math.min(8, 2 * seconds);
 /** The results of each subject, one for each round. */
 type Results<C> = { readonly [K in keyof C]: readonly LoadResult[] };
 
-/** Loads each subject once in every round. Every other round has the reverse order. */
+/**
+ * Measures each subject once in every round. Every other round has the reverse order.
+ * @returns the results of each subject
+ */
+export async function inRounds<S extends { readonly what: string }, R>(
+  subjects: readonly S[],
+  { pairs, say }: Pick<BenchContext, 'pairs' | 'say'>,
+  measure: (subject: S) => Promise<R>,
+): Promise<readonly (readonly R[])[]> {
+  const all = subjects.map((subject) => ({ subject, results: [] as R[] }));
+  for (let round = 1; round <= pairs; round += 1) {
+    for (const { subject, results } of round % 2 === 1 ? all : all.toReversed()) {
+      say(`${subject.what}: run ${round} of ${pairs}`);
+      results.push(await measure(subject));
+    }
+  }
+  return all.map(({ results }) => results);
+}
+
+/** Warms the subjects up, and loads them {@link inRounds}. */
 export async function alternate<const C extends readonly Subject[]>(
   subjects: C,
   { pairs, seconds, signal, say }: Omit<BenchContext, 'testBed' | 'gigabytes'>,
 ): Promise<Results<C>> {
-  const all = subjects.map((subject) => ({ ...subject, results: [] as LoadResult[] }));
-  for (const { what, run } of all.filter(({ isWarm }) => isWarm !== true)) {
+  for (const { what, run } of subjects.filter(({ isWarm }) => isWarm !== true)) {
     say(`${what}: warming up`);
     await run(warmUpFor(seconds), signal);
   }
-  for (let round = 1; round <= pairs; round += 1) {
-    for (const { what, run, results } of round % 2 === 1 ? all : all.toReversed()) {
-      say(`${what}: run ${round} of ${pairs}`);
-      results.push(await run(seconds, signal));
-    }
-  }
-  return all.map(({ results }) => results) as unknown as Results<C>;
+  const results = await inRounds(subjects, { pairs, say }, ({ run }) => run(seconds, signal));
+  return results as unknown as Results<C>;
 }
 
 const rates = (results: readonly LoadResult[]): readonly number[] =>

@@ -48,9 +48,11 @@ export function unpackedProgram(root: string, name: string, version: string): Pr
   const libraries = ['lib', 'usr/lib'].flatMap((folder) => libraryFolders(join(root, folder)));
   const loader = libraries.flatMap(loadersIn)[0];
   if (file === undefined || loader === undefined) return undefined;
+  const isRouter = name.startsWith('mysqlrouter');
+  if (isRouter) libraries.push(join(root, 'usr/lib/mysql-router'));
   const command = [loader, '--library-path', libraries.join(':'), '--argv0', file, file];
   const env = name === 'sysbench' ? sysbenchPaths(root, libraries) : {};
-  return { version, command, extraArgs: pathArgs(root, name), env };
+  return { version, command, extraArgs: isRouter ? [] : pathArgs(root, name), env };
 }
 
 /** Where sysbench finds its workload scripts, and its MySQL driver the authentication plugins. */

@@ -25,6 +25,8 @@ export const NAMES = {
   nftables: ['nft'],
   iproute2: ['ip'],
   prometheus: ['prometheus', 'promtool'],
+  haproxy: ['haproxy'],
+  'mysql-router': ['mysqlrouter', 'mysqlrouter_keyring'],
 } as const;
 
 /** The programs of a product on PATH or in the cache directory. Nothing is downloaded. */

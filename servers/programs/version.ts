@@ -2,7 +2,8 @@ import { run, RunError, type Program } from '../../common/run.ts';
 
 /**
  * A project whose programs are needed. restic is for backups; wrk and sysbench generate load;
- * keepalived, nftables and iproute2 are for the virtual IP; Prometheus tests the alerts.
+ * keepalived, nftables and iproute2 are for the virtual IP; Prometheus tests the alerts;
+ * benchmarks compare the gateway with HAProxy and MySQL Router.
  */
 export type Product =
   | 'mysql'
@@ -14,7 +15,9 @@ export type Product =
   | 'keepalived'
   | 'nftables'
   | 'iproute2'
-  | 'prometheus';
+  | 'prometheus'
+  | 'haproxy'
+  | 'mysql-router';
 
 /** The oldest usable version of each: major and minor. */
 export const MINIMUM: Readonly<Record<Product, readonly [number, number]>> = {
@@ -30,6 +33,8 @@ export const MINIMUM: Readonly<Record<Product, readonly [number, number]>> = {
   nftables: [1, 0],
   iproute2: [5, 0],
   prometheus: [2, 42],
+  haproxy: [2, 4],
+  'mysql-router': [8, 4],
 };
 
 /** Names for messages. */
@@ -44,6 +49,8 @@ export const TITLE: Readonly<Record<Product, string>> = {
   nftables: 'nftables',
   iproute2: 'iproute2',
   prometheus: 'Prometheus',
+  haproxy: 'HAProxy',
+  'mysql-router': 'MySQL Router',
 };
 
 const ANSWERS: Readonly<Record<Product, RegExp>> = {
@@ -56,6 +63,8 @@ const ANSWERS: Readonly<Record<Product, RegExp>> = {
   keepalived: /^Keepalived v(\d+\.\d+\.\d+)/,
   nftables: /^nftables v(\d+\.\d+\.\d+)/,
   iproute2: /^ip utility, iproute2-(\d+\.\d+\.\d+)/,
+  haproxy: /^HAProxy version (\d+\.\d+\.\d+)/,
+  'mysql-router': /\bVer (\d+\.\d+\.\d+)/,
   prometheus: /^prom(?:etheus|tool), version (\d+\.\d+\.\d+)/,
 };
 
@@ -80,6 +89,8 @@ const VERSION: Readonly<Record<Product, string>> = {
   nftables: '--version',
   iproute2: '-V',
   prometheus: '--version',
+  haproxy: '-v',
+  'mysql-router': '--version',
 };
 
 /**

@@ -58,10 +58,13 @@ const PACKAGES: Readonly<Record<Product, readonly string[]>> = {
   nftables: ['^nftables$'],
   iproute2: ['^iproute2$'],
   prometheus: ['^prometheus$'],
+  haproxy: ['^haproxy$'],
+  'mysql-router': ['^mysql-router(-community)?$'],
 };
 
 /** Of all dependencies only programs, their data and libraries are needed. */
-const WANTED = /^(mysql|redis|nginx|restic|wrk|sysbench|keepalived|nftables|iproute2|prom|lib)/;
+const WANTED =
+  /^(mysql|redis|nginx|restic|wrk|sysbench|keepalived|nftables|iproute2|prom|haproxy|lib)/;
 const UNWANTED = /^lib(perl|pam|semanage|sepol|audit|debconf|db5|js-)|-perl$/;
 
 /** Whether packages can be fetched here: on Debian, Ubuntu and their derivatives. */
@@ -295,7 +298,7 @@ function machineSources(): readonly Source[] {
 
 /** MySQL is too old in nearly all releases, so that their lists need not be read for it. */
 const suitesFor = (product: Product, suites: readonly Suite[]): readonly Suite[] =>
-  product === 'mysql' ? suites.toReversed() : suites;
+  product.startsWith('mysql') ? suites.toReversed() : suites;
 
 interface Choice {
   readonly apt: Apt;

@@ -89,6 +89,27 @@ export const findSysbench = async (options: FetchOptions): Promise<Program> =>
   (await findAll(['sysbench'], options))('sysbench', 'sysbench');
 
 /**
+ * Finds HAProxy in the same way.
+ * @throws Problem that says how to install it
+ */
+export const findHaproxy = async (options: FetchOptions): Promise<Program> =>
+  (await findAll(['haproxy'], options))('haproxy', 'haproxy');
+
+/**
+ * Finds MySQL Router in the same way.
+ * @throws Problem that says how to install it
+ */
+export async function findRouter(
+  options: FetchOptions,
+): Promise<{ readonly router: Program; readonly keyring: Program }> {
+  const take = await findAll(['mysql-router'], options);
+  return {
+    router: take('mysql-router', 'mysqlrouter'),
+    keyring: take('mysql-router', 'mysqlrouter_keyring'),
+  };
+}
+
+/**
  * Finds Prometheus and promtool in the same way.
  * @throws Problem that says how to install them
  */

@@ -1,14 +1,12 @@
 import { randomUUID } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { membersText } from '../../../common/members.ts';
 import { LOOPBACK, USERS } from '../../../common/names.ts';
 import { programPath } from '../../../common/paths.ts';
 import { Problem } from '../../../common/problem.ts';
-import { run } from '../../../common/run.ts';
-import { membersFrom, portsFrom } from '../../../platform/local/stack/layout.ts';
+import { membersFrom } from '../../../platform/local/stack/layout.ts';
 import { GATEWAY_NODE_OPTIONS } from '../../../platform/local/stack/specs/programs.ts';
 import { freePorts } from '../../../testing/ports.ts';
+import { connectSql, type SqlSession } from '../../../testing/sql.ts';
 import { primaryOf } from '../../drills/stack/table.ts';
 import { stack } from './stack.ts';
 import type { TestBed } from './test-bed.ts';
@@ -18,9 +16,35 @@ import type { TestBed } from './test-bed.ts';
 /** The name of both the account and its database. */
 export const APPLICATION = 'bench';
 
+export interface Login {
+  readonly port: number;
+  readonly password: string;
+}
+
+export const connectApplication = ({ port, password }: Login): Promise<SqlSession> =>
+  connectSql({
+    host: LOOPBACK,
+    port,
+    user: APPLICATION,
+    password,
+    database: APPLICATION,
+    allowPublicKeyRetrieval: true,
+  });
+
+/** Logs in and out. That also fills the server's authentication cache, which sysbench needs. */
+export const logIn = async (login: Login): Promise<void> => (await connectApplication(login)).end();
+
+/** Creates the database and the account. @returns its password */
+export async function createApplication(root: SqlSession): Promise<string> {
+  const password = randomUUID();
+  await root.query(`CREATE DATABASE ${APPLICATION}`);
+  await root.query(`CREATE USER ${APPLICATION} IDENTIFIED BY ?`, [password]);
+  await root.query(`GRANT ALL ON ${APPLICATION}.* TO ${APPLICATION}`);
+  return password;
+}
+
 export interface Application {
   readonly password: string;
-  readonly primaryPort: number;
   readonly gatewayPort: number;
 }
 
@@ -31,41 +55,11 @@ export const application = (testBed: TestBed): Promise<Application> =>
     if (gateway === undefined)
       throw new Problem('This case needs the gateway: set gateway.replicas.');
     const primary = await primaryOf(running, testBed.signal);
-    const password = randomUUID();
     using root = await running.root(primary);
-    await root.query(`CREATE DATABASE ${APPLICATION}`);
-    await root.query(`CREATE USER ${APPLICATION} IDENTIFIED BY ?`, [password]);
-    await root.query(`GRANT ALL ON ${APPLICATION}.* TO ${APPLICATION}`);
+    const password = await createApplication(root);
     await root.query('SET GLOBAL max_connections = 2500');
-    const primaryPort = portsFrom(running.basePort).mysql(running.memberNames.indexOf(primary));
-    return { password, primaryPort, gatewayPort: gateway.port };
+    return { password, gatewayPort: gateway.port };
   });
-
-/** Starts HAProxy as a TCP proxy for one port. @returns its own port. @throws Problem */
-export async function startHaproxy(testBed: TestBed, target: number): Promise<number> {
-  await run(['haproxy', '-v']).catch((cause: unknown) => {
-    throw new Problem('haproxy is not on PATH. Install it with apt-get or brew.', { cause });
-  });
-  const [port = 0, healthPort] = await freePorts(2);
-  const file = join(testBed.directory('haproxy'), 'haproxy.cfg');
-  writeFileSync(
-    file,
-    `defaults
-      timeout connect 5s
-      timeout client 60s
-      timeout server 60s
-    listen mysql
-      mode tcp
-      bind ${LOOPBACK}:${port}
-      server primary ${LOOPBACK}:${target}
-    frontend health
-      mode http
-      bind ${LOOPBACK}:${healthPort}
-      monitor-uri /\n`,
-  );
-  await testBed.start('haproxy', ['haproxy', '-f', file], {}, `http://${LOOPBACK}:${healthPort}/`);
-  return port;
-}
 
 /** Starts another gateway with a port of its own, so that it gets all connections. */
 export async function startLoneGateway(

@@ -1,13 +1,20 @@
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { Problem } from '../../../common/problem.ts';
 import type { Program } from '../../../common/run.ts';
 import { until } from '../../../common/wait.ts';
+import type { FetchOptions } from '../../../platform/local/programs/fetch.ts';
 import { findPrograms, findWrk } from '../../../platform/local/programs/programs.ts';
 import { type Guardian, ServerProcess, startGuardian } from '../../../testing/process.ts';
 
 const START_MS = 30_000;
+
+const fetchOptions = (signal: AbortSignal, say: (text: string) => void): FetchOptions => ({
+  cacheDir: CACHE_DIR,
+  report: ({ text }) => say(text),
+  signal,
+});
 
 interface Found {
   readonly nginx: Program;
@@ -37,11 +44,7 @@ export class TestBed implements Found {
 
   /** Finds the programs, or fetches them. @throws Problem that says what to install */
   static async create(signal: AbortSignal, say: (text: string) => void): Promise<TestBed> {
-    const fetching = {
-      cacheDir: CACHE_DIR,
-      report: ({ text }: { readonly text: string }) => say(text),
-      signal,
-    };
+    const fetching = fetchOptions(signal, say);
     const { nginx } = await findPrograms(fetching);
     const wrk = await findWrk(fetching);
     if (wrk === undefined)
@@ -49,6 +52,11 @@ export class TestBed implements Found {
         'The load generator wrk is not on PATH. Install it, for example with brew install wrk.',
       );
     return new TestBed({ nginx, wrk }, signal, say);
+  }
+
+  /** Finds or fetches a program that only some cases need. */
+  find<T>(finder: (options: FetchOptions) => Promise<T>): Promise<T> {
+    return finder(fetchOptions(this.signal, this.say));
   }
 
   /** Servers that several cases use. They are started when they are first needed. */
@@ -65,23 +73,30 @@ export class TestBed implements Found {
     return directory;
   };
 
-  /** Starts a server, and waits until it responds at a URL. @returns its pid */
+  /**
+   * Starts a server, and waits until it responds.
+   * @param probe a URL, or a function that rejects until then
+   * @returns its pid
+   */
   async start(
     name: string,
     argv: readonly string[],
     env: Readonly<Record<string, string>>,
-    url: string,
+    probe: string | (() => Promise<void>),
   ): Promise<number> {
     this.signal.throwIfAborted();
-    const server = new ServerProcess(this.#guardian, join(this.#guardian.folder, `${name}.log`));
+    const log = join(this.#guardian.folder, `${name}.log`);
+    const server = new ServerProcess(this.#guardian, log);
     server.spawn(argv, env);
     const wait = { what: `A response from ${name}`, limitMs: START_MS, signal: this.signal };
     const answer = await until(wait, async () => {
       if (!server.running) return 'ended';
+      if (typeof probe !== 'string') return await probe().then(() => 'ok');
       const limit = AbortSignal.any([this.signal, AbortSignal.timeout(1000)]);
-      return (await fetch(url, { signal: limit })).ok ? 'ok' : null;
+      return (await fetch(probe, { signal: limit })).ok ? 'ok' : null;
     });
-    if (answer === 'ended') throw new Error(`${name} exited during startup.`);
+    if (answer === 'ended')
+      throw new Error(`${name} exited during startup:\n${readFileSync(log, 'utf8').slice(-2000)}`);
     return server.pid;
   }
 

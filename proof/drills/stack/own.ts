@@ -36,6 +36,8 @@ export interface Wishes {
   readonly shards?: number;
   /** For how many shards ports are reserved. Default: `shards`. */
   readonly maxShards?: number;
+  /** Environment variables that override its settings. */
+  readonly settings?: Readonly<Record<string, string>>;
 }
 
 interface Parts {
@@ -68,7 +70,7 @@ export class OwnStack implements Parts {
 
   /** Nothing runs yet. @param say gets each line that the stack prints */
   static async create(
-    { needs, cache, repository = '', shards = 1, maxShards = shards }: Wishes,
+    { needs, cache, repository = '', shards = 1, maxShards = shards, settings }: Wishes,
     say: (line: string) => void = () => undefined,
   ): Promise<OwnStack> {
     const dataDir = mkdtempSync(join(tmpdir(), 'holdfast-drill-'));
@@ -92,6 +94,7 @@ export class OwnStack implements Parts {
       ...(needs === 'virtual IP' && { HOLDFAST_EDGE_VIRTUAL_IP_ENABLED: 'true' }),
       ...(linkPort !== undefined && { [LINK_SETTING]: String(linkPort) }),
       ...(clocks !== null && { LD_PRELOAD: clocks.library }),
+      ...settings,
     };
     return new OwnStack(dataDir, { links, disks, clocks }, env, say);
   }

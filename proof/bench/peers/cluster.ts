@@ -1,0 +1,34 @@
+import type { SqlSession } from '../../../testing/sql.ts';
+
+/** What clients connect to. */
+export interface Endpoint {
+  readonly port: number;
+  /** The proxy's processes; none for a direct connection. */
+  readonly pids: readonly number[];
+}
+
+export interface Member {
+  readonly port: number;
+  readonly pid: number;
+  /** The caller ends the session. */
+  readonly root: () => Promise<SqlSession>;
+}
+
+/** A cluster's current processes. */
+export interface Topology {
+  readonly primary: Member;
+  readonly replicas: readonly Member[];
+  /** Where its applications connect. */
+  readonly endpoint: Endpoint;
+  /** All processes except the endpoint's. */
+  readonly pids: readonly number[];
+}
+
+/** A MySQL installation that has the application's account and database. */
+export interface Cluster {
+  readonly password: string;
+  /** Waits until all members serve, including one that was killed. */
+  readonly healthy: () => Promise<Topology>;
+}
+
+export const directTo = ({ primary }: Topology): Endpoint => ({ port: primary.port, pids: [] });

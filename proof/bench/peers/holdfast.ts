@@ -1,0 +1,71 @@
+import { join } from 'node:path';
+import { ROOT } from '../../../common/paths.ts';
+import { Problem } from '../../../common/problem.ts';
+import { portsFrom } from '../../../platform/local/stack/layout.ts';
+import { memberFolder } from '../../../servers/mysql/files.ts';
+import { OwnStack } from '../../drills/stack/own.ts';
+import type { Stack } from '../../drills/stack/stack.ts';
+import { createApplication } from '../servers/application.ts';
+import type { TestBed } from '../servers/test-bed.ts';
+import type { Cluster, Topology } from './cluster.ts';
+
+const HEALTHY_MS = 120_000;
+
+interface Holdfast extends Cluster {
+  /** The path of a member's my.cnf. */
+  readonly optionFile: string;
+}
+
+/**
+ * An installation without the web tier, and otherwise with default settings.
+ * @param checkout whose code runs
+ */
+export const holdfast = (
+  testBed: TestBed,
+  durability: 'synced' | 'received' = 'synced',
+  checkout: string = ROOT,
+): Promise<Holdfast> =>
+  testBed.part(`${durability} cluster of ${checkout}`, async () => {
+    testBed.say(`starting holdfast from ${checkout}, durability ${durability}`);
+    const settings = {
+      HOLDFAST_DATABASE_ONLY: 'true',
+      // Earlier releases lack the setting.
+      ...(checkout === ROOT && { HOLDFAST_MYSQL_DURABILITY: durability }),
+    };
+    const own = testBed.use(await OwnStack.create({ settings }));
+    const stack = await own.start(testBed.signal, checkout);
+    const healthy = async (): Promise<Topology> => {
+      await stack.waitForHealth(HEALTHY_MS, testBed.signal);
+      return await topologyOf(stack);
+    };
+    using root = await (await healthy()).primary.root();
+    const optionFile = memberFolder(join(stack.dataDir, 'mysql-0')).settings;
+    return { password: await createApplication(root), healthy, optionFile };
+  });
+
+async function topologyOf(stack: Stack): Promise<Topology> {
+  const { pid: supervisor, processes, operator, gateway } = await stack.status();
+  if (gateway === undefined)
+    throw new Problem('This case needs the gateway: set gateway.replicas.');
+  const running = processes.flatMap(({ name, kind, pid }) =>
+    pid === null ? [] : [{ name, kind, pid }],
+  );
+  const members = running
+    .filter(({ kind }) => kind === 'mysql')
+    .map(({ name, pid }) => ({
+      name,
+      pid,
+      port: portsFrom(stack.basePort).mysql(stack.memberNames.indexOf(name)),
+      root: () => stack.root(name),
+    }));
+  const primary = members.find(({ name }) => name === operator?.primary);
+  if (primary === undefined)
+    throw new Error('The cluster failed between two runs. Retry on an idle machine.');
+  const gateways = running.filter(({ kind }) => kind === 'gateway').map(({ pid }) => pid);
+  return {
+    primary,
+    replicas: members.filter((member) => member !== primary),
+    endpoint: { port: gateway.port, pids: gateways },
+    pids: [supervisor, ...running.map(({ pid }) => pid)].filter((pid) => !gateways.includes(pid)),
+  };
+}

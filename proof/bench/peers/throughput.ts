@@ -1,0 +1,118 @@
+import { median } from '../../../common/median.ts';
+import { cpuMsOf } from '../../../common/processes.ts';
+import { replicated } from '../large/fill.ts';
+import { resetTable, runWorkload, type SysbenchResult, type Workload } from '../load/sysbench.ts';
+import { type RatioGoal, type Row, rowOf } from '../results.ts';
+import { type BenchContext, inRounds } from '../rounds.ts';
+import { logIn } from '../servers/application.ts';
+import type { TestBed } from '../servers/test-bed.ts';
+import type { Cluster, Endpoint, Topology } from './cluster.ts';
+
+/** A cluster, and a way to reach it. */
+export interface Peer {
+  readonly what: string;
+  readonly cluster: Cluster;
+  /** Default: the cluster's own endpoint. */
+  readonly via?: (topology: Topology) => Endpoint;
+  /** The proxy runs on Node.js, and needs a longer warm-up until V8 has compiled it. */
+  readonly hasJit?: boolean;
+}
+
+interface Run extends SysbenchResult {
+  /** From the end of the load until all replicas had applied it. */
+  readonly catchUpMs: number;
+  /** For each operation, including the catch-up. */
+  readonly cpuUs: number;
+  readonly proxyCpuUs: number;
+}
+
+/** The runs of each peer, by its name. */
+export type Runs = ReadonlyMap<string, readonly Run[]>;
+
+/** Runs a workload on each peer in turn, starting from the same table. */
+export async function measure(
+  context: BenchContext,
+  peers: readonly Peer[],
+  workload: Workload,
+): Promise<Runs> {
+  const { testBed, seconds, say } = context;
+  const clusters = new Set(peers.map(({ cluster }) => cluster));
+  for (const { healthy, password } of clusters) {
+    const login = { port: (await healthy()).primary.port, password };
+    await logIn(login);
+    await resetTable(testBed, login);
+  }
+  for (const peer of peers) {
+    say(`${peer.what}: warming up`);
+    await runOnce(testBed, peer, workload, peer.hasJit === true ? Math.min(seconds, 4) : 1);
+  }
+  const runs = await inRounds(peers, context, (peer) => runOnce(testBed, peer, workload, seconds));
+  return new Map(peers.map(({ what }, index) => [what, runs[index] ?? []]));
+}
+
+/** @returns reads the microseconds of CPU time that the processes have used since this call */
+function cpuMeter(pids: readonly number[]): () => number {
+  const read = (): number => pids.reduce((sum, pid) => sum + cpuMsOf(pid), 0) * 1000;
+  const before = read();
+  return () => read() - before;
+}
+
+/** Returns once the replicas have caught up, so that a backlog never slows the next peer. */
+async function runOnce(
+  testBed: TestBed,
+  { cluster: { healthy, password }, via }: Peer,
+  workload: Workload,
+  seconds: number,
+): Promise<Run> {
+  const topology = await healthy();
+  const { port, pids } = via?.(topology) ?? topology.endpoint;
+  using sessions = new DisposableStack();
+  const primary = sessions.use(await topology.primary.root());
+  const replicas = [];
+  for (const { root } of topology.replicas) replicas.push(sessions.use(await root()));
+
+  const [cpu, proxyCpu] = [cpuMeter([...topology.pids, ...pids]), cpuMeter(pids)];
+  const result = await runWorkload(testBed, { port, password }, workload, seconds);
+  const endedAt = performance.now();
+  await replicated(primary, replicas);
+  return {
+    ...result,
+    catchUpMs: performance.now() - endedAt,
+    cpuUs: cpu() / result.operations,
+    proxyCpuUs: proxyCpu() / result.operations,
+  };
+}
+
+const valuesOf = (runs: Runs, what: string, of: (run: Run) => number): readonly number[] =>
+  (runs.get(what) ?? []).map(of);
+
+const rate = ({ perSecond }: Run): number => perSecond;
+
+/** A shorter wait is the time that the check itself takes. */
+const BACKLOG_MS = 50;
+
+/** A peer's throughput and its costs, beside another peer's throughput. */
+export function throughputRow(runs: Runs, what: string, beside?: string, target?: RatioGoal): Row {
+  const medianOf = (key: keyof Run): number => median(valuesOf(runs, what, (run) => run[key]));
+  const limit =
+    beside === undefined
+      ? undefined
+      : { what: beside, values: valuesOf(runs, beside, rate), ...(target && { target }) };
+  return {
+    ...rowOf(what, 'transactions/s', valuesOf(runs, what, rate), limit),
+    ...(medianOf('cpuUs') > 0 && { cpuUs: medianOf('cpuUs') }),
+    ...(medianOf('proxyCpuUs') > 0 && { proxyCpuUs: medianOf('proxyCpuUs') }),
+    ...(medianOf('catchUpMs') > BACKLOG_MS && { catchUpMs: medianOf('catchUpMs') }),
+  };
+}
+
+const appliedRate = ({ operations, perSecond, catchUpMs }: Run): number =>
+  operations / (operations / perSecond + catchUpMs / 1000);
+
+/** The same comparison with the catch-up counted as part of each run, so a backlog gains nothing. */
+export const appliedRow = (runs: Runs, what: string, beside: string, target: RatioGoal): Row =>
+  rowOf(`${what}, including catch-up`, 'transactions/s', valuesOf(runs, what, appliedRate), {
+    what: beside,
+    values: valuesOf(runs, beside, appliedRate),
+    target,
+  });
