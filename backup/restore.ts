@@ -280,8 +280,9 @@ function gapAt({ files, copy }: Plan, index: number): Problem {
 const EPOCHS_LEFT_OUT = 1000;
 const EPOCH_ROW = `REPLACE INTO ${EPOCH_TABLE}
   (id, epoch, member, server_uuid, promoted_at) VALUES (1, ?, ?, @@global.server_uuid, NOW(6))`;
-const PROMISE = `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_USER = ?
-  FOR CHANNEL '${EPOCH_CHANNEL}'`;
+/** Also clears the guarantor that the backup has copied from a replica. */
+const PROMISE = `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_USER = ?,
+  SOURCE_SSL_CRLPATH = '' FOR CHANNEL '${EPOCH_CHANNEL}'`;
 
 /** Gives the data to a new cluster: its passwords, and its first primary. */
 async function introduce(

@@ -1,4 +1,5 @@
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
+import { DURABILITIES } from '../common/durability.ts';
 import { decimal, does, MAX_SEED, path, paths, whole } from './arguments.ts';
 
 const MAX_COUNT = 1_000_000_000;
@@ -38,6 +39,11 @@ function addDrills(program: Command): void {
       decimal(1, 20),
     )
     .option('--minutes <n>', 'duration of the cpu-shortage drills (default: 10)', decimal(0.1, 60))
+    .addOption(
+      new Option('--durability <mode>', 'use the drills for this mysql.durability').choices(
+        DURABILITIES,
+      ),
+    )
     .option('--no-time-limits', 'check data, requests and recovery, but not how long they take')
     .option('--here', 'use the running installation instead of a temporary one')
     .action(does(async () => (await import('../proof/drills/main.ts')).drill));

@@ -11,10 +11,7 @@ export interface DeprecatedSetting {
 /** They are accepted, with a warning. */
 export const DEPRECATED_SETTINGS: ReadonlyMap<string, DeprecatedSetting> = new Map([
   ['mysql.members', { why: `there are always ${COUNTS.mysql} members`, only: COUNTS.mysql }],
-  [
-    'mysql.syncRelayLog',
-    { why: 'the relay log is always synced, so that acknowledged writes survive a power failure' },
-  ],
+  ['mysql.syncRelayLog', { why: 'the relay log is synced unless mysql.durability is received' }],
   ['redis.servers', { why: 'redis.replicas sets the number of servers', only: COUNTS.redis }],
   ['edge.hostPorts', { why: 'kind-config.yaml maps the host ports' }],
 ]);

@@ -1,4 +1,5 @@
 import { Type, type Static, type TString } from '@sinclair/typebox';
+import { DURABILITIES } from '../common/durability.ts';
 import { DEFAULT_NAMESPACE } from '../common/kubernetes.ts';
 import { parseTime } from '../common/time.ts';
 import {
@@ -89,6 +90,10 @@ const mysql = section({
   performanceSchema: choice('minimal', ['minimal', 'full'], {
     description:
       "`minimal`: only the instruments that holdfast reads. `full`: MySQL's default instrumentation, which needs more memory.",
+  }),
+  durability: choice('synced', DURABILITIES, {
+    description:
+      "What a replica has done with a write before it is acknowledged. `synced`: synced it to disk. `received`: only received it, which is faster, but loses the latest writes if that replica loses power and the primary's disk is lost too.",
   }),
   binlogCompatibility: flag(false, {
     description:

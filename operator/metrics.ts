@@ -124,6 +124,11 @@ function clusterGauges(registers: Registry[]): (snapshot: Snapshot) => void {
     'Transactions of the primary that the member has not applied',
     ['member'],
   );
+  const received = gauge(
+    'durability_received',
+    '1 if the member runs with mysql.durability: received',
+    ['member'],
+  );
   return ({ observation, leads, paused: isPaused, lastContactMs }) => {
     const serving = servingPrimary(observation.members);
     epoch.set(highestRow(observation.members)?.epoch ?? 0);
@@ -131,6 +136,7 @@ function clusterGauges(registers: Registry[]): (snapshot: Snapshot) => void {
     paused.set(Number(isPaused));
     for (const { name: member, status } of observation.members) {
       primary.set({ member }, Number(member === serving?.name));
+      received.set({ member }, Number(status?.durability === 'received'));
       contact.set({ member }, (lastContactMs.get(member) ?? 0) / 1000);
       if (status !== undefined && serving !== undefined) {
         missing.set({ member }, count(subtract(serving.status.executed, status.executed)));

@@ -4,6 +4,7 @@ import { highestRow } from './decide/epoch.ts';
 import { keylessTablesOf } from './decide/keyless.ts';
 import type { AnsweringMember, Contact, MemberObservation } from './decide/observation.ts';
 import { isFenced, isOpen, servingPrimary } from './decide/roles.ts';
+import { mayHaveForgotten } from './decide/witness.ts';
 import type { Diagnosis } from './diagnose/diagnosis.ts';
 import { errantOn } from './diagnose/errant.ts';
 import { expectedFailoverSeconds } from './diagnose/failover-time.ts';
@@ -73,7 +74,9 @@ function statusOfMember(
     role: roleOf(member, primary),
     epoch: status?.row?.epoch ?? 0,
     promised: status?.promise?.epoch ?? 0,
-    counts: status?.promise?.own === true && status.unsafe.length === 0,
+    counts:
+      status?.promise?.own === true && status.unsafe.length === 0 && !mayHaveForgotten(status),
+    durability: status?.durability ?? null,
     serverUuid: status?.serverUuid ?? null,
     version: status?.version ?? null,
     executed: status === undefined ? null : formatGtidSet(status.executed),
@@ -125,6 +128,9 @@ function evidenceOf(
   }
   if (status !== undefined && status.applier.error !== '') {
     evidence.push(`applier${error(status.applier.error)}`);
+  }
+  if (status !== undefined && mayHaveForgotten(status)) {
+    evidence.push(`may lack writes that it acknowledged, which ${status.guarantor} has`);
   }
   if (stalledMs > 0) evidence.push(`commits stalled for ${Math.round(stalledMs)} ms`);
   if (errantOn(member, primary).size > 0) {

@@ -1,3 +1,4 @@
+import type { Durability } from '../common/durability.ts';
 import type { KeylessTable } from './decide/inspection.ts';
 import type { Applying } from './diagnose/applying.ts';
 import type { MemberDiagnosis } from './diagnose/diagnosis.ts';
@@ -26,6 +27,8 @@ export interface MemberView {
   readonly promised?: number;
   /** Whether its acknowledgements count. */
   readonly counts?: boolean;
+  /** The `mysql.durability` that it runs with. Operators up to 0.3.0 send none. */
+  readonly durability?: Durability | null;
   readonly serverUuid?: string | null;
   /** Of its mysqld when it last answered, such as `9.7.4`. */
   readonly version?: string | null;

@@ -19,6 +19,7 @@ export function factsOfMember({ members }: OperatorView, name: string): readonly
     ['epoch', `${epoch ?? '–'}${isPromised ? `, fenced for ${promised}` : ''}`],
     ['GTID set', shown(executed)],
     ['lag', role === 'primary' ? 'none: it is the primary' : lag],
+    ...(member.durability ? [['durability', member.durability] as const] : []),
     ...(errant === undefined || errant === '' ? [] : [['errant GTIDs', shown(errant)] as const]),
     ...(member.markedErrant === true ? [['errant mark', 'set until it is repaired'] as const] : []),
     ...(member.applying ? [['applier', member.applying.text] as const] : []),

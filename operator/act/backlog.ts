@@ -25,7 +25,7 @@ export async function receiveBacklog(context: Context, transfer: Transfer): Prom
   const { member, primary } = transfer;
   const control = controlOf(context, member);
   const { backlog, status } = await measure(context, transfer);
-  if (backlog <= SMALL_BACKLOG) {
+  if (backlog <= SMALL_BACKLOG || status.skipsSyncs) {
     if (!status.acknowledges) await setAcknowledging(control, true, status);
     return;
   }

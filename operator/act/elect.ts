@@ -2,8 +2,10 @@ import { ACCEPT_LOSS, type Failover } from '../decide/decision.ts';
 import { chooseWinner } from '../decide/election.ts';
 import { followersOf, mayChangeSource } from '../decide/followers.ts';
 import { answering, type AnsweringMember } from '../decide/observation.ts';
+import { counts } from '../decide/quorum.ts';
 import { needsDemotion } from '../decide/roles.ts';
 import { planHandOver, seriesModel } from '../decide/series.ts';
+import { whyNoWitnesses } from '../decide/witness.ts';
 import { controlOf, RefusedError, type Context } from './context.ts';
 import { demote } from './demote.ts';
 import type { Fenced } from './fence.ts';
@@ -41,6 +43,7 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
   let { members } = fenced;
   let helpAt = began + SLOW_MS;
   for (;;) {
+    if (accept === undefined) requireWitnesses(context, members);
     const stuck = progress.stuck(clock.now());
     const election = chooseWinner(members, { prefer, model, accept, stuck });
     if (election.kind === 'refused') {
@@ -75,6 +78,12 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
     members = await lookAgain(context, [...members, ...returning.fenceReturning(members)]);
     progress.note(members, clock.now());
   }
+}
+
+/** @throws RefusedError when a guarantor was not fenced, or a member has restarted since step 2 */
+function requireWitnesses({ quorum }: Context, members: readonly AnsweringMember[]): void {
+  const doubt = whyNoWitnesses(members.filter(counts), quorum);
+  if (doubt !== undefined) throw new RefusedError(doubt.reason, doubt.remedy);
 }
 
 /**

@@ -4,6 +4,7 @@ import { compare } from '../decide/compare.ts';
 import { keepsRelayLog } from '../decide/followers.ts';
 import type { MemberStatus } from '../decide/observation.ts';
 import { needsDemotion } from '../decide/roles.ts';
+import { resumeSyncs } from '../mysql/durability.ts';
 import { receiveBacklog } from './backlog.ts';
 import { controlOf, settleEnough, type Context } from './context.ts';
 import { closeClients, demote } from './demote.ts';
@@ -32,6 +33,7 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
   const primary = { name, status, isOpen: opened.promise };
   const ready = followers.map((follower) => startFollowing(context, follower, primary));
   try {
+    if (status.guarantor !== undefined) await resumeSyncs(control);
     await control.becomeSource(acknowledgements, status);
     // A follower never acknowledges what it receives as a part of its backlog.
     if (!isForced)

@@ -21,6 +21,7 @@ import { postponeForOutsideCause } from './applier-error.ts';
 import { receiveBacklog } from './backlog.ts';
 import { controlOf, type Context, type Rejoining } from './context.ts';
 import { demote } from './demote.ts';
+import { catchUpTarget, enterMode } from './durability.ts';
 import { readPrimary } from './read-primary.ts';
 import {
   checkWipe,
@@ -291,13 +292,10 @@ const followWithoutRelayLog = (context: Context, { member, primary }: Rejoining)
   });
 
 /** Waits until the member has all that the primary had. Then it counts, and serves reads. */
-async function catchUp(
-  context: Context,
-  task: Reseeding,
-  { executed: target }: MemberStatus,
-): Promise<void> {
+async function catchUp(context: Context, task: Reseeding, source: MemberStatus): Promise<void> {
   const control = controlOf(context, task.member);
   await receiveBacklog(context, task);
+  const target = await catchUpTarget(context, task, source);
   const status = await waitFor(context, task, async () => {
     const now = await control.status();
     // Otherwise a login that is refused again would be repaired again and again, without backoff.
@@ -327,6 +325,7 @@ async function catchUp(
       status.serverUuid,
     );
   }
+  await enterMode(context, task);
   if (status.offline) await control.openAsReplica();
   await control.warmReplicationLogin();
 }

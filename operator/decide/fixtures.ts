@@ -51,6 +51,13 @@ const addressOf = (index: number): MemberObservation['address'] => ({
   port: 3000 + index,
 });
 
+const SYNCED = {
+  acknowledges: true,
+  durability: 'synced',
+  skipsSyncs: false,
+  guarantor: undefined,
+} as const;
+
 /** A good replica of mysql-0, or what the sketch says. */
 export function member(index: number, sketch: Sketch = {}): AnsweringMember {
   const {
@@ -88,7 +95,7 @@ export function member(index: number, sketch: Sketch = {}): AnsweringMember {
     purged: gtids(purged),
     hasOldTable: false,
     isMarkedErrant: false,
-    acknowledges: true,
+    ...SYNCED,
     awaitsAcknowledgement: false,
     disk: { binlogBytes: 0, syncs: 0 },
     row:

@@ -15,6 +15,7 @@ import {
   type MemberObservation,
 } from './observation.ts';
 import { counts } from './quorum.ts';
+import { mayHaveForgotten } from './witness.ts';
 
 /** What a failover with loss would do. A person must read it first. */
 export interface LossPlan {
@@ -51,7 +52,7 @@ export function planLoss(members: readonly MemberObservation[]): LossPlan | unde
   const away = members.filter(({ contact }) => contact.kind !== 'answers').map(({ name }) => name);
   const epoch = epochAfterLoss(members);
   const id = [epoch, member, identifyGtidSet(lost), away.join('+')].join('/');
-  return { member, epoch, lost, away, id, text: describe(best, lost, away) };
+  return { member, epoch, lost, away, id, text: describe(best, lost, away) + doubtOf(members) };
 }
 
 /** How a plan is carried out. */
@@ -78,6 +79,11 @@ const rankOf = (member: AnsweringMember): readonly number[] => [
 /** Compares the first numbers that differ. */
 const compareRanks = (a: readonly number[], b: readonly number[]): number =>
   a.map((value, index) => value - (b[index] ?? 0)).find((difference) => difference !== 0) ?? 0;
+
+const doubtOf = (members: readonly MemberObservation[]): string =>
+  answering(members).some(({ status }) => mayHaveForgotten(status))
+    ? ' Acknowledged writes that a restarted replica had not synced may be lost too, and cannot be listed.'
+    : '';
 
 function describe(
   { name, status }: AnsweringMember,

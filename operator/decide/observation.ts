@@ -1,3 +1,4 @@
+import type { Durability } from '../../common/durability.ts';
 import { contains, EMPTY_GTID_SET, union, type GtidSet } from '../../common/gtid.ts';
 import type { Endpoint } from '../../common/members.ts';
 import type { Inspection, UnloggedMark } from './inspection.ts';
@@ -90,6 +91,12 @@ export interface MemberStatus {
    * not be synced: see `act/backlog.ts`.
    */
   readonly acknowledges: boolean;
+  /** The `mysql.durability` with which mysqld was started. */
+  readonly durability: Durability;
+  /** It acknowledges before it has synced its relay log. A restart ends that. */
+  readonly skipsSyncs: boolean;
+  /** The member that has on disk all that this one acknowledged without syncs. Survives a restart. */
+  readonly guarantor: string | undefined;
   readonly receiver: Receiver;
   readonly applier: Applier;
   readonly row: EpochRow | undefined;

@@ -9,6 +9,7 @@ import {
   type AnsweringMember,
   type MemberObservation,
 } from './observation.ts';
+import { whyNoWitnesses, witnessesAmong } from './witness.ts';
 
 /**
  * Whether a member counts: its acknowledgements can be relied on. Its promise is its
@@ -43,9 +44,11 @@ export function mayFence(
 ): FenceVerdict {
   const needed = quorum(members.length);
   const there = answering(members);
+  const doubt = whyNoWitnesses(there.filter(counts), needed);
+  if (doubt !== undefined) return { kind: 'too-few', ...doubt };
   const others = there.filter(({ name }) => name !== openPrimary);
   const fence = others.map(({ name }) => name);
-  const counting = others.filter(counts);
+  const counting = witnessesAmong(others.filter(counts));
   const isPrimaryThere = there.some((member) => member.name === openPrimary && counts(member));
   const canTakeOver =
     counting.filter(canWin).length >= needed &&

@@ -9,6 +9,7 @@ import {
   type MemberObservation,
   type MemberStatus,
 } from './observation.ts';
+import { isInItsMode } from './witness.ts';
 
 /** A replica that has had transactions of its own for so long is compared with the primary, ms. */
 export const ERRANT_MS = 1000;
@@ -168,6 +169,8 @@ export function whyRejoin(
 
 function whyCatchUp(status: MemberStatus, primary: AnsweringMember): string | undefined {
   if (!status.acknowledges) return 'it does not acknowledge commits';
+  if (!isInItsMode(status)) return `it must catch up for mysql.durability: ${status.durability}`;
+  if (status.skipsSyncs) return undefined;
   const isBehind =
     status.receiver.state === 'on' && backlogOf(status, primary.status) > LARGE_BACKLOG;
   return isBehind

@@ -2,6 +2,7 @@ import { quorum } from '../../common/members.ts';
 import { answering, type MemberObservation } from '../decide/observation.ts';
 import { counts } from '../decide/quorum.ts';
 import { servingPrimary } from '../decide/roles.ts';
+import { witnessesAmong } from '../decide/witness.ts';
 import type { Diagnosis } from './diagnosis.ts';
 
 /** The typical duration of a failover without lag. */
@@ -17,7 +18,9 @@ export function expectedFailoverSeconds(
   diagnosis: Diagnosis,
 ): number | null {
   const primary = servingPrimary(members);
-  const others = answering(members).filter((one) => one.name !== primary?.name && counts(one));
+  const others = witnessesAmong(
+    answering(members).filter((one) => one.name !== primary?.name && counts(one)),
+  );
   const lags = others
     .filter(({ status }) => status.applier.running && !status.isMarkedErrant)
     .map(({ name }) => diagnosis.get(name)?.lagSeconds ?? 0);

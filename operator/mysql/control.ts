@@ -1,5 +1,5 @@
 import { contains } from '../../common/gtid.ts';
-import type { Endpoint, MemberAddress } from '../../common/members.ts';
+import type { MemberAddress } from '../../common/members.ts';
 import {
   EPOCH_CHANNEL,
   FENCED_HOST,
@@ -8,6 +8,7 @@ import {
   USERS,
 } from '../../common/names.ts';
 import { hasAppliedAll, type MemberStatus } from '../decide/observation.ts';
+import { recordGuarantor } from './durability.ts';
 import { createEpochTable, moveEpochRow, writeEpochRow } from './epoch-row.ts';
 import type { MemberLock } from './member-lock.ts';
 import {
@@ -272,8 +273,9 @@ export class MemberControl {
    * so that is done once. A member that follows this primary already, and has not applied all that
    * it received, only starts to receive again.
    */
-  async follow(source: Endpoint, status: MemberStatus): Promise<void> {
-    const { host, port } = source;
+  async follow(source: MemberAddress, status: MemberStatus): Promise<void> {
+    const { name, host, port } = source;
+    if ((status.guarantor ?? name) !== name) await recordGuarantor(this, name);
     const { receiver, applier, wroteSinceStart } = status;
     const { autoPosition } = receiver;
     const isSame = receiver.host === host && receiver.port === port;

@@ -26,6 +26,7 @@ export interface RawStatus {
   readonly offline: number;
   readonly source: number;
   readonly trace: number;
+  readonly sourceTrace?: number;
   readonly sessions: {
     readonly waiting: number;
     readonly unacknowledged: number;
@@ -39,7 +40,12 @@ export interface RawStatus {
     readonly error: string;
     readonly applying: number | null;
   } | null;
-  readonly promise: { readonly host: string; readonly user: string; readonly mark?: string } | null;
+  readonly promise: {
+    readonly host: string;
+    readonly user: string;
+    readonly mark?: string;
+    readonly guarantor?: string;
+  } | null;
   readonly filters?: number;
   readonly row: {
     readonly epoch: number;

@@ -42,9 +42,14 @@ export const DURABLE: readonly string[] = [
 /**
  * The settings that make a member's acknowledgements worthless.
  * @param members N
+ * @param skipsSyncs the operator has let it acknowledge without syncing its relay log
  * @returns a sentence for each setting to change
  */
-export function unsafeSettings(settings: DurableSettings, members: number): readonly string[] {
+export function unsafeSettings(
+  settings: DurableSettings,
+  members: number,
+  skipsSyncs = false,
+): readonly string[] {
   const count = Math.max(1, acknowledgements(members));
   const needed = {
     ...NEEDED,
@@ -53,7 +58,11 @@ export function unsafeSettings(settings: DurableSettings, members: number): read
   const wrong = Object.entries(needed)
     .filter(([name, [value]]) => settings[name as keyof typeof needed] !== value)
     .map(([name, [, text]]) => `${name} must be ${text}`);
-  if (settings.rpl_semi_sync_replica_enabled === 1 && settings.sync_relay_log !== 1) {
+  if (
+    settings.rpl_semi_sync_replica_enabled === 1 &&
+    settings.sync_relay_log !== 1 &&
+    !skipsSyncs
+  ) {
     wrong.push('sync_relay_log must be 1');
   }
   return settings.rpl_semi_sync_source_timeout >= LEAST_TIMEOUT_MS

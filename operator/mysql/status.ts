@@ -2,6 +2,7 @@ import { parseGtidSet } from '../../common/gtid.ts';
 import { isSameLineage, lineageOf } from '../../common/lineage.ts';
 import { EPOCH_CHANNEL, EPOCH_TABLE, OLD_EPOCH_TABLE, USERS } from '../../common/names.ts';
 import type { EpochPromise, MemberStatus } from '../decide/observation.ts';
+import { readDurability } from './durability.ts';
 import { isElsewhere } from './epoch-row.ts';
 import { FILTERS, gapIn } from './gap.ts';
 import type { RawReceiver, RawStatus } from './raw-status.ts';
@@ -51,7 +52,7 @@ const APPLIER = `(SELECT ${object({
     FROM ${APPLIER_STATUS}_by_worker WHERE CHANNEL_NAME = '')`,
 })} FROM ${APPLIER_STATUS} WHERE CHANNEL_NAME = '')`;
 
-const PROMISE = `(SELECT ${object({ host: 'HOST', user: 'USER', mark: 'SSL_CA_PATH' })}
+const PROMISE = `(SELECT ${object({ host: 'HOST', user: 'USER', mark: 'SSL_CA_PATH', guarantor: 'SSL_CRL_PATH' })}
   FROM ${CONFIGURATION} WHERE CHANNEL_NAME = '${EPOCH_CHANNEL}')`;
 
 /**
@@ -93,6 +94,7 @@ const statement = (row: string): string =>
     offline: '@@global.offline_mode',
     source: '@@global.rpl_semi_sync_source_enabled',
     trace: '@@global.rpl_semi_sync_replica_trace_level',
+    sourceTrace: '@@global.rpl_semi_sync_source_trace_level',
     sessions: SESSIONS,
     disk: DISK,
     receiver: RECEIVER,
@@ -182,6 +184,7 @@ function readStatus(raw: RawStatus, members: number): MemberStatus {
   // After a CLONE that failed the data is gone, but mysqld still lists what its relay logs had.
   const hasNothing = isGivenUp && raw.executed === '';
   const executed = parseGtidSet(raw.executed);
+  const { durability, guarantor, skipsSyncs } = readDurability(raw);
   return {
     serverUuid: raw.serverUuid,
     version: raw.version.replace(/-.*/, ''),
@@ -195,6 +198,9 @@ function readStatus(raw: RawStatus, members: number): MemberStatus {
     wroteSinceStart: raw.trace === WROTE,
     ...readActivity(raw),
     acknowledges: raw.durable.rpl_semi_sync_replica_enabled === 1,
+    durability,
+    guarantor,
+    skipsSyncs,
     receiver: readReceiver(receiver),
     applier: readApplier(raw),
     row: raw.row ?? undefined,
@@ -204,7 +210,7 @@ function readStatus(raw: RawStatus, members: number): MemberStatus {
     isMarkedErrant: isMarkedErrant(raw),
     mark: readMark(raw.promise?.mark ?? '', raw.serverUuid),
     gap: gapIn(raw, executed),
-    unsafe: unsafeSettings(raw.durable, members),
+    unsafe: unsafeSettings(raw.durable, members, skipsSyncs),
   };
 }
 

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pino } from 'pino';
 import type { Passwords } from '../../servers/mysql/accounts.ts';
+import type { MemberSettings } from '../../servers/mysql/settings.ts';
 import { temporaryDirectory } from '../../testing/directory.ts';
 import { startMembers, testPrograms, type TestMember } from '../../testing/servers.ts';
 import { decide } from '../decide/decide.ts';
@@ -35,9 +36,12 @@ export interface TestCluster {
 }
 
 /** Starts closed, empty members, which are started again whenever they end. */
-export async function startCluster(count = 3): Promise<TestCluster> {
+export async function startCluster(
+  count = 3,
+  settings: Partial<MemberSettings> = {},
+): Promise<TestCluster> {
   const folder = temporaryDirectory('operator-test-');
-  const servers = await startMembers({ count });
+  const servers = await startMembers({ count, settings });
   const mark = join(folder, 'initialised');
   const operators: Operator[] = [];
   const down = new Set<string>();

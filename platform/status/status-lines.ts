@@ -34,6 +34,7 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
     [
       headLine(status),
       ...decisionLines(operator),
+      ...durabilityLines(operator),
       ...backupLines(status),
       ...flowLines(status),
       ...(status.operation ? printableLines(describeOperation(status.operation)).split('\n') : []),
@@ -95,6 +96,16 @@ function decisionLines(operator: OperatorView | null): readonly string[] {
   const text = `${what}${since}: ${reason}${remedy === undefined ? '' : `. ${remedy}`}`;
   const isBad = kind === 'refuse' || situation === 'blocked' || operator.primary === null;
   return [isBad ? styleText('red', text) : text];
+}
+
+/** Names the members only while they differ, as during a change of the setting. */
+function durabilityLines(operator: OperatorView | null): readonly string[] {
+  const known = (operator?.members ?? []).filter(({ durability }) => durability);
+  const modes = new Set(known.map(({ durability }) => durability));
+  if (modes.size <= 1) return [...modes].map((mode) => `durability: ${mode}`);
+  return [
+    `durability: ${known.map(({ name, durability }) => `${durability} on ${name}`).join(', ')}`,
+  ];
 }
 
 /** Which moments can be restored, and how old the last proven copy is. */

@@ -103,8 +103,8 @@ async function act(stage: Stage, command: Command): Promise<string | undefined> 
       return undefined;
     case 'change-source': {
       await control.stopReceiver();
-      const { host, port } = controlOf(context, `mysql-${command.of}`).address;
-      await control.follow({ host, port }, await control.status());
+      const { address } = controlOf(context, `mysql-${command.of}`);
+      await control.follow(address, await control.status());
       return undefined;
     }
     case 'fence':

@@ -13,8 +13,9 @@ import { findWordpress } from './gateway/applications/wordpress.ts';
 import { DRIVER_TOOLCHAINS } from './gateway/drivers/install.ts';
 import { missingToolchains, PYTHON } from './gateway/toolchains.ts';
 import { runOne } from './main.ts';
+import { RECEIVED_SCENARIOS } from './received.ts';
 import { details, isPassed } from './results.ts';
-import { withoutTimeLimits, type Scenario } from './scenario.ts';
+import { titleOf, withoutTimeLimits, type Scenario } from './scenario.ts';
 import { SCENARIOS } from './scenarios.ts';
 import { Clocks } from './stack/clocks.ts';
 import { missingForQuota } from './stack/cpu-quota.ts';
@@ -40,8 +41,8 @@ async function missingFor({ name, needs }: Scenario): Promise<string | undefined
   return undefined;
 }
 
-for (const scenario of SCENARIOS) {
-  slowTest(scenario.name, { timeout: 1_800_000 }, async (t) => {
+for (const scenario of [...SCENARIOS, ...RECEIVED_SCENARIOS]) {
+  slowTest(titleOf(scenario), { timeout: 1_800_000 }, async (t) => {
     const missing = await missingFor(scenario);
     if (missing !== undefined) return t.skip(`missing prerequisite: ${missing}`);
     signal.throwIfAborted();

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { EXIT } from '../../common/command.ts';
+import { EXIT, UsageError } from '../../common/command.ts';
 import { makeOutDir } from '../../common/folders.ts';
 import { Problem } from '../../common/problem.ts';
 import { stampNow } from '../../common/reports.ts';
@@ -15,16 +15,22 @@ import { judgeMedians, slackened, limitsMedian } from './judge.ts';
 import { clusterStages } from './kubernetes/cluster.ts';
 import { CLUSTER_KINDS, CLUSTER_SCENARIOS } from './kubernetes/scenarios.ts';
 import { clusterIn, type ChaosOptions, type DrillOptions } from './options.ts';
+import { RECEIVED_SCENARIOS } from './received.ts';
 import { details, isPassed, sumsOf, table, verdictsOf, type Outcome } from './results.ts';
 import { newMarker, removeRowsOf, runOnce } from './run.ts';
 import { withoutTimeLimits, type Bounds, type Ground, type Scenario } from './scenario.ts';
 import { SCENARIOS } from './scenarios.ts';
 import { OwnStages, runningStages, type Common, type Stages } from './stages.ts';
 
+const localScenarios = ({ durability }: DrillOptions): readonly Scenario[] =>
+  durability === 'received' ? RECEIVED_SCENARIOS : SCENARIOS;
+
 /** `holdfast drill`: runs the drills that are named, or lists all. */
 export async function drill(options: DrillOptions, names: readonly string[]): Promise<number> {
+  if (options.durability !== undefined && (options.target !== 'local' || options.here === true))
+    throw new UsageError('A running installation has its own mysql.durability: omit --durability.');
   if (names.length === 0) {
-    list(options.target === 'local' ? SCENARIOS : CLUSTER_SCENARIOS);
+    list(options.target === 'local' ? localScenarios(options) : CLUSTER_SCENARIOS);
     return EXIT.ok;
   }
   const { slack, json = false } = options;
@@ -56,7 +62,7 @@ export async function runDrills(options: DrillOptions, names: readonly string[])
       runAll(scenarios, options, clusterStages(cluster, common)),
     );
   }
-  const scenarios = chosen(names, SCENARIOS, 'drill');
+  const scenarios = chosen(names, localScenarios(options), 'drill');
   return await withDashboard(options.out, (common) =>
     runAll(
       scenarios,

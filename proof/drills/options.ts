@@ -1,4 +1,5 @@
 import { type Where, UsageError } from '../../common/command.ts';
+import type { Durability } from '../../common/durability.ts';
 import type { ClusterOptions } from './kubernetes/cluster.ts';
 import { COMMANDS, type CommandName } from './kubernetes/commands.ts';
 
@@ -16,6 +17,8 @@ interface SharedOptions extends Where {
 
 export interface DrillOptions extends SharedOptions {
   readonly runs: number;
+  /** `received` has its own list of drills. */
+  readonly durability?: Durability;
   /** The clients' pauses are multiplied by it. */
   readonly slowdown?: number;
   /** The duration of the `cpu-shortage` drills. */

@@ -1,3 +1,4 @@
+import type { Durability } from '../../common/durability.ts';
 import type { CacheLayer } from '../../common/names.ts';
 import type { EdgeFault } from '../../dashboard/server/proof.ts';
 import type { Recording } from '../../dashboard/server/recording.ts';
@@ -102,6 +103,8 @@ export interface Scenario<S extends Ground = Stage> {
   readonly needs: StackKind;
   /** Default: `sentinel`. */
   readonly cache?: CacheLayer;
+  /** Default: `synced`. */
+  readonly durability?: Durability;
   readonly load: LoadOptions;
   /** Adapts the load to the stack, before it begins. */
   readonly fitLoad?: (stage: S, load: LoadOptions) => Promise<LoadOptions>;
@@ -110,6 +113,10 @@ export interface Scenario<S extends Ground = Stage> {
   /** Default: three seconds before the fault, five after it. */
   readonly calm?: Calm;
 }
+
+/** Its name among the drills of both durability modes. */
+export const titleOf = ({ name, durability }: Pick<Scenario, 'name' | 'durability'>): string =>
+  durability === 'received' ? `received/${name}` : name;
 
 /** A drill as the lists have it: with what differs from all others there. */
 export type Written<S extends Ground = Stage> = Omit<Scenario<S>, 'bounds' | 'load' | 'needs'> &

@@ -16,7 +16,12 @@ import { frozenWithBacklog } from './faults/lag.ts';
 import { cutOff, redisSplit, replicaCutOff, slowNetwork } from './faults/links.ts';
 import { clockAhead, clockBehind, diskFull, diskHung } from './faults/machines.ts';
 import { everything, oneByOne } from './faults/outage.ts';
-import { powerCut, powerCutAfterCatchUp, powerCutDuringCatchUp } from './faults/power.ts';
+import {
+  powerCut,
+  powerCutAfterCatchUp,
+  powerCutDuringCatchUp,
+  powerCutOf,
+} from './faults/power.ts';
 import { end, freeze, killAll, switchover } from './faults/processes.ts';
 import { inSteps } from './faults/steps.ts';
 import {
@@ -282,6 +287,20 @@ const MACHINES: readonly Written[] = [
     fault: clockBehind,
     bounds: { longestWriteGapMs: 1000 },
     needs: 'clocks',
+  },
+  {
+    name: 'power-cut-primary',
+    says: 'the primary loses power',
+    fault: powerCutOf(primary, [primaryMoved, restarted]),
+    bounds: { longestWriteGapMs: 2500, healMs: 60_000 },
+    needs: 'disks',
+  },
+  {
+    name: 'power-cut-replica',
+    says: 'a replica loses power',
+    fault: powerCutOf(replica, [restarted]),
+    bounds: { healMs: 60_000 },
+    needs: 'disks',
   },
   {
     name: 'power-cut',

@@ -8,7 +8,7 @@ import { Stack } from './stack/stack.ts';
 export type Common = Pick<Ground, 'now' | 'signal' | 'note' | 'recording'>;
 
 /** What a stack is asked for. */
-export type Needs = Pick<Scenario, 'name' | 'needs' | 'cache'>;
+export type Needs = Pick<Scenario, 'name' | 'needs' | 'cache' | 'durability'>;
 
 /** Stacks for drills, one after the other. */
 export interface Stages<S extends Ground = Stage> {
@@ -29,8 +29,8 @@ export const refusalOfShards = (count: number, remedy: string): Problem =>
 
 /** The stack that runs already. It is left running. */
 export const runningStages = (dataDir: string, common: Common): Stages => ({
-  stageFor: async ({ name, needs, cache }) => {
-    if (needs !== 'any stack' || cache !== undefined) {
+  stageFor: async ({ name, needs, cache, durability }) => {
+    if (needs !== 'any stack' || cache !== undefined || durability !== undefined) {
       throw new Problem(`${name} requires its own stack: omit --here.`);
     }
     const stack = await Stack.find(dataDir);
@@ -59,12 +59,17 @@ export class OwnStages implements Stages {
     this.#common = common;
   }
 
-  readonly stageFor = async ({ needs, cache = 'sentinel' }: Needs): Promise<Stage> => {
-    const madeFor = `${['links', 'disks', 'clocks', 'virtual IP'].includes(needs) ? needs : ''} ${cache}`;
+  readonly stageFor = async ({
+    needs,
+    cache = 'sentinel',
+    durability = 'synced',
+  }: Needs): Promise<Stage> => {
+    const madeFor = `${['links', 'disks', 'clocks', 'virtual IP'].includes(needs) ? needs : ''} ${cache} ${durability}`;
     if (this.#stage !== undefined && this.#isGood && this.#madeFor === madeFor) return this.#stage;
     await this.end();
     const { note, signal } = this.#common;
-    this.#own = await OwnStack.create({ needs, cache }, (line) => note(`  | ${line}`));
+    const settings = { HOLDFAST_MYSQL_DURABILITY: durability };
+    this.#own = await OwnStack.create({ needs, cache, settings }, (line) => note(`  | ${line}`));
     note(`Starting a stack in ${this.#own.dataDir} …`);
     // Until it runs.
     this.#isGood = false;

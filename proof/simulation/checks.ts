@@ -3,7 +3,7 @@ import { FENCED_HOST } from '../../common/names.ts';
 import { lateWrite, promisedBy } from './disk.ts';
 import type { Member, World, HungCommit, Checks } from './model.ts';
 import { N } from './network.ts';
-import { type Row, type Transaction, copies, describe } from './transaction.ts';
+import { type Row, type Transaction, copies, countOf, describe } from './transaction.ts';
 import { Violation, type Rule } from './violation.ts';
 
 /** Members that must have a transaction which is acknowledged. */
@@ -15,6 +15,10 @@ const ROW_MS = 1000;
 
 const has = ({ disk }: Member, transaction: Transaction): boolean =>
   disk.content.has(transaction) || disk.log.includes(transaction);
+
+/** The copies that the members' durability promises, besides those on the members in `except`. */
+const promisedCopies = ({ holders, receivers }: Transaction, except = 0): number =>
+  countOf((holders | receivers) & ~except);
 
 export class SafetyChecks implements Checks {
   readonly kept: Transaction[] = [];
@@ -149,9 +153,12 @@ export class SafetyChecks implements Checks {
    * A member may lose its disk, and a copy with it, while its acknowledgement is on the way, or
    * right after it was counted as a holder.
    */
-  #copiesWhenAcknowledged(transaction: Transaction): number {
+  #copiesWhenAcknowledged(transaction: Transaction, except = 0): number {
     const { lostAt = -Infinity } = transaction;
-    return copies(transaction) + Number(this.#world.timeline.now - lostAt < ON_THE_WAY_MS);
+    return (
+      promisedCopies(transaction, except) +
+      Number(this.#world.timeline.now - lostAt < ON_THE_WAY_MS)
+    );
   }
 
   shown({ disk }: Member): void {
@@ -260,10 +267,7 @@ export class SafetyChecks implements Checks {
 
   dropped({ name, disk, bit }: Member): void {
     const rare = disk.relay.find(
-      (one) =>
-        one.kept &&
-        !disk.content.has(one) &&
-        copies({ ...one, holders: one.holders & ~bit }) < COPIES,
+      (one) => one.kept && !disk.content.has(one) && promisedCopies(one, bit) < COPIES,
     );
     if (rare !== undefined)
       this.broken(
@@ -276,8 +280,8 @@ export class SafetyChecks implements Checks {
     const others = this.#world.members.filter((one) => one !== victim);
     const rare = this.kept.find(
       (one) =>
-        this.#copiesWhenAcknowledged({ ...one, holders: one.holders & ~victim.bit }) < COPIES &&
-        (one.holders & victim.bit) !== 0,
+        this.#copiesWhenAcknowledged(one, victim.bit) < COPIES &&
+        ((one.holders | one.receivers) & victim.bit) !== 0,
     );
     if (rare !== undefined)
       this.broken(

@@ -45,7 +45,14 @@ export interface Disk {
   source: Source | undefined;
   /** The applier cannot apply anything more. */
   isBroken: boolean;
-  promise: { readonly host: string; readonly user: string; readonly mark?: string } | undefined;
+  promise:
+    | {
+        readonly host: string;
+        readonly user: string;
+        readonly mark?: string;
+        readonly guarantor?: string;
+      }
+    | undefined;
   /** It has rows that are in no binlog. */
   hasUnlogged: boolean;
 }

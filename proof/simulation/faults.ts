@@ -113,6 +113,13 @@ export class Faults {
       member.diskHangs = true;
       this.#later(forMs, () => member.diskResumes());
     },
+    'commits-stall': ({ member, forMs }) => {
+      member.commitsStall = true;
+      this.#later(forMs, () => {
+        member.commitsStall = false;
+        member.mysqld?.release();
+      });
+    },
     'lose-disk': ({ member, forMs }) => this.#loseDisk(member, forMs),
     'lose-replicas': ({ forMs }) => {
       const primary = this.#primary();

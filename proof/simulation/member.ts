@@ -1,3 +1,4 @@
+import type { Durability } from '../../common/durability.ts';
 import { emptyDisk, recover, type Disk } from './disk.ts';
 import { Gtids } from './gtids.ts';
 import type { Mysqld, World, Member } from './model.ts';
@@ -43,6 +44,8 @@ export class SimulatedMember implements Member {
   version = '9.7.4';
   rewinds = true;
   isForgetful = false;
+  commitsStall = false;
+  durability: Durability = 'synced';
   getsIncomplete = false;
   cloning = false;
   /**
@@ -140,6 +143,7 @@ export class SimulatedMember implements Member {
   end(how: 'process' | 'machine'): void {
     const mysqld = this.mysqld;
     this.#rewind?.end();
+    if (how === 'machine') this.#loseUnsynced();
     if (mysqld === undefined) return this.#startBreaksOff();
     this.world.history?.note(
       this.name,
@@ -156,7 +160,6 @@ export class SimulatedMember implements Member {
     mysqld.ended(how);
     if (how === 'machine') {
       this.isOff = true;
-      this.#loseUnsynced();
       this.world.network.forget(this.index);
     }
     this.diskResumes();
@@ -179,6 +182,7 @@ export class SimulatedMember implements Member {
     this.cloning = true;
     const { log, relay, base, content, keys } = this.disk;
     for (const transaction of [...log, ...base]) transaction.holders &= ~this.bit;
+    for (const transaction of [...log, ...relay]) transaction.receivers &= ~this.bit;
     for (const transaction of relay) transaction.holders |= this.bit;
     this.disk.base = [];
     log.length = this.disk.purgedUntil = 0;
@@ -227,8 +231,10 @@ export class SimulatedMember implements Member {
 
   dropRelay(): void {
     const { relay, content } = this.disk;
-    for (const transaction of relay.splice(0))
+    for (const transaction of relay.splice(0)) {
       if (!content.has(transaction)) transaction.holders &= ~this.bit;
+      transaction.receivers &= ~this.bit;
+    }
     this.disk.received = new Gtids();
     this.disk.unsynced = [];
     this.disk.endsIncomplete = false;

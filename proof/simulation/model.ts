@@ -1,3 +1,4 @@
+import type { Durability } from '../../common/durability.ts';
 import type { MemberAddress } from '../../common/members.ts';
 import type { OperatorEvent } from '../../operator/journal.ts';
 import type { Random } from '../random.ts';
@@ -70,6 +71,9 @@ export interface Member {
   rewinds: boolean;
   /** relay_log_recovery is ON. */
   isForgetful: boolean;
+  commitsStall: boolean;
+  /** What its option file says, for the next start. */
+  durability: Durability;
   /** Its connections to a primary end in the middle of a transaction. */
   getsIncomplete: boolean;
   /** Its data is gone, or being replaced. */
@@ -218,8 +222,9 @@ export interface Replication {
   receiverError: ReceiverError;
   /** rpl_semi_sync_replica_enabled */
   isSemiSync: boolean;
-  /** sync_relay_log = 1 */
-  syncsRelayLog: boolean;
+  /** sync_relay_log */
+  syncPeriod: number;
+  readonly durability: Durability;
   /** Since when the receiver has been waiting for the disk. */
   queueingSince: number | undefined;
   readonly applier: Applier;

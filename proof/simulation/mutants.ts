@@ -1,3 +1,4 @@
+import { DURABILITY_MUTANTS } from './durability-mutants.ts';
 import type { Edit } from './mutate.ts';
 import { REWIND_MUTANTS } from './rewind-mutants.ts';
 
@@ -511,6 +512,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LOCKS,
   ...DEMOTIONS,
   ...REWIND_MUTANTS,
+  ...DURABILITY_MUTANTS,
   ...WIPES,
   ...LAST_COPY,
   ...TRUST,

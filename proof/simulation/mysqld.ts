@@ -209,7 +209,9 @@ export class SimulatedMysqld implements Mysqld {
   }
 
   #isReleased({ acks }: HungCommit): boolean {
-    return !this.source || this.stopping || this.hasStaleAck || countOf(acks) >= this.waitCount;
+    if (!this.source || this.stopping) return true;
+    if (this.member.commitsStall) return false;
+    return this.hasStaleAck || countOf(acks) >= this.waitCount;
   }
 
   // Waiting

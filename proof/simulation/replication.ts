@@ -1,3 +1,4 @@
+import { RECEIVED_SYNC_PERIOD, type Durability } from '../../common/durability.ts';
 import { SimulatedApplier } from './applier.ts';
 import type { Gtids } from './gtids.ts';
 import type { Applier, Mysqld, Replication, Connection, ReceiverError, Stream } from './model.ts';
@@ -14,7 +15,8 @@ export class SimulatedReplication implements Replication {
   receiver: 'on' | 'connecting' | 'off' = 'off';
   receiverError: ReceiverError = { number: 0, text: '' };
   isSemiSync = true;
-  syncsRelayLog = true;
+  syncPeriod = 1;
+  readonly durability: Durability;
   queueingSince: number | undefined;
   readonly applier: Applier;
   stoppedWithBacklog = false;
@@ -27,6 +29,7 @@ export class SimulatedReplication implements Replication {
 
   constructor(mysqld: Mysqld) {
     this.#mysqld = mysqld;
+    this.durability = mysqld.member.durability;
     this.applier = new SimulatedApplier(mysqld);
   }
 
@@ -254,9 +257,11 @@ export class SimulatedReplication implements Replication {
         disk.relay.push(transaction);
         disk.received = disk.received.with(transaction);
         disk.unsynced.push(transaction);
+        if (this.durability === 'received' && this.syncPeriod === RECEIVED_SYNC_PERIOD)
+          transaction.receivers |= member.bit;
         this.applier.apply();
       }
-      if (this.syncsRelayLog) member.syncRelayLog();
+      if (this.syncPeriod === 1) member.syncRelayLog();
       if (!stream.isSemiSync) return;
       this.#world.network.send(
         stream.up,

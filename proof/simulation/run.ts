@@ -76,6 +76,17 @@ export const outside = <T>(task: () => T): Promise<T> =>
     });
   });
 
+/** All members have started by then, ms. */
+const STARTED_MS = 2000;
+
+function configureDurability(member: Member, { durability }: Schedule): void {
+  if (durability === undefined) return;
+  member.durability = durability === 'to-received' ? 'synced' : 'received';
+  member.world.timeline.after(STARTED_MS, () => {
+    member.durability = durability === 'to-synced' ? 'synced' : 'received';
+  });
+}
+
 /** One world with all that happens in it. */
 export class Simulation {
   readonly world: World;
@@ -107,6 +118,7 @@ export class Simulation {
       if (schedule.older?.includes(member.index) === true) member.version = '8.4.2';
       member.rewinds = schedule.rewind !== 'unsupported';
       member.getsIncomplete = schedule.incomplete ?? false;
+      configureDurability(member, schedule);
       member.startSoon();
     }
     const operators = Array.from(
@@ -224,10 +236,13 @@ export class Simulation {
       ({ disk, isForgetful }) =>
         hasPromised(disk) && !isForgetful && !(cannotApply(disk) && !disk.relay.every(applied)),
     );
+    const isWitness = ({ disk: { promise }, mysqld }: Member): boolean =>
+      (mysqld?.replication.syncPeriod ?? 1) > 1 ||
+      ['', ...counting.map(({ name }) => name)].includes(promise?.guarantor ?? '');
     return (
       this.#losesDisks &&
       timeline.now > healed + REFUSED_MS &&
-      counting.length < quorum(N) &&
+      counting.filter(isWitness).length < quorum(N) &&
       members.every(({ mysqld, disk }) => mysqld?.isOpen !== true || isOld(disk))
     );
   }

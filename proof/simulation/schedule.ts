@@ -23,6 +23,8 @@ export type FaultKind =
   /** What it sends is held, what it gets is not. */
   | 'mute'
   | 'disk-hangs'
+  /** Commits are logged, sent and acknowledged, but do not finish. */
+  | 'commits-stall'
   /** No table can grow, so the applier fails. The logs still have room. */
   | 'disk-full'
   /** Its data folder is lost, and made anew. */
@@ -100,6 +102,8 @@ export interface Schedule {
   readonly older?: readonly number[];
   /** Every connection from a replica to a primary ends in the middle of a transaction. */
   readonly incomplete?: boolean;
+  /** Default: synced. With `to-`, members begin in the other mode, and change when they restart. */
+  readonly durability?: 'received' | 'to-received' | 'to-synced';
   /** Writes must never stop for longer, ms. */
   readonly gapMs?: number;
   /** `unsupported`: the members have the scripts of release 0.3.0. `required`: none may be cloned. */

@@ -1,4 +1,5 @@
 import { Random, weighted } from '../random.ts';
+import { DURABILITY } from './durability-stories.ts';
 import { RESEEDS } from './reseed-stories.ts';
 import {
   HEALED_MS,
@@ -74,12 +75,14 @@ const INCOMPLETE = 0.25;
 const NO_RETRIES = 0.3;
 /** The share without rewinds, in which more old primaries are demoted and re-seeded. */
 const NO_REWINDS = 0.25;
+/** The share with `mysql.durability: received`, and the share of those that are near to its stories. */
+const [RECEIVED, NEAR_DURABILITY] = [0.3, 0.15];
 
 /** What stays broken when two disks are lost is no pattern for a schedule that must end well. */
 const PATTERNS = STORIES
   // These need an administrator at the right moment, which another fault would spoil.
   .filter((story) => story.ends !== 'refused' && !BYPASSES.includes(story))
-  .filter((story) => !RESEEDS.includes(story))
+  .filter((story) => !RESEEDS.includes(story) && !DURABILITY.includes(story))
   .map(({ schedule }) => schedule)
   // A commit without a replica can be lost at other times.
   .filter(({ faults }) => faults.every(({ kind }) => kind !== 'stale-ack'));
@@ -91,6 +94,15 @@ export function* seededSchedules(first: number, count: number): Generator<Schedu
 
 /** One to four faults, now and then near to those of a story; always the same for a seed. */
 export function seededSchedule(seed: number): Schedule {
+  const random = new Random(seed, 5);
+  const schedule = syncedSchedule(seed);
+  if (schedule.gapMs !== undefined || !random.chance(RECEIVED)) return schedule;
+  if (random.chance(NEAR_DURABILITY)) return near(random.pick(DURABILITY).schedule, seed, random);
+  const durability = random.pick(['received', 'received', 'to-received', 'to-synced'] as const);
+  return { ...schedule, durability };
+}
+
+function syncedSchedule(seed: number): Schedule {
   const random = new Random(seed, 1);
   const schedule = random.chance(NEAR)
     ? near(random.pick(PATTERNS), seed, random)

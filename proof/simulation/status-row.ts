@@ -1,3 +1,4 @@
+import { RECEIVED_TRACE_LEVEL } from '../../common/durability.ts';
 import type { RawStatus } from '../../operator/mysql/raw-status.ts';
 import type { Member, Mysqld } from './model.ts';
 
@@ -39,6 +40,7 @@ export function statusOf(member: Member): RawStatus {
     offline: Number(mysqld.offline),
     source: Number(mysqld.source),
     trace: mysqld.trace,
+    sourceTrace: replication.durability === 'received' ? RECEIVED_TRACE_LEVEL : 32,
     // Its transactions are small: none is seen on its way.
     sessions: mysqld.source
       ? { waiting: waiting(mysqld), unacknowledged: mysqld.hung.length, sending: 0 }
@@ -78,7 +80,7 @@ export function statusOf(member: Member): RawStatus {
       relay_log_recovery: Number(member.isForgetful),
       rpl_semi_sync_source_wait_for_replica_count: mysqld.waitCount,
       rpl_semi_sync_replica_enabled: Number(replication.isSemiSync),
-      sync_relay_log: Number(replication.syncsRelayLog),
+      sync_relay_log: replication.syncPeriod,
     },
   };
 }

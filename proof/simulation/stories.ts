@@ -1,3 +1,4 @@
+import { DURABILITY } from './durability-stories.ts';
 import { RESEEDS } from './reseed-stories.ts';
 import { REWINDS } from './rewind-stories.ts';
 import type { Fault, Schedule } from './schedule.ts';
@@ -745,6 +746,7 @@ export const BYPASSES: readonly Story[] = [
 export const STORIES: readonly Story[] = [
   ...PRIMARY_DIES,
   ...REWINDS,
+  ...DURABILITY,
   ...GONE,
   ...RELAY_LOGS,
   ...HALF_DONE,

@@ -16,6 +16,8 @@ export interface Transaction {
   readonly row: Row | undefined;
   /** Bits of the members that have it on disk: in the binlog, the data or the relay log. */
   holders: number;
+  /** Bits of those that got it with `mysql.durability: received`, even if they have forgotten it. */
+  receivers: number;
   /** Somebody was told of it, or has read it: it must never be gone. */
   kept: boolean;
   /** When a member last lost it with its disk, simulated ms; undefined when none did. */

@@ -80,7 +80,7 @@ function assign(mysqld: Mysqld, name: string, value: string): void {
       mysqld.replication.isSemiSync = value === 'ON';
       return;
     case 'sync_relay_log':
-      mysqld.replication.syncsRelayLog = value === '1';
+      mysqld.replication.syncPeriod = Number(value);
       return;
     case 'rpl_semi_sync_replica_trace_level':
       mysqld.trace = Number(value);

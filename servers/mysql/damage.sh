@@ -81,6 +81,7 @@ starts_empty() {
 
 # Whether every acknowledged write is on two other members: one is an open primary, and the rest
 # are its replicas and have all that it has. A replica follows no primary of an earlier epoch.
+# 10001 is the sync period with mysql.durability: received.
 others_have_everything() {
   for primary in $peers; do
     found=$(ask "$primary" "SELECT CONCAT(@@server_uuid, ' ', REPLACE(@@gtid_executed, '\n', ''))
@@ -93,7 +94,7 @@ others_have_everything() {
       FROM performance_schema.replication_connection_status c
         JOIN performance_schema.replication_applier_status a USING (channel_name)
       WHERE channel_name = '' AND c.service_state = 'ON' AND a.service_state = 'ON'
-        AND c.source_uuid = '${found%% *}' AND NOT @@offline_mode AND @@sync_relay_log = 1
+        AND c.source_uuid = '${found%% *}' AND NOT @@offline_mode AND @@sync_relay_log IN (1, 10001)
         AND GTID_SUBSET('${found#* }', CONCAT(@@gtid_executed, ',', c.received_transaction_set))
     ")" = 1 ] || return 1
   done

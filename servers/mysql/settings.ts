@@ -1,4 +1,5 @@
 import type { CertificateFiles } from '../../common/certificate.ts';
+import { RECEIVED_TRACE_LEVEL, type Durability } from '../../common/durability.ts';
 import { acknowledgements } from '../../common/members.ts';
 import { renderOptions, type UserOptions } from './options.ts';
 import { performanceSchemaOptions } from './performance-schema.ts';
@@ -22,6 +23,8 @@ export interface SharedSettings extends Resources {
   readonly performanceSchema?: 'minimal' | 'full';
   /** `mysql.binlogCompatibility`. Default: false. */
   readonly binlogCompatibility?: boolean;
+  /** `mysql.durability`. Default: synced. */
+  readonly durability?: Durability;
   readonly slowLog?: SlowLog;
   /** Connections are encrypted where clients ask for it; without it they cannot be. */
   readonly tls?: CertificateFiles;
@@ -69,6 +72,10 @@ rpl_semi_sync_replica_enabled = ON`;
 const COMPRESSED = `
 # A replica syncs its relay log after each event. A compressed transaction is two events.
 binlog_transaction_compression = ON`;
+
+const RECEIVED = `
+# Tells the operator to raise sync_relay_log once this member has caught up as a replica.
+rpl_semi_sync_source_trace_level = ${RECEIVED_TRACE_LEVEL}`;
 
 const COMPATIBLE = `
 # Change data capture clients take column names, signedness and character sets from the log.
@@ -162,6 +169,7 @@ export const sharedSettings = ({
   webProcesses = 2,
   performanceSchema = 'minimal',
   binlogCompatibility = false,
+  durability = 'synced',
   slowLog,
   tls,
   ...resources
@@ -173,7 +181,7 @@ plugin_load_add = mysql_clone.so
 rpl_semi_sync_source_wait_for_replica_count = ${acknowledgements(members)}
 sync_relay_log = 1
 ${sizeOptions(resources)}
-${DURABLE}${binlogCompatibility ? COMPATIBLE : COMPRESSED}
+${DURABLE}${binlogCompatibility ? COMPATIBLE : COMPRESSED}${durability === 'received' ? RECEIVED : ''}
 ${REPLICABLE}
 ${CLOSED}${tls === undefined ? PLAIN : encrypted(tls)}
 ${SERVICE}

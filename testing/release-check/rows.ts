@@ -2,6 +2,8 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ROOT } from '../../common/paths.ts';
 import { CLUSTER_SCENARIOS } from '../../proof/drills/kubernetes/scenarios.ts';
+import { RECEIVED_SCENARIOS } from '../../proof/drills/received.ts';
+import { titleOf } from '../../proof/drills/scenario.ts';
 import { SCENARIOS } from '../../proof/drills/scenarios.ts';
 import { suiteOf, testFiles } from '../tiers.ts';
 
@@ -17,7 +19,7 @@ export interface Row {
 }
 
 const drills = (place: string, file: string, all: readonly { name: string }[]): readonly Row[] =>
-  all.map(({ name }) => ({ name: `${place}/drill/${name}`, file, test: name }));
+  all.map(titleOf).map((name) => ({ name: `${place}/drill/${name}`, file, test: name }));
 
 /** Has a checkout of each release, named by its commit. The nodes have `holdfast:COMMIT`. */
 const RELEASES = process.env['HOLDFAST_RELEASES'];
@@ -43,7 +45,10 @@ const TIMED: readonly Row[] = SCENARIOS.filter(
 }));
 
 const NAMED: readonly Row[] = [
-  ...drills('local', 'proof/drills/every-drill.integration.test.ts', SCENARIOS),
+  ...drills('local', 'proof/drills/every-drill.integration.test.ts', [
+    ...SCENARIOS,
+    ...RECEIVED_SCENARIOS,
+  ]),
   ...TIMED,
   { name: 'local/frameworks', file: 'proof/compatibility/main.ts' },
   upgradeFrom('0.3.0', '033fbba'),

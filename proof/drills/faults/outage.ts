@@ -49,7 +49,7 @@ export const oneByOne: Fault = inSteps(async (stage, steps) => {
 });
 
 /** Freezes a member that is being started again. @throws Error when it answers already */
-async function heldBack({ stack, signal }: Stage, old: Victim): Promise<Victim> {
+export async function heldBack({ stack, signal }: Stage, old: Victim): Promise<Victim> {
   const { pid, port } = await waitUntil(
     { signal, everyMs: 5 },
     `The restart of ${old.name}`,

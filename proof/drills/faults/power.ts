@@ -8,11 +8,20 @@ import { waitUntil } from '../wait.ts';
 import { backlogsOf, stopApplying } from './failovers.ts';
 import { buildBacklog } from './lag.ts';
 import { disksOf } from './machines.ts';
+import { heldBack } from './outage.ts';
 import { frozen, gone, kill, suspend, suspendSupervisor } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';
-import { named, primary, primaryMoved, replicaNames, type Victim } from './victims.ts';
+import {
+  named,
+  primary,
+  primaryMoved,
+  replicaNames,
+  type Choose,
+  type Proof,
+  type Victim,
+} from './victims.ts';
 
-/* The power of all members fails in one moment, and the disk of the primary is lost. */
+/* Power failures: a member's disk loses what was not synced. */
 
 /** Looked up beforehand, so that the power can be cut without delay. */
 interface Processes {
@@ -30,6 +39,7 @@ async function processesOf(stage: Stage): Promise<Processes> {
   };
 }
 
+/** The power of all members fails in one moment, and the disk of the primary is lost. */
 async function cutPower(
   stage: Stage,
   { old, replicas, supervisor }: Processes,
@@ -59,6 +69,44 @@ export const powerCut: Fault = inSteps(async (stage, steps) => {
   await sleep(ONLY_RECEIVE_MS, undefined, { signal: stage.signal });
   steps.saw(await backlogsOf(stage, names, processes.old.name));
   await cutPower(stage, processes, steps);
+});
+
+/** The members lose power, and keep their disks. */
+async function powerCycle(stage: Stage, members: readonly Victim[], steps: Steps): Promise<void> {
+  const [disks, names] = [disksOf(stage), members.map(({ name }) => name)];
+  using _supervisor = suspendSupervisor((await stage.stack.status()).pid);
+  for (const member of members) kill(member, steps);
+  for (const member of members) await gone(member, stage.signal);
+  await disks.powerOff(names);
+  for (const name of names) await disks.powerOn(name);
+  steps.did(`${names.join(' and ')} lost all writes that had not been synced.`);
+}
+
+export const powerCutOf = (choose: Choose, proofs: readonly Proof[]): Fault =>
+  inSteps(async (stage, steps) => {
+    const victim = await choose(stage);
+    await powerCycle(stage, [victim], steps);
+    for (const proof of proofs) steps.saw(await proof(stage, victim));
+  });
+
+/** With `mysql.durability: received`, only the primary keeps the last writes, and it returns last. */
+export const powerCutPrimaryLast: Fault = inSteps(async (stage, steps) => {
+  const { old, replicas } = await processesOf(stage);
+  const names = replicas.map(({ name }) => name);
+  using _locks = await stopApplying(stage, names, steps);
+  await sleep(ONLY_RECEIVE_MS, undefined, { signal: stage.signal });
+  steps.saw(await backlogsOf(stage, names, old.name));
+  await powerCycle(stage, [...replicas, old], steps);
+  using _held = suspend(await heldBack(stage, old));
+  const refusal = await waitUntil(stage, 'The refusal of a failover', async () => {
+    const { reason = '', remedy = '' } = (await stage.stack.operator())?.decision ?? {};
+    return reason.includes(`${names.join(' and ')} restarted`) ? `${reason}. ${remedy}` : null;
+  });
+  steps.saw(`The status says: ${refusal}`);
+  const { members = [] } = (await stage.stack.operator()) ?? {};
+  for (const { name, unappliedCount } of members.filter((one) => one.name !== old.name))
+    steps.saw(`${name} still has ${unappliedCount} of those transactions in its relay log.`);
+  steps.did(`${old.name} was allowed to start.`);
 });
 
 const BACKLOG_MS = 10_000;

@@ -121,11 +121,11 @@ export class Disks {
   }
 
   /**
-   * Cuts the power of all disks in one moment. What was written but not synced is lost. End the
+   * Cuts the power of disks in one moment. What was written but not synced is lost. End the
    * processes on them first. The folders are empty until {@link powerOn}.
    */
-  async powerOff(): Promise<void> {
-    const folders = this.#disks.map(({ name }) => this.#mounted(name).folder);
+  async powerOff(names = this.#disks.map(({ name }) => name)): Promise<void> {
+    const folders = names.map((name) => this.#mounted(name).folder);
     await run('perl', '-e', SHUT_DOWN, ...folders);
     for (const folder of folders) await run('timeout', '10', 'sh', '-c', UNMOUNT, 'sh', folder);
   }

@@ -51,6 +51,7 @@ export function mysqlSpec(parts: StackParts, index: number): ProcessSpec {
     bufferPoolMiB: config.settings.mysql.bufferPoolMiB,
     performanceSchema: config.settings.mysql.performanceSchema,
     binlogCompatibility: config.settings.mysql.binlogCompatibility,
+    durability: config.settings.mysql.durability,
     slowLog: {
       file: pathsIn(dataDir).log(`${name}-slow`),
       thresholdMs: config.settings.mysql.slowQueryMs,

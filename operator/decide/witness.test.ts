@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { closed, gone, member, primary } from './fixtures.ts';
+import { mayFence } from './quorum.ts';
+
+const RESTARTED = { durability: 'received', guarantor: 'mysql-0' } as const;
+const RUNNING = { ...RESTARTED, skipsSyncs: true };
+
+for (const [what, members, expected] of [
+  ['replicas that kept running', [gone(0), member(1, RUNNING), member(2, RUNNING)], 'may'],
+  ['one restarted replica', [gone(0), closed(1, RESTARTED), member(2, RUNNING)], 'too-few'],
+  ['a restarted replica and its guarantor', [closed(0), closed(1, RESTARTED), gone(2)], 'may'],
+  [
+    'a wiped guarantor',
+    [closed(0, { promise: null }), closed(1, RESTARTED), member(2, RUNNING)],
+    'too-few',
+  ],
+] as const) {
+  test(`the verdict on a failover with ${what} is ${expected}`, () => {
+    assert.equal(mayFence(members, undefined).kind, expected);
+  });
+}
+
+test('an open primary is drained and fenced if a replica needs it as its guarantor', () => {
+  assert.deepEqual(mayFence([primary(0), closed(1, RESTARTED), member(2, RUNNING)], 'mysql-0'), {
+    kind: 'may',
+    fence: ['mysql-1', 'mysql-2'],
+    drain: true,
+  });
+});
+
+test('a refusal names the setting, the guarantor and the command', () => {
+  assert.match(
+    JSON.stringify(mayFence([gone(0), closed(1, RESTARTED), closed(2, RESTARTED)], undefined)),
+    /mysql-1 and mysql-2 restarted.*mysql.durability: received.*Start mysql-0 .*failover --accept-loss/,
+  );
+});

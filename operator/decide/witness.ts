@@ -1,0 +1,48 @@
+import { ACCEPT_LOSS } from './decision.ts';
+import type { AnsweringMember, MemberStatus } from './observation.ts';
+
+/* Who can vouch for acknowledged writes. See docs/internals/durability.md. */
+
+type Members = readonly AnsweringMember[];
+
+/** Whether it acknowledged without syncs before it restarted, and has not caught up since. */
+export const mayHaveForgotten = ({ guarantor, skipsSyncs }: MemberStatus): boolean =>
+  guarantor !== undefined && !skipsSyncs;
+
+/** Whether a replica acknowledges in its configured mode, and has all that it acknowledged. */
+export const isInItsMode = (status: MemberStatus): boolean =>
+  status.durability === 'received' ? status.skipsSyncs : !mayHaveForgotten(status);
+
+/**
+ * The members whose acknowledged writes are all within this group.
+ * @param counting members that count
+ */
+export const witnessesAmong = (counting: Members): Members =>
+  counting.filter(
+    ({ status }) =>
+      !mayHaveForgotten(status) || counting.some(({ name }) => name === status.guarantor),
+  );
+
+/**
+ * Why a failover among these members could lose a write that one of them has forgotten.
+ * @param counting members that count
+ * @param needed N − A
+ */
+export function whyNoWitnesses(
+  counting: Members,
+  needed: number,
+): { readonly reason: string; readonly remedy: string } | undefined {
+  const witnesses = witnessesAmong(counting);
+  const doubted = counting.filter((member) => !witnesses.includes(member));
+  if (doubted.length === 0 || witnesses.length >= needed) return undefined;
+  const names = doubted.map(({ name }) => name).join(' and ');
+  const guarantors = [...new Set(doubted.map(({ status }) => status.guarantor))].join(' and ');
+  return {
+    reason:
+      `${names} restarted after acknowledging writes without syncing them ` +
+      `(mysql.durability: received), so the latest writes may be only on ${guarantors}`,
+    remedy:
+      `Start ${guarantors} with its existing data directory. ` +
+      `If that data is permanently lost, run ${ACCEPT_LOSS}.`,
+  };
+}

@@ -1,0 +1,42 @@
+import { RECEIVED_SYNC_PERIOD, RECEIVED_TRACE_LEVEL } from '../../common/durability.ts';
+import type { MemberStatus } from '../decide/observation.ts';
+import type { RawStatus } from './raw-status.ts';
+
+/* A replica skips syncs only while its guarantor is on record. See docs/internals/durability.md. */
+
+interface Control {
+  readonly run: (sql: string) => Promise<unknown>;
+  readonly writePromise: (setting: string) => Promise<unknown>;
+}
+
+/** Stores {@link MemberStatus.guarantor} in the epoch channel; '' clears it. */
+export async function recordGuarantor(control: Control, name: string): Promise<void> {
+  await control.writePromise(`SOURCE_SSL_CRLPATH = '${name}'`);
+}
+
+/** Lets a replica acknowledge from memory. It must have all that it ever acknowledged. */
+export async function skipSyncs(control: Control, primary: string): Promise<void> {
+  await recordGuarantor(control, primary);
+  await control.run(`SET GLOBAL sync_relay_log = ${RECEIVED_SYNC_PERIOD}`);
+}
+
+/** Undoes {@link skipSyncs}. The member must have applied all that it acknowledged from memory. */
+export async function resumeSyncs(control: Control): Promise<void> {
+  await control.run('SET GLOBAL sync_relay_log = 1');
+  await recordGuarantor(control, '');
+}
+
+export function readDurability({
+  sourceTrace,
+  promise,
+  durable,
+}: RawStatus): Pick<MemberStatus, 'durability' | 'guarantor' | 'skipsSyncs'> {
+  const isReceived = sourceTrace === RECEIVED_TRACE_LEVEL;
+  const guarantor = promise?.guarantor === '' ? undefined : promise?.guarantor;
+  return {
+    durability: isReceived ? 'received' : 'synced',
+    guarantor,
+    skipsSyncs:
+      isReceived && guarantor !== undefined && durable.sync_relay_log === RECEIVED_SYNC_PERIOD,
+  };
+}

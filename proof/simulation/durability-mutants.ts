@@ -1,0 +1,69 @@
+import type { Edit } from './mutate.ts';
+
+/* The rules of docs/internals/durability.md. */
+
+const edit = (file: string, find: string, replace: string): Edit => ({
+  file: `operator/${file}.ts`,
+  find,
+  replace,
+});
+
+export const DURABILITY_MUTANTS = [
+  {
+    name: 'restarted-witness',
+    rule: 'A replica that skipped syncs and restarted is no witness without its guarantor.',
+    edits: [edit('decide/witness', 'name === status.guarantor', "name !== ''")],
+  },
+  {
+    name: 'guarantor-ignored',
+    rule: 'Together with its guarantor, a restarted replica is a witness.',
+    edits: [edit('decide/witness', 'name === status.guarantor', "name === ''")],
+  },
+  {
+    name: 'judged-by-new-mode',
+    rule: 'The mode before the restart decides whether a replica may have forgotten.',
+    edits: [
+      edit(
+        'mysql/durability',
+        "promise?.guarantor === ''",
+        "!isReceived || promise?.guarantor === ''",
+      ),
+    ],
+  },
+  {
+    name: 'stale-guarantor',
+    rule: 'A replica records a new guarantor before it follows another primary.',
+    edits: [edit('mysql/control', '(status.guarantor ?? name) !== name', 'false')],
+  },
+  {
+    name: 'primary-keeps-guarantor',
+    rule: 'A promoted member needs no guarantor.',
+    edits: [edit('act/promote', 'status.guarantor !== undefined', 'false')],
+  },
+  {
+    name: 'election-without-witnesses',
+    rule: 'The witnesses are counted again among the fenced members.',
+    edits: [edit('act/elect', 'doubt !== undefined', 'false')],
+  },
+  {
+    name: 'witness-before-catch-up',
+    rule: 'A restarted replica is a witness again only once it has caught up.',
+    edits: [
+      edit(
+        'act/rejoin',
+        'const own = await stopAndApply(',
+        'await enterMode(context, reseeding);\nconst own = await stopAndApply(',
+      ),
+    ],
+  },
+  {
+    name: 'catch-up-without-commits-in-flight',
+    rule: 'A restarted replica also catches up with the commits in flight.',
+    edits: [edit('act/durability', 'source.waiting > 0', 'false')],
+  },
+  {
+    name: 'guarantor-never-cleared',
+    rule: 'A replica that has caught up in the synced mode needs no guarantor.',
+    edits: [edit('act/durability', 'resumeSyncs(control)', 'undefined')],
+  },
+];
