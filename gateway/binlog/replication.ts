@@ -1,6 +1,6 @@
 import { ProtocolError, ServerError } from '../errors.ts';
 import { STATUS } from '../protocol/constants.ts';
-import { eofPacket, queryPacket } from '../protocol/packets.ts';
+import { eofPacket, Packets, queryPacket } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
 import type { Recoverer } from '../session/recoverer.ts';
 import { Consumer } from './consumer.ts';
@@ -11,7 +11,7 @@ import { Relay } from './relay.ts';
 import { parseRequest } from './request.ts';
 
 /** Runs a COM_QUERY in the client's session. */
-type Query = (packet: Buffer) => Promise<readonly Buffer[]>;
+type Query = (packet: Buffer) => Promise<Packets>;
 
 /** Turns a session into a binary log stream. */
 export class Replication {
@@ -27,18 +27,18 @@ export class Replication {
   }
 
   /** Serves `SHOW BINARY LOG STATUS`, and remembers whose position it is. */
-  async showPosition(packet: Buffer): Promise<readonly Buffer[]> {
+  async showPosition(packet: Buffer): Promise<Packets> {
     const packets = await this.#query(packet);
-    this.#reported = reportedIn(packets, this.#recoverer.link.entry.serverUuid);
+    this.#reported = reportedIn(packets.payloads(), this.#recoverer.link.entry.serverUuid);
     return packets;
   }
 
   /** Serves a dump, which is a connection's last command. @returns its last packet */
-  async dump(packet: Buffer): Promise<readonly Buffer[]> {
+  async dump(packet: Buffer): Promise<Packets> {
     const { context, identity } = this.#recoverer.connector;
     try {
       await this.#stream(packet);
-      return [eofPacket(STATUS.autocommit)];
+      return Packets.of([eofPacket(STATUS.autocommit)]);
     } catch (cause) {
       const error =
         cause instanceof ProtocolError
@@ -50,7 +50,7 @@ export class Replication {
           { connection: identity.id },
           `Ended a binary log stream: ${error.message}`,
         );
-      return [error.packet];
+      return Packets.of([error.packet]);
     }
   }
 
@@ -64,7 +64,8 @@ export class Replication {
     const request = withOrigin(parseRequest(packet), this.#reported);
     // An open transaction would hold up every switchover.
     await this.#query(queryPacket('ROLLBACK'));
-    const preferences = preferencesIn(await this.#query(queryPacket(READ_PREFERENCES)));
+    const response = await this.#query(queryPacket(READ_PREFERENCES));
+    const preferences = preferencesIn(response.payloads());
     const { backend } = await this.#recoverer.stop();
     await backend.quit();
     using consumer = new Consumer(this.#client, request, preferences);

@@ -1,4 +1,4 @@
-import { effectsOf, type Body, type Effect } from './effects.ts';
+import { effectsOf, RESULTS, type Body, type Effect } from './effects.ts';
 import type { Statement } from './statement.ts';
 
 /** A stored function, procedure, trigger or view. */
@@ -44,12 +44,24 @@ const mentions = ({ names, body }: AnalyzedProgram, name: string): boolean =>
     ? names.has(name.toLowerCase())
     : name.split('`').every((part) => body.toLowerCase().includes(part.toLowerCase()));
 
+/** The programs, in any schema, whose handles are among some keys. */
+interface Lookup {
+  readonly keys: ReadonlySet<string>;
+  readonly programs: readonly AnalyzedProgram[];
+}
+
+const NO_PROGRAMS: Lookup = { keys: new Set(), programs: [] };
+
 /** The stored programs of a shard. It follows references by name, and in doubt assumes one. */
 export class Catalog {
   readonly hazards: readonly Hazard[];
+  /** The results of earlier statements that any program reads. */
+  readonly results: readonly (typeof RESULTS)[number][];
   /** Those of all programs. */
   readonly #effects: ReadonlySet<Effect>;
   readonly #byHandle: ReadonlyMap<string, readonly AnalyzedProgram[]>;
+  /** Statements that are prepared, or have one shape, share their set of names. */
+  readonly #lookups = new WeakMap<ReadonlySet<string>, Lookup>();
 
   constructor(programs: readonly Program[]) {
     // The schemas of tenants have the same programs.
@@ -65,11 +77,17 @@ export class Catalog {
     this.#propagate(all);
     this.hazards = all.flatMap(hazardOf);
     this.#effects = new Set(all.flatMap(({ effects }) => [...effects.keys()]));
+    this.results = RESULTS.filter((result) => this.#effects.has(result));
   }
 
   /** Whether a statement may have an effect through a program. */
-  may(effect: Effect, { kind, names }: Statement, defaultSchema: Buffer): boolean {
-    if (!this.#effects.has(effect) || kind === 'ddl') return false;
+  may(
+    effect: Effect,
+    statement: Pick<Statement, 'kind' | 'names'>,
+    defaultSchema: Buffer,
+  ): boolean {
+    if (!this.#effects.has(effect) || statement.kind === 'ddl') return false;
+    const { kind, names } = statement;
     return this.namedBy(names, defaultSchema.toString()).some(
       (program) => program.effects.has(effect) && (kind !== 'read' || program.kind !== 'trigger'),
     );
@@ -77,10 +95,10 @@ export class Catalog {
 
   /** The programs that a statement with these names may run directly. */
   namedBy(names: ReadonlySet<string>, defaultSchema: string): readonly AnalyzedProgram[] {
-    const keys = new Set(names.values().map(keyOf));
-    return [...keys]
-      .flatMap((key) => this.#byHandle.get(key) ?? [])
-      .filter(({ schema }) => keyOf(schema) === keyOf(defaultSchema) || keys.has(keyOf(schema)));
+    const { keys, programs } = this.#lookups.get(names) ?? this.#lookUp(names);
+    return programs.filter(
+      ({ schema }) => keyOf(schema) === keyOf(defaultSchema) || keys.has(keyOf(schema)),
+    );
   }
 
   /** Those, and the programs that they may run. */
@@ -89,6 +107,13 @@ export class Catalog {
     // The iteration includes what it adds.
     for (const caller of reached) for (const callee of this.#calleesOf(caller)) reached.add(callee);
     return [...reached];
+  }
+
+  #lookUp(names: ReadonlySet<string>): Lookup {
+    const keys = new Set(names.values().map(keyOf));
+    const lookup = { keys, programs: [...keys].flatMap((key) => this.#byHandle.get(key) ?? []) };
+    this.#lookups.set(names, lookup.programs.length === 0 ? NO_PROGRAMS : lookup);
+    return lookup;
   }
 
   #calleesOf(caller: AnalyzedProgram): readonly AnalyzedProgram[] {

@@ -5,7 +5,7 @@ import { describe, test, type TestContext } from 'node:test';
 import { deflateSync, zstdCompressSync } from 'node:zlib';
 import { ConnectionLost, ProtocolError } from '../errors.ts';
 import { CAPABILITY } from './constants.ts';
-import { frameCommand, integer, join } from './packets.ts';
+import { frame, integer, join } from './packets.ts';
 import { Wire } from './wire.ts';
 
 const LIMIT = 2 ** 26;
@@ -32,7 +32,7 @@ for (const [name, deflate] of [
 ] as const)
   describe(name, { timeout: 60_000 }, () => {
     test('a response continues the sequence of its command, not of a pipelined one', async (t) => {
-      const packet = frameCommand(Buffer.from('abc'));
+      const packet = frame([Buffer.from('abc')]);
       const split = join(
         frameOf(packet.subarray(0, 2), 0),
         frameOf(deflate(packet.subarray(2)), 5, 1),
@@ -48,7 +48,7 @@ for (const [name, deflate] of [
     });
 
     test('inflates a large frame only as far as it is read', async (t) => {
-      const packets = Buffer.alloc(16_000_000, frameCommand(Buffer.alloc(996)));
+      const packets = Buffer.alloc(16_000_000, frame([Buffer.alloc(996)]));
       const { wire } = await receiving(
         t,
         CAPABILITY[name],
@@ -64,7 +64,7 @@ for (const [name, deflate] of [
 
     for (const length of [1000, 2_000_000])
       test(`yields no command from a damaged frame of ${length} bytes`, async (t) => {
-        const packet = frameCommand(Buffer.alloc(length - 4, 'abc'));
+        const packet = frame([Buffer.alloc(length - 4, 'abc')]);
         const body = deflate(packet);
         for (const bytes of [
           frameOf(body, length - 1),

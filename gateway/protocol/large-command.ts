@@ -1,3 +1,4 @@
+import { Buffer } from 'node:buffer';
 import { Budget } from './budget.ts';
 import { COM } from './constants.ts';
 
@@ -60,8 +61,12 @@ export class LargeCommand {
 
 /** Inserts bytes into a command without copying a large one. Only the result is valid afterwards. */
 export function insertInto(command: Buffer, offset: number, bytes: Buffer): Buffer {
-  if (bytes.length > HEADROOM_BYTES || !withHeadroom.delete(command))
-    return Buffer.concat([command.subarray(0, offset), bytes, command.subarray(offset)]);
+  if (bytes.length > HEADROOM_BYTES || !withHeadroom.delete(command)) {
+    const copy = Buffer.allocUnsafe(bytes.length + command.length);
+    copy.set(command);
+    copy.copyWithin(offset + bytes.length, offset).set(bytes, offset);
+    return copy;
+  }
   const longer = Buffer.from(
     command.buffer,
     HEADROOM_BYTES - bytes.length,

@@ -1,18 +1,21 @@
+import { Buffer } from 'node:buffer';
 import { ProtocolError } from '../errors.ts';
 import { COM, HEADER, MAX_PAYLOAD } from './constants.ts';
 
 /** Reads the fields of a payload in order. Every method throws ProtocolError past its end. */
 export class Fields {
   readonly #bytes: Buffer;
+  readonly #end: number;
   offset: number;
 
-  constructor(bytes: Buffer, offset = 0) {
+  constructor(bytes: Buffer, offset = 0, end = bytes.length) {
+    this.#end = end;
     this.#bytes = bytes;
     this.offset = offset;
   }
 
   get isAtEnd(): boolean {
-    return this.offset >= this.#bytes.length;
+    return this.offset >= this.#end;
   }
 
   bytes(length: number): Buffer {
@@ -21,7 +24,11 @@ export class Fields {
 
   /** @param length 1 to 4 bytes */
   integer(length: number): number {
-    return this.#bytes.readUIntLE(this.#advance(length), length);
+    const start = this.#advance(length);
+    let value = 0;
+    for (let at = start + length - 1; at >= start; at -= 1)
+      value = 256 * value + (this.#bytes[at] ?? 0);
+    return value;
   }
 
   skip(length: number): void {
@@ -32,14 +39,14 @@ export class Fields {
   startsWith(prefix: Buffer): boolean {
     for (let index = 0; index < prefix.length; index += 1)
       if (this.#bytes[this.offset + index] !== prefix[index]) return false;
-    return true;
+    return this.offset + prefix.length <= this.#end;
   }
 
   /** A length-encoded integer that counts bytes or columns. */
   length(): number {
     const first = this.#bytes[this.offset] ?? 0xff;
     if (first >= 0xfb) return Number(this.bigInteger());
-    this.offset += 1;
+    this.skip(1);
     return first;
   }
 
@@ -57,16 +64,27 @@ export class Fields {
     return this.bytes(this.length());
   }
 
+  /** The same, decoded. */
+  text(encoding: 'latin1' | 'utf8'): string {
+    const length = this.length();
+    return length === 0 ? '' : this.#bytes.toString(encoding, this.#advance(length), this.offset);
+  }
+
+  /** The fields in a length-encoded string. */
+  nested(): Fields {
+    return new Fields(this.#bytes, this.#advance(this.length()), this.offset);
+  }
+
   /** A string that ends with NUL, or with the payload. */
   terminated(): Buffer {
-    const end = this.#bytes.indexOf(0, this.offset);
-    const text = this.bytes(Math.max(0, (end < 0 ? this.#bytes.length : end) - this.offset));
+    const end = this.#bytes.subarray(0, this.#end).indexOf(0, this.offset);
+    const text = this.bytes(Math.max(0, (end < 0 ? this.#end : end) - this.offset));
     if (end >= 0) this.offset += 1;
     return text;
   }
 
   #advance(length: number): number {
-    if (this.offset + length > this.#bytes.length) throw new ProtocolError('A packet is truncated');
+    if (this.offset + length > this.#end) throw new ProtocolError('A packet is truncated');
     this.offset += length;
     return this.offset - length;
   }
@@ -87,45 +105,93 @@ export const queryPacket = (sql: string): Buffer => join([COM.query], sql);
 export const okPacket = (status: number): Buffer =>
   Buffer.of(HEADER.ok, 0, 0, status, status >> 8, 0, 0);
 
-export function eofPacket(status: number, warnings = 0): Buffer {
-  const packet = Buffer.allocUnsafe(5);
-  packet[0] = HEADER.eof;
-  packet.writeUInt16LE(warnings, 1);
-  packet.writeUInt16LE(status, 3);
+export const EOF_BYTES = 5;
+
+export function writeEof(target: Buffer, at: number, status: number, warnings: number): void {
+  target[at] = HEADER.eof;
+  target[at + 1] = warnings;
+  target[at + 2] = warnings >> 8;
+  target[at + 3] = status;
+  target[at + 4] = status >> 8;
+}
+
+export function eofPacket(status: number): Buffer {
+  const packet = Buffer.allocUnsafe(EOF_BYTES);
+  writeEof(packet, 0, status, 0);
   return packet;
 }
 
 export const errorPacket = (errno: number, sqlState: string, message: string): Buffer =>
   join([HEADER.error], integer(errno, 2), `#${sqlState}${message}`);
 
+/** The length of the payload whose header is at this offset. */
+export const lengthAt = (bytes: Buffer, at: number): number =>
+  (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8) | ((bytes[at + 2] ?? 0) << 16);
+
+export function writeLength(target: Buffer, at: number, length: number): void {
+  target[at] = length;
+  target[at + 1] = length >> 8;
+  target[at + 2] = length >> 16;
+}
+
 /**
- * Puts a header before each payload.
+ * Puts a header with the sequence ID 0 before each payload.
  * @param payloads each at most {@link MAX_PAYLOAD} bytes
- * @param sequence the sequence ID of the first
+ * @throws Error if the memory of one has been freed
  */
-export function frame(payloads: readonly Buffer[], sequence: number): Buffer {
+export function frame(payloads: readonly Buffer[]): Buffer {
   let length = 0;
   for (const payload of payloads) length += 4 + payload.length;
   const bytes = Buffer.allocUnsafe(length);
   let offset = 0;
-  let id = sequence;
   for (const payload of payloads) {
-    bytes.writeUIntLE(payload.length, offset, 3);
-    bytes[offset + 3] = id++;
+    assertNotFreed(payload);
+    writeLength(bytes, offset, payload.length);
+    bytes[offset + 3] = 0;
     bytes.set(payload, offset + 4);
     offset += 4 + payload.length;
   }
   return bytes;
 }
 
-/** Frames a command of any length. */
-export function frameCommand(command: Buffer): Buffer {
-  assertNotFreed(command);
-  if (command.length < MAX_PAYLOAD) return frame([command], 0);
-  const payloads: Buffer[] = [];
-  for (let offset = 0; offset <= command.length; offset += MAX_PAYLOAD)
-    payloads.push(command.subarray(offset, offset + MAX_PAYLOAD));
-  return frame(payloads, 0);
+/** Whole packets with their headers, in one buffer that can be sent as it is. */
+export class Packets {
+  static readonly NONE: Packets = new Packets(Buffer.alloc(0));
+  readonly bytes: Buffer;
+
+  constructor(bytes: Buffer) {
+    this.bytes = bytes;
+  }
+
+  static of(payloads: readonly Buffer[]): Packets {
+    return new Packets(frame(payloads));
+  }
+
+  get isEmpty(): boolean {
+    return this.bytes.length === 0;
+  }
+
+  /** The first byte of the first payload: see {@link HEADER}. */
+  get firstByte(): number | undefined {
+    return this.bytes[4];
+  }
+
+  /** Views, through which they can be changed. */
+  payloads(): Buffer[] {
+    const { bytes } = this;
+    const payloads: Buffer[] = [];
+    for (let at = 0; at < bytes.length; at += 4 + lengthAt(bytes, at))
+      payloads.push(bytes.subarray(at + 4, at + 4 + lengthAt(bytes, at)));
+    return payloads;
+  }
+
+  /** Gives them the sequence IDs that follow this one. @returns the last */
+  numberAfter(sequence: number): number {
+    const { bytes } = this;
+    let id = sequence;
+    for (let at = 0; at < bytes.length; at += 4 + lengthAt(bytes, at)) bytes[at + 3] = ++id;
+    return id & 0xff;
+  }
 }
 
 /**

@@ -28,7 +28,7 @@ test('packets are read whole, however they are split', () =>
       fc.array(payload),
       fc.integer({ min: 1, max: 200 }),
       async (payloads, length) => {
-        const wire = wireOf(frame(payloads, 0), length);
+        const wire = wireOf(frame(payloads), length);
         for (const one of payloads) assert.deepEqual(await wire.read(), one);
         await assert.rejects(wire.read(), ConnectionLost);
       },
@@ -52,7 +52,7 @@ test('a malformed login fails only with ProtocolError', () =>
 test('a malformed response fails only with ProtocolError or ConnectionLost', () =>
   fc.assert(
     fc.asyncProperty(fc.array(payload), fc.constantFrom(3, 4, 9, 22), async (payloads, type) => {
-      await readResponse(wireOf(frame(payloads, 1), 1000), { type, status: 0 }).catch((error) =>
+      await readResponse(wireOf(frame(payloads), 1000), { type, status: 0 }).catch((error) =>
         assert.ok(error instanceof ProtocolError || error instanceof ConnectionLost, String(error)),
       );
     }),

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { describe, test, type TestContext } from 'node:test';
@@ -6,9 +7,10 @@ import { connect as connectTls, createSecureContext, TLSSocket } from 'node:tls'
 import { makeAuthority, makeCertificate } from '../../common/certificate.ts';
 import { waitFor } from '../../testing/wait.ts';
 import { ConnectionLost, ProtocolError } from '../errors.ts';
-import { COM, MAX_PAYLOAD } from './constants.ts';
+import { CAPABILITY, COM, MAX_PAYLOAD } from './constants.ts';
 import { insertInto, KEEPABLE_BYTES, LARGE_BYTES } from './large-command.ts';
-import { join } from './packets.ts';
+import { eofPacket, join, type Packets } from './packets.ts';
+import { readResponse } from './response.ts';
 import { Wire } from './wire.ts';
 
 const LIMIT = 64 * 2 ** 20;
@@ -65,6 +67,30 @@ for (const isEncrypted of [false, true])
       }
       assert.deepEqual(sequences, [0, 0, 0, 1, 0, 2, 0]);
     });
+
+    for (const [name, compression] of Object.entries({ plain: 0, compressed: CAPABILITY.zstd }))
+      test(`a result waits for a slow client, and arrives whole and numbered: ${name}`, async (t) => {
+        const member = await connected(t, isEncrypted);
+        const { sender: gateway, receiver: client } = await connected(t, isEncrypted);
+        for (const wire of [gateway, client]) wire.compress(compression);
+        const head = [Buffer.of(1), Buffer.from('column')];
+        const lengths = Array.from({ length: 1500 }, (_, index) => 1 + index);
+        const rows = [MAX_PAYLOAD, ...lengths].map((length) => randomBytes(length).fill(0, 0, 1));
+        member.sender.reply([...head, ...rows, Buffer.of(0xfe, 0, 0, 2, 0, 0, 0)]);
+        const sink = (packets: Packets): Promise<void> => {
+          gateway.forward(packets);
+          return gateway.drained();
+        };
+        const reading = readResponse(member.receiver, { type: COM.query, status: 2, sink });
+        const forwarded = reading.then(({ packets }) => sink(packets));
+        await waitFor('congestion', async () => gateway.isCongested);
+        await member.paused();
+        for (const [index, packet] of [...head, eofPacket(2), ...rows, eofPacket(2)].entries()) {
+          assert.ok(packet.equals(await client.read()));
+          assert.equal(client.sequence, index % 256);
+        }
+        await forwarded;
+      });
 
     test('refuses a command whose packets together exceed the limit', async (t) => {
       const { sender, receiver } = await connected(t, isEncrypted);

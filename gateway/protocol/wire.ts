@@ -4,8 +4,10 @@ import type { Endpoint } from '../../common/members.ts';
 import { ConnectionLost, ProtocolError } from '../errors.ts';
 import { algorithmOf, Compression, FRAME_BYTES } from './compression.ts';
 import { ERRNO, MAX_PAYLOAD } from './constants.ts';
+import { Inbox } from './inbox.ts';
 import { LARGE_BYTES, LargeCommand } from './large-command.ts';
-import { errorPacket, frame, frameCommand, framedPieces } from './packets.ts';
+import { errorPacket, frame, framedPieces, lengthAt, Packets } from './packets.ts';
+import { write } from './sockets.ts';
 
 /** The socket is paused while so many bytes wait to be read. */
 const HIGH_WATER_BYTES = 128 * 1024;
@@ -32,11 +34,9 @@ export class Wire {
    * the reset of an unencrypted connection is noticed before that data is read.
    */
   onClose: (() => void) | undefined;
+  /** Whoever takes bytes from it calls {@link arrival} or {@link resumeIfRead} afterwards. */
+  readonly inbox: Inbox = new Inbox();
   #socket: Socket;
-  #head: Buffer = EMPTY;
-  #offset = 0;
-  #chunks: Buffer[] = [];
-  #unread = 0;
   #isReadingLarge = false;
   #isEnding = false;
   #isPaused = false;
@@ -61,7 +61,7 @@ export class Wire {
   }
 
   get hasUnread(): boolean {
-    return this.#unread > 0 || this.#isReadingLarge || this.#compression?.hasUnread === true;
+    return this.#has(1) || this.#isReadingLarge || this.#compression?.hasUnread === true;
   }
 
   /** Continues on a TLS socket. The first bytes of its handshake may have been read already. */
@@ -77,7 +77,8 @@ export class Wire {
     if (algorithm === undefined) return;
     const frames = new Wire(this.#socket.removeAllListeners('data'));
     this.#isPaused = false;
-    frames.#receive(this.#takeUnread());
+    frames.inbox.adopt(this.#takeUnread());
+    frames.#received();
     this.#compression = new Compression(algorithm, frames);
   }
 
@@ -103,10 +104,15 @@ export class Wire {
   /** Resolves when {@link take} is worth another try. @throws ConnectionLost, ProtocolError */
   arrival(): Promise<void> {
     if (this.#compression !== undefined)
-      return this.#compression.read().then((bytes) => this.#append(bytes));
+      return this.#compression.read().then((bytes) => this.inbox.adopt(bytes));
     if (this.isClosed) throw new ConnectionLost();
     if (this.#socket.isPaused()) this.#resume();
     return new Promise(this.#onWake);
+  }
+
+  /** Ends the backpressure if little is left unread. */
+  resumeIfRead(): void {
+    if (this.#isPaused && this.inbox.length <= HIGH_WATER_BYTES) this.#resume();
   }
 
   /**
@@ -129,8 +135,8 @@ export class Wire {
   /** The next bytes, regardless of packets. @throws as {@link arrival} */
   async readBytes(length: number): Promise<Buffer> {
     while (!this.#has(length)) await this.arrival();
-    const bytes = this.#head.subarray(this.#offset, this.#offset + length);
-    this.#consume(length);
+    const bytes = this.inbox.take(length);
+    this.resumeIfRead();
     return bytes;
   }
 
@@ -138,7 +144,7 @@ export class Wire {
   async *streamBytes(length: number): AsyncGenerator<Buffer> {
     for (let missing = length; missing > 0;) {
       while (!this.#has(1)) await this.arrival();
-      const piece = await this.readBytes(Math.min(missing, this.#head.length - this.#offset));
+      const piece = await this.readBytes(Math.min(missing, this.inbox.length));
       missing -= piece.length;
       yield piece;
     }
@@ -162,12 +168,17 @@ export class Wire {
 
   /** Sends packets that continue the current sequence. */
   reply(payloads: readonly Buffer[]): void {
-    if (payloads.length === 0) return;
+    this.forward(Packets.of(payloads));
+  }
+
+  /** The same without a copy. They must not change afterwards. */
+  forward(packets: Packets): void {
+    if (packets.isEmpty) return;
+    const { bytes } = packets;
     const compression = this.#compression;
     if (compression?.hasReceived === true) this.sequence = compression.sequence;
-    const bytes = frame(payloads, this.sequence + 1);
-    this.sequence = (this.sequence + payloads.length) & 0xff;
-    if (compression === undefined) this.#socket.write(bytes);
+    this.sequence = packets.numberAfter(this.sequence);
+    if (compression === undefined) write(this.#socket, bytes);
     else if (this.#outbox !== undefined) this.#outbox.push(bytes);
     else if (bytes.length > FRAME_BYTES)
       void this.#sendInPieces([bytes], (one) => compression.frames(one));
@@ -190,8 +201,7 @@ export class Wire {
       void this.#sendInPieces([...commands], (command) => framedPieces(command, scratch));
       return;
     }
-    const framed = commands.map(frameCommand);
-    this.#socket.write(framed.length === 1 ? (framed[0] ?? EMPTY) : Buffer.concat(framed));
+    write(this.#socket, frame(commands));
   }
 
   get isCongested(): boolean {
@@ -294,36 +304,29 @@ export class Wire {
       this.#notify();
       if (socket === this.#socket) this.onClose?.();
     });
-    socket.on('data', (chunk: Buffer) => this.#receive(chunk));
+    socket.on('data', (chunk: Buffer) => {
+      this.inbox.adopt(chunk);
+      this.#received();
+    });
   }
 
   /** `onread` spares each read an allocation and the stream's bookkeeping. */
   #connect({ host, port }: Endpoint): Socket {
     const callback = (length: number): boolean => {
-      const chunk = Buffer.allocUnsafe(length);
-      READ_BUFFER.copy(chunk, 0, 0, length);
-      this.#receive(chunk);
+      this.inbox.append(READ_BUFFER, length);
+      this.#received();
       return true;
     };
     return connect({ host, port, onread: { buffer: READ_BUFFER, callback } });
   }
 
   #takeUnread(): Buffer {
-    const bytes = Buffer.concat([this.#head.subarray(this.#offset), ...this.#chunks]);
-    [this.#head, this.#offset, this.#chunks, this.#unread] = [EMPTY, 0, [], 0];
-    return bytes;
+    return this.inbox.take(this.inbox.length);
   }
 
-  #append(chunk: Buffer): void {
-    if (this.#unread === 0) this.#head = chunk;
-    else this.#chunks.push(chunk);
-    this.#unread += chunk.length;
-  }
-
-  #receive(chunk: Buffer): void {
-    this.#append(chunk);
+  #received(): void {
     // `arrival` resumes it for as long as a packet is incomplete.
-    if (this.#unread > HIGH_WATER_BYTES) this.#pause();
+    if (this.inbox.length > HIGH_WATER_BYTES) this.#pause();
     this.#notify();
   }
 
@@ -349,24 +352,14 @@ export class Wire {
 
   /** The length of the next payload, if its header has arrived. */
   #nextLength(): number | undefined {
-    return this.#has(4) ? this.#head.readUIntLE(this.#offset, 3) : undefined;
+    return this.#has(4) ? lengthAt(this.inbox.bytes, this.inbox.start) : undefined;
   }
 
   #payload(length: number): Buffer {
-    const payload = this.#head.subarray(this.#offset + 4, this.#offset + 4 + length);
-    this.sequence = this.#head[this.#offset + 3] ?? 0;
-    this.#consume(4 + length);
+    this.sequence = this.inbox.bytes[this.inbox.start + 3] ?? 0;
+    const payload = this.inbox.take(4 + length, 4);
+    this.resumeIfRead();
     return payload;
-  }
-
-  #consume(length: number): void {
-    this.#offset += length;
-    this.#unread -= length;
-    if (this.#offset === this.#head.length) {
-      this.#head = EMPTY;
-      this.#offset = 0;
-    }
-    if (this.#isPaused && this.#unread <= HIGH_WATER_BYTES) this.#resume();
   }
 
   #notify(): void {
@@ -375,12 +368,7 @@ export class Wire {
     wake?.();
   }
 
-  /** Whether so many bytes have arrived. They are then contiguous. */
   #has(length: number): boolean {
-    if (this.#unread < length) return false;
-    if (this.#head.length - this.#offset >= length) return true;
-    this.#head = Buffer.concat([this.#head.subarray(this.#offset), ...this.#chunks]);
-    [this.#offset, this.#chunks] = [0, []];
-    return true;
+    return this.inbox.length >= length;
   }
 }

@@ -1,11 +1,13 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Dialect } from '../../common/sql/tokenizer.ts';
 import { asksForPosition } from '../binlog/positions.ts';
 import { Replication } from '../binlog/replication.ts';
 import { REPLICATION } from '../binlog/request.ts';
 import { describe } from '../decide/describe.ts';
+import { Shapes, SHORT_BYTES } from '../decide/shapes.ts';
 import { plainStatement, type Statement } from '../decide/statement.ts';
 import { CAPABILITY, COM, ERRNO, HEADER, STATUS } from '../protocol/constants.ts';
-import { eofPacket, errorPacket, Fields, join, queryPacket } from '../protocol/packets.ts';
+import { eofPacket, errorPacket, Fields, join, Packets, queryPacket } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
 import { withPlaceholderEngine } from '../view-placeholder.ts';
 import { signal, type Command } from './command.ts';
@@ -34,7 +36,18 @@ const READ_PORT = signal(
   "The gateway's read port accepts only statements that read. Use its write port",
 );
 
-type Reply = readonly Buffer[] | Promise<readonly Buffer[]>;
+type Reply = Packets | Promise<Packets>;
+
+const shapes = new Shapes();
+
+/** Lets other sessions run meanwhile. */
+async function describeInTurns(sql: Buffer, dialect: Dialect): Promise<Statement> {
+  const slices = describe(sql, dialect);
+  for (let slice = slices.next(); ; slice = slices.next()) {
+    if (slice.done === true) return slice.value;
+    await nextTurn();
+  }
+}
 
 /** Translates a client's commands. It lasts until the connection is reset. */
 export class Commands {
@@ -83,40 +96,41 @@ export class Commands {
         this.isReleased = true;
         return this.replication.dump(packet);
       default:
-        return UNKNOWN_COMMAND;
+        return Packets.of(UNKNOWN_COMMAND);
     }
   }
 
-  async #describe(packet: Buffer): Promise<Statement> {
-    const {
-      link,
-      recorder: { state },
-    } = this.recoverer;
-    const dialect = state.dialectOn(link.backend.version);
-    const slices = describe(packet.subarray(1), dialect);
-    for (let slice = slices.next(); ; slice = slices.next()) {
-      if (slice.done === true) return slice.value;
-      await nextTurn();
-    }
+  get #dialect(): Dialect {
+    const { link, recorder } = this.recoverer;
+    return recorder.state.dialectOn(link.backend.version);
+  }
+
+  #describe(packet: Buffer): Statement | Promise<Statement> {
+    const sql = packet.subarray(1);
+    return sql.length > SHORT_BYTES
+      ? describeInTurns(sql, this.#dialect)
+      : shapes.describe(sql, this.#dialect);
   }
 
   /** The command as the member gets it. */
   #forMember(packet: Buffer, statement: Statement): Buffer {
-    const { link, recorder } = this.recoverer;
-    return this.#memoryTables.substitute(
-      withPlaceholderEngine(packet, statement),
-      statement,
-      recorder.state.dialectOn(link.backend.version),
-    );
+    const sent = withPlaceholderEngine(packet, statement);
+    return this.#memoryTables.substitute(sent, statement, this.#dialect);
   }
 
   #isRefused({ isReadOnly }: Statement): boolean {
     return this.recoverer.connector.identity.isReadOnly && isReadOnly !== true;
   }
 
-  async #query(packet: Buffer): Promise<readonly Buffer[]> {
+  #query(packet: Buffer): Promise<Packets> {
+    const described = this.#describe(packet);
+    return described instanceof Promise
+      ? described.then((statement) => this.#dispatch(packet, statement))
+      : this.#dispatch(packet, described);
+  }
+
+  #dispatch(packet: Buffer, statement: Statement): Promise<Packets> {
     const { recoverer } = this;
-    const statement = await this.#describe(packet);
     const { kill } = statement;
     if (kill?.id !== undefined && kill.id >= FIRST_CONNECTION_ID)
       return killSession(recoverer, statement, kill);
@@ -128,38 +142,46 @@ export class Commands {
       packet.length < SPLIT_BYTES
     )
       return this.#inTwoParts(packet, 1 + statement.afterListing);
-    if (statement.releases !== true)
-      return this.#run({ packet: this.#forMember(packet, statement), statement });
-    // The member would close the connection before it could confirm the commit.
-    const packets = await recoverer.serve({ packet: queryPacket(statement.kind), statement });
-    this.isReleased = packets[0]?.[0] === HEADER.ok;
+    if (statement.releases === true) return this.#release(statement);
+    return this.#run({ packet: this.#forMember(packet, statement), statement });
+  }
+
+  /** The member would close the connection before it could confirm the commit. */
+  async #release(statement: Statement): Promise<Packets> {
+    const packets = await this.recoverer.serve({ packet: queryPacket(statement.kind), statement });
+    this.isReleased = packets.firstByte === HEADER.ok;
     return packets;
   }
 
-  async #run(command: Command): Promise<readonly Buffer[]> {
+  #run(command: Command): Promise<Packets> {
+    const tables = command.statement?.numberedTables;
+    return tables === undefined ? this.#memoryTables.serve(command) : this.#number(command, tables);
+  }
+
+  async #number(command: Command, tables: readonly Buffer[]): Promise<Packets> {
     let refusal;
-    for (const table of command.statement?.numberedTables ?? [])
-      refusal ??= await refusalToNumber(this.recoverer, table);
+    for (const table of tables) refusal ??= await refusalToNumber(this.recoverer, table);
     return this.#memoryTables.serve(refusal ?? command);
   }
 
   /** The gateway may have the warnings that the first statement lists, and the member runs the rest. */
-  async #inTwoParts(packet: Buffer, offset: number): Promise<readonly Buffer[]> {
+  async #inTwoParts(packet: Buffer, offset: number): Promise<Packets> {
     const listed = await this.#query(packet.subarray(0, offset));
-    const end = listed.at(-1);
+    const payloads = listed.payloads();
+    const end = payloads.at(-1);
     if (end?.[0] !== HEADER.eof) return listed;
     const more = eofPacket(end.readUInt16LE(3) | STATUS.moreResults);
-    this.#client.reply(listed.map((one) => (one[0] === HEADER.eof ? more : one)));
+    this.#client.reply(payloads.map((one) => (one[0] === HEADER.eof ? more : one)));
     return this.#query(join([COM.query], packet.subarray(offset)));
   }
 
-  async #prepare(sent: Buffer): Promise<readonly Buffer[]> {
+  async #prepare(sent: Buffer): Promise<Packets> {
     const statement = await this.#describe(sent);
     if (this.#isRefused(statement)) return this.recoverer.serve(READ_PORT);
     const packet = this.#forMember(sent, statement);
     const parsing = this.recoverer.recorder.state.parsingOf(statement);
     const packets = await this.recoverer.serve({ packet, preparing: statement });
-    const [header] = packets;
+    const [header] = packets.payloads();
     if (header?.[0] !== HEADER.ok) return packets;
     const { link } = this.recoverer;
     this.#lastId += 1;
@@ -177,25 +199,25 @@ export class Commands {
     const prepared = this.#prepared.get(id);
     if (packet[0] === COM.sendLongData) {
       prepared?.addLongData(packet, 2 * link.entry.maxPacketBytes);
-      return [];
+      return Packets.NONE;
     }
     if (packet[0] === COM.closeStatement) {
       prepared?.close();
       this.#prepared.delete(id);
-      return [];
+      return Packets.NONE;
     }
-    if (prepared === undefined) return UNKNOWN_STATEMENT;
+    if (prepared === undefined) return Packets.of(UNKNOWN_STATEMENT);
     if (packet[0] === COM.execute) return this.#run(prepared.execution(packet));
     prepared.takeLongData();
     // It has the same response and effect on the session.
     return this.recoverer.serve({ packet: PING });
   }
 
-  async #setOption(packet: Buffer): Promise<readonly Buffer[]> {
+  async #setOption(packet: Buffer): Promise<Packets> {
     const { connector } = this.recoverer;
     const isOn = new Fields(packet, 1).integer(2) === 0;
     const packets = await this.recoverer.serve({ packet });
-    if (packets[0]?.[0] === HEADER.error) return packets;
+    if (packets.firstByte === HEADER.error) return packets;
     connector.choices &= ~CAPABILITY.multiStatements;
     if (isOn) connector.choices |= CAPABILITY.multiStatements;
     return packets;

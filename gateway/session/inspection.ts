@@ -64,7 +64,7 @@ async function select(backend: Backend, columns: readonly string[], first?: stri
     responses.push(await readResponse(backend, { type: COM.query, status: 0 }));
   if (responses.some(({ error }) => error?.errno === ERRNO.serverShutdown))
     throw new ConnectionLost();
-  const { packets = [] } = responses.splice(-2, 1)[0] ?? {};
+  const packets = responses.splice(-2, 1)[0]?.packets.payloads() ?? [];
   const [row, end] = packets.slice(columns.length + 2);
   const status = responses.at(-1)?.status ?? 0;
   if (row === undefined || end === undefined || responses.some(({ error }) => error))

@@ -17,7 +17,7 @@ const PREPARE_WARNINGS_OFFSET = 10;
 
 /** Whether the state change that a response reports is one of those that it describes. */
 export const isExplained = ({ kind }: Statement, { tracked }: Response): boolean =>
-  tracked.hasChanged !== true || kind === 'set' || kind === 'begin';
+  !tracked.hasChanged || kind === 'set' || kind === 'begin';
 
 /** Decides after which commands a session is inspected. */
 export class Inspector {
@@ -58,7 +58,8 @@ export class Inspector {
     // The next statement may read more of the same diagnostics area.
     if ((statement?.pin ?? heldBy(open)) !== undefined || statement?.isDiagnostic === true)
       return {};
-    const header = statement === undefined && !response.error ? response.packets[0] : undefined;
+    const header =
+      statement === undefined && !response.error ? response.packets.payloads()[0] : undefined;
     const warnings = await Warnings.read(
       backend,
       header === undefined ? response : { warnings: header.readUInt16LE(PREPARE_WARNINGS_OFFSET) },

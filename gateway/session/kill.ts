@@ -3,7 +3,7 @@ import type { Kill, Statement } from '../decide/statement.ts';
 import { ServerError } from '../errors.ts';
 import { FIND_SESSION } from '../procedures/sessions.ts';
 import { ERRNO } from '../protocol/constants.ts';
-import { okPacket, queryPacket } from '../protocol/packets.ts';
+import { okPacket, Packets, queryPacket } from '../protocol/packets.ts';
 import { signal, type Command } from './command.ts';
 import type { Recoverer } from './recoverer.ts';
 
@@ -37,7 +37,7 @@ export async function killSession(
   recoverer: Recoverer,
   statement: Statement,
   { scope, id = 0 }: Kill,
-): Promise<readonly Buffer[]> {
+): Promise<Packets> {
   await recoverer.settled();
   const { connector, link, recorder } = recoverer;
   const user = connector.identity.account.user.toString();
@@ -53,11 +53,11 @@ export async function killSession(
   try {
     await connector.visit(thread.member, (backend) => backend.query(sql));
   } catch (error) {
-    if (error instanceof ServerError) return [error.packet];
+    if (error instanceof ServerError) return Packets.of([error.packet]);
     throw error;
   }
   await recoverer.settled();
-  return [okPacket(recorder.state.status)];
+  return Packets.of([okPacket(recorder.state.status)]);
 }
 
 /**
@@ -68,7 +68,7 @@ export async function killThread(
   recoverer: Recoverer,
   command: Command,
   id: number,
-): Promise<readonly Buffer[]> {
+): Promise<Packets> {
   const { backend, primary } = recoverer.link;
   const moved = await threadOn(primary.pool, id, '').catch(() => undefined);
   return recoverer.serve((moved?.id ?? id) === id ? { ...command, onlyOn: backend } : AMBIGUOUS);

@@ -3,6 +3,7 @@ import type { Backend } from '../backend.ts';
 import { ConnectionLost, SessionEnded } from '../errors.ts';
 import { COM, ERRNO } from '../protocol/constants.ts';
 import { readResponse, type Reading, type Response, type Sink } from '../protocol/response.ts';
+import { addTracked } from '../protocol/trackers.ts';
 import { isStandIn } from '../stand-ins.ts';
 import type { Command } from './command.ts';
 import { CommitCount } from './commit-count.ts';
@@ -13,12 +14,14 @@ import type { Step } from './step.ts';
 const PING = Buffer.of(COM.ping);
 /** Unlike a ping, it leaves `ROW_COUNT()` unchanged, but it has no status flags. */
 const STATISTICS = Buffer.of(COM.statistics);
+const OF_STEP: Reading = { type: COM.query, status: 0 };
+const NONE: readonly never[] = [];
 
 export interface Exchange {
-  /** These must succeed before the command is sent. */
-  readonly setup?: readonly Step[];
-  /** Sent in the same write as the command. */
+  /** Sent in the same write as the command, unless there is a setup. */
   readonly before?: readonly Step[];
+  /** These follow, and must succeed before the command is sent. */
+  readonly setup?: readonly Step[];
   /**
    * Confirms the response even if it reports no commit. `pipelined` saves a round trip, but the member
    * cannot notice a closed connection while it has unread data.
@@ -65,69 +68,57 @@ export class Link {
    */
   async exchange(command: Command, state: SessionState, options: Exchange = {}): Promise<Response> {
     const { backend } = this;
-    const { packet, prepared, longData = [] } = command;
-    const { setup = [], before = [], confirm, sink } = options;
+    const { packet, prepared, longData = NONE } = command;
+    const { setup = NONE, before = NONE, confirm, sink } = options;
     if (prepared !== undefined) {
       const id = prepared.knownIdOn(backend) ?? (await prepared.idOn(backend, state));
       packet.writeUInt32LE(id, 1);
       for (const one of longData) one.writeUInt32LE(id, 1);
     }
-    if (setup.length > 0) {
-      backend.send(setup.map((step) => step.packet));
-      await this.#readSteps(setup);
-    }
-    const packets = [...before.map((step) => step.packet), ...longData, packet];
+    if (setup.length > 0) await this.#runSteps([...before, ...setup]);
+    const steps = setup.length > 0 ? NONE : before;
+    const packets: Buffer[] = [];
+    for (const step of steps) packets.push(step.packet);
+    for (const one of longData) packets.push(one);
+    packets.push(packet);
     if (confirm === 'pipelined') packets.push(PING);
     backend.send(packets);
-    if (before.length > 0) await this.#readSteps(before);
+    for (const step of steps) this.#check(step, await readResponse(backend, OF_STEP));
     const response = await readResponse(backend, {
       type: packet[0] ?? 0,
       status: state.status,
       sink,
       // The member would read a pipelined command as a part of the file.
-      sendFile: packets.at(-1) === packet ? this.sendFile : undefined,
+      sendFile: confirm === 'pipelined' ? undefined : this.sendFile,
     });
     if (response.error?.errno === ERRNO.serverShutdown) this.#fail();
-    if (confirm === 'pipelined') return this.#readConfirmation(response, PING);
-    if (
-      confirm === undefined &&
-      response.error === undefined &&
-      response.tracked.gtids.length === 0
-    )
-      return response;
-    const needsPing = response.error !== undefined || response.affectedRows === 0n;
-    const confirmation = needsPing ? PING : STATISTICS;
-    backend.send([confirmation]);
-    return this.#readConfirmation(response, confirmation);
+    const { error, tracked, affectedRows, status } = response;
+    if (confirm === undefined && error === undefined && tracked.gtids.length === 0) return response;
+    const isPing = confirm === 'pipelined' || error !== undefined || affectedRows === 0n;
+    if (confirm !== 'pipelined') backend.send([isPing ? PING : STATISTICS]);
+    const type = isPing ? COM.ping : COM.statistics;
+    return this.#confirmed(response, await readResponse(backend, { type, status }));
   }
 
-  async #readSteps(steps: readonly Step[]): Promise<void> {
-    for (const { accepts } of steps) {
-      const response = await readResponse(this.backend, { type: COM.query, status: 0 });
-      const errno = response.error?.errno;
-      if (errno === ERRNO.serverShutdown) this.#fail();
-      if (response.tracked.gtids.length === 0 && (accepts?.(response) ?? errno === undefined))
-        continue;
-      // `offline_mode` interrupts a statement, and closes the connection before the next.
-      if (errno === ERRNO.interrupted) this.#fail();
-      this.backend.destroy();
-      throw new SessionEnded(
-        `a statement of the gateway ended with ${errno ?? 'an unexpected OK'}`,
-      );
-    }
+  async #runSteps(steps: readonly Step[]): Promise<void> {
+    this.backend.send(steps.map((step) => step.packet));
+    for (const step of steps) this.#check(step, await readResponse(this.backend, OF_STEP));
   }
 
-  async #readConfirmation(response: Response, [type = 0]: Buffer): Promise<Response> {
-    const { status, tracked, error } = await readResponse(this.backend, {
-      type,
-      status: response.status,
-    });
+  #check({ accepts }: Step, response: Response): void {
+    const errno = response.error?.errno;
+    if (errno === ERRNO.serverShutdown) this.#fail();
+    if (response.tracked.gtids.length === 0 && (accepts?.(response) ?? errno === undefined)) return;
+    // `offline_mode` interrupts a statement, and closes the connection before the next.
+    if (errno === ERRNO.interrupted) this.#fail();
+    this.backend.destroy();
+    throw new SessionEnded(`a statement of the gateway ended with ${errno ?? 'an unexpected OK'}`);
+  }
+
+  #confirmed(response: Response, { status, tracked, error }: Response): Response {
     if (error !== undefined && error.errno !== ERRNO.mustChangePassword) this.#fail();
-    const { variables, gtids, ...others } = tracked;
     response.status = status;
-    response.tracked.variables.push(...variables);
-    response.tracked.gtids.push(...gtids);
-    Object.assign(response.tracked, others);
+    addTracked(response.tracked, tracked);
     return response;
   }
 

@@ -2,6 +2,7 @@ import type { Dialect } from '../../common/sql/tokenizer.ts';
 import type { AnalyzedProgram } from '../decide/programs.ts';
 import type { Statement } from '../decide/statement.ts';
 import { COM, ERRNO, HEADER } from '../protocol/constants.ts';
+import type { Packets } from '../protocol/packets.ts';
 import { substitutedIn, withTemporaryEngine } from '../temporary-engine.ts';
 import { signal, type Command } from './command.ts';
 import type { Recoverer } from './recoverer.ts';
@@ -39,7 +40,7 @@ export class MemoryTables {
   }
 
   /** As {@link Recoverer.serve}. */
-  serve(command: Command): Promise<readonly Buffer[]> {
+  serve(command: Command): Promise<Packets> {
     const { statement } = command;
     const { connector, recorder } = this.#recoverer;
     const isTracked =
@@ -50,7 +51,7 @@ export class MemoryTables {
     return isTracked ? this.#tracked(command, statement) : this.#recoverer.serve(command);
   }
 
-  async #tracked(command: Command, statement: Statement): Promise<readonly Buffer[]> {
+  async #tracked(command: Command, statement: Statement): Promise<Packets> {
     const tables = this.#tables;
     const { kind } = statement;
     const programs = this.#programsOf(statement);
@@ -65,7 +66,7 @@ export class MemoryTables {
       return this.#recoverer.serve(ROLLED_BACK);
 
     const packets = await this.#recoverer.serve(command);
-    const last = packets.at(-1);
+    const last = packets.payloads().at(-1);
     const errno = last?.[0] === HEADER.error ? last.readUInt16LE(1) : undefined;
     for (const name of kind === 'read' && programs.length === 0 ? [] : used) {
       // A MEMORY table keeps the rows that a statement has written before its error.

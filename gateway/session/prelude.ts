@@ -21,9 +21,15 @@ export interface Steps {
 
 export const NO_STEPS: Steps = { clock: [], setup: [] };
 
-type Course =
+export type Course =
   | (Steps & { readonly wraps: boolean })
   | Exclude<Plan, { setup: unknown } | { lost: unknown }>;
+
+interface Needs extends Pick<Steps, 'clock'> {
+  readonly uses: readonly Use[];
+  /** See {@link mayCallUnlisted}. */
+  readonly isUnlisted: boolean;
+}
 
 /** Finds what must precede a statement, so that it sees the time and the results that it expects. */
 export class Prelude {
@@ -34,32 +40,52 @@ export class Prelude {
     [this.#programs, this.#recorder] = [programs, recorder];
   }
 
-  /** @param statement that the command runs or prepares. @throws ConnectionLost, SessionEnded, ServerError */
-  async plan(link: Link, command: Command, statement: Statement): Promise<Course> {
-    const { state, previous } = this.#recorder;
-    if (statement.callsRoutine === true && previous.isCostlyToRestore)
-      await this.#programs.refresh();
+  /**
+   * @param statement that the command runs or prepares
+   * @returns a promise only if it may read earlier results
+   * @throws ConnectionLost, SessionEnded, ServerError
+   */
+  plan(link: Link, command: Command, statement: Statement): Course | Promise<Course> {
+    if (statement.callsRoutine === true && this.#recorder.previous.isCostlyToRestore)
+      return this.#programs.refresh().then(() => this.#planWithCatalog(link, command, statement));
+    return this.#planWithCatalog(link, command, statement);
+  }
+
+  #planWithCatalog(link: Link, command: Command, statement: Statement): Course | Promise<Course> {
+    const { state, foundRowsQuery } = this.#recorder;
     const { catalog } = this.#programs;
     let uses = usesOf(statement, catalog, state.schema);
     // Dynamic SQL does not show what it reads.
-    if (this.#recorder.foundRowsQuery !== undefined && runsHiddenSql(statement))
-      uses = [...uses, 'foundRows'];
+    if (foundRowsQuery !== undefined && runsHiddenSql(statement)) uses = [...uses, 'foundRows'];
+    const runsSql = command.packet[0] === COM.query || command.packet[0] === COM.execute;
+    const clock = runsSql ? this.#clockSteps(statement, uses, catalog) : NO_STEPS.clock;
+    const needs = { uses, clock, isUnlisted: mayCallUnlisted(statement, catalog, state.schema) };
+    if (uses.length === 0) return this.#course(link, command, statement, needs);
+    return this.#fetchResults(link, needs).then(() =>
+      this.#course(link, command, statement, needs),
+    );
+  }
+
+  /** Those that a failover has lost, or that setting the clock would clear. */
+  async #fetchResults(link: Link, { uses, clock }: Needs): Promise<void> {
+    const { state, previous } = this.#recorder;
     if (state.isLastInsertIdLost && uses.includes('lastInsertId'))
       await previous.checkLastInsertId(link.backend, state);
     if (previous.isFoundRowsLost && uses.includes('foundRows'))
       await this.#recalculateFoundRows(link);
+    if (clock.length > 0 && readsWarnings(uses)) await previous.keep(link.backend);
+  }
 
+  #course(link: Link, command: Command, statement: Statement, needs: Needs): Course {
+    const { state, previous } = this.#recorder;
+    const { uses, clock, isUnlisted } = needs;
     const wraps =
       command.statement?.kind === 'write' &&
       state.isPlainAutocommit &&
       (state.pin ?? statement.pin) === undefined &&
       // BEGIN would clear them.
       !readsWarnings(uses);
-    const runsSql = command.packet[0] === COM.query || command.packet[0] === COM.execute;
-    const clock = runsSql ? this.#clockSteps(statement, uses, catalog) : [];
-    if (clock.length > 0 && readsWarnings(uses)) await previous.keep(link.backend);
     if (clock.length > 0 || wraps) previous.overwritten();
-    const isUnlisted = mayCallUnlisted(statement, catalog, state.schema);
     const plan = previous.plan(statement, uses, state, isUnlisted);
     if ('lost' in plan)
       throw new SessionEnded(`${plan.lost} was lost in a failover`, 'result_lost');
@@ -84,7 +110,7 @@ export class Prelude {
     // A view can read it too.
     if (
       (isBatch || time === undefined) &&
-      catalog.may('time', { ...statement, kind: 'read' }, state.schema)
+      catalog.may('time', { kind: 'read', names: statement.names }, state.schema)
     )
       time = isBatch ? 'running' : 'once';
     if (time === 'once' && mayBeReplayed) return clock.stop();

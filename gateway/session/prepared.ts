@@ -101,7 +101,8 @@ export class Prepared {
     backend.send([this.#packet]);
     const { error, packets } = await readResponse(backend, { type: COM.prepare, status: 0 });
     if (error !== undefined) throw new SessionEnded('a statement cannot be prepared again');
-    [this.#backend, this.#id] = [backend, new Fields(packets[0] ?? Buffer.of(), 1).integer(4)];
+    const [header = Buffer.of()] = packets.payloads();
+    [this.#backend, this.#id] = [backend, new Fields(header, 1).integer(4)];
     return this.#id;
   }
 

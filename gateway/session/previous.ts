@@ -1,15 +1,14 @@
 import type { Backend } from '../backend.ts';
-import { RESULTS } from '../decide/effects.ts';
 import type { Catalog } from '../decide/programs.ts';
 import { runsHiddenSql, type Statement, type Use } from '../decide/statement.ts';
 import { RESTORE_COUNTS } from '../procedures/results.ts';
 import { COM, ERRNO, HEADER, STATUS } from '../protocol/constants.ts';
-import { queryPacket } from '../protocol/packets.ts';
+import { queryPacket, type Packets } from '../protocol/packets.ts';
 import type { Response } from '../protocol/response.ts';
 import { signal, type Command } from './command.ts';
 import type { SessionState } from './state.ts';
 import type { Step } from './step.ts';
-import { Warnings } from './warnings.ts';
+import { hasWarnings, Warnings } from './warnings.ts';
 
 /** Both set `ROW_COUNT()`, to -1 and to 0, and keep the warnings. */
 const WITH_ROWS: Step = { packet: queryPacket('SHOW WARNINGS LIMIT 0') };
@@ -26,7 +25,7 @@ export const reportedInsertId = ({ tracked }: Response): string | undefined =>
 /** How to serve a statement. */
 export type Plan =
   | { readonly setup: readonly Step[] }
-  | { readonly respond: readonly Buffer[] }
+  | { readonly respond: Packets }
   | { readonly instead: Command }
   /** It reads this result, which a failover has lost. */
   | { readonly lost: string };
@@ -57,7 +56,7 @@ export const readsWarnings = (uses: readonly Use[]): boolean =>
 
 /** What a statement reads of earlier ones, directly or in a stored program. */
 export function usesOf(statement: Statement, catalog: Catalog, schema: Buffer): readonly Use[] {
-  const hidden = RESULTS.filter((use) => catalog.may(use, statement, schema));
+  const hidden = catalog.results.filter((use) => catalog.may(use, statement, schema));
   return hidden.length === 0 ? statement.uses : [...statement.uses, ...hidden];
 }
 
@@ -99,13 +98,14 @@ export class PreviousResults {
   }
 
   /** Corrects the OK of a command that runs no SQL. */
-  repeatWarningCount({ packet: [type] }: Command, { packets: [ok], error }: Response): void {
+  repeatWarningCount({ packet }: Command, { packets, error }: Response): void {
+    const type = packet[0];
     if (
       (type === COM.ping || type === COM.initDb) &&
       error === undefined &&
       this.#warnings !== 'onMember'
     )
-      ok?.writeUInt16LE(Math.min(this.#lastCount, 0xff_ff), 5);
+      packets.payloads()[0]?.writeUInt16LE(Math.min(this.#lastCount, 0xff_ff), 5);
   }
 
   /** Records the response to a client's command. */
@@ -116,7 +116,8 @@ export class PreviousResults {
     const hasSql = isPrepare || packet[0] === COM.query || packet[0] === COM.execute;
     if (error !== undefined || hasSql) this.#lastCount = error === undefined ? warnings : 1;
     if (error !== undefined || (hasSql && statement?.isDiagnostic !== true)) {
-      [this.#source, this.#warnings] = [command, 'onMember'];
+      this.#source = command;
+      this.#warnings = 'onMember';
       this.#reported = error === undefined ? { warnings } : { warnings, error };
     }
     if (error === undefined && (isPrepare || packet[0] === COM.statistics)) return;
@@ -124,7 +125,7 @@ export class PreviousResults {
     // A ping follows each error.
     this.#actualRowCount = error === undefined ? affectedRows : 0n;
     if (statement === undefined || error !== undefined) return;
-    const hasCalledQuery = runsHiddenSql(statement) && packets[0]?.[0] !== HEADER.ok;
+    const hasCalledQuery = runsHiddenSql(statement) && packets.firstByte !== HEADER.ok;
     if (statement.isQuery === true || hasCalledQuery) this.isFoundRowsLost = false;
   }
 
@@ -149,7 +150,7 @@ export class PreviousResults {
   /** The session is on another member. */
   moved(): void {
     [this.#actualRowCount, this.isFoundRowsLost] = [undefined, true];
-    if (this.#warnings === 'onMember' && this.#hasWarnings()) this.#warnings = 'lost';
+    if (this.#warnings === 'onMember' && hasWarnings(this.#reported)) this.#warnings = 'lost';
   }
 
   /** The response of the previous statement is unknown. */
@@ -163,7 +164,7 @@ export class PreviousResults {
     this.hasUsedScratch ||= replayed.hasUsedScratch;
     this.isFoundRowsLost = replayed.isFoundRowsLost;
     if (this.#source === replayed.#source) this.#warnings = replayed.#warnings;
-    else if (replayed.#hasWarnings()) this.#warnings = 'lost';
+    else if (hasWarnings(replayed.#reported)) this.#warnings = 'lost';
   }
 
   /** A lost `LAST_INSERT_ID()` is 0 on the member until a statement sets it. */
@@ -213,10 +214,6 @@ export class PreviousResults {
       : kept.withSameCounts();
     if (step === undefined) return UNSUPPORTED;
     return { setup: [step, rowCount === -1n ? WITH_ROWS : WITHOUT_ROWS] };
-  }
-
-  #hasWarnings(): boolean {
-    return this.#reported.warnings > 0 || this.#reported.error !== undefined;
   }
 
   #needsScratch(): boolean {

@@ -64,7 +64,8 @@ export class Recorder {
     const { state, log, previous, clock } = this;
     const statement = command.statement && executedForm(command.statement, response);
     const { isInTransaction: wasOpen, snapshot: before, schema, pin } = state;
-    const [rowCountBefore, time] = [previous.rowCount, clock.stoppedAt];
+    const rowCountBefore = previous.rowCount;
+    const time = clock.stoppedAt;
     state.observe(statement, response, finding);
     clock.observe(response);
     previous.observe(command, response);
@@ -199,6 +200,7 @@ export class Recorder {
 
   #updateLastInsertId(): void {
     if (this.#hasInserted) this.state.setLastInsertId(this.#reportedInsertId);
-    [this.#hasInserted, this.#reportedInsertId] = [false, undefined];
+    this.#hasInserted = false;
+    this.#reportedInsertId = undefined;
   }
 }

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SessionEnded } from '../errors.ts';
 import { ERRNO, HEADER } from '../protocol/constants.ts';
+import type { Packets } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
 import { signal, type Command } from './command.ts';
 import type { Connector } from './connector.ts';
@@ -76,7 +77,7 @@ export class Recoverer {
   }
 
   /** @returns the rest of the client's response. @throws SessionEnded, ServerError */
-  async serve(command: Command): Promise<readonly Buffer[]> {
+  async serve(command: Command): Promise<Packets> {
     this.#isBusy = true;
     try {
       return await (this.connector.identity.isReadOnly
@@ -95,7 +96,7 @@ export class Recoverer {
    * Sends the rest of a response, after the delay that flow control gives to its commit.
    * @returns undefined if it was sent at once
    */
-  respond(packets: readonly Buffer[], isDraining: () => boolean): Promise<void> | undefined {
+  respond(packets: Packets, isDraining: () => boolean): Promise<void> | undefined {
     const { meter } = this.#runner;
     const { due } = meter;
     const { state } = this.recorder;
@@ -105,7 +106,7 @@ export class Recoverer {
       if (delay !== undefined) return this.#respondAfter(delay, packets);
       meter.paid();
     }
-    this.#client.reply(packets);
+    this.#client.forward(packets);
     return undefined;
   }
 
@@ -134,16 +135,16 @@ export class Recoverer {
   }
 
   /** The client learns of its commit before a recovery can close the connection. */
-  async #respondAfter(delay: Promise<void>, packets: readonly Buffer[]): Promise<void> {
+  async #respondAfter(delay: Promise<void>, packets: Packets): Promise<void> {
     this.#isBusy = true;
     await delay;
     this.#runner.meter.paid();
-    this.#client.reply(packets);
+    this.#client.forward(packets);
     this.#isBusy = false;
     if (this.link.backend.isClosed && !this.#client.isClosed) this.#recoverWhileIdle();
   }
 
-  async #read(command: Command): Promise<readonly Buffer[]> {
+  async #read(command: Command): Promise<Packets> {
     const { replicas } = this.#context;
     await replicas.use();
     using _ = replicas.watch(
@@ -153,7 +154,7 @@ export class Recoverer {
     return await this.#runToEnd(command);
   }
 
-  async #runToEnd(requested: Command): Promise<readonly Buffer[]> {
+  async #runToEnd(requested: Command): Promise<Packets> {
     let command = requested;
     let wasHeld = false;
     for (;;) {

@@ -54,12 +54,16 @@ async function scan(
       rows === undefined ? packets.findIndex(([first]) => first === HEADER.eof) + 1 : 0,
     );
     rows = (rows ?? 0) + own.length;
-    for (const row of own) hash.update(frame([row], 0));
+    hash.update(frame(own));
   };
   backend.send([join([COM.query], ...sql)]);
-  const { packets, error } = await readResponse(backend, { type: COM.query, status: 0, sink: add });
+  const { packets, error } = await readResponse(backend, {
+    type: COM.query,
+    status: 0,
+    sink: (part) => add(part.payloads()),
+  });
   if (error !== undefined) throw error;
-  add(packets.slice(0, -1));
+  add(packets.payloads().slice(0, -1));
   return { rows: rows ?? 0, digest: hash.digest('hex') };
 }
 

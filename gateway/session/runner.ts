@@ -1,9 +1,10 @@
+import { performance } from 'node:perf_hooks';
 import type { Situation } from '../decide/recovery.ts';
 import type { Statement } from '../decide/statement.ts';
 import { ConnectionLost, SessionEnded } from '../errors.ts';
 import { isClosing, runOn } from '../primary.ts';
 import { SESSION_STATUS, STATUS } from '../protocol/constants.ts';
-import { okPacket, queryPacket } from '../protocol/packets.ts';
+import { okPacket, Packets, queryPacket } from '../protocol/packets.ts';
 import {
   emptyResponse,
   setStatus,
@@ -16,13 +17,13 @@ import type { Command } from './command.ts';
 import { commitsSql, parseCommits } from './commit-count.ts';
 import type { Context } from './context.ts';
 import { Inspector } from './inspector.ts';
-import type { Exchange, Link } from './link.ts';
-import { NO_STEPS, Prelude, type Steps } from './prelude.ts';
+import type { Link } from './link.ts';
+import { NO_STEPS, Prelude, type Course, type Steps } from './prelude.ts';
 import { REPORT_LAST_INSERT_ID, reportedInsertId } from './previous.ts';
 import type { Recorder } from './recorder.ts';
 import type { Step } from './step.ts';
 import { Digest } from './transaction-log.ts';
-import { dropScratchWarnings, Warnings } from './warnings.ts';
+import { dropScratchWarnings, hasWarnings, Warnings } from './warnings.ts';
 import { WriteMeter } from './write-meter.ts';
 
 const BEGIN: Step = { packet: queryPacket('BEGIN') };
@@ -37,12 +38,6 @@ function mayHideCommit({ kind }: Statement, { error, tracked }: Response): boole
   return (kind === 'ddl' || kind === 'other') && tracked.gtids.length === 0;
 }
 
-/** The steps need a round trip of their own only if they restore results. */
-function inOrder({ clock, setup }: Steps, others: readonly Step[]): Exchange {
-  const before = [...clock, ...others];
-  return setup.length === 0 ? { before } : { setup: [...before, ...setup] };
-}
-
 /**
  * Runs a session's commands on its current member. A response is recorded in one synchronous step,
  * after which nothing may throw ConnectionLost: the command would run again.
@@ -50,7 +45,7 @@ function inOrder({ clock, setup }: Steps, others: readonly Step[]): Exchange {
 export class Runner {
   inFlight: Situation['inFlight'] = 'nothing';
   /** With a commit in flight: records its success, and returns the client's response. */
-  ifCommitted: (() => readonly Buffer[]) | undefined;
+  ifCommitted: (() => Packets) | undefined;
   /** An autocommit write is in flight. As on a direct connection, it finishes without its client. */
   isWrapping = false;
   readonly meter: WriteMeter;
@@ -68,16 +63,22 @@ export class Runner {
   }
 
   /** @returns the rest of the client's response. @throws ConnectionLost, SessionEnded, ServerError */
-  async run(link: Link, command: Command): Promise<readonly Buffer[]> {
+  run(link: Link, command: Command): Promise<Packets> {
     const { preparing } = command;
     const statement = preparing?.bindsResults === true ? preparing : command.statement;
     this.inFlight = this.#isRepeatable(link, statement) ? 'statement' : 'unrepeatable';
     if (statement === undefined) return this.#plain(link, command, NO_STEPS);
-    const plan = await this.#prelude.plan(link, command, statement);
+    const plan = this.#prelude.plan(link, command, statement);
+    return plan instanceof Promise
+      ? plan.then((course) => this.#follow(link, command, course))
+      : this.#follow(link, command, plan);
+  }
+
+  #follow(link: Link, command: Command, plan: Course): Promise<Packets> {
     if ('instead' in plan) return this.#plain(link, plan.instead, NO_STEPS);
     if ('respond' in plan) {
       this.settle();
-      return plan.respond;
+      return Promise.resolve(plan.respond);
     }
     this.isWrapping = plan.wraps;
     return plan.wraps ? this.#wrapped(link, command, plan) : this.#plain(link, command, plan);
@@ -85,7 +86,9 @@ export class Runner {
 
   /** Nothing is in flight. */
   settle(): void {
-    [this.inFlight, this.ifCommitted, this.isWrapping] = ['nothing', undefined, false];
+    this.inFlight = 'nothing';
+    this.ifCommitted = undefined;
+    this.isWrapping = false;
   }
 
   /** The read port counts no commits, and on the primary only its session settings prevent them. */
@@ -95,18 +98,20 @@ export class Runner {
     return !this.#recorder.state.hasRequestedReadWrite && statement?.kind !== 'other';
   }
 
-  async #plain(link: Link, command: Command, steps: Steps): Promise<readonly Buffer[]> {
+  async #plain(link: Link, command: Command, steps: Steps): Promise<Packets> {
     const recorder = this.#recorder;
     const { state } = recorder;
     const { statement } = command;
     const kind = statement?.kind;
     const commitsOnce = state.isInTransaction ? kind === 'commit' : kind === 'ddl';
     if (commitsOnce && statement?.pin === undefined) this.#expectOk(command);
+    const ends = kind === 'commit' || kind === 'rollback';
     const digest = new Digest();
     const mayBeRepeated = !state.isPlainAutocommit || statement?.calculatesFoundRows === true;
     const beganAt = performance.now();
     const response = await link.exchange(command, state, {
-      ...inOrder(steps, kind === 'commit' || kind === 'rollback' ? recorder.beforeEnd() : []),
+      before: ends ? [...steps.clock, ...recorder.beforeEnd()] : steps.clock,
+      setup: steps.setup,
       confirm: this.#confirmationOf(statement),
       sink: this.#sink(mayBeRepeated ? digest : undefined),
     });
@@ -135,11 +140,14 @@ export class Runner {
   }
 
   /** An autocommit write gets a transaction, so that its response is known before it commits. */
-  async #wrapped(link: Link, command: Command, steps: Steps): Promise<readonly Buffer[]> {
+  async #wrapped(link: Link, command: Command, steps: Steps): Promise<Packets> {
     const recorder = this.#recorder;
     const { state } = recorder;
     const beganAt = performance.now();
-    const response = await link.exchange(command, state, inOrder(steps, [BEGIN]));
+    const response = await link.exchange(command, state, {
+      before: [...steps.clock, BEGIN],
+      setup: steps.setup,
+    });
     if (response.tracked.gtids.length > 0) throw new SessionEnded('a wrapped statement committed');
     if (this.#mayHaveOvertaken(link, response, performance.now() - beganAt))
       await this.#ruleOutClosing(link);
@@ -147,10 +155,10 @@ export class Runner {
       ? await this.#inspector.after(link, command, response)
       : undefined;
     const { warnings } = finding?.overwritten ?? {
-      warnings: await Warnings.read(link.backend, response),
+      warnings: hasWarnings(response) ? await Warnings.read(link.backend, response) : undefined,
     };
     const recordChanges = recorder.recordUncommitted(command, response, finding);
-    const finish = (outcome: Response, kept?: Warnings): readonly Buffer[] => {
+    const finish = (outcome: Response, kept?: Warnings): Packets => {
       recordChanges();
       recorder.recordEnd(command, outcome, kept);
       return withAdvisoryFlags(outcome);
@@ -160,7 +168,8 @@ export class Runner {
     const commits = response.error === undefined;
     if (commits) {
       setStatus(response, state.status);
-      [this.inFlight, this.ifCommitted] = ['commit', () => finish(response, warnings)];
+      this.inFlight = 'commit';
+      this.ifCommitted = () => finish(response, warnings);
     }
     const end = await link.exchange(commits ? COMMIT : ROLLBACK, state, {
       before: recorder.beforeEnd(),
@@ -188,7 +197,7 @@ export class Runner {
       const status = recorder.state.status & SESSION_STATUS;
       recorder.recordEnd(command, { ...emptyResponse(status), affectedRows: 0n });
       if (command.statement?.kind === 'ddl') recorder.previous.forget();
-      return [okPacket(status)];
+      return Packets.of([okPacket(status)]);
     };
   }
 
@@ -253,8 +262,8 @@ export class Runner {
     return async (packets) => {
       this.inFlight = 'streaming';
       digest?.add(packets);
-      this.#client.reply(packets);
-      await this.#client.drained();
+      this.#client.forward(packets);
+      if (this.#client.isCongested) await this.#client.drained();
       if (this.#client.isClosed) throw new ConnectionLost();
     };
   }

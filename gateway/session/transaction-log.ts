@@ -5,7 +5,7 @@ import type { Statement, StatementKind } from '../decide/statement.ts';
 import type { LogMemory } from '../log-memory.ts';
 import { ERRNO } from '../protocol/constants.ts';
 import { KEEPABLE_BYTES } from '../protocol/large-command.ts';
-import { frame } from '../protocol/packets.ts';
+import type { Packets } from '../protocol/packets.ts';
 import type { Response } from '../protocol/response.ts';
 import type { Command } from './command.ts';
 import { restorationOf } from './inventory.ts';
@@ -29,14 +29,18 @@ const TIMEOUTS = new Set<number>([
 /** None of these can commit inside a transaction, unless it sets `autocommit`. */
 const REPLAYABLE = new Set<StatementKind>(['begin', 'read', 'write', 'batch', 'set']);
 
+const checksumOf = (bytes: Buffer): string =>
+  bytes.length <= VERBATIM_BYTES ? bytes.toString('latin1') : hash('sha256', bytes, 'base64');
+
 /** A checksum of all that a client has received for a command. */
 export class Digest {
   #value = '';
 
-  add(packets: readonly Buffer[]): this {
-    const bytes = frame(this.#value === '' ? packets : [Buffer.from(this.#value), ...packets], 0);
-    this.#value =
-      bytes.length <= VERBATIM_BYTES ? bytes.toString('latin1') : hash('sha256', bytes, 'base64');
+  /** Call it before they are sent: it overwrites their sequence IDs. */
+  add(packets: Packets): this {
+    packets.numberAfter(0);
+    const own = checksumOf(packets.bytes);
+    this.#value = this.#value === '' ? own : hash('sha256', this.#value + own, 'base64');
     return this;
   }
 
@@ -66,10 +70,12 @@ export interface LoggedCommand extends Execution, Outcome {
 
 /** The system variables that a command has set, with their values. */
 export const changesIn = ({ tracked }: Response): string =>
-  tracked.variables
-    .map(([name, value]) => `${name}=${value.toString('hex')}`)
-    .toSorted()
-    .join();
+  tracked.variables.length === 0
+    ? ''
+    : tracked.variables
+        .map(([name, value]) => `${name}=${value.toString('hex')}`)
+        .toSorted()
+        .join();
 
 const sizeOf = ({ settings, inventory }: Snapshot): number =>
   [...settings.restoration(), ...restorationOf(inventory)].reduce(
@@ -105,19 +111,32 @@ export class TransactionLog {
   /** @param digest has the packets that were sent before the rest of the response */
   add(execution: Execution, response: Response, digest: Digest): void {
     if (this.#state === 'unreplayable') return;
-    const { before } = execution;
+    const { command, statement, rowCountBefore, elapsedMs, before, time } = execution;
     const isShared = before === (this.#entries.at(-1) ?? execution).before;
     const bytes = bytesOf(execution) + (isShared ? 0 : sizeOf(before));
     const { error, packets, insertId, affectedRows, warnings, info } = response;
-    const isSafe = REPLAYABLE.has(execution.statement.kind) && !TIMEOUTS.has(error?.errno ?? 0);
+    const isSafe = REPLAYABLE.has(statement.kind) && !TIMEOUTS.has(error?.errno ?? 0);
     if (!isSafe || this.#bytes + bytes > LOG_BYTES || !this.#memory.reserve(bytes)) {
       this.abandon();
       return;
     }
     this.#bytes += bytes;
     this.#state = 'replayable';
-    const outcome = { insertId, affectedRows, warnings, info, changes: changesIn(response) };
-    this.#entries.push({ ...execution, ...outcome, digest: digest.add(packets).value() });
+    // Spreading the two objects would cost more than the checksum.
+    this.#entries.push({
+      command,
+      statement,
+      rowCountBefore,
+      elapsedMs,
+      before,
+      time,
+      insertId,
+      affectedRows,
+      warnings,
+      info,
+      changes: changesIn(response),
+      digest: digest.add(packets).value(),
+    });
   }
 
   /** The open transaction will not be replayed. */

@@ -22,7 +22,7 @@ class Names {
     [this.#programs, this.#kinds, this.#beganAt] = [programs, kinds, performance.now()];
   }
 
-  add(names: ReadonlySet<string>, schema: Buffer): void {
+  add(names: ReadonlySet<string>, schema: string): void {
     if (this.#recent.size > GENERATION_NAMES && this.#programs.listedAt > this.#rotatedAt) {
       this.hazard();
       [this.#older, this.#recent, this.#rotatedAt] = [this.#recent, new Set(), performance.now()];
@@ -30,7 +30,7 @@ class Names {
     if (this.#recent.size > 2 * MAX_NAMES) this.#found ??= 'any stored program';
     if (this.#found !== undefined) return;
     for (const name of names) this.#recent.add(name);
-    this.#recent.add(schema.toString());
+    this.#recent.add(schema);
   }
 
   clear(): void {
@@ -56,6 +56,7 @@ export class UsedNames {
   readonly #read: Names;
   readonly #written: Names;
   readonly #called: Names;
+  #schema: { readonly bytes: Buffer; readonly name: string } | undefined;
 
   constructor(programs: StoredPrograms) {
     this.#read = new Names(programs, 'function', 'view');
@@ -63,7 +64,9 @@ export class UsedNames {
     this.#called = new Names(programs, 'procedure');
   }
 
-  add({ kind, names }: Statement, schema: Buffer, isInspected: boolean): void {
+  add({ kind, names }: Statement, bytes: Buffer, isInspected: boolean): void {
+    if (this.#schema?.bytes !== bytes) this.#schema = { bytes, name: bytes.toString() };
+    const schema = this.#schema.name;
     if (names.has('call')) this.#called.add(names, schema);
     if (isInspected || kind === 'ddl') return;
     (kind === 'read' ? this.#read : this.#written).add(names, schema);

@@ -2,7 +2,7 @@ import type { Backend } from '../backend.ts';
 import type { Listing } from '../decide/statement.ts';
 import type { ServerError } from '../errors.ts';
 import { raisingWarnings } from '../procedures/results.ts';
-import { eofPacket, Fields, queryPacket } from '../protocol/packets.ts';
+import { eofPacket, Fields, Packets, queryPacket } from '../protocol/packets.ts';
 import { firstRow, type Response } from '../protocol/response.ts';
 import type { Step } from './step.ts';
 
@@ -25,6 +25,11 @@ function conditionOf(row: Buffer): Condition {
   return { level, code: Number(code), message: fields.string() };
 }
 
+type Reported = Pick<Response, 'warnings' | 'error'>;
+
+export const hasWarnings = ({ warnings, error }: Reported): boolean =>
+  warnings > 0 || error !== undefined;
+
 const isError = (row: Buffer): boolean => conditionOf(row).level === 'Error';
 
 /** A rollback warns that it cannot undo the creation or the drop of a temporary table. */
@@ -33,11 +38,11 @@ const TEMPORARY_TABLE_WARNINGS = new Set([1751, 1752]);
 /** Removes those warnings from a response and from the member. @throws ServerError, ConnectionLost */
 export async function dropScratchWarnings(backend: Backend, response: Response): Promise<void> {
   if (response.results !== 1 || response.error !== undefined) return;
-  const rows = (await backend.query('SHOW WARNINGS')).packets.slice(HEADER_PACKETS, -1);
+  const rows = (await backend.query('SHOW WARNINGS')).packets.payloads().slice(HEADER_PACKETS, -1);
   if (!rows.every((row) => TEMPORARY_TABLE_WARNINGS.has(conditionOf(row).code))) return;
   await backend.query('SET @holdfast.report = NULL');
   response.warnings = 0;
-  response.packets[0]?.writeUInt16LE(0, 5);
+  response.packets.payloads()[0]?.writeUInt16LE(0, 5);
 }
 
 /** The conditions of a client's statement, read before a statement of the gateway clears them. */
@@ -48,18 +53,17 @@ export class Warnings {
   readonly #rows: readonly Buffer[];
   readonly #error: ServerError | undefined;
 
-  private constructor({ packets }: Response, count: number, error: ServerError | undefined) {
+  private constructor(list: Response, count: number, error: ServerError | undefined) {
+    const packets = list.packets.payloads();
     this.#header = packets.slice(0, HEADER_PACKETS - 1);
     this.#rows = packets.slice(HEADER_PACKETS, -1);
     [this.count, this.#error] = [Math.max(count, this.#rows.length), error];
   }
 
   /** @returns undefined if the response has none. @throws ServerError, ConnectionLost */
-  static async read(
-    backend: Backend,
-    { warnings, error }: Pick<Response, 'warnings' | 'error'>,
-  ): Promise<Warnings | undefined> {
-    if (error === undefined && warnings === 0) return undefined;
+  static async read(backend: Backend, reported: Reported): Promise<Warnings | undefined> {
+    if (!hasWarnings(reported)) return undefined;
+    const { warnings, error } = reported;
     const list = await backend.query('SHOW WARNINGS');
     if (error !== undefined) return new Warnings(list, 1, error);
     if (warnings < MAX_REPORTED) return new Warnings(list, warnings, error);
@@ -73,10 +77,10 @@ export class Warnings {
   }
 
   /** The response to `SHOW WARNINGS` or `SHOW ERRORS`. */
-  list({ hasOnlyErrors, offset, limit }: Listing, status: number): readonly Buffer[] {
+  list({ hasOnlyErrors, offset, limit }: Listing, status: number): Packets {
     const rows = hasOnlyErrors ? this.#rows.filter(isError) : this.#rows;
     const end = eofPacket(status);
-    return [...this.#header, end, ...rows.slice(offset, offset + limit), end];
+    return Packets.of([...this.#header, end, ...rows.slice(offset, offset + limit), end]);
   }
 
   /** A statement with as many warnings and errors, if there is one. */

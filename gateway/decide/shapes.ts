@@ -1,0 +1,66 @@
+import { Tokenizer, type Dialect } from '../../common/sql/tokenizer.ts';
+import { describe } from './describe.ts';
+import type { Statement, StatementKind } from './statement.ts';
+
+/** The longest query that has a shape. */
+export const SHORT_BYTES = 8192;
+/** For all shapes. Their descriptions take about ten times as much. */
+const CAPACITY_BYTES = 512 * 1024;
+const ENTRY_BYTES = 100;
+
+/** In a shape, each token is one of these, or its length followed by its bytes. */
+const MARK = { string: 255, number: 254 };
+const MAX_TOKEN_BYTES = 250;
+const SEMICOLON = 0x3b;
+const scratch = Buffer.alloc(2 * SHORT_BYTES);
+
+/** No value in these, or in a query, affects the description. */
+const WITHOUT_VALUES = new Set<StatementKind>(['write', 'begin', 'commit', 'rollback']);
+
+/** The tokens of a single statement, without the values of its strings and numbers. */
+function shapeOf(sql: Buffer, dialect: Dialect): string | undefined {
+  const tokens = new Tokenizer(sql, dialect);
+  let length = 0;
+  for (let kind = tokens.next(); kind !== 'end'; kind = tokens.next()) {
+    const { start, end } = tokens;
+    if (kind === 'string' || kind === 'number') {
+      scratch[length++] = kind === 'string' ? MARK.string : MARK.number;
+      continue;
+    }
+    // A string can name a system variable.
+    if (kind === 'systemVariable' || kind === 'invalid') return undefined;
+    if (end - start > MAX_TOKEN_BYTES || (sql[start] === SEMICOLON && end < sql.length))
+      return undefined;
+    scratch[length++] = end - start;
+    for (let at = start; at < end; at += 1) scratch[length++] = sql[at] ?? 0;
+  }
+  return tokens.dependsOnVersion ? undefined : scratch.toString('latin1', 0, length);
+}
+
+/** Remembers descriptions, since most of an application's queries differ only in their values. */
+export class Shapes {
+  readonly #statements = new Map<string, Statement>();
+  #bytes = 0;
+
+  /** As {@link describe}, without a pause. The result may be shared. */
+  describe(sql: Buffer, dialect: Dialect): Statement {
+    const shape = sql.length > SHORT_BYTES ? undefined : shapeOf(sql, dialect);
+    const known = shape === undefined ? undefined : this.#statements.get(shape);
+    if (known !== undefined) return known;
+    const slices = describe(sql, dialect);
+    let slice = slices.next();
+    while (slice.done !== true) slice = slices.next();
+    if (shape !== undefined) this.#remember(shape, slice.value);
+    return slice.value;
+  }
+
+  #remember(shape: string, statement: Statement): void {
+    if (statement.isQuery !== true && !WITHOUT_VALUES.has(statement.kind)) return;
+    if (this.#bytes > CAPACITY_BYTES) {
+      this.#statements.clear();
+      this.#bytes = 0;
+    }
+    this.#statements.set(shape, statement);
+    this.#bytes += ENTRY_BYTES + shape.length;
+  }
+}

@@ -1,0 +1,120 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { COM, MAX_PAYLOAD } from './constants.ts';
+import { Inbox } from './inbox.ts';
+import { frame } from './packets.ts';
+import { withAdvisoryFlags } from './response.ts';
+import { Scanner } from './scanner.ts';
+
+const payloadsOf = (text: string): Buffer[] => text.split(' ').map((one) => Buffer.from(one, 'hex'));
+const hexOf = (payloads: Buffer[]): string => payloads.map((one) => one.toString('hex')).join(' ');
+
+/** The response to a pipelined command, which must stay as it is. */
+const NEXT = frame(payloadsOf('00000002000000'));
+
+/** @returns the payloads of each flush, and then the rest */
+function scanned(bytes: Buffer, cuts: readonly number[], type: number, limit: number) {
+  const inbox = new Inbox();
+  const scanner = new Scanner(inbox, type, 2);
+  const chunks = [0, ...cuts].map((cut, index) => bytes.subarray(cut, cuts[index]));
+  const receive = (): void => {
+    const chunk = chunks.shift() ?? assert.fail('It has missed the end');
+    if (chunk.length % 2 === 0) inbox.append(chunk, chunk.length);
+    else inbox.adopt(Buffer.from(chunk));
+  };
+  const parts: Buffer[][] = [];
+  for (let stop = scanner.scan(limit); stop !== 'done'; stop = scanner.scan(limit)) {
+    if (stop === 'starved') receive();
+    else parts.push(scanner.flush().payloads());
+    if (stop === 'file') parts.push([inbox.take(6, 4)]);
+  }
+  while (chunks.length > 0) receive();
+  assert.deepEqual(inbox.take(inbox.length), NEXT);
+  const { response } = scanner;
+  return { response, parts: [...parts, withAdvisoryFlags(response).payloads()] };
+}
+
+/** An empty info, and the tracker of the GTID `g`. */
+const TRACKED = '00050303000167';
+
+const CASES = [
+  {
+    name: 'an OK loses its trackers',
+    sent: `00fc00010702400100${TRACKED}`,
+    expected: '00fc00010702000100',
+    facts: { affectedRows: 256n, insertId: 7n, warnings: 1, tracked: { gtids: ['g'] } },
+  },
+  {
+    name: 'an OK keeps its info and its advisory flags',
+    sent: '00010022400000026869050303000167',
+    expected: '00010022000000026869',
+    facts: { info: 'hi', status: 2 },
+  },
+  {
+    name: 'rows get EOF packets, also if they begin like an OK or a file request',
+    sent: `02 0361 0362 0000 fbfb fe000023400300${TRACKED}`,
+    expected: '02 0361 0362 fe00000300 0000 fbfb fe03002300',
+    facts: { affectedRows: -1n, status: 3, tracked: { gtids: ['g'] } },
+  },
+  {
+    name: 'each result has its own status',
+    sent: `0001002a400000${TRACKED} 01 0361 0178 fe00000a100000 00000002000000`,
+    expected: '0001002a000000 01 0361 fe00000a10 0178 fe00000a10 00000002000000',
+    facts: { results: 3 },
+  },
+  {
+    name: 'an error ends the rows',
+    sent: '01 0361 0178 ff250578',
+    expected: '01 0361 fe00000200 0178 ff250578',
+    facts: { results: 0 },
+  },
+  {
+    name: 'a preparation has parameters and columns',
+    type: COM.prepare,
+    sent: '000100000001000200000000 033f 033f 0361',
+    expected: '000100000001000200000000 033f 033f fe00000200 0361 fe00000200',
+  },
+  {
+    name: 'a field list has no column count',
+    type: COM.fieldList,
+    sent: '0361 fe000002000000',
+    expected: '0361 fe00000200',
+  },
+  { name: 'statistics are one packet', type: COM.statistics, sent: '5570', expected: '5570' },
+  {
+    name: 'a file request follows the earlier results',
+    sent: '0000000a000000 fb66 00010002000000',
+    expected: '0000000a000000 | fb66 | 00010002000000',
+  },
+  {
+    name: 'the limit divides the rows in the same places',
+    limit: 21,
+    sent: '01 0361 0131 0132 0133 0134 0135 0136 fe000023000000',
+    expected: '01 0361 fe00000200 0131 | 0132 0133 0134 0135 | 0136 fe00002300',
+  },
+];
+
+for (const { name, sent, expected, type = COM.query, limit = Infinity, facts = {} } of CASES)
+  test(`at every chunk boundary, ${name}`, () => {
+    const bytes = Buffer.concat([frame(payloadsOf(sent)), NEXT]);
+    const offsets = [...bytes.keys()];
+    const pairs = offsets.flatMap((first) => offsets.slice(first).map((second) => [first, second]));
+    for (const cuts of [offsets, ...pairs]) {
+      const { parts, response } = scanned(bytes, cuts, type, limit);
+      assert.equal(parts.map(hexOf).join(' | '), expected);
+      assert.partialDeepStrictEqual(response, facts);
+    }
+  });
+
+test('a row of 16 MiB or more is no end, however its packets begin', () => {
+  const full = Buffer.alloc(MAX_PAYLOAD, 0xfe);
+  for (const rest of payloadsOf(' fe000002000000 ff2505')) {
+    const sent = [...payloadsOf('01 0361'), full, rest, ...payloadsOf('fe000002000000')];
+    const bytes = Buffer.concat([frame(sent), NEXT]);
+    const near = Array.from({ length: 25 }, (_, index) => index);
+    const cuts = [...near, ...near.map((index) => MAX_PAYLOAD + index)];
+    const [first = [], last = []] = scanned(bytes, cuts, COM.query, 1000).parts;
+    assert.ok(first[3]?.equals(full));
+    assert.equal(hexOf(last), `${rest.toString('hex')} fe00000200`);
+  }
+});
