@@ -1,6 +1,6 @@
 import { queryPacket } from '../protocol/packets.ts';
 import type { Response } from '../protocol/response.ts';
-import type { Step } from './step.ts';
+import type { Assignment } from './step.ts';
 
 const RESUME = queryPacket('SET timestamp = DEFAULT');
 const STOP = queryPacket('SET timestamp = @@timestamp');
@@ -17,7 +17,7 @@ export class Clock {
   stoppedAt: string | undefined;
 
   /** The steps after which it runs. */
-  resume(): readonly Step[] {
+  resume(): readonly Assignment[] {
     if (this.stoppedAt === undefined) return [];
     const accepts = ({ error }: Response): boolean => {
       this.stoppedAt = undefined;
@@ -27,12 +27,12 @@ export class Clock {
   }
 
   /** The steps that stop it at the member's current time. */
-  stop(): readonly Step[] {
+  stop(): readonly Assignment[] {
     return [...this.resume(), this.#stopping(STOP)];
   }
 
   /** The steps that give it an earlier value of {@link stoppedAt}. */
-  repeat(time: string | undefined): readonly Step[] {
+  repeat(time: string | undefined): readonly Assignment[] {
     if (time === undefined) return this.resume();
     return time === this.stoppedAt ? [] : [this.#stopping(queryPacket(`SET timestamp = ${time}`))];
   }
@@ -42,7 +42,7 @@ export class Clock {
     if (reportedTime(response) !== undefined) this.stoppedAt = undefined;
   }
 
-  #stopping(packet: Buffer): Step {
+  #stopping(packet: Buffer): Assignment {
     const accepts = (response: Response): boolean => {
       this.stoppedAt = reportedTime(response);
       return /^\d+\.\d{6}$/.test(this.stoppedAt ?? '');

@@ -9,12 +9,12 @@ import type { Link } from './link.ts';
 import { mayCallUnlisted, readsWarnings, usesOf, type Plan } from './previous.ts';
 import type { Recorder } from './recorder.ts';
 import { repeat } from './replay.ts';
-import type { Step } from './step.ts';
+import type { Assignment, Step } from './step.ts';
 
 /** The gateway's statements before a command. */
 export interface Steps {
   /** These set the clock. */
-  readonly clock: readonly Step[];
+  readonly clock: readonly Assignment[];
   /** These restore the previous statement's results, so they come last. */
   readonly setup: readonly Step[];
 }
@@ -97,7 +97,7 @@ export class Prelude {
     return 'setup' in plan ? { setup: plan.setup, clock, wraps } : plan;
   }
 
-  #clockSteps(statement: Statement, uses: readonly Use[], catalog: Catalog): readonly Step[] {
+  #clockSteps(statement: Statement, uses: readonly Use[], catalog: Catalog): readonly Assignment[] {
     const { state, clock, log } = this.#recorder;
     const mayBeReplayed =
       !state.isPlainAutocommit &&

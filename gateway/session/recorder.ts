@@ -10,7 +10,7 @@ import type { Finding } from './finding.ts';
 import { TEMPORARY_TABLE } from './inventory.ts';
 import { PreviousResults, REPORT_LAST_INSERT_ID, reportedInsertId } from './previous.ts';
 import type { SessionState, Snapshot } from './state.ts';
-import type { Step } from './step.ts';
+import { together, type Assignment } from './step.ts';
 import {
   TransactionLog,
   type Digest,
@@ -46,7 +46,7 @@ export class Recorder {
   #hasInserted = false;
   /** Its value at the end of the transaction, once the member has reported it. */
   #reportedInsertId: string | undefined;
-  readonly #report: Step = {
+  readonly #report: Assignment = {
     packet: REPORT,
     accepts: (response) => {
       this.#reportedInsertId = reportedInsertId(response);
@@ -130,10 +130,12 @@ export class Recorder {
     this.#reportedInsertId = undefined;
   }
 
-  /** What precedes a COMMIT or a ROLLBACK. */
-  beforeEnd(): readonly Step[] {
+  /** What precedes a COMMIT or a ROLLBACK. @param clock the steps that set the clock for it */
+  beforeEnd(clock: readonly Assignment[] = []): readonly Assignment[] {
     this.#reportedInsertId = undefined;
-    return this.#hasInserted && this.state.pin === undefined ? [this.#report] : [];
+    if (!this.#hasInserted || this.state.pin !== undefined) return clock;
+    const last = clock.at(-1);
+    return last === undefined ? [this.#report] : clock.with(-1, together(last, this.#report));
   }
 
   #isRepeatable({ choosesRows, usesNamedLock }: Statement, { tracked }: Response): boolean {

@@ -110,7 +110,7 @@ export class Runner {
     const mayBeRepeated = !state.isPlainAutocommit || statement?.calculatesFoundRows === true;
     const beganAt = performance.now();
     const response = await link.exchange(command, state, {
-      before: ends ? [...steps.clock, ...recorder.beforeEnd()] : steps.clock,
+      before: ends ? recorder.beforeEnd(steps.clock) : steps.clock,
       setup: steps.setup,
       confirm: this.#confirmationOf(statement),
       sink: this.#sink(mayBeRepeated ? digest : undefined),
@@ -202,10 +202,14 @@ export class Runner {
   }
 
   #confirmationOf(statement: Statement | undefined): 'pipelined' | 'after' | undefined {
-    const { state } = this.#recorder;
+    const { state, log } = this.#recorder;
     if (statement === undefined) return undefined;
     const { kind, pin, callsRoutine } = statement;
-    if (kind === 'commit') return state.isInTransaction ? 'pipelined' : undefined;
+    if (kind === 'commit') {
+      // If a view has written after all, the reported GTID causes a confirmation.
+      const isEmpty = log.showsOnlyReads && state.pin === undefined;
+      return state.isInTransaction && !isEmpty ? 'pipelined' : undefined;
+    }
     if (kind === 'ddl' || kind === 'other') return 'after';
     if ((state.pin ?? pin) === undefined) return undefined;
     // The client of a pinned session may have turned off the tracking of commits.

@@ -108,6 +108,13 @@ export class TransactionLog {
     return this.#entries;
   }
 
+  /** Whether it has the whole transaction, with neither a write nor a call in its text. */
+  get showsOnlyReads(): boolean {
+    const reads = ({ statement: { kind, callsRoutine } }: Execution): boolean =>
+      (kind === 'read' || kind === 'begin') && callsRoutine !== true;
+    return this.#state === 'replayable' && this.#entries.every(reads);
+  }
+
   /** @param digest has the packets that were sent before the rest of the response */
   add(execution: Execution, response: Response, digest: Digest): void {
     if (this.#state === 'unreplayable') return;
