@@ -38,6 +38,7 @@ test('a query never gets the description of one with another meaning', () => {
 test('it forgets descriptions when it is full', () => {
   const shapes = new Shapes();
   const first = through(shapes, 'SELECT a');
-  for (let index = 0; index < 2000; index += 1) through(shapes, `SELECT ${'a'.repeat(200)}${index}`);
+  for (let index = 0; index < 2000; index += 1)
+    through(shapes, `SELECT ${'a'.repeat(200)}${index}`);
   assert.notEqual(through(shapes, 'SELECT a'), first);
 });

@@ -6,13 +6,16 @@ const SPARE_BYTES = 24;
 
 /**
  * The unread bytes of a connection, in one piece, so that they can be scanned and edited in place.
- * Bytes that were taken are never overwritten. An empty inbox holds no memory.
+ * Bytes that were taken stay as they are until they are given back. An empty inbox holds no memory.
  */
 export class Inbox {
   /** Has the unread bytes from {@link start} to {@link end}. Every method may change all three. */
   bytes: Buffer = EMPTY;
   start = 0;
   end = 0;
+  /** How many views of {@link bytes} are in use, and the last of them. */
+  #views = 0;
+  #lastView: Buffer | undefined;
 
   get length(): number {
     return this.end - this.start;
@@ -42,15 +45,27 @@ export class Inbox {
   take(length: number, skipped = 0): Buffer {
     const taken = this.bytes.subarray(this.start + skipped, this.start + length);
     this.start += length;
+    this.#views += 1;
+    this.#lastView = taken;
     if (this.start === this.end) this.#use(EMPTY, 0);
     return taken;
+  }
+
+  /** With this, a long result passes through one buffer. Many would cause full garbage collections. */
+  giveBack(view: Buffer): void {
+    if (view !== this.#lastView) return;
+    this.#views -= 1;
+    this.#lastView = undefined;
   }
 
   /** Doubling keeps the copies of a long packet linear in its length. */
   #reserve(more: number): void {
     if (this.end + more <= this.bytes.length) return;
     const { length } = this;
-    const bytes = Buffer.allocUnsafe(length === 0 ? more + SPARE_BYTES : 2 * (length + more));
+    const isReusable = this.#views === 0 && length + more <= this.bytes.length;
+    const bytes = isReusable
+      ? this.bytes
+      : Buffer.allocUnsafe(length === 0 ? more + SPARE_BYTES : 2 * (length + more));
     if (length > 0) this.bytes.copy(bytes, 0, this.start, this.end);
     this.#use(bytes, length);
   }
@@ -59,5 +74,7 @@ export class Inbox {
     this.bytes = bytes;
     this.start = 0;
     this.end = length;
+    this.#views = 0;
+    this.#lastView = undefined;
   }
 }

@@ -9,8 +9,8 @@ export type { Tracked } from './trackers.ts';
 /** A response up to this size is held back until it is complete, so that it can be retried. */
 const BUFFERED_BYTES = 64 * 1024;
 
-/** Takes the packets of a large response as they arrive. */
-export type Sink = (packets: Packets) => Promise<void> | void;
+/** Takes the packets of a large response as they arrive. @returns true if their memory may be reused */
+export type Sink = (packets: Packets) => Promise<boolean> | void;
 
 export interface Reading {
   /** The command byte. */
@@ -30,8 +30,11 @@ export async function readResponse(wire: Wire, reading: Reading): Promise<Respon
     const stop = scanner.scan(sink === undefined ? Infinity : BUFFERED_BYTES);
     if (stop === 'done') break;
     if (stop === 'starved') await wire.arrival();
-    else if (stop === 'full') await sink?.(scanner.flush());
-    else await serveFileRequest(wire, scanner.flush(), reading);
+    else if (stop === 'file') await serveFileRequest(wire, scanner.flush(), reading);
+    else {
+      const packets = scanner.flush();
+      if ((await sink?.(packets)) === true) wire.inbox.giveBack(packets.bytes);
+    }
   }
   wire.resumeIfRead();
   return scanner.response;

@@ -6,7 +6,8 @@ import { frame } from './packets.ts';
 import { withAdvisoryFlags } from './response.ts';
 import { Scanner } from './scanner.ts';
 
-const payloadsOf = (text: string): Buffer[] => text.split(' ').map((one) => Buffer.from(one, 'hex'));
+const payloadsOf = (text: string): Buffer[] =>
+  text.split(' ').map((one) => Buffer.from(one, 'hex'));
 const hexOf = (payloads: Buffer[]): string => payloads.map((one) => one.toString('hex')).join(' ');
 
 /** The response to a pipelined command, which must stay as it is. */

@@ -77,9 +77,10 @@ for (const isEncrypted of [false, true])
         const lengths = Array.from({ length: 1500 }, (_, index) => 1 + index);
         const rows = [MAX_PAYLOAD, ...lengths].map((length) => randomBytes(length).fill(0, 0, 1));
         member.sender.reply([...head, ...rows, Buffer.of(0xfe, 0, 0, 2, 0, 0, 0)]);
-        const sink = (packets: Packets): Promise<void> => {
+        const sink = async (packets: Packets): Promise<boolean> => {
           gateway.forward(packets);
-          return gateway.drained();
+          await gateway.drained();
+          return gateway.isFlushed;
         };
         const reading = readResponse(member.receiver, { type: COM.query, status: 2, sink });
         const forwarded = reading.then(({ packets }) => sink(packets));

@@ -7,7 +7,6 @@ import { ERRNO, MAX_PAYLOAD } from './constants.ts';
 import { Inbox } from './inbox.ts';
 import { LARGE_BYTES, LargeCommand } from './large-command.ts';
 import { errorPacket, frame, framedPieces, lengthAt, Packets } from './packets.ts';
-import { write } from './sockets.ts';
 
 /** The socket is paused while so many bytes wait to be read. */
 const HIGH_WATER_BYTES = 128 * 1024;
@@ -171,14 +170,14 @@ export class Wire {
     this.forward(Packets.of(payloads));
   }
 
-  /** The same without a copy. They must not change afterwards. */
+  /** The same without a copy. They must not change until {@link isFlushed}. */
   forward(packets: Packets): void {
     if (packets.isEmpty) return;
     const { bytes } = packets;
     const compression = this.#compression;
     if (compression?.hasReceived === true) this.sequence = compression.sequence;
     this.sequence = packets.numberAfter(this.sequence);
-    if (compression === undefined) write(this.#socket, bytes);
+    if (compression === undefined) this.#socket.write(bytes);
     else if (this.#outbox !== undefined) this.#outbox.push(bytes);
     else if (bytes.length > FRAME_BYTES)
       void this.#sendInPieces([bytes], (one) => compression.frames(one));
@@ -201,11 +200,16 @@ export class Wire {
       void this.#sendInPieces([...commands], (command) => framedPieces(command, scratch));
       return;
     }
-    write(this.#socket, frame(commands));
+    this.#socket.write(frame(commands));
   }
 
   get isCongested(): boolean {
     return this.#outbox !== undefined || this.#socket.writableNeedDrain;
+  }
+
+  /** The kernel has all that was sent. */
+  get isFlushed(): boolean {
+    return this.#outbox === undefined && this.#socket.writableLength === 0;
   }
 
   /** Resolves when the peer has accepted what was sent, or is gone. */

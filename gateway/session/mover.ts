@@ -3,7 +3,6 @@ import { ConnectionLost, ServerError, SessionEnded } from '../errors.ts';
 import type { AbortReason } from '../metrics.ts';
 import { CREATE_SCRATCH } from '../procedures/results.ts';
 import { ERRNO, SESSION_STATUS, STATUS } from '../protocol/constants.ts';
-import type { Packets } from '../protocol/packets.ts';
 import { firstRow } from '../protocol/response.ts';
 import { commitsSql, parseCommits } from './commit-count.ts';
 import type { Connector } from './connector.ts';
@@ -31,7 +30,7 @@ export const isLoss = (error: unknown): boolean =>
 export class Mover {
   link: Link;
   /** The response to the commit that was in flight, until the client gets it. */
-  committed: Packets | undefined;
+  committed: readonly Buffer[] | undefined;
   /** The client has not been told yet that its transaction is gone. An empty one stands in for it. */
   isAborted = false;
   /** That transaction had neither changes nor locks, so its COMMIT can succeed. */

@@ -135,7 +135,7 @@ export class Recorder {
     this.#reportedInsertId = undefined;
     if (!this.#hasInserted || this.state.pin !== undefined) return clock;
     const last = clock.at(-1);
-    return last === undefined ? [this.#report] : clock.with(-1, together(last, this.#report));
+    return [...clock.slice(0, -1), last ? together(last, this.#report) : this.#report];
   }
 
   #isRepeatable({ choosesRows, usesNamedLock }: Statement, { tracked }: Response): boolean {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SessionEnded } from '../errors.ts';
 import { ERRNO, HEADER } from '../protocol/constants.ts';
-import type { Packets } from '../protocol/packets.ts';
+import { Packets } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
 import { signal, type Command } from './command.ts';
 import type { Connector } from './connector.ts';
@@ -162,7 +162,7 @@ export class Recoverer {
       if (this.#client.isClosed) throw new SessionEnded('the client has left');
       const { committed } = this.#mover;
       this.#mover.committed = undefined;
-      if (committed !== undefined) return committed;
+      if (committed !== undefined) return Packets.of(committed);
       const hold = this.#holdFor(command);
       if (hold !== undefined && !wasHeld) this.#context.metrics.heldStatements.inc();
       wasHeld ||= hold !== undefined;

@@ -4,7 +4,7 @@ import type { Statement } from '../decide/statement.ts';
 import { ConnectionLost, SessionEnded } from '../errors.ts';
 import { isClosing, runOn } from '../primary.ts';
 import { SESSION_STATUS, STATUS } from '../protocol/constants.ts';
-import { okPacket, Packets, queryPacket } from '../protocol/packets.ts';
+import { okPacket, queryPacket, type Packets } from '../protocol/packets.ts';
 import {
   emptyResponse,
   setStatus,
@@ -45,7 +45,7 @@ function mayHideCommit({ kind }: Statement, { error, tracked }: Response): boole
 export class Runner {
   inFlight: Situation['inFlight'] = 'nothing';
   /** With a commit in flight: records its success, and returns the client's response. */
-  ifCommitted: (() => Packets) | undefined;
+  ifCommitted: (() => readonly Buffer[]) | undefined;
   /** An autocommit write is in flight. As on a direct connection, it finishes without its client. */
   isWrapping = false;
   readonly meter: WriteMeter;
@@ -169,7 +169,7 @@ export class Runner {
     if (commits) {
       setStatus(response, state.status);
       this.inFlight = 'commit';
-      this.ifCommitted = () => finish(response, warnings);
+      this.ifCommitted = () => finish(response, warnings).payloads();
     }
     const end = await link.exchange(commits ? COMMIT : ROLLBACK, state, {
       before: recorder.beforeEnd(),
@@ -197,7 +197,7 @@ export class Runner {
       const status = recorder.state.status & SESSION_STATUS;
       recorder.recordEnd(command, { ...emptyResponse(status), affectedRows: 0n });
       if (command.statement?.kind === 'ddl') recorder.previous.forget();
-      return Packets.of([okPacket(status)]);
+      return [okPacket(status)];
     };
   }
 
@@ -269,6 +269,7 @@ export class Runner {
       this.#client.forward(packets);
       if (this.#client.isCongested) await this.#client.drained();
       if (this.#client.isClosed) throw new ConnectionLost();
+      return this.#client.isFlushed;
     };
   }
 }
