@@ -4,6 +4,8 @@ import { UsageError } from '../../../common/command.ts';
 import { DRILL_LOAD } from '../../load/load.ts';
 import type { Figures } from '../../load/requests.ts';
 import { type Asked, get } from '../load/traffic.ts';
+import { holdfast } from '../peers/holdfast.ts';
+import { appliedRow, measure, throughputRow } from '../peers/throughput.ts';
 import { rowOf } from '../results.ts';
 import { alternate, type BenchContext, type Case, http, loadRow } from '../rounds.ts';
 import { PAGE, stack } from '../servers/stack.ts';
@@ -24,7 +26,7 @@ async function compare(
     ],
     context,
   );
-  const beside = { what: 'baseline', results };
+  const beside = { what: 'baseline', results, target: ['≥', 1] } as const;
   return [loadRow(request.method, measured, beside), loadRow('baseline', results)];
 }
 
@@ -38,6 +40,27 @@ const page = (baseline: string): Case => ({
   name: 'page-redis',
   says: 'GET from the service cache through nginx, compared with the baseline checkout',
   run: (context) => compare(context, baseline, get(PAGE)),
+});
+
+const inserts = (baseline: string): Case => ({
+  name: 'insert-32',
+  suite: 'peers',
+  says: 'sysbench oltp_insert, 32 clients through the gateway, compared with the baseline checkout',
+  run: async (context) => {
+    const { testBed } = context;
+    const peers = [
+      { what: 'inserts', cluster: await holdfast(testBed), hasJit: true },
+      { what: 'baseline', cluster: await holdfast(testBed, 'synced', baseline), hasJit: true },
+    ];
+    const runs = await measure(context, peers, { script: ['oltp_insert'], clients: 32 });
+    // Applies to release 0.3.0 as the baseline.
+    const target = ['≥', 1.5] as const;
+    return [
+      throughputRow(runs, 'inserts', 'baseline', target),
+      appliedRow(runs, 'inserts', 'baseline', target),
+      throughputRow(runs, 'baseline'),
+    ];
+  },
 });
 
 const primaryKill = (baseline: string): Case => ({
@@ -87,5 +110,6 @@ export function besideBaseline(baseline: string): readonly Case[] {
     ...[1, 16, 256].map((clients) => post(baseline, clients)),
     page(baseline),
     primaryKill(baseline),
+    inserts(baseline),
   ];
 }

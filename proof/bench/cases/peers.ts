@@ -1,5 +1,83 @@
-import type { Case } from '../rounds.ts';
+import type { Workload } from '../load/sysbench.ts';
+import { directTo } from '../peers/cluster.ts';
+import { groupReplication } from '../peers/group-replication.ts';
+import { holdfast } from '../peers/holdfast.ts';
+import { writeGap } from '../peers/kill.ts';
+import { LABELS } from '../peers/labels.ts';
+import { oneServer } from '../peers/stock.ts';
+import { appliedRow, measure, type Peer, throughputRow } from '../peers/throughput.ts';
+import { type RatioGoal, rowOf } from '../results.ts';
+import { type Case, inRounds } from '../rounds.ts';
+import type { TestBed } from '../servers/test-bed.ts';
 import { PROXY_CASES } from './gateway.ts';
 
-/** `holdfast bench peers`. */
-export const PEER_CASES: readonly Case[] = PROXY_CASES;
+/** Each behind its proxy. Group Replication runs between the two that are compared with it. */
+const replicatedPeers = async (testBed: TestBed): Promise<readonly [Peer, Peer, Peer]> => [
+  { what: LABELS.synced, cluster: await holdfast(testBed), hasJit: true },
+  { what: LABELS.group, cluster: await groupReplication(testBed) },
+  { what: LABELS.received, cluster: await holdfast(testBed, 'received'), hasJit: true },
+];
+
+const withoutProxy = ({ what, cluster }: Peer): Peer => ({
+  what: `${what}, direct`,
+  cluster,
+  via: directTo,
+});
+
+/** @param target for `mysql.durability: received`: like the group, it waits for no second disk */
+const throughput = (name: string, workload: Workload, target?: RatioGoal): Case => ({
+  name,
+  suite: 'peers',
+  says:
+    `sysbench ${workload.script.join(' ')}, ${workload.clients === 1 ? '1 client' : `${workload.clients} clients`}: ` +
+    'holdfast, Group Replication and one stock server',
+  run: async (context) => {
+    const [synced, group, received] = await replicatedPeers(context.testBed);
+    const stock = { what: LABELS.stock, cluster: await oneServer(context.testBed) };
+    const direct = [withoutProxy(synced), withoutProxy(received)] as const;
+    const peers = [stock, direct[0], synced, group, received, direct[1]];
+    const runs = await measure(context, peers, workload);
+    return [
+      throughputRow(runs, synced.what, group.what),
+      throughputRow(runs, received.what, group.what, target),
+      ...(target === undefined ? [] : [appliedRow(runs, received.what, group.what, target)]),
+      ...[...direct, group].map(({ what }) => throughputRow(runs, what, stock.what)),
+      throughputRow(runs, stock.what),
+    ];
+  },
+});
+
+const kill: Case = {
+  name: 'peers-kill',
+  suite: 'peers',
+  says: 'write gap at kill -9 of the primary, 1 client: holdfast and Group Replication',
+  run: async (context) => {
+    const [synced = [], group = [], received = []] = await inRounds(
+      await replicatedPeers(context.testBed),
+      context,
+      ({ cluster }) => writeGap(cluster, context.signal),
+    );
+    const beside = { what: LABELS.group, values: group, target: ['≤', 1 / 40] } as const;
+    return [
+      rowOf(LABELS.synced, 'ms', synced, beside),
+      rowOf(LABELS.received, 'ms', received, beside),
+      rowOf(LABELS.group, 'ms', group),
+    ];
+  },
+};
+
+/** For a case with few clients, which reaches its steady state at once. */
+const shortened = (full: Case): Case => ({
+  ...full,
+  says: `${full.says}; runs are a third shorter`,
+  run: (context) => full.run({ ...context, seconds: Math.ceil((context.seconds * 2) / 3) }),
+});
+
+/** `holdfast bench peers`. The proxies run before the other clusters start, and the kills last. */
+export const PEER_CASES: readonly Case[] = [
+  ...PROXY_CASES.map(shortened),
+  shortened(throughput('peers-insert-1', { script: ['oltp_insert'], clients: 1 })),
+  throughput('peers-insert-32', { script: ['oltp_insert'], clients: 32 }, ['≥', 1]),
+  throughput('peers-read-write', { script: ['oltp_read_write'], clients: 8 }, ['≥', 1]),
+  kill,
+];

@@ -29,6 +29,8 @@ export interface Cluster {
   readonly password: string;
   /** Waits until all members serve, including one that was killed. */
   readonly healthy: () => Promise<Topology>;
+  /** Stops its background work until the next call of `healthy`. */
+  readonly suspend?: () => Promise<void>;
 }
 
 export const directTo = ({ primary }: Topology): Endpoint => ({ port: primary.port, pids: [] });

@@ -1,6 +1,8 @@
 import { join } from 'node:path';
+import type { Durability } from '../../../common/durability.ts';
 import { ROOT } from '../../../common/paths.ts';
 import { Problem } from '../../../common/problem.ts';
+import { until } from '../../../common/wait.ts';
 import { portsFrom } from '../../../platform/local/stack/layout.ts';
 import { memberFolder } from '../../../servers/mysql/files.ts';
 import { OwnStack } from '../../drills/stack/own.ts';
@@ -8,6 +10,7 @@ import type { Stack } from '../../drills/stack/stack.ts';
 import { createApplication } from '../servers/application.ts';
 import type { TestBed } from '../servers/test-bed.ts';
 import type { Cluster, Topology } from './cluster.ts';
+import { Suspension } from './suspension.ts';
 
 const HEALTHY_MS = 120_000;
 
@@ -22,7 +25,7 @@ interface Holdfast extends Cluster {
  */
 export const holdfast = (
   testBed: TestBed,
-  durability: 'synced' | 'received' = 'synced',
+  durability: Durability = 'synced',
   checkout: string = ROOT,
 ): Promise<Holdfast> =>
   testBed.part(`${durability} cluster of ${checkout}`, async () => {
@@ -34,13 +37,32 @@ export const holdfast = (
     };
     const own = testBed.use(await OwnStack.create({ settings }));
     const stack = await own.start(testBed.signal, checkout);
+    const suspension = testBed.use(new Suspension());
+    const suspend = async (): Promise<void> => {
+      if (suspension.isActive) return;
+      const { pid: supervisor, processes } = await stack.status();
+      const others = processes.filter(({ kind }) => kind !== 'mysql');
+      suspension.begin([supervisor, ...others.flatMap(({ pid }) => pid ?? [])]);
+    };
     const healthy = async (): Promise<Topology> => {
+      await suspension.end();
       await stack.waitForHealth(HEALTHY_MS, testBed.signal);
       return await topologyOf(stack);
     };
+    const wait = {
+      what: `Applying durability ${durability}`,
+      limitMs: HEALTHY_MS,
+      signal: testBed.signal,
+    };
+    await until(wait, async () => {
+      const modes = (await stack.operator())?.members.map(
+        (member) => member.durability ?? 'synced',
+      );
+      return modes?.every((mode) => mode === durability) === true || null;
+    });
     using root = await (await healthy()).primary.root();
     const optionFile = memberFolder(join(stack.dataDir, 'mysql-0')).settings;
-    return { password: await createApplication(root), healthy, optionFile };
+    return { password: await createApplication(root), healthy, suspend, optionFile };
   });
 
 async function topologyOf(stack: Stack): Promise<Topology> {

@@ -42,7 +42,7 @@ bind_port = ${port}
 destinations = ${destinations}
 routing_strategy = first-available
 protocol = classic
-client_ssl_mode = PASSTHROUGH
+client_ssl_mode = DISABLED
 server_ssl_mode = AS_CLIENT
 max_connect_errors = 4294967295
 `,

@@ -42,11 +42,15 @@ export async function measure(
     await logIn(login);
     await resetTable(testBed, login);
   }
+  const runAlone = async (peer: Peer, duration: number): Promise<Run> => {
+    for (const other of clusters) if (other !== peer.cluster) await other.suspend?.();
+    return await runOnce(testBed, peer, workload, duration);
+  };
   for (const peer of peers) {
     say(`${peer.what}: warming up`);
-    await runOnce(testBed, peer, workload, peer.hasJit === true ? Math.min(seconds, 4) : 1);
+    await runAlone(peer, peer.hasJit === true ? Math.min(2 * seconds, 4) : 1);
   }
-  const runs = await inRounds(peers, context, (peer) => runOnce(testBed, peer, workload, seconds));
+  const runs = await inRounds(peers, context, (peer) => runAlone(peer, seconds));
   return new Map(peers.map(({ what }, index) => [what, runs[index] ?? []]));
 }
 

@@ -1,0 +1,47 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const WARM_UP_MS = 1000;
+/** Writes continue for so long after the first OK, so that a second stall would be seen. */
+const AFTER_MS = 1000;
+const TIMEOUT_MS = 120_000;
+
+/** Milliseconds since 1970, to compare with the events of other processes. */
+export const wallClock = (): number => performance.timeOrigin + performance.now();
+
+export interface WriteGap {
+  /** By {@link wallClock}. */
+  readonly killedAt: number;
+  /** The OK that ended the longest pause after the kill. */
+  readonly resumedAt: number;
+}
+
+/**
+ * Kills a process while one client writes without a pause.
+ * @param write resolves at the next OK. If the client has to reconnect and retry, it does so in here
+ * @throws as `write`
+ */
+export async function writeThroughKill(
+  pid: number,
+  write: (signal: AbortSignal) => Promise<unknown>,
+  outer: AbortSignal,
+): Promise<WriteGap> {
+  const signal = AbortSignal.any([outer, AbortSignal.timeout(TIMEOUT_MS)]);
+  let killedAt = Infinity;
+  let longest = { ms: 0, endedAt: Infinity };
+  const kill = async (): Promise<void> => {
+    await sleep(WARM_UP_MS, undefined, { signal });
+    killedAt = wallClock();
+    process.kill(pid, 'SIGKILL');
+  };
+  const writeOn = async (): Promise<void> => {
+    for (let last = wallClock(); last < longest.endedAt + AFTER_MS;) {
+      signal.throwIfAborted();
+      await write(signal);
+      const now = wallClock();
+      if (now > killedAt && now - last > longest.ms) longest = { ms: now - last, endedAt: now };
+      last = now;
+    }
+  };
+  await Promise.all([kill(), writeOn()]);
+  return { killedAt, resumedAt: longest.endedAt };
+}

@@ -1,0 +1,76 @@
+import type { CaseResult } from '../results.ts';
+import { LABELS } from './labels.ts';
+
+const PANELS = [
+  { name: 'peers-kill', title: 'Write gap at kill -9', unit: 'ms, lower is better' },
+  { name: 'peers-insert-1', title: 'Inserts, 1 client', unit: 'per second, higher is better' },
+  { name: 'peers-insert-32', title: 'Inserts, 32 clients', unit: 'per second, higher is better' },
+  {
+    name: 'peers-read-write',
+    title: 'Read-write, 8 clients',
+    unit: 'per second, higher is better',
+  },
+] as const;
+
+const SERIES = [
+  { what: LABELS.synced, label: `${LABELS.synced} (default)`, color: '#1f6feb' },
+  { what: LABELS.received, label: LABELS.received, color: '#6cb0f5' },
+  { what: LABELS.group, label: LABELS.group, color: '#d9822b' },
+  { what: LABELS.stock, label: LABELS.stock, color: '#8c959f' },
+] as const;
+
+/** In pixels. */
+const [LEFT, TOP, PANEL, BAR, LINE] = [200, 54, 165, 105, 24];
+const [WIDTH, HEIGHT] = [LEFT + PANELS.length * PANEL, TOP + SERIES.length * LINE + 8];
+
+/** The chart has its own background, because a page's theme can differ from the browser's. */
+const STYLE = `<style>
+svg { font: 13px Helvetica, Arial, sans-serif; fill: #1f2328 }
+.title { font-weight: bold }
+.note { font-size: 11px; opacity: 0.75 }
+.background { fill: #fff }
+@media (prefers-color-scheme: dark) { svg { fill: #e6edf3 } .background { fill: #0d1117 } }
+</style>`;
+
+const text = (x: number, y: number, content: string, style?: 'title' | 'note'): string =>
+  `<text x="${x}" y="${y}"${style === undefined ? '' : ` class="${style}"`}>${content}</text>`;
+
+/** The bars of a panel share a linear scale that starts at zero. */
+function barsOf({ rows }: CaseResult, x: number): readonly string[] {
+  const values = SERIES.map(({ what }) => rows.find((row) => row.what === what)?.value);
+  const largest = Math.max(...values.map((value) => value ?? 0));
+  return SERIES.flatMap(({ color }, index) => {
+    const [value, y] = [values[index], TOP + index * LINE];
+    if (value === undefined) return text(x, y + 13, 'not applicable', 'note');
+    const width = Math.ceil((BAR * value) / largest);
+    return [
+      `<rect x="${x}" y="${y}" width="${width}" height="16" fill="${color}"/>`,
+      text(x + width + 5, y + 13, Math.round(value).toLocaleString('en')),
+    ];
+  });
+}
+
+/**
+ * Draws the results of `holdfast bench peers` as an SVG document, with holdfast behind its gateway.
+ * @throws Error when a case is missing
+ */
+export function peersChart(results: readonly CaseResult[]): string {
+  const panels = PANELS.flatMap(({ name, title, unit }, index) => {
+    const result = results.find((one) => one.name === name && one.rows.length > 0);
+    if (result === undefined)
+      throw new Error(
+        `The chart needs the results of ${name}. Run npx holdfast bench peers --keep.`,
+      );
+    const x = LEFT + index * PANEL;
+    return [text(x, 24, title, 'title'), text(x, 41, unit, 'note'), ...barsOf(result, x)];
+  });
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${HEIGHT}" viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img">`,
+    '<title>Failover and throughput of holdfast, Group Replication and one stock MySQL server</title>',
+    STYLE,
+    '<rect class="background" width="100%" height="100%" rx="6"/>',
+    ...SERIES.map(({ label }, index) => text(12, TOP + index * LINE + 13, label)),
+    ...panels,
+    '</svg>\n',
+  ].join('\n');
+}

@@ -1,0 +1,34 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { signalGroup } from '../../../common/processes.ts';
+
+/** Time for the resumed processes to poll the members again. */
+const RESUME_MS = 500;
+
+/**
+ * Suspends the supervisor, operator and gateways of an idle cluster. Their polling would take more
+ * CPU time from Group Replication than an idle group takes from holdfast. MySQL keeps running.
+ */
+export class Suspension {
+  #groups: readonly number[] = [];
+
+  get isActive(): boolean {
+    return this.#groups.length > 0;
+  }
+
+  /** @param groups process groups; the supervisor's first, or it would replace the others */
+  begin(groups: readonly number[]): void {
+    this.#groups = groups;
+    for (const group of groups) signalGroup(group, 'SIGSTOP');
+  }
+
+  async end(): Promise<void> {
+    if (!this.isActive) return;
+    for (const group of this.#groups.toReversed()) signalGroup(group, 'SIGCONT');
+    this.#groups = [];
+    await sleep(RESUME_MS);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.end();
+  }
+}
