@@ -91,6 +91,9 @@ export class ControlLoop {
   async #lookTwice(observation: ClusterObservation): Promise<ClusterObservation> {
     const primary = lastPrimary(observation.members);
     if (primary?.contact.kind !== 'silent') return observation;
+    // A crash looks like silence until the port refuses, and must not wait for these polls.
+    const isLeaving = observation.leaving.includes(primary.name);
+    if (!isLeaving && decide(observation).situation === 'suspected') return observation;
     const others = observation.members
       .map(({ name }) => name)
       .filter((name) => name !== primary.name);

@@ -4,7 +4,7 @@ import { type FailedQuery, SessionError } from '../mysql/session.ts';
 import { MemberWatcher } from './watcher.ts';
 
 /** Pauses before the next attempt, after one that failed in this way. */
-async function pausesAfter(code: string): Promise<readonly number[]> {
+async function pausesAfter(code: string, errno?: number, polls = 1): Promise<readonly number[]> {
   const pauses: number[] = [];
   const clock = {
     now: () => 0,
@@ -24,16 +24,24 @@ async function pausesAfter(code: string): Promise<readonly number[]> {
       Promise.reject(
         new SessionError(
           'Connecting to mysql-0',
-          Object.assign(new Error(code), { code }) as FailedQuery,
+          Object.assign(new Error(code), { code, errno }) as FailedQuery,
         ),
       ),
   });
-  await watcher.poll();
+  for (let poll = 0; poll < polls; poll += 1) await watcher.poll();
   return pauses;
 }
 
 test('where nothing listens, the next attempt follows at once', async () => {
   assert.deepEqual(await pausesAfter('ECONNREFUSED'), [20]);
+});
+
+test('retries a reset connection at once, and then at the usual pace', async () => {
+  assert.deepEqual(await pausesAfter('ECONNRESET', -104, 6), [1, 2, 3, 4, 20, 20]);
+});
+
+test('treats an unreachable host as silent, and keeps trying', async () => {
+  assert.deepEqual(await pausesAfter('EHOSTUNREACH', -113), [1]);
 });
 
 test('an unknown name is looked up again with the next round only', async () => {

@@ -21,6 +21,8 @@ const ANSWER_MS = 1000;
 const FRESH_MS = 600;
 /** Between two attempts to connect where nothing listens, ms. */
 const RECONNECT_MS = 20;
+/** Attempts after a lost connection that wait only 1, 2, … ms. */
+const QUICK_RETRIES = 4;
 /** Short, since tools such as mydumper refuse to work beside a long-running query. */
 const SLEEP = 'DO SLEEP(1)';
 /** Only the polls detect a silent member, so this is generous, ms. */
@@ -34,6 +36,8 @@ const ER_SERVER_SHUTDOWN = 1053;
  * name server does not answer.
  */
 const NO_NAME = new Set(['ENOTFOUND', 'EAI_AGAIN']);
+/** A process or machine that dies causes these. They have an `errno`, but are no response of MySQL. */
+const NO_RESPONSE = new Set(['ECONNRESET', 'EPIPE', 'EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT']);
 
 /** What {@link MemberWatcher} needs. */
 export interface WatcherOptions {
@@ -66,6 +70,8 @@ export class MemberWatcher {
   /** The `server_uuid` under which it was seen to be reset, until the member records that. */
   #resetUuid: string | undefined;
   #isFresh = false;
+  /** Polls that have failed in a row. */
+  #failures = 0;
   #askedAt = 0;
   #answeredAt: number;
   #openedAt: number | undefined;
@@ -169,6 +175,7 @@ export class MemberWatcher {
       before === undefined ||
       differs(before, status);
     this.#trouble = undefined;
+    this.#failures = 0;
     this.#status = status;
     this.#isFresh = true;
     this.#askedAt = askedAt;
@@ -179,6 +186,7 @@ export class MemberWatcher {
 
   #failed(error: unknown): void {
     const before = this.#trouble?.kind;
+    this.#failures += 1;
     this.#session?.end();
     this.#session = undefined;
     // A member that said that it shuts down is stopping, also when it refuses connections.
@@ -186,7 +194,9 @@ export class MemberWatcher {
     if (this.#trouble?.kind !== before) this.#options.nudge();
     // To look up a missing name without a pause would keep the lookups of other members waiting.
     if (this.#stopped || this.#trouble?.kind === 'unusable' || NO_NAME.has(codeOf(error))) return;
-    this.#options.clock.after(RECONNECT_MS, () => void this.poll());
+    // A dying mysqld closes its sockets one by one, and only a refusal proves the crash.
+    const isDying = this.#trouble === undefined && this.#failures <= QUICK_RETRIES;
+    this.#options.clock.after(isDying ? this.#failures : RECONNECT_MS, () => void this.poll());
   }
 
   async #connect(): Promise<Session> {
@@ -236,7 +246,8 @@ function troubleOf(error: unknown): Trouble | undefined {
   if (codeOf(error) === 'ECONNREFUSED') return { kind: 'refused' };
   const errno = errnoOf(error) ?? 0;
   if (errno === ER_SERVER_SHUTDOWN) return { kind: 'stopping' };
-  if (errno === 0 || error instanceof DeadlineError) return undefined;
+  if (errno === 0 || NO_RESPONSE.has(codeOf(error)) || error instanceof DeadlineError)
+    return undefined;
   return { kind: 'unusable', problem: error instanceof Error ? error.message : String(error) };
 }
 

@@ -40,19 +40,18 @@ test('waits for an administrator when only the relay log of an errant member has
     fault(8660, 'lose-disk', 2, 98),
   ];
   const load = { writers: 1, pauseMs: 408, retries: true };
-  const schedule = scheduleOf(faults, {
-    seed: 87_444,
-    operators: 2,
-    lease: true,
-    load,
-    rewind: 'unsupported',
-  });
-  const lines: string[] = [];
-  const { violation, refused } = await outside(() =>
-    run(schedule, (_, __, what) => lines.push(what)),
-  );
-  assert.deepEqual([violation, refused], [undefined, true]);
-  assert.match(lines.join(), /epoch 3 is lost or unapplied in the relay log of mysql-0/);
+  const schedule = scheduleOf(faults, { operators: 2, lease: true, load, rewind: 'unsupported' });
+  const refusals: string[] = [];
+  // Only some orders of events leave the writes there.
+  for (let seed = 1; seed <= 12; seed += 1) {
+    const lines: string[] = [];
+    const { violation, refused } = await outside(() =>
+      run({ ...schedule, seed }, (_, __, what) => lines.push(what)),
+    );
+    assert.equal(violation, undefined, `seed ${seed}`);
+    if (refused) refusals.push(lines.join());
+  }
+  assert.match(refusals.join(), /epoch 3 is lost or unapplied in the relay log of mysql-0/);
 });
 
 test('a failover that comes first does what a person asked for: no second one follows', async () => {
