@@ -11,6 +11,7 @@ import { closeClients, demote } from './demote.ts';
 import { dropHalfReceived } from './half-received.ts';
 import type { Member, Promotion } from './promotion.ts';
 import { recordEpoch } from './record-epoch.ts';
+import { rotateLongBinlog } from './rotate-binlog.ts';
 
 /**
  * Step 5: makes a fenced member the primary. Its followers connect at the same time, since its
@@ -29,6 +30,7 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
     throw new Error(`${name} had to be restarted before its promotion`);
   }
   await dropHalfReceived(context, promotion);
+  if (!isForced) await rotateLongBinlog(context, promotion);
   const opened = Promise.withResolvers<boolean>();
   const primary = { name, status, isOpen: opened.promise };
   const ready = followers.map((follower) => startFollowing(context, follower, primary));

@@ -18,7 +18,7 @@ export interface Disk {
   log: Transaction[];
   purgedUntil: number;
   purged: Gtids;
-  /** Where the file that mysqld began at its last start begins in `log`. */
+  /** Where the last file begins in `log`. */
   lastLogFrom: number;
   /** mysqld did not close that file, and has not started since. */
   awaitsRecovery: boolean;

@@ -130,6 +130,22 @@ const flushRelayLog: Handler = ({ member }, _, { done }) => {
   done(OK);
 };
 
+/** A transaction counts as 1 MB, so that both short and long logs occur. */
+const binlogStatus = answer(({ member: { disk } }) => ({
+  Position: (disk.log.length - disk.lastLogFrom) * 1e6,
+}));
+
+/** Waits for the commits in flight. */
+const flushBinlog: Handler = (mysqld, _, { done }) =>
+  mysqld.when(
+    () => mysqld.hung.length === 0,
+    () => {
+      const { disk } = mysqld.member;
+      disk.lastLogFrom = disk.log.length;
+      done(OK);
+    },
+  );
+
 const restart: Handler = (mysqld, _, { done }) => {
   done(OK);
   mysqld.stop();
@@ -168,6 +184,7 @@ const QUESTIONS: readonly (readonly [beginning: string, Handler])[] = [
   [VOLUME_STATEMENT, answer(({ member }) => ({ free: fullDisks.has(member) ? 0 : 1e10 }))],
   [TABLESPACES_STATEMENT, answer(() => ({ total: 1e9, user: 9e8 }))],
   ['KILL ', kill],
+  ['SHOW BINARY LOG STATUS', binlogStatus],
   ['SHOW PROCESSLIST', afterDisk(clients)],
   [
     "SELECT QUEUEING_TRANSACTION <> '' AS half",
@@ -216,6 +233,7 @@ const CHANGES: readonly (readonly [beginning: string, Handler])[] = [
   ['CREATE DATABASE ', createDatabase],
   ['CREATE TABLE ', writeSchema],
   ['FLUSH LOCAL RELAY LOGS', afterDisk(flushRelayLog)],
+  ['FLUSH LOCAL BINARY LOGS', afterDisk(flushBinlog)],
   ['RESTART', restart],
   ['CLONE INSTANCE FROM ', clone],
 ];

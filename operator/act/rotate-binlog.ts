@@ -1,0 +1,31 @@
+import { contains } from '../../common/gtid.ts';
+import { everything, hasAppliedAll } from '../decide/observation.ts';
+import { needsDemotion } from '../decide/roles.ts';
+import { errnoOf } from '../mysql/session.ts';
+import { controlOf, type Context } from './context.ts';
+import type { Promotion } from './promotion.ts';
+
+/** A shorter log is read in less time than the syncs of a rotation take. */
+const LONG_BYTES = 8 * 2 ** 20;
+const ROTATE_MS = 5000;
+
+/**
+ * A source finds a new replica's position by reading a binary log from its beginning, and the epoch
+ * row waits for that. After a rotation, a follower with every transaction begins in an empty log.
+ */
+export async function rotateLongBinlog(
+  context: Context,
+  { name, status, followers }: Promotion,
+): Promise<void> {
+  // A rotation waits for all commits in flight, and those of an old primary may hang.
+  if (needsDemotion(status) || !hasAppliedAll(status)) return;
+  // It also purges expired logs, which a follower that lags could need.
+  if (!followers.every((one) => contains(everything(one), status.executed))) return;
+  const control = controlOf(context, name);
+  const [log] = await control.run('SHOW BINARY LOG STATUS');
+  if (Number(log?.['Position']) < LONG_BYTES) return;
+  await control.run('FLUSH LOCAL BINARY LOGS', ROTATE_MS).catch((error: unknown) => {
+    // If MySQL refuses, the promotion only takes longer.
+    if (errnoOf(error) === undefined) throw error;
+  });
+}
