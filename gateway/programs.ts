@@ -32,6 +32,8 @@ export class StoredPrograms {
   /** State outlasts the program that left it, so these stay after it is dropped. */
   readonly #seen = new Map<string, { readonly hazard: Hazard; goneAt: number }>();
   #latest: { readonly epoch: number; readonly done: Promise<void> } | undefined;
+  /** The epoch in which the last list was requested. */
+  #epoch = Infinity;
   #digest = '';
   #isWatching = false;
   /** This shard's part of the gauge. */
@@ -39,6 +41,7 @@ export class StoredPrograms {
 
   constructor(options: Options) {
     this.#options = options;
+    options.topology.onChange(() => this.#listAhead());
   }
 
   /** Lists the programs again, if there is a primary. Never rejects. */
@@ -88,7 +91,15 @@ export class StoredPrograms {
     }
   }
 
+  /** After a failover, every session needs a list. It is read while they log in. */
+  #listAhead(): void {
+    const primary = this.#options.topology.primary();
+    if (this.#isWatching && primary !== undefined && primary.epoch > this.#epoch)
+      this.listAfter(primary.epoch - 1, primary).catch(() => undefined);
+  }
+
   async #list(primary: Primary): Promise<void> {
+    this.#epoch = primary.epoch;
     const at = performance.now();
     const { sets } = await runOn(
       this.#options.topology,

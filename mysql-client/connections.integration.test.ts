@@ -11,6 +11,7 @@ import { openReplication, value } from '../testing/replication.ts';
 import { type TestMember, startMembers } from '../testing/servers.ts';
 import { waitFor } from '../testing/wait.ts';
 import { Pool, type PoolOptions, type Results } from './connections.ts';
+import { askStatus, waitForPromotion } from './status.ts';
 
 const LIMIT = { timeout: 30_000 };
 const cluster = await startMembers({ count: 1 });
@@ -42,6 +43,20 @@ test('one packet of several statements gives the rows of each', LIMIT, async () 
   const { sets } = await pool.run(sql, ["it's", 1, null], { deadlineMs: 2000 });
   assert.deepEqual(sets, [[{ a: "it's" }], [{ b: 1 }, { b: null }]]);
   assert.deepEqual((await run('SELECT 1 AS a WHERE FALSE')).sets, [[]]);
+});
+
+test('a wait for a promotion ends with the epoch row, or at once after it', LIMIT, async () => {
+  const status = await askStatus(pool, 2000);
+  assert.ok(status);
+  await waitForPromotion(pool, status, { waitMs: 10, deadlineMs: 20_000 });
+  const limits = { waitMs: 60_000, deadlineMs: 20_000 };
+  const waiting = waitForPromotion(pool, status, limits);
+  const waiters = "SELECT 1 FROM information_schema.processlist WHERE info LIKE 'DO IF(@epoch%'";
+  await waitFor('the wait', async () => (await run(waiters)).sets[0]?.length === 1);
+  using sql = await member.connect('operator');
+  await sql.query('UPDATE holdfast_operator.epoch SET epoch = epoch + 1');
+  await waiting;
+  await waitForPromotion(pool, status, limits);
 });
 
 test('a connection is used again, but not after an error', LIMIT, async () => {

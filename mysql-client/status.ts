@@ -64,6 +64,26 @@ export async function askStatus(probe: Pool, deadlineMs: number): Promise<Status
   return undefined;
 }
 
+/** The GTID of the member's next own transaction. On a replica, that is its epoch row. */
+const NEXT_GTID = `SUBSTRING_INDEX(
+  GTID_SUBTRACT(CONCAT(@@server_uuid, ':1-${Number.MAX_SAFE_INTEGER}'), @@global.gtid_executed), '-', 5)`;
+
+/**
+ * Waits on a replica until it has committed an epoch row of its own, or for `waitMs`. This is only
+ * a hint to poll again. The row is read after the GTID, so that no promotion falls in between, and
+ * in a separate statement, so that the wait holds no metadata lock.
+ * @throws the driver's error
+ */
+export async function waitForPromotion(
+  probe: Pool,
+  { epoch, epochTable }: Status,
+  { waitMs, deadlineMs }: { readonly waitMs: number; readonly deadlineMs: number },
+): Promise<void> {
+  const sql = `SET @next = ${NEXT_GTID}; SELECT epoch INTO @epoch FROM ${epochTable};
+    DO IF(@epoch = ?, WAIT_FOR_EXECUTED_GTID_SET(@next, ?), 0)`;
+  await probe.run(sql, [epoch.number, waitMs / 1000], { deadlineMs });
+}
+
 function readStatus(row: Row, epochTable: string): Status {
   const { serverUuid, barred, epoch, epochUuid, sourceUuid, works, silentMs } = row;
   const hasChannel = typeof sourceUuid === 'string' && sourceUuid !== '';

@@ -2,9 +2,10 @@ import { between, unlessAborted, withResolvers } from './async.ts';
 import { type MemberPool, Pool, type Target } from './connections.ts';
 import { Latency } from './latency.ts';
 import type { Log } from './log.ts';
+import { PACE } from './pace.ts';
 import { type KnownMember, type Roles, rolesOf } from './roles.ts';
 import { ConnectionShare } from './share.ts';
-import { type Status, askStatus } from './status.ts';
+import { type Status, askStatus, waitForPromotion } from './status.ts';
 
 /** The primary as this process last saw it. */
 export interface Primary {
@@ -52,34 +53,6 @@ export interface Topology {
   onChange(listener: () => void): () => void;
 }
 
-/** Milliseconds. */
-const PACE = {
-  /** Between two questions to a member while all is well. */
-  calm: 250,
-  /** The same while nobody reads. An answer counts for a second, so the next read need not wait. */
-  idle: 500,
-  /** The same while the primary is slow: it may be lost, or the machine may just be busy. */
-  slow: 100,
-  /**
-   * Shortest and longest pause while there is no primary. Random in between, so that many
-   * processes do not ask at the same moment.
-   */
-  hurry: [25, 50],
-  /**
-   * Least pause after a failed poll, as a multiple of its duration. Each one costs a new login, and
-   * on an overloaded machine the handshakes of all clients would starve the failover.
-   */
-  backoff: 2,
-  /** For one answer. */
-  answer: 1000,
-  /** How long a suspicion keeps the pace up. */
-  suspicion: 2000,
-  /** How long after the last read the pace stays calm. */
-  reading: 5000,
-  /** Between two counts of the clients that share a member. */
-  share: 2000,
-} as const;
-
 /** Milliseconds for one read. After that nobody waits for it, and the server ends it, too. */
 export const READ_MS = 2000;
 
@@ -107,11 +80,14 @@ interface Watch extends KnownMember {
   doubtedAt: number;
   /** Why it gives no answer; empty: it does. */
   problem: string;
+  /** Nothing listened on its port at the last poll. */
+  isRefused: boolean;
   /** When the pools were last sized. */
   sharedAt: number;
 }
 
 const now = (): number => performance.now();
+const hasOwnRow = ({ epoch, serverUuid }: Status): boolean => epoch.serverUuid === serverUuid;
 
 /** Asks each member in a loop of its own, so that a silent one delays no other. */
 export class WatchedTopology implements Topology {
@@ -122,6 +98,8 @@ export class WatchedTopology implements Topology {
   #roles: Roles = { epoch: 0, currentUntil: -Infinity, replicas: [], lastResort: [] };
   #primary: Primary | undefined;
   #lastEpoch: number | undefined;
+  /** When the highest epoch was first seen. */
+  #epochAt = 0;
   #hurryUntil = 0;
   #slowUntil = 0;
   #readAt = -Infinity;
@@ -211,6 +189,7 @@ export class WatchedTopology implements Topology {
       wake: () => undefined,
       doubtedAt: 0,
       problem: '',
+      isRefused: false,
       sharedAt: -Infinity,
     };
     return watch;
@@ -227,10 +206,26 @@ export class WatchedTopology implements Topology {
       this.#conclude();
       // The pause begins first, so that a wake-up during the count is not lost.
       const backoffMs = watch.problem === '' ? 0 : (now() - askedAt) * PACE.backoff;
-      const pause = this.#pause(watch, Math.min(backoffMs, PACE.answer));
+      const pause = this.#mayBePromoted(status)
+        ? this.#waitForPromotion(watch, status)
+        : this.#pause(watch, Math.min(backoffMs, PACE.answer));
       if (status !== undefined && this.#isShareDue(watch)) await this.#share(watch);
       await pause;
     }
+  }
+
+  #mayBePromoted(status: Status | undefined): status is Status {
+    if (this.#stopped || this.#primary !== undefined || status === undefined) return false;
+    return !status.writable && !hasOwnRow(status);
+  }
+
+  async #waitForPromotion(watch: Watch, status: Status): Promise<void> {
+    const limits = { waitMs: PACE.promotion, deadlineMs: PACE.answer };
+    await waitForPromotion(watch.probe, status, limits).catch(() => {
+      delete watch.last;
+      this.#conclude();
+      return this.#pause(watch, 0);
+    });
   }
 
   /** Less often during a failover, when each poll counts. */
@@ -256,10 +251,12 @@ export class WatchedTopology implements Topology {
       const status = await askStatus(probe, PACE.answer);
       watch.latency.record(now() - askedAt);
       watch.problem = '';
+      watch.isRefused = false;
       // A late response must not extend the time for which the primary counts as current.
       return status && { ...status, answeredAt: Math.min(now(), askedAt + PACE.answer) };
     } catch (error) {
       this.lastError = error;
+      watch.isRefused = (error as { readonly code?: string }).code === 'ECONNREFUSED';
       watch.problem = (error as Error).message;
       if (watch.problem !== problem)
         this.#options.log.info({ member: name, err: error }, 'Member is unreachable');
@@ -270,7 +267,7 @@ export class WatchedTopology implements Topology {
   #pause(watch: Watch, leastMs: number): Promise<void> {
     if (this.#stopped) return Promise.resolve();
     return new Promise((resolve) => {
-      const timer = setTimeout(resolve, Math.max(leastMs, this.#pauseMs()));
+      const timer = setTimeout(resolve, Math.max(leastMs, this.#pauseMs(watch)));
       watch.wake = () => {
         clearTimeout(timer);
         resolve();
@@ -278,11 +275,13 @@ export class WatchedTopology implements Topology {
     });
   }
 
-  #pauseMs(): number {
+  #pauseMs(watch: Watch): number {
     // Members respond long before one of them is promoted, and each refused connection costs CPU.
     const isDown =
       now() >= this.#hurryUntil && this.#watches.every(({ last }) => last === undefined);
-    if (isDown) return PACE.calm;
+    if (isDown || watch.isRefused) return PACE.calm;
+    if (this.#primary === undefined && watch.last !== undefined && hasOwnRow(watch.last))
+      return Math.min(PACE.opening + (now() - this.#epochAt) / 2, between(PACE.hurry));
     if (this.#primary === undefined || now() < this.#hurryUntil) return between(PACE.hurry);
     if (now() < this.#slowUntil) return PACE.slow;
     return now() - this.#readAt < PACE.reading ? PACE.calm : PACE.idle;
@@ -304,6 +303,7 @@ export class WatchedTopology implements Topology {
     const before = this.#roles;
     this.#roles = rolesOf(this.#watches, before.epoch);
     const { primary, epoch, replicas } = this.#roles;
+    if (epoch > before.epoch) this.#epochAt = now();
     const isSamePrimary =
       before.primary === primary && (this.#primary === undefined || this.#primary.epoch === epoch);
     if (isSamePrimary && before.replicas.join() === replicas.join()) return;
@@ -328,7 +328,11 @@ export class WatchedTopology implements Topology {
     } = watch;
     this.#primary = { epoch, serverUuid, epochTable, pool, writes };
     log.info({ epoch, primary: name }, 'Found the primary');
-    if (this.#lastEpoch !== undefined && epoch > this.#lastEpoch) onFailover?.();
+    if (this.#lastEpoch !== undefined && epoch > this.#lastEpoch) {
+      // Only its replicas remain to be found, and the writes that have waited need the CPU.
+      [this.#hurryUntil, this.#slowUntil] = [0, now() + PACE.suspicion];
+      onFailover?.();
+    }
     this.#lastEpoch = epoch;
   }
 
