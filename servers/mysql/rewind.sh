@@ -93,7 +93,7 @@ await_order() {
   statements=$(request_statements "$(new_uuid)" "$1")
   asked_at=$(date +%s)
   since=$asked_at
-  while sleep 0.2; do
+  while :; do
     patience=$order_wait_s is_alone=yes
     for peer in $peers; do
       order=$(ask "$peer" "$statements" 2>/dev/null)
@@ -107,7 +107,7 @@ await_order() {
     if [ -n "$was_requested" ] && [ -n "$is_alone" ]; then
       [ $((now - asked_at)) -gt $partition_wait_s ] || since=$now
     fi
-    [ $((now - since)) -le $patience ] || break
+    [ $((now - since)) -le $patience ] && sleep 0.2 || break
   done
   order=
 }

@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { quoted, shellCommand, supervisorClient } from '../../../servers/mysql/client.ts';
 import { type MemberFolder, runOnFiles } from '../../../servers/mysql/files.ts';
 import { emptyDataIn } from '../../../servers/mysql/initialise.ts';
@@ -27,6 +28,8 @@ export interface RepairOptions {
 const SCRIPT = join(import.meta.dirname, '../../../servers/mysql/damage.sh');
 /** A failure after such a long run is the first in a row, ms. */
 const HEALTHY_MS = 30_000;
+/** The scripts that precede a restart would take CPU from a failover on the same machine, ms. */
+const FAILOVER_MS = 250;
 /** What a shell reports for SIGKILL. */
 const KILLED = 137;
 
@@ -66,6 +69,7 @@ export class MemberRepair implements Recovery {
 
   async failed(ending: Ending, signal: AbortSignal): Promise<readonly string[]> {
     const { answeredMs, wasKilled, error = '' } = ending;
+    if (answeredMs > 0) await sleep(FAILOVER_MS, undefined, { signal });
     this.#failures = answeredMs > HEALTHY_MS ? 1 : this.#failures + 1;
     const call = `review_failure ${this.#failures} ${wasKilled ? KILLED : 1}`;
     const { repair, events } = await this.#review(call, error, signal);
