@@ -8,6 +8,7 @@ import { backup } from './cases/backup.ts';
 import { besideBaseline } from './cases/baseline.ts';
 import { batchFailover, batchFailoverUnthrottled } from './cases/batch-failover.ts';
 import { capacity, capacityOfShards } from './cases/capacity.ts';
+import { failoverSteps } from './cases/failover-steps.ts';
 import { failover } from './cases/failover.ts';
 import { flowControlCost } from './cases/flow-control.ts';
 import { gatewayMemory } from './cases/gateway-memory.ts';
@@ -39,6 +40,7 @@ export const CASES: readonly Case[] = [
   batchFailover,
   batchFailoverUnthrottled,
   failover,
+  failoverSteps,
   capacity,
   capacityOfShards,
   shardDown,
