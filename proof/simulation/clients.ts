@@ -27,6 +27,8 @@ export interface Load {
    * so no duplicate key keeps a member from applying both histories.
    */
   readonly retries?: boolean;
+  /** How long a writer waits for a response, ms. */
+  readonly timeoutMs?: number;
 }
 
 /** What a client does: a writer of that number, or a reader of the member of that number. */
@@ -63,7 +65,7 @@ export class Clients {
     for (let reader = 0; reader < (load.readers ?? 1); reader += 1) this.#read();
   }
 
-  async #write(writer: number, { pauseMs, retries = true }: Load): Promise<void> {
+  async #write(writer: number, { pauseMs, retries = true, timeoutMs }: Load): Promise<void> {
     let session: Session | undefined;
     for (let number = 0; !this.stopped; number += 1) {
       await this.#sleep(this.#random.between(0.5, 1.5) * pauseMs);
@@ -73,7 +75,7 @@ export class Clients {
       while (!isDone && mayTry && this.#world.timeline.now - begun < GIVE_UP_MS) {
         session ??= await this.#findPrimary();
         if (session === undefined) await this.#sleep(AGAIN_MS);
-        else if (await answered(session, `w${writer}-${number}`)) {
+        else if (await answered(session, `w${writer}-${number}`, timeoutMs)) {
           this.#succeeded();
           this.lastBegun = Math.max(this.lastBegun, begun);
           isDone = true;
@@ -159,8 +161,8 @@ export class Clients {
   }
 }
 
-const answered = (session: Session, key: string): Promise<boolean> =>
-  session.query('WRITE', WRITE_MS, [key]).then(
+const answered = (session: Session, key: string, timeoutMs = WRITE_MS): Promise<boolean> =>
+  session.query('WRITE', timeoutMs, [key]).then(
     () => true,
     () => false,
   );

@@ -80,7 +80,7 @@ export const DURABILITY: readonly Story[] = [
       fault(5300, 'operator-kill', 0, 1700),
       fault(8400, 'power', 0, 9000),
     ],
-    RECEIVED,
+    { ...RECEIVED, load: { writers: 2, pauseMs: 150, timeoutMs: 5000 } },
   ),
   story(
     'forgotten-while-catching-up',
