@@ -23,6 +23,15 @@ test("MySQL's sizes follow the memory of its pod", () => {
   assert.equal(sizes('64Gi', '1000Gi'), '32512M 4096M 16384 1024M 32');
 });
 
+test("a large member keeps MySQL's rollback segments and log writer threads", () => {
+  const options = (memory) =>
+    mysqlFiles(settingsFrom([{ mysql: { resources: { memory } } }]))['my.cnf'].match(
+      /(?:rollback_segments|log_writer_threads) = .*/g,
+    );
+  assert.deepEqual(options('768Mi'), ['log_writer_threads = OFF', 'rollback_segments = 16']);
+  assert.deepEqual(options('64Gi'), ['rollback_segments = 128']);
+});
+
 test('the redo log stays small on a small volume', () => {
   assert.equal(sizes('8Gi', '2Gi'), '3840M 64M 4096 256M 8');
 });

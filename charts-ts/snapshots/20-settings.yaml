@@ -23,6 +23,8 @@ data:
     sync_relay_log = 1
     innodb_buffer_pool_size = 128M
     innodb_redo_log_capacity = 64M
+    innodb_log_writer_threads = OFF
+    innodb_rollback_segments = 16
     innodb_log_buffer_size = 8M
     temptable_max_ram = 16M
     table_open_cache = 400

@@ -70,7 +70,7 @@ test('mysql.config may override only these of the options that holdfast sets', (
     innodb_use_native_aio innodb_read_io_threads innodb_write_io_threads innodb_page_cleaners
     innodb_purge_threads innodb_buffer_pool_dump_at_shutdown
     innodb_buffer_pool_load_at_startup key_buffer_size temptable_max_ram
-    replica_parallel_workers`
+    replica_parallel_workers innodb_log_writer_threads innodb_rollback_segments`
       .split(/\s+/)
       .toSorted(),
   );

@@ -25,8 +25,15 @@ export function sizeOptions({
   const threads = (least: number, most: number): number => step(memoryMiB / 1024, least, most);
   // The redo log always takes its whole capacity on disk, and a larger one slows crash recovery.
   const redoMiB = step(Math.min(memoryMiB / 8, volumeMiB / 20), 64, 4096);
+  // Transactions use the rollback segments in turn. MySQL's 128 keep so much of a small buffer pool
+  // dirty that InnoDB writes the same undo pages again and again.
+  const rollbackSegments = step(bufferPoolMiB / 8, 8, 128);
+  // Only a commit group's leader syncs the redo log, so handing that to other threads adds latency.
+  // MySQL 9.7 disables them below 32 CPUs, but 8.4 does not.
+  const logWriters = memoryMiB < 65_536 ? '\ninnodb_log_writer_threads = OFF' : '';
   return `innodb_buffer_pool_size = ${bufferPoolMiB}M
-innodb_redo_log_capacity = ${redoMiB}M
+innodb_redo_log_capacity = ${redoMiB}M${logWriters}
+innodb_rollback_segments = ${rollbackSegments}
 innodb_log_buffer_size = ${step(spareMiB / 32, 8, 64)}M
 temptable_max_ram = ${step(spareMiB / 8, 16, 1024)}M
 table_open_cache = ${tables}
