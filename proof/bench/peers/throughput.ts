@@ -48,7 +48,7 @@ export async function measure(
   };
   for (const peer of peers) {
     say(`${peer.what}: warming up`);
-    await runAlone(peer, peer.hasJit === true ? Math.min(2 * seconds, 4) : 1);
+    await runAlone(peer, peer.hasJit === true ? Math.min(2 * seconds, 8) : 1);
   }
   const runs = await inRounds(peers, context, (peer) => runAlone(peer, seconds));
   return new Map(peers.map(({ what }, index) => [what, runs[index] ?? []]));
