@@ -107,7 +107,8 @@ await_order() {
     if [ -n "$was_requested" ] && [ -n "$is_alone" ]; then
       [ $((now - asked_at)) -gt $partition_wait_s ] || since=$now
     fi
-    [ $((now - since)) -le $patience ] && sleep 0.2 || break
+    [ $((now - since)) -le $patience ] || break
+    sleep 0.2
   done
   order=
 }
