@@ -1,5 +1,5 @@
 import { publicEncrypt } from 'node:crypto';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import type { Member } from '../mysql-client/connections.ts';
 import { ConnectionLost, ProtocolError, ServerError } from './errors.ts';
 import { BASE_CAPABILITIES, CAPABILITY, COM, HEADER } from './protocol/constants.ts';
@@ -27,6 +27,15 @@ export interface BackendLogin {
 }
 
 const MAX_PACKET_BYTES = 2 ** 30;
+
+/** By the CA certificates of each shard, which are slow to parse. */
+const secureContexts = new Map<string, SecureContext>();
+
+function trusting(ca: string): SecureContext {
+  const context = secureContexts.get(ca) ?? createSecureContext({ ca });
+  secureContexts.set(ca, context);
+  return context;
+}
 
 /** One connection to a member, with a client's account. */
 export class Backend extends Wire {
@@ -65,7 +74,9 @@ export class Backend extends Wire {
     if (isEncrypted) {
       if (!hasTls) throw new ConnectionLost(`${this.member.name} does not offer TLS`);
       this.reply([header]);
-      this.upgrade((socket) => connectTls({ socket, ca, host: this.member.host }));
+      this.upgrade((socket) =>
+        connectTls({ socket, secureContext: trusting(ca), host: this.member.host }),
+      );
     }
     const proof = scramble(password, nonce);
     this.reply([join(header, user, [0, proof.length], proof, schema, `\0${AUTH_PLUGIN}\0`)]);
@@ -109,7 +120,7 @@ export class Backend extends Wire {
   async quit(): Promise<void> {
     this.onClose = undefined;
     this.send([Buffer.of(COM.quit)]);
-    await this.read().catch(() => undefined);
+    if (!this.isClosed && !this.hasUnread) await this.arrival();
     this.destroy();
   }
 

@@ -5,6 +5,7 @@ import type { Log } from '../mysql-client/log.ts';
 import type { Primary, Topology } from '../mysql-client/topology.ts';
 import { CREATE_BARRIER_TABLE } from './procedures/barrier.ts';
 import { GRANTS_TO_GATEWAY, ROUTINES } from './procedures/index.ts';
+import { KEY_PLACEHOLDER, TICKET_KEY } from './procedures/sessions.ts';
 
 const LIMITS = { deadlineMs: 10_000 };
 const POLL_MS = 1000;
@@ -42,12 +43,19 @@ async function waitForUpgrade(topology: Topology, log: Log): Promise<Primary> {
   }
 }
 
+/** A concurrent installer may have created the key, so it is read from the primary. */
+async function withKey(create: string, writes: Primary['writes']): Promise<string> {
+  if (!create.includes(KEY_PLACEHOLDER)) return create;
+  const { sets } = await writes.run(`SELECT ${TICKET_KEY}() AS secret`, [], LIMITS);
+  return create.replace(KEY_PLACEHOLDER, String(sets[0]?.[0]?.['secret']));
+}
+
 async function createMissing({ writes }: Primary): Promise<void> {
   await writes.run(CREATE_BARRIER_TABLE, [], LIMITS);
   const [rows = []] = (await writes.run(EXISTING, [], LIMITS)).sets;
   for (const [name, create] of Object.entries(ROUTINES)) {
     if (rows.some((row) => row['name'] === name)) continue;
-    await writes.run(create, [], LIMITS).catch((error: unknown) => {
+    await writes.run(await withKey(create, writes), [], LIMITS).catch((error: unknown) => {
       if ((error as { readonly errno?: number }).errno !== ER_SP_ALREADY_EXISTS) throw error;
     });
   }

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import type { Connection, ResultSetHeader } from 'mysql2/promise';
+import { EPOCH_TABLE } from '../common/names.ts';
 import { waitFor } from '../testing/wait.ts';
 import { Backend } from './backend.ts';
+import { ENTER } from './procedures/sessions.ts';
 import { COM, STATUS } from './protocol/constants.ts';
 import { SHOP } from './testing/bed.ts';
 import { outcomeOf, rows, run, untilRunning, value } from './testing/queries.ts';
@@ -16,6 +18,13 @@ const table = (name: string, columns: string) =>
 const gateway = (index: number) => bed.gateways[index] ?? assert.fail();
 const times = <T>(length: number, make: (index: number) => Promise<T>) =>
   Promise.all(Array.from({ length }, (_, index) => make(index)));
+
+/** Calls the procedure of a login as a writer, without a valid ticket. */
+async function enter(connection: Connection, { tag = '', addsTls = false, epochsAgo = 0 }) {
+  using root = await (await bed.primary()).connectAsRoot();
+  const epoch = Number(await value(root, `SELECT epoch FROM ${EPOCH_TABLE}`)) - epochsAgo;
+  await connection.query(`CALL ${ENTER}(?, TRUE, ?, ?, SHA2('', 256))`, [epoch, addsTls, tag]);
+}
 
 before(() => Promise.all([bed.startGateway(0), bed.startGateway(1)]));
 
@@ -44,11 +53,32 @@ test('accounts reuse the same tags, and cannot take one themselves', async () =>
     tags.push(String(await value(root, 'SELECT @@gtid_executed')).match(/:g\w+/g));
   }
   assert.deepEqual(tags.at(-1), [':gw0_0', ':gw1_0']);
-  const intruder = await run(
-    await direct(),
-    "CALL holdfast_operator.gateway_enter_3('gw0_0', SHA2('', 256), @report)",
-  );
+  const intruder = await direct();
+  await assert.rejects(enter(intruder, { tag: 'gw0_9' }), { message: 'ticket' });
   assert.equal(await value(intruder, 'SELECT @@gtid_next'), 'AUTOMATIC');
+});
+
+test('a login takes four statements, and leaves no results', async () => {
+  for (const port of [bed.port, bed.readPort]) {
+    // The count includes this statement.
+    assert.deepEqual(await rows(await bed.connect({ port }), "SHOW STATUS LIKE 'Questions'"), [
+      ['Questions', '5'],
+    ]);
+    assert.deepEqual(await rows(await bed.connect({ port }), 'SHOW WARNINGS'), []);
+    assert.deepEqual(await rows(await bed.connect({ port }), 'SELECT FOUND_ROWS(), ROW_COUNT()'), [
+      [0, 0],
+    ]);
+  }
+});
+
+test("a login is refused in another epoch, or if only the gateway's side has the required TLS", async () => {
+  const { port } = await bed.primary();
+  const connection = await bed.connect({ user: 'first', password: 'p', port });
+  await assert.rejects(enter(connection, { epochsAgo: 1 }), { message: 'member' });
+  await enter(connection, { addsTls: true });
+  await bed.asRoot('ALTER USER first REQUIRE SSL');
+  await enter(connection, { addsTls: false });
+  await assert.rejects(enter(connection, { addsTls: true }), { message: 'tls' });
 });
 
 test('a restarted gateway skips the tag of a session that can still commit', async () => {

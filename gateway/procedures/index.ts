@@ -18,7 +18,7 @@ import {
  * the operator's account. Dropping one would revoke its grants, so a changed one gets a new name.
  */
 
-export const ADMIT = qualified('gateway_admit_3');
+export const ADMIT = qualified('gateway_admit_4');
 
 const grantTo = (routine: string): string => `
   SET @holdfast_grant = CONCAT('GRANT EXECUTE ON ${routine} TO ', QUOTE(account), '@''%''');

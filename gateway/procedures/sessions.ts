@@ -3,7 +3,8 @@ import { EPOCH_TABLE, USERS } from '../../common/names.ts';
 import { qualified, type Routines } from './routine.ts';
 
 export const TICKET_KEY = qualified('gateway_ticket_key_1');
-export const ENTER = qualified('gateway_enter_3');
+export const ENTER = qualified('gateway_enter_4');
+const REFUSE = qualified('gateway_refuse_1');
 export const CHECK_ACCOUNT = qualified('gateway_check_account_1');
 export const READ_PASSWORDS = qualified('gateway_read_passwords_1');
 export const FIND_SESSION = qualified('gateway_find_session_1');
@@ -26,39 +27,52 @@ const NEEDS_TLS = `@@require_secure_transport
 const CREATE_TICKET_KEY = `CREATE FUNCTION ${TICKET_KEY}() RETURNS CHAR(64) CHARSET ascii NO SQL
   RETURN '${randomBytes(32).toString('hex')}'`;
 
-/**
- * Tags the session's commits, and describes the member and the account in a JSON array. A result set
- * would need a capability that the client may lack.
- *
- * All accounts share the tags, so a tag needs a ticket that only a gateway can compute. It is refused
- * while another session has its mark: that session may have outlived its gateway, and can still
- * commit. The caller marks the session, and then releases the lock.
- */
-const CREATE_ENTER = `CREATE PROCEDURE ${ENTER}(tag VARCHAR(32) CHARSET ascii, ticket CHAR(64) CHARSET ascii,
-  OUT report LONGTEXT CHARSET utf8mb4)
+/** The installer replaces it with the value of {@link TICKET_KEY}, which spares each login a call. */
+export const KEY_PLACEHOLDER = '<ticket key>';
+
+/** The error number with which {@link ENTER} refuses a session. */
+export const REFUSED = 1644;
+
+/** The message is the reason. For `taken`, it leaves the marks of all tags in a variable. */
+const CREATE_REFUSE = `CREATE PROCEDURE ${REFUSE}(reason VARCHAR(8) CHARSET ascii)
 BEGIN
-  DECLARE ${ACCOUNT} DEFAULT REGEXP_REPLACE(USER(), '@[^@]*$', '');
-  DECLARE mark VARCHAR(64) CHARSET ascii DEFAULT CONCAT('${TAG_MARK}', tag);
-  DECLARE outcome VARCHAR(8) CHARSET ascii DEFAULT 'refused';
-  IF tag <> '' AND @@gtid_next = 'AUTOMATIC' AND ticket = SHA2(CONCAT_WS(_binary ' ' COLLATE \`binary\`, tag, CONNECTION_ID(),
-      @@server_uuid, (SELECT MAX(epoch) FROM ${EPOCH_TABLE}), ${TICKET_KEY}()), 256) THEN
-    SET outcome = IF(GET_LOCK(mark, 0), 'tagged', 'taken');
-    IF outcome = 'tagged' AND NOT EXISTS (SELECT 1 FROM ${MARKS} WHERE variable_name = mark) THEN
-      COMMIT AND NO CHAIN NO RELEASE;
-      SET SESSION gtid_next = CONCAT('AUTOMATIC:', tag);
-    ELSE
-      SET outcome = 'taken';
-      DO RELEASE_LOCK(mark);
-    END IF;
-  END IF;
-  SELECT JSON_ARRAY(outcome, epoch, @@server_uuid,
-    IF(server_uuid = @@server_uuid AND NOT @@read_only AND NOT @@offline_mode, 1, 0),
-    IF(outcome = 'taken', (SELECT JSON_ARRAYAGG(variable_name) FROM ${MARKS}
-      WHERE variable_name LIKE '${TAG_MARK}%'), NULL),
-    IF(${HAS_HOSTS}, 1, 0),
-    IF(${NEEDS_TLS}, 1, 0)) INTO report
-  FROM ${EPOCH_TABLE} LIMIT 1;
+  SELECT IFNULL(JSON_ARRAYAGG(variable_name), '[]') INTO @holdfast.report FROM ${MARKS}
+    WHERE reason = 'taken' AND variable_name LIKE '${TAG_MARK}%';
+  SET reason = IF(reason = '', 'ticket', IFNULL(reason, 'member'));
+  SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = ${REFUSED}, MESSAGE_TEXT = reason;
+END`;
+
+/**
+ * Checks the account and the member, and tags the session's commits. MySQL parses it again in each
+ * session, so it has only what needs the definer's privileges.
+ *
+ * All accounts share the tags, so a tag needs a ticket that only a gateway can compute. The key must
+ * stay in the condition: the process list shows the text of a statement.
+ *
+ * The caller has marked its session. The tag is refused while another one has that mark: it may have
+ * outlived its gateway, and can still commit. An older gateway checks first and marks afterwards, and
+ * holds a lock in between.
+ */
+const CREATE_ENTER = `CREATE PROCEDURE ${ENTER}(known_epoch BIGINT UNSIGNED, is_writer BOOL, adds_tls BOOL,
+  tag VARBINARY(32), ticket VARBINARY(64))
+BEGIN
+  DECLARE refusal VARBINARY(8);
+  SELECT IFNULL(
+    (SELECT MIN(IF(host = '%', 'tls', 'hosts')) FROM mysql.user
+      WHERE user IN ('', LEFT(USER(), CHAR_LENGTH(USER()) - LOCATE('@', REVERSE(USER()))))
+      AND (host <> '%' OR adds_tls AND user <> '' AND (ssl_type <> '' OR @@require_secure_transport))),
+    IF(tag = '' OR IS_FREE_LOCK(CONCAT('${TAG_MARK}', tag))
+      AND NOT EXISTS (SELECT 1 FROM ${MARKS} WHERE variable_name = CONCAT('${TAG_MARK}', tag)
+        AND NOT thread_id <=> PS_CURRENT_THREAD_ID()), '', 'taken'))
+  INTO refusal FROM ${EPOCH_TABLE} WHERE id = 1 AND epoch = known_epoch
+    AND (NOT is_writer OR server_uuid = @@server_uuid AND NOT @@read_only AND NOT @@offline_mode);
   COMMIT AND NO CHAIN NO RELEASE;
+  IF refusal = '' AND @@gtid_next = 'AUTOMATIC' AND (tag = '' OR ticket =
+      SHA2(CONCAT_WS(' ', tag, CONNECTION_ID(), @@server_uuid, known_epoch, '${KEY_PLACEHOLDER}'), 256)) THEN
+    SET SESSION gtid_next = CONCAT_WS(':', 'AUTOMATIC', NULLIF(tag, ''));
+  ELSE
+    CALL ${REFUSE}(refusal);
+  END IF;
 END`;
 
 /** For an account whose password has expired, and which can therefore call nothing itself. */
@@ -82,6 +96,7 @@ const CREATE_FIND_SESSION = `CREATE PROCEDURE ${FIND_SESSION}(id BIGINT UNSIGNED
 
 export const SESSION_ROUTINES: Routines = {
   [TICKET_KEY]: CREATE_TICKET_KEY,
+  [REFUSE]: CREATE_REFUSE,
   [ENTER]: CREATE_ENTER,
   [CHECK_ACCOUNT]: CREATE_CHECK_ACCOUNT,
   [READ_PASSWORDS]: CREATE_READ_PASSWORDS,

@@ -21,9 +21,16 @@ export const xor = (bytes: Buffer, mask: Buffer): Buffer =>
 
 const sha256 = (...parts: readonly Buffer[]): Buffer => hash('sha256', join(...parts), 'buffer');
 
+/** Each login needs them twice: for the client's proof, and for the gateway's own. */
+const digests = new WeakMap<Buffer, readonly [once: Buffer, twice: Buffer]>();
+
 /** The proof of a password in fast authentication. */
-export const scramble = (password: Buffer, nonce: Buffer): Buffer =>
-  password.length === 0 ? password : xor(sha256(password), sha256(sha256(sha256(password)), nonce));
+export function scramble(password: Buffer, nonce: Buffer): Buffer {
+  if (password.length === 0) return password;
+  const known = digests.get(password) ?? [sha256(password), sha256(sha256(password))];
+  digests.set(password, known);
+  return xor(known[0], sha256(known[1], nonce));
+}
 
 export interface Greeting {
   readonly version: string;

@@ -145,7 +145,7 @@ export class Connector {
   }
 
   release(): void {
-    this.#entrance.release(0);
+    this.#entrance.releaseAll();
   }
 
   /** A reader makes do with a stand-in. @throws the signal's reason */
@@ -217,10 +217,8 @@ export class Connector {
       await begin();
       if (this.#hasConnected) this.context.barrier.advanced();
       const entry = await this.#entrance.enter(backend, primary);
-      // It may be the next primary.
-      if (isStandIn(primary) && entry.epoch !== primary.epoch) throw new ConnectionLost();
       const result = await finish(new Link(backend, entry, primary));
-      this.#entrance.release(1);
+      this.#entrance.releaseEarlier();
       this.#hasConnected = true;
       return result;
     } catch (error) {

@@ -1,9 +1,10 @@
+import { USERS } from '../../common/names.ts';
 import type { Primary } from '../../mysql-client/topology.ts';
 import type { Account, Backend } from '../backend.ts';
 import type { Source } from '../decide/commits.ts';
 import { ConnectionLost, ProtocolError, ServerError } from '../errors.ts';
 import { accessDenied } from '../login/authenticator.ts';
-import { CHECK_ACCOUNT, ENTER, SESSION_MARK, TAG_MARK } from '../procedures/sessions.ts';
+import { CHECK_ACCOUNT, ENTER, REFUSED, SESSION_MARK, TAG_MARK } from '../procedures/sessions.ts';
 import { ERRNO, STATUS } from '../protocol/constants.ts';
 import { firstRow } from '../protocol/response.ts';
 import { commitsSql, parseCommits } from './commit-count.ts';
@@ -12,9 +13,12 @@ import type { Context } from './context.ts';
 const TRACK = `session_track_system_variables = '*', session_track_state_change = ON,
   session_track_schema = ON, session_track_gtids = OWN_GTID,
   session_track_transaction_info = CHARACTERISTICS, completion_type = NO_CHAIN`;
+const FACTS =
+  'CURRENT_USER(), @@server_uuid, @@max_allowed_packet, @@sql_mode, @@transaction_isolation';
 
-/** They reset `FOUND_ROWS()` and `ROW_COUNT()`. */
-const CLEAR_RESULTS = ['SELECT 1 FROM DUAL WHERE FALSE', 'SET @holdfast.report = NULL'];
+const INTERNAL_ACCOUNTS = new Set(Object.values(USERS).map((user) => `${user}@%`));
+const HAS_HOSTS = "it is internal, or restricted by host: members see only the gateway's address";
+const NEEDS_TLS = 'it requires TLS';
 
 /** Who a session is. */
 export interface Identity {
@@ -33,19 +37,9 @@ export interface Entry extends Source {
   readonly maxPacketBytes: number;
   readonly sqlMode: string;
   readonly isolation: string;
-  /** Such a session is neither tagged nor tracked. */
+  /** Such a session is not tagged. */
   readonly isPasswordExpired: boolean;
 }
-
-type Report = readonly [
-  outcome: string,
-  epoch: number,
-  serverUuid: string,
-  isPrimary: number,
-  marks: string[] | null,
-  hasHosts: number,
-  needsTls: number,
-];
 
 function integerOf(value: unknown): number {
   if (!/^\d{1,15}$/.test(String(value))) throw new ProtocolError('A member reported no number');
@@ -58,8 +52,8 @@ export class Entrance {
   readonly #identity: Identity;
   /** The last is in use. No other session may commit under an earlier one until it is counted. */
   readonly #tags: string[] = [];
-  /** Whether the most recent connection needs a tag. */
-  #isTagged = false;
+  /** How many of them have marked the most recent connection. A refused one leaves its mark too. */
+  #marks = 0;
 
   constructor(context: Context, identity: Identity) {
     [this.#context, this.#identity] = [context, identity];
@@ -67,29 +61,67 @@ export class Entrance {
 
   /** @throws ServerError, ConnectionLost, ProtocolError, SessionEnded */
   async enter(backend: Backend, primary: Primary): Promise<Entry> {
-    const { id, isReadOnly } = this.#identity;
-    this.#isTagged = !isReadOnly && this.#context.usesTags();
-    let source;
-    try {
-      source = await this.#call(backend, primary);
-    } catch (error) {
-      const isExpired = error instanceof ServerError && error.errno === ERRNO.mustChangePassword;
-      if (isExpired && !isReadOnly) return this.#enterExpired(primary);
-      throw error;
+    const { tags, usesTags } = this.#context;
+    const { isReadOnly } = this.#identity;
+    this.#marks = !isReadOnly && usesTags() ? 1 : 0;
+    if (this.#tags.length < this.#marks) this.#tags.push(tags.take());
+    for (;;) {
+      try {
+        return await this.#call(backend, primary);
+      } catch (error) {
+        if (!(error instanceof ServerError)) throw error;
+        if (error.errno === ERRNO.mustChangePassword && !isReadOnly)
+          return this.#enterExpired(primary);
+        if (error.errno !== REFUSED) throw error;
+        this.#throwUnlessTaken(error.message, primary);
+      }
+      await this.#takeAnother(backend);
     }
-    const mark = TAG_MARK + source.tag;
+  }
+
+  /** Releases the tags of earlier connections, whose commits have been counted. */
+  releaseEarlier(): void {
+    for (const tag of this.#tags.splice(0, this.#tags.length - this.#marks))
+      this.#context.tags.release(tag);
+  }
+
+  releaseAll(): void {
+    this.#marks = 0;
+    this.releaseEarlier();
+  }
+
+  /** @throws ServerError */
+  refuse(reason: string): never {
+    const { user } = this.#identity.account;
+    this.#context.log.warn({ user: user.toString() }, `Refused a user because ${reason}`);
+    throw accessDenied(user);
+  }
+
+  /** One round trip. The commits are counted after the procedure has found the tag free. */
+  async #call(backend: Backend, primary: Primary): Promise<Entry> {
+    const { tags, ca } = this.#context;
+    const { id, isReadOnly, account } = this.#identity;
+    const { epoch } = primary;
+    const tag = this.#marks === 0 ? '' : (this.#tags.at(-1) ?? '');
+    const ticket = tag === '' ? '' : (await tags.signerFor(primary))(tag, backend.connectionId);
+    const marking = tag === '' ? "''" : `@${TAG_MARK}${tag} := '${tag}'`;
+    // Otherwise the member has checked whether the account requires TLS, or the client has it.
+    const addsTls = ca !== '' && !account.isEncrypted;
     const responses = await backend.queries([
-      `SELECT ${commitsSql(source)}, @@max_allowed_packet, @@sql_mode, @@transaction_isolation LIMIT 1`,
-      `SET ${TRACK}, @${SESSION_MARK}${id} = 1${this.#isTagged ? `, @${mark} = 1` : ''}`,
-      ...(isReadOnly ? ['SET SESSION TRANSACTION READ ONLY'] : []),
-      ...(this.#isTagged ? [`DO RELEASE_LOCK('${mark}')`] : []),
-      ...CLEAR_RESULTS,
+      `CALL ${ENTER}(${epoch}, ${!isReadOnly}, ${addsTls}, ${marking}, '${ticket}')`,
+      `SELECT ${commitsSql({ serverUuid: primary.serverUuid, tag })} AS commits, ${FACTS} LIMIT 1`,
+      // These reset `FOUND_ROWS()` and `ROW_COUNT()`.
+      'SELECT 1 LIMIT 0',
+      `SET ${TRACK}, @${SESSION_MARK}${id} = 1${isReadOnly ? ', SESSION transaction_read_only = ON' : ''}`,
     ]);
-    const [commits, maxPacket, sqlMode = '', isolation = ''] = responses
-      .slice(0, 1)
+    const [commits, user = '', serverUuid = '', maxPacket, sqlMode = '', isolation = ''] = responses
+      .slice(1, 2)
       .flatMap(firstRow);
+    if (INTERNAL_ACCOUNTS.has(user)) this.refuse(HAS_HOSTS);
     return {
-      ...source,
+      tag,
+      serverUuid,
+      epoch,
       isWriter: !isReadOnly,
       commits: parseCommits(commits),
       status: integerOf(responses.at(-1)?.status),
@@ -100,45 +132,18 @@ export class Entrance {
     };
   }
 
-  /** @param kept how many of the most recent tags the session still needs */
-  release(kept: 0 | 1): void {
-    for (const tag of this.#tags.splice(0, this.#tags.length - (this.#isTagged ? kept : 0)))
-      this.#context.tags.release(tag);
+  #throwUnlessTaken(refusal: string, primary: Primary): void {
+    if (refusal === 'hosts') this.refuse(HAS_HOSTS);
+    if (refusal === 'tls') this.refuse(NEEDS_TLS);
+    if (refusal === 'ticket') this.#context.tags.forgetKey(primary);
+    if (refusal !== 'taken') throw new ConnectionLost();
   }
 
-  /** @throws ServerError */
-  refuse(reason: string): never {
-    const { user } = this.#identity.account;
-    this.#context.log.warn({ user: user.toString() }, `Refused a user because ${reason}`);
-    throw accessDenied(user);
-  }
-
-  async #call(backend: Backend, primary: Primary): Promise<Source & Pick<Entry, 'epoch'>> {
-    const { tags } = this.#context;
-    const { isReadOnly } = this.#identity;
-    if (this.#isTagged && this.#tags.length === 0) this.#tags.push(tags.take());
-    for (;;) {
-      const tag = this.#isTagged ? (this.#tags.at(-1) ?? '') : '';
-      const ticket = tag === '' ? '' : (await tags.signerFor(primary))(tag, backend.connectionId);
-      const responses = await backend.queries([
-        `CALL ${ENTER}('${tag}', '${ticket}', @holdfast.report)`,
-        'SELECT @holdfast.report LIMIT 1',
-      ]);
-      const [report = ''] = responses.slice(1).flatMap(firstRow);
-      const [outcome, epoch, serverUuid, isPrimary, marks, hasHosts, needsTls] = JSON.parse(
-        report,
-      ) as Report;
-      this.#check(hasHosts, needsTls);
-      if (integerOf(epoch) < primary.epoch || (!isReadOnly && isPrimary !== 1))
-        throw new ConnectionLost();
-      if (tag === '' || outcome === 'tagged') return { tag, serverUuid, epoch: integerOf(epoch) };
-      if (outcome !== 'taken') {
-        tags.forgetKey(primary);
-        throw new ConnectionLost();
-      }
-      const taken = new Set(marks);
-      this.#tags.push(tags.take((other) => taken.has(TAG_MARK + other)));
-    }
+  async #takeAnother(backend: Backend): Promise<void> {
+    const [marks = ''] = firstRow(await backend.query('SELECT @holdfast.report LIMIT 1'));
+    const taken = new Set(JSON.parse(marks) as string[]);
+    this.#tags.push(this.#context.tags.take((other) => taken.has(TAG_MARK + other)));
+    this.#marks += 1;
   }
 
   /** MySQL lets the session do nothing but change its password. */
@@ -150,7 +155,9 @@ export class Entrance {
         throw new ConnectionLost('Checking an account failed', { cause });
       });
     const row = sets[0]?.[0];
-    this.#check(row?.['hasHosts'], row?.['needsTls']);
+    if (String(row?.['hasHosts']) !== '0') this.refuse(HAS_HOSTS);
+    if (String(row?.['needsTls']) !== '0' && !this.#identity.account.isEncrypted)
+      this.refuse(NEEDS_TLS);
     return {
       tag: '',
       serverUuid,
@@ -163,12 +170,5 @@ export class Entrance {
       isolation: '',
       isPasswordExpired: true,
     };
-  }
-
-  #check(hasHosts: unknown, needsTls: unknown): void {
-    if (String(hasHosts) !== '0')
-      this.refuse("it is internal, or restricted by host: members see only the gateway's address");
-    if (String(needsTls) !== '0' && !this.#identity.account.isEncrypted)
-      this.refuse('it requires TLS');
   }
 }
