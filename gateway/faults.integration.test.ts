@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import type { TestContext } from 'node:test';
+import type { Connection } from 'mysql2/promise';
 import { anotherPrimary } from '../operator/testing/cluster.ts';
 import { untilCommitHangs } from '../testing/replication.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { waitFor } from '../testing/wait.ts';
 import { GatewayBed } from './testing/bed.ts';
+import { outcomeOf, rows, run } from './testing/queries.ts';
 import { startWriters } from './testing/writers.ts';
 
 const OPTIONS = { timeout: 600_000 };
@@ -25,7 +27,7 @@ slowTest(
     const holder = await bed.connect({ port: (await bed.primary()).port });
     await holder.query('CREATE TABLE cell (id INT PRIMARY KEY, n INT)');
     await holder.query('INSERT INTO cell VALUES (0, 0), (1, 0), (2, 0), (3, 0)');
-    const outcomeOf = (sent: Promise<unknown>) =>
+    const successOf = (sent: Promise<unknown>) =>
       sent.then(
         () => 'ok',
         () => 'failed',
@@ -43,7 +45,7 @@ slowTest(
           await client.query('UPDATE cell SET n = n + 1 WHERE id = ?', [id]);
           if (id % 2 === 1) await client.query('COMMIT');
         })
-        .map(outcomeOf);
+        .map(successOf);
       await waitFor(
         'four waiting writes',
         async () =>
@@ -57,7 +59,7 @@ slowTest(
       if (signal === 'SIGKILL') await exit;
       await waitFor(
         'the idle connection to close',
-        async () => (await outcomeOf(idle.ping())) === 'failed',
+        async () => (await successOf(idle.ping())) === 'failed',
       );
       await (await bed.connect()).query('DO 1');
       await holder.query('COMMIT');
@@ -99,10 +101,8 @@ slowTest('commits of failed statements and of functions are counted', OPTIONS, a
     assert.deepEqual((await one.query('SELECT COUNT(*) AS n FROM one'))[0], [{ n: 2 }]);
 });
 
-slowTest('the OK of a primary that is shutting down is not passed on', OPTIONS, async (t) => {
-  const bed = await start(t);
-  const connection = await bed.connect();
-  await connection.query('CREATE TABLE one (id INT PRIMARY KEY)');
+/** Shuts the primary down while a statement waits for a commit that no replica receives. */
+async function shutDownDuring(bed: GatewayBed, connection: Connection, sql: string) {
   const primary = await bed.primary();
   await bed.operator.context.platform.recordPause(true);
   await bed.operator.stop();
@@ -111,15 +111,39 @@ slowTest('the OK of a primary that is shutting down is not passed on', OPTIONS, 
     await admin.query("STOP REPLICA IO_THREAD FOR CHANNEL ''");
   }
   const admin = await primary.connect('operator');
-  const sent = connection.query('INSERT INTO one VALUES (1)');
+  const sent = outcomeOf(connection.query(sql));
   await untilCommitHangs(admin);
   bed.cluster.down.add(primary.name);
   await primary.kill('SIGTERM');
   await bed.operator.context.platform.recordPause(false);
   await anotherPrimary(bed.cluster.operate('second'), primary.name);
-  await sent;
-  assert.deepEqual((await connection.query('SELECT id FROM one'))[0], [{ id: 1 }]);
+  return sent;
+}
+
+slowTest('the OK of a primary that is shutting down is not passed on', OPTIONS, async (t) => {
+  const bed = await start(t);
+  const connection = await run(await bed.connect(), 'CREATE TABLE one (id INT PRIMARY KEY)');
+  assert.equal(await shutDownDuring(bed, connection, 'INSERT INTO one VALUES (1)'), 'ok');
+  assert.deepEqual(await rows(connection, 'TABLE one'), [[1]]);
 });
+
+for (const { name, tags, outcome, stored } of [
+  { name: 'with tags', tags: 'yes', outcome: 'ok', stored: [[1]] },
+  { name: 'without tags', tags: 'no', outcome: 'closed', stored: [] },
+] as const)
+  slowTest(`${name}, a COMMIT is confirmed if only a view has written`, OPTIONS, async (t) => {
+    const bed = await start(t);
+    await bed.configure({ GATEWAY_GTID_TAGS: tags });
+    await run(
+      await bed.connect(),
+      'CREATE TABLE one (id INT PRIMARY KEY)',
+      'CREATE FUNCTION adds() RETURNS INT BEGIN INSERT INTO one VALUES (1); RETURN 1; END',
+      'CREATE VIEW adding AS SELECT adds()',
+    );
+    const connection = await run(await bed.connect(), 'BEGIN', 'SELECT * FROM adding');
+    assert.equal(await shutDownDuring(bed, connection, 'COMMIT'), outcome);
+    assert.deepEqual(await rows(await bed.connect(), 'TABLE one'), stored);
+  });
 
 slowTest(
   'inserts into one table through both gateways see no error in 20 kills',
