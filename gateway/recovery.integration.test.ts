@@ -154,6 +154,12 @@ test('a kill -9 with a replicated commit in flight', async (t) => {
   await pinging.logIn({ account, choices: 0, schema: Buffer.from('shop'), ca: '' });
   for (const sql of ['BEGIN', 'INSERT INTO snap VALUES ()', `DO '${'x'.repeat(5_000_000)}'`])
     await pinging.query(sql);
+  await other.query(table('undone', 'n INT'));
+  const undo = ['INSERT INTO undone VALUES ()', 'ROLLBACK'];
+  const admin = await (await bed.primary()).connect('operator');
+  await admin.query('SET GLOBAL autocommit = OFF');
+  const manual = await session(...undo);
+  await admin.query('SET GLOBAL autocommit = ON');
 
   let sent: Promise<unknown> | undefined;
   await bed.killDuringCommit(() => void (sent = outcomeOf(batch.query(increment))));
@@ -161,6 +167,10 @@ test('a kill -9 with a replicated commit in flight', async (t) => {
   await t.test('a write that follows two commits in one query is applied once', async () => {
     assert.equal(await sent, 'ok');
     assert.equal(await value(other, 'SELECT n FROM tally'), 3);
+  });
+  await t.test('a global autocommit = OFF applies to a session on both members', async () => {
+    await run(manual, ...undo);
+    assert.deepEqual(await rows(other, 'TABLE undone'), []);
   });
   await t.test("a BEFORE trigger does not get the row's ID", async () => {
     await selling.query('COMMIT');

@@ -13,8 +13,10 @@ import type { Context } from './context.ts';
 const TRACK = `session_track_system_variables = '*', session_track_state_change = ON,
   session_track_schema = ON, session_track_gtids = OWN_GTID,
   session_track_transaction_info = CHARACTERISTICS, completion_type = NO_CHAIN`;
-const FACTS =
-  'CURRENT_USER(), @@server_uuid, @@max_allowed_packet, @@sql_mode, @@transaction_isolation';
+const FACTS = `CURRENT_USER(), @@server_uuid, @@max_allowed_packet, @@autocommit, @@sql_mode,
+  @@transaction_isolation`;
+/** A new session has the status flag of autocommit whatever the global value, until it changes its own. */
+const CLEAR_AUTOCOMMIT_FLAG = 'SET autocommit = ON, autocommit = OFF';
 
 const INTERNAL_ACCOUNTS = new Set(Object.values(USERS).map((user) => `${user}@%`));
 const HAS_HOSTS = "it is internal, or restricted by host: members see only the gateway's address";
@@ -114,17 +116,24 @@ export class Entrance {
       'SELECT 1 LIMIT 0',
       `SET ${TRACK}, @${SESSION_MARK}${id} = 1${isReadOnly ? ', SESSION transaction_read_only = ON' : ''}`,
     ]);
-    const [commits, user = '', serverUuid = '', maxPacket, sqlMode = '', isolation = ''] = responses
-      .slice(1, 2)
-      .flatMap(firstRow);
+    const [
+      commits,
+      user = '',
+      serverUuid = '',
+      maxPacket,
+      autocommit,
+      sqlMode = '',
+      isolation = '',
+    ] = responses.slice(1, 2).flatMap(firstRow);
     if (INTERNAL_ACCOUNTS.has(user)) this.refuse(HAS_HOSTS);
+    const last = autocommit === '0' ? await backend.query(CLEAR_AUTOCOMMIT_FLAG) : responses.at(-1);
     return {
       tag,
       serverUuid,
       epoch,
       isWriter: !isReadOnly,
       commits: parseCommits(commits),
-      status: integerOf(responses.at(-1)?.status),
+      status: integerOf(last?.status),
       maxPacketBytes: integerOf(maxPacket),
       sqlMode,
       isolation,

@@ -109,7 +109,11 @@ export class Mover {
     if (entry.isPasswordExpired) throw new SessionEnded('its password has expired');
     if (this.#recorder.state.dependsOnVersion && version !== backend.version)
       throw new SessionEnded('the session depends on the MySQL version', 'session_state');
-    if (entry.sqlMode !== old.sqlMode || entry.isolation !== old.isolation)
+    if (
+      entry.sqlMode !== old.sqlMode ||
+      entry.isolation !== old.isolation ||
+      entry.status !== old.status
+    )
       this.#recorder.state.keepDefaults(old);
     if (this.#connector.identity.isReadOnly) return;
     // Continuing would undo a KILL, and the statement in flight could still commit.

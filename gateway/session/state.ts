@@ -154,10 +154,11 @@ export class SessionState {
   }
 
   /** A session keeps the global values with which it began, even if its next member has others. */
-  keepDefaults({ sqlMode, isolation }: Entry): void {
+  keepDefaults({ sqlMode, isolation, status }: Entry): void {
     this.#defaults ??= new Settings().with([
       ['sql_mode', Buffer.from(sqlMode)],
       ['transaction_isolation', Buffer.from(isolation)],
+      ['autocommit', Buffer.from(status & STATUS.autocommit ? '1' : '0')],
     ]);
   }
 
