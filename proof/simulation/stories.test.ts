@@ -51,7 +51,9 @@ test('waits for an administrator when only the relay log of an errant member has
     assert.equal(violation, undefined, `seed ${seed}`);
     if (refused) refusals.push(lines.join());
   }
-  assert.match(refusals.join(), /epoch 3 is lost or unapplied in the relay log of mysql-0/);
+  assert.notEqual(refusals.length, 0);
+  for (const history of refusals)
+    assert.match(history, /epoch 3 is lost or unapplied in the relay log of mysql-0/);
 });
 
 test('a failover that comes first does what a person asked for: no second one follows', async () => {
