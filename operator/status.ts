@@ -142,6 +142,9 @@ function evidenceOf(
 const CONTACTS = { answers: 'reachable', refused: 'connection refused', stopping: 'shutting down' };
 
 function describeContact(contact: Contact): string {
-  if (contact.kind === 'silent') return `no response for ${Math.round(contact.forMs)} ms`;
+  if (contact.kind === 'silent') {
+    const { forMs, code = '' } = contact;
+    return `no response for ${Math.round(forMs)} ms${code === '' ? '' : ` (${code})`}`;
+  }
   return contact.kind === 'unusable' ? contact.problem : CONTACTS[contact.kind];
 }

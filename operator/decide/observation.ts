@@ -125,8 +125,8 @@ export type Contact =
   | { readonly kind: 'refused' }
   /** It says that it is shutting down. */
   | { readonly kind: 'stopping' }
-  /** No answer, and no reason known. */
-  | { readonly kind: 'silent'; readonly forMs: number }
+  /** No response from MySQL. `code` names a socket or DNS error, if there was one. */
+  | { readonly kind: 'silent'; readonly forMs: number; readonly code?: string }
   /** It runs, but turns the operator away: a wrong password, say, or too many connections. */
   | { readonly kind: 'unusable'; readonly problem: string };
 

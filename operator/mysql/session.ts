@@ -50,7 +50,8 @@ export class SessionError extends Error {
   readonly code: string;
   constructor(message: string, cause: FailedQuery) {
     super(message, { cause });
-    this.errno = cause.errno;
+    // Socket and DNS errors have an errno too, which is negative.
+    this.errno = (cause.errno ?? 0) > 0 ? cause.errno : undefined;
     this.code = cause.code;
   }
 }

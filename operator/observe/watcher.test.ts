@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { type FailedQuery, SessionError } from '../mysql/session.ts';
 import { MemberWatcher } from './watcher.ts';
 
-/** Pauses before the next attempt, after one that failed in this way. */
-async function pausesAfter(code: string, errno?: number, polls = 1): Promise<readonly number[]> {
+/** The contact, and the pauses before the next attempts, after polls that failed in this way. */
+async function fail(code: string, errno: number, polls = 1) {
   const pauses: number[] = [];
   const clock = {
     now: () => 0,
@@ -29,11 +29,28 @@ async function pausesAfter(code: string, errno?: number, polls = 1): Promise<rea
       ),
   });
   for (let poll = 0; poll < polls; poll += 1) await watcher.poll();
-  return pauses;
+  return { pauses, contact: watcher.contact() };
 }
 
+const pausesAfter = async (code: string, errno: number, polls = 1) =>
+  (await fail(code, errno, polls)).pauses;
+
+for (const [code, errno] of Object.entries({
+  ENOTFOUND: -3008,
+  EAI_AGAIN: -3001,
+  EHOSTDOWN: -112,
+})) {
+  test(`${code} is silence, so the replicas decide whether the primary is lost`, async () => {
+    assert.deepEqual((await fail(code, errno)).contact, { kind: 'silent', forMs: 0, code });
+  });
+}
+
+test('an error from MySQL shows that the member is running', async () => {
+  assert.equal((await fail('ER_ACCESS_DENIED_ERROR', 1045)).contact.kind, 'unusable');
+});
+
 test('where nothing listens, the next attempt follows at once', async () => {
-  assert.deepEqual(await pausesAfter('ECONNREFUSED'), [20]);
+  assert.deepEqual(await pausesAfter('ECONNREFUSED', -111), [20]);
 });
 
 test('retries a reset connection at once, and then at the usual pace', async () => {
@@ -45,5 +62,8 @@ test('treats an unreachable host as silent, and keeps trying', async () => {
 });
 
 test('an unknown name is looked up again with the next round only', async () => {
-  assert.deepEqual([await pausesAfter('ENOTFOUND'), await pausesAfter('EAI_AGAIN')], [[], []]);
+  assert.deepEqual(
+    [await pausesAfter('ENOTFOUND', -3008), await pausesAfter('EAI_AGAIN', -3001)],
+    [[], []],
+  );
 });

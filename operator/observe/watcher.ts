@@ -5,7 +5,6 @@ import { isDiskFull, syncsWithoutCommits } from '../mysql/full-disk.ts';
 import { WAS_RESET, wasResetBetween } from '../mysql/gap.ts';
 import {
   codeOf,
-  DeadlineError,
   errnoOf,
   type Login,
   type OpenSession,
@@ -36,8 +35,6 @@ const ER_SERVER_SHUTDOWN = 1053;
  * name server does not answer.
  */
 const NO_NAME = new Set(['ENOTFOUND', 'EAI_AGAIN']);
-/** A process or machine that dies causes these. They have an `errno`, but are no response of MySQL. */
-const NO_RESPONSE = new Set(['ECONNRESET', 'EPIPE', 'EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT']);
 
 /** What {@link MemberWatcher} needs. */
 export interface WatcherOptions {
@@ -72,6 +69,8 @@ export class MemberWatcher {
   #isFresh = false;
   /** Polls that have failed in a row. */
   #failures = 0;
+  /** The error code of the last poll, or ''. */
+  #code = '';
   #askedAt = 0;
   #answeredAt: number;
   #openedAt: number | undefined;
@@ -108,7 +107,7 @@ export class MemberWatcher {
     const forMs = this.#options.clock.now() - this.#answeredAt;
     const isRecent = forMs <= FRESH_MS + this.latency.graceMs;
     const answers = this.#session !== undefined && this.#isFresh && isRecent;
-    return answers ? { kind: 'answers' } : { kind: 'silent', forMs };
+    return answers ? { kind: 'answers' } : { kind: 'silent', forMs, code: this.#code };
   }
 
   /**
@@ -176,6 +175,7 @@ export class MemberWatcher {
       differs(before, status);
     this.#trouble = undefined;
     this.#failures = 0;
+    this.#code = '';
     this.#status = status;
     this.#isFresh = true;
     this.#askedAt = askedAt;
@@ -187,13 +187,14 @@ export class MemberWatcher {
   #failed(error: unknown): void {
     const before = this.#trouble?.kind;
     this.#failures += 1;
+    this.#code = codeOf(error);
     this.#session?.end();
     this.#session = undefined;
     // A member that said that it shuts down is stopping, also when it refuses connections.
     if (before !== 'stopping') this.#trouble = troubleOf(error);
     if (this.#trouble?.kind !== before) this.#options.nudge();
     // To look up a missing name without a pause would keep the lookups of other members waiting.
-    if (this.#stopped || this.#trouble?.kind === 'unusable' || NO_NAME.has(codeOf(error))) return;
+    if (this.#stopped || this.#trouble?.kind === 'unusable' || NO_NAME.has(this.#code)) return;
     // A dying mysqld closes its sockets one by one, and only a refusal proves the crash.
     const isDying = this.#trouble === undefined && this.#failures <= QUICK_RETRIES;
     this.#options.clock.after(isDying ? this.#failures : RECONNECT_MS, () => void this.poll());
@@ -244,10 +245,9 @@ export class MemberWatcher {
 /** What an error says about the member; undefined when it only says that there was no answer. */
 function troubleOf(error: unknown): Trouble | undefined {
   if (codeOf(error) === 'ECONNREFUSED') return { kind: 'refused' };
-  const errno = errnoOf(error) ?? 0;
+  const errno = errnoOf(error);
   if (errno === ER_SERVER_SHUTDOWN) return { kind: 'stopping' };
-  if (errno === 0 || NO_RESPONSE.has(codeOf(error)) || error instanceof DeadlineError)
-    return undefined;
+  if (errno === undefined) return undefined;
   return { kind: 'unusable', problem: error instanceof Error ? error.message : String(error) };
 }
 
