@@ -102,7 +102,10 @@ function addComparisons(program: Command): void {
   program
     .command('bench')
     .description('Measure throughput and latency against baselines')
-    .argument('[cases...]', 'benchmarks to run, or "all"; omit to list them')
+    .argument(
+      '[cases...]',
+      'benchmarks to run, "all", or "peers" to compare with Group Replication and other proxies; omit to list them',
+    )
     .option('--pairs <n>', 'number of runs of each benchmark and its baseline', whole(1, 100), 3)
     .option('--seconds <n>', 'duration of each run, in seconds', whole(1, 600), 5)
     .option(

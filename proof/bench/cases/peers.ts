@@ -69,7 +69,7 @@ const kill: Case = {
 /** For a case with few clients, which reaches its steady state at once. */
 const shortened = (full: Case): Case => ({
   ...full,
-  says: `${full.says}; runs are a third shorter`,
+  says: `${full.says}; runs last 2/3 of --seconds`,
   run: (context) => full.run({ ...context, seconds: Math.ceil((context.seconds * 2) / 3) }),
 });
 
