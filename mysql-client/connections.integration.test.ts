@@ -59,6 +59,16 @@ test('a wait for a promotion ends with the epoch row, or at once after it', LIMI
   await waitForPromotion(pool, status, limits);
 });
 
+test('connections use autocommit, whatever its global value', LIMIT, async () => {
+  using sql = await member.connect('operator');
+  await sql.query('SET GLOBAL autocommit = OFF');
+  try {
+    assert.deepEqual((await run('SELECT @@autocommit AS a')).sets, [[{ a: 1 }]]);
+  } finally {
+    await sql.query('SET GLOBAL autocommit = ON');
+  }
+});
+
 test('a connection is used again, but not after an error', LIMIT, async () => {
   const first = await id();
   assert.equal(await id(), first);

@@ -39,6 +39,7 @@ const SQL_MODE = [
 ];
 
 const SETTINGS = [
+  'autocommit=ON',
   'session_track_gtids=OWN_GTID',
   // A write that has waited for a row lock must see what the other transaction committed.
   "transaction_isolation='READ-COMMITTED'",
