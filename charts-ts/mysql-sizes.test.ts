@@ -19,8 +19,8 @@ function sizes(memory, size, more = {}) {
 
 test("MySQL's sizes follow the memory of its pod", () => {
   assert.equal(sizes('768Mi', '2Gi'), '128M 64M 400 16M 2');
-  assert.equal(sizes('8Gi', '100Gi'), '3840M 1024M 4096 256M 8');
-  assert.equal(sizes('64Gi', '1000Gi'), '32512M 4096M 16384 1024M 32');
+  assert.equal(sizes('8Gi', '100Gi'), '4096M 1024M 4096 256M 8');
+  assert.equal(sizes('64Gi', '1000Gi'), '32768M 4096M 16384 1024M 32');
 });
 
 test("a large member keeps MySQL's rollback segments and log writer threads", () => {
@@ -33,7 +33,7 @@ test("a large member keeps MySQL's rollback segments and log writer threads", ()
 });
 
 test('the redo log stays small on a small volume', () => {
-  assert.equal(sizes('8Gi', '2Gi'), '3840M 64M 4096 256M 8');
+  assert.equal(sizes('8Gi', '2Gi'), '4096M 64M 4096 256M 8');
 });
 
 test('caches use only the memory that a configured buffer pool leaves', () => {
@@ -49,5 +49,5 @@ test("a pod's memory does not size a local member", () => {
   const layers = [{ source: 'file', values: { 'mysql.resources.memory': '64Gi' } }];
   const pool = (platform) => resolveSettings(layers, platform).effective.get('mysql.bufferPoolMiB');
   assert.deepEqual(pool('local'), { value: 96, source: 'default' });
-  assert.deepEqual(pool('kubernetes'), { value: 32_512, source: 'mysql.resources.memory' });
+  assert.deepEqual(pool('kubernetes'), { value: 32_768, source: 'mysql.resources.memory' });
 });

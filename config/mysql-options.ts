@@ -15,8 +15,9 @@ export const PROTECTED_OPTIONS: readonly ProtectedOptions[] = [
     'the durability of acknowledged writes depends on it',
     `
     autocommit binlog_error_action binlog_order_commits completion_type innodb_doublewrite
-    innodb_flush_log_at_trx_commit innodb_force_recovery relay_log* rpl_semi_sync_* sync_binlog sync_relay_log`,
+    innodb_flush_log_at_trx_commit innodb_force_recovery relay_log* rpl_semi_sync_* sync_binlog`,
   ),
+  group('it follows `mysql.durability`, which you can set instead', 'sync_relay_log'),
   group(
     'it could make the members diverge, or stop replication',
     `

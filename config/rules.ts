@@ -1,6 +1,6 @@
 import { FIELDS } from './fields.ts';
 import type { Platform, Violation } from './kinds.ts';
-import { MYSQLD_MIB } from './memory.ts';
+import { INSTRUMENTATION_MIB, MYSQLD_MIB } from './memory.ts';
 import { undoesBinlogCompatibility } from './mysql-options.ts';
 import { mebibytes } from './quantity.ts';
 import { PORT_SPAN, type Settings } from './schema.ts';
@@ -14,8 +14,6 @@ import { storageViolations } from './sections/storage.ts';
 import { virtualIpViolations } from './sections/virtual-ip.ts';
 import { valueAt } from './tree.ts';
 
-/** What `mysql.performanceSchema: full` adds to mysqld's memory, MiB. */
-const INSTRUMENTATION_MIB = 300;
 /** Memory of Redis in addition to its data, MiB: buffers, and the fork of a full resynchronization. */
 const REDIS_MIB = 64;
 /** Less than this is a mistake in the unit, such as `512m` for `512Mi`. */

@@ -22,6 +22,7 @@ data:
     rpl_semi_sync_source_wait_for_replica_count = 1
     sync_relay_log = 1
     innodb_buffer_pool_size = 128M
+    innodb_buffer_pool_instances = 1
     innodb_redo_log_capacity = 64M
     innodb_log_writer_threads = OFF
     innodb_rollback_segments = 16

@@ -17,6 +17,11 @@ test('max_connections grows in steps with the number of Koa processes', () => {
   assert.deepEqual([2, 40, 41, 100].map(limit), ['300', '300', '600', '900']);
 });
 
+test('the buffer pool divides into its instances without growing', () => {
+  const instances = (bufferPoolMiB) => options({ bufferPoolMiB })['innodb_buffer_pool_instances'];
+  assert.deepEqual([96, 2304, 4224, 32_768].map(instances), ['1', '2', '3', '16']);
+});
+
 test('a member starts closed, read-only and following nobody', () => {
   for (const name of ['offline_mode', 'super_read_only', 'skip_replica_start'])
     assert.equal(options()[name], 'ON', name);
@@ -69,7 +74,7 @@ test('mysql.config may override only these of the options that holdfast sets', (
     table_open_cache_instances innodb_log_buffer_size innodb_redo_log_capacity
     innodb_use_native_aio innodb_read_io_threads innodb_write_io_threads innodb_page_cleaners
     innodb_purge_threads innodb_buffer_pool_dump_at_shutdown
-    innodb_buffer_pool_load_at_startup key_buffer_size temptable_max_ram
+    innodb_buffer_pool_load_at_startup innodb_buffer_pool_instances key_buffer_size temptable_max_ram
     replica_parallel_workers innodb_log_writer_threads innodb_rollback_segments`
       .split(/\s+/)
       .toSorted(),

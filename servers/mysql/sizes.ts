@@ -1,4 +1,4 @@
-import { MYSQLD_MIB } from '../../config/memory.ts';
+import { CHUNK_MIB, MYSQLD_MIB } from '../../config/memory.ts';
 
 /** What a member may use. */
 export interface Resources {
@@ -13,6 +13,14 @@ export interface Resources {
 /** Rounds down to a power of two, within a range. */
 const step = (value: number, least: number, most: number): number =>
   value <= least ? least : Math.min(most, Math.max(least, 2 ** Math.floor(Math.log2(value))));
+
+/** InnoDB rounds the pool up to equal instances. This many add at most 2%, whatever the CPUs. */
+function instancesFor(bufferPoolMiB: number): number {
+  const chunks = Math.ceil(bufferPoolMiB / CHUNK_MIB);
+  let instances = step(bufferPoolMiB / 1024, 1, 16);
+  while (Math.ceil(chunks / instances) * instances > 1.02 * chunks) instances -= 1;
+  return instances;
+}
 
 /** The options that grow with a member's memory. `mysql.config` overrides them. */
 export function sizeOptions({
@@ -32,6 +40,7 @@ export function sizeOptions({
   // MySQL 9.7 disables them below 32 CPUs, but 8.4 does not.
   const logWriters = memoryMiB < 65_536 ? '\ninnodb_log_writer_threads = OFF' : '';
   return `innodb_buffer_pool_size = ${bufferPoolMiB}M
+innodb_buffer_pool_instances = ${instancesFor(bufferPoolMiB)}
 innodb_redo_log_capacity = ${redoMiB}M${logWriters}
 innodb_rollback_segments = ${rollbackSegments}
 innodb_log_buffer_size = ${step(spareMiB / 32, 8, 64)}M
