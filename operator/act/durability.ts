@@ -18,7 +18,8 @@ export async function catchUpTarget(
   source: MemberStatus,
 ): Promise<GtidSet> {
   if (!mayHaveForgotten(before)) return source.executed;
-  if (source.waiting > 0) await controlOf(context, primary).inOwnSession(commitNothing);
+  // Session states do not reveal every commit in flight.
+  await controlOf(context, primary).inOwnSession(commitNothing);
   return (await readPrimary(context, primary)).executed;
 }
 

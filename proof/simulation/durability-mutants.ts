@@ -59,7 +59,9 @@ export const DURABILITY_MUTANTS = [
   {
     name: 'catch-up-without-commits-in-flight',
     rule: 'A restarted replica also catches up with the commits in flight.',
-    edits: [edit('act/durability', 'source.waiting > 0', 'false')],
+    edits: [
+      edit('act/durability', 'await controlOf(context, primary).inOwnSession(commitNothing);', ''),
+    ],
   },
   {
     name: 'guarantor-never-cleared',
