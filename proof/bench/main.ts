@@ -1,8 +1,8 @@
 import { EXIT, UsageError } from '../../common/command.ts';
 import { reasonOf } from '../../common/reports.ts';
 import { chosen, inColumns, list, say, untilInterrupted } from '../command.ts';
-import { writeFigures } from '../measurement-writer.ts';
-import { circumstancesNow, hardware, readFigures, type Circumstances } from '../measurements.ts';
+import { circumstancesNow, hardware, readFigures, type Circumstances } from '../figures/record.ts';
+import { writeFigures } from '../figures/writer.ts';
 import { publish } from '../report.ts';
 import { backup } from './cases/backup.ts';
 import { besideBaseline } from './cases/baseline.ts';
@@ -99,8 +99,8 @@ export async function bench(options: BenchOptions, names: readonly string[]): Pr
   } finally {
     // Also after Ctrl-C: earlier cases are complete.
     if (results.length > 0) report(results, options);
-    if (circumstances !== undefined) keep(results, circumstances);
     await testBed.end();
+    if (circumstances !== undefined) keep(results, circumstances, options);
   }
   return results.some(({ broken }) => broken !== undefined) ? EXIT.failed : EXIT.ok;
 }
@@ -122,11 +122,16 @@ function report(results: readonly CaseResult[], { pairs, seconds }: BenchOptions
 }
 
 /** Replaces the recorded results of these cases. */
-function keep(results: readonly CaseResult[], circumstances: Circumstances): void {
+function keep(
+  results: readonly CaseResult[],
+  circumstances: Circumstances,
+  { pairs, seconds }: BenchOptions,
+): void {
+  const options = `--pairs ${pairs} --seconds ${seconds}`;
   const all = readFigures();
   const measured = results
     .filter(({ broken }) => broken === undefined)
-    .map((result) => ({ ...result, ...circumstances }));
+    .map((result) => ({ ...result, ...circumstances, options }));
   const byName = [...(all.rates ?? []), ...measured].map((one) => [one.name, one] as const);
   writeFigures({ ...all, rates: [...new Map(byName).values()] });
 }

@@ -5,7 +5,7 @@ import { ROOT } from '../../common/paths.ts';
 import { reasonOf } from '../../common/reports.ts';
 import { testPrograms } from '../../testing/servers.ts';
 import { missingToolchains } from '../drills/gateway/toolchains.ts';
-import { hardware } from '../measurements.ts';
+import { hardware } from '../figures/record.ts';
 import { Stock } from '../oracle/servers/stock.ts';
 import { withInstallation } from './installation.ts';
 import { FULL_RUN, pageOf, tableOf, type FaultCounts } from './page.ts';

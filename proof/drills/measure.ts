@@ -1,14 +1,14 @@
 import { EXIT } from '../../common/command.ts';
 import { measureFootprint } from '../../platform/local/commands/footprint.ts';
 import { say, untilInterrupted } from '../command.ts';
-import { writeFigures } from '../measurement-writer.ts';
 import {
   circumstancesNow,
   merged,
   readFigures,
   type Circumstances,
   type StackFigures,
-} from '../measurements.ts';
+} from '../figures/record.ts';
+import { writeFigures } from '../figures/writer.ts';
 import { runDrills } from './main.ts';
 import type { DrillOptions } from './options.ts';
 import { figuresOf } from './results.ts';

@@ -1,22 +1,7 @@
-import { durationText } from '../common/reports.ts';
-import { rowsOf } from './bench/results.ts';
-import { cellsOf, HEADS, type DrillFigures } from './drills/results.ts';
-import type { AllFigures, Circumstances } from './measurements.ts';
-
-const [BEGIN, END] = ['<!-- measured -->', '<!-- /measured -->'];
-
-/** Replaces the text between the two markers of a document. */
-function betweenMarkers(document: string, parts: readonly string[]): string {
-  const [from, to] = [document.indexOf(BEGIN), document.indexOf(END)];
-  if (from < 0 || to < from) {
-    throw new Error(`The lines ${BEGIN} and ${END} are missing. Restore them.`);
-  }
-  return `${document.slice(0, from + BEGIN.length)}\n\n${parts.join('\n')}\n${document.slice(to)}`;
-}
-
-/** The first row has the headings. */
-const markdown = ([heads = [], ...rows]: readonly (readonly string[])[]): string =>
-  [heads, heads.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |\n`).join('');
+import { durationText } from '../../common/reports.ts';
+import { cellsOf, HEADS, type DrillFigures } from '../drills/results.ts';
+import { markdown, withBlocks } from './markdown.ts';
+import type { AllFigures, Circumstances } from './record.ts';
 
 const ORIGIN = 'date, commit, load average';
 const originOf = ({ date, commit, load }: Circumstances): string => `${date}, ${commit}, ${load}`;
@@ -55,27 +40,7 @@ export function withTables(document: string, { stack, drills }: AllFigures): str
     title,
     markdown([[...HEADS, ORIGIN], ...rows.map((one) => [...cellsOf(one), originOf(one)])]),
   ]);
-  return betweenMarkers(document, [...idle, ...tables]);
-}
-
-/** Regenerates the tables of docs/reference/performance.md. */
-export function withRates(document: string, { rates = [] }: AllFigures): string {
-  const sorted = rates.toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
-  const runs = Map.groupBy(sorted, ({ commit, machine }) => `at ${commit} on ${machine}`);
-  const tables = [...runs].flatMap(([origin, cases]) => {
-    const rows = cases
-      .flatMap((rate) =>
-        rowsOf({ ...rate, rows: rate.rows.filter(({ what }) => !what.endsWith('load average')) }),
-      )
-      .map(([name = '', result = '', baseline = '', , ratio, target]) => [
-        name === '' ? result : `**${name}**, ${result}`,
-        target?.endsWith('missed')
-          ? `${baseline} (paired ratio ${ratio}; target ${target})`
-          : baseline,
-      ]);
-    return [`Measured ${origin}:\n`, markdown([['result', 'baseline'], ...rows])];
-  });
-  return betweenMarkers(document, tables);
+  return withBlocks(document, () => [...idle, ...tables].join('\n'));
 }
 
 /** What the README reports for a guarantee, by the drill that checks it. */

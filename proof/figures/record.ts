@@ -2,10 +2,10 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { UsageError } from '../common/command.ts';
-import { ROOT } from '../common/paths.ts';
-import type { CaseResult } from './bench/results.ts';
-import type { DrillFigures } from './drills/results.ts';
+import { UsageError } from '../../common/command.ts';
+import { ROOT } from '../../common/paths.ts';
+import type { CaseResult } from '../bench/results.ts';
+import type { DrillFigures } from '../drills/results.ts';
 
 /* The recorded results, docs/reference/measurements.json. The documents are generated from it. */
 
@@ -23,6 +23,11 @@ export interface Circumstances {
 
 export type MeasuredDrill = DrillFigures & Circumstances & { readonly target: string };
 
+export interface MeasuredCase extends CaseResult, Circumstances {
+  /** Such as `--pairs 5 --seconds 3`. */
+  readonly options: string;
+}
+
 /** Startup time and resource usage of an idle stack. */
 export interface StackFigures extends Circumstances {
   readonly startSeconds: number;
@@ -37,7 +42,7 @@ export interface AllFigures {
   /** The latest result for each drill and platform. */
   readonly drills: readonly MeasuredDrill[];
   /** The latest result of each benchmark. */
-  readonly rates?: readonly (CaseResult & Circumstances)[];
+  readonly rates?: readonly MeasuredCase[];
 }
 
 export const readFigures = (): AllFigures =>
@@ -55,6 +60,9 @@ export const hardware = (): string =>
   `${availableParallelism()} cores (${cpus()[0]?.model.trim() ?? 'unknown'}), ` +
   `${Math.round(totalmem() / 2 ** 30)} GiB`;
 
+const git = (...args: string[]): string =>
+  execFileSync('git', args, { cwd: ROOT, encoding: 'utf8' }).trim();
+
 /** @throws UsageError outside a git checkout, where results cannot be recorded */
 export function circumstancesNow(): Circumstances {
   if (!existsSync(join(ROOT, '.git'))) {
@@ -63,10 +71,11 @@ export function circumstancesNow(): Circumstances {
         'Use npx holdfast drill --json, or npx holdfast bench without --keep.',
     );
   }
-  const git = ['describe', '--always', '--dirty', '--exclude=*'];
+  // Earlier measurements have changed the documentation.
+  const changes = git('diff', '--name-only', 'HEAD', '--', ':!docs', ':!*.md');
   return {
     date: new Date().toISOString().slice(0, 10),
-    commit: execFileSync('git', git, { cwd: ROOT, encoding: 'utf8' }).trim(),
+    commit: git('rev-parse', '--short', 'HEAD') + (changes === '' ? '' : '-dirty'),
     machine: hardware(),
     load: Math.round(loadavg()[0] ?? 0),
   };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { withPromises, withTables } from './measurement-tables.ts';
-import { merged, type MeasuredDrill } from './measurements.ts';
+import { withPromises, withTables } from './drill-tables.ts';
+import { merged, type MeasuredDrill } from './record.ts';
 
 const CIRCUMSTANCES = {
   date: '2026-12-17',

@@ -1,0 +1,21 @@
+import { cpus } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Problem } from '../../common/problem.ts';
+
+const MAX_BUSY_CORES = 0.2;
+const WAIT_SECONDS = 60;
+
+const busyMs = (): number =>
+  cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
+
+/** Waits for a second in which the CPUs are idle. @throws Problem */
+export async function untilIdle(say: (text: string) => void, signal: AbortSignal): Promise<void> {
+  for (let second = 1; second <= WAIT_SECONDS; second += 1) {
+    const before = busyMs();
+    await sleep(1000, undefined, { signal });
+    const cores = (busyMs() - before) / 1000;
+    if (cores <= MAX_BUSY_CORES) return;
+    if (second % 10 === 1) say(`Waiting for an idle machine: ${cores.toFixed(1)} cores are busy.`);
+  }
+  throw new Problem('The machine is busy, which would distort the figures. Stop other work.');
+}

@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { ROOT } from '../../common/paths.ts';
+import { onlyPlanned } from './plan.ts';
+import { readFigures } from './record.ts';
+import { DOCUMENTS } from './writer.ts';
+
+for (const [name, update] of Object.entries(DOCUMENTS)) {
+  test(`the figures of ${name} match measurements.json`, (t) => {
+    const path = join(ROOT, name);
+    const text = update(readFileSync(path, 'utf8'), readFigures());
+    t.assert.fileSnapshot(text, path, { serializers: [(x: string) => x] });
+  });
+}
+
+test('npm run figures regenerates every recorded result', () => {
+  assert.deepEqual(readFigures(), onlyPlanned(readFigures()));
+});
