@@ -113,11 +113,21 @@ function suitesOf(cases: readonly Case[]): ReadonlyMap<string, readonly string[]
   return suites;
 }
 
+const LEGEND = `
+The paired ratio is the median of each round's ratio. CPU is the time of all servers per operation.
+Data is in the temporary directory, so on a memory file system, syncs cost nothing. TMPDIR moves it.
+`;
+
 function report(results: readonly CaseResult[], { pairs, seconds }: BenchOptions): void {
-  const how = `Medians of ${pairs} pairs of ${seconds} s runs`;
+  const how =
+    pairs === 1
+      ? `Single runs of ${seconds} s, which vary widely: raise --pairs`
+      : `Medians of ${pairs} pairs of ${seconds} s runs`;
   const table = inColumns([['case', ...HEADS], ...results.flatMap(rowsOf)]);
   const machine = hardware();
-  process.stdout.write(`Hardware: ${machine}, shared with the load generator. ${how}.\n\n${table}`);
+  process.stdout.write(
+    `Hardware: ${machine}, shared with the load generator. ${how}.\n\n${table}${LEGEND}`,
+  );
   publish({ machine, pairs, seconds, results }, {});
 }
 
