@@ -119,7 +119,7 @@ function addComparisons(program: Command): void {
       'compare POST throughput or failover time with another checkout',
       path,
     )
-    .option('--keep', 'also record the results in docs/reference/performance.md')
+    .option('--keep', 'also record the results, and update the tables that show them')
     .action(does(async () => (await import('../proof/bench/main.ts')).bench));
 }
 

@@ -52,7 +52,7 @@ export const CASES: readonly Case[] = [
 ];
 
 export interface BenchOptions extends Pick<BenchContext, 'pairs' | 'seconds' | 'gigabytes'> {
-  /** Whether the figures go into docs/reference/performance.md, too. */
+  /** Whether the figures are also recorded for the documentation. */
   readonly keep: boolean;
   /** Another checkout to compare with. It has its own list of cases. */
   readonly baseline?: string;
