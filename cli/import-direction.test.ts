@@ -16,6 +16,7 @@ const LAYERS = [
   'operator',
   'backup',
   'import',
+  'migrate',
   'maintenance',
   'charts-ts',
   'platform',

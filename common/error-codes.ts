@@ -166,6 +166,14 @@ export const ERROR_CODES = {
     description: 'An import was interrupted, or MySQL rejected one of its statements.',
     remedy: 'Fix the reported cause, then run `holdfast import` again.',
   },
+  MIGRATION_REFUSED: {
+    description: 'A step of `holdfast migrate` is not safe now. Nothing was changed.',
+    remedy: 'Apply the reported remedies, then run the command again.',
+  },
+  MIGRATION_BROKEN: {
+    description: 'A migration has stopped, because a change cannot be applied exactly.',
+    remedy: 'Fix the reported cause, run `holdfast migrate cancel`, and start again.',
+  },
 } as const satisfies Record<string, { readonly description: string; readonly remedy: string }>;
 
 export type ErrorCode = keyof typeof ERROR_CODES;

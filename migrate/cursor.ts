@@ -1,0 +1,34 @@
+import { Unavailable } from './errors.ts';
+import type { Position } from './position.ts';
+import type { Session } from './session.ts';
+import { StoredRow } from './stored-row.ts';
+
+/** Stored on the destination, in the same transaction as the changes that it counts. */
+export interface Cursor {
+  /** The destination has exactly the changes before it. */
+  readonly position: Position;
+  /** While it is set, the follower applies no change that comes after it. */
+  readonly stopAt?: Position | undefined;
+  /** Set before a DDL statement, to tell after an interruption whether it has committed. */
+  readonly pendingDdl?: string | undefined;
+}
+
+export const CURSOR = new StoredRow<Cursor>('applied');
+
+const LOCK = "'holdfast.follow'";
+
+/**
+ * Whoever changes the destination's databases or its cursor does so in a session that holds this
+ * lock, and reads the cursor after taking it. Close the session after an error.
+ */
+export async function withApplyLock<T>(
+  session: Session,
+  work: () => Promise<T>,
+  timeoutSeconds = 10,
+): Promise<T> {
+  if ((await session.value(`SELECT GET_LOCK(${LOCK}, ${timeoutSeconds})`)) !== '1')
+    throw new Unavailable(`Another session is applying changes to the ${session.server.kind}`);
+  const result = await work();
+  await session.query(`DO RELEASE_LOCK(${LOCK})`);
+  return result;
+}

@@ -1,0 +1,39 @@
+import { Problem } from '../common/problem.ts';
+import { printable } from '../common/terminal/printable.ts';
+
+/** A step is not safe now, and has changed nothing. The message may have several lines. */
+export class Refused extends Problem {
+  override name = 'Refused';
+  override readonly code = 'MIGRATION_REFUSED';
+  constructor(message: string, options?: ErrorOptions) {
+    super(message.split('\n').map(printable).join('\n'), options);
+  }
+}
+
+/** The destination cannot be kept equal to the origin. A retry would fail in the same way. */
+export class Broken extends Problem {
+  override name = 'Broken';
+  override readonly code = 'MIGRATION_BROKEN';
+  constructor(message: string, options?: ErrorOptions) {
+    super(printable(message), options);
+  }
+}
+
+/** A later attempt can succeed. A statement that was in flight may or may not have committed. */
+export class Unavailable extends Problem {
+  override name = 'Unavailable';
+  override readonly code = 'UNAVAILABLE';
+  constructor(message: string, options?: ErrorOptions) {
+    super(printable(message), options);
+  }
+}
+
+/** MySQL rejected a statement or a login. */
+export class Rejected extends Problem {
+  override name = 'Rejected';
+  readonly errno: number;
+  constructor(errno: number, message: string) {
+    super(printable(`${message.replace(/\.$/, '')} (MySQL error ${errno}).`));
+    this.errno = errno;
+  }
+}

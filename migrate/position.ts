@@ -1,0 +1,38 @@
+import { contains, parseGtidSet } from '../common/gtid.ts';
+import { Broken } from './errors.ts';
+import type { Session } from './session.ts';
+
+/** A point between two transactions in the origin's binary log. */
+export type Position =
+  | { readonly kind: 'gtid'; readonly executed: string }
+  | {
+      readonly kind: 'file';
+      readonly uuid: string;
+      readonly file: string;
+      readonly offset: number;
+    };
+
+/** The end of a server's binary log. */
+export async function currentPosition(session: Session): Promise<Position> {
+  const [{ mode, executed = '', uuid = '', version = '' } = {}] = await session.query(`SELECT
+    @@gtid_mode AS mode, @@global.gtid_executed AS executed, @@server_uuid AS uuid, @@version AS version`);
+  if (mode === 'ON') return { kind: 'gtid', executed: executed.replaceAll('\n', '') };
+  const [status] = await session.query<{ File: string; Position: string }>(
+    /^8\.[01]\./.test(version) ? 'SHOW MASTER STATUS' : 'SHOW BINARY LOG STATUS',
+  );
+  if (status === undefined) throw new Broken('The source has no binary log. Enable log_bin.');
+  return { kind: 'file', uuid, file: status.File, offset: Number(status.Position) };
+}
+
+const fileNumber = (file: string): number => Number(file.split('.').at(-1));
+
+/** Whether everything before `goal` is also before `position`. @throws Broken if that is unknown */
+export function hasReached(position: Position, goal: Position): boolean {
+  if (position.kind === 'gtid' && goal.kind === 'gtid')
+    return contains(parseGtidSet(position.executed), parseGtidSet(goal.executed));
+  if (position.kind !== 'file' || goal.kind !== 'file')
+    throw new Broken('The gtid_mode of the source has changed since the copy began.');
+  if (position.uuid !== goal.uuid)
+    throw new Broken('The source has another server_uuid now, and no GTIDs to continue from.');
+  return (fileNumber(position.file) - fileNumber(goal.file) || position.offset - goal.offset) >= 0;
+}

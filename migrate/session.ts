@@ -1,0 +1,107 @@
+import type { Socket } from 'node:net';
+import { type Connection, createConnection, type ResultSetHeader } from 'mysql2/promise';
+import { bytesOf, textOf } from '../import/names.ts';
+import type { DriverError } from '../mysql-client/errors.ts';
+import { Rejected, Unavailable } from './errors.ts';
+import type { Server } from './server.ts';
+
+/** The ID of the `binary` collation. */
+const BINARY = 63;
+const CONNECT_TIMEOUT_MS = 5000;
+
+/** Overrides whatever a server's global variables would give to a session. */
+export const SESSION_DEFAULTS = `SET NAMES utf8mb4, autocommit = ON, completion_type = NO_CHAIN,
+  sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION', time_zone = '+00:00',
+  sql_select_limit = 18446744073709551615, sql_safe_updates = OFF, sql_big_selects = ON,
+  sql_quote_show_create = ON, max_execution_time = 0, wait_timeout = 604800,
+  transaction_isolation = 'REPEATABLE-READ', information_schema_stats_expiry = 0`;
+
+/** Too many connections, shutdown, deadlock, read-only (twice), interrupted, offline, killed, closed. */
+const TRANSIENT = new Set([1040, 1053, 1213, 1290, 1836, 1317, 3032, 3169, 4031]);
+
+/** The driver's error is not kept as a cause, because it holds the statement. */
+export function translated({ kind }: Server, error: unknown): Rejected | Unavailable {
+  const { errno = 0, message } = error as DriverError;
+  return errno < 1000 || TRANSIENT.has(errno)
+    ? new Unavailable(`The ${kind} is unavailable: ${textOf(message)}`)
+    : new Rejected(errno, `The ${kind} reports: ${textOf(message)}`);
+}
+
+/** A connection to either side. Methods throw Rejected or Unavailable. */
+export class Session {
+  readonly server: Server;
+  /** For results that are streamed. */
+  readonly connection: Connection;
+  readonly #socket: Socket;
+
+  private constructor(server: Server, connection: Connection, socket: Socket) {
+    this.server = server;
+    this.connection = connection.on('error', () => undefined);
+    this.#socket = socket;
+  }
+
+  /** @param signal closes the connection, which a frozen server never does */
+  static async open(server: Server, signal: AbortSignal): Promise<Session> {
+    signal.throwIfAborted();
+    const access = await server.access();
+    if (access === undefined) throw new Unavailable('The cluster has no primary');
+    const stream = access.connect(signal).setNoDelay().setKeepAlive(true, 5000);
+    try {
+      const connection = await createConnection({
+        ...access.login,
+        stream,
+        connectTimeout: CONNECT_TIMEOUT_MS,
+        charset: 'BINARY',
+        flags: ['-LOCAL_FILES', '-IGNORE_SPACE'],
+        typeCast: (field) => field.string('utf8'),
+      });
+      // The driver follows SET character_set_client, and would then encode the bytes again.
+      Object.defineProperty(connection.config, 'charsetNumber', { get: () => BINARY, set() {} });
+      const session = new Session(server, connection, stream);
+      await connection.query(SESSION_DEFAULTS);
+      return session;
+    } catch (error) {
+      stream.destroy();
+      throw translated(server, error);
+    }
+  }
+
+  /** @returns the rows, if there are any. Each value is text or null */
+  async query<Row = Record<string, string>>(sql: string): Promise<readonly Row[]> {
+    const rows = await this.#send(bytesOf(sql));
+    return Array.isArray(rows) ? (rows as Row[]) : [];
+  }
+
+  /** @returns the first column of the first row, or undefined for NULL and for no rows */
+  async value(sql: string): Promise<string | undefined> {
+    const [row = {}] = await this.query<Record<string, string | null>>(sql);
+    return Object.values(row)[0] ?? undefined;
+  }
+
+  /** Sends a statement unchanged. @param bytes one character for each byte */
+  async execute(bytes: string): Promise<ResultSetHeader> {
+    return (await this.#send(bytes)) as ResultSetHeader;
+  }
+
+  /**
+   * Proves that what this session has read or committed so far survives a failover. A demoted
+   * primary releases its hung commits to privileged sessions, but sets `offline_mode` first.
+   */
+  async confirm(): Promise<void> {
+    const isClosed = await this.value('SELECT @@global.read_only OR @@global.offline_mode');
+    if (isClosed !== '0') throw new Unavailable(`The ${this.server.kind} is read-only`);
+  }
+
+  [Symbol.dispose](): void {
+    this.connection.destroy();
+    this.#socket.destroy();
+  }
+
+  async #send(bytes: string): Promise<unknown> {
+    try {
+      return (await this.connection.query(bytes))[0];
+    } catch (error) {
+      throw translated(this.server, error);
+    }
+  }
+}

@@ -1,0 +1,58 @@
+import { literal } from '../import/names.ts';
+import { Rejected, Unavailable } from './errors.ts';
+import type { Session } from './session.ts';
+
+/** Has the state of a migration. It is never copied or followed. */
+export const FOLLOW_DATABASE = 'holdfast_follow';
+
+/** ER_BAD_DB_ERROR, ER_NO_SUCH_TABLE. */
+const MISSING = new Set([1049, 1146]);
+
+export interface Sequenced<T> {
+  readonly value: T;
+  /** Grows with each write, and never repeats. */
+  readonly sequence: number;
+}
+
+/**
+ * A JSON value in a table with one row, with compare-and-set. Writes join the session's transaction.
+ * Call `Session.confirm` before acting on a result anywhere else than in the same session.
+ */
+export class StoredRow<T> {
+  readonly #table: string;
+
+  constructor(name: string) {
+    this.#table = `${FOLLOW_DATABASE}.${name}`;
+  }
+
+  async read(session: Session): Promise<Sequenced<T> | undefined> {
+    try {
+      const [row] = await session.query<{ value: string; sequence: string }>(
+        `SELECT value, sequence FROM ${this.#table} WHERE value IS NOT NULL`,
+      );
+      return row && { value: JSON.parse(row.value) as T, sequence: Number(row.sequence) };
+    } catch (error) {
+      if (error instanceof Rejected && MISSING.has(error.errno)) return undefined;
+      throw error;
+    }
+  }
+
+  /** Creates the table if necessary, and replaces any value. Commits implicitly. */
+  async reset(session: Session, value: T | undefined): Promise<void> {
+    const json = value === undefined ? 'NULL' : literal(JSON.stringify(value));
+    await session.query(`CREATE DATABASE IF NOT EXISTS ${FOLLOW_DATABASE}`);
+    await session.query(`CREATE TABLE IF NOT EXISTS ${this.#table} (id TINYINT PRIMARY KEY,
+      sequence BIGINT NOT NULL, value LONGTEXT CHARACTER SET utf8mb4) ENGINE = InnoDB`);
+    await session.query(`INSERT INTO ${this.#table} VALUES (1, 1, ${json}) AS new
+      ON DUPLICATE KEY UPDATE sequence = ${this.#table}.sequence + 1, value = new.value`);
+  }
+
+  /** @throws Unavailable, without writing, if the row has changed since `last` was read */
+  async replace(session: Session, last: Sequenced<T>, value: T): Promise<Sequenced<T>> {
+    const { affectedRows } = await session.execute(`UPDATE ${this.#table}
+      SET value = ${literal(JSON.stringify(value))}, sequence = sequence + 1
+      WHERE id = 1 AND sequence = ${last.sequence}`);
+    if (affectedRows !== 1) throw new Unavailable(`Another session has changed ${this.#table}`);
+    return { value, sequence: last.sequence + 1 };
+  }
+}
