@@ -34,6 +34,13 @@ export interface Assignment {
   readonly login: SourceLogin;
 }
 
+/** The value of the platform's secret store. */
+export interface Logins {
+  readonly assignment?: Assignment;
+  /** From a command, and not checked yet. It is apart so that a wrong one disturbs no migration. */
+  readonly offer?: { readonly id: string; readonly login: SourceLogin };
+}
+
 export interface CopyProgress {
   readonly table: string;
   readonly tablesDone: number;

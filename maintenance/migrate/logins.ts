@@ -1,0 +1,27 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { SourceLogin } from '../../migrate/server.ts';
+import type { Logins } from '../../migrate/state.ts';
+import { serverOf } from '../databases/home.ts';
+import type { Store } from '../installation.ts';
+
+/** `HOST:PORT`. */
+export const sourceName = ({ host, port }: SourceLogin): string =>
+  serverOf({ host, port, followsFailovers: false });
+
+export async function updateLogins(
+  store: Store<Logins>,
+  change: (stored: Logins) => Logins,
+): Promise<void> {
+  for (;;) {
+    const { value, version } = await store.read();
+    const changed = change(value);
+    if (isDeepStrictEqual(changed, value) || (await store.write(changed, version))) return;
+  }
+}
+
+/** Removes an offer, unless another has replaced it. */
+export const withdraw = (store: Store<Logins>, id: string): Promise<void> =>
+  updateLogins(store, (stored) => {
+    const { offer, ...rest } = stored;
+    return offer?.id === id ? rest : stored;
+  });
