@@ -1,0 +1,116 @@
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { after } from 'node:test';
+import type { PlainServer } from '../../../migrate/testing/plain-server.ts';
+import { type RunningCli, startCli, stdoutOf } from '../../../testing/cli.ts';
+import type { SqlSession } from '../../../testing/sql.ts';
+import { set, TestStack } from '../../../testing/stack.ts';
+import { waitFor } from '../../../testing/wait.ts';
+import { contentsOf } from './contents.ts';
+import { LEDGER, type Side, Writers } from './writers.ts';
+
+export const STACK_OPTIONS = set('databaseOnly=true', 'gateway.replicas=1');
+
+/** A stack for all tests of a file. Call it at the top level. */
+export async function startStack(): Promise<TestStack> {
+  const stack = await TestStack.create();
+  process.once('exit', () => stack.supervisor.child.kill());
+  await stack.start(...STACK_OPTIONS);
+  after(stack.kill);
+  return stack;
+}
+
+/** The statements that `holdfast migrate check` has printed. */
+export const grantsIn = (output: string): string =>
+  (output.match(/^\s*GRANT .*?(?=;?$)/gm) ?? assert.fail(output)).join(';');
+
+/** The migration of one database. Tests can share the stack and the source, one after another. */
+export class TestBed implements AsyncDisposable {
+  readonly stack: TestStack;
+  readonly source: PlainServer;
+  /** Also the name of the application's account. */
+  readonly database: string;
+  /** Of the migration's account. */
+  readonly password = randomUUID();
+  #options: readonly string[] = [];
+
+  private constructor(stack: TestStack, source: PlainServer, database: string) {
+    this.stack = stack;
+    this.source = source;
+    this.database = database;
+  }
+
+  /** Creates the database, its application's account, and an account without any privilege. */
+  static async create(stack: TestStack, source: PlainServer, database: string): Promise<TestBed> {
+    const bed = new TestBed(stack, source, database);
+    await source.sql(`CREATE DATABASE ${database}; USE ${database}; ${LEDGER};
+      CREATE USER ${database} IDENTIFIED BY 'application';
+      GRANT ALL ON ${database}.* TO ${database};
+      CREATE USER move_${database} IDENTIFIED BY '${bed.password}'`);
+    return bed;
+  }
+
+  get url(): string {
+    return `mysql://move_${this.database}@127.0.0.1:${this.source.port}/${this.database}`;
+  }
+
+  /** Grants only what the check prints. @param options are also those of `start` */
+  async grant(...options: readonly string[]): Promise<void> {
+    this.#options = options;
+    const { stdout, stderr } = await this.command('check', this.url, ...options).ended;
+    await this.source.sql(grantsIn(stdout + stderr));
+  }
+
+  /** Starts `holdfast migrate …`. `start` alone gets the source and the options. */
+  command(...args: readonly string[]): RunningCli {
+    const rest = args.join() === 'start' ? [this.url, ...this.#options] : [];
+    return startCli(['--data', this.stack.dataDir, 'migrate', ...args, ...rest], {
+      HOLDFAST_SOURCE_PASSWORD: this.password,
+    });
+  }
+
+  /** Runs a {@link command} that must succeed. @returns its output */
+  migrate(...args: readonly string[]): Promise<string> {
+    return stdoutOf(this.command(...args));
+  }
+
+  /** The application's login. On the cluster, it leads through the gateway. */
+  readonly loginAt = (side: Side) => ({
+    host: '127.0.0.1',
+    port: side === 'source' ? this.source.port : this.stack.config.basePort + 6,
+    user: this.database,
+    password: 'application',
+    database: this.database,
+    allowPublicKeyRetrieval: true,
+  });
+
+  startWriters(): Writers {
+    return new Writers(this.loginAt);
+  }
+
+  /** A root session in the database. */
+  async root(side: Side): Promise<SqlSession> {
+    const session = await (side === 'source' ? this.source : this.stack).connect();
+    await session.query(`USE ${this.database}`);
+    return session;
+  }
+
+  /** Waits until both sides have the same definitions and rows. Nothing may be writing. */
+  async untilEqual(): Promise<void> {
+    const read = async (side: Side): Promise<readonly string[]> => {
+      using root = await this.root(side);
+      return await contentsOf(root, this.database);
+    };
+    const isEqual = async (): Promise<boolean> => {
+      assert.deepEqual(await read('cluster'), await read('source'));
+      return true;
+    };
+    await waitFor('both sides to be equal', isEqual, 60_000, 1000);
+  }
+
+  /** Ends the migration in any phase, so that the next test can start one. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const step of ['cancel', 'finish'])
+      if ((await this.command(step, '--yes').ended).code === 0) return;
+  }
+}

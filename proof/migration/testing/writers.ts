@@ -1,0 +1,102 @@
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ConnectionOptions, ResultSetHeader } from 'mysql2/promise';
+import { connectSql, type SqlSession } from '../../../testing/sql.ts';
+import { waitFor } from '../../../testing/wait.ts';
+
+export type Side = 'source' | 'cluster';
+
+/** The ledger has no key, so that it would show a write that is applied twice. */
+export const LEDGER = `CREATE TABLE counter (id INT PRIMARY KEY, n INT NOT NULL);
+  INSERT INTO counter VALUES (1, 0);
+  CREATE TABLE ledger (n INT NOT NULL, token CHAR(36) NOT NULL)`;
+
+const PAUSE_MS = 50;
+
+interface Write {
+  readonly side: Side;
+  readonly n: number;
+  readonly token: string;
+}
+
+/**
+ * An application that keeps trying to write to both sides. Each write takes the next value of one
+ * counter, so two sides that both accept writes either repeat a value or alternate.
+ */
+export class Writers implements AsyncDisposable {
+  readonly acknowledged: Write[] = [];
+  readonly #errors = new Map<Side, unknown>();
+  readonly #loops: readonly Promise<void>[];
+  #isStopped = false;
+
+  constructor(loginAt: (side: Side) => ConnectionOptions) {
+    this.#loops = (['source', 'cluster'] as const).map((side) => this.#run(side, loginAt(side)));
+  }
+
+  /** Waits until a side has acknowledged further writes. */
+  async untilAccepted(side: Side): Promise<void> {
+    const { length } = this.acknowledged;
+    const hasAccepted = (): boolean => {
+      if (this.acknowledged.slice(length).filter((one) => one.side === side).length > 2) return true;
+      throw this.#errors.get(side);
+    };
+    await waitFor(`the ${side} to accept writes`, hasAccepted, 120_000);
+  }
+
+  /** The sides in the order in which they have accepted writes. */
+  get turns(): readonly Side[] {
+    const sides = this.acknowledged.toSorted((a, b) => a.n - b.n).map(({ side }) => side);
+    return sides.filter((side, index) => side !== sides[index - 1]);
+  }
+
+  /** Asserts that the session's database has each acknowledged write, and no write twice. */
+  async assertKept(session: SqlSession): Promise<void> {
+    const expected = [...this.acknowledged];
+    const sql = 'SELECT n, token FROM ledger ORDER BY n';
+    const rows = (await session.query({ sql, rowsAsArray: true }))[0] as unknown as unknown[][];
+    const misplaced = rows.find(([n], index) => n !== index + 1);
+    const lost = expected.filter(({ n, token }) => rows[n - 1]?.[1] !== token);
+    assert.deepEqual({ misplaced, lost }, { misplaced: undefined, lost: [] });
+    assert.notEqual(expected.length, 0);
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all(this.#loops);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
+  /** Keeps its connection after a rejected write, as a pool does. */
+  async #run(side: Side, login: ConnectionOptions): Promise<void> {
+    let session: SqlSession | undefined;
+    while (!this.#isStopped) {
+      try {
+        session ??= await connectSql(login);
+        await this.#write(side, session);
+      } catch (error) {
+        this.#errors.set(side, error);
+        if (!(await session?.query('ROLLBACK').catch(() => false))) {
+          session?.destroy();
+          session = undefined;
+        }
+      }
+      await sleep(PAUSE_MS);
+    }
+    session?.destroy();
+  }
+
+  async #write(side: Side, session: SqlSession): Promise<void> {
+    const token = randomUUID();
+    await session.query('BEGIN');
+    const [{ insertId: n }] = await session.query<ResultSetHeader>(
+      'UPDATE counter SET n = LAST_INSERT_ID(n + 1)',
+    );
+    await session.query('INSERT INTO ledger VALUES (?, ?)', [n, token]);
+    await session.query('COMMIT');
+    this.acknowledged.push({ side, n, token });
+  }
+}
