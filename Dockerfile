@@ -49,6 +49,8 @@ COPY config config
 COPY servers servers
 COPY backup backup
 COPY gateway gateway
+COPY import import
+COPY migrate migrate
 COPY maintenance maintenance
 COPY platform/kubernetes platform/kubernetes
 RUN mkdir -m 777 compiled

@@ -153,6 +153,9 @@ export const MAINTENANCE_CONFIG_MAP = 'holdfast-maintenance';
 /** Held by the reconciler that acts. */
 export const MAINTENANCE_LEASE = 'holdfast-maintenance';
 
+/** Has the login of a migration's source. `holdfast migrate start` creates it. */
+export const MIGRATION_SECRET = 'holdfast-migration';
+
 /** Ports inside the cluster. */
 export const PORTS = {
   mysql: 3306,

@@ -1,4 +1,5 @@
 import type { OperatorAnswer, Order } from '../common/operator-api.ts';
+import type { Logins } from '../migrate/state.ts';
 import type { OperatorView } from '../operator/view.ts';
 import type { Databases } from './databases/home.ts';
 import type { Tiers } from './scale/tiers.ts';
@@ -17,6 +18,8 @@ export interface Installation {
   readonly shard: (shard: number) => Installation;
   /** A process that starts after a write gets the new values. */
   readonly secrets: Store<Secrets>;
+  /** The same for all shards. The platform runs the follower while it has an assignment. */
+  readonly migration: Store<Logins>;
   /** @throws Problem when the operator refuses */
   readonly tellOperator: (order: Order) => Promise<OperatorAnswer>;
   /**

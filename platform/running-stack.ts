@@ -1,6 +1,8 @@
 import type { OperatorAnswer, Order } from '../common/operator-api.ts';
 import type { Counts, WantedCounts } from '../config/sections/counts.ts';
 import type { Cluster } from '../import/cluster.ts';
+import type { Store } from '../maintenance/installation.ts';
+import type { Logins } from '../migrate/state.ts';
 import type { StatusView } from './status/view.ts';
 
 /**
@@ -8,6 +10,8 @@ import type { StatusView } from './status/view.ts';
  * NotRunningError when there is none.
  */
 export interface RunningStack {
+  /** The logins of a migration. Call it on shard 0. */
+  readonly logins: () => Promise<Store<Logins>>;
   readonly status: () => Promise<StatusView>;
   /** @throws Problem with the operator's own words when it refuses */
   readonly tellOperator: (order: Order) => Promise<OperatorAnswer>;

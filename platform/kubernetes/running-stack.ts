@@ -64,6 +64,7 @@ export function kubernetesStack(namespace: string): RunningStack {
     mysql: (options) => mysql(kube, options),
     counts: async () => (await import('./scale.ts')).currentCounts(kube),
     scale: async (counts, report) => (await import('./scale.ts')).scale(kube, counts, report),
+    logins: async () => (await import('./migration.ts')).kubernetesLogins(namespace),
     cluster: async () => (await import('./import.ts')).kubernetesCluster(kube),
   };
 }

@@ -12,7 +12,7 @@ import { localDatabases } from './databases/home.ts';
 import { askRedis } from './redis/ask.ts';
 import { storedShards } from './shards/paths.ts';
 import { readSecrets, storedSecrets, type Secrets } from './stack/data-folder.ts';
-import { jsonStore } from './stack/file-store.ts';
+import { jsonStore, loginFile } from './stack/file-store.ts';
 import type { Host } from './stack/host.ts';
 import { pathsIn, portsFrom } from './stack/layout.ts';
 import { localTiers } from './stack/scale.ts';
@@ -44,6 +44,7 @@ export function localInstallation(root: Host, shard = 0): Installation {
     shardCount: async () => storedShards(root.dataDir),
     shard: (other) => localInstallation(root, other),
     secrets: jsonStore(pathsIn(host.dataDir).secrets, storedSecrets),
+    migration: loginFile(root.dataDir),
     tellOperator: (order) => tellOperator(host.dataDir, order),
     sql: (statement, timeoutMs) => asRoot(host, statement, timeoutMs),
     async redis(kind, commands) {

@@ -33,6 +33,7 @@ export function localStack(data: string): RunningStack {
       await requestCounts(localRecord(data), counts, report);
     },
     mysql: async (options) => (await import('./commands/mysql.ts')).mysql(data, options),
+    logins: async () => (await import('./commands/control.ts')).localLogins(data),
     cluster: async () => (await import('./import.ts')).localCluster(data),
   };
 }

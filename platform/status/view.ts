@@ -1,5 +1,6 @@
 import type { BackupView } from '../../backup/status.ts';
 import type { OperationView } from '../../maintenance/record.ts';
+import type { MigrationStatus } from '../../migrate/state.ts';
 import type { KeylessTable } from '../../operator/decide/inspection.ts';
 import type { EventView, MemberView, OperatorView } from '../../operator/view.ts';
 import type { VirtualIpView } from '../../servers/keepalived/status.ts';
@@ -64,6 +65,8 @@ export interface StackStatus {
   readonly shards?: readonly ShardView[];
   /** The maintenance operation that is in progress, or the last one if it has failed. */
   readonly operation?: OperationView;
+  /** Undefined without a migration; null while its follower has no report. */
+  readonly migration?: MigrationStatus | null;
   /** The last events of all, oldest first. */
   readonly events: readonly EventView[];
 }
@@ -89,6 +92,7 @@ export interface StatusView
         | 'readySeconds'
         | 'stopping'
         | 'operation'
+        | 'migration'
         | 'throttling'
       >
     > {

@@ -17,7 +17,7 @@ import { listPods, observe, operatorAmong } from './observe.ts';
 import { KubernetesReleases } from './releases.ts';
 import { kubernetesTiers } from './scale.ts';
 import { KubernetesShards } from './shards.ts';
-import { secretStore } from './stores.ts';
+import { loginStore, secretStore } from './stores.ts';
 
 /** A full backup of a large database takes hours. */
 const BACKUP_MS = 86_400_000;
@@ -43,6 +43,7 @@ export function kubernetesInstallation(
       Math.max(1, ...(await listPods(first)).map(({ spec }) => shardsKnownTo(spec))),
     shard: (other) => kubernetesInstallation(first, other),
     secrets: secretStore(kube),
+    migration: loginStore(first),
     tellOperator: (order) => tellOperator(kube, order),
     sql: (statement, timeoutMs) => sql(kube, statement, timeoutMs),
     redis: (kind, commands) => (shard === 0 ? redis(kube, kind, commands) : Promise.resolve()),

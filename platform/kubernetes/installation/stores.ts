@@ -1,8 +1,16 @@
-import { APP, LABELS, MAINTENANCE_CONFIG_MAP, SECRET } from '../../../common/kubernetes.ts';
+import {
+  APP,
+  LABELS,
+  MAINTENANCE_CONFIG_MAP,
+  MIGRATION_SECRET,
+  SECRET,
+} from '../../../common/kubernetes.ts';
 import type { Secrets, Store } from '../../../maintenance/installation.ts';
 import type { OperationRecord, RecordStore } from '../../../maintenance/record.ts';
+import { parseLogins } from '../../../migrate/parse-logins.ts';
+import type { Logins } from '../../../migrate/state.ts';
 import { hasStatus } from '../../../operator/kubernetes/api.ts';
-import type { Kube } from '../../../operator/kubernetes/client.ts';
+import { ignoreMissing, type Kube } from '../../../operator/kubernetes/client.ts';
 import { secretValues } from '../objects.ts';
 
 /* Compare-and-swap: the API server refuses a write whose resourceVersion is stale. */
@@ -52,5 +60,35 @@ export const secretStore = (kube: Kube): Store<Secrets> => ({
       { op: 'replace', path: '/data', value: Object.fromEntries(data) },
     ];
     return unlessConflict(kube.patch('secrets', SECRET.name, patch, { patchType: 'json' }));
+  },
+});
+
+/**
+ * The logins of a migration. Their Secret exists only while there is one, and no manifest names it.
+ * The reconciler may not create it: the command does that with its offer.
+ */
+export const loginStore = (kube: Kube): Store<Logins> => ({
+  async read() {
+    const found = await kube.find('secrets', MIGRATION_SECRET);
+    const value = parseLogins(
+      secretValues(found?.data)['logins'] ?? '{}',
+      `the Secret ${MIGRATION_SECRET}`,
+    );
+    return { value, version: found?.metadata.resourceVersion ?? '' };
+  },
+  async write(value, resourceVersion) {
+    const [name, json] = [MIGRATION_SECRET, JSON.stringify(value)];
+    const data = { logins: Buffer.from(json).toString('base64') };
+    if (resourceVersion === '') {
+      if (json === '{}') return (await kube.find('secrets', name)) === undefined;
+      const metadata = { name, labels: { [LABELS.name]: APP } };
+      return await unlessConflict(kube.create('secrets', { metadata, data }));
+    }
+    const body = { preconditions: { resourceVersion } };
+    const change =
+      json === '{}'
+        ? kube.call({ verb: 'delete', path: kube.paths.secrets(name), body })
+        : kube.patch('secrets', name, { metadata: { resourceVersion }, data });
+    return (await unlessConflict(change).catch(ignoreMissing)) ?? false;
   },
 });

@@ -7,14 +7,16 @@ import { operatorToken } from '../../../common/operator-api.ts';
 import { Problem } from '../../../common/problem.ts';
 import { ConfigError } from '../../../config/environment.ts';
 import { printWarnings } from '../../../config/load.ts';
+import type { Store } from '../../../maintenance/installation.ts';
 import type { RecordStore } from '../../../maintenance/record.ts';
+import type { Logins } from '../../../migrate/state.ts';
 import { readSecrets } from '../stack/data-folder.ts';
-import { recordFile } from '../stack/file-store.ts';
+import { loginFile, recordFile } from '../stack/file-store.ts';
 import { pathsIn } from '../stack/layout.ts';
 import type { ReloadReport } from '../stack/reload.ts';
 import { requireRunning } from './running.ts';
 
-type Operation = 'reload' | 'scale' | 'upgrade' | 'operation';
+type Operation = 'reload' | 'scale' | 'upgrade' | 'operation' | 'migration';
 
 async function* reportsOf(
   data: string,
@@ -72,12 +74,18 @@ export async function tellSupervisor(
   );
 }
 
-/** The operation record of a running stack, for a command. The supervisor makes the writes. */
-export const localRecord = (data: string): RecordStore => ({
+/** A file of a running stack, for a command. The supervisor makes the writes. */
+const supervisedStore = <T>(data: string, operation: Operation, file: Store<T>): Store<T> => ({
   async read() {
     requireRunning(data);
-    return await recordFile(data).read();
+    return await file.read();
   },
   write: async (value, version) =>
-    (await tellSupervisor(data, 'operation', { value, version }, () => undefined)) === 'written',
+    (await tellSupervisor(data, operation, { value, version }, () => undefined)) === 'written',
 });
+
+export const localRecord = (data: string): RecordStore =>
+  supervisedStore(data, 'operation', recordFile(data));
+
+export const localLogins = (data: string): Store<Logins> =>
+  supervisedStore(data, 'migration', loginFile(data));

@@ -7,8 +7,9 @@ import { LOOPBACK } from '../../../common/names.ts';
 import { Problem } from '../../../common/problem.ts';
 import { ConfigError } from '../../../config/environment.ts';
 import { parseCounts, type WantedCounts } from '../../../config/sections/counts.ts';
-import type { Versioned } from '../../../maintenance/installation.ts';
+import type { Store, Versioned } from '../../../maintenance/installation.ts';
 import type { OperationRecord, RecordStore } from '../../../maintenance/record.ts';
+import type { Logins } from '../../../migrate/state.ts';
 import type { MysqlPrograms } from '../../../servers/programs/installed.ts';
 import type { StackStatus } from '../../status/view.ts';
 import { takenText } from './free-ports.ts';
@@ -27,11 +28,18 @@ export interface Control {
   /** Rejects when the members could not be upgraded to these programs. */
   readonly checkUpgrade: (to: MysqlPrograms) => Promise<void>;
   readonly writeRecord: RecordStore['write'];
+  readonly writeLogins: Store<Logins>['write'];
   /** For the CLI of 0.3.0, which does not record operations. */
   readonly scale: (counts: WantedCounts, report: (step: string) => void) => Promise<void>;
 }
 
-const CHANGES = ['POST /reload', 'POST /scale', 'POST /upgrade', 'POST /operation'];
+const CHANGES = [
+  'POST /reload',
+  'POST /scale',
+  'POST /upgrade',
+  'POST /operation',
+  'POST /migration',
+];
 
 function reply(response: ServerResponse, status: number, body: object): void {
   response
@@ -84,6 +92,10 @@ async function respond(
     if (route === 'POST /operation') {
       const { value, version } = body as Versioned<OperationRecord>;
       return (await control.writeRecord(value, version)) ? 'written' : 'conflict';
+    }
+    if (route === 'POST /migration') {
+      const { value, version } = body as Versioned<Logins>;
+      return (await control.writeLogins(value, version)) ? 'written' : 'conflict';
     }
     if (route === 'POST /scale') {
       const words = Object.entries(body).map((entry) => entry.join('='));

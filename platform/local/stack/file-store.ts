@@ -12,6 +12,8 @@ import { dirname } from 'node:path';
 import { diskProblem, Problem } from '../../../common/problem.ts';
 import type { Store } from '../../../maintenance/installation.ts';
 import type { OperationRecord, RecordStore } from '../../../maintenance/record.ts';
+import { parseLogins } from '../../../migrate/parse-logins.ts';
+import type { Logins } from '../../../migrate/state.ts';
 import { pathsIn } from './layout.ts';
 
 /** Atomically replaces a private file. The new content survives a power loss. */
@@ -64,3 +66,9 @@ export const recordFile = (dataDir: string): RecordStore =>
       );
     }
   });
+
+/** The logins of a migration. */
+export const loginFile = (dataDir: string): Store<Logins> =>
+  jsonStore(pathsIn(dataDir).migration, (path) =>
+    existsSync(path) ? parseLogins(readFileSync(path, 'utf8'), path) : {},
+  );

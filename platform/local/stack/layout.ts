@@ -114,6 +114,8 @@ export const pathsIn = (dataDir: string) =>
     mysqlUpgrade: join(dataDir, 'mysql-upgrade.json'),
     /** The current or last maintenance operation. */
     operation: join(dataDir, 'operation.json'),
+    /** The login of a migration's source. */
+    migration: join(dataDir, 'migration.json'),
     /** The counts that `holdfast scale` has set. */
     scale: join(dataDir, 'scale.json'),
     /** Addresses that the Koa processes poll: directly, or through links. */

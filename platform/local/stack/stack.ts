@@ -33,6 +33,7 @@ import type { LocalConfig } from './config.ts';
 import { serveControl } from './control-server.ts';
 import { openDashboard } from './dashboard.ts';
 import { readSecrets } from './data-folder.ts';
+import { loginFile } from './file-store.ts';
 import type { Host } from './host.ts';
 import { pathsIn, portsFrom } from './layout.ts';
 import { Maintenance } from './maintenance.ts';
@@ -132,6 +133,7 @@ export class Stack {
         this.#exclusively((running) => this.#reload(running, request, tell)),
       checkUpgrade: (to) => checkPrograms(this.#running.parts, to),
       writeRecord: this.#maintenance.write,
+      writeLogins: loginFile(this.dataDir).write,
       scale: localStack(this.dataDir).scale,
     });
     const self = identify(process.pid);
