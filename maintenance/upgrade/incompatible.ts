@@ -4,7 +4,7 @@ import { DEFAULT_DIALECT, Tokenizer } from '../../common/sql/tokenizer.ts';
 /* What works in MySQL 8.4 and not in 9.7, as far as the database itself shows it. */
 
 /** Reserved in 9.7, and not in 8.4. */
-const RESERVED = ['CUBE', 'EXTERNAL', 'LIBRARY', 'QUALIFY', 'TABLESAMPLE'];
+export const RESERVED = ['CUBE', 'EXTERNAL', 'LIBRARY', 'QUALIFY', 'TABLESAMPLE'];
 /** 9.7 has them only in an optional component. */
 const REMOVED_FUNCTIONS = ['MD5', 'SHA1', 'SHA'];
 

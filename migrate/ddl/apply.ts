@@ -1,0 +1,97 @@
+import { literal, quoted } from '../../import/names.ts';
+import type { Cursor } from '../cursor.ts';
+import { Rejected, Unavailable } from '../errors.ts';
+import type { Server } from '../server.ts';
+import type { Session } from '../session.ts';
+import { FOLLOW_DATABASE, type Sequenced } from '../stored-row.ts';
+import { hasCommitted, recordAttempt } from './attempt.ts';
+import type { Ddl } from './classify.ts';
+import { hazardOf, storedColumns } from './hazards.ts';
+import { rewritten } from './rewrite.ts';
+import { wordsOf } from './statement.ts';
+import { timeZoneFor } from './time-zone.ts';
+
+export interface DdlContext {
+  /** It must be past every earlier transaction that has changed the destination. */
+  readonly cursor: Sequenced<Cursor>;
+  /** Identifies the statement's transaction in the origin's log. */
+  readonly transaction: string;
+  readonly origin: Server;
+  readonly signal: AbortSignal;
+}
+
+const [UNKNOWN_DATABASE, LOCK_WAIT_TIMEOUT] = [1049, 1205];
+
+/** The destination must neither add to a definition, nor refuse one that the origin has accepted. */
+const NEUTRAL = {
+  default_storage_engine: 'InnoDB',
+  innodb_strict_mode: 'OFF',
+  restrict_fk_on_non_standard_key: 'OFF',
+  sql_generate_invisible_primary_key: 'OFF',
+  sql_require_primary_key: 'OFF',
+  unique_checks: 'ON',
+};
+/** The first versions that have these variables. */
+const SINCE: Readonly<Record<string, number>> = {
+  default_table_encryption: 80_016,
+  restrict_fk_on_non_standard_key: 80_400,
+  sql_generate_invisible_primary_key: 80_030,
+};
+
+/** Outside the selection, an unqualified name must not find a table of the destination's own. */
+async function useDatabase(session: Session, { statement }: Ddl): Promise<void> {
+  await session.query(`USE ${FOLLOW_DATABASE}`);
+  if (!statement.isSelected(statement.database)) return;
+  await session.query(`USE ${quoted(statement.database)}`).catch((error: unknown) => {
+    if (!(error instanceof Rejected && error.errno === UNKNOWN_DATABASE)) throw error;
+  });
+}
+
+async function execute(
+  session: Session,
+  ddl: Ddl,
+  own: Readonly<Record<string, string | number>>,
+): Promise<void> {
+  const { variables, timestamp } = ddl.statement.query;
+  const settings = Object.entries({ ...NEUTRAL, ...variables, ...own });
+  const each = (assignment: (name: string, value: string | number) => string): string =>
+    settings
+      .map(([name, value]) => `/*!${SINCE[name] ?? ''} , ${assignment(name, value)} */`)
+      .join(' ');
+  await useDatabase(session, ddl);
+  await session.query(
+    `SET timestamp = ${timestamp} ${each((name, value) => `@${name} = @@${name}, ${name} = ${value}`)}`,
+  );
+  await session.execute(rewritten(ddl));
+  await session.query(`SET timestamp = DEFAULT ${each((name) => `${name} = @${name}`)}`);
+}
+
+/**
+ * Applies a statement, unless an earlier call for its transaction has. Call it under the apply lock
+ * and outside a transaction, and close the session after an error.
+ * @returns the cursor, at the same position. Its `pendingDdl` must be kept
+ * @throws Broken, Unavailable
+ */
+export async function applyDdl(
+  session: Session,
+  ddl: Ddl,
+  context: DdlContext,
+): Promise<Sequenced<Cursor>> {
+  const { cursor, transaction, signal } = context;
+  if (await hasCommitted(session, cursor.value, transaction, signal)) return cursor;
+  try {
+    const stored = await storedColumns(session, ddl);
+    // The origin has logged it without checking the definition.
+    if (wordsOf(ddl.head) === 'CREATE TABLE IF NOT EXISTS' && stored.length > 0) return cursor;
+    const hazard = await hazardOf(session, ddl, stored);
+    if (hazard !== undefined) ddl.statement.refuse(hazard);
+    const zone = await timeZoneFor(session, ddl, stored, context);
+    const attempt = await recordAttempt(session, cursor, transaction);
+    await execute(session, ddl, { time_zone: literal(zone), pseudo_thread_id: attempt.threadId });
+    return attempt.cursor;
+  } catch (error) {
+    if (!(error instanceof Rejected)) throw error;
+    if (error.errno === LOCK_WAIT_TIMEOUT) throw new Unavailable(error.message);
+    return ddl.statement.refuse(error.message.replace(/^The/, 'the'));
+  }
+}

@@ -1,0 +1,44 @@
+import { randomInt } from 'node:crypto';
+import { CURSOR, type Cursor } from '../cursor.ts';
+import { Broken } from '../errors.ts';
+import { currentPosition, type Position } from '../position.ts';
+import type { Session } from '../session.ts';
+import type { Sequenced } from '../stored-row.ts';
+
+/*
+ * DDL commits by itself, so it cannot move the cursor. Instead it runs under a random thread ID,
+ * which the destination's binary log has exactly if the statement has committed. A GTID tag would
+ * be easier to look up, but MySQL 8.0 and many log readers fail on a server that has ever had one.
+ */
+
+interface Attempt {
+  readonly transaction: string;
+  readonly threadId: number;
+  /** In the destination's own log, before the statement. */
+  readonly position: Position;
+}
+
+/** @returns the new cursor, and the `pseudo_thread_id` for the statement and nothing else */
+export async function recordAttempt(
+  session: Session,
+  cursor: Sequenced<Cursor>,
+  transaction: string,
+): Promise<{ readonly cursor: Sequenced<Cursor>; readonly threadId: number }> {
+  const threadId = randomInt(2 ** 31, 2 ** 32);
+  const attempt: Attempt = { transaction, threadId, position: await currentPosition(session) };
+  const value = { ...cursor.value, pendingDdl: JSON.stringify(attempt) };
+  return { cursor: await CURSOR.replace(session, cursor, value), threadId };
+}
+
+/** The result is final under the apply lock, which a session holds until its statement ends. */
+export async function hasCommitted(
+  session: Session,
+  { pendingDdl }: Cursor,
+  transaction: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const attempt = JSON.parse(pendingDdl ?? 'null') as Attempt | null;
+  if (attempt?.transaction !== transaction) return false;
+  signal.throwIfAborted();
+  throw new Broken(`DDL was interrupted on the ${session.server.kind}.`);
+}

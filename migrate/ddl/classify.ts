@@ -1,0 +1,157 @@
+import type { Named } from '../../import/dump/cursor.ts';
+import { findWords, splitList, type Token, unquoted } from '../../import/dump/tokens.ts';
+import { quoted } from '../../import/names.ts';
+import type { QueryEvent } from './query-event.ts';
+import { type Scope, Statement, wordsOf } from './statement.ts';
+
+/** A statement that changes definitions in the selected databases, and in no other. */
+export interface Ddl {
+  readonly kind: 'ddl';
+  readonly statement: Statement;
+  /** Its verb and its type of object, such as `ALTER TABLE`. */
+  readonly action: string;
+  /** The first object that it names. For an index, that is the table. */
+  readonly target: Named;
+  /** The tokens before the target's name, and after it. */
+  readonly head: readonly Token[];
+  readonly tail: readonly Token[];
+}
+
+export type Classified =
+  | { readonly kind: 'begin' | 'commit' | 'rollback' | 'skip' }
+  /** SAVEPOINT or ROLLBACK TO, with one character for each byte. */
+  | { readonly kind: 'savepoint'; readonly sql: string }
+  | Ddl;
+
+const SKIP = { kind: 'skip' } as const;
+/** Accounts are synchronized by their definitions. The rest changes no database's content. */
+const IRRELEVANT = [
+  'GRANT',
+  'REVOKE',
+  'SET PASSWORD',
+  'SET DEFAULT ROLE',
+  'RENAME USER',
+  'ANALYZE',
+  'OPTIMIZE',
+  'REPAIR',
+  'FLUSH',
+  'DROP TEMPORARY',
+  'CREATE AGGREGATE',
+  ...['CREATE', 'CREATE OR REPLACE', 'ALTER', 'DROP'].flatMap((verb) =>
+    ['USER', 'ROLE', 'INSTANCE', 'TABLESPACE', 'UNDO', 'SPATIAL REFERENCE'].map(
+      (type) => `${verb} ${type}`,
+    ),
+  ),
+];
+const WRITES = ['INSERT', 'REPLACE', 'UPDATE', 'DELETE'];
+const TYPES = /^(?:DATABASE|SCHEMA|TABLES?|INDEX|VIEW|TRIGGER|PROCEDURE|FUNCTION|EVENT|LIBRARY)$/;
+const MODIFIERS =
+  /^(?:OR|REPLACE|ALGORITHM|DEFINER|SQL|SECURITY|INVOKER|TEMPORARY|UNIQUE|FULLTEXT|SPATIAL|JSON|RELATIONAL|DUALITY|\W)$/;
+const DATABASE_OPTIONS = /^(?:DEFAULT|CHARACTER|CHAR|CHARSET|COLLATE|ENCRYPTION|READ)$/;
+const NOT_ROWS = 'it was logged as a statement. Set binlog_format = ROW for every session';
+const UNKNOWN = 'its effect is unknown. Do not run it during a migration';
+
+/** Decides what a Query event means for the destination. Pure. @throws Broken */
+export function classify(query: QueryEvent, scope: Scope): Classified {
+  if (query.sql === 'BEGIN') return { kind: 'begin' };
+  if (query.sql === 'COMMIT') return { kind: 'commit' };
+  if (query.sql === 'ROLLBACK') return { kind: 'rollback' };
+  const statement: Statement = new Statement(query, scope);
+  const savepoint = statement.take('SAVEPOINT', 'ROLLBACK TO');
+  if (savepoint) return { kind: 'savepoint', sql: requoted(savepoint, statement.next()) };
+  if (statement.peek() === undefined || statement.take(...IRRELEVANT)) return SKIP;
+  if (statement.take('XA'))
+    statement.refuse('XA transactions cannot be followed. Do not use them during a migration');
+  // Managed services write their heartbeats so. Tables of that database have no triggers.
+  if (statement.take(...WRITES))
+    return query.changedDatabases.join() === 'mysql' ? SKIP : statement.refuse(NOT_ROWS);
+  if (statement.take('SELECT', 'WITH', 'DO', 'LOAD')) statement.refuse(NOT_ROWS);
+  if (statement.isAmbiguous)
+    statement.refuse('its character set is ambiguous. Connect with utf8mb4 to run DDL');
+  const ddl = readDdl(statement);
+  if (isServerSetting(ddl) || !isInside(ddl)) return SKIP;
+  if (query.errno !== 0) statement.refuse(`it failed halfway with MySQL error ${query.errno}`);
+  const selects =
+    ddl.action === 'CREATE TABLE' && ddl.tail.some(({ word }) => /^(?:SELECT|TABLE)$/.test(word));
+  if (selects || findWords(ddl.head, 'CREATE TEMPORARY') === 0) statement.refuse(NOT_ROWS);
+  return ddl;
+}
+
+/** The server writes the name in UTF-8, but with the quotes of the session's `sql_mode`. */
+const requoted = (keywords: readonly Token[], name: Token): string =>
+  [...keywords.map(({ word }) => word), quoted(unquoted(name))].join(' ');
+
+function readDdl(statement: Statement): Ddl {
+  const head: Token[] = [];
+  const take = (...choices: string[]): unknown => head.push(...(statement.take(...choices) ?? []));
+  const next = (): string => {
+    head.push(statement.next());
+    return head.at(-1)?.word ?? '';
+  };
+  const verb = next();
+  if (!/^(?:CREATE|ALTER|DROP|RENAME|TRUNCATE)$/.test(verb)) statement.refuse(UNKNOWN);
+  if (verb === 'TRUNCATE') take('TABLE');
+  let type = verb === 'TRUNCATE' ? 'TABLE' : next();
+  for (; !TYPES.test(type); type = next()) {
+    if (!MODIFIERS.test(type)) statement.refuse(UNKNOWN);
+    if (type === '=' || type === '@') next();
+  }
+  take('IF EXISTS', 'IF NOT EXISTS');
+  if (type === 'INDEX') while (next() !== 'ON');
+  const action = `${verb} ${type.replace('SCHEMA', 'DATABASE').replace('TABLES', 'TABLE')}`;
+  const rest = statement.rest();
+  const ddl = { kind: 'ddl', statement, action, head } as const;
+  if (action === 'ALTER DATABASE' && DATABASE_OPTIONS.test(rest[0]?.word ?? ''))
+    return { ...ddl, target: { database: statement.database, name: '' }, tail: rest };
+  const named = statement.nameIn(rest);
+  const target = action.endsWith('DATABASE') ? { database: named.name, name: '' } : named;
+  return { ...ddl, target, tail: rest.slice(rest[1]?.word === '.' ? 3 : 1) };
+}
+
+/** The fence of a cutover, or a loadable function, which belongs to no database. */
+function isServerSetting({ action, tail }: Ddl): boolean {
+  if (action === 'CREATE FUNCTION') return tail[0]?.word === 'RETURNS';
+  return action === 'ALTER DATABASE' && /^READ ONLY (?:= )?\w+$/.test(wordsOf(tail));
+}
+
+/** The databases of the other objects that it changes, or links to the target. */
+function otherDatabases({ statement, action, target, tail }: Ddl): readonly string[] {
+  const after = (keywords: RegExp, tokens = tail, database = statement.database): string[] =>
+    tokens.flatMap(({ word }, at) =>
+      keywords.test(word) && tokens[at - 1]?.word !== '.'
+        ? statement.nameIn(tokens.slice(at + 1, at + 4), database).database
+        : [],
+    );
+  if (/^(?:DROP TABLE|DROP VIEW|RENAME TABLE)$/.test(action)) return after(/^(?:,|TO)$/);
+  if (action === 'ALTER EVENT') {
+    const [rename, body] = [findWords(tail, 'RENAME TO'), findWords(tail, 'DO')];
+    return rename === -1 || (body !== -1 && body < rename)
+      ? []
+      : after(/^TO$/, tail.slice(rename, rename + 5));
+  }
+  if (!action.endsWith('TABLE')) return [];
+  const renamed = splitList(tail, 0)
+    .filter((clause) => /^RENAME (?!(?:COLUMN|INDEX|KEY) )/.test(wordsOf(clause)))
+    .flatMap((clause) =>
+      after(
+        /^RENAME$/,
+        clause.filter(({ word }) => !/^(?:TO|AS|=)$/.test(word)),
+      ),
+    );
+  // A copy of a selected table's definition, made elsewhere, changes nothing in the selection.
+  const isCopy = /^(?:\( )?LIKE /.test(wordsOf(tail)) && statement.isSelected(target.database);
+  return [
+    ...renamed,
+    ...after(isCopy ? /^LIKE$/ : /^TABLE$/),
+    ...after(/^REFERENCES$/, tail, target.database),
+  ];
+}
+
+function isInside(ddl: Ddl): boolean {
+  const { statement, target } = ddl;
+  const databases = [target.database, ...otherDatabases(ddl)];
+  const outside = databases.find((database) => !statement.isSelected(database));
+  if (outside !== undefined && databases.some((database) => statement.isSelected(database)))
+    statement.refuse(`it also involves the database ${outside}. Migrate that one too`);
+  return outside === undefined;
+}

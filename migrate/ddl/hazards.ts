@@ -1,0 +1,84 @@
+import { literal, qualified, quoted, textOf } from '../../import/names.ts';
+import { refusedIn } from '../../maintenance/upgrade/incompatible.ts';
+import type { Session } from '../session.ts';
+import type { Ddl } from './classify.ts';
+import { columnsOf } from './columns.ts';
+import { wordsOf } from './statement.ts';
+
+/* Statements that the destination would accept, but with another result than the origin's. */
+
+export interface StoredColumn {
+  /** In lower case. */
+  readonly name: string;
+  readonly type: string;
+  readonly keyKind: string;
+}
+
+/** The target's columns before the statement. Empty if there is no such table. */
+export const storedColumns = (
+  session: Session,
+  { target }: Ddl,
+): Promise<readonly StoredColumn[]> =>
+  session.query<StoredColumn>(`SELECT LOWER(column_name) AS name, data_type AS type,
+    column_key AS keyKind FROM information_schema.columns
+    WHERE table_schema = ${literal(target.database)} AND table_name = ${literal(target.name)}`);
+
+/** MySQL itself refuses most of these in ADD COLUMN, but not in every release or log format. */
+const VOLATILE =
+  / DEFAULT \(.* (?:(?:UUID|UUID_SHORT|RAND|RANDOM_BYTES|SYSDATE|CONNECTION_ID|DATABASE|SCHEMA|(?:SESSION_|SYSTEM_)?USER|CURRENT_ROLE) \(|CURRENT_USER )/;
+/** The first version without MD5() and SHA1(). */
+const WITHOUT_MD5 = 90_600;
+
+async function tableHazard(
+  session: Session,
+  ddl: Ddl,
+  stored: readonly StoredColumn[],
+): Promise<string | undefined> {
+  const { statement, target, tail } = ddl;
+  if (/\b(?:DISCARD|IMPORT) (?:PARTITION .*)?TABLESPACE$/.test(wordsOf(tail)))
+    return 'the content of a tablespace is not in the binary log. Load the rows with SQL';
+  const isKeyless = !stored.some(({ keyKind }) => keyKind === 'PRI');
+  const hasOneOrder = !isKeyless || /ORDER BY `?holdfast_row_hash\b/i.test(statement.query.sql);
+  const hasRows = async (count: number, where = 'TRUE'): Promise<boolean> =>
+    (
+      await session.query(
+        `SELECT 1 FROM ${qualified(target.database, target.name)} WHERE ${where} LIMIT ${count}`,
+      )
+    ).length === count;
+  for (const { name, isNew, definition } of columnsOf(ddl)) {
+    const words = wordsOf(definition);
+    if (isNew && VOLATILE.test(words) && (await hasRows(1)))
+      return 'each server would compute other values. Add the column first, and fill it with UPDATE';
+    if (hasOneOrder || !/^SERIAL\b| AUTO_INCREMENT\b| SERIAL DEFAULT/.test(words)) continue;
+    const isUnnumbered =
+      isNew || (await hasRows(1, `IFNULL(${quoted(statement.nameOf(name))}, 0) = 0`));
+    if (isUnnumbered && (await hasRows(2)))
+      return 'each server would number the rows of this keyless table in its own order. See "Add a key" in replication-limits.md';
+  }
+  return undefined;
+}
+
+/** @returns why the statement must not be applied, with the remedy */
+export async function hazardOf(
+  session: Session,
+  ddl: Ddl,
+  stored: readonly StoredColumn[],
+): Promise<string | undefined> {
+  const {
+    action,
+    tail,
+    statement: { query, scope },
+  } = ddl;
+  const setsEngine =
+    action === 'CREATE TABLE' || (action === 'ALTER TABLE' && /\bENGINE /.test(wordsOf(tail)));
+  if (setsEngine && !query.isAtomic && !wordsOf(tail).endsWith('START TRANSACTION'))
+    return 'only InnoDB tables can be migrated. Convert the table with ALTER TABLE … ENGINE = InnoDB';
+  if (action === 'ALTER TABLE') return tableHazard(session, ddl, stored);
+  if (scope.version >= WITHOUT_MD5 || !/(?:PROCEDURE|FUNCTION|TRIGGER|EVENT)$/.test(action))
+    return undefined;
+  // MySQL resolves a program's function calls only when it runs.
+  const [problem] = refusedIn(textOf(query.sql));
+  return problem && (await session.value(`SELECT 0 /*!${WITHOUT_MD5} + 1 */`)) === '1'
+    ? `it ${problem}`
+    : undefined;
+}

@@ -1,0 +1,99 @@
+import { HEADER } from '../../common/binlog/events.ts';
+
+/** A statement in a binary log, and the session that ran it. */
+export interface QueryEvent {
+  /** One character for each byte. */
+  readonly sql: string;
+  /** The default database, or ''. */
+  readonly database: string;
+  readonly threadId: number;
+  /** Not 0 if the statement failed after it had changed something. */
+  readonly errno: number;
+  /** Session variables with numeric values. Character sets and collations are IDs. */
+  readonly variables: Readonly<Record<string, number>>;
+  /** Seconds since 1970, with a fraction. */
+  readonly timestamp: string;
+  /** Only if the statement has used it. */
+  readonly timeZone: string | undefined;
+  /** The user and host of `CURRENT_USER`, if the statement has used it. */
+  readonly invoker: readonly string[];
+  /** Empty if they are unknown. */
+  readonly changedDatabases: readonly string[];
+  /** For DDL on a table, this means that its engine is InnoDB. */
+  readonly isAtomic: boolean;
+}
+
+const STATUS_VARIABLES = HEADER + 13;
+const CODE = { flags: 0, timeZone: 5, invoker: 11, databases: 12, microseconds: 13, xid: 17 };
+const NO_FOREIGN_KEY_CHECKS = 1 << 26;
+const TOO_MANY_DATABASES = 254;
+
+/** By code: the bytes of each value, and the session variables that the values belong to. */
+const NUMBERS: Readonly<Record<number, readonly [bytes: number, ...names: string[]]>> = {
+  0: [4],
+  1: [8, 'sql_mode'],
+  3: [2, 'auto_increment_increment', 'auto_increment_offset'],
+  4: [2, 'character_set_client', 'collation_connection', 'collation_server'],
+  7: [2, 'lc_time_names'],
+  8: [2],
+  9: [8],
+  13: [3],
+  16: [1, 'explicit_defaults_for_timestamp'],
+  17: [8],
+  18: [2, 'default_collation_for_utf8mb4'],
+  19: [1],
+  20: [1, 'default_table_encryption'],
+};
+/** By code: the number of strings, each with its length in front. */
+const STRINGS: Readonly<Record<number, number>> = { 5: 1, 6: 1, 11: 2 };
+/** An event leaves these values out. */
+const IMPLIED = { auto_increment_increment: 1, auto_increment_offset: 1, lc_time_names: 0 };
+
+/** Like a replica, it stops at an unknown code. MySQL writes the newer ones last. */
+function readStatus(bytes: Buffer): ReadonlyMap<number, readonly Buffer[]> {
+  const status = new Map<number, readonly Buffer[]>();
+  let at = 0;
+  const take = (length: number): Buffer => bytes.subarray(at, (at += length));
+  const byte = (): number => take(1).readUInt8();
+  while (at < bytes.length) {
+    const code = byte();
+    const read = (length: number, value: () => Buffer): unknown =>
+      status.set(code, Array.from({ length }, value));
+    const [size, ...names] = NUMBERS[code] ?? [];
+    if (size !== undefined) read(names.length || 1, () => take(size));
+    else if (STRINGS[code] !== undefined) read(STRINGS[code], () => take(byte()));
+    else if (code === CODE.databases)
+      read(byte() % TOO_MANY_DATABASES, () => take(bytes.indexOf(0, at) + 1 - at).subarray(0, -1));
+    else break;
+  }
+  return status;
+}
+
+const numberOf = (bytes?: Buffer): number => bytes?.readUIntLE(0, Math.min(bytes.length, 6)) ?? 0;
+
+/** @param event its header and body, without the checksum */
+export function parseQueryEvent(event: Buffer): QueryEvent {
+  const databaseAt = STATUS_VARIABLES + event.readUInt16LE(HEADER + 11);
+  const databaseEnd = databaseAt + event.readUInt8(HEADER + 8);
+  const status = readStatus(event.subarray(STATUS_VARIABLES, databaseAt));
+  const texts = (code: number): readonly string[] => status.get(code)?.map(String) ?? [];
+  const number = (code: number): number => numberOf(status.get(code)?.[0]);
+  const variables: Record<string, number> = {
+    ...IMPLIED,
+    foreign_key_checks: number(CODE.flags) & NO_FOREIGN_KEY_CHECKS ? 0 : 1,
+  };
+  for (const [code, values] of status)
+    NUMBERS[code]?.slice(1).forEach((name, at) => (variables[name] = numberOf(values[at])));
+  return {
+    sql: event.toString('latin1', databaseEnd + 1),
+    database: event.toString('utf8', databaseAt, databaseEnd),
+    threadId: event.readUInt32LE(HEADER),
+    errno: event.readUInt16LE(HEADER + 9),
+    variables,
+    timestamp: `${event.readUInt32LE(0)}.${String(number(CODE.microseconds)).padStart(6, '0')}`,
+    timeZone: texts(CODE.timeZone)[0],
+    invoker: texts(CODE.invoker),
+    changedDatabases: texts(CODE.databases),
+    isAtomic: status.has(CODE.xid),
+  };
+}

@@ -1,0 +1,110 @@
+import { quotingOf } from '../../import/dump/settings.ts';
+import {
+  type Edit,
+  edited,
+  findWords,
+  removal,
+  splitList,
+  type Token,
+  tokenize,
+} from '../../import/dump/tokens.ts';
+import { bytesOf, quoted } from '../../import/names.ts';
+import { RESERVED } from '../../maintenance/upgrade/incompatible.ts';
+import type { Ddl } from './classify.ts';
+import { columnsOf } from './columns.ts';
+import { disabledEvent } from './scheduled-event.ts';
+import { wordsOf } from './statement.ts';
+
+const MYSQL_9 = 90_000;
+/** Names in some releases, and reserved words in others. MySQL Community's DDL uses none of them. */
+const NEW_KEYWORDS = new Set([...RESERVED, 'MANUAL', 'PARALLEL']);
+
+/** Options whose values depend on the server, and values that suit every server. */
+const TABLE_OPTIONS: readonly (readonly [RegExp, string])[] = [
+  // The origin has substituted InnoDB for any other, or the statement would have been refused.
+  [/^ENGINE (?:= )?\S+/, 'ENGINE = InnoDB'],
+  [/^(?:TABLESPACE|(?:DATA|INDEX) DIRECTORY) (?:= )?\S+/, 'ENGINE = InnoDB'],
+  // Whether it is possible depends on the version, and on the table's history.
+  [/^ALGORITHM (?:= )?INSTANT/, 'ALGORITHM = DEFAULT'],
+  // Ends CREATE TABLE … SELECT, whose transaction could not update the cursor.
+  [/^START TRANSACTION/, ''],
+];
+
+const appended = (token: Token | undefined, text: string): readonly Edit[] =>
+  token === undefined ? [] : [{ start: token.end, end: token.end, text: ` ${text} ` }];
+
+const replaced = (tokens: readonly Token[], text: string): readonly Edit[] => [
+  ...appended(tokens.at(-1), text),
+  ...removal(tokens),
+];
+
+function replacedWords(tokens: readonly Token[], pattern: RegExp, text: string): readonly Edit[] {
+  return tokens.flatMap((_, at) => {
+    const words = pattern.exec(wordsOf(tokens.slice(at, at + 4)))?.[0].split(' ') ?? [];
+    return replaced(tokens.slice(at, at + words.length), text);
+  });
+}
+
+function optionEdits({ tail }: Ddl): readonly Edit[] {
+  // In the other clauses, a word such as ENGINE is a name.
+  const beforeOrder = tail.slice(0, findWords(tail, 'ORDER BY') + 1 || undefined);
+  return splitList(beforeOrder, 0)
+    .filter(([first]) => !/^(?:ADD|ALTER|CHANGE|DROP|LIKE|MODIFY|RENAME)$/.test(first?.word ?? ''))
+    .map((clause) => clause.filter(({ depth }) => depth === 0))
+    .flatMap((options) =>
+      TABLE_OPTIONS.flatMap(([pattern, text]) => replacedWords(options, pattern, text)),
+    );
+}
+
+/** MySQL 8 ignores REFERENCES in a column's definition, and MySQL 9 creates a foreign key. */
+function referenceEdits(ddl: Ddl): readonly Edit[] {
+  return columnsOf(ddl).flatMap(({ name, definition }) => {
+    const at = findWords(definition, 'REFERENCES');
+    if (at === -1) return [];
+    const [place] = /(?<!REFERENCES|\.) (?:FIRST|AFTER \S+)$/.exec(wordsOf(definition)) ?? [''];
+    const clause = definition.slice(at, definition.length + 1 - place.split(' ').length);
+    if (ddl.statement.scope.version < MYSQL_9) return removal(clause);
+    const key = `FOREIGN KEY (${name.text}) ${clause.map(({ text }) => text).join(' ')}`;
+    return [
+      ...removal(clause),
+      ...appended(definition.at(-1), `, ${name.depth === 0 ? 'ADD ' : ''}${key}`),
+    ];
+  });
+}
+
+/** ALTER EVENT makes its user the definer, and is logged without that name. */
+function definerEdits({ head, statement }: Ddl): readonly Edit[] {
+  const account = statement.query.invoker.map(quoted).join('@');
+  const isImplicit = /^ALTER (?:EVENT|DEFINER = CURRENT_USER )/.test(wordsOf(head));
+  return isImplicit ? replaced(head, `ALTER DEFINER = ${bytesOf(account)} EVENT`) : [];
+}
+
+function editsOf(ddl: Ddl): readonly Edit[] {
+  switch (ddl.action) {
+    case 'CREATE TABLE':
+    case 'ALTER TABLE':
+      return [...optionEdits(ddl), ...referenceEdits(ddl)];
+    case 'ALTER DATABASE':
+      return replacedWords(ddl.tail, /^READ ONLY (?:= )?\S+/, '');
+    case 'ALTER EVENT':
+      return definerEdits(ddl);
+    default:
+      return [];
+  }
+}
+
+/** SQL that does on a destination of any version what the statement did on the origin. Pure. */
+export function rewritten(ddl: Ddl): string {
+  const { statement, settings } = ddl.statement;
+  const sql = edited(statement.sql, editsOf(ddl));
+  if (/^(?:CREATE|ALTER) EVENT$/.test(ddl.action)) return disabledEvent(sql, quotingOf(settings));
+  // The text of a stored program is its definition, and must remain equal.
+  if (!/(?:DATABASE|TABLE|INDEX|VIEW)$/.test(ddl.action)) return sql;
+  const names = [...tokenize(sql, quotingOf(settings))].filter(({ word }) =>
+    NEW_KEYWORDS.has(word),
+  );
+  return edited(
+    sql,
+    names.map(({ start, end, text }) => ({ start, end, text: quoted(text) })),
+  );
+}

@@ -1,0 +1,28 @@
+import type { Quoting } from '../../common/sql/spans.ts';
+import { edited, findWords, removal, tokenize } from '../../import/dump/tokens.ts';
+
+/**
+ * Rewrites a CREATE EVENT or ALTER EVENT so that it disables the event. On a destination, an event
+ * must neither run nor expire: the origin's log has both its writes and its removal.
+ * @param sql one character for each byte
+ */
+export function disabledEvent(sql: string, quoting: Quoting): string {
+  const all = [...tokenize(sql, quoting)];
+  // None of the keywords below is reserved, so each could also be a name.
+  let isName = false;
+  const tokens = all.filter(({ word, depth }) => {
+    const isKeyword = depth === 0 && !isName;
+    isName = isKeyword && /^(?:EVENT|EXISTS|TO|[.=@])$/.test(word);
+    return isKeyword;
+  });
+  const at = tokens.findIndex(({ word }) => /^(?:ENABLE|DISABLE|COMMENT|DO)$/.test(word));
+  const next = tokens[at];
+  // An ALTER without a status keeps it.
+  if (next === undefined) return sql;
+  const hasStatus = next.word.endsWith('ABLE');
+  const length = findWords(tokens.slice(at), 'DISABLE ON') === 0 ? 3 : Number(hasStatus);
+  return edited(sql, [
+    { start: next.start, end: next.start, text: ' DISABLE ' },
+    ...removal(tokens.slice(at, at + length)),
+  ]);
+}

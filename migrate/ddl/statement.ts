@@ -1,0 +1,99 @@
+import mysql from 'mysql2';
+import { Tokenizer } from '../../common/sql/tokenizer.ts';
+import { Cursor, type Named } from '../../import/dump/cursor.ts';
+import { DEFAULT_SETTINGS, quotingOf, type Settings } from '../../import/dump/settings.ts';
+import { type Token, unquoted } from '../../import/dump/tokens.ts';
+import { excerpt } from '../../import/errors.ts';
+import { storedName } from '../../import/names.ts';
+import { Broken } from '../errors.ts';
+import type { QueryEvent } from './query-event.ts';
+
+/** The selection, and what else a statement's meaning depends on. */
+export interface Scope {
+  readonly databases: readonly string[];
+  /** That of the server that wrote the log, such as 80033. */
+  readonly version: number;
+  /** Whether its `lower_case_table_names` is set. */
+  readonly lowerCaseNames: boolean;
+}
+
+const { CharsetToEncoding } = mysql as unknown as { CharsetToEncoding: readonly string[] };
+const MODES = Object.entries({ ANSI_QUOTES: 1 << 2, NO_BACKSLASH_ESCAPES: 1 << 20 });
+/** In these, the second byte of a character can look like ASCII. */
+const AMBIGUOUS_ENCODINGS = /^(?:big5|cp932|gb18030|gbk|sjis)$/;
+const OLDEST_VERSION = 80_000;
+
+/** Makes every server run exactly those version comments that the origin has run. */
+function settleComments(sql: string, settings: Settings, version: number): string {
+  if (!sql.includes('/*!')) return sql;
+  const settle = (digits: string): string =>
+    Number(digits) > version
+      ? '99999'
+      : String(Math.min(Number(digits), OLDEST_VERSION)).padStart(5, '0');
+  const tokens = new Tokenizer(Buffer.from(sql, 'latin1'), { ...quotingOf(settings), version });
+  let settled = '';
+  for (let at = 0; at < sql.length; at = tokens.end) {
+    tokens.next();
+    settled += sql.slice(at, tokens.start).replaceAll(/(?<=\/\*!)\d{5}(?:\d(?=\s))?/g, settle);
+    settled += sql.slice(tokens.start, tokens.end);
+  }
+  return settled;
+}
+
+/** Reads the tokens of a logged statement, as the origin has read them. */
+export class Statement extends Cursor {
+  readonly query: QueryEvent;
+  readonly scope: Scope;
+  readonly #encoding: string;
+
+  constructor(query: QueryEvent, scope: Scope) {
+    const { sql_mode: mode = 0, character_set_client: characterSet = 0 } = query.variables;
+    const modes = MODES.flatMap(([name, bit]) => (mode & bit ? name : []));
+    const settings = { ...DEFAULT_SETTINGS, sql_mode: modes.join() };
+    super(
+      { sql: settleComments(query.sql, settings, scope.version), line: 1 },
+      settings,
+      query.database,
+    );
+    this.query = query;
+    this.scope = scope;
+    this.#encoding = (CharsetToEncoding[characterSet] ?? 'utf8').replace(/cesu8|binary/, 'utf8');
+  }
+
+  /** Whether the tokens may differ from the server's. */
+  get isAmbiguous(): boolean {
+    return AMBIGUOUS_ENCODINGS.test(this.#encoding) && /[\x80-\xff][\\`]/.test(this.query.sql);
+  }
+
+  isSelected(database: string): boolean {
+    const stored = (name: string): string => storedName(name, this.scope.lowerCaseNames);
+    return this.scope.databases.map(stored).includes(stored(database));
+  }
+
+  /** Reads `name` or `database.name` from the start of some tokens. */
+  nameIn([first, dot, last]: readonly Token[], database = this.database): Named {
+    return dot?.word === '.'
+      ? { database: this.nameOf(first), name: this.nameOf(last) }
+      : { database, name: this.nameOf(first) };
+  }
+
+  override nameOf(token: Token | undefined): string {
+    const bytes = unquoted(token ?? this.refuse('a name is missing'));
+    if (!/[\x80-\xff]/.test(bytes)) return bytes;
+    try {
+      return new TextDecoder(this.#encoding).decode(Buffer.from(bytes, 'latin1'));
+    } catch {
+      return this.refuse(`it has a name in ${this.#encoding}. Connect with utf8mb4 to run DDL`);
+    }
+  }
+
+  /** The message ends before the first string, which may be a password or personal data. */
+  override refuse(reason: string): never {
+    const start = excerpt(this.query.sql.replace(/['"].*/s, '...'));
+    throw new Broken(`Cannot apply "${start}": ${reason.replace(/\.$/, '')}.`);
+  }
+}
+
+/** Keywords and symbols with spaces between them, for patterns. Anything quoted is a `?`. */
+export const wordsOf = (tokens: readonly Token[]): string =>
+  tokens.map(({ word }) => word || '?').join(' ');

@@ -1,0 +1,63 @@
+import { literal } from '../../import/names.ts';
+import type { Server } from '../server.ts';
+import { Session } from '../session.ts';
+import type { Ddl } from './classify.ts';
+import { columnsOf } from './columns.ts';
+import type { StoredColumn } from './hazards.ts';
+import { wordsOf } from './statement.ts';
+
+/** A zone's offsets, such as `01:00`: at a time, and then every four weeks from 1970 to 2037. */
+async function offsetsOf(
+  session: Session,
+  zone: string,
+  timestamp: string,
+): Promise<readonly (string | null)[]> {
+  const times = [timestamp, ...Array.from({ length: 880 }, (_, at) => (at + 1) * 28 * 86_400)];
+  const rows = await session.query<{ offset: string | null }>(`SELECT
+    TIME_FORMAT(TIMEDIFF(CONVERT_TZ(utc, '+00:00', ${literal(zone)}), utc), '%H:%i') AS offset
+    FROM (SELECT n, TIMESTAMP '1970-01-01 00:00:00' + INTERVAL seconds SECOND AS utc
+      FROM JSON_TABLE('[${times.join()}]', '$[*]' COLUMNS (n FOR ORDINALITY, seconds DECIMAL(20, 6) PATH '$')) AS times
+    ) AS samples ORDER BY n`);
+  return rows.map(({ offset }) => offset);
+}
+
+/** Whether the statement may convert another time than its own between the zone and UTC. */
+function needsRules(ddl: Ddl, stored: readonly StoredColumn[]): boolean {
+  const { statement, action, tail } = ddl;
+  if (action.endsWith('EVENT')) return true;
+  if (!action.endsWith('TABLE')) return false;
+  if (/UNIX_TIMESTAMP \( \?|SET DEFAULT \?/.test(wordsOf(tail)) && tail.some(isDate)) return true;
+  return columnsOf(ddl).some(({ name, isNew, definition }) => {
+    const isTimestamp = definition[0]?.word === 'TIMESTAMP';
+    const before = stored.find((column) => column.name === statement.nameOf(name).toLowerCase());
+    if (!isNew && isTimestamp !== (before?.type === 'timestamp')) return true;
+    return isTimestamp && definition.some(isDate);
+  });
+}
+
+const isDate = ({ text }: { readonly text: string }): boolean => /^['"]?[1-9][\d-]{5}/.test(text);
+
+/**
+ * The destination's equivalent of the statement's time zone. SYSTEM differs between servers, and a
+ * named zone exists only where the time zone tables are loaded.
+ * @throws Broken if there is none
+ */
+export async function timeZoneFor(
+  session: Session,
+  ddl: Ddl,
+  stored: readonly StoredColumn[],
+  { origin, signal }: { readonly origin: Server; readonly signal: AbortSignal },
+): Promise<string> {
+  const { timeZone = '+00:00', timestamp } = ddl.statement.query;
+  if (/^[+-]/.test(timeZone)) return timeZone;
+  using originSession = await Session.open(origin, signal);
+  const offsets = await offsetsOf(originSession, timeZone, timestamp);
+  if (offsets.join() === (await offsetsOf(session, timeZone, timestamp)).join()) return timeZone;
+  const [offset] = offsets;
+  if (offset && (new Set(offsets).size === 1 || !needsRules(ddl, stored)))
+    return offset.replace(/^(?!-)/, '+');
+  return ddl.statement.refuse(
+    `the time zone ${timeZone} is missing or different on the ${session.server.kind}. ` +
+      'Run such statements with a numeric time_zone, or a named one that both sides have',
+  );
+}
