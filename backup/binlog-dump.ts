@@ -1,7 +1,15 @@
 import { appendFile, constants, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
-import { type Duplex, addAbortSignal } from 'node:stream';
+import { addAbortSignal } from 'node:stream';
 import { createConnection } from 'mysql2';
+import {
+  ERR,
+  FULL_PACKET,
+  MESSAGE_AT,
+  OK,
+  payloadsOf,
+  startDump,
+} from '../common/binlog/dump-packets.ts';
 import { dumpRequest } from '../common/binlog/dump-request.ts';
 import { CHECKSUM, EVENT, HEADER } from '../common/binlog/events.ts';
 import type { GtidSet } from '../common/gtid.ts';
@@ -24,13 +32,8 @@ export interface Dump {
   readonly prefix: string;
 }
 
-/** A packet with a payload of this length is continued in the next one. */
-const FULL_PACKET = 0xff_ff_ff;
-const PACKET_HEADER = 4;
-/** The first byte of a packet. */
-const [OK, ERR] = [0, 0xff];
-/** Offsets of the message in an error packet, and of the file name in a Rotate event. */
-const [MESSAGE_AT, NAME_AT] = [9, HEADER + 8];
+/** The offset of the file name in a Rotate event. */
+const NAME_AT = HEADER + 8;
 const MAGIC_NUMBER = Buffer.from('\u00FEbin', 'latin1');
 
 /**
@@ -51,47 +54,13 @@ export async function dumpBinlogs(dump: Dump, signal: AbortSignal): Promise<neve
   connection.on('error', () => undefined);
   try {
     await connection.promise().query("SET @source_binlog_checksum = 'CRC32'");
-    // mysql2 can neither encode tags nor return events unparsed, so it only logs in.
-    const { stream: socket } = connection as unknown as { readonly stream: Duplex };
-    socket.removeAllListeners('data');
-    send(socket, dumpRequest(serverId, without));
+    const socket = startDump(connection, dumpRequest(serverId, without));
     const files = new BinlogFiles(prefix);
     for await (const payloads of payloadsOf(addAbortSignal(signal, socket)))
       await files.write(payloads);
     throw new Error(`Streaming binary logs failed: ${member.name} closed the connection`);
   } finally {
     cutOff(connection);
-  }
-}
-
-function send(socket: Duplex, payload: Buffer): void {
-  for (let sequence = 0; sequence * FULL_PACKET <= payload.length; sequence += 1) {
-    const part = payload.subarray(sequence * FULL_PACKET, (sequence + 1) * FULL_PACKET);
-    const header = Buffer.of(0, 0, 0, sequence);
-    header.writeUIntLE(part.length, 0, 3);
-    socket.write(Buffer.concat([header, part]));
-  }
-}
-
-/** Yields the payloads of all whole packets that have arrived. */
-async function* payloadsOf(socket: AsyncIterable<Buffer>): AsyncGenerator<readonly Buffer[]> {
-  let chunks: Buffer[] = [];
-  let missing = PACKET_HEADER;
-  for await (const chunk of socket) {
-    chunks.push(chunk);
-    missing -= chunk.length;
-    if (missing > 0) continue;
-    const payloads: Buffer[] = [];
-    let rest = Buffer.concat(chunks);
-    for (;;) {
-      const end = PACKET_HEADER + (rest.length < PACKET_HEADER ? 0 : rest.readUIntLE(0, 3));
-      missing = end - rest.length;
-      if (missing > 0) break;
-      payloads.push(rest.subarray(PACKET_HEADER, end));
-      rest = rest.subarray(end);
-    }
-    chunks = [rest];
-    yield payloads;
   }
 }
 

@@ -2,15 +2,24 @@ import { contains, parseGtidSet } from '../common/gtid.ts';
 import { Broken } from './errors.ts';
 import type { Session } from './session.ts';
 
-/** A point between two transactions in the origin's binary log. */
-export type Position =
-  | { readonly kind: 'gtid'; readonly executed: string }
-  | {
-      readonly kind: 'file';
-      readonly uuid: string;
-      readonly file: string;
-      readonly offset: number;
-    };
+/** A point between two transactions in the origin's binary log. Compare with {@link hasReached}. */
+export type Position = GtidPosition | FilePosition;
+
+export interface GtidPosition {
+  readonly kind: 'gtid';
+  readonly executed: string;
+  /** The latest of them. A server that has lost it assigns its GTID again, at another time. */
+  readonly last?: { readonly gtid: string; readonly committedAt: number };
+}
+
+export interface FilePosition {
+  readonly kind: 'file';
+  readonly uuid: string;
+  readonly file: string;
+  readonly offset: number;
+  /** When the file existed, in Unix seconds by the origin's clock. A reset reuses its name. */
+  readonly existedAt?: number;
+}
 
 /** The end of a server's binary log. */
 export async function currentPosition(session: Session): Promise<Position> {
@@ -21,7 +30,8 @@ export async function currentPosition(session: Session): Promise<Position> {
     /^8\.[01]\./.test(version) ? 'SHOW MASTER STATUS' : 'SHOW BINARY LOG STATUS',
   );
   if (status === undefined) throw new Broken('The source has no binary log. Enable log_bin.');
-  return { kind: 'file', uuid, file: status.File, offset: Number(status.Position) };
+  const existedAt = Number(await session.value('SELECT UNIX_TIMESTAMP()'));
+  return { kind: 'file', uuid, file: status.File, offset: Number(status.Position), existedAt };
 }
 
 const fileNumber = (file: string): number => Number(file.split('.').at(-1));

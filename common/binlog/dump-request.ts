@@ -1,8 +1,8 @@
 import type { GtidSet, Interval } from '../gtid.ts';
 
-/* Encodes COM_BINLOG_DUMP_GTID, with which a replica requests the transactions that it lacks. */
+/* Encodes the commands with which a replica requests the transactions that it lacks. */
 
-const COM_BINLOG_DUMP_GTID = 0x1e;
+const [COM_BINLOG_DUMP, COM_BINLOG_DUMP_GTID] = [0x12, 0x1e];
 /** The binary format of a GTID set that has tags. */
 const TAGGED_FORMAT = 1;
 /** The offset of a binary log's first event. */
@@ -14,23 +14,43 @@ function littleEndian(value: number, bytes: number): Buffer {
   return buffer.subarray(0, bytes);
 }
 
-function encodeEntry([key, intervals]: readonly [string, readonly Interval[]]): Buffer {
+function encodeEntry(
+  [key, intervals]: readonly [string, readonly Interval[]],
+  hasTags: boolean,
+): Buffer {
   const [uuid = '', tag = ''] = key.split(':');
   return Buffer.concat([
     Buffer.from(uuid.replaceAll('-', ''), 'hex'),
     // A variable-length integer: a lowest bit of 0 means that it has one byte.
-    littleEndian(tag.length * 2, 1),
-    Buffer.from(tag),
+    ...(hasTags ? [littleEndian(tag.length * 2, 1), Buffer.from(tag)] : []),
     littleEndian(intervals.length, 8),
     ...intervals.flatMap(({ first, last }) => [littleEndian(first, 8), littleEndian(last + 1, 8)]),
   ]);
 }
 
+/** MySQL 8.0 knows only the format without tags. */
+function encodeSet(set: GtidSet): Buffer {
+  const hasTags = set.keys().some((key) => key.includes(':'));
+  const format = littleEndian(TAGGED_FORMAT, 1);
+  const size = hasTags ? [format, littleEndian(set.size, 6), format] : [littleEndian(set.size, 8)];
+  return Buffer.concat([...size, ...set.entries().map((entry) => encodeEntry(entry, hasTags))]);
+}
+
+/** The payload of the command for a source without GTIDs. */
+export function fileDumpRequest(serverId: number, file: string, offset: number): Buffer {
+  const flags = 0;
+  return Buffer.concat([
+    littleEndian(COM_BINLOG_DUMP, 1),
+    littleEndian(offset, 4),
+    littleEndian(flags, 2),
+    littleEndian(serverId, 4),
+    Buffer.from(file),
+  ]);
+}
+
 /** The command's payload. It names no file, so the source fails if it has purged what is missing. */
 export function dumpRequest(serverId: number, without: GtidSet): Buffer {
-  const format = littleEndian(TAGGED_FORMAT, 1);
-  const entries = without.entries().map(encodeEntry);
-  const set = Buffer.concat([format, littleEndian(without.size, 6), format, ...entries]);
+  const set = encodeSet(without);
   const [flags, nameLength] = [0, 0];
   return Buffer.concat([
     littleEndian(COM_BINLOG_DUMP_GTID, 1),

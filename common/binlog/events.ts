@@ -18,6 +18,7 @@ export const EVENT = {
   update: 31,
   delete: 32,
   gtid: 33,
+  anonymousGtid: 34,
   xaPrepare: 38,
   partialUpdate: 39,
   payload: 40,

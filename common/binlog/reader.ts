@@ -12,12 +12,12 @@ import {
   isIntact,
   payloadOf,
 } from './events.ts';
-import { decodeTaggedGtid } from './tagged-gtid-event.ts';
+import { decodeGtidEvent } from './gtid-event.ts';
 
 /* Finds the transactions in a binlog, compressed or not, also while it is being written. */
 
-/** Bytes that are read of a statement, of a GTID event, and of a tagged one. */
-const [TEXT, GTID, TAGGED_GTID] = [4096, 64, 256];
+/** Bytes that are read of a statement, and of a GTID event. */
+const [TEXT, GTID] = [4096, 256];
 
 /**
  * Bytes of binlogs to parse between two turns of the event loop, which also serves the liveness
@@ -150,7 +150,7 @@ export class BinlogReader {
       case EVENT.taggedGtid:
         if (!isIntact(read, event)) throw this.#damaged();
         this.#origin = event.serverId;
-        this.#draft = taggedDraftOf(event);
+        this.#draft = draftOf(event);
         return undefined;
       case EVENT.query:
         return draft === undefined ? undefined : endOf(draft, statementOf(event));
@@ -167,31 +167,9 @@ export class BinlogReader {
   }
 }
 
-/** Microseconds since 1970 in seven bytes, of which the highest bit means something else. */
-const millisecondsAt = (bytes: Buffer, at: number): number =>
-  (bytes.readUIntLE(at, 6) + ((bytes[at + 6] ?? 0) & 0x7f) * 2 ** 48) / 1000;
-
-const uuidOf = (bytes: Buffer): string =>
-  bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
-
-function draftOf({ at, body }: Event): Draft {
-  const bytes = body(GTID);
-  const uuid = uuidOf(bytes.subarray(1, 17));
-  // A replica's binlog has its own time, and behind it the time of the primary.
-  const hasOriginal = ((bytes[48] ?? 0) & 0x80) !== 0;
-  return {
-    uuid,
-    number: Number(bytes.readBigUInt64LE(17)),
-    committedAt: millisecondsAt(bytes, hasOriginal ? 49 : 42),
-    from: at,
-    hasRows: false,
-  };
-}
-
-function taggedDraftOf({ at, body }: Event): Draft {
-  const { uuid, tag, number, committedAtUs } = decodeTaggedGtid(body(TAGGED_GTID));
-  const committedAt = committedAtUs / 1000;
-  return { uuid: uuidOf(uuid), tag, number, committedAt, from: at, hasRows: false };
+function draftOf({ type, at, body }: Event): Draft {
+  const { loggedAt: _, ...gtid } = decodeGtidEvent(type, body(GTID));
+  return { ...gtid, from: at, hasRows: false };
 }
 
 interface Query {

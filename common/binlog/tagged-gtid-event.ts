@@ -11,6 +11,8 @@ export interface TaggedGtid {
   readonly number: number;
   /** Commit time on the primary, microseconds since 1970. */
   readonly committedAtUs: number;
+  /** The same on the server that wrote this event. */
+  readonly loggedAtUs: number;
   /** Bytes of all events of the transaction. */
   readonly length: number;
 }
@@ -84,5 +86,12 @@ export function decodeTaggedGtid(body: Buffer): TaggedGtid {
   const hasOriginal = Number(message.unsigned()) === FIELD.originalCommitTime;
   const committedAtUs = Number(hasOriginal ? message.unsigned() : immediate);
   if (hasOriginal) message.field(FIELD.transactionLength);
-  return { uuid, tag, number, committedAtUs, length: Number(message.unsigned()) };
+  return {
+    uuid,
+    tag,
+    number,
+    committedAtUs,
+    loggedAtUs: Number(immediate),
+    length: Number(message.unsigned()),
+  };
 }

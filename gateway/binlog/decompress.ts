@@ -15,6 +15,7 @@ const corrupt = (): Error => new ProtocolError('A compressed transaction is corr
 async function* stored(
   chunks: AsyncIterable<Buffer>,
   { from, to }: Payload,
+  hasChecksum: boolean,
 ): AsyncGenerator<Buffer> {
   let [offset, sum] = [0, 0];
   let last: Buffer = Buffer.alloc(0);
@@ -24,12 +25,11 @@ async function* stored(
     offset += chunk.length;
     if (offset < to) yield last;
   }
-  if (sum !== RESIDUE) throw corrupt();
+  if (hasChecksum && sum !== RESIDUE) throw corrupt();
   yield last;
 }
 
-async function* contents(chunks: AsyncIterable<Buffer>, payload: Payload): AsyncGenerator<Buffer> {
-  const input = stored(chunks, payload);
+async function* contents(input: AsyncIterable<Buffer>, payload: Payload): AsyncGenerator<Buffer> {
   if (!payload.isCompressed) yield* input;
   else if (payload.uncompressedBytes <= SMALL_BYTES)
     for await (const all of input) yield zstdDecompressSync(all);
@@ -46,12 +46,14 @@ async function* contents(chunks: AsyncIterable<Buffer>, payload: Payload): Async
 export async function* decompressed(
   head: Buffer,
   chunks: AsyncIterable<Buffer>,
+  hasChecksum = true,
 ): AsyncGenerator<Buffer> {
   const body = (): Buffer => head.subarray(HEADER);
-  const payload = payloadOf({ type: TYPE.payload, at: 0, length: lengthOf(head), body });
+  const length = lengthOf(head) + (hasChecksum ? 0 : CHECKSUM);
+  const payload = payloadOf({ type: TYPE.payload, at: 0, length, body });
   const header = Buffer.alloc(HEADER + CHECKSUM);
   let [event, filled, left] = [header, 0, payload.uncompressedBytes];
-  for await (const chunk of contents(chunks, payload)) {
+  for await (const chunk of contents(stored(chunks, payload, hasChecksum), payload)) {
     for (let offset = 0; offset < chunk.length;) {
       const copied = chunk.copy(event, filled, offset, offset + event.length - CHECKSUM - filled);
       offset += copied;

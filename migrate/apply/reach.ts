@@ -1,0 +1,25 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { CURSOR } from '../cursor.ts';
+import { Refused } from '../errors.ts';
+import { hasReached, type Position } from '../position.ts';
+import type { Session } from '../session.ts';
+
+const POLL_MS = 10;
+
+/**
+ * Waits until the follower has applied everything before `goal`. The session must neither hold the
+ * apply lock nor be in a transaction.
+ * @throws Refused if the destination has no cursor
+ */
+export async function untilApplied(
+  destination: Session,
+  goal: Position,
+  signal: AbortSignal,
+): Promise<void> {
+  for (;;) {
+    const cursor = await CURSOR.read(destination);
+    if (cursor === undefined) throw new Refused(`The ${destination.server.kind} is not following.`);
+    if (hasReached(cursor.value.position, goal)) return;
+    await sleep(POLL_MS, undefined, { signal });
+  }
+}

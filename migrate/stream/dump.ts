@@ -1,0 +1,127 @@
+import { crc32 } from 'node:zlib';
+import type { Connection } from 'mysql2';
+import {
+  ERR,
+  FULL_PACKET,
+  MESSAGE_AT,
+  OK,
+  payloadsOf,
+  startDump,
+} from '../../common/binlog/dump-packets.ts';
+import { dumpRequest, fileDumpRequest } from '../../common/binlog/dump-request.ts';
+import { CHECKSUM } from '../../common/binlog/events.ts';
+import { parseGtidSet } from '../../common/gtid.ts';
+import { decompressed } from '../../gateway/binlog/decompress.ts';
+import { bodyOf, endOf, seal, TYPE, typeOf } from '../../gateway/binlog/events.ts';
+import { Broken, Unavailable } from '../errors.ts';
+import type { Position } from '../position.ts';
+import type { Session } from '../session.ts';
+
+/** A server compares server IDs only among dumps without a UUID, so this displaces no replica. */
+const SERVER_ID = 4002;
+const HEARTBEAT_NS = 250_000_000;
+const SILENCE_MS = 30_000;
+const ER_SOURCE_FATAL_ERROR_READING_BINLOG = 1236;
+/** The checksum algorithm, which precedes the checksum of a Format_description event. */
+const CRC32 = 1;
+
+/** MySQL before 8.0.26 knows only the second names. The stream is not read during long DDL. */
+const SETUP = `SET @replica_uuid = UUID(), @slave_uuid = UUID(),
+  @source_binlog_checksum = 'CRC32', @master_binlog_checksum = 'CRC32',
+  @source_heartbeat_period = ${HEARTBEAT_NS}, @master_heartbeat_period = ${HEARTBEAT_NS},
+  net_write_timeout = 3600`;
+
+/**
+ * The events after a position, decompressed, and with a checksum whether or not the log has one.
+ * The server is read no faster than the events are. The session is of no other use afterwards.
+ */
+export async function* dump(session: Session, from: Position): AsyncGenerator<Buffer, never> {
+  const { kind } = session.server;
+  await session.query(SETUP);
+  const packets = packetsOf(session, requestFor(from));
+  let hasChecksum = true;
+  for (;;) {
+    const head = eventIn((await packets.next()).value, kind);
+    if (typeOf(head) === TYPE.payload) {
+      yield* decompressed(head, chunksOf(head, packets), hasChecksum);
+      continue;
+    }
+    const event =
+      1 + head.length < FULL_PACKET
+        ? head
+        : Buffer.concat(await Array.fromAsync(chunksOf(head, packets)));
+    if (typeOf(event) === TYPE.formatDescription) {
+      hasChecksum = event.at(-CHECKSUM - 1) === CRC32;
+      event[event.length - CHECKSUM - 1] = CRC32;
+      yield seal(event, endOf(event));
+    } else if (!hasChecksum)
+      yield seal(Buffer.concat([event], event.length + CHECKSUM), endOf(event));
+    else if (isIntact(event)) yield event;
+    else throw new Broken(`An event in the binary log of the ${kind} does not match its checksum.`);
+  }
+}
+
+export const isHeartbeat = (event: Buffer): boolean =>
+  typeOf(event) === TYPE.heartbeat || typeOf(event) === TYPE.heartbeatV2;
+
+/** Such as 80033, from a Format_description event. */
+export function versionIn(format: Buffer): number {
+  const numbers = bodyOf(format).toString('latin1', 2, 52).split(/\D/, 3);
+  return numbers.reduce((version, number) => version * 100 + Number(number), 0);
+}
+
+const isIntact = (event: Buffer): boolean =>
+  crc32(event.subarray(0, -CHECKSUM)) === event.readUInt32LE(event.length - CHECKSUM);
+
+function requestFor(from: Position): Buffer {
+  if (from.kind === 'gtid') return dumpRequest(SERVER_ID, parseGtidSet(from.executed));
+  if (from.offset < 2 ** 32) return fileDumpRequest(SERVER_ID, from.file, from.offset);
+  throw new Broken(`MySQL cannot resume ${from.file} beyond 4 GiB. Enable GTIDs on the source.`);
+}
+
+function eventIn(packet: Buffer, kind: string): Buffer {
+  if (packet[0] === OK) return packet.subarray(1);
+  if (packet[0] !== ERR) throw new Unavailable(`The ${kind} has ended the binary log stream`);
+  const reason = packet.toString('utf8', MESSAGE_AT);
+  // The same error number also reports a failed send.
+  if (
+    packet.readUInt16LE(1) !== ER_SOURCE_FATAL_ERROR_READING_BINLOG ||
+    /net_|unknown error/i.test(reason)
+  )
+    throw new Unavailable(`Reading the binary log of the ${kind} failed: ${reason}`);
+  throw new Broken(
+    `The ${kind} cannot send the changes that are not applied yet. If it has purged its binary ` +
+      `logs, raise binlog_expire_logs_seconds. It reports: ${reason}`,
+  );
+}
+
+/** The bytes of the event that begins with `head`, one packet at a time. */
+async function* chunksOf(
+  head: Buffer,
+  packets: AsyncIterator<Buffer, never>,
+): AsyncGenerator<Buffer> {
+  yield head;
+  for (let length = 1 + head.length; length === FULL_PACKET;) {
+    const { value: packet } = await packets.next();
+    ({ length } = packet);
+    yield packet;
+  }
+}
+
+async function* packetsOf(session: Session, request: Buffer): AsyncGenerator<Buffer, never> {
+  const { connection } = session.connection as unknown as { readonly connection: Connection };
+  const socket = startDump(connection, request);
+  socket.once('timeout', () => socket.destroy(new Error('it sends no heartbeats')));
+  let reason = 'it has closed the connection';
+  try {
+    for await (const packets of payloadsOf(socket.setTimeout(SILENCE_MS))) {
+      // A socket that is not read is silent, too.
+      socket.setTimeout(0);
+      yield* packets;
+      socket.setTimeout(SILENCE_MS);
+    }
+  } catch (error) {
+    reason = (error as Error).message;
+  }
+  throw new Unavailable(`Reading the binary log of the ${session.server.kind} failed: ${reason}`);
+}

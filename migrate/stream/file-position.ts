@@ -1,0 +1,25 @@
+import { AT, bodyOf, endOf, TYPE, typeOf } from '../../gateway/binlog/events.ts';
+import { Broken } from '../errors.ts';
+import type { FilePosition } from '../position.ts';
+import { isHeartbeat } from './dump.ts';
+
+/** The position after the next event of a dump. @throws Broken if the log was reset */
+export function positionAfter(position: FilePosition, event: Buffer): FilePosition {
+  const { kind, uuid, file, offset, existedAt = Infinity } = position;
+  if (typeOf(event) === TYPE.rotate) {
+    const next = bodyOf(event).toString('utf8', 8);
+    return next === file
+      ? position
+      : { kind, uuid, file: next, offset: bodyOf(event).readUInt32LE() };
+  }
+  if (typeOf(event) === TYPE.formatDescription) {
+    const createdAt = event.readUInt32LE(AT.timestamp);
+    if (createdAt > existedAt)
+      throw new Broken(`The binary log of the source was reset: ${file} is now another file.`);
+    return { ...position, existedAt: createdAt };
+  }
+  // An event has only the lower 32 bits of its offset.
+  return isHeartbeat(event)
+    ? position
+    : { ...position, offset: offset + ((endOf(event) - offset) >>> 0) };
+}

@@ -1,0 +1,34 @@
+import { GtidTally } from '../../common/binlog/reader.ts';
+import { contains, parseGtidSet } from '../../common/gtid.ts';
+import { gtidIn } from '../../gateway/binlog/events.ts';
+import { currentPosition, hasReached, type Position } from '../position.ts';
+import type { Server } from '../server.ts';
+import { Session } from '../session.ts';
+import { dump, isHeartbeat } from './dump.ts';
+import { positionAfter } from './file-position.ts';
+
+/**
+ * The events of {@link dump}, up to the server's current position. A non-blocking dump would not
+ * prove that they are complete, because it ends in the same way when it is killed.
+ */
+export async function* loggedSince(
+  server: Server,
+  from: Position,
+  signal: AbortSignal,
+): AsyncGenerator<Buffer> {
+  using session = await Session.open(server, signal);
+  const goal = await currentPosition(session);
+  if (hasReached(from, goal)) return;
+  const seen = new GtidTally(parseGtidSet(from.kind === 'gtid' ? from.executed : ''));
+  const wanted = goal.kind === 'gtid' && parseGtidSet(goal.executed);
+  let end = from.kind === 'file' ? from : undefined;
+  for await (const event of dump(session, from)) {
+    const gtid = gtidIn(event);
+    const isBetween = gtid !== undefined || isHeartbeat(event);
+    if (wanted && isBetween && contains(seen.set, wanted)) return;
+    if (end && hasReached(end, goal)) return;
+    if (gtid !== undefined) seen.add(gtid);
+    end &&= positionAfter(end, event);
+    yield event;
+  }
+}
