@@ -67,7 +67,7 @@ export const tablesOf = async (query: Query): Promise<readonly Table[]> =>
 const SESSION = 'SQL_MODE, DEFINER, CHARACTER_SET_CLIENT, COLLATION_CONNECTION';
 
 /** For each kind of object: its view in information_schema, its name, and what is compared. */
-const OBJECTS = [
+export const OBJECTS = [
   {
     kind: 'database',
     view: 'SCHEMATA',

@@ -1,0 +1,87 @@
+import { bytesOf, quoted } from '../../import/names.ts';
+import { Broken, Rejected } from '../errors.ts';
+import type { Session } from '../session.ts';
+import type { Column, Table } from '../snapshot/tables.ts';
+import { escaped, jsonExpression } from './json.ts';
+
+/** The results of `exactValue` for each column, with one character for each byte. */
+export type Row = readonly (string | null)[];
+
+const BATCH_BYTES = 2 ** 20;
+/** The protocol counts warnings in 16 bits. */
+const BATCH_VALUES = 50_000;
+/** A longer value is sent in pieces, because escaping can double it beyond `max_allowed_packet`. */
+const PIECE_BYTES = 4 * 2 ** 20;
+
+/** The rows of one INSERT. */
+export class Batch {
+  bytes = 0;
+  readonly #table: Table;
+  readonly #columns: readonly Column[];
+  readonly #tuples: string[] = [];
+  readonly #large: string[] = [];
+  /** Each is stored with a warning. */
+  #enumErrors = 0;
+
+  constructor(table: Table, columns: readonly Column[]) {
+    this.#table = table;
+    this.#columns = columns;
+  }
+
+  get rows(): number {
+    return this.#tuples.length;
+  }
+
+  get isFull(): boolean {
+    return this.bytes >= BATCH_BYTES || this.rows * (this.#columns.length || 1) >= BATCH_VALUES;
+  }
+
+  add(row: Row): void {
+    let at = 0;
+    const values = this.#columns.map(({ type }) => {
+      const isNumbered = type === 'enum' || type === 'set';
+      const value = row[at++] ?? null;
+      const detail = isNumbered || type === 'json' ? row[at++] : undefined;
+      if (value === null) return 'NULL';
+      this.bytes += value.length;
+      if (type === 'enum' && value === '0') this.#enumErrors += 1;
+      if (isNumbered) return String(BigInt(value));
+      const expression = type === 'json' ? jsonExpression(value, detail ?? '') : undefined;
+      if (expression !== undefined) return expression;
+      const charset = type === 'json' ? 'utf8mb4' : 'binary';
+      if (this.bytes <= PIECE_BYTES || value.length < 1024) return `_${charset}${escaped(value)}`;
+      return `CONVERT(@v${this.#large.push(value) - 1} USING ${charset})`;
+    });
+    this.#tuples.push(`(${values.join()})`);
+  }
+
+  /** @throws Broken if MySQL rejects or changes a value */
+  async insert(session: Session): Promise<void> {
+    for (const [index, value] of this.#large.entries()) {
+      for (let at = 0; at < value.length; at += PIECE_BYTES) {
+        const piece = `_binary${escaped(value.slice(at, at + PIECE_BYTES))}`;
+        await this.#run(session, `SET @v${index} = CONCAT(${at ? `@v${index}` : "''"}, ${piece})`);
+      }
+    }
+    const names = this.#columns.map(({ name }) => quoted(name)).join();
+    const head = bytesOf(`INSERT INTO ${this.#table.path} (${names}) VALUES `);
+    await this.#run(session, head + this.#tuples.join(), this.#enumErrors);
+  }
+
+  async #run(session: Session, sql: string, expectedWarnings = 0): Promise<void> {
+    let problem: string;
+    try {
+      if ((await session.execute(sql)).warningStatus === expectedWarnings) return;
+      const warnings = await session.query<{ Code: string; Message: string }>('SHOW WARNINGS');
+      const warning = warnings.find(({ Code }) => Code !== '1265') ?? warnings[0];
+      problem = `${warning?.Message ?? 'MySQL gave a warning'}.`;
+    } catch (error) {
+      if (!(error instanceof Rejected)) throw error;
+      problem = error.message;
+    }
+    const remedy = problem.includes('max_allowed_packet')
+      ? 'Raise it in mysql.config'
+      : 'Correct the row on the source';
+    throw new Broken(`Cannot copy a row of ${this.#table.path} exactly. ${problem} ${remedy}.`);
+  }
+}

@@ -1,0 +1,112 @@
+/* Rebuilds a JSON document with the types of its values. Text has one character for each byte. */
+
+export const escaped = (bytes: string): string => `'${bytes.replaceAll(/['\\]/g, '\\$&')}'`;
+
+interface Value {
+  /** Of a container, only its opening bracket. */
+  readonly token: string;
+  readonly start: number;
+  end: number;
+  /** Of an object, keys and values in turn. */
+  readonly children: Value[];
+  type?: string;
+}
+
+/** @returns all values and keys in document order */
+function parse(text: string): readonly Value[] {
+  const [values, open]: [Value[], Value[]] = [[], []];
+  // Without escapes, the pattern for a string needs no stack.
+  const plain = text.replaceAll(/\\./g, '__');
+  for (const { 0: token, index: start } of plain.matchAll(/"[^"]*"|[[\]{}]|[\w.+-]+/g)) {
+    const end = start + token.length;
+    const closed = token === ']' || token === '}' ? open.pop() : undefined;
+    if (closed !== undefined) {
+      closed.end = end;
+      continue;
+    }
+    const value = { token: text.slice(start, end), start, end, children: [] };
+    values.push(value);
+    open.at(-1)?.children.push(value);
+    if (token === '[' || token === '{') open.push(value);
+  }
+  return values;
+}
+
+/** Only a column gives a value one of these types. */
+const fromColumn = (type: string, value: string): string => `(SELECT CAST(v AS JSON)
+  FROM JSON_TABLE(JSON_ARRAY(${value}), '$[0]' COLUMNS (v ${type} PATH '$' ERROR ON ERROR)) AS j)`;
+
+/** @param token such as `"base64:type252:YQ=="`, with the protocol's number of a column type */
+function opaque(token: string): string {
+  const [, code = '', base64 = ''] = (JSON.parse(token) as string).split(':');
+  const bytes = Buffer.from(base64, 'base64');
+  const value = `x'${bytes.toString('hex')}'`;
+  if (code === 'type15') return value;
+  if (code === 'type16')
+    return fromColumn(`BIT(${8 * bytes.length})`, `CAST(${value} AS UNSIGNED)`);
+  const type = {
+    type249: 'TINYBLOB',
+    type250: 'MEDIUMBLOB',
+    type251: 'LONGBLOB',
+    type252: 'BLOB',
+    type254: `BINARY(${bytes.length})`,
+  }[code];
+  if (type === undefined) throw new RangeError(`SQL cannot create a JSON value of ${code}`);
+  return fromColumn(type, value);
+}
+
+/** @returns undefined if parsing the text gives the same value */
+function scalar({ token, type = '' }: Value): string | undefined {
+  switch (type) {
+    case 'i':
+      return Number(token) < 2 ** 32 ? undefined : token;
+    case 'u':
+      return Number(token) < 2 ** 32 ? `CAST(${token} AS UNSIGNED)` : undefined;
+    case 'f':
+      // The JSON parser can miss the last bit of a long number. The SQL parser does not.
+      if (token.includes('e')) return token;
+      return token.length > 16 ? `${token}e0` : undefined;
+    case 'n':
+      return token.includes('.')
+        ? token
+        : `CAST(${token} AS DECIMAL(${Math.min(token.length, 65)}))`;
+    case 'd':
+      return `DATE ${token}`;
+    case 't':
+      return `TIME ${token}`;
+    case 's':
+      return `TIMESTAMP ${token}`;
+    case 'z':
+      return fromColumn('TIMESTAMP(6)', token);
+    case 'b':
+      return opaque(token);
+    default:
+      return undefined;
+  }
+}
+
+/**
+ * @param types see snapshot/values.ts
+ * @returns an expression for the document, or undefined if its text is exact
+ */
+export function jsonExpression(text: string, types: string): string | undefined {
+  if (/^[-if]*$/.test(types) && !/[\d.]{10}|\de/.test(text)) return undefined;
+  const values = parse(text);
+  const inside = (bracket: string): Value[] =>
+    values.flatMap(({ token, children }) => (token === bracket ? children : []));
+  const typed = [...values.slice(0, 1), ...inside('{').filter((_, at) => at % 2), ...inside('[')];
+  if (typed.length !== types.length) throw new RangeError('a JSON document is too large to read');
+  for (const [at, value] of typed.entries()) value.type = types.charAt(at);
+
+  function expression(value: Value): string | undefined {
+    const parts = value.children.map(expression);
+    if (parts.every((part) => part === undefined)) return scalar(value);
+    const list = value.children.map(({ start, end, type }, at) => {
+      const json = escaped(text.slice(start, end));
+      return parts[at] ?? (type === undefined ? `JSON_UNQUOTE(${json})` : `CAST(${json} AS JSON)`);
+    });
+    return `${value.token === '{' ? 'JSON_OBJECT' : 'JSON_ARRAY'}(${list.join()})`;
+  }
+  const root = values[0] && expression(values[0]);
+  return root && `CAST(${root} AS JSON)`;
+}

@@ -1,0 +1,104 @@
+import { edited, findWords, removal, tokenize } from '../../import/dump/tokens.ts';
+import { bytesOf, literal, literals, qualified, quoted } from '../../import/names.ts';
+import { type Session, translated } from '../session.ts';
+import { LOAD_SETTINGS } from './writer.ts';
+
+/** A table, view, routine, trigger or event. */
+export interface SchemaObject {
+  readonly type: string;
+  readonly database: string;
+  readonly path: string;
+  /** The CREATE statement, with one character for each byte. */
+  readonly sql: string;
+  /** Assignments that restore the session in which it was created. */
+  readonly settings: readonly string[];
+  /** The default of its database at that time, which its variables inherit. */
+  readonly collation: string | undefined;
+}
+
+/** In the order of creation: its view in information_schema, its type, and a sort key. */
+const KINDS = [
+  ['TABLE', "IF(TABLE_TYPE = 'VIEW', NULL, 'TABLE')", 'name'],
+  ['ROUTINE', 'ROUTINE_TYPE', 'name'],
+  ['TABLE', "IF(TABLE_TYPE = 'VIEW', 'VIEW', NULL)", 'name'],
+  ['TRIGGER', "'TRIGGER'", 'ACTION_ORDER'],
+  ['EVENT', "'EVENT'", 'name'],
+] as const;
+
+const SETTINGS = ['sql_mode', 'time_zone', 'character_set_client', 'collation_connection'];
+
+/** Disables an event, and removes the table options that name files of the source. */
+function adapted(type: string, sql: string, mode = ''): string {
+  if (type !== 'TABLE' && type !== 'EVENT') return sql;
+  const tokens = [
+    ...tokenize(sql, { hasEscapes: true, hasAnsiQuotes: mode.includes('ANSI_QUOTES') }),
+  ];
+  if (type === 'EVENT') {
+    const rest = tokens.slice(findWords(tokens, 'PRESERVE') + 1);
+    const end = rest.find(({ word }) => word === 'COMMENT' || word === 'DO')?.start;
+    return `${sql.slice(0, rest[0]?.start)}DISABLE ${sql.slice(end)}`;
+  }
+  const options = tokens.flatMap(({ word }, at) => {
+    const end = at + (tokens[at + 1]?.word === '=' ? 3 : 2);
+    if (word === 'TABLESPACE') return tokens.slice(at, end);
+    return word === 'DIRECTORY' ? tokens.slice(at - 1, end) : [];
+  });
+  return edited(sql, removal(options));
+}
+
+/** A stored program is in the character set of the client that created it. */
+async function showCreate(reader: Session, what: string): Promise<Record<string, string>> {
+  const [rows] = await reader.connection
+    .query({ sql: bytesOf(`SHOW CREATE ${what}`), typeCast: (field) => field.string('latin1') })
+    .catch((error: unknown) => Promise.reject(translated(reader.server, error)));
+  return (rows as Record<string, string>[])[0] ?? {};
+}
+
+/** The objects of the reader's snapshot, but with their current definitions. */
+export async function readObjects(
+  reader: Session,
+  databases: readonly string[],
+): Promise<readonly SchemaObject[]> {
+  const objects: SchemaObject[] = [];
+  await reader.query('SAVEPOINT objects');
+  for (const [kind, typeOf, order] of KINDS) {
+    const rows = await reader.query<{ db: string; name: string; type: string; at: string }>(
+      `SELECT ${kind}_SCHEMA AS db, ${kind}_NAME AS name, ${typeOf} AS type,
+          ${kind === 'EVENT' ? 'UNIX_TIMESTAMP(CREATED)' : 0} AS at FROM information_schema.${kind}S
+        WHERE ${kind}_SCHEMA IN ${literals(databases)} AND ${typeOf} IS NOT NULL ORDER BY ${order}`,
+    );
+    for (const { db, name, type, at } of rows) {
+      const path = qualified(db, name);
+      const shown = await showCreate(reader, `${type} ${path}`);
+      // Releases its metadata lock.
+      await reader.query('ROLLBACK TO SAVEPOINT objects');
+      const sql = Object.entries(shown).find(([key]) => /^(?:Create|SQL) /.test(key))?.[1] ?? '';
+      objects.push({
+        type,
+        database: db,
+        path,
+        sql: adapted(type, sql, shown['sql_mode']),
+        settings: [
+          // MySQL discards a new event whose time has passed. 0 is the current time.
+          `timestamp = ${Number(at)}`,
+          ...SETTINGS.flatMap((key) =>
+            key in shown ? `${key} = ${literal(shown[key] ?? '')}` : [],
+          ),
+        ],
+        collation: shown['Database Collation'],
+      });
+    }
+  }
+  return objects;
+}
+
+export async function createObject(session: Session, object: SchemaObject): Promise<void> {
+  await session.query(`USE ${quoted(object.database)}`);
+  const current = (await session.value('SELECT @@collation_database')) ?? '';
+  const { collation = current } = object;
+  if (collation !== current) await session.query(`ALTER DATABASE COLLATE ${quoted(collation)}`);
+  await session.query(`SET ${object.settings.join()}`);
+  await session.execute(object.sql);
+  await session.query(LOAD_SETTINGS);
+  if (collation !== current) await session.query(`ALTER DATABASE COLLATE ${quoted(current)}`);
+}

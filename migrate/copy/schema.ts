@@ -1,0 +1,68 @@
+import { differences, listed } from '../../backup/fingerprints.ts';
+import { literals } from '../../import/names.ts';
+import { Broken, Rejected } from '../errors.ts';
+import type { Session } from '../session.ts';
+import { definitionsOf } from '../snapshot/definitions.ts';
+import { createDatabase } from './databases.ts';
+import { createObject, readObjects, type SchemaObject } from './objects.ts';
+import type { Writer } from './writer.ts';
+
+/** The cause is either DDL just after the snapshot, or permanent. */
+export class SchemaNotCopied extends Broken {
+  constructor(what: string, reason: string) {
+    super(`Cannot copy ${what}. ${reason} Change or drop it on the source.`);
+  }
+}
+
+/** Keeps their order, except that a view waits for the views that it selects from. */
+export async function createObjects(
+  writer: Writer,
+  objects: readonly SchemaObject[],
+): Promise<void> {
+  const postponed: SchemaObject[] = [];
+  for (const object of objects) {
+    try {
+      await writer.change((session) => createObject(session, object));
+    } catch (error) {
+      if (!(error instanceof Rejected)) throw error;
+      if (object.type !== 'VIEW' || postponed.push(object) === objects.length)
+        throw new SchemaNotCopied(`the ${object.type.toLowerCase()} ${object.path}`, error.message);
+    }
+  }
+  if (postponed.length > 0) await createObjects(writer, postponed);
+}
+
+/**
+ * Creates all objects and compares them with the snapshot, so that problems show before the rows.
+ * @returns the triggers, which it has dropped again because the rows must not fire them
+ */
+export async function copySchema(
+  reader: Session,
+  writer: Writer,
+  id: string,
+  databases: readonly string[],
+): Promise<readonly SchemaObject[]> {
+  const objects = await readObjects(reader, databases).catch((error: unknown) => {
+    throw error instanceof Rejected ? new SchemaNotCopied('a definition', error.message) : error;
+  });
+  const schemata = await reader.query<{ name: string; collation: string }>(
+    `SELECT SCHEMA_NAME AS name, DEFAULT_COLLATION_NAME AS collation
+      FROM information_schema.SCHEMATA WHERE SCHEMA_NAME IN ${literals(databases)}`,
+  );
+  if (schemata.length < databases.length)
+    throw new Broken(`The source no longer has all of ${listed(databases)}. Cancel the migration.`);
+  for (const one of schemata) await writer.change((session) => createDatabase(session, id, one));
+  await createObjects(writer, objects);
+
+  const unequal = differences(
+    await definitionsOf(reader, databases),
+    await writer.change((session) => definitionsOf(session, databases)),
+  );
+  if (unequal.length > 0)
+    throw new SchemaNotCopied(`the ${listed(unequal)}`, 'The cluster stores another definition.');
+
+  const triggers = objects.filter(({ type }) => type === 'TRIGGER');
+  for (const { path } of triggers)
+    await writer.change((session) => session.query(`DROP TRIGGER ${path}`));
+  return triggers;
+}

@@ -1,0 +1,109 @@
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { CURSOR, withApplyLock } from '../cursor.ts';
+import { Unavailable } from '../errors.ts';
+import type { Server } from '../server.ts';
+import { Session } from '../session.ts';
+import { SHOW_ALL_COLUMNS } from '../snapshot/begin.ts';
+import { MIGRATION } from '../state.ts';
+import { type Sequenced, StoredRow } from '../stored-row.ts';
+import type { Batch } from './batch.ts';
+
+/** Accepts whatever a table of the source can hold. Warnings take the place of strict mode. */
+export const LOAD_SETTINGS = `${SHOW_ALL_COLUMNS}, NAMES utf8mb4, time_zone = '+00:00', timestamp = DEFAULT,
+  sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES,NO_ENGINE_SUBSTITUTION',
+  foreign_key_checks = OFF, restrict_fk_on_non_standard_key = OFF, sql_require_primary_key = OFF,
+  sql_generate_invisible_primary_key = OFF, explicit_defaults_for_timestamp = ON`;
+
+/** Written in the transaction of each batch, which tells after a failover whether it committed. */
+interface Copier {
+  readonly owner: string;
+  readonly batches: number;
+}
+
+const COPIER = new StoredRow<Copier>('copier');
+
+/** How long the snapshot is kept for a cluster that accepts no writes. */
+const RESUME_TIMEOUT_MS = 300_000;
+
+class Superseded extends Unavailable {}
+
+/** Makes every change of a copy, and none once that copy was replaced, finished or canceled. */
+export class Writer {
+  readonly #server: Server;
+  readonly #id: string;
+  readonly #signal: AbortSignal;
+  readonly #owner = randomUUID();
+  #batches = 0;
+  #session: Session | undefined;
+
+  constructor(server: Server, id: string, signal: AbortSignal) {
+    this.#server = server;
+    this.#id = id;
+    this.#signal = signal;
+  }
+
+  /** Takes over from any other copier. @returns false if the copy is complete */
+  claim(): Promise<boolean> {
+    return this.#locked(async (session) => {
+      if ((await CURSOR.read(session)) !== undefined) return false;
+      await COPIER.reset(session, { owner: this.#owner, batches: 0 });
+      return true;
+    });
+  }
+
+  change<T>(work: (session: Session, copier: Sequenced<Copier>) => Promise<T>): Promise<T> {
+    return this.#locked(async (session) => {
+      const copier = await COPIER.read(session);
+      if (copier?.value.owner !== this.#owner || copier.value.batches < this.#batches)
+        throw new Superseded('Another process has taken over the copy');
+      return work(session, copier);
+    });
+  }
+
+  /** Commits a batch exactly once, also across a failover. */
+  async insert(batch: Batch): Promise<void> {
+    const batches = this.#batches + 1;
+    const deadline = performance.now() + RESUME_TIMEOUT_MS;
+    while (this.#batches < batches) {
+      try {
+        await this.change(async (session, copier) => {
+          if (copier.value.batches === batches) return;
+          await session.query('BEGIN');
+          await COPIER.replace(session, copier, { owner: this.#owner, batches });
+          await batch.insert(session);
+          await session.query('COMMIT');
+        });
+        this.#batches = batches;
+      } catch (error) {
+        const canResume = error instanceof Unavailable && !(error instanceof Superseded);
+        if (!canResume || performance.now() > deadline) throw error;
+        await sleep(250, undefined, { signal: this.#signal });
+      }
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#session?.[Symbol.dispose]();
+    this.#session = undefined;
+  }
+
+  async #locked<T>(work: (session: Session) => Promise<T>): Promise<T> {
+    try {
+      if (this.#session === undefined) {
+        this.#session = await Session.open(this.#server, this.#signal);
+        await this.#session.query(LOAD_SETTINGS);
+      }
+      const session = this.#session;
+      return await withApplyLock(session, async () => {
+        const migration = (await MIGRATION.read(session))?.value;
+        if (migration?.id !== this.#id || migration.phase !== 'copying')
+          throw new Superseded('The migration is no longer copying');
+        return work(session);
+      });
+    } catch (error) {
+      this[Symbol.dispose]();
+      throw error;
+    }
+  }
+}

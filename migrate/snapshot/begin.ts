@@ -1,0 +1,94 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { Rejected, Unavailable } from '../errors.ts';
+import { currentPosition, type Position } from '../position.ts';
+import { Session } from '../session.ts';
+import { definitionsOf } from './definitions.ts';
+import { tablesOf } from './tables.ts';
+
+/* Two ways to begin a transaction whose position in the binary log is known. Both can miss. */
+
+export const BEGIN = 'START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY';
+export const SHOW_ALL_COLUMNS =
+  'SET sql_notes = OFF /*!80030 , show_gipk_in_create_table_and_information_schema = ON */';
+
+/** A transaction owns a GTID, or counts as anonymous, from before it is logged until it is visible. */
+async function isCommitting(session: Session, { kind }: Position): Promise<boolean> {
+  if (kind === 'file') {
+    const [count] = await session.query(
+      "SHOW GLOBAL STATUS LIKE 'Ongoing_anonymous_transaction_count'",
+    );
+    if (count?.['Value'] !== '0') return true;
+  }
+  return (await session.value('SELECT @@global.gtid_owned')) !== '';
+}
+
+/** Takes no lock, but needs an instant in which nothing on the server commits. */
+export async function beginBetweenCommits(reader: Session): Promise<Position | undefined> {
+  for (let attempt = 0; attempt < 40; attempt += 1) {
+    const position = await currentPosition(reader);
+    // A file offset advances before a commit is visible, and a GTID set afterward.
+    if (position.kind === 'file' && (await isCommitting(reader, position))) continue;
+    await reader.query(BEGIN);
+    if (position.kind === 'gtid' && (await isCommitting(reader, position))) continue;
+    if (isDeepStrictEqual(position, await currentPosition(reader))) return position;
+  }
+  return undefined;
+}
+
+/** For all tables together. `lock_wait_timeout` applies to each. */
+const LOCK_TIMEOUT_MS = 500;
+/** ER_NO_SUCH_TABLE, ER_LOCK_WAIT_TIMEOUT. */
+const MISSED = new Set([1146, 1205]);
+
+const COMMITTING_DDL = `SELECT 1 FROM information_schema.PROCESSLIST
+  WHERE STATE REGEXP 'commit|semi-sync' AND LEFT(INFO, 1000) REGEXP '(^|[*]/|\\n) *(CREATE|ALTER|DROP|RENAME)'`;
+
+/**
+ * Stops writes to the tables for a moment.
+ * @param mode READ lets readers through, but is never granted while writers overlap
+ */
+export async function beginUnderLock(
+  reader: Session,
+  databases: readonly string[],
+  mode: 'READ' | 'WRITE',
+  signal: AbortSignal,
+): Promise<Position | undefined> {
+  using locker = await Session.open(reader.server, signal);
+  await locker.query(SHOW_ALL_COLUMNS);
+  const locked = new Set((await tablesOf(locker, databases)).map(({ path }) => path));
+  // The server releases the locks even if this process freezes.
+  await locker.query('SET lock_wait_timeout = 1, wait_timeout = 2');
+  if (locked.size > 0) {
+    const locking = locker
+      .query(`LOCK TABLES ${[...locked].map((path) => `${path} ${mode}`).join()}`)
+      .then(
+        () => 'locked',
+        (error: unknown) => {
+          if (
+            error instanceof Unavailable ||
+            (error instanceof Rejected && MISSED.has(error.errno))
+          )
+            return 'missed';
+          throw error;
+        },
+      );
+    if ((await Promise.race([locking, sleep(LOCK_TIMEOUT_MS)])) !== 'locked') {
+      await reader.query(`KILL ${locker.connection.threadId}`).catch(() => undefined);
+      return undefined;
+    }
+  }
+
+  // Objects can still be created. Equal snapshots on both sides of the position show that none was.
+  await reader.query(BEGIN);
+  if ((await reader.value(COMMITTING_DDL)) !== undefined) return undefined;
+  const position = await currentPosition(reader);
+  if ((await reader.value(COMMITTING_DDL)) !== undefined) return undefined;
+  // This also unlocks the tables.
+  await locker.query(BEGIN);
+  const later = await definitionsOf(locker, databases);
+  const isExact =
+    isDeepStrictEqual(later, await definitionsOf(reader, databases)) &&
+    (await tablesOf(reader, databases)).every(({ path }) => locked.has(path));
+  return isExact ? position : undefined;
+}

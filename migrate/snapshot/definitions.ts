@@ -1,0 +1,87 @@
+import { type Fingerprints, OBJECTS } from '../../backup/fingerprints.ts';
+import { literals, qualified, quoted } from '../../import/names.ts';
+import type { Session } from '../session.ts';
+
+/** A hash of a group's values that ignores their order. Unlike with XOR, duplicates do not cancel. */
+export const sumOfHashes = (value: string): string =>
+  `SUM(CAST(CONV(LEFT(SHA2(${value}, 256), 16), 16, 10) AS UNSIGNED))`;
+
+const ofTable = (kind: string, view: string, columns: string, db = 'TABLE_SCHEMA') => ({
+  kind: `${kind} of table`,
+  view,
+  db,
+  name: 'TABLE_NAME',
+  columns,
+});
+
+/** SHOW CREATE TABLE differs between versions, and does not read from a snapshot. */
+const PARTS = [
+  ...OBJECTS,
+  ofTable('options', 'TABLES', 'ENGINE, TABLE_COLLATION, TABLE_COMMENT'),
+  ofTable(
+    'columns',
+    'COLUMNS',
+    // Tables from before 8.0.19 keep their display widths.
+    `ORDINAL_POSITION, COLUMN_NAME, COLUMN_DEFAULT, IS_NULLABLE, COLLATION_NAME, EXTRA, SRS_ID,
+      REGEXP_REPLACE(COLUMN_TYPE, '^([a-z]*int|year)[(][0-9]+[)](?!.*zerofill)', '$1'),
+      COLUMN_COMMENT, GENERATION_EXPRESSION`,
+  ),
+  ofTable(
+    'indexes',
+    'STATISTICS',
+    `INDEX_NAME, NON_UNIQUE, SEQ_IN_INDEX, COLUMN_NAME, COLLATION, SUB_PART, INDEX_TYPE, IS_VISIBLE,
+      EXPRESSION`,
+  ),
+  ofTable(
+    'partitions',
+    'PARTITIONS',
+    `PARTITION_NAME, SUBPARTITION_NAME, PARTITION_METHOD, SUBPARTITION_METHOD, PARTITION_EXPRESSION,
+      SUBPARTITION_EXPRESSION, PARTITION_DESCRIPTION`,
+  ),
+  ofTable('constraints', 'TABLE_CONSTRAINTS', 'CONSTRAINT_NAME, CONSTRAINT_TYPE, ENFORCED'),
+  ofTable(
+    'constraints',
+    'KEY_COLUMN_USAGE',
+    `CONSTRAINT_NAME, ORDINAL_POSITION, LOWER(COLUMN_NAME), REFERENCED_TABLE_SCHEMA,
+      REFERENCED_TABLE_NAME, LOWER(REFERENCED_COLUMN_NAME)`,
+  ),
+  ofTable(
+    'constraints',
+    'REFERENTIAL_CONSTRAINTS',
+    "CONSTRAINT_NAME, REPLACE(CONCAT(UPDATE_RULE, DELETE_RULE), 'NO ACTION', 'RESTRICT')",
+    'CONSTRAINT_SCHEMA',
+  ),
+  {
+    kind: 'check constraint',
+    view: 'CHECK_CONSTRAINTS',
+    db: 'CONSTRAINT_SCHEMA',
+    name: 'CONSTRAINT_NAME',
+    columns: 'CHECK_CLAUSE',
+  },
+];
+
+/**
+ * Fingerprints everything but rows, alike on all versions. information_schema reads the data
+ * dictionary from the session's snapshot, so later DDL does not show.
+ */
+export async function definitionsOf(
+  session: Session,
+  databases: readonly string[],
+): Promise<Fingerprints> {
+  const found = new Map<string, string>();
+  for (const { kind, view, db, name, columns } of PARTS) {
+    const hash = sumOfHashes(`REPLACE(JSON_ARRAY(${columns}), 'utf8mb3', 'utf8')`);
+    const rows = await session.query<{ db: string; name: string | null; hash: string }>(
+      `SELECT ${db} AS db, ${name} AS name, ${hash} AS hash FROM information_schema.${view}
+        WHERE ${db} IN ${literals(databases)} GROUP BY 1, 2`,
+    );
+    for (const row of rows) {
+      const object = row.name === null ? quoted(row.db) : qualified(row.db, row.name);
+      // The column types of a view are derived, and not alike by all versions.
+      if (kind.endsWith('table') && found.has(`view ${object}`)) continue;
+      const what = `${kind} ${object}`;
+      found.set(what, `${found.get(what) ?? ''} ${row.hash}`);
+    }
+  }
+  return found;
+}

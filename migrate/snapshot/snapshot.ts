@@ -1,0 +1,161 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { Broken, Rejected, Unavailable } from '../errors.ts';
+import type { Position } from '../position.ts';
+import type { Server } from '../server.ts';
+import { Session } from '../session.ts';
+import { BEGIN, beginBetweenCommits, beginUnderLock, SHOW_ALL_COLUMNS } from './begin.ts';
+import { columnsOf, type Table, tableIds, type TableIds } from './tables.ts';
+
+/** Locks come last: they delay the application, and can make it the victim of a deadlock. */
+const ATTEMPTS = [
+  ...Array.from({ length: 10 }, () => undefined),
+  'READ',
+  'WRITE',
+  'WRITE',
+] as const;
+
+/** ER_BAD_DB_ERROR, ER_NO_SUCH_TABLE, ER_TABLE_DEF_CHANGED. */
+const CHANGED = new Set([1049, 1146, 1412]);
+
+/** DDL may wait for a table that is being read, but the queries that queue behind it may not. */
+const STALLED = `SELECT LEFT(INFO, 2000) AS statement FROM information_schema.PROCESSLIST
+  WHERE STATE = 'Waiting for table metadata lock' AND TIME >= 3
+    AND LEFT(INFO, 1000) NOT REGEXP '(^|[*]/) *(CREATE|ALTER|DROP|RENAME|TRUNCATE|OPTIMIZE)'`;
+const RESPONSE_TIMEOUT_MS = 60_000;
+
+/** A consistent read of a server that is in use. It locks only the tables that it is reading. */
+export class Snapshot {
+  /** Has the transaction. */
+  readonly reader: Session;
+  /** Sees the present. */
+  readonly #observer: Session;
+  readonly #closed = new AbortController();
+  readonly #signal: AbortSignal;
+  #ids: readonly TableIds[] = [];
+  #held: readonly Table[] = [];
+  #interruption: unknown;
+
+  private constructor(reader: Session, observer: Session, signal: AbortSignal) {
+    this.reader = reader;
+    this.#observer = observer;
+    this.#signal = AbortSignal.any([signal, this.#closed.signal]);
+    this.#watch().catch((error: unknown) => {
+      this.#interruption = error;
+      return this[Symbol.asyncDispose]();
+    });
+  }
+
+  static async connect(server: Server, signal: AbortSignal): Promise<Snapshot> {
+    using sessions = new DisposableStack();
+    const reader = sessions.use(await Session.open(server, signal));
+    const observer = sessions.use(await Session.open(server, signal));
+    await observer.query(SHOW_ALL_COLUMNS);
+    await reader.query(`${SHOW_ALL_COLUMNS}, character_set_results = binary,
+      net_write_timeout = 3600, lock_wait_timeout = 3600, group_concat_max_len = 4294967295`);
+    sessions.move();
+    return new Snapshot(reader, observer, signal);
+  }
+
+  /** For a caller that has stopped all changes. */
+  async begin(): Promise<void> {
+    await this.reader.query(BEGIN);
+    await this.#mark([]);
+  }
+
+  /** @returns the position before which the snapshot has exactly the changes to the databases */
+  async beginAtPosition(databases: readonly string[]): Promise<Position> {
+    for (const lock of ATTEMPTS) {
+      const idsBefore = await tableIds(this.#observer);
+      const position = await (lock === undefined
+        ? beginBetweenCommits(this.reader)
+        : beginUnderLock(this.reader, databases, lock, this.#signal));
+      if (position !== undefined) {
+        await this.#mark([idsBefore]);
+        return position;
+      }
+      await sleep(lock === undefined ? 50 : 1000, undefined, { signal: this.#signal });
+    }
+    throw new Unavailable(
+      `Cannot take a snapshot of the ${this.reader.server.kind}: long transactions or DDL keep its tables locked`,
+    );
+  }
+
+  /** Equal in two snapshots of a server only for the same table under the same name. */
+  identity(table: Table): string {
+    return table.path + this.#ids.map((ids) => ids(table)).join();
+  }
+
+  /**
+   * Keeps DDL away from tables while they are read.
+   * @param read receives those that DDL has changed since the snapshot, and must not read them
+   */
+  async holding<T>(tables: readonly Table[], read: (changed: Table[]) => Promise<T>): Promise<T> {
+    try {
+      const readable: Table[] = [];
+      this.#held = readable;
+      for (const table of tables) if (await this.#hold(table)) readable.push(table);
+      // InnoDB reports no error when another old table has taken the name.
+      const now = await tableIds(this.#observer);
+      const foreign = readable.find((table) => now(table) === undefined);
+      if (foreign) throw new Broken(`${foreign.path} is not an InnoDB table. Convert it.`);
+      const intact = readable.filter((table) =>
+        this.#ids.every((ids) => ids(table) === now(table)),
+      );
+      const result = await read(tables.filter((table) => !intact.includes(table)));
+      await this.reader.query('ROLLBACK TO SAVEPOINT unlocked');
+      this.#held = [];
+      return result;
+    } catch (error) {
+      throw this.#interruption ?? error;
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (this.#closed.signal.aborted) return;
+    this.#closed.abort();
+    if (this.#held.length > 0) {
+      // A scan does not notice that its client has left.
+      const kill = async (): Promise<void> => {
+        await this.#observer.query(`KILL ${this.reader.connection.threadId}`);
+      };
+      await Promise.race([kill().catch(() => undefined), sleep(1000, undefined, { ref: false })]);
+    }
+    this.reader[Symbol.dispose]();
+    this.#observer[Symbol.dispose]();
+  }
+
+  async #mark(idsBefore: readonly TableIds[]): Promise<void> {
+    this.#ids = [...idsBefore, await tableIds(this.#observer)];
+    await this.reader.query('SAVEPOINT unlocked');
+    if (this.reader.server.kind === 'cluster') await this.reader.confirm();
+  }
+
+  async #hold(table: Table): Promise<boolean> {
+    try {
+      await this.reader.query(`SELECT 1 FROM ${table.path} USE INDEX () LIMIT 1`);
+    } catch (error) {
+      if (error instanceof Rejected && CHANGED.has(error.errno)) return false;
+      throw error;
+    }
+    // Nor does InnoDB object to renamed columns.
+    const columns = await columnsOf(this.reader, table);
+    return isDeepStrictEqual(columns, await columnsOf(this.#observer, table));
+  }
+
+  async #watch(): Promise<never> {
+    for (;;) {
+      await sleep(1000, undefined, { signal: this.#signal });
+      using _ = setTimeout(() => this.#observer[Symbol.dispose](), RESPONSE_TIMEOUT_MS);
+      const stalled = await this.#observer.query<{ statement: string }>(STALLED);
+      const table = this.#held.find(({ name }) => {
+        const word = new RegExp(`(?<!\\w)${name.replaceAll(/\W/g, '.')}(?!\\w)`, 'i');
+        return stalled.some(({ statement }) => word.test(statement));
+      });
+      if (table === undefined) continue;
+      throw new Unavailable(
+        `Stopped reading ${table.path}, because the application was waiting for it behind DDL or LOCK TABLES`,
+      );
+    }
+  }
+}

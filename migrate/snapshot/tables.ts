@@ -1,0 +1,74 @@
+import { literal, literals, qualified } from '../../import/names.ts';
+import type { Session } from '../session.ts';
+
+export interface Table {
+  readonly database: string;
+  readonly name: string;
+  /** Quoted and qualified, for statements and messages. */
+  readonly path: string;
+  readonly estimatedBytes: number;
+}
+
+export interface Column {
+  readonly name: string;
+  /** Without its length and attributes, such as `varchar`. */
+  readonly type: string;
+  readonly generation: 'VIRTUAL' | 'STORED' | null;
+}
+
+/** The smallest come first, which leaves DDL the fewest unread tables to change. */
+export async function tablesOf(session: Session, databases: readonly string[]): Promise<Table[]> {
+  const rows = await session.query<{ db: string; name: string; bytes: string | null }>(
+    `SELECT TABLE_SCHEMA AS db, TABLE_NAME AS name, DATA_LENGTH AS bytes
+      FROM information_schema.TABLES
+      WHERE TABLE_SCHEMA IN ${literals(databases)} AND TABLE_TYPE = 'BASE TABLE' ORDER BY 3, 1, 2`,
+  );
+  return rows.map(({ db, name, bytes }) => ({
+    database: db,
+    name,
+    path: qualified(db, name),
+    estimatedBytes: Number(bytes),
+  }));
+}
+
+export const columnsOf = (session: Session, table: Table): Promise<readonly Column[]> =>
+  session.query<Column>(`SELECT COLUMN_NAME AS name, DATA_TYPE AS type,
+      REGEXP_SUBSTR(EXTRA, 'VIRTUAL|STORED') AS generation FROM information_schema.COLUMNS
+    WHERE TABLE_SCHEMA = ${literal(table.database)} AND TABLE_NAME = ${literal(table.name)}
+    ORDER BY ORDINAL_POSITION`);
+
+/** InnoDB's IDs of a table's partitions. They move with a RENAME, and change with a TRUNCATE. */
+export type TableIds = (table: Table) => string | undefined;
+
+/** Names that differ only in special characters share a key, which errs toward a retry. */
+const keyOf = (name: string): string => name.replaceAll(/\W/g, '?').toLowerCase();
+
+/** Reads the current IDs, also in a transaction. */
+export async function tableIds(session: Session): Promise<TableIds> {
+  const ids = new Map<string, string>();
+  const rows = await session.query<{ file: string; id: string }>(
+    'SELECT NAME AS file, TABLE_ID AS id FROM information_schema.INNODB_TABLES ORDER BY 2',
+  );
+  for (const { file, id } of rows) {
+    // Such as `shop/order@002dline#p#p0`.
+    const key = keyOf(file.replaceAll(/@@@|#p#.*/gi, '').replaceAll(/@(?:[\da-f]{4}|..)/g, '?'));
+    ids.set(key, `${ids.get(key) ?? ''} ${file}:${id}`);
+  }
+  return ({ database, name }) => ids.get(keyOf(`${database}/${name}`));
+}
+
+const GROUP = { tables: 50, bytes: 8 * 2 ** 20 };
+
+/** Groups small tables, because {@link tableIds} scans the whole data dictionary. */
+export function* groupsOf(tables: readonly Table[]): Generator<readonly Table[]> {
+  let group: Table[] = [];
+  for (const table of tables) {
+    const bytes = group.reduce((sum, one) => sum + one.estimatedBytes, table.estimatedBytes);
+    if (group.length === GROUP.tables || (group.length > 0 && bytes > GROUP.bytes)) {
+      yield group;
+      group = [];
+    }
+    group.push(table);
+  }
+  if (group.length > 0) yield group;
+}

@@ -1,0 +1,33 @@
+import { quoted } from '../../import/names.ts';
+import type { Column } from './tables.ts';
+
+/**
+ * JSON text does not tell a DECIMAL from a DOUBLE, or a DATE from a string. This has a letter for
+ * the type of each value: the root, then the members of each object, then the elements of each array.
+ */
+const jsonTypes = (name: string): string => `(SELECT GROUP_CONCAT(CASE JSON_TYPE(node.v)
+    WHEN 'INTEGER' THEN 'i' WHEN 'UNSIGNED INTEGER' THEN 'u' WHEN 'DOUBLE' THEN 'f'
+    WHEN 'DECIMAL' THEN 'n' WHEN 'DATE' THEN 'd' WHEN 'TIME' THEN 't' WHEN 'DATETIME' THEN 's'
+    WHEN 'TIMESTAMP' THEN 'z' WHEN 'BLOB' THEN 'b' WHEN 'BIT' THEN 'b' WHEN 'OPAQUE' THEN 'b'
+    ELSE '-' END ORDER BY node.i SEPARATOR '')
+  FROM JSON_TABLE(JSON_ARRAY(JSON_ARRAY(${name}), JSON_EXTRACT(${name}, '$**.*'),
+    JSON_EXTRACT(${name}, '$**[*]')), '$[*][*]' COLUMNS (i FOR ORDINALITY, v JSON PATH '$')) AS node)`;
+
+/** Expressions that together lose nothing of a value. The table has the alias `t`. */
+export function exactValue({ name, type }: Column): readonly string[] {
+  const column = `t.${quoted(name)}`;
+  switch (type) {
+    // MySQL prints only six digits of a FLOAT.
+    case 'float':
+    case 'double':
+      return [`${column} * 1e0`];
+    // The error value and an empty label have the same text.
+    case 'enum':
+    case 'set':
+      return [`CAST(${column} AS UNSIGNED)`, column];
+    case 'json':
+      return [column, jsonTypes(column)];
+    default:
+      return [column];
+  }
+}

@@ -1,0 +1,30 @@
+import { Refused } from '../errors.ts';
+import type { Session } from '../session.ts';
+import { sumOfHashes } from '../snapshot/definitions.ts';
+import { type Column, columnsOf, type Table } from '../snapshot/tables.ts';
+import { exactValue } from '../snapshot/values.ts';
+
+/** Hashed separately, because a concatenation is limited to `max_allowed_packet`. */
+const LONG_TYPES = /blob|text|json|geom|point|linestring|polygon|vector/;
+
+/** QUOTE marks the ends of a value, and returns the bare word for NULL. */
+const encoded = (column: Column): readonly string[] =>
+  exactValue(column).map((value) =>
+    LONG_TYPES.test(column.type) ? `QUOTE(SHA2(${value}, 256))` : `QUOTE(CAST(${value} AS BINARY))`,
+  );
+
+/** The number of rows and a hash of their bytes. CHECKSUM TABLE depends on the storage format. */
+export async function rowsFingerprint(reader: Session, table: Table): Promise<string> {
+  const stored = (await columnsOf(reader, table)).filter(
+    ({ generation }) => generation !== 'VIRTUAL',
+  );
+  const row = `CONCAT_WS(_binary',', ${stored.flatMap(encoded).join() || "''"})`;
+  const fingerprint = await reader.value(
+    `SELECT CONCAT_WS(' ', COUNT(*), ${sumOfHashes(row)}) FROM ${table.path} AS t USE INDEX ()`,
+  );
+  const [warning] = await reader.query<{ Message: string }>('SHOW WARNINGS LIMIT 1');
+  if (warning === undefined && fingerprint !== undefined) return fingerprint;
+  throw new Refused(
+    `Cannot verify ${table.path} on the ${reader.server.kind}: ${warning?.Message}`,
+  );
+}

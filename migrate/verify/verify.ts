@@ -1,0 +1,81 @@
+import { differences, listed } from '../../backup/fingerprints.ts';
+import { Refused } from '../errors.ts';
+import type { Direction } from '../server.ts';
+import { definitionsOf } from '../snapshot/definitions.ts';
+import { Snapshot } from '../snapshot/snapshot.ts';
+import { groupsOf, type Table, tablesOf } from '../snapshot/tables.ts';
+import { align } from './align.ts';
+import { rowsFingerprint } from './rows.ts';
+
+interface VerifyOptions {
+  readonly signal: AbortSignal;
+  readonly report: (text: string) => unknown;
+}
+
+interface Verification {
+  readonly tables: number;
+  /** Such as ``rows of table `shop`.`order` ``. */
+  readonly differences: readonly string[];
+}
+
+const ROUNDS = 10;
+
+/**
+ * Compares both sides while the origin is in use and the follower runs. Tables that DDL changes
+ * before they are read are compared in another round, with new snapshots.
+ */
+export async function verify(direction: Direction, options: VerifyOptions): Promise<Verification> {
+  const { databases } = direction;
+  const { signal, report } = options;
+  /** By name and ID, because an unverified table can take the name of a verified one. */
+  const verified = new Set<string>();
+  for (let round = 1; ; round += 1) {
+    await using origin = await Snapshot.connect(direction.origin, signal);
+    await using destination = await Snapshot.connect(direction.destination, signal);
+    await align(origin, destination, databases, signal);
+
+    const tables = await tablesOf(origin.reader, databases);
+    const pending = tables.filter((table) => !verified.has(origin.identity(table)));
+    const results = new Map<Table, boolean>();
+    for (const group of groupsOf(pending)) {
+      await report(`Compared ${tables.length - pending.length + results.size} of ${tables.length} tables`);
+      for (const result of await compareRows(origin, destination, group)) results.set(...result);
+    }
+    for (const table of results.keys()) verified.add(origin.identity(table));
+    const postponed = pending.filter((table) => !results.has(table)).map(({ path }) => path);
+    const found = [...results].flatMap(([{ path }, isEqual]) => isEqual ? [] : `rows of table ${path}`);
+    const unequal = differences(
+      await definitionsOf(origin.reader, databases),
+      await definitionsOf(destination.reader, databases),
+    ).concat(found);
+
+    if (unequal.length > 0 || postponed.length === 0)
+      return { tables: tables.length, differences: unequal };
+    if (round === ROUNDS)
+      throw new Refused(
+        `Cannot verify ${listed(postponed)}: DDL keeps changing it. Pause the DDL.`,
+      );
+  }
+}
+
+/** @returns whether the rows are equal, for each table that both snapshots can still read */
+function compareRows(
+  origin: Snapshot,
+  destination: Snapshot,
+  tables: readonly Table[],
+): Promise<ReadonlyMap<Table, boolean>> {
+  return origin.holding(tables, (changedThere) =>
+    destination.holding(tables, async (changedHere) => {
+      const results = new Map<Table, boolean>();
+      for (const table of tables) {
+        if (changedThere.includes(table) || changedHere.includes(table)) continue;
+        const [one, other] = await Promise.all([
+          rowsFingerprint(origin.reader, table),
+          rowsFingerprint(destination.reader, table),
+        ]);
+        results.set(table, one === other);
+      }
+      return results;
+    }),
+  );
+}
