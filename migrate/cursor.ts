@@ -7,7 +7,7 @@ import { StoredRow } from './stored-row.ts';
 export interface Cursor {
   /** The destination has exactly the changes before it. */
   readonly position: Position;
-  /** While it is set, the follower applies no change that comes after it. */
+  /** While a session holds {@link VERIFY_LOCK}, the follower applies no change that comes after it. */
   readonly stopAt?: Position | undefined;
   /** Set before a DDL statement, to tell after an interruption whether it has committed. */
   readonly pendingDdl?: string | undefined;
@@ -15,6 +15,8 @@ export interface Cursor {
 
 export const CURSOR = new StoredRow<Cursor>('applied');
 
+/** Held on the destination, so that a killed verification does not leave the follower paused. */
+export const VERIFY_LOCK = "'holdfast.verify'";
 const LOCK = "'holdfast.follow'";
 
 /**

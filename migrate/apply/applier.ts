@@ -1,0 +1,122 @@
+import { gtidOf } from '../../common/binlog/reader.ts';
+import { CURSOR, type Cursor, VERIFY_LOCK, withApplyLock } from '../cursor.ts';
+import { applyDdl, type DdlContext } from '../ddl/apply.ts';
+import { Unavailable } from '../errors.ts';
+import type { Position } from '../position.ts';
+import type { Session } from '../session.ts';
+import type { Sequenced } from '../stored-row.ts';
+import type { ReadAhead } from '../stream/read-ahead.ts';
+import type { StreamedPart } from '../stream/stream.ts';
+import { Progress } from './progress.ts';
+import { RowWriter } from './row-writer.ts';
+
+/** A batch takes no further transaction after so long, or so many bytes. */
+const BATCH = { ms: 200, bytes: 1024 * 1024 };
+/** The server releases the locks of a follower that has been silent for so long. */
+const SILENCE_SECONDS = 60;
+const KEEPALIVE_MS = 5000;
+
+type Context = Pick<DdlContext, 'origin' | 'signal'>;
+
+const nameOf = ({ transaction, end }: StreamedPart): string =>
+  end === undefined && transaction !== undefined
+    ? gtidOf(transaction)
+    : `${end?.file}:${end?.offset}`;
+
+/** Commits the transactions of a stream together with the cursor. Discard it after an error. */
+export class Applier {
+  readonly #session: Session;
+  readonly #parts: ReadAhead<StreamedPart>;
+  readonly #context: Context;
+  readonly #progress: Progress;
+  readonly #writer: RowWriter;
+  #keptAliveAt = performance.now();
+
+  constructor(session: Session, parts: ReadAhead<StreamedPart>, from: Position, context: Context) {
+    [this.#session, this.#parts, this.#context] = [session, parts, context];
+    this.#progress = new Progress(from);
+    this.#writer = new RowWriter(session);
+  }
+
+  /**
+   * Applies a batch of the transactions that have arrived, up to `stopAt`. Only the first has DDL.
+   * @returns whether the destination still has a cursor
+   */
+  async applyNext(): Promise<boolean> {
+    const first = await this.#parts.peek();
+    if (first.isIdle) {
+      await this.#parts.take();
+      // Heartbeats pile up during long DDL, and must not delay what follows them.
+      return !this.#parts.isEmpty || (await CURSOR.read(this.#session)) !== undefined;
+    }
+    await this.#session.query(`SET wait_timeout = ${SILENCE_SECONDS}`);
+    return withApplyLock(this.#session, () => this.#applyLocked(first));
+  }
+
+  async #applyLocked(first: StreamedPart): Promise<boolean> {
+    let cursor = await CURSOR.read(this.#session);
+    if (cursor === undefined) return false;
+    if (!this.#progress.isAt(cursor.value.position))
+      throw new Unavailable(
+        `Another follower has applied changes to the ${this.#session.server.kind}`,
+      );
+    const stopAt = await this.#stopOf(cursor.value);
+    if (!this.#progress.admits(first, stopAt)) return true;
+    const [change] = first.changes;
+    if (change?.kind === 'ddl')
+      cursor = await applyDdl(this.#session, change, {
+        ...this.#context,
+        cursor,
+        transaction: nameOf(first),
+      });
+    await this.#applyBatch(cursor, first, stopAt);
+    return true;
+  }
+
+  async #stopOf({ stopAt }: Cursor): Promise<Position | undefined> {
+    if (stopAt === undefined) return undefined;
+    const holder = await this.#session.value(`SELECT IS_USED_LOCK(${VERIFY_LOCK})`);
+    return holder === undefined ? undefined : stopAt;
+  }
+
+  async #applyBatch(
+    cursor: Sequenced<Cursor>,
+    first: StreamedPart,
+    stopAt: Position | undefined,
+  ): Promise<void> {
+    const deadline = performance.now() + BATCH.ms;
+    await this.#writer.begin(first.format);
+    for (let bytes = 0; ;) {
+      const next = await this.#parts.peek();
+      if (next.format !== first.format || (next !== first && next.changes[0]?.kind === 'ddl'))
+        break;
+      if (!this.#progress.admits(next, stopAt)) break;
+      await this.#write(await this.#parts.take());
+      bytes += next.bytes;
+      const isFull = bytes > BATCH.bytes || performance.now() > deadline;
+      if (next.isLast && (isFull || this.#parts.isEmpty)) break;
+    }
+    await this.#writer.flush();
+    if (!this.#progress.isAt(cursor.value.position))
+      await CURSOR.replace(this.#session, cursor, {
+        ...cursor.value,
+        position: this.#progress.position,
+      });
+    await this.#session.query('COMMIT');
+  }
+
+  async #write(part: StreamedPart): Promise<void> {
+    for (const change of part.changes) {
+      if (change.kind === 'rows') await this.#writer.write(change);
+      else if (change.kind === 'savepoint') {
+        await this.#writer.flush();
+        await this.#session.execute(change.sql);
+      }
+    }
+    this.#progress.add(part);
+    // A large transaction in another database causes no statement.
+    if (performance.now() - this.#keptAliveAt < KEEPALIVE_MS) return;
+    this.#keptAliveAt = performance.now();
+    await this.#session.query('DO 0');
+  }
+}

@@ -1,0 +1,53 @@
+import type { GtidEvent } from '../../common/binlog/gtid-event.ts';
+import { gtidOf, GtidTally, holds } from '../../common/binlog/reader.ts';
+import { formatGtidSet, parseGtidSet } from '../../common/gtid.ts';
+import { Unavailable } from '../errors.ts';
+import { hasReached, type Position } from '../position.ts';
+import type { StreamedPart } from '../stream/stream.ts';
+
+/** The position in a stream. A GTID set can be long, so it is formatted only on demand. */
+export class Progress {
+  readonly #tally: GtidTally;
+  #position: Position;
+  /** The last transaction, while `#position` lacks it. */
+  #latest: GtidEvent | undefined;
+
+  constructor(from: Position) {
+    this.#position = from;
+    this.#tally = new GtidTally(parseGtidSet(from.kind === 'gtid' ? from.executed : ''));
+  }
+
+  get position(): Position {
+    if (this.#latest !== undefined) {
+      const last = { gtid: gtidOf(this.#latest), committedAt: this.#latest.committedAt };
+      this.#position = { kind: 'gtid', executed: formatGtidSet(this.#tally.set), last };
+      this.#latest = undefined;
+    }
+    return this.#position;
+  }
+
+  add({ transaction, end, isLast }: StreamedPart): void {
+    if (!isLast) return;
+    if (end !== undefined) this.#position = end;
+    else if (transaction !== undefined) {
+      this.#tally.add(transaction);
+      this.#latest = transaction;
+    }
+  }
+
+  isAt(other: Position): boolean {
+    return hasReached(this.position, other) && hasReached(other, this.position);
+  }
+
+  /** Whether the next part may be applied. The result is the same for all of one transaction. */
+  admits({ transaction, changes }: StreamedPart, stopAt: Position | undefined): boolean {
+    if (stopAt === undefined || transaction === undefined) return true;
+    if (stopAt.kind === 'gtid' && holds(parseGtidSet(stopAt.executed), transaction)) return true;
+    if (hasReached(this.position, stopAt)) return false;
+    // gtid_executed can have gaps where transactions in other databases were still committing.
+    if (stopAt.kind === 'file' || changes.every(({ kind }) => kind === 'savepoint')) return true;
+    throw new Unavailable(
+      `Cannot pause for a verification: ${gtidOf(transaction)} is logged out of order`,
+    );
+  }
+}

@@ -1,0 +1,84 @@
+import { Broken, Rejected, Unavailable } from '../errors.ts';
+import type { Session } from '../session.ts';
+import { versionIn } from '../stream/dump.ts';
+import type { Rows } from '../stream/rows.ts';
+
+const STATEMENT_BYTES = 512 * 1024;
+/** Its Base64 form must fit into a string. */
+const MAX_EVENT_BYTES = 380_000_000;
+const ER_UNKNOWN_ERROR = 1105;
+/** A full disk (three), a lock wait timeout, a read-only database. */
+const TEMPORARY = new Set([1021, 1026, 1114, 1205, 3989]);
+
+const binlog = (events: Buffer): string => `BINLOG '${events.toString('base64')}'`;
+const packetBytes = (eventBytes: number): number => Math.ceil(eventBytes / 3) * 4 + 16;
+
+/** Applies row events with BINLOG statements, many in each. */
+export class RowWriter {
+  readonly #session: Session;
+  readonly #pending: Rows[] = [];
+  #bytes = 0;
+  #format: Buffer | undefined;
+  #maxPacket = 0;
+
+  constructor(session: Session) {
+    this.#session = session;
+  }
+
+  /** Starts a transaction for events that this Format_description event describes. */
+  async begin(format: Buffer): Promise<void> {
+    if (format !== this.#format) {
+      await this.#session.execute(binlog(format));
+      // That event makes the session expect a GTID.
+      await this.#session.query("SET gtid_next = 'AUTOMATIC'");
+      this.#maxPacket = Number(await this.#session.value('SELECT @@max_allowed_packet'));
+      this.#format = format;
+    }
+    // Without it, MySQL guesses which side has a generated invisible primary key, and can shift all
+    // columns by one. Each commit resets it.
+    await this.#session.query(`SET immediate_server_version = ${versionIn(format)}`);
+    await this.#session.query('BEGIN');
+  }
+
+  async write(rows: Rows): Promise<void> {
+    const { length } = rows.events;
+    if (length > MAX_EVENT_BYTES)
+      throw new Broken(
+        `A change to one row of ${rows.table} has ${length} bytes. The limit is ${MAX_EVENT_BYTES}.`,
+      );
+    if (packetBytes(length) > this.#maxPacket)
+      throw new Unavailable(
+        `A change to ${rows.table} is too large. Raise max_allowed_packet on the ` +
+          `${this.#session.server.kind} to ${Math.ceil(packetBytes(length) / 2 ** 20)}M or more`,
+      );
+    if (packetBytes(this.#bytes + length) > Math.min(STATEMENT_BYTES, this.#maxPacket))
+      await this.flush();
+    this.#pending.push(rows);
+    this.#bytes += length;
+  }
+
+  async flush(): Promise<void> {
+    const rows = this.#pending.splice(0);
+    this.#bytes = 0;
+    if (rows.length === 0) return;
+    try {
+      await this.#session.execute(binlog(Buffer.concat(rows.map(({ events }) => events))));
+    } catch (error) {
+      throw error instanceof Rejected ? await this.#explained(error, rows) : error;
+    }
+  }
+
+  async #explained(cause: Rejected, rows: readonly Rows[]): Promise<Error> {
+    // A demotion can hide behind any error number.
+    await this.#session.confirm();
+    const tables = [...new Set(rows.map(({ table }) => table))].join(', ');
+    const failure = `Applying changes to ${tables} failed. ${cause.message}`;
+    if (TEMPORARY.has(cause.errno)) return new Unavailable(failure, { cause });
+    const { kind } = this.#session.server;
+    const advice =
+      cause.errno === ER_UNKNOWN_ERROR
+        ? `A column has another type on the ${kind}, or the account lacks a privilege for the table. MySQL's error log there has the reason.`
+        : `Check whether anything else has changed the data on the ${kind}.`;
+    return new Broken(`${failure} ${advice}`, { cause });
+  }
+}

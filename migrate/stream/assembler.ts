@@ -1,0 +1,139 @@
+import { CHECKSUM } from '../../common/binlog/events.ts';
+import { decodeGtidEvent, type GtidEvent } from '../../common/binlog/gtid-event.ts';
+import { AT, bodyOf, TYPE, typeOf } from '../../gateway/binlog/events.ts';
+import { type Classified, classify } from '../ddl/classify.ts';
+import { parseQueryEvent } from '../ddl/query-event.ts';
+import type { Scope } from '../ddl/statement.ts';
+import { Broken } from '../errors.ts';
+import { isHeartbeat, versionIn } from './dump.ts';
+import { RowFilter, type Rows } from './rows.ts';
+
+/** A transaction up to this size is held back until it is complete. */
+const PART_BYTES = 256 * 1024;
+
+const BEGINNINGS = new Set<number>([TYPE.gtid, TYPE.anonymousGtid, TYPE.taggedGtid]);
+const ROWS = new Set<number>([TYPE.write, TYPE.update, TYPE.partialUpdate, TYPE.delete]);
+/** Intvar, Rand and User_var only qualify the next Query event; View_change has no data. */
+const WITHOUT_CHANGES = new Set<number>([
+  5,
+  13,
+  14,
+  37,
+  TYPE.stop,
+  TYPE.rotate,
+  TYPE.previousGtids,
+]);
+/** The flag of events such as Rows_query. */
+const IGNORABLE = 0x80;
+const BEGIN_LOAD_QUERY = 17;
+
+type Change = Rows | Extract<Classified, { readonly kind: 'savepoint' | 'ddl' }>;
+
+/** A transaction, or consecutive changes of a large one. DDL is always alone in its part. */
+export interface Part {
+  /** Undefined for an event between transactions. */
+  readonly transaction: GtidEvent | undefined;
+  /** Those in the followed databases. */
+  readonly changes: readonly Change[];
+  readonly bytes: number;
+  readonly isLast: boolean;
+}
+
+/** Groups events into transactions. Throws Broken for whatever cannot be applied exactly. */
+export class Assembler {
+  #scope: Scope;
+  readonly #filter: RowFilter;
+  readonly #changes: Change[] = [];
+  #transaction: GtidEvent | undefined;
+  #hasBegun = false;
+  /** The last followed table that the transaction has changed. */
+  #table: string | undefined;
+  #bytes = 0;
+
+  constructor(scope: Omit<Scope, 'version'>) {
+    this.#scope = { ...scope, version: 0 };
+    this.#filter = new RowFilter(scope.databases);
+  }
+
+  /** @returns the part that this event completes */
+  add(event: Buffer): Part | undefined {
+    this.#bytes += event.length;
+    const isLast = this.#take(event) || this.#transaction === undefined;
+    if (!isLast && this.#bytes < PART_BYTES && this.#changes.at(-1)?.kind !== 'ddl')
+      return undefined;
+    const part = {
+      transaction: this.#transaction,
+      changes: this.#changes.splice(0),
+      bytes: this.#bytes,
+      isLast,
+    };
+    this.#bytes = 0;
+    if (isLast) [this.#transaction, this.#hasBegun, this.#table] = [undefined, false, undefined];
+    return part;
+  }
+
+  /** @returns whether the event ends its transaction */
+  #take(event: Buffer): boolean {
+    const type = typeOf(event);
+    if (type === TYPE.xid) return true;
+    if (type === TYPE.query)
+      return this.#takeStatement(
+        classify(parseQueryEvent(event.subarray(0, -CHECKSUM)), this.#scope),
+      );
+    if (BEGINNINGS.has(type)) this.#begin(decodeGtidEvent(type, bodyOf(event)));
+    else if (type === TYPE.formatDescription) this.#beginFile(event);
+    else if (type === TYPE.tableMap) this.#filter.addTableMap(event);
+    else if (ROWS.has(type)) this.#takeRows(this.#filter.select(event));
+    else if (!isHarmless(event)) throw unsupported(event);
+    return false;
+  }
+
+  #beginFile(format: Buffer): void {
+    this.#begin(undefined);
+    this.#scope = { ...this.#scope, version: versionIn(format) };
+  }
+
+  #begin(transaction: GtidEvent | undefined): void {
+    if (this.#transaction !== undefined)
+      throw new Broken('A transaction in the binary log has no end.');
+    this.#transaction = transaction;
+  }
+
+  #takeRows(rows: Rows | undefined): void {
+    if (rows === undefined) return;
+    this.#table = rows.table;
+    this.#changes.push(rows);
+  }
+
+  #takeStatement(statement: Classified): boolean {
+    const { kind } = statement;
+    if (this.#table !== undefined && (kind === 'rollback' || kind === 'ddl'))
+      throw new Broken(
+        `The binary log has ${kind.toUpperCase()} after changes to ${this.#table} in one ` +
+          'transaction. Use only InnoDB tables and binlog_format = ROW.',
+      );
+    if (kind === 'begin') this.#hasBegun = true;
+    // No rows precede it, so no savepoint matters.
+    if (kind === 'ddl') this.#changes.length = 0;
+    if (kind === 'savepoint' || kind === 'ddl') this.#changes.push(statement);
+    return kind === 'commit' || kind === 'rollback' || !this.#hasBegun;
+  }
+}
+
+const isHarmless = (event: Buffer): boolean =>
+  isHeartbeat(event) ||
+  WITHOUT_CHANGES.has(typeOf(event)) ||
+  (event.readUInt16LE(AT.flags) & IGNORABLE) !== 0;
+
+function unsupported(event: Buffer): Broken {
+  const type = typeOf(event);
+  if (type === TYPE.incident)
+    return new Broken(
+      `The binary log reports that it lacks changes: ${bodyOf(event).toString('utf8', 3)}`,
+    );
+  if (type === BEGIN_LOAD_QUERY)
+    return new Broken(
+      'LOAD DATA was logged as a statement. Use binlog_format = ROW in all sessions.',
+    );
+  return new Broken(`The binary log has an event of type ${type}, which holdfast cannot apply.`);
+}

@@ -1,0 +1,62 @@
+import { decodeGtidEvent } from '../../common/binlog/gtid-event.ts';
+import { gtidOf } from '../../common/binlog/reader.ts';
+import { abbreviateGtidSet, formatGtidSet, parseGtidSet, subtract } from '../../common/gtid.ts';
+import { bodyOf, gtidIn, typeOf } from '../../gateway/binlog/events.ts';
+import { literal } from '../../import/names.ts';
+import { Broken, Unavailable } from '../errors.ts';
+import { currentPosition, type GtidPosition, hasReached, type Position } from '../position.ts';
+import type { Session } from '../session.ts';
+import { loggedSince } from './logged.ts';
+
+/**
+ * Proves that the origin still has what was applied. MySQL checks only the GTIDs with its own UUID.
+ * @returns the end of its log
+ * @throws Broken after a failover, a crash or a reset that has lost some of it
+ */
+export async function checkHistory(
+  origin: Session,
+  applied: Position,
+  signal: AbortSignal,
+): Promise<Position> {
+  const isReadOnly = (await origin.value('SELECT @@global.read_only')) === '1';
+  const end = await currentPosition(origin);
+  const lacks = (what: string): string =>
+    `The ${origin.server.kind} lacks transactions that are already applied (${what}), ` +
+    'as after a failover, a crash or a reset of its binary log.';
+  if (!hasReached(end, applied)) {
+    // A replica that is about to be promoted may still be applying them.
+    throw new (isReadOnly ? Unavailable : Broken)(lacks(missing(applied, end)));
+  }
+  if (applied.kind === 'gtid' && (await hasReusedGtid(origin, applied, signal)))
+    throw new Broken(lacks(`${applied.last?.gtid} is now another transaction`));
+  return end;
+}
+
+function missing(applied: Position, end: Position): string {
+  if (applied.kind === 'file') return `up to ${applied.file}:${applied.offset}`;
+  const { executed } = end as GtidPosition;
+  return abbreviateGtidSet(subtract(parseGtidSet(applied.executed), parseGtidSet(executed)));
+}
+
+async function hasReusedGtid(
+  origin: Session,
+  { executed, last }: GtidPosition,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (last === undefined) return false;
+  const isPurged = await origin.value(
+    `SELECT GTID_SUBSET(${literal(last.gtid)}, @@global.gtid_purged)`,
+  );
+  if (isPurged === '1') return false;
+  const before = formatGtidSet(subtract(parseGtidSet(executed), parseGtidSet(last.gtid)));
+  for await (const event of loggedSince(
+    origin.server,
+    { kind: 'gtid', executed: before },
+    signal,
+  )) {
+    const gtid = gtidIn(event);
+    if (gtid !== undefined && gtidOf(gtid) === last.gtid)
+      return decodeGtidEvent(typeOf(event), bodyOf(event)).committedAt !== last.committedAt;
+  }
+  return true;
+}
