@@ -1,9 +1,12 @@
 import { randomInt } from 'node:crypto';
+import { CHECKSUM } from '../../common/binlog/events.ts';
+import { TYPE, typeOf } from '../../gateway/binlog/events.ts';
 import { CURSOR, type Cursor } from '../cursor.ts';
-import { Broken } from '../errors.ts';
 import { currentPosition, type Position } from '../position.ts';
 import type { Session } from '../session.ts';
 import type { Sequenced } from '../stored-row.ts';
+import { loggedSince } from '../stream/logged.ts';
+import { parseQueryEvent } from './query-event.ts';
 
 /*
  * DDL commits by itself, so it cannot move the cursor. Instead it runs under a random thread ID,
@@ -39,6 +42,9 @@ export async function hasCommitted(
 ): Promise<boolean> {
   const attempt = JSON.parse(pendingDdl ?? 'null') as Attempt | null;
   if (attempt?.transaction !== transaction) return false;
-  signal.throwIfAborted();
-  throw new Broken(`DDL was interrupted on the ${session.server.kind}.`);
+  for await (const event of loggedSince(session.server, attempt.position, signal)) {
+    if (typeOf(event) !== TYPE.query) continue;
+    if (parseQueryEvent(event.subarray(0, -CHECKSUM)).threadId === attempt.threadId) return true;
+  }
+  return false;
 }

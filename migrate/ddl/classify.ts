@@ -18,7 +18,7 @@ export interface Ddl {
 }
 
 export type Classified =
-  | { readonly kind: 'begin' | 'commit' | 'rollback' | 'skip' }
+  | { readonly kind: 'begin' | 'xa' | 'commit' | 'rollback' | 'skip' }
   /** SAVEPOINT or ROLLBACK TO, with one character for each byte. */
   | { readonly kind: 'savepoint'; readonly sql: string }
   | Ddl;
@@ -60,8 +60,8 @@ export function classify(query: QueryEvent, scope: Scope): Classified {
   const savepoint = statement.take('SAVEPOINT', 'ROLLBACK TO');
   if (savepoint) return { kind: 'savepoint', sql: requoted(savepoint, statement.next()) };
   if (statement.peek() === undefined || statement.take(...IRRELEVANT)) return SKIP;
-  if (statement.take('XA'))
-    statement.refuse('XA transactions cannot be followed. Do not use them during a migration');
+  // Only its rows tell whether an XA transaction concerns the selection.
+  if (statement.take('XA')) return statement.take('START') ? { kind: 'xa' } : SKIP;
   // Managed services write their heartbeats so. Tables of that database have no triggers.
   if (statement.take(...WRITES))
     return query.changedDatabases.join() === 'mysql' ? SKIP : statement.refuse(NOT_ROWS);
