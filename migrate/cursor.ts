@@ -17,7 +17,7 @@ export const CURSOR = new StoredRow<Cursor>('applied');
 
 /** Held on the destination, so that a killed verification does not leave the follower paused. */
 export const VERIFY_LOCK = "'holdfast.verify'";
-const LOCK = "'holdfast.follow'";
+export const APPLY_LOCK = "'holdfast.follow'";
 
 /**
  * Whoever changes the destination's databases or its cursor does so in a session that holds this
@@ -28,9 +28,9 @@ export async function withApplyLock<T>(
   work: () => Promise<T>,
   timeoutSeconds = 10,
 ): Promise<T> {
-  if ((await session.value(`SELECT GET_LOCK(${LOCK}, ${timeoutSeconds})`)) !== '1')
+  if ((await session.value(`SELECT GET_LOCK(${APPLY_LOCK}, ${timeoutSeconds})`)) !== '1')
     throw new Unavailable(`Another session is applying changes to the ${session.server.kind}`);
   const result = await work();
-  await session.query(`DO RELEASE_LOCK(${LOCK})`);
+  await session.query(`DO RELEASE_LOCK(${APPLY_LOCK})`);
   return result;
 }
