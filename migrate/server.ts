@@ -1,6 +1,7 @@
+import { X509Certificate } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
-import type { ConnectionOptions } from 'mysql2/promise';
-import { driverOptions, encryptionBy } from '../mysql-client/encryption.ts';
+import type { ConnectionOptions, SslOptions } from 'mysql2/promise';
+import { Refused } from './errors.ts';
 
 /*
  * The *source* is the outside server, and the *cluster* is holdfast. Changes flow from the *origin*
@@ -9,6 +10,7 @@ import { driverOptions, encryptionBy } from '../mysql-client/encryption.ts';
 
 export interface Access {
   readonly login: ConnectionOptions;
+  readonly isTlsOptional?: boolean;
   readonly connect: (signal: AbortSignal) => Socket;
 }
 
@@ -37,11 +39,31 @@ export interface SourceLogin {
 
 export const clusterServer = (access: Server['access']): Server => ({ kind: 'cluster', access });
 
-export const sourceServer = ({ host, port, user, password, ca = '' }: SourceLogin): Server => ({
-  kind: 'source',
-  access: () =>
-    Promise.resolve({
-      login: { host, user, password, ...driverOptions(encryptionBy(ca)) },
-      connect: (signal) => connect({ host, port, signal }),
-    }),
-});
+/**
+ * The certificate that MySQL generates names no host. Its CA belongs to that one server, so the
+ * signature identifies it. Any other CA may have signed for others too, so the name must match.
+ */
+function tlsOptions(ca: string): SslOptions {
+  if (ca === '') return { rejectUnauthorized: false };
+  const [only = '', ...others] = ca.match(/-----BEGIN [^]*?-----END .*/g) ?? [];
+  try {
+    const { subject } = new X509Certificate(only);
+    const isGenerated = /^CN=MySQL_Server_.*_Auto_Generated_CA_Certificate$/.test(subject);
+    return { ca, verifyIdentity: !isGenerated || others.length > 0 };
+  } catch (cause) {
+    throw new Refused('Cannot read the CA certificate of the source. Provide it in PEM format.', {
+      cause,
+    });
+  }
+}
+
+/** Without a CA, TLS is used if the source offers it, and is not verified: `--ssl-mode=PREFERRED`. */
+export function sourceServer({ host, port, user, password, ca = '' }: SourceLogin): Server {
+  const access: Access = {
+    login: { host, port, user, password, ssl: tlsOptions(ca) },
+    isTlsOptional: ca === '',
+    // mysql2 passes no IP address to TLS, which would then verify the name localhost.
+    connect: (signal) => Object.assign(connect({ host, port, signal }), { _host: host }),
+  };
+  return { kind: 'source', access: () => Promise.resolve(access) };
+}

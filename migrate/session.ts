@@ -1,27 +1,33 @@
 import type { Socket } from 'node:net';
 import { type Connection, createConnection, type ResultSetHeader } from 'mysql2/promise';
 import { bytesOf, textOf } from '../import/names.ts';
+import { driverOptions, NO_TLS } from '../mysql-client/encryption.ts';
 import type { DriverError } from '../mysql-client/errors.ts';
 import { Rejected, Unavailable } from './errors.ts';
-import type { Server } from './server.ts';
+import type { Access, Server } from './server.ts';
 
 /** The ID of the `binary` collation. */
 const BINARY = 63;
 const CONNECT_TIMEOUT_MS = 5000;
 
-/** Overrides whatever a server's global variables would give to a session. */
+/** Overrides whatever a server's global variables would give to a session. Unsupported servers accept it too. */
 export const SESSION_DEFAULTS = `SET NAMES utf8mb4, autocommit = ON, completion_type = NO_CHAIN,
   sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION', time_zone = '+00:00',
   sql_select_limit = 18446744073709551615, sql_safe_updates = OFF, sql_big_selects = ON,
-  sql_quote_show_create = ON, max_execution_time = 0, wait_timeout = 604800,
-  transaction_isolation = 'REPEATABLE-READ', information_schema_stats_expiry = 0`;
+  sql_quote_show_create = ON, wait_timeout = 604800 /*!80003 , max_execution_time = 0,
+  transaction_isolation = 'REPEATABLE-READ', information_schema_stats_expiry = 0 */`;
+
+/** With a connection ID, it names a lock that tells the migration's sessions from an application's. */
+export const OWN_SESSION_LOCK = 'holdfast.session.';
 
 /** Too many connections, shutdown, deadlock, read-only (twice), interrupted, offline, killed, closed. */
 const TRANSIENT = new Set([1040, 1053, 1213, 1290, 1836, 1317, 3032, 3169, 4031]);
 
 /** The driver's error is not kept as a cause, because it holds the statement. */
 export function translated({ kind }: Server, error: unknown): Rejected | Unavailable {
-  const { errno = 0, message } = error as DriverError;
+  const { errno = 0, code, message: text } = error as DriverError;
+  // The error for a host with several addresses has only a code.
+  const message = text || String(code);
   return errno < 1000 || TRANSIENT.has(errno)
     ? new Unavailable(`The ${kind} is unavailable: ${textOf(message)}`)
     : new Rejected(errno, `The ${kind} reports: ${textOf(message)}`);
@@ -45,12 +51,22 @@ export class Session {
     signal.throwIfAborted();
     const access = await server.access();
     if (access === undefined) throw new Unavailable('The cluster has no primary');
+    return Session.#logIn(server, access, signal);
+  }
+
+  static async #logIn(server: Server, access: Access, signal: AbortSignal): Promise<Session> {
     const stream = access.connect(signal).setNoDelay().setKeepAlive(true, 5000);
+    // The driver's own timeout ends with the first byte.
+    const timer = setTimeout(
+      () =>
+        stream.destroy(new Error(`no MySQL login completed within ${CONNECT_TIMEOUT_MS / 1000} s`)),
+      CONNECT_TIMEOUT_MS,
+    );
     try {
       const connection = await createConnection({
         ...access.login,
         stream,
-        connectTimeout: CONNECT_TIMEOUT_MS,
+        connectTimeout: 0,
         charset: 'BINARY',
         flags: ['-LOCAL_FILES', '-IGNORE_SPACE'],
         typeCast: (field) => field.string('utf8'),
@@ -59,11 +75,22 @@ export class Session {
       Object.defineProperty(connection.config, 'charsetNumber', { get: () => BINARY, set() {} });
       const session = new Session(server, connection, stream);
       await connection.query(SESSION_DEFAULTS);
+      if (server.kind === 'source')
+        await connection.query(`DO GET_LOCK(CONCAT('${OWN_SESSION_LOCK}', CONNECTION_ID()), 0)`);
       return session;
     } catch (error) {
       stream.destroy();
-      throw translated(server, error);
+      if (!access.isTlsOptional || (error as DriverError).code !== NO_TLS)
+        throw translated(server, error);
+    } finally {
+      clearTimeout(timer);
     }
+    const { ssl: _, ...login } = access.login;
+    return Session.#logIn(
+      server,
+      { ...access, login: { ...login, ...driverOptions(undefined) } },
+      signal,
+    );
   }
 
   /** @returns the rows, if there are any. Each value is text or null */

@@ -12,11 +12,15 @@ const ACCOUNTS = `SELECT JSON_QUOTE(CONCAT(QUOTE(user), '@', QUOTE(host))) FROM 
   WHERE plugin = 'mysql_native_password' ORDER BY user, host`;
 
 /** Kind, table of information_schema, its schema column, the rest of the name, and the SQL text. */
-const DEFINITIONS = [
+export const PROGRAMS = [
   ['routine', 'routines', 'routine_schema', 'routine_name', 'routine_definition'],
   ['trigger', 'triggers', 'trigger_schema', 'trigger_name', 'action_statement'],
   ['event', 'events', 'event_schema', 'event_name', 'event_definition'],
   ['view', 'views', 'table_schema', 'table_name', 'view_definition'],
+];
+
+const DEFINITIONS = [
+  ...PROGRAMS,
   ['constraint', 'check_constraints', 'constraint_schema', 'constraint_name', 'check_clause'],
   ['index', 'statistics', 'table_schema', "table_name, '.', index_name", 'expression'],
   [
@@ -26,13 +30,16 @@ const DEFINITIONS = [
     "table_name, '.', column_name",
     "IF(extra LIKE 'DEFAULT_GENERATED%', CONVERT(column_default USING utf8mb4), generation_expression)",
   ],
-].map(
-  ([kind, table, schema, name, text]) =>
-    `SELECT JSON_OBJECT('object', CONCAT('${kind} ', ${schema}, '.', ${name}), 'sql', ${text})
+];
+
+const suspectsIn = (schemas: string): readonly string[] =>
+  DEFINITIONS.map(
+    ([kind, table, schema, name, text]) =>
+      `SELECT JSON_OBJECT('object', CONCAT('${kind} ', ${schema}, '.', ${name}), 'sql', ${text})
       FROM information_schema.${table}
-      WHERE ${schema} NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
+      WHERE ${schema} ${schemas}
         AND LOWER(${text}) REGEXP '${[...RESERVED, ...REMOVED_FUNCTIONS].join('|').toLowerCase()}'`,
-);
+  );
 
 /** information_schema escapes the quotes of expressions, such as _utf8mb4\'text\'. */
 function unescaped(sql: string): Buffer {
@@ -80,15 +87,28 @@ export async function findIncompatible(
   query: (sql: string) => Promise<readonly unknown[]>,
 ): Promise<readonly string[]> {
   const accounts = (await query(ACCOUNTS)) as readonly string[];
-  const objects = (await query(DEFINITIONS.join(' UNION ALL '))) as readonly Readonly<
-    Record<'object' | 'sql', string>
-  >[];
   return [
     ...accounts.map(
       (account) =>
         `The account ${account} uses mysql_native_password, which is removed. Run: ` +
         `ALTER USER ${account} IDENTIFIED WITH caching_sha2_password BY 'PASSWORD'`,
     ),
-    ...objects.flatMap(({ object, sql }) => refusedIn(sql).map((text) => `The ${object} ${text}.`)),
+    ...(await incompatibleObjects(
+      query,
+      "NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')",
+    )),
   ];
+}
+
+/** The stored objects of {@link findIncompatible}. @param schemas a condition, such as `IN ('shop')` */
+export async function incompatibleObjects(
+  query: (sql: string) => Promise<readonly unknown[]>,
+  schemas: string,
+): Promise<readonly string[]> {
+  const objects = (await query(suspectsIn(schemas).join(' UNION ALL '))) as readonly Readonly<
+    Record<'object' | 'sql', string>
+  >[];
+  return objects.flatMap(({ object, sql }) =>
+    refusedIn(sql).map((text) => `The ${object} ${text}.`),
+  );
 }

@@ -47,14 +47,14 @@ const OPERATOR_RIGHTS = [
 ].join(', ');
 
 /**
- * To create the accounts of databases/grants.ts.
+ * To create the accounts of databases/grants.ts and migrate/access/.
  * `GRANT OPTION` in the list, unlike this clause, would also apply to its other dynamic privileges.
  */
 const PROVISIONING_GRANT =
   'GRANT CREATE USER, UPDATE, DELETE, REFERENCES, INDEX, CREATE TEMPORARY TABLES, LOCK TABLES, ' +
   'CREATE VIEW, CREATE ROUTINE, ALTER ROUTINE, EXECUTE, TRIGGER, SHOW DATABASES, CREATE ROLE, ' +
   'DROP ROLE, SHOW_ROUTINE, BACKUP_ADMIN, FLUSH_TABLES, FLUSH_PRIVILEGES, SET_ANY_DEFINER, ' +
-  'ALLOW_NONEXISTENT_DEFINER ON *.* ' +
+  'ALLOW_NONEXISTENT_DEFINER, ROLE_ADMIN, REPLICATION_APPLIER, SESSION_VARIABLES_ADMIN ON *.* ' +
   `TO '${USERS.operator}'@'%' WITH GRANT OPTION;`;
 
 /** The operator may grant these rights to other accounts: see operator/mysql/epoch-row.ts. */

@@ -1,0 +1,195 @@
+import { refuse } from '../check/finding.ts';
+import { Refused } from '../errors.ts';
+import type { Server } from '../server.ts';
+import { Session } from '../session.ts';
+import type { Selection } from '../state.ts';
+import { nameOf, readCatalog } from './accounts.ts';
+import { APPLIER } from './applier.ts';
+import { closeCluster, closeSource, setLock } from './close.ts';
+import { readEvents, setStatus, type ScheduledEvent } from './events.ts';
+import { ACCESS, Ledger, lockCluster, TIMEOUTS } from './ledger.ts';
+import {
+  NO_SUCH_OBJECT,
+  synchronizeCluster,
+  synchronizeSource,
+  type Target,
+} from './synchronize.ts';
+import {
+  countRootWrites,
+  ROOT_HAS_WRITTEN,
+  sharedAmong,
+  unclosableOnSource,
+} from './unclosable.ts';
+
+/* Which side applications can use. The steps are in the order of a migration, and each can be repeated. */
+
+export interface Sides extends Selection {
+  readonly source: Server;
+  /** With the operator's account. */
+  readonly cluster: Server;
+  readonly otherShards?: readonly Server[] | undefined;
+  /** Called under this module's lock. It throws if the caller has lost the right to act. */
+  readonly guard?: () => Promise<void>;
+}
+
+type Kind = Server['kind'];
+
+/** Connects to a side when it is first needed: the cluster must open even if the source is down. */
+type On = (kind: Kind) => Promise<Target>;
+
+const ER_CANT_CREATE_USER_WITH_GRANT = 1410;
+
+async function step(
+  sides: Sides,
+  signal: AbortSignal,
+  work: (ledger: Ledger, on: On) => Promise<void>,
+): Promise<void> {
+  using stack = new DisposableStack();
+  const cluster = stack.use(await lockCluster(sides.cluster, signal));
+  await sides.guard?.();
+  const row = await ACCESS.read(cluster);
+  if (row === undefined)
+    throw new Refused('The migration has no record of its accounts. Cancel it, and start again.');
+  const ledger = new Ledger(cluster, row);
+  let source: Session | undefined;
+  await work(ledger, async (kind) => {
+    if (kind === 'cluster') return { ...sides, ledger, signal, session: cluster };
+    source ??= stack.use(await Session.open(sides.source, signal));
+    await source.query(TIMEOUTS);
+    return { ...sides, ledger, signal, session: source };
+  });
+  await cluster.confirm();
+}
+
+/** Closes the cluster's side, and creates the accounts there. It changes nothing on the source. */
+export async function beginAccess(sides: Sides, signal: AbortSignal): Promise<void> {
+  {
+    using cluster = await lockCluster(sides.cluster, signal);
+    if ((await ACCESS.read(cluster)) === undefined)
+      await ACCESS.reset(cluster, { users: [], logins: [], events: [] });
+  }
+  await step(sides, signal, async (ledger, on) => {
+    const { session } = await on('source');
+    if (sides.wayBack) await ledger.record({ rootWrites: await countRootWrites(session) });
+    await closeCluster(await on('cluster'));
+    await synchronize(on, 'source', false);
+  });
+}
+
+/** From the open side to the closed one, if there is one of each. @throws Refused */
+export const syncAccounts = (sides: Sides, signal: AbortSignal): Promise<void> =>
+  step(sides, signal, async ({ entries: { source, cluster } }, on) => {
+    if (Boolean(source) !== Boolean(cluster))
+      await synchronize(on, source ? 'cluster' : 'source', false);
+  });
+
+/** Before the fence, under which events cannot be disabled. After a failure, open the origin. @throws Refused */
+export const prepareHandover = (sides: Sides, origin: Kind, signal: AbortSignal): Promise<void> =>
+  step(sides, signal, async (ledger, on) => {
+    await synchronize(on, origin, sides.wayBack);
+    if (!sides.wayBack) return;
+    const target = await on(origin);
+    if (origin === 'source') {
+      const last = ledger.entries.rootWrites;
+      const rootWrites = await countRootWrites(target.session);
+      await ledger.record({ rootWrites });
+      // A restart resets the count.
+      if (rootWrites !== last && rootWrites > 0) refuse([ROOT_HAS_WRITTEN]);
+    }
+    const enabled = await enabledEvents(target);
+    await ledger.record({ events: [...ledger.entries.events, ...enabled.map(({ name }) => name)] });
+    await setStatus(ledger, target.session, enabled, 'DISABLE');
+  });
+
+/** Under the fence, when the destination has caught up. @throws Refused */
+export const confirmHandover = (sides: Sides, origin: Kind, signal: AbortSignal): Promise<void> =>
+  step(sides, signal, async (ledger, on) => {
+    await synchronize(on, origin, sides.wayBack);
+    const events = (await enabledEvents(await on(origin))).map(({ name }) => name);
+    if (!sides.wayBack) await ledger.record({ events });
+    else if (events.length > 0)
+      throw new Refused(
+        `The event ${events.join(', ')} was enabled during the cutover. Repeat the cutover.`,
+      );
+  });
+
+/** The destination after the decision, or the unfenced origin after an abort. */
+export const openSide = (sides: Sides, kind: Kind, signal: AbortSignal): Promise<void> =>
+  step(sides, signal, async (ledger, on) => {
+    const { logins, events, [kind]: closure } = ledger.entries;
+    if (closure !== undefined) {
+      const locked =
+        kind === 'source' ? closure.locked : logins.map((user) => ({ user, host: '%' }));
+      await setLock(
+        await on(kind),
+        locked.filter(({ user }) => logins.includes(user)),
+        'UNLOCK',
+      );
+      if (kind === 'cluster') await restoreGrants(ledger);
+    }
+    if (events.length > 0 && (sides.wayBack || kind === 'cluster')) {
+      const { session } = await on(kind);
+      const all = await readEvents(session, sides.databases);
+      const paused = all.filter(
+        ({ name, status }) => events.includes(name) && status !== 'ENABLED',
+      );
+      await setStatus(ledger, session, paused, 'ENABLE');
+    }
+    await ledger.record({ [kind]: undefined, events: [] });
+  });
+
+/** The old origin, while it is still fenced. If this throws, the fence must stay. */
+export const closeSide = (sides: Sides, kind: Kind, signal: AbortSignal): Promise<void> =>
+  step(sides, signal, async (_, on) =>
+    (kind === 'source' ? closeSource : closeCluster)(await on(kind)),
+  );
+
+/** Removes what the migration has left among the cluster's accounts. */
+export async function endAccess(
+  cluster: Server,
+  { dropAccounts, guard }: { readonly dropAccounts: boolean } & Pick<Sides, 'guard'>,
+  signal: AbortSignal,
+): Promise<void> {
+  using session = await lockCluster(cluster, signal);
+  await guard?.();
+  const row = await ACCESS.read(session);
+  const users = [APPLIER, ...(dropAccounts && row ? row.value.users : [])];
+  await session.query(
+    `DROP USER IF EXISTS ${users.map((user) => nameOf({ user, host: '%' })).join(', ')}`,
+  );
+  if (row !== undefined) {
+    await restoreGrants(new Ledger(session, row));
+    await ACCESS.reset(session, undefined);
+  }
+  await session.confirm();
+}
+
+async function synchronize(on: On, origin: Kind, willClose: boolean): Promise<void> {
+  const { ledger, session, databases } = await on(origin);
+  const catalog = await readCatalog(session, databases);
+  if (origin === 'source') {
+    if (willClose) refuse(await unclosableOnSource(session, catalog, databases));
+    return synchronizeCluster(catalog, await on('cluster'));
+  }
+  const migrated = catalog.accounts.filter(
+    ({ user, isLocked }) => ledger.entries.users.includes(user) && !isLocked && user !== 'root',
+  );
+  if (willClose) refuse(sharedAmong(migrated, catalog));
+  return synchronizeSource(catalog, await on('source'));
+}
+
+async function enabledEvents({ session, databases }: Target): Promise<readonly ScheduledEvent[]> {
+  const events = await readEvents(session, databases);
+  const unknown = events.find(({ status }) => status === 'REPLICA_SIDE_DISABLED');
+  if (unknown !== undefined && session.server.kind === 'cluster')
+    throw new Refused(
+      `The status of the event ${unknown.name} has not been restored since the last failover. Retry, or set it with ALTER EVENT.`,
+    );
+  return events.filter(({ status }) => status === 'ENABLED');
+}
+
+async function restoreGrants(ledger: Ledger): Promise<void> {
+  const gone = [...NO_SUCH_OBJECT, ER_CANT_CREATE_USER_WITH_GRANT];
+  for (const one of ledger.entries.cluster?.revoked.toReversed() ?? [])
+    await ledger.change(ledger.cluster, `GRANT ${one.what} TO ${nameOf(one)}`, gone);
+}

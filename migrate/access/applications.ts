@@ -1,0 +1,167 @@
+import { blocker, found, warning, type Finding } from '../check/finding.ts';
+import { isSame, nameOf, type Account, type Catalog } from './accounts.ts';
+import { allowsWrites } from './privileges.ts';
+
+/*
+ * Decides which accounts move. The gateway admits only `USER@'%'`, so all accounts of a user name become
+ * that one. MySQL resolves a definer like a login, so `app@localhost` then finds `app@'%'`. Pure.
+ */
+
+export const PLUGIN = 'caching_sha2_password';
+
+/** Of MySQL, holdfast, Debian and managed services. */
+const RESERVED =
+  /^(?:root$|mysql\.|holdfast_|debian-sys-maint$|rdsadmin$|cloudsql(?!superuser)|azure_superuser$)/;
+
+export const isAdministrator = (
+  { user, plugin, hasGlobalPrivileges }: Account,
+  { ownUser }: Catalog,
+): boolean =>
+  RESERVED.test(user) || user === ownUser || (plugin === 'auth_socket' && hasGlobalPrivileges);
+
+/** The account, and all roles that it can activate. */
+export function withRoles(account: Account, { accounts }: Catalog): readonly Account[] {
+  const reached = new Set([account]);
+  for (const { roles } of reached)
+    for (const role of accounts.filter((one) => roles.some((name) => isSame(name, one))))
+      reached.add(role);
+  return [...reached];
+}
+
+export const canWrite = (account: Account, catalog: Catalog): boolean =>
+  withRoles(account, catalog).some(({ grants }) =>
+    grants.some(({ privileges }) => privileges.some(allowsWrites)),
+  );
+
+/** One user name, as it is on the cluster. */
+export interface Application extends Omit<Account, 'otherDatabases'> {
+  /** The accounts that it replaces. */
+  readonly accounts: readonly Account[];
+  /** It replaces an administrator as a definer, and never logs in. */
+  readonly isStandIn: boolean;
+}
+
+const ROOT = { user: 'root', host: 'localhost' };
+
+/** The user names that have privileges on the databases, or define objects in them. */
+export function applicationsIn(catalog: Catalog): readonly Application[] {
+  const definers = catalog.definers.filter(
+    (name) => !isSame(name, ROOT) && !/^(?:mysql\.|holdfast_)/.test(name.user),
+  );
+  const isDefiner = (account: Account): boolean => definers.some((name) => isSame(name, account));
+  const chosen = catalog.accounts.filter(
+    (account) =>
+      isDefiner(account) ||
+      (account.host === '%' && definers.some(({ user }) => user === account.user)) ||
+      (!isAdministrator(account, catalog) &&
+        withRoles(account, catalog).some(({ grants }) => grants.length > 0)),
+  );
+  return [...Map.groupBy(chosen, ({ user }) => user).values()].map((all) => {
+    const logins = all.filter((one) => !one.isLocked && !isAdministrator(one, catalog));
+    const accounts = logins.length > 0 ? [...new Set([...logins, ...all.filter(isDefiner)])] : all;
+    const [first] = accounts as [Account];
+    const isStandIn = isAdministrator(first, catalog);
+    const hashes = (logins.length > 0 ? logins : [first]).flatMap((one) => one.hashes);
+    return {
+      ...first,
+      host: '%',
+      accounts,
+      isStandIn,
+      isLocked: logins.length === 0,
+      hashes: isStandIn || first.plugin !== PLUGIN ? [] : [...new Set(hashes)],
+      tls: accounts.some(({ tls }) => tls !== '') ? 'ANY' : '',
+      roles: first.roles.filter((role) => chosen.some((one) => isSame(one, role))),
+    };
+  });
+}
+
+const privilegesOf = ({ grants, roles }: Account): string =>
+  [
+    ...grants.flatMap(({ key, privileges }) => privileges.map((name) => name + key)),
+    ...roles.map(nameOf),
+  ]
+    .toSorted()
+    .join();
+
+function loginFindings(account: Account, hasTls: boolean): readonly Finding[] {
+  const { user, host, plugin, hashes, tls, hasGlobalPrivileges } = account;
+  const name = nameOf(account);
+  const setPassword = `Run ALTER USER ${name} IDENTIFIED WITH ${PLUGIN} BY 'PASSWORD', or lock the account if it is unused.`;
+  return found(
+    user === '' && blocker(`The gateway cannot admit the anonymous account ${name}.`, 'Drop it.'),
+    plugin !== PLUGIN &&
+      blocker(
+        `The account ${name} uses ${plugin}, which the cluster does not support.`,
+        setPassword,
+      ),
+    plugin === PLUGIN &&
+      hashes.includes('') &&
+      host !== '%' &&
+      blocker(
+        `The account ${name} has no password, and the gateway would admit it from any host.`,
+        setPassword,
+      ),
+    ['X509', 'SPECIFIED'].includes(tls) &&
+      blocker(
+        `The account ${name} requires a client certificate or a cipher, which the gateway cannot verify.`,
+        `Run ALTER USER ${name} REQUIRE SSL.`,
+      ),
+    tls === 'ANY' &&
+      !hasTls &&
+      warning(
+        `The account ${name} loses REQUIRE SSL, because local members have no TLS.`,
+        'Require TLS in the application.',
+      ),
+    host !== '%' &&
+      warning(
+        `The account ${name} becomes ${nameOf({ user, host: '%' })}, because members see only the gateway's address.`,
+        'Restrict access to the gateway with a firewall or a NetworkPolicy.',
+      ),
+    hasGlobalPrivileges &&
+      warning(
+        `The account ${name} has global privileges. It keeps only those on the chosen databases.`,
+        'For administration, use npx holdfast account create.',
+      ),
+  );
+}
+
+/** What keeps an application from working on the cluster as it does on the source. */
+export function findingsFor(
+  { accounts, hashes, isStandIn }: Application,
+  hasTls: boolean,
+): readonly Finding[] {
+  if (isStandIn) return [];
+  const merged = `The accounts ${accounts.map(nameOf).join(', ')} must become one for the gateway`;
+  return found(
+    ...accounts.filter(({ isLocked }) => !isLocked).flatMap((one) => loginFindings(one, hasTls)),
+    new Set(accounts.map(privilegesOf)).size > 1 &&
+      blocker(
+        `${merged}, but their privileges differ.`,
+        'Give them the same grants, or rename or drop all but one.',
+      ),
+    (hashes.length > 2 || (hashes.length === 2 && hashes.includes(''))) &&
+      blocker(
+        `${merged}, which can keep only two nonempty password hashes.`,
+        'Lock those that are unused, or give them one hash with ALTER USER … IDENTIFIED WITH … AS.',
+      ),
+  );
+}
+
+/** @param where such as `the cluster` */
+export const collisions = (
+  wanted: readonly Application[],
+  { accounts }: Catalog,
+  where: string,
+): readonly Finding[] =>
+  wanted
+    .filter(({ user, isStandIn }) =>
+      accounts.some(
+        (one) => one.user === user && !(isStandIn && (one.isLocked || isSame(one, ROOT))),
+      ),
+    )
+    .map(({ user }) =>
+      blocker(
+        `The user name ${user} already exists on ${where}.`,
+        'Rename or drop the account on one side.',
+      ),
+    );

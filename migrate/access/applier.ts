@@ -1,0 +1,43 @@
+import { createHmac } from 'node:crypto';
+import { quoted } from '../../import/names.ts';
+import { Unavailable } from '../errors.ts';
+import { clusterServer, type Server } from '../server.ts';
+import { FOLLOW_DATABASE } from '../stored-row.ts';
+import { lockCluster } from './ledger.ts';
+
+export const APPLIER = 'holdfast_follower';
+
+/** None of these passes `read_only` or `offline_mode`. */
+const GLOBAL = `REPLICATION_APPLIER, SESSION_VARIABLES_ADMIN, SET_ANY_DEFINER,
+  ALLOW_NONEXISTENT_DEFINER, SHOW_ROUTINE, REPLICATION SLAVE, REPLICATION CLIENT`;
+
+/** Creates the account that writes the copy. A demotion stops it like any application. */
+export async function applierOn(
+  cluster: Server,
+  databases: readonly string[],
+  signal: AbortSignal,
+): Promise<Server> {
+  const operator = (await cluster.access())?.login;
+  if (operator === undefined) throw new Unavailable('The cluster has no primary');
+  // Derived, so that all processes agree on it without another secret.
+  const password = createHmac('sha256', operator.password ?? '')
+    .update(APPLIER)
+    .digest('base64');
+  const login = `${APPLIER} IDENTIFIED BY '${password}' REQUIRE ${operator.ssl ? 'SSL' : 'NONE'}`;
+  using session = await lockCluster(cluster, signal);
+  for (const sql of [
+    `CREATE USER IF NOT EXISTS ${login}`,
+    `ALTER USER ${login} PASSWORD EXPIRE NEVER`,
+    `GRANT ${GLOBAL} ON *.* TO ${APPLIER}`,
+    ...[...databases, FOLLOW_DATABASE].map(
+      (name) => `GRANT ALL ON ${quoted(name)}.* TO ${APPLIER}`,
+    ),
+  ]) {
+    await session.query(sql);
+    await session.confirm();
+  }
+  return clusterServer(async () => {
+    const access = await cluster.access();
+    return access && { ...access, login: { ...access.login, user: APPLIER, password } };
+  });
+}

@@ -1,0 +1,92 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { literals } from '../../import/names.ts';
+import { refuse } from '../check/finding.ts';
+import { Unavailable } from '../errors.ts';
+import { nameOf, readCatalog, type AccountName } from './accounts.ts';
+import { isAdministrator } from './applications.ts';
+import { allowsWrites } from './privileges.ts';
+import type { Target } from './synchronize.ts';
+import { unclosableOnSource, writersIn } from './unclosable.ts';
+
+const ER_NO_SUCH_THREAD = 1094;
+/** Longer than the default `connect_timeout`. */
+const DISCONNECT_TIMEOUT_MS = 15_000;
+
+export async function closeSource(target: Target): Promise<void> {
+  const { ledger, session, databases } = target;
+  const catalog = await readCatalog(session, databases);
+  refuse(await unclosableOnSource(session, catalog, databases));
+  const locked = writersIn(catalog);
+  await ledger.close('source', { locked });
+  await setLock(target, locked, 'LOCK');
+  // An account that was locked before can still have sessions.
+  await disconnect(
+    target,
+    writersIn({
+      ...catalog,
+      accounts: catalog.accounts.map((one) => ({ ...one, isLocked: false })),
+    }),
+  );
+}
+
+/** The cluster's own accounts stay usable for other databases. */
+export async function closeCluster(target: Target): Promise<void> {
+  const { ledger, session, databases } = target;
+  const { users } = ledger.entries;
+  const migrated = users.map((user) => ({ user, host: '%' }));
+  await ledger.close('cluster', {});
+  await setLock(target, migrated, 'LOCK');
+  // Twice: a REVOKE removes a database-level privilege, or else restricts a global one.
+  for (let pass = 0; pass < 2; pass += 1) {
+    const catalog = await readCatalog(session, databases);
+    const revoked = catalog.accounts
+      .filter((one) => !users.includes(one.user) && !isAdministrator(one, catalog))
+      .flatMap(({ user, host, grants }) =>
+        grants.toReversed().flatMap(({ on, privileges }) => {
+          const writes = privileges.filter(allowsWrites);
+          return writes.length === 0 ? [] : { user, host, what: `${writes.join(', ')} ON ${on}` };
+        }),
+      );
+    await ledger.close('cluster', { revoked });
+    for (const one of revoked)
+      await ledger.change(session, `REVOKE ${one.what} FROM ${nameOf(one)}`);
+  }
+  await disconnect(target, [...migrated, ...(ledger.entries.cluster?.revoked ?? [])]);
+}
+
+export async function setLock(
+  { ledger, session }: Target,
+  accounts: readonly AccountName[],
+  state: 'LOCK' | 'UNLOCK',
+): Promise<void> {
+  const names = [...new Set(accounts.map(nameOf))].join(', ');
+  if (names !== '') await ledger.change(session, `ALTER USER IF EXISTS ${names} ACCOUNT ${state}`);
+}
+
+/**
+ * Ends the accounts' sessions, which outlive a lock or a REVOKE, and running events. A login in
+ * progress may already have passed the lock, so it is watched until it has a name.
+ */
+async function disconnect(
+  { ledger, session, databases, signal }: Target,
+  accounts: readonly AccountName[],
+): Promise<void> {
+  const list = (): Promise<readonly Record<'id' | 'user', string>[]> =>
+    session.query(`SELECT id AS id, user AS user FROM information_schema.processlist
+      WHERE CAST(user AS BINARY) IN ${literals([...accounts.map(({ user }) => user), 'unauthenticated user'])}
+      OR (command = 'Connect' AND CAST(db AS BINARY) IN ${literals(databases)})`);
+  const deadline = performance.now() + DISCONNECT_TIMEOUT_MS;
+  let left = await list();
+  const ids = new Set(left.map(({ id }) => id));
+  while (left.length > 0) {
+    if (performance.now() > deadline)
+      throw new Unavailable(
+        `The sessions ${left.map(({ id }) => id).join(', ')} on the ${session.server.kind} have not ended`,
+      );
+    for (const { id, user } of left)
+      if (user !== 'unauthenticated user')
+        await ledger.change(session, `KILL ${Number(id)}`, [ER_NO_SUCH_THREAD]);
+    await sleep(20, undefined, { signal });
+    left = (await list()).filter(({ id }) => ids.has(id));
+  }
+}

@@ -1,0 +1,196 @@
+import { refuse, type Finding } from '../check/finding.ts';
+import { Refused, Rejected } from '../errors.ts';
+import type { Server } from '../server.ts';
+import { Session } from '../session.ts';
+import {
+  isSame,
+  nameOf,
+  readCatalog,
+  type Account,
+  type AccountName,
+  type Catalog,
+} from './accounts.ts';
+import {
+  applicationsIn,
+  collisions,
+  findingsFor,
+  PLUGIN,
+  type Application,
+} from './applications.ts';
+import { grantChanges, loginChanges, roleChanges } from './changes.ts';
+import type { Ledger } from './ledger.ts';
+
+/** No such table, column or routine. It is not copied yet, or its grant has outlived it. */
+export const NO_SUCH_OBJECT = [1146, 1054, 1305];
+
+export interface Target {
+  readonly ledger: Ledger;
+  /** On the closed side. */
+  readonly session: Session;
+  readonly databases: readonly string[];
+  readonly otherShards?: readonly Server[] | undefined;
+  readonly signal: AbortSignal;
+}
+
+export const hasTls = async (cluster: Session): Promise<boolean> =>
+  Boolean(await cluster.value('SELECT @@tls_version'));
+
+/** The gateway refuses a user name that exists on two shards. */
+export async function shardCollisions(
+  wanted: readonly Application[],
+  shards: readonly Server[],
+  signal: AbortSignal,
+): Promise<readonly Finding[]> {
+  if (wanted.length === 0) return [];
+  const each = shards.map(async (shard) => {
+    using session = await Session.open(shard, signal);
+    return collisions(wanted, await readCatalog(session, []), 'another shard');
+  });
+  return (await Promise.all(each)).flat();
+}
+
+/** Gives the cluster the applications' accounts of the source. */
+export async function synchronizeCluster(source: Catalog, target: Target): Promise<void> {
+  const { ledger, session, databases, otherShards = [], signal } = target;
+  const isEncrypted = await hasTls(session);
+  const wanted = applicationsIn(source);
+  const { users } = ledger.entries;
+  const added = wanted.filter(({ user }) => !users.includes(user));
+  const before = await readCatalog(session, databases);
+  refuse([
+    ...wanted.flatMap((one) => findingsFor(one, isEncrypted)),
+    ...collisions(added, before, 'the cluster'),
+    ...(await shardCollisions(added, otherShards, signal)),
+  ]);
+  for (const account of before.accounts)
+    if (
+      account.host === '%' &&
+      users.includes(account.user) &&
+      !wanted.some((one) => isSame(one, account))
+    )
+      await ledger.change(session, `DROP USER ${nameOf(account)}`);
+  const missing = wanted.filter((one) => !before.accounts.some((account) => isSame(account, one)));
+  await ledger.record({
+    // A stand-in that an earlier migration has created is not this one's to drop.
+    users: wanted
+      .filter((one) => users.includes(one.user) || missing.includes(one))
+      .map(({ user }) => user),
+    logins: loginsOf(wanted),
+  });
+  const isUnchanged = missing.length === 0 && users.length === ledger.entries.users.length;
+  await create(missing, target);
+  const { accounts } = isUnchanged ? before : await readCatalog(session, databases);
+  for (const one of wanted)
+    for (const account of accounts.filter((each) => isSame(each, one)))
+      await alter(account, target, [
+        ...loginChanges(account, account, isEncrypted ? one : { ...one, tls: '' }),
+        ...grantChanges(
+          account,
+          one.grants.map((grant) =>
+            grant.on.endsWith('.*') ? { ...grant, on: `${grant.key}.*` } : grant,
+          ),
+        ),
+        ...roleChanges(
+          account,
+          one.roles.map((role) => ({ ...role, host: '%' })),
+        ),
+      ]);
+}
+
+/** Repeats on the source what has changed on the cluster. An account that was dropped stays locked. */
+export async function synchronizeSource(cluster: Catalog, target: Target): Promise<void> {
+  const { ledger, session, databases } = target;
+  const isEncrypted = await hasTls(ledger.cluster);
+  const { users } = ledger.entries;
+  const before = await readCatalog(session, databases);
+  const standIns = applicationsIn(before)
+    .filter(({ isStandIn }) => isStandIn)
+    .map(({ user }) => user);
+  const wanted = applicationsIn(cluster)
+    .filter(({ user, isStandIn }) => !isStandIn && ![before.ownUser, ...standIns].includes(user))
+    .filter(
+      ({ user, accounts }) =>
+        users.includes(user) ||
+        accounts.every((one) => one.otherDatabases.length === 0 && !one.hasGlobalPrivileges),
+    );
+  const added = wanted.filter(({ user }) => !users.includes(user));
+  refuse(collisions(added, before, 'the source'));
+  await ledger.record({
+    users: [...users, ...added.map(({ user }) => user)],
+    logins: loginsOf(wanted),
+  });
+  const fresh = wanted.filter(({ user }) => !before.accounts.some((one) => one.user === user));
+  await ledger.close('source', { locked: fresh });
+  // What `app@'%'` has defined on the cluster needs that account, where the source has only `app@localhost`.
+  const definers = wanted.filter(
+    (one) =>
+      cluster.definers.some((name) => isSame(name, one)) &&
+      !before.accounts.some((name) => isSame(name, one)),
+  );
+  const missing = [...new Set([...fresh, ...definers])];
+  await create(missing, target);
+  const source = asOpened(
+    missing.length === 0 ? before : await readCatalog(session, databases),
+    ledger,
+  );
+  const applications = applicationsIn(source);
+  const hostOf = ({ user }: AccountName): string =>
+    source.accounts.find((one) => one.user === user)?.host ?? '%';
+  for (const one of wanted) {
+    const present = applications.find(({ user }) => user === one.user);
+    for (const account of present?.accounts ??
+      source.accounts.filter((each) => isSame(each, one))) {
+      const login = present ?? account;
+      await alter(account, target, [
+        ...(one.isLocked
+          ? []
+          : loginChanges(account, login, isEncrypted ? one : { ...one, tls: login.tls })),
+        ...grantChanges(account, one.grants),
+        ...roleChanges(account, [
+          ...account.roles.filter(({ user }) => !ledger.entries.users.includes(user)),
+          ...one.roles.map((role) => ({ ...role, host: hostOf(role) })),
+        ]),
+      ]);
+    }
+  }
+}
+
+const loginsOf = (all: readonly Application[]): readonly string[] =>
+  all.filter(({ isLocked }) => !isLocked).map(({ user }) => user);
+
+/** The source's accounts, without the locks that closed it. */
+const asOpened = (catalog: Catalog, { entries }: Ledger): Catalog => ({
+  ...catalog,
+  accounts: catalog.accounts.map((account) =>
+    entries.source?.locked.some((name) => isSame(name, account))
+      ? { ...account, isLocked: false }
+      : account,
+  ),
+});
+
+/** No password has this hash. Unlike an empty password, it also passes `validate_password`. */
+const NO_PASSWORD = `$A$005$${'x'.repeat(63)}`;
+
+async function create(names: readonly AccountName[], { ledger, session }: Target): Promise<void> {
+  for (const name of names)
+    await ledger.change(
+      session,
+      `CREATE USER ${nameOf(name)} IDENTIFIED WITH ${PLUGIN} AS '${NO_PASSWORD}' ACCOUNT LOCK`,
+    );
+}
+
+async function alter(
+  account: Account,
+  { ledger, session }: Target,
+  statements: readonly string[],
+): Promise<void> {
+  try {
+    for (const sql of statements) await ledger.change(session, sql, NO_SUCH_OBJECT);
+  } catch (cause) {
+    if (!(cause instanceof Rejected)) throw cause;
+    throw new Refused(
+      `Cannot synchronize the account ${nameOf(account)}. ${cause.message} Compare SHOW GRANTS and SHOW CREATE USER on both sides, and repeat the change on the ${session.server.kind}.`,
+      { cause },
+    );
+  }
+}

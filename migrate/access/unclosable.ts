@@ -1,0 +1,81 @@
+import { literals } from '../../import/names.ts';
+import { blocker, found, type Finding } from '../check/finding.ts';
+import { OWN_SESSION_LOCK, type Session } from '../session.ts';
+import { nameOf, type Account, type Catalog } from './accounts.ts';
+import { canWrite, isAdministrator, withRoles } from './applications.ts';
+
+/* While the old side follows, only account locks keep applications out. This finds whom they would miss. */
+
+const OR_ONE_WAY = 'or migrate without a way back.';
+const OWN_ACCOUNT = `Give the application an account of its own, ${OR_ONE_WAY}`;
+
+export const STATEMENT_COUNTS = 'events_statements_summary_by_user_by_event_name';
+
+/** The accounts to lock. A grant for one host can also apply to the user name's other hosts. */
+export function writersIn(catalog: Catalog): readonly Account[] {
+  const ordinary = catalog.accounts.filter((one) => !isAdministrator(one, catalog));
+  const users = new Set(ordinary.filter((one) => canWrite(one, catalog)).map(({ user }) => user));
+  return ordinary.filter(({ user, isLocked }) => users.has(user) && !isLocked);
+}
+
+export const sharedAmong = (accounts: readonly Account[], catalog: Catalog): readonly Finding[] =>
+  accounts.flatMap((account) => {
+    const others = new Set(withRoles(account, catalog).flatMap((one) => one.otherDatabases));
+    return found(
+      others.size > 0 &&
+        blocker(
+          `The way back must lock the account ${nameOf(account)}, but it also has privileges on ${[...others].join(', ')}.`,
+          `Use separate accounts for those databases, include them, ${OR_ONE_WAY}`,
+        ),
+    );
+  });
+
+export async function unclosableOnSource(
+  session: Session,
+  catalog: Catalog,
+  databases: readonly string[],
+): Promise<readonly Finding[]> {
+  const writers = catalog.accounts.filter((one) => canWrite(one, catalog));
+  const administrators = writers.filter((one) => isAdministrator(one, catalog));
+  const remote = administrators.filter(
+    ({ user, host, isLocked }) =>
+      user === 'root' && !isLocked && !['localhost', '127.0.0.1', '::1'].includes(host),
+  );
+  const connected =
+    await session.query(`SELECT DISTINCT user AS user, db AS db FROM information_schema.processlist
+    WHERE db IN ${literals(databases)} AND user IN ${literals(administrators.map(({ user }) => user))}
+    AND command <> 'Connect' AND IS_FREE_LOCK(CONCAT('${OWN_SESSION_LOCK}', id))`);
+  return found(
+    ...sharedAmong(writersIn(catalog), catalog),
+    ...remote.map((account) =>
+      blocker(
+        `Applications could write to the old server as ${nameOf(account)}, which the way back does not lock.`,
+        `Use other accounts for them and for the migration and run ALTER USER ${nameOf(account)} ACCOUNT LOCK, ${OR_ONE_WAY}`,
+      ),
+    ),
+    ...connected.map(({ user, db }) =>
+      blocker(
+        `A session uses the database ${db} as ${user}, which the way back does not lock.`,
+        `End that session. ${OWN_ACCOUNT}`,
+      ),
+    ),
+    writers.length === administrators.length &&
+      blocker(
+        'Only administrative accounts can write to the chosen databases, and the way back does not lock them.',
+        OWN_ACCOUNT,
+      ),
+  );
+}
+
+/** Reveals an application whose sessions are too short to be seen. The follower's own writes do not count. */
+export const countRootWrites = async (source: Session): Promise<number> =>
+  Number(
+    await source.value(`SELECT IFNULL(SUM(count_star), 0) FROM performance_schema.${STATEMENT_COUNTS}
+      WHERE user = 'root' AND CURRENT_USER() NOT LIKE 'root@%'
+      AND event_name REGEXP '^statement/(sql/(insert|update|delete|replace|load|call)|com/Execute)'`),
+  );
+
+export const ROOT_HAS_WRITTEN = blocker(
+  'root has written on the source during the migration, and the way back does not lock it.',
+  'If that was an application, give it an account of its own. Then repeat the cutover.',
+);

@@ -1,0 +1,61 @@
+import { nameOf, readCatalog, type Catalog } from '../access/accounts.ts';
+import { applicationsIn, collisions, findingsFor } from '../access/applications.ts';
+import { hasTls, shardCollisions } from '../access/synchronize.ts';
+import { unclosableOnSource } from '../access/unclosable.ts';
+import { blocker, found, warning, type Finding } from './finding.ts';
+import type { Inspection } from './subject.ts';
+
+const REDEFINE = "Recreate them with the application's account as their definer.";
+
+const definerFindings = ({ definers, accounts: all }: Catalog): readonly Finding[] =>
+  definers.flatMap((definer) => {
+    const { user, host } = definer;
+    const objects = `Stored objects have the definer ${nameOf(definer)}`;
+    return found(
+      /^(?:mysql\.|holdfast_)/.test(user) &&
+        blocker(`${objects}, which is reserved on the cluster.`, REDEFINE),
+      user === 'root' &&
+        host === 'localhost' &&
+        warning(`${objects}, and will run with the privileges of the cluster's root.`, REDEFINE),
+      !all.some((one) => one.user === user) &&
+        warning(`${objects}, which does not exist.`, REDEFINE),
+    );
+  });
+
+export const accounts: Inspection = async ({
+  source,
+  cluster,
+  otherShards,
+  databases,
+  wayBack,
+  there,
+  signal,
+}) => {
+  const catalog = await readCatalog(source, databases);
+  const applications = applicationsIn(catalog);
+  const isEncrypted = await hasTls(cluster);
+  const mandatory = (there['mandatory_roles'] ?? '')
+    .split(',')
+    .map((name) => name.trim().replaceAll(/@.*|[`'"]/g, ''))
+    .filter(Boolean);
+  return found(
+    ...applications.flatMap((one) => findingsFor(one, isEncrypted)),
+    ...collisions(applications, await readCatalog(cluster, []), 'the cluster'),
+    ...(await shardCollisions(applications, otherShards, signal)),
+    ...definerFindings(catalog),
+    ...applications.map(
+      ({ user }) =>
+        mandatory.includes(user) &&
+        blocker(
+          `The role ${user} is in mandatory_roles, which the cluster does not support.`,
+          'Grant it to the accounts that need it, and remove it from that variable.',
+        ),
+    ),
+    applications.every(({ isLocked }) => isLocked) &&
+      warning(
+        "No account will be able to log in to the copy: root and the migration's own account are not copied.",
+        'Give the application an account of its own on the source.',
+      ),
+    ...(wayBack ? await unclosableOnSource(source, catalog, databases) : []),
+  );
+};

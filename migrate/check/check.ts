@@ -1,0 +1,159 @@
+import { Refused, Rejected } from '../errors.ts';
+import type { Server } from '../server.ts';
+import { Session } from '../session.ts';
+import type { Selection } from '../state.ts';
+import { accounts } from './accounts.ts';
+import { blocker, type Finding } from './finding.ts';
+import { readGrants } from './grants.ts';
+import { encryption, logIn } from './login.ts';
+import { idleEvents, invalidViews, references, removedFeatures } from './objects.ts';
+import { chosenDatabases, foreignKeys, isReserved, tables } from './schema.ts';
+import {
+  binaryLog,
+  filters,
+  globals,
+  preparedTransactions,
+  replication,
+  role,
+} from './settings.ts';
+import type { Inspection, Subject, Variables } from './subject.ts';
+
+export interface Report {
+  /** Errors come first. */
+  readonly findings: readonly Finding[];
+  /** All that the source's account needs, as statements. */
+  readonly grants: readonly string[];
+}
+
+interface Servers {
+  readonly source: Server;
+  readonly cluster: Server;
+  readonly otherShards?: readonly Server[] | undefined;
+}
+
+const INSPECTIONS: Readonly<Record<string, Inspection>> = {
+  'the connection': encryption,
+  "the server's role": role,
+  replication,
+  'the binary log': binaryLog,
+  'binary log filters': filters,
+  'XA transactions': preparedTransactions,
+  'global variables': globals,
+  databases: chosenDatabases,
+  tables,
+  'foreign keys': foreignKeys,
+  views: invalidViews,
+  events: idleEvents,
+  'stored objects': references,
+  'removed features': removedFeatures,
+  accounts,
+};
+
+/** The first with ALTER DATABASE … READ ONLY, which is the fence. */
+const OLDEST_VERSION = 80_022;
+const TIMEOUT_MS = 120_000;
+
+/** Reports what would stop a migration, and changes nothing. @throws Refused if the source cannot be read */
+export async function check(
+  servers: Servers,
+  selection: Selection,
+  signal: AbortSignal,
+): Promise<Report> {
+  const timeout = AbortSignal.timeout(TIMEOUT_MS);
+  try {
+    return await report(servers, selection, AbortSignal.any([signal, timeout]));
+  } catch (cause) {
+    if (!timeout.aborted) throw cause;
+    throw new Refused(
+      `The check did not finish within ${TIMEOUT_MS / 1000} s. Make sure that both sides respond, then retry.`,
+      { cause },
+    );
+  }
+}
+
+async function report(
+  servers: Servers,
+  selection: Selection,
+  signal: AbortSignal,
+): Promise<Report> {
+  using source = await logIn(servers.source, signal);
+  using cluster = await Session.open(servers.cluster, signal);
+  const [there, here] = await Promise.all([variablesOf(source), variablesOf(cluster)]);
+  const version = versionOf(there);
+  if (
+    /mariadb|tidb|vitess/i.test(there['version'] ?? '') ||
+    version < OLDEST_VERSION ||
+    version >= 100_000
+  ) {
+    const problem = `The source is version ${there['version']}, and only MySQL 8.0.22 to 9.x can be followed.`;
+    return {
+      findings: [
+        blocker(problem, 'Move a dump with npx holdfast import, or upgrade an older MySQL first.'),
+      ],
+      grants: [],
+    };
+  }
+  await source.query('SET lock_wait_timeout = 5');
+  const chosen = {
+    ...selection,
+    databases: selection.databases.filter((name) => !isReserved(name)),
+  };
+  const { all, missing } = await readGrants(source, chosen, version);
+  const { otherShards = [] } = servers;
+  const findings = [
+    ...selection.databases
+      .filter(isReserved)
+      .map((name) =>
+        blocker(
+          `The database ${name} belongs to MySQL or to holdfast.`,
+          "Choose only applications' databases.",
+        ),
+      ),
+    ...(await inspect(
+      { ...chosen, source, cluster, otherShards, version, there, here, signal },
+      missing,
+    )),
+  ];
+  return {
+    findings: findings.toSorted((a, b) => a.severity.localeCompare(b.severity)),
+    grants: all,
+  };
+}
+
+/** One inspection that MySQL rejects does not hold back the others. */
+async function inspect(
+  subject: Subject,
+  missingGrants: readonly string[],
+): Promise<readonly Finding[]> {
+  const findings: Finding[] = [];
+  if (missingGrants.length > 0)
+    findings.push(
+      blocker(
+        "The source's account lacks privileges, and what it cannot see is not checked yet.",
+        `Run on the source: ${missingGrants.join(' ')}`,
+      ),
+    );
+  for (const [name, inspection] of Object.entries(INSPECTIONS)) {
+    try {
+      findings.push(...(await inspection(subject)));
+    } catch (error) {
+      if (!(error instanceof Rejected)) throw error;
+      if (missingGrants.length === 0)
+        findings.push(
+          blocker(`Cannot check ${name}. ${error.message}`, 'Fix the cause, then check again.'),
+        );
+    }
+  }
+  return findings;
+}
+
+async function variablesOf(session: Session): Promise<Variables> {
+  const rows =
+    await session.query<Record<'Variable_name' | 'Value', string>>('SHOW GLOBAL VARIABLES');
+  return Object.fromEntries(rows.map((row) => [row.Variable_name, row.Value]));
+}
+
+function versionOf({ version = '' }: Variables): number {
+  const [major = 0, minor = 0, patch = 0] = version.split(/\D/).map(Number);
+  return major * 10_000 + minor * 100 + patch;
+}

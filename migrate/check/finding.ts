@@ -1,0 +1,31 @@
+import { printable } from '../../common/terminal/printable.ts';
+import { Refused } from '../errors.ts';
+
+export interface Finding {
+  /** An error stops the migration. */
+  readonly severity: 'error' | 'warning';
+  readonly problem: string;
+  readonly remedy: string;
+}
+
+const finding =
+  (severity: Finding['severity']) =>
+  (problem: string, remedy: string): Finding => ({
+    severity,
+    problem: printable(problem),
+    remedy: printable(remedy),
+  });
+
+export const blocker = finding('error');
+export const warning = finding('warning');
+
+/** For lists of `condition && finding`. */
+export const found = (...all: readonly (Finding | false)[]): readonly Finding[] =>
+  all.filter((one) => one !== false);
+
+/** @throws Refused if there is an error among them */
+export function refuse(findings: readonly Finding[]): void {
+  const errors = findings.filter(({ severity }) => severity === 'error');
+  if (errors.length > 0)
+    throw new Refused(errors.map(({ problem, remedy }) => `${problem} ${remedy}`).join('\n'));
+}

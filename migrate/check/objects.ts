@@ -1,0 +1,81 @@
+import { isProtected, literals } from '../../import/names.ts';
+import { qualifiersIn } from '../../maintenance/databases/imported.ts';
+import { incompatibleObjects, PROGRAMS } from '../../maintenance/upgrade/incompatible.ts';
+import { readEvents } from '../access/events.ts';
+import { blocker, found, warning } from './finding.ts';
+import { databasesOn } from './schema.ts';
+import type { Inspection } from './subject.ts';
+
+export const removedFeatures: Inspection = async ({ source, databases, here }) => {
+  if (here['version']?.startsWith('8.')) return [];
+  const sentences = await incompatibleObjects(
+    async (sql) =>
+      (await source.query(sql)).flatMap((row) =>
+        Object.values(row).map((json): unknown => JSON.parse(json)),
+      ),
+    `IN ${literals(databases)}`,
+  );
+  return sentences.map((text) => {
+    const at = text.lastIndexOf('. ') + 1;
+    return blocker(text.slice(0, at), text.slice(at + 1));
+  });
+};
+
+/** A qualifier that can only be a database: that of a table in a statement, or of a routine. */
+const QUALIFIED =
+  /\b(?:from|join|into|update|table|call)[\s(]+(`[^`]+`|[\w$]+)\.|(`[^`]+`|\b[\w$]+)\.(?:`[^`]+`|[\w$]+)\(/gi;
+
+export const references: Inspection = async ({ source, databases }) => {
+  const others = (await databasesOn(source)).filter(
+    (name) => !databases.includes(name) && !isProtected(name),
+  );
+  const selects = PROGRAMS.map(
+    ([
+      kind,
+      table,
+      schema,
+      name,
+      text,
+    ]) => `SELECT CONCAT('${kind} ', ${schema}, '.', ${name}) AS object,
+      IFNULL(${text}, '') AS text FROM information_schema.${table} WHERE ${schema} IN ${literals(databases)}`,
+  );
+  const rows = await source.query<Record<'object' | 'text', string>>(selects.join(' UNION ALL '));
+  const remedy = 'Migrate both databases together, or change the object.';
+  return rows.flatMap(({ object, text }) => {
+    const possible = qualifiersIn({ sql: text, mode: '', collation: '' });
+    const certain = new Set(
+      text.matchAll(QUALIFIED).map(([, table, routine]) => (table ?? routine)?.replaceAll('`', '')),
+    );
+    return others
+      .filter((name) => possible.has(name))
+      .map((name) =>
+        certain.has(name)
+          ? blocker(`The ${object} uses the database ${name}, which is not migrated.`, remedy)
+          : warning(`The ${object} may use the database ${name}, which is not migrated.`, remedy),
+      );
+  });
+};
+
+export const invalidViews: Inspection = async ({ source, databases }) => {
+  const views =
+    await source.query(`SELECT table_schema AS db, table_name AS name, table_comment AS comment
+    FROM information_schema.tables WHERE table_type = 'VIEW' AND table_schema IN ${literals(databases)}`);
+  return views
+    .filter(({ comment }) => comment !== 'VIEW')
+    .map(({ db, name }) =>
+      blocker(
+        `The view ${db}.${name} refers to an object that no longer exists.`,
+        'Fix or drop it.',
+      ),
+    );
+};
+
+export const idleEvents: Inspection = async ({ source, databases, there }) =>
+  found(
+    there['event_scheduler'] !== 'ON' &&
+      (await readEvents(source, databases)).some(({ status }) => status === 'ENABLED') &&
+      blocker(
+        "The source's event scheduler is off, so its enabled events would begin to run at the cutover.",
+        'Disable those events, or enable event_scheduler.',
+      ),
+  );
