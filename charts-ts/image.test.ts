@@ -50,6 +50,7 @@ const ENTRIES = [
   'operator/kubernetes/databases-process.ts',
   'operator/kubernetes/shards/shards-process.ts',
   'platform/kubernetes/maintenance-process.ts',
+  'platform/kubernetes/follower-process.ts',
   'backup/main.ts',
   'backup/in-pod.ts',
   'backup/first-data.ts',

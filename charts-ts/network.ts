@@ -77,7 +77,12 @@ export const CONNECTIONS: readonly Connection[] = [
   { from: 'operator', to: 'sentinel', port: PORTS.sentinel, why: 'quorum and peers after scaling' },
   { from: 'operator', to: 'web', port: PORTS.web, why: 'health check' },
   { from: 'operator', to: 'edge', port: PORTS.edgeHealth, why: 'health check' },
-  { from: 'maintenance', to: 'mysql', port: PORTS.mysql, why: 'declared databases and new shards' },
+  {
+    from: 'maintenance',
+    to: 'mysql',
+    port: PORTS.mysql,
+    why: 'declared databases, new shards and migrations',
+  },
   { from: 'maintenance', to: 'operator', port: PORTS.operator, why: 'status' },
   {
     from: 'anyone',
@@ -96,6 +101,7 @@ export const CONNECTIONS: readonly Connection[] = [
   { from: 'metrics-client', to: 'gateway', port: PORTS.gatewayMetrics, why: 'metrics' },
   { from: 'metrics-client', to: 'web', port: PORTS.webMetrics, why: 'metrics' },
   { from: 'metrics-client', to: 'operator', port: PORTS.operator, why: 'metrics and status' },
+  { from: 'metrics-client', to: 'maintenance', port: PORTS.maintenance, why: 'metrics and status' },
   { from: 'node', to: 'web', port: PORTS.web, why: 'probe' },
   { from: 'node', to: 'edge', port: PORTS.edgeHealth, why: 'probe' },
   { from: 'node', to: 'operator', port: PORTS.operator, why: 'probe' },

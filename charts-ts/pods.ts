@@ -93,16 +93,15 @@ export const containerBasics = (
   { images, imagePullPolicy, mysql }: Settings,
   image: keyof Settings['images'],
   { cpu, memory }: { readonly cpu: string; readonly memory: string },
+  // mysqld and mysqlbinlog hold a compressed transaction in memory as a whole.
+  burstMiB = image === 'mysql' ? mysql.burstMemoryMiB : 0,
 ) =>
   ({
     image: images[image],
     imagePullPolicy,
     resources: {
       requests: { cpu, memory: quantity(mebibytes(memory)) },
-      // mysqld and mysqlbinlog hold a compressed transaction in memory as a whole.
-      limits: {
-        memory: quantity(mebibytes(memory) + (image === 'mysql' ? mysql.burstMemoryMiB : 0)),
-      },
+      limits: { memory: quantity(mebibytes(memory) + burstMiB) },
     },
     securityContext: {
       allowPrivilegeEscalation: false,

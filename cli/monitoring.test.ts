@@ -30,6 +30,7 @@ test('scrape-config lists the local processes, including those that scale added'
     '127.0.0.1:24150 shop holdfast-web web-0',
     '127.0.0.1:24151 shop holdfast-web web-1',
     '127.0.0.1:24152 shop holdfast-web web-2',
+    '127.0.0.1:24170 shop holdfast-maintenance supervisor',
   ]);
 });
 

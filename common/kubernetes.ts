@@ -172,6 +172,9 @@ export const PORTS = {
   edgeHttps: 8443,
   operator: 8080,
   backup: 8080,
+  maintenance: 9090,
+  /** On loopback, in the reconciler's pod. */
+  follower: 9091,
 } as const;
 
 /** The number of MySQL members, and the default numbers of Redis servers and Sentinels. */

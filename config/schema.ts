@@ -277,6 +277,10 @@ export const SCHEMA = section({
       replicas: integer(2, [1, 5], { description: 'Number of operator pods. One is the leader.' }),
       resources: resources('an operator container', '100m', '256Mi'),
       migrationResources: resources('the schema migration container', '10m', '192Mi'),
+      followerMemoryMiB: integer(2048, [256, MAX_MIB], {
+        description:
+          'Added to the memory limit of the maintenance container, for the follower of `holdfast migrate`, MiB.',
+      }),
     },
     'kubernetes',
   ),

@@ -206,6 +206,8 @@ type Content =
     }
   /** null: it is disabled. That is also the state after a `hello`. */
   | { readonly kind: 'virtual-ip'; readonly at: number; readonly virtualIp: VirtualIp | null }
+  /** null: there is none, as after a `hello`. */
+  | { readonly kind: 'migration'; readonly at: number; readonly migration: Migration | null }
   /** null: it is off, as after a `hello`. `episode`: the counts of a failover that has just ended. */
   | {
       readonly kind: 'gateway';
@@ -232,4 +234,11 @@ export interface Details {
   readonly facts: readonly (readonly [name: string, value: string])[];
   /** The last lines of its log, oldest first. */
   readonly log: readonly string[];
+}
+
+/** The state of `holdfast migrate`, in words. */
+export interface Migration {
+  readonly summary: string;
+  readonly problem?: string;
+  readonly isBroken?: boolean;
 }

@@ -13,6 +13,8 @@ export interface RunningStack {
   /** The logins of a migration. Call it on shard 0. */
   readonly logins: () => Promise<Store<Logins>>;
   readonly status: () => Promise<StatusView>;
+  /** That field of the status alone, for polling. */
+  readonly migration: () => Promise<StatusView['migration']>;
   /** @throws Problem with the operator's own words when it refuses */
   readonly tellOperator: (order: Order) => Promise<OperatorAnswer>;
   /**

@@ -11,7 +11,11 @@ const secretRules = (settings: object): readonly string[] =>
     .map(({ verbs, resourceNames = ['*'] }) => `${verbs.join()} ${resourceNames.join()}`);
 
 test('the reconciler may create Secrets only with declarations, and read only named ones', () => {
-  const always = ['get,patch holdfast-passwords', 'get holdfast-tls'];
+  const always = [
+    'get,patch holdfast-passwords',
+    'get holdfast-tls',
+    'get,patch,delete holdfast-migration',
+  ];
   assert.deepEqual(secretRules({}), always);
   assert.deepEqual(secretRules(DECLARED), [
     ...always,

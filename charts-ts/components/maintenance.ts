@@ -6,7 +6,9 @@ import {
   LEASE,
   MAINTENANCE_CONFIG_MAP,
   MAINTENANCE_LEASE,
+  MIGRATION_SECRET,
   podNames,
+  PORTS,
   SECRET,
   STATE_CONFIG_MAP,
   WORKLOADS,
@@ -67,6 +69,7 @@ export const maintenanceRules = (settings: Settings): V1PolicyRule[] => [
   rule('apps', 'statefulsets', ['get'], [WORKLOADS.redis, WORKLOADS.sentinel, WORKLOADS.gateway]),
   rule('apps', 'deployments/scale', ['patch'], [WORKLOADS.web, WORKLOADS.edge]),
   rule('apps', 'statefulsets/scale', ['patch'], [WORKLOADS.redis, WORKLOADS.sentinel]),
+  rule('', 'secrets', ['get', 'patch', 'delete'], [MIGRATION_SECRET]),
   ...onSecrets('write', declaredSecrets(settings)),
 ];
 
@@ -81,6 +84,7 @@ function environmentOf(settings: Settings): V1EnvVar[] {
     variable('HAS_API', databaseOnly ? 'no' : 'yes'),
     variable('HAS_BACKUPS', backup.repository === '' ? 'no' : 'yes'),
     variable('SHARED_SECRETS', JSON.stringify(sharedSecrets(settings))),
+    variable('FOLLOWER_MEMORY_MIB', settings.operator.followerMemoryMiB),
     variable('CA_SECRET', caSecret(settings)),
     ...(mysql.shards === 1 ? [] : [variable(SHARDS_VARIABLE, mysql.shards)]),
   ];
@@ -95,9 +99,15 @@ const podOf = (settings: Settings): V1PodSpec => ({
   terminationGracePeriodSeconds: 10,
   containers: [
     {
-      ...containerBasics(settings, 'holdfast', settings.operator.resources),
+      ...containerBasics(
+        settings,
+        'holdfast',
+        settings.operator.resources,
+        settings.operator.followerMemoryMiB,
+      ),
       name: WORKLOADS.maintenance,
       command: [...SMALL_NODE, 'platform/kubernetes/maintenance-process.ts'],
+      ports: [{ name: 'metrics', containerPort: PORTS.maintenance }],
       env: environmentOf(settings),
     },
   ],

@@ -67,12 +67,20 @@ test('there are no monitoring objects by default', () => {
 });
 
 for (const [what, layer, expected] of [
-  ['all components', {}, ['backup:8080', 'gateway:9090', 'operator:8080', 'web:9090']],
-  ['databaseOnly', { databaseOnly: true }, ['backup:8080', 'gateway:9090', 'operator:8080']],
+  [
+    'all components',
+    {},
+    ['backup:8080', 'gateway:9090', 'maintenance:9090', 'operator:8080', 'web:9090'],
+  ],
+  [
+    'databaseOnly',
+    { databaseOnly: true },
+    ['backup:8080', 'gateway:9090', 'maintenance:9090', 'operator:8080'],
+  ],
   [
     'no backups and no gateway',
     { backup: { repository: '' }, gateway: { replicas: 0 } },
-    ['operator:8080', 'web:9090'],
+    ['maintenance:9090', 'operator:8080', 'web:9090'],
   ],
 ] as const) {
   test(`with ${what}, the PodMonitor and the policies cover exactly the metrics ports`, () => {

@@ -4,7 +4,7 @@ import { connectionsInUse } from '../database-only.ts';
 import { grafanaDashboard } from '../monitoring/grafana.ts';
 import { namespaceRules } from '../monitoring/rules.ts';
 import { POD_RELABELINGS } from '../monitoring/scrape.ts';
-import { componentsOf, PORT_NAMES, SCRAPE_SECONDS } from '../monitoring/targets.ts';
+import { componentsOf, furtherShard, PORT_NAMES, SCRAPE_SECONDS } from '../monitoring/targets.ts';
 import { metaOf, selectorOf, type Manifest } from '../objects.ts';
 
 const apiVersion = 'monitoring.coreos.com/v1';
@@ -45,12 +45,6 @@ function podMonitorSpec(settings: Settings): object {
       relabelings: POD_RELABELINGS.map((one) => ({ action: 'replace', ...one })),
     })),
   };
-}
-
-/** The number of the further shard whose settings these are; see ../shards.ts. */
-function furtherShard({ namespace, databaseOnly, gateway }: Settings): number | undefined {
-  const [, shard] = /-shard-([1-9]\d*)$/.exec(namespace) ?? [];
-  return shard !== undefined && databaseOnly && gateway.replicas === 0 ? Number(shard) : undefined;
 }
 
 /** The objects that the settings under `monitoring` turn on. */

@@ -210,6 +210,33 @@ function backupAlerts({ settings, namespace, minutes }: Scope): readonly Alert[]
   ];
 }
 
+function migrationAlerts({ namespace, minutes }: Scope): readonly Alert[] {
+  const metric = (name: string): string => `holdfast_migration_${name}${selector(namespace)}`;
+  const broken = `max(${metric('broken')}) == 1`;
+  const stalls = [
+    // A retry loop has moments without an error, which would reset `== 1`.
+    `avg_over_time(${metric('waiting')}[${minutes(3)}s]) > 0.5`,
+    `${metric('lag_seconds')} > ${minutes(5)}`,
+    `${metric('copied_bytes')} == ${metric('copied_bytes')} offset ${minutes(30)}s`,
+  ];
+  return [
+    {
+      name: 'HoldfastMigrationBroken',
+      severity: 'warning',
+      expr: broken,
+      forSeconds: minutes(1),
+      summary: 'The follower of a migration has stopped permanently.',
+    },
+    {
+      name: 'HoldfastMigrationStalled',
+      severity: 'warning',
+      expr: `count(${stalls.join(' or ')}) unless ${broken}`,
+      forSeconds: minutes(10),
+      summary: 'The follower of a migration keeps failing, lags, or makes no progress.',
+    },
+  ];
+}
+
 /** The alerts for the components of a scope. */
 export function alertsFor(scope: Scope): readonly Alert[] {
   const { components } = scope;
@@ -218,5 +245,6 @@ export function alertsFor(scope: Scope): readonly Alert[] {
     ...processAlerts(scope),
     ...(components.includes('web') ? apiAlerts(scope) : []),
     ...(components.includes('backup') ? backupAlerts(scope) : []),
+    ...(components.includes('maintenance') ? migrationAlerts(scope) : []),
   ];
 }

@@ -6,7 +6,7 @@ import { jobOf, NO_PROBES, ofActiveOperator, selector, writablePrimary } from '.
 export interface Panel {
   readonly title: string;
   /** One of Grafana's units; default: a plain number. */
-  readonly unit?: 's' | 'reqps';
+  readonly unit?: 's' | 'reqps' | 'decbytes';
   /** PromQL by legend. */
   readonly queries: Readonly<Record<string, string>>;
   /** Set for a current value; other panels are graphs. */
@@ -153,6 +153,25 @@ const BACKUP: readonly Panel[] = [
   },
 ];
 
+const migration = (metric: string): string => `max(holdfast_migration_${metric}${OWN})`;
+
+const MIGRATION: readonly Panel[] = [
+  {
+    title: 'Migration state',
+    queries: {
+      '{{phase}}': `max by (phase) (holdfast_migration_phase${OWN})`,
+      waiting: migration('waiting'),
+      broken: migration('broken'),
+    },
+  },
+  {
+    title: 'Copy progress',
+    unit: 'decbytes',
+    queries: { copied: migration('copied_bytes'), estimate: migration('estimated_bytes') },
+  },
+  { title: 'Follower lag', unit: 's', queries: { lag: migration('lag_seconds') } },
+];
+
 const ALL_SHARDS = `namespace=~"${NAMESPACE}(-shard-[0-9]+)?"`;
 const ofShards = (metric: string, more = ''): string => `holdfast_${metric}{${ALL_SHARDS}${more}}`;
 const ACTING = `${ofShards('operator_acting')} == 1`;
@@ -208,4 +227,5 @@ export const ROWS: Readonly<Record<string, readonly Panel[]>> = {
   Gateway: GATEWAY,
   API,
   Backups: BACKUP,
+  Migration: MIGRATION,
 };

@@ -42,7 +42,7 @@ test('promtool accepts the rules and scrape jobs of two installations in one con
     scrape_configs: ['a', 'b'].map((name) => localScrapeConfig(settings, name)),
   });
   const output = await promtool('check', 'config', '--lint-fatal', config);
-  assert.equal(output.match(/SUCCESS: 16 rules found/g)?.length, 2);
+  assert.equal(output.match(/SUCCESS: 18 rules found/g)?.length, 2);
 });
 
 const seriesOf = (namespace: string, series: Story['series']): readonly object[] =>
@@ -88,7 +88,7 @@ const sharded = (given: object): Settings => {
 };
 const NAMESPACES = ['shop', 'shop-shard-1', 'shop-shard-2'];
 /** Matches the series and the alerts of components that no further shard has. */
-const SHARED = /gateway|web|ApiErrors|CacheUnavailable/;
+const SHARED = /gateway|web|ApiErrors|CacheUnavailable|[Mm]igration/;
 
 /** The series of three shards, of which one has the story. */
 const shardSeries = ({ series }: Pick<Story, 'series'>, sick: number): readonly object[] =>

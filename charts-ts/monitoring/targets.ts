@@ -9,7 +9,7 @@ import type { Settings } from '../../config/settings.ts';
  */
 
 /** A workload that serves metrics. */
-export type Component = 'operator' | 'gateway' | 'web' | 'backup';
+export type Component = 'operator' | 'gateway' | 'web' | 'backup' | 'maintenance';
 
 /** The name of each component's metrics port in its pod. */
 export const PORT_NAMES: Readonly<Record<Component, string>> = {
@@ -17,6 +17,7 @@ export const PORT_NAMES: Readonly<Record<Component, string>> = {
   gateway: 'metrics',
   web: 'metrics',
   backup: 'backup',
+  maintenance: 'metrics',
 };
 
 export const SCRAPE_SECONDS = 15;
@@ -24,12 +25,19 @@ export const SCRAPE_SECONDS = 15;
 /** The `job` label of a component's targets. */
 export const jobOf = (component: string): string => `${APP}-${component}`;
 
-/** The components that an installation runs. */
-export const componentsOf = ({ gateway, databaseOnly, backup }: Settings): readonly Component[] => [
+/** The number of the further shard whose settings these are; see ../shards.ts. */
+export function furtherShard({ namespace, databaseOnly, gateway }: Settings): number | undefined {
+  const [, shard] = /-shard-([1-9]\d*)$/.exec(namespace) ?? [];
+  return shard !== undefined && databaseOnly && gateway.replicas === 0 ? Number(shard) : undefined;
+}
+
+/** The components that an installation runs. Locally, the supervisor is `maintenance`. */
+export const componentsOf = (settings: Settings): readonly Component[] => [
   'operator',
-  ...(gateway.replicas === 0 ? [] : (['gateway'] as const)),
-  ...(databaseOnly ? [] : (['web'] as const)),
-  ...(backup.repository === '' ? [] : (['backup'] as const)),
+  ...(settings.gateway.replicas === 0 ? [] : (['gateway'] as const)),
+  ...(settings.databaseOnly ? [] : (['web'] as const)),
+  ...(settings.backup.repository === '' ? [] : (['backup'] as const)),
+  ...(furtherShard(settings) === undefined ? (['maintenance'] as const) : []),
 ];
 
 /** Whether each shard runs the component for itself. */

@@ -323,6 +323,16 @@ rules:
       - statefulsets/scale
     verbs:
       - patch
+  - apiGroups:
+      - ""
+    resourceNames:
+      - holdfast-migration
+    resources:
+      - secrets
+    verbs:
+      - get
+      - patch
+      - delete
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

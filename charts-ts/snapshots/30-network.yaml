@@ -501,6 +501,15 @@ spec:
           protocol: TCP
         - port: 16443
           protocol: TCP
+  ingress:
+    - from:
+        - namespaceSelector: {}
+          podSelector:
+            matchLabels:
+              holdfast/client: metrics
+      ports:
+        - port: 9090
+          protocol: TCP
   podSelector:
     matchLabels:
       app.kubernetes.io/component: maintenance

@@ -376,14 +376,19 @@ spec:
               value: no
             - name: SHARED_SECRETS
               value: "[]"
+            - name: FOLLOWER_MEMORY_MIB
+              value: "2048"
             - name: CA_SECRET
               value: holdfast-tls
           image: holdfast:dev
           imagePullPolicy: IfNotPresent
           name: maintenance
+          ports:
+            - containerPort: 9090
+              name: metrics
           resources:
             limits:
-              memory: 256Mi
+              memory: 2304Mi
             requests:
               cpu: 100m
               memory: 256Mi
@@ -420,7 +425,7 @@ spec:
           name: hosts
           resources:
             limits:
-              memory: 256Mi
+              memory: 2304Mi
             requests:
               cpu: 100m
               memory: 256Mi

@@ -7,6 +7,7 @@ import { all, byId } from './elements.ts';
 import { drawFlows } from './flows.ts';
 import { drawGateway } from './gateway.ts';
 import { arrangeCards } from './layout.ts';
+import { drawMigration } from './migration.ts';
 import { drawShards } from './shards.ts';
 import { drawTimeline } from './timeline.ts';
 import { drawVirtualIp } from './virtual-ip.ts';
@@ -25,6 +26,7 @@ export interface Look extends Now {
 export function draw(world: World, look: Look): void {
   document.body.classList.toggle('database-only', world.isDatabaseOnly);
   drawVerdict(world, { ...look, sample: look.live });
+  drawMigration(world);
   drawShards(world);
   drawHeadline(look.headline);
   arrangeCards(world);

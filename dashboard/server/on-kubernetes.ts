@@ -1,5 +1,7 @@
 import type { BackupView } from '../../backup/status.ts';
+import { fetchJson } from '../../common/http.ts';
 import { PORTS, SECRET, WORKLOADS } from '../../common/kubernetes.ts';
+import type { Report } from '../../migrate/process/keeper.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import type { Cuts } from '../../platform/kubernetes/cuts.ts';
 import type { InstalledStack } from '../../platform/kubernetes/installed-stack.ts';
@@ -60,6 +62,7 @@ export class OnKubernetes implements Platform {
   #leader: Pod | undefined;
   /** The pod that makes backups. */
   #archiver: Pod | undefined;
+  #reconciler: Pod | undefined;
   #view: OperatorView | null = null;
 
   constructor(options: ClusterOptions) {
@@ -89,6 +92,7 @@ export class OnKubernetes implements Platform {
     const before = new Map(this.#slots.map((slot) => [slot.name, slot]));
     this.#slots = this.#finder.update(pods, workloads);
     [this.#archiver] = podsOf(pods, WORKLOADS.backup);
+    [this.#reconciler] = podsOf(pods, WORKLOADS.maintenance);
     await Promise.all([
       this.#keepalived.look(pods),
       ...this.#slots.filter(({ server }) => server === 'redis').map((slot) => this.#askRedis(slot)),
@@ -165,6 +169,12 @@ export class OnKubernetes implements Platform {
     const signal = AbortSignal.timeout(TIMEOUT_MS);
     const answer = await fetch(`http://127.0.0.1:${port}/status`, { signal });
     return (await answer.json()) as BackupView;
+  };
+
+  readonly migration = async (): Promise<Report> => {
+    if (this.#reconciler === undefined) throw new Error('The reconciler has no pod.');
+    const port = await this.#options.stack.forwards.to(this.#reconciler, PORTS.maintenance);
+    return ((await fetchJson(port, '/status', TIMEOUT_MS)) as { migration: Report }).migration;
   };
 
   readonly strike = async (name: string, fault: Fault): Promise<number> => {

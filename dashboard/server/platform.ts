@@ -1,4 +1,5 @@
 import type { BackupView } from '../../backup/status.ts';
+import type { Report } from '../../migrate/process/keeper.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import type { ProcessView } from '../../platform/status/process.ts';
 import type { Details, Fault, GatewayView, Hello, VirtualIp } from '../protocol.ts';
@@ -57,6 +58,8 @@ export interface Platform extends Pick<Hello, 'where' | 'faults' | 'hint'> {
   readonly gateway: () => Promise<SeenGateway | null>;
   /** What the process that makes backups says; null: there is none, or it does not answer. */
   readonly backup: () => Promise<BackupView | null>;
+  /** @throws Error when the follower's parent does not respond */
+  readonly migration: () => Promise<Report>;
   /**
    * Does to a part what a person would do in a terminal.
    * @returns when that was, milliseconds since 1970

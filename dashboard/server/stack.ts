@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BackupView } from '../../backup/status.ts';
+import { describeMigration } from '../../migrate/describe.ts';
 import type { OperatorView } from '../../operator/view.ts';
-import type { Details, Fault, News, Order, Part, Said, VirtualIp } from '../protocol.ts';
+import type { Details, Fault, Migration, News, Order, Part, Said, VirtualIp } from '../protocol.ts';
 import { FAULTS } from '../world/faults.ts';
 import { EventLog } from './event-log.ts';
 import { factsOfMember, factsOfOperator } from './facts.ts';
@@ -16,8 +17,8 @@ import { actionsOf, type Action } from './stories.ts';
  * Pauses between two polls of the platform, the operator and the gateway, in milliseconds: while
  * nothing happens, and for a while after something has.
  */
-const CALM = { platform: 2000, operator: 1000, gateway: 1000 } as const;
-const LIVELY = { platform: 250, operator: 40, gateway: 250 } as const;
+const CALM = { platform: 2000, operator: 1000, gateway: 1000, migration: 1000 } as const;
+const LIVELY = { platform: 250, operator: 40, gateway: 250, migration: 1000 } as const;
 const LIVELY_MS = 5000;
 /** The least pause, as a multiple of the last poll's duration. */
 const LIVELY_BACKOFF = 3;
@@ -37,6 +38,7 @@ export class WatchedStack {
   #operator: OperatorView | null = null;
   #operatorTold = '';
   #backup: BackupView | null = null;
+  #migration: Migration | null = null;
   #watching = new AbortController();
   /** What happened until then is known, or happened while nobody looked. */
   #heardUntil = 0;
@@ -74,6 +76,7 @@ export class WatchedStack {
       this.#backupNews(),
       { kind: 'virtual-ip', at, virtualIp: this.#virtualIp },
       { kind: 'gateway', at, gateway: this.#gateway.view },
+      { kind: 'migration', at, migration: this.#migration },
     ];
   }
 
@@ -104,6 +107,7 @@ export class WatchedStack {
     void this.#repeat('platform', () => this.#look());
     void this.#repeat('operator', () => this.#askOperator());
     void this.#repeat('gateway', () => this.#askGateway());
+    void this.#repeat('migration', () => this.#askMigration());
   }
 
   rest(): void {
@@ -205,6 +209,15 @@ export class WatchedStack {
     if (JSON.stringify(backup) === JSON.stringify(this.#backup)) return;
     this.#backup = backup;
     this.#tell(this.#backupNews());
+  }
+
+  async #askMigration(): Promise<void> {
+    const unknown = this.#migration === null ? undefined : null;
+    const report = await this.#platform.migration().catch(() => unknown);
+    const migration = report === undefined ? null : describeMigration(report);
+    if (JSON.stringify(migration) === JSON.stringify(this.#migration)) return;
+    this.#migration = migration;
+    this.#tell({ kind: 'migration', at: Date.now(), migration });
   }
 
   async #askGateway(): Promise<void> {

@@ -1,6 +1,7 @@
 import type { BackupView } from '../../backup/status.ts';
 import { fetchJson } from '../../common/http.ts';
 import { signalGroup, stateOf } from '../../common/processes.ts';
+import type { Report } from '../../migrate/process/keeper.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import { clientPortsOf } from '../../platform/local/links/connections.ts';
 import type { SupervisorEventCode } from '../../platform/local/supervisor/events.ts';
@@ -52,6 +53,7 @@ export class ThisMachine implements Platform {
   #backup: BackupView | null = null;
   #virtualIp: VirtualIp | null = null;
   #gateway: StackStatus['gateway'];
+  #migration: Report;
   /** The service's address. */
   #url = '';
   /** Of the clients that each nginx holds; null where the system does not say it. */
@@ -82,6 +84,7 @@ export class ThisMachine implements Platform {
     for (const pid of this.#killed) if (!pids.has(pid)) this.#killed.delete(pid);
     this.#backup = status.backup ?? null;
     this.#gateway = status.gateway;
+    this.#migration = status.migration;
     const recent = (wanted: SupervisorEventCode) =>
       status.events
         .filter(({ at, code }) => code === wanted && Date.parse(at) > since)
@@ -100,10 +103,10 @@ export class ThisMachine implements Platform {
     return { ended, said: [...said, ...unresponsive] };
   };
 
-  /** A keepalived is shown on the card of its nginx. The relay represents the network. */
+  /** A keepalived is shown on the card of its nginx, and the follower as a banner. The relay represents the network. */
   readonly parts = (): readonly Seen[] =>
     this.#processes
-      .filter(({ kind }) => kind !== 'keepalived' && kind !== 'relay')
+      .filter(({ kind }) => !['keepalived', 'relay', 'follower'].includes(kind))
       .map((one) => ({
         name: one.name,
         kind: one.kind,
@@ -135,6 +138,8 @@ export class ThisMachine implements Platform {
   };
 
   readonly backup = (): Promise<BackupView | null> => Promise.resolve(this.#backup);
+
+  readonly migration = (): Promise<Report> => Promise.resolve(this.#migration);
 
   readonly strike = async (name: string, fault: Fault): Promise<number> => {
     const { pid, kind } = this.#running(name);

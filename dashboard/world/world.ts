@@ -3,6 +3,7 @@ import type {
   GatewayView,
   Hello,
   Load,
+  Migration,
   News,
   Part,
   Said,
@@ -47,6 +48,7 @@ export class World {
   loadRefusal = '';
   virtualIp: VirtualIp | null = null;
   gateway: GatewayView | null = null;
+  migration: Migration | null = null;
   epoch: number | null = null;
   primary: string | null = null;
   /** Why the operator does what it does. */
@@ -82,6 +84,7 @@ export class World {
         this.#isStale = true;
         this.virtualIp = null;
         this.gateway = null;
+        this.migration = null;
         return;
       case 'faults':
         Object.assign(this, { faults: news.faults, hint: news.hint });
@@ -104,6 +107,9 @@ export class World {
         return;
       case 'gateway':
         this.gateway = news.gateway;
+        return;
+      case 'migration':
+        this.migration = news.migration;
         return;
       case 'load':
         this.load = news.load;

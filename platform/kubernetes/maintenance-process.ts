@@ -1,13 +1,18 @@
+import { createServer, type ServerResponse } from 'node:http';
 import { print } from '../../common/command.ts';
+import { PORTS } from '../../common/kubernetes.ts';
 import { readConfig, text } from '../../config/environment.ts';
 import { OPERATIONS } from '../../maintenance/operations.ts';
 import { Reconciler } from '../../maintenance/reconciler.ts';
+import { FollowerKeeper } from '../../migrate/process/keeper.ts';
+import { sendMetrics } from '../../migrate/process/metrics.ts';
 import { Kube } from '../../operator/kubernetes/client.ts';
+import { startFollower } from './installation/follower.ts';
 import { IMAGE_GUARD, imageGuard } from './installation/image-guard.ts';
 import { kubernetesInstallation } from './installation/index.ts';
 import { keepDatabases, keepShards } from './installation/keep.ts';
 import { Leadership } from './installation/lease.ts';
-import { recordStore } from './installation/stores.ts';
+import { loginStore, recordStore } from './installation/stores.ts';
 
 /* The program of the Deployment `maintenance`. It may be killed at any time. */
 
@@ -16,11 +21,20 @@ const { namespace } = readConfig(
   process.env,
 );
 
+const follower = new FollowerKeeper(loginStore(new Kube(namespace)), PORTS.follower);
+
+async function respond(path: string | undefined, response: ServerResponse): Promise<void> {
+  if (path === '/metrics') await sendMetrics(response, await follower.report());
+  else if (path === '/status') response.end(JSON.stringify({ migration: await follower.report() }));
+  else response.writeHead(404).end();
+}
+
 function lead(kube: Kube, signal: AbortSignal): void {
   print('This pod is the active reconciler.');
   const installation = kubernetesInstallation(kube);
   void keepShards(installation.shards, signal);
   void keepDatabases(kube, installation, signal);
+  void follower.run({ start: startFollower, log: print, signal });
   const operations = { [IMAGE_GUARD]: imageGuard(kube), ...OPERATIONS };
   void new Reconciler({
     installation,
@@ -31,6 +45,7 @@ function lead(kube: Kube, signal: AbortSignal): void {
   }).run();
 }
 
+createServer(({ url }, response) => void respond(url, response)).listen(PORTS.maintenance);
 const stop = new AbortController();
 process.once('SIGTERM', () => stop.abort());
 await new Leadership(new Kube(namespace), print).run(lead, stop.signal);

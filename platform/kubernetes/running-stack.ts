@@ -30,8 +30,8 @@ import {
   queryOperator,
   tellOperator,
 } from './in-pods.ts';
-import { recordStore } from './installation/stores.ts';
-import { componentOf, stateOf, type Pod } from './objects.ts';
+import { loginStore, recordStore } from './installation/stores.ts';
+import { componentOf, podsOf, stateOf, type Pod } from './objects.ts';
 import { placementWarnings } from './placement.ts';
 import { shardViews, shardsIn } from './shards.ts';
 import { observeVirtualIp } from './virtual-ip.ts';
@@ -59,6 +59,7 @@ export function kubernetesStack(namespace: string): RunningStack {
   const kube = new Kube(namespace);
   return {
     status: () => statusOfAll(kube),
+    migration: async () => migrationStatus(kube, await podsIn(kube)),
     tellOperator: (order) => tellOperator(kube, order),
     logs: (name, { follow = false }) => logs(kube, name, follow ? ['--follow'] : []),
     mysql: (options) => mysql(kube, options),
@@ -74,8 +75,11 @@ async function logs(
   wanted: string | undefined,
   options: readonly string[],
 ): Promise<number> {
-  const names = (await podsIn(kube)).map(({ metadata }) => metadata.name);
-  const name = wanted === WORKLOADS.operator ? await leaderIn(kube) : wanted;
+  const pods = await podsIn(kube);
+  const names = pods.map(({ metadata }) => metadata.name);
+  let name = wanted;
+  if (wanted === WORKLOADS.operator) name = await leaderIn(kube);
+  if (wanted === 'follower') name = podsOf(pods, WORKLOADS.maintenance)[0]?.metadata.name;
   if (name === undefined || !names.includes(name)) {
     throw new UsageError(`Specify which log to show: ${names.join(', ')}.`);
   }
@@ -122,16 +126,19 @@ async function backupStatus(
 /** Why a member's mysqld fails: see charts-ts/scripts/mysql.sh. */
 const READ_PROBLEM = 'cat /run/mysqld/problem';
 const READ_REDIS_ROLE = `. /etc/holdfast/access.sh; redis_cli -p ${PORTS.redis} ROLE | head -n 1`;
-/** A second Node.js process would count against the gateway's memory limit. */
-const READ_GATEWAY_METRICS = `timeout 2 bash -c 'exec 3<>/dev/tcp/127.0.0.1/${PORTS.gatewayMetrics} &&
-  printf "GET /metrics HTTP/1.0\\r\\n\\r\\n" >&3 && cat <&3'`;
+/** A second Node.js process would count against the container's memory limit. */
+const httpGet = (
+  port: number,
+  path: string,
+): string => `timeout 2 bash -c 'exec 3<>/dev/tcp/127.0.0.1/${port} &&
+  printf "GET ${path} HTTP/1.0\\r\\n\\r\\n" >&3 && cat <&3'`;
 const REDIS_ROLES: Readonly<Record<string, string>> = { master: 'master', slave: 'replica' };
 
 /** What a script prints in each pod of a workload, by name; empty where it fails. */
 async function outputs(
   kube: Kube,
   pods: readonly Pod[],
-  container: 'mysql' | 'redis' | 'gateway',
+  container: 'mysql' | 'redis' | 'gateway' | 'maintenance',
   script: string,
 ): Promise<ReadonlyMap<string, string>> {
   const own = pods.filter((pod) => componentOf(pod) === container);
@@ -145,6 +152,19 @@ async function outputs(
   );
 }
 
+async function migrationStatus(kube: Kube, pods: readonly Pod[]): Promise<StatusView['migration']> {
+  const own = podsOf(pods, WORKLOADS.maintenance);
+  const script = httpGet(PORTS.maintenance, '/status');
+  const [response] = (await outputs(kube, own, WORKLOADS.maintenance, script)).values();
+  const body = response?.split('\r\n\r\n')[1];
+  if (body !== undefined) return (JSON.parse(body) as Pick<StatusView, 'migration'>).migration;
+  // The user may lack the permission to read Secrets.
+  const logins = await loginStore(kube)
+    .read()
+    .catch(() => undefined);
+  return logins?.value.assignment === undefined ? undefined : null;
+}
+
 /** The zones of the nodes that have one. None for a user who may not list nodes. */
 async function zonesIn(kube: Kube): Promise<ReadonlyMap<string, string>> {
   const nodes = await kube.list('nodes', ZONE_LABEL, STATUS_TIMEOUT).catch(() => []);
@@ -156,12 +176,13 @@ async function statusOfAll(kube: Kube): Promise<StatusView> {
   const further = furtherShards(shardsIn(pods)).map((shard) =>
     kube.in(shardNamespace(kube.namespace, shard)),
   );
-  const [record, gateways, first, ...others] = await Promise.all([
+  const [record, gateways, migration, first, ...others] = await Promise.all([
     // The user may lack the permission to read ConfigMaps.
     recordStore(kube)
       .read()
       .catch(() => undefined),
-    outputs(kube, pods, WORKLOADS.gateway, READ_GATEWAY_METRICS),
+    outputs(kube, pods, WORKLOADS.gateway, httpGet(PORTS.gatewayMetrics, '/metrics')),
+    migrationStatus(kube, pods),
     status(kube, pods),
     ...further.map((own) =>
       podsIn(own)
@@ -173,6 +194,7 @@ async function statusOfAll(kube: Kube): Promise<StatusView> {
   const view = {
     ...first,
     ...(throttling.length > 0 && { throttling }),
+    ...(migration !== undefined && { migration }),
     ...operationStatus(record?.value),
   };
   if (others.length === 0) return view;

@@ -9,6 +9,7 @@ import { requireStatus, tellOperator } from './commands/running.ts';
 export function localStack(data: string): RunningStack {
   return {
     status: () => requireStatus(data),
+    migration: async () => (await requireStatus(data)).migration,
     tellOperator: (order) => tellOperator(data, order),
     logs: (name, options) => logs(data, name, options),
     counts: async () => {

@@ -16,6 +16,7 @@ function localProcesses(settings: Settings, shard: number): Record<Component, Pr
     gateway: numbered('gateway', settings.gateway.replicas, ports.gatewayMetrics),
     web: numbered('web', settings.web.replicas, ports.webMetrics),
     backup: [['backup', ports.backup]],
+    maintenance: [['supervisor', ports.supervisor]],
   };
 }
 

@@ -8,6 +8,7 @@ import { ruleFile } from '../../charts-ts/monitoring/rules.ts';
 import { PORTS } from '../../common/kubernetes.ts';
 import { settingsFrom } from '../../config/settings.ts';
 import { createMetrics as gatewayMetrics } from '../../gateway/metrics.ts';
+import { migrationMetrics } from '../../migrate/process/metrics.ts';
 import { createMetrics as operatorMetrics } from '../../operator/metrics.ts';
 import { virtualIpMetrics } from '../../servers/keepalived/http.ts';
 import * as service from '../../service/metrics.ts';
@@ -25,6 +26,7 @@ service.watchCoverage(web, [{ tables: [], feed: { covers: unused } }]);
 service.watchRedis(web, unused);
 const operator = operatorMetrics(unused).registry;
 const backup = backupMetrics(unused);
+const migration = migrationMetrics(undefined);
 
 interface Definition {
   readonly name: string;
@@ -59,6 +61,7 @@ These programs serve \`/metrics\`. Names that end in \`_total\` are counters, an
 | web | ${LOCAL.webMetrics(0)}, ${LOCAL.webMetrics(1)} | ${PORTS.webMetrics} |
 | gateway | ${LOCAL.gatewayMetrics(0)}, ${LOCAL.gatewayMetrics(1)} | ${PORTS.gatewayMetrics} |
 | backup | ${LOCAL.backup} | ${PORTS.backup} |
+| maintenance (locally, the supervisor) | ${LOCAL.supervisor} | ${PORTS.maintenance} |
 | keepalived | ${LOCAL.keepalived(0)}, ${LOCAL.keepalived(1)} | \`edge.virtualIp.statusPort\`, on the node |
 
 Local ports move with \`local.basePort\`. A scraping pod must be in \`monitoring.prometheusNamespace\`, or have the
@@ -93,6 +96,12 @@ A session continues with the \`outcome\` \`resume\` (no open transaction), \`com
 - \`close\` has \`response_lost\`, \`partial_result\`, \`session_state\`, \`hold_timeout\` or \`member_closed\` (as after \`KILL\`).
 - \`result_lost\` means that a later statement read what the failover had lost. For \`other\`, see the log.
 
+## Maintenance
+
+These have samples only during a [migration](../guides/migrate.md).
+
+${table(migration)}
+
 ## Virtual IP
 
 ${table(virtualIpMetrics(unused))}
@@ -103,7 +112,7 @@ test('docs/reference/metrics.md lists every metric', (t) => {
 });
 
 test('every metric in the alerts and the Grafana dashboard exists', () => {
-  const names = [operator, web, backup, gatewayMetrics().registry]
+  const names = [operator, web, backup, migration, gatewayMetrics().registry]
     .flatMap(definitionsOf)
     .flatMap(({ name, type }) =>
       type === 'histogram' ? ['bucket', 'count', 'sum'].map((part) => `${name}_${part}`) : [name],

@@ -7,6 +7,7 @@ export type ProcessKind =
   | 'nginx'
   | 'operator'
   | 'backup'
+  | 'follower'
   | 'gateway'
   | 'keepalived'
   | 'relay';

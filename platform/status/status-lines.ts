@@ -9,6 +9,7 @@ import {
 } from '../../common/gtid.ts';
 import { printableLines } from '../../common/terminal/printable.ts';
 import { describeOperation } from '../../maintenance/record.ts';
+import { describeMigration } from '../../migrate/describe.ts';
 import type { EventView, MemberView, OperatorView } from '../../operator/view.ts';
 import { keylessWarnings } from './keyless-warnings.ts';
 import type { TableRow } from './process.ts';
@@ -37,6 +38,7 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
       ...durabilityLines(operator),
       ...backupLines(status),
       ...flowLines(status),
+      ...migrationLines(status.migration),
       ...(status.operation ? printableLines(describeOperation(status.operation)).split('\n') : []),
       ...(status.virtualIp === undefined ? [] : [virtualIpLine(status.virtualIp)]),
     ],
@@ -126,6 +128,13 @@ function backupLines({ backup }: StatusView): readonly string[] {
     (gap) => `backup: cannot restore between ${gap.from} and ${gap.to ?? 'the next full backup'}`,
   );
   return [text, ...gaps, ...(problem === null ? [] : [styleText('red', problem)])];
+}
+
+export function migrationLines(migration: StatusView['migration']): readonly string[] {
+  if (migration === undefined) return [];
+  const { summary, problem, isBroken = false } = describeMigration(migration);
+  const more = problem === undefined ? [] : [styleText(isBroken ? 'red' : 'yellow', problem)];
+  return [`migration: ${summary}`, ...more];
 }
 
 function flowLines({ operator, throttling = [], shards }: StatusView): readonly string[] {

@@ -34,6 +34,7 @@ const SHOWN_ORDER = [
   'mysql',
   'operator',
   'maintenance',
+  'follower',
   'backup',
 ];
 

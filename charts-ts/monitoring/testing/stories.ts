@@ -33,6 +33,7 @@ const requests = (status: number, route = '/api/properties'): string =>
   `holdfast_http_request_seconds_count{instance="web-0",route="${route}",status="${status}"}`;
 const redis = (instance: string): string => `holdfast_cache_redis_usable{instance="${instance}"}`;
 const backup = (metric: string): string => `holdfast_backup_${metric}{instance="backup-0"}`;
+const migration = (metric: string): string => `holdfast_migration_${metric}{instance="m"}`;
 
 const OPERATORS = {
   [up('operator', 'a')]: ONE,
@@ -271,5 +272,25 @@ export const STORIES: readonly Story[] = [
     name: 'a full backup that is two days old alerts',
     series: { [backup('proven_copy_age_seconds')]: '172200+60x60' },
     firing: { '39m': [], '40m': ['BackupOverdue'] },
+  },
+  {
+    name: 'a broken follower alerts, and not also as stalled',
+    series: { [migration('broken')]: RISES, [migration('lag_seconds')]: COUNTS_SECONDS },
+    firing: { '10m': [], '11m': ['MigrationBroken'], '60m': ['MigrationBroken'] },
+  },
+  {
+    name: 'a follower that keeps failing alerts despite a moment without an error',
+    series: { [migration('waiting')]: '0x9 1x5 0 1x43' },
+    firing: { '20m': [], '22m': ['MigrationStalled'] },
+  },
+  {
+    name: 'a lagging follower alerts',
+    series: { [migration('lag_seconds')]: COUNTS_SECONDS },
+    firing: { '25m': [], '26m': ['MigrationStalled'] },
+  },
+  {
+    name: 'a copy alerts only when it makes no progress',
+    series: { [migration('copied_bytes')]: '0+100x9 1000x50' },
+    firing: { '49m': [], '50m': ['MigrationStalled'] },
   },
 ];

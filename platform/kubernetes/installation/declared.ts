@@ -11,6 +11,7 @@ export const DECLARED = {
   hasGateway: env['HAS_GATEWAY'] === 'yes',
   hasApi: env['HAS_API'] !== 'no',
   hasBackups: env['HAS_BACKUPS'] !== 'no',
+  followerMemoryMiB: Number(env['FOLLOWER_MEMORY_MIB'] ?? 2048),
   /** The user's Secrets that each shard gets a copy of. */
   sharedSecrets: JSON.parse(env['SHARED_SECRETS'] ?? '[]') as readonly string[],
   /** The Secret with the CA certificate, in the namespace of each shard. */

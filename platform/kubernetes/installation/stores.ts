@@ -7,7 +7,7 @@ import {
 } from '../../../common/kubernetes.ts';
 import type { Secrets, Store } from '../../../maintenance/installation.ts';
 import type { OperationRecord, RecordStore } from '../../../maintenance/record.ts';
-import { parseLogins } from '../../../migrate/parse-logins.ts';
+import { parseLogins } from '../../../migrate/process/parse-logins.ts';
 import type { Logins } from '../../../migrate/state.ts';
 import { hasStatus } from '../../../operator/kubernetes/api.ts';
 import { ignoreMissing, type Kube } from '../../../operator/kubernetes/client.ts';

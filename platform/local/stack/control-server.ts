@@ -9,6 +9,7 @@ import { ConfigError } from '../../../config/environment.ts';
 import { parseCounts, type WantedCounts } from '../../../config/sections/counts.ts';
 import type { Store, Versioned } from '../../../maintenance/installation.ts';
 import type { OperationRecord, RecordStore } from '../../../maintenance/record.ts';
+import type { Report } from '../../../migrate/process/keeper.ts';
 import type { Logins } from '../../../migrate/state.ts';
 import type { MysqlPrograms } from '../../../servers/programs/installed.ts';
 import type { StackStatus } from '../../status/view.ts';
@@ -18,6 +19,7 @@ import type { ReloadReport, ReloadRequest } from './reload.ts';
 /** What the supervisor offers to the CLI. */
 export interface Control {
   readonly status: () => Promise<StackStatus>;
+  readonly migration: () => Promise<Report>;
   /** Required for a change, as `authorization: Bearer …`. */
   readonly token: () => string;
   /** @returns a summary */
@@ -72,8 +74,14 @@ async function respond(
 ): Promise<void> {
   const route = `${request.method} ${request.url}`;
   if (route === 'GET /status') return reply(response, 200, await control.status());
+  if (route === 'GET /metrics') {
+    const { sendMetrics } = await import('../../../migrate/process/metrics.ts');
+    return await sendMetrics(response, await control.migration());
+  }
   if (!CHANGES.includes(route))
-    return reply(response, 404, { detail: `Expected GET /status, ${CHANGES.join(', ')}.` });
+    return reply(response, 404, {
+      detail: `Expected GET /status, GET /metrics, ${CHANGES.join(', ')}.`,
+    });
   if (!isAuthorized(request, control.token()))
     return reply(response, 401, { detail: 'The token is missing or invalid.' });
   const body = (await json(request)) as object;
@@ -109,7 +117,7 @@ async function respond(
 }
 
 /**
- * Serves `GET /status` and the {@link CHANGES} on loopback.
+ * Serves `GET /status`, `GET /metrics` and the {@link CHANGES} on loopback.
  * @param port is also a lock: there is one supervisor for each base port
  * @throws Problem when the port is in use
  */

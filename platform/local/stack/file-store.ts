@@ -12,7 +12,7 @@ import { dirname } from 'node:path';
 import { diskProblem, Problem } from '../../../common/problem.ts';
 import type { Store } from '../../../maintenance/installation.ts';
 import type { OperationRecord, RecordStore } from '../../../maintenance/record.ts';
-import { parseLogins } from '../../../migrate/parse-logins.ts';
+import { parseLogins } from '../../../migrate/process/parse-logins.ts';
 import type { Logins } from '../../../migrate/state.ts';
 import { pathsIn } from './layout.ts';
 

@@ -67,6 +67,7 @@ export const portsFrom = (base: number) =>
     supervisor: base + SUPERVISOR_OFFSET,
     page: base + SUPERVISOR_OFFSET + 1,
     backup: base + SUPERVISOR_OFFSET + 2,
+    follower: base + 76,
     relay: base + 79,
     nginxHealth: (index: number) => base + 80 + index,
     keepalived: (index: number) => base + 85 + index,

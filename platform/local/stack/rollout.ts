@@ -54,7 +54,10 @@ const isHealthy = ({ operator, processes }: StackStatus, kind: ProcessKind): boo
  */
 export async function rollOut(specs: readonly ProcessSpec[], rollout: Rollout): Promise<number> {
   const { supervisor, report } = rollout;
-  const removed = supervisor.specs.filter(({ name }) => !specs.some((spec) => spec.name === name));
+  // The follower depends on no setting.
+  const removed = supervisor.specs.filter(
+    ({ name, kind }) => kind !== 'follower' && !specs.some((spec) => spec.name === name),
+  );
   for (const { name } of removed) {
     report(`stopping ${name}`);
     await supervisor.remove(name);

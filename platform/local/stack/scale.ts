@@ -26,7 +26,7 @@ interface Scaling extends Pick<Host, 'supervisor' | 'signal'> {
   readonly report: Report;
 }
 
-const FIXED: readonly ProcessKind[] = ['mysql', 'operator', 'backup'];
+const FIXED: readonly ProcessKind[] = ['mysql', 'operator', 'backup', 'follower'];
 const BACKENDS: readonly ProcessKind[] = ['redis', 'sentinel', 'web'];
 /** nginx, and whatever accompanies each nginx. */
 const EDGE = STOP_ORDER.filter((kind) => ![...FIXED, ...BACKENDS].includes(kind));

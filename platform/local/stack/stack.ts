@@ -9,6 +9,7 @@ import { runInline } from '../../../maintenance/inline.ts';
 import { scale } from '../../../maintenance/scale/operation.ts';
 import { addShards } from '../../../maintenance/shards/operation.ts';
 import { switchoverOrder } from '../../../maintenance/switchover.ts';
+import type { FollowerKeeper } from '../../../migrate/process/keeper.ts';
 import type { ProcessKind } from '../../status/process.ts';
 import type { StackStatus } from '../../status/view.ts';
 import { tellOperator } from '../commands/running.ts';
@@ -34,6 +35,7 @@ import { serveControl } from './control-server.ts';
 import { openDashboard } from './dashboard.ts';
 import { readSecrets } from './data-folder.ts';
 import { loginFile } from './file-store.ts';
+import { localKeeper, superviseFollower } from './follower.ts';
 import type { Host } from './host.ts';
 import { pathsIn, portsFrom } from './layout.ts';
 import { Maintenance } from './maintenance.ts';
@@ -82,12 +84,14 @@ export class Stack {
   readonly #shards: ShardStacks;
   readonly #growth: LocalShards;
   readonly #maintenance: Maintenance;
+  readonly #follower: FollowerKeeper;
 
   /** @param bringUp starts a further shard */
   constructor(config: LocalConfig, dataDir: string, bringUp: (options: BringUp) => Promise<Stack>) {
     this.config = config;
     this.dataDir = dataDir;
     this.#maintenance = new Maintenance(dataDir);
+    this.#follower = localKeeper(dataDir, config.basePort);
     this.#shards = new ShardStacks(dataDir, bringUp, this.#stopping.signal);
     this.#growth = new LocalShards(() => this.host, this.#shards);
   }
@@ -133,6 +137,7 @@ export class Stack {
         this.#exclusively((running) => this.#reload(running, request, tell)),
       checkUpgrade: (to) => checkPrograms(this.#running.parts, to),
       writeRecord: this.#maintenance.write,
+      migration: () => this.#follower.report(),
       writeLogins: loginFile(this.dataDir).write,
       scale: localStack(this.dataDir).scale,
     });
@@ -207,6 +212,7 @@ export class Stack {
 
   /** Only on shard 0, whose reconciler serves all shards. */
   startReconciler(): void {
+    superviseFollower(this.#follower, this.host);
     this.#maintenance.start({
       installation: localInstallation(this.host),
       log: (text) => this.say('MAINTENANCE', text),
@@ -358,7 +364,13 @@ export class Stack {
     const { password } = readSecrets(pathsIn(this.dataDir).secrets).redis;
     const own = wholeStatus(known, password, databaseOnly ? undefined : edge.virtualIp);
     const [status, shards] = await Promise.all([own, this.#shards.views(own)]);
-    return { ...status, ...(shards && { shards }), ...(await this.#maintenance.status()) };
+    const migration = await this.#follower.report();
+    return {
+      ...status,
+      ...(shards && { shards }),
+      ...(migration !== undefined && { migration }),
+      ...(await this.#maintenance.status()),
+    };
   }
 
   /** Adds an event of the supervisor's own. */

@@ -119,6 +119,8 @@ function roleOf(
       return 'watches';
     case 'backup':
       return 'archives';
+    case 'follower':
+      return 'migration';
     case 'web':
       return 'serves';
     case 'gateway':

@@ -7,6 +7,7 @@ export const STOP_ORDER: readonly ProcessKind[] = [
   'relay',
   'web',
   'gateway',
+  'follower',
   'backup',
   'operator',
   'mysql',

@@ -127,6 +127,17 @@ export function backupSpec(parts: StackParts): ProcessSpec {
   });
 }
 
+export const followerSpec = (dataDir: string, port: number): ProcessSpec =>
+  ownSpec(dataDir, {
+    name: 'follower',
+    kind: 'follower',
+    port,
+    file: 'platform/local/follower-process.ts',
+    env: { FOLLOWER_DATA: dataDir, FOLLOWER_PORT: String(port) },
+    stopLimitMs: 2000,
+    patience: { silentMs: 30_000, busyMs: 120_000 },
+  });
+
 export function webSpec(parts: StackParts, index: number): ProcessSpec {
   const { config, secrets, dataDir } = parts;
   const ports = portsFrom(config.basePort);

@@ -1,5 +1,5 @@
-import { Problem } from '../common/problem.ts';
-import type { Logins } from './state.ts';
+import { Problem } from '../../common/problem.ts';
+import type { Logins } from '../state.ts';
 
 /** @param place where the platform stores them */
 export function parseLogins(json: string, place: string): Logins {

@@ -1,0 +1,51 @@
+import { printable } from '../common/terminal/printable.ts';
+import type { CopyProgress, MigrationStatus } from './state.ts';
+
+/** A migration in words, for the status, the command and the dashboard. Each text is one line. */
+export interface MigrationText {
+  readonly summary: string;
+  /** With its remedy. */
+  readonly problem?: string;
+  /** Whether the problem lasts until an administrator acts. */
+  readonly isBroken?: boolean;
+}
+
+const megabytes = (bytes: number): string => Math.round(bytes / 1e6).toLocaleString('en-US');
+
+const progressOf = ({ table, tables, tablesDone, bytes, estimatedBytes }: CopyProgress): string =>
+  `${tablesDone} of ${tables} tables, ` +
+  `${megabytes(bytes)} of about ${megabytes(Math.max(bytes, estimatedBytes))} MB` +
+  (table === '' ? '' : `, now ${table}`);
+
+function summaryOf(status: MigrationStatus): string {
+  const { phase, databases, source, wayBack, copy, lagSeconds, broken } = status;
+  const what = `${databases.join(', ')} from ${source}`;
+  const lag = lagSeconds === null ? 'lag unknown' : `lag ${lagSeconds.toFixed(1)} s`;
+  if (phase === 'promoted') {
+    const isCurrent = wayBack && broken === null;
+    return `promoted ${what}; the source ${isCurrent ? `follows, ${lag}` : 'is not kept current'}`;
+  }
+  if (broken !== null) return `stopped ${phase} ${what}`;
+  if (phase === 'following') return `following ${what}; ${lag}`;
+  return `copying ${what}${copy === null ? '' : `; ${progressOf(copy)}`}`;
+}
+
+const sentence = (text: string): string => printable(text.replace(/\.?$/, '.'));
+
+/** @param status null while the follower has no report */
+export function describeMigration(status: MigrationStatus | null): MigrationText {
+  const log = 'If this lasts, read npx holdfast logs follower.';
+  if (status === null)
+    return { summary: 'state unknown', problem: `The follower has not reported. ${log}` };
+  const { broken, waiting, phase } = status;
+  const summary = printable(summaryOf(status));
+  if (broken !== null) {
+    const remedy =
+      phase === 'promoted'
+        ? 'There is no way back now. Run npx holdfast migrate finish.'
+        : 'Applications still use the source. Run npx holdfast migrate cancel, then start again.';
+    return { summary, problem: `Broken: ${sentence(broken)} ${remedy}`, isBroken: true };
+  }
+  if (waiting === null) return { summary };
+  return { summary, problem: `Waiting to retry: ${sentence(waiting)} ${log}` };
+}

@@ -1,0 +1,73 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { fetchJson } from '../../common/http.ts';
+import type { Store } from '../../maintenance/installation.ts';
+import type { Assignment, Logins, MigrationStatus } from '../state.ts';
+
+const POLL_MS = 500;
+/** A large row keeps the follower busy for seconds. */
+const STALE_MS = 10_000;
+
+/** Undefined without a migration; null while its follower has no recent report. */
+export type Report = MigrationStatus | null | undefined;
+
+interface Platform {
+  /** Keeps a follower running until the returned function is called. */
+  readonly start: (assignment: Assignment) => () => Promise<void>;
+  readonly log: (text: string) => void;
+  readonly signal: AbortSignal;
+}
+
+/** Runs a follower while there is an assignment, and caches its report so that nobody waits for it. */
+export class FollowerKeeper {
+  readonly #store: Store<Logins>;
+  readonly #port: number;
+  #assignment: Assignment | undefined;
+  #last: { assignment: Assignment; report: Report; at: number } | undefined;
+
+  /** @param port that of `serveFollower` */
+  constructor(store: Store<Logins>, port: number) {
+    this.#store = store;
+    this.#port = port;
+  }
+
+  /** Resolves when the signal has aborted and the follower has stopped. */
+  async run({ start, log, signal }: Platform): Promise<void> {
+    let running: { assignment: Assignment; stop: () => Promise<void> } | undefined;
+    let logged = '';
+    const logOnce = ({ message }: Error): void => {
+      if (message !== logged) log(message);
+      logged = message;
+    };
+    while (!signal.aborted) {
+      const assignment = await this.#read(logOnce);
+      if (!isDeepStrictEqual(assignment, running?.assignment)) {
+        await running?.stop();
+        running = assignment && { assignment, stop: start(assignment) };
+      }
+      if (assignment !== undefined) this.#poll(assignment).catch(() => undefined);
+      await sleep(POLL_MS, undefined, { signal }).catch(() => undefined);
+    }
+    await running?.stop();
+  }
+
+  /** Reads the store, so that a command sees the migration that it has just started or ended. */
+  async report(): Promise<Report> {
+    const assignment = await this.#read(() => undefined);
+    if (assignment === undefined) return undefined;
+    const last = this.#last;
+    if (last === undefined || performance.now() - last.at > STALE_MS) return null;
+    return isDeepStrictEqual(last.assignment, assignment) ? last.report : null;
+  }
+
+  /** While the store is unreadable, the last assignment stays. */
+  async #read(onError: (error: Error) => void): Promise<Assignment | undefined> {
+    await this.#store.read().then(({ value }) => (this.#assignment = value.assignment), onError);
+    return this.#assignment;
+  }
+
+  async #poll(assignment: Assignment): Promise<void> {
+    const report = (await fetchJson(this.#port, '/status', STALE_MS)) as Report;
+    this.#last = { assignment, report, at: performance.now() };
+  }
+}

@@ -1,0 +1,71 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { print } from '../../../common/command.ts';
+import { fetchJson } from '../../../common/http.ts';
+import { PORTS } from '../../../common/kubernetes.ts';
+import { programPath } from '../../../common/paths.ts';
+import type { Assignment } from '../../../migrate/state.ts';
+import { DECLARED } from './declared.ts';
+
+const WATCH_MS = 250;
+const SILENT_MS = 120_000;
+const RESTART_MS = 2000;
+
+/** @returns why the follower must be killed */
+async function watch(pid: number | undefined, signal: AbortSignal): Promise<string> {
+  let heardAt = performance.now();
+  while (performance.now() - heardAt < SILENT_MS) {
+    await sleep(WATCH_MS, undefined, { signal });
+    // At the container's limit, the kernel would kill the reconciler too.
+    const status = await readFile(`/proc/${pid}/status`, 'utf8').catch(() => '');
+    if (Number(/^RssAnon:\s+(\d+)/m.exec(status)?.[1]) / 1024 > DECLARED.followerMemoryMiB)
+      return `exceeded ${DECLARED.followerMemoryMiB} MiB: raise operator.followerMemoryMiB`;
+    fetchJson(PORTS.follower, '/healthz', 5000).then(
+      () => (heardAt = performance.now()),
+      () => undefined,
+    );
+  }
+  return `did not respond for ${SILENT_MS / 1000} s`;
+}
+
+/** @returns why the process has ended */
+async function runOnce(assignment: Assignment, signal: AbortSignal): Promise<string> {
+  const args = [
+    // The rest is for buffers, which are outside the heap.
+    `--max-old-space-size=${Math.floor(DECLARED.followerMemoryMiB / 2)}`,
+    programPath('platform/kubernetes/follower-process.ts'),
+  ];
+  const child = spawn(process.execPath, args, { stdio: ['pipe', 'inherit', 'inherit'] });
+  const exited = once(child, 'exit').then(([code, cause]) => `exited with ${cause ?? code}`);
+  const over = new AbortController();
+  try {
+    child.stdin.on('error', () => undefined).end(JSON.stringify(assignment));
+    return await Promise.race([exited, watch(child.pid, AbortSignal.any([signal, over.signal]))]);
+  } finally {
+    over.abort();
+    child.kill('SIGKILL');
+    await exited;
+  }
+}
+
+async function keepRunning(assignment: Assignment, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted) {
+    const why = await runOnce(assignment, signal).catch(
+      ({ message }: Error) => `failed: ${message}`,
+    );
+    if (!signal.aborted) print(`The follower ${why}. It is restarted.`);
+    await sleep(RESTART_MS, undefined, { signal }).catch(() => undefined);
+  }
+}
+
+/** Runs the follower as a child process. @returns stops it */
+export function startFollower(assignment: Assignment): () => Promise<void> {
+  const stop = new AbortController();
+  const running = keepRunning(assignment, stop.signal);
+  return () => {
+    stop.abort();
+    return running;
+  };
+}

@@ -1,0 +1,23 @@
+import { FollowerKeeper } from '../../../migrate/process/keeper.ts';
+import { loginFile } from './file-store.ts';
+import type { Host } from './host.ts';
+import { portsFrom } from './layout.ts';
+import { followerSpec } from './specs/programs.ts';
+
+export const localKeeper = (dataDir: string, basePort: number): FollowerKeeper =>
+  new FollowerKeeper(loginFile(dataDir), portsFrom(basePort).follower);
+
+/** Has the supervisor run the process `follower` during a migration. */
+export function superviseFollower(keeper: FollowerKeeper, host: Host): void {
+  const { dataDir, supervisor, signal } = host;
+  const spec = followerSpec(dataDir, portsFrom(host.parts().config.basePort).follower);
+  void keeper.run({
+    start() {
+      supervisor.start(spec);
+      // A stack that stops ends its processes itself, in order.
+      return () => (signal.aborted ? Promise.resolve() : supervisor.remove(spec.name));
+    },
+    log: (text) => supervisor.say('supervisor', 'MAINTENANCE', text),
+    signal,
+  });
+}
