@@ -10,7 +10,9 @@ import { addConfigCommands, withSettings } from './config-commands.ts';
 import { addDatabaseCommands } from './database-commands.ts';
 import { addDoctorCommand } from './doctor-command.ts';
 import { failureOf } from './failure.ts';
+import { addMigrateCommands } from './migrate/commands.ts';
 import { selectShard } from './shard-option.ts';
+import { ON_KUBERNETES } from './target-option.ts';
 import { addTestingCommands } from './testing-commands.ts';
 import { addUpgradeCommand } from './upgrade-command.ts';
 
@@ -18,46 +20,6 @@ import { addUpgradeCommand } from './upgrade-command.ts';
  * Every command with its arguments and options. What a command does is imported when it is called,
  * so that quick commands stay quick.
  */
-
-/** Commands that accept `--target kubernetes`. */
-export const ON_KUBERNETES = new Set([
-  'config',
-  'synth',
-  'monitoring',
-  'status',
-  'doctor',
-  'scale',
-  'logs',
-  'mysql',
-  'import',
-  'database create',
-  'database url',
-  'database list',
-  'database rotate',
-  'account create',
-  'account url',
-  'account list',
-  'account rotate',
-  'switchover',
-  'upgrade-mysql',
-  'pause',
-  'resume',
-  'failover',
-  'kill',
-  'passwords change',
-  'backup',
-  'backup list',
-  'backup changes',
-  'data keep',
-  'data discard',
-  'drill',
-  'chaos',
-  'measure',
-  'completion',
-  'dashboard',
-  'config',
-  'reload',
-]);
 
 function addStack(program: Command): void {
   program.commandsGroup('Running holdfast:');
@@ -280,10 +242,14 @@ const argumentTerm = (argument: Argument): string => {
 
 /** A command in the list of all: with its arguments and commands, without its options. */
 const subcommandTerm = (command: Command): string => {
-  const commands = command.commands.map((one) => one.name()).join('|');
+  const names = command.commands.map((one) => one.name());
+  const commands = names.length > 4 ? 'COMMAND' : names.join('|');
   const words = [command.name(), ...command.registeredArguments.map(argumentTerm)];
   return [...words, ...(commands === '' ? [] : [`[${commands}]`])].join(' ');
 };
+
+/** Commander quotes the arguments that it rejects. */
+const URL_PASSWORD = /(?<!jdbc):(?!\/\/| ).*@/g;
 
 const helpWidth = (): number => Math.min(process.stdout.columns || 100, 100);
 
@@ -337,7 +303,7 @@ export function createProgram(): Command {
     .configureOutput({
       getOutHelpWidth: helpWidth,
       getErrHelpWidth: helpWidth,
-      outputError: (text, write) => write(printableLines(text)),
+      outputError: (text, write) => write(printableLines(text.replaceAll(URL_PASSWORD, ':…@'))),
     })
     .addOption(
       new Option('--data <dir>', 'data directory of the local installation')
@@ -353,6 +319,7 @@ export function createProgram(): Command {
   addStack(program);
   addDatabaseCommands(program);
   addImport(program);
+  addMigrateCommands(program);
   addConfigCommands(program);
   addCompletion(program);
   addOperator(program);

@@ -3,7 +3,8 @@ import { test } from 'node:test';
 import type { Command } from 'commander';
 import { EXIT } from '../common/command.ts';
 import { ERROR_CODES } from '../common/error-codes.ts';
-import { createProgram, ON_KUBERNETES } from './program.ts';
+import { createProgram } from './program.ts';
+import { ON_KUBERNETES } from './target-option.ts';
 
 const pathOf = (name: string): string => join(import.meta.dirname, '../docs/reference', name);
 const AS_TEXT = { serializers: [(text: string): string => text] };

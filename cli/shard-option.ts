@@ -9,6 +9,8 @@ const FOR_ONE_SHARD = new Set([
   'logs',
   'mysql',
   'import',
+  'migrate check',
+  'migrate start',
   'database create',
   'database url',
   'database list',

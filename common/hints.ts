@@ -2,7 +2,7 @@ import type { Where } from './command.ts';
 
 /** A suggested command that acts on an installation, and does not say which. */
 const SUGGESTED =
-  /npx holdfast (?=(?:backup|data|database|doctor|failover|kill|logs|passwords|pause|resume|status|switchover)\b)/g;
+  /npx holdfast (?=(?:backup|data|database|doctor|failover|kill|logs|migrate|passwords|pause|resume|status|switchover)\b)/g;
 
 /** A suggested command that acts on one shard, and does not say which. */
 const SUGGESTED_FOR_SHARD =

@@ -12,11 +12,11 @@ import { LEDGER, type Side, Writers } from './writers.ts';
 export const STACK_OPTIONS = set('databaseOnly=true', 'gateway.replicas=1');
 
 /** A stack for all tests of a file. Call it at the top level. */
-export async function startStack(): Promise<TestStack> {
-  const stack = await TestStack.create();
+export async function startStack(shards = 1): Promise<TestStack> {
+  const stack = await TestStack.create({ maxShards: shards });
   process.once('exit', () => stack.supervisor.child.kill());
-  await stack.start(...STACK_OPTIONS);
-  after(stack.kill);
+  await stack.start(...STACK_OPTIONS, ...set(`mysql.shards=${shards}`));
+  after(shards === 1 ? stack.kill : stack.stop);
   return stack;
 }
 

@@ -1,0 +1,65 @@
+import { Option, type Command } from 'commander';
+import { does, path } from '../arguments.ts';
+
+const YES = ['-y, --yes', 'do not prompt for confirmation'] as const;
+
+/** The action parses the source, because commander's errors quote an argument. */
+const withSource = (command: Command): Command =>
+  command
+    .argument('<source>', 'mysql://USER@HOST:PORT/DATABASE or USER@HOST:PORT, without a password')
+    .option('--databases <names...>', 'databases to migrate, besides that of the URL')
+    .option('--way-back', 'keep the source current after the cutover, so that you can return to it')
+    .option(
+      '--password-file <file>',
+      "file with the source's password (default: HOLDFAST_SOURCE_PASSWORD, or a prompt)",
+      path,
+    )
+    .option(
+      '--ca-file <file>',
+      'require TLS, and verify the source with these CA certificates',
+      path,
+    )
+    .addOption(new Option('-p, --password [refused]').hideHelp());
+
+/** `holdfast migrate` and its subcommands. */
+export function addMigrateCommands(program: Command): void {
+  const migrate = program
+    .command('migrate')
+    .helpCommand(false)
+    .description('Move databases in from a running MySQL server');
+  withSource(migrate.command('check'))
+    .description('Report what would stop a migration, and the grants that it needs')
+    .action(does(async () => (await import('./start.ts')).check));
+  withSource(migrate.command('start', { isDefault: true }))
+    .description('Copy databases and follow their changes; return when the copy has caught up')
+    .action(does(async () => (await import('./start.ts')).start));
+  migrate
+    .command('status')
+    .description('Show the phase, progress and lag of the migration')
+    .option('--json', 'print the result as JSON')
+    .action(does(async () => (await import('./steps.ts')).status));
+  migrate
+    .command('verify')
+    .description('Compare all tables on both sides while they are in use')
+    .action(does(async () => (await import('./steps.ts')).verify));
+  migrate
+    .command('cutover')
+    .description('Verify the copy, fence the source, and open the copy to applications')
+    .option(...YES)
+    .action(does(async () => (await import('./steps.ts')).cutover));
+  migrate
+    .command('back')
+    .description('Cut over to the source again, if the migration was started with --way-back')
+    .option(...YES)
+    .action(does(async () => (await import('./steps.ts')).back));
+  migrate
+    .command('cancel')
+    .description('End the migration while applications use the source, and delete the copy')
+    .option(...YES)
+    .action(does(async () => (await import('./steps.ts')).cancel));
+  migrate
+    .command('finish')
+    .description('End the migration after the cutover, and give up the way back')
+    .option(...YES)
+    .action(does(async () => (await import('./steps.ts')).finish));
+}

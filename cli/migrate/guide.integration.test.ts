@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { ROOT } from '../../common/paths.ts';
+import { startPlainServer } from '../../migrate/testing/plain-server.ts';
+import { grantsIn, startStack, TestBed } from '../../proof/migration/testing/test-bed.ts';
+import { startCli, stdoutOf } from '../../testing/cli.ts';
+
+const GUIDE = readFileSync(join(ROOT, 'docs/guides/migrate.md'), 'utf8');
+const [account = '', ...commands] = [...GUIDE.matchAll(/^```\w+\n(.*?)\n```$/gms)].flatMap(
+  ([, block = '']) => block.split('\n'),
+);
+
+const [stack, source] = await Promise.all([startStack(), startPlainServer()]);
+
+test("the guide's commands move a database in, back and in again, under writes", async (t) => {
+  t.after(source[Symbol.asyncDispose]);
+  const bed = await TestBed.create(stack, source, 'shop');
+  await source.sql(account);
+  await using writers = bed.startWriters();
+
+  for (const line of commands) {
+    const args = line
+      .replace('db.example.com:3306', `127.0.0.1:${source.port}`)
+      .split(' ')
+      .slice(2);
+    const run = (...more: string[]) =>
+      startCli(['--data', stack.dataDir, ...args, ...more], {
+        HOLDFAST_SOURCE_PASSWORD: 'a long password',
+      });
+    const [, step = ''] = args;
+    if (step === 'check') await source.sql(grantsIn((await run().ended).stderr));
+    const asks = ['cutover', 'back', 'finish'].includes(step);
+    if (asks) assert.match((await run().ended).stderr, /CONFIRMATION_REQUIRED/);
+    const output = await stdoutOf(asks ? run('--yes') : run());
+    t.diagnostic(`${line}\n${output}`);
+    if (step === 'start') assert.match(output, /Next: npx holdfast migrate cutover\n$/);
+    const side = ['cutover', 'finish'].includes(step) ? 'cluster' : 'source';
+    if (step === 'cutover' || step === 'back')
+      assert.ok(output.includes(`application at 127.0.0.1:${bed.loginAt(side).port}.`), output);
+    await writers.untilAccepted(side);
+  }
+
+  await writers.stop();
+  assert.deepEqual(writers.turns, ['source', 'cluster', 'source', 'cluster']);
+  using root = await bed.root('cluster');
+  await writers.assertKept(root);
+  await stack.until('the end of the migration', ({ migration }) => migration === undefined);
+});

@@ -1,0 +1,83 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { authority } from '../../testing/certificate.ts';
+import { runCli } from '../../testing/cli.ts';
+import { temporaryDirectory } from '../../testing/directory.ts';
+import { readCaFile, readPasswordFile } from './files.ts';
+import { parseSource } from './source.ts';
+
+const directory = temporaryDirectory('holdfast-migrate-');
+
+function fileWith(content: string | Buffer): string {
+  writeFileSync(join(directory, 'file'), content);
+  return join(directory, 'file');
+}
+
+test('parses a source as people type it', () => {
+  for (const [text, ...expected] of [
+    ['mysql://ann@db.example.com:3307/shop', 'ann', 'db.example.com', 3307, ['shop']],
+    [' "MySQL://ann@DB_1/shop,Blog/"\r', 'ann', 'db_1', 3306, ['shop', 'Blog']],
+    ['jdbc:mysql://a%40b@db/caf%C3%A9%2C1', 'a@b', 'db', 3306, ['café,1']],
+    ['mysql+pymysql://ann@db/', 'ann', 'db', 3306, []],
+    ['ann@server@192.0.2.1:3307', 'ann@server', '192.0.2.1', 3307, []],
+    ['ann@[2001:db8::1]:3307/shop', 'ann', '2001:db8::1', 3307, ['shop']],
+    ['ann@2001:db8::1', 'ann', '2001:db8::1', 3306, []],
+  ] as const)
+    assert.deepEqual(Object.values(parseSource(text)), expected);
+});
+
+test('refuses a source without quoting it', () => {
+  for (const [text, reason] of [
+    ['mysql://ann:secret@db/shop', /password cannot be/],
+    ['ann:secret/#?@x@db', /password cannot be/],
+    ['jdbc:mysql://db/shop?user=ann&password=secret', /password cannot be/],
+    ['Server=db;Uid=ann;Pwd=secret', /password cannot be/],
+    ['ann:secret', /a user and a host/],
+    ['ann@db:secret', /one host and port/],
+    ['ann@::1:3306', /in brackets/],
+    ['ann@db:65536', /1 to 65535/],
+    ['ann@db/100%', /%25/],
+    ['ann@db/shop?ssl-mode=REQUIRED', /--ca-file/],
+    ['postgres://ann@db', /scheme/],
+  ] as const) {
+    const isClear = ({ message }: Error) => reason.test(message) && !message.includes('secret');
+    assert.throws(() => parseSource(text), isClear, text);
+  }
+});
+
+test('never echoes a password from the arguments', async () => {
+  for (const args of [
+    ['mysql://ann:secret@localhost/shop'],
+    ['strat', 'mysql://ann:secret@localhost/shop'],
+    ['cutover', 'mysql://ann:secret@localhost/shop'],
+    ['check', '--source=mysql://ann:secret@localhost/shop'],
+    ['check', 'ann@localhost/shop', '-psecret'],
+    ['start', 'ann@localhost/shop', '--password=secret'],
+  ]) {
+    const { code, stdout, stderr } = await runCli(['--data', directory, 'migrate', ...args]);
+    assert.equal(code, 2, stderr);
+    assert.doesNotMatch(stdout + stderr, /secret/);
+  }
+});
+
+test('reads a password file as editors save it', () => {
+  const marked = '\uFEFFpä ss#\r\n';
+  const encoded = [Buffer.from(marked, 'utf16le'), Buffer.from('pä ss#', 'latin1')];
+  for (const content of ['pä ss#', '\npä ss#\n \n', marked, ...encoded])
+    assert.equal(readPasswordFile(fileWith(content)), 'pä ss#');
+  for (const content of ['', '[client]\npassword=secret\n'])
+    assert.throws(() => readPasswordFile(fileWith(content)), /must have one line/);
+  assert.throws(() => readPasswordFile(join(directory, 'secret')), {
+    message: 'Cannot read the file of --password-file: no such file or directory.',
+  });
+});
+
+test('reads only the certificates of a CA file', () => {
+  const { certificate, key } = authority;
+  const bundle = `\uFEFF# Root\n${certificate}${key}${certificate}`.replaceAll('\n', '\r\n  ');
+  assert.equal(readCaFile(fileWith(bundle)), certificate + certificate);
+  assert.throws(() => readCaFile(fileWith(key)), /no certificate/);
+  assert.throws(() => readCaFile(fileWith(certificate.slice(0, 200))), /damaged/);
+});

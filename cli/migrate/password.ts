@@ -1,0 +1,39 @@
+import { createInterface } from 'node:readline';
+import { UsageError } from '../../common/command.ts';
+import { printable } from '../../common/terminal/printable.ts';
+import { readPasswordFile } from './files.ts';
+
+const VARIABLE = 'HOLDFAST_SOURCE_PASSWORD';
+const ALTERNATIVES = `use --password-file, or set ${VARIABLE}`;
+
+export const passwordInArguments = (): UsageError =>
+  new UsageError(
+    'The password cannot be an argument, because the process list and the shell history show it. ' +
+      `Omit it to be prompted, ${ALTERNATIVES}.`,
+  );
+
+function promptHidden(prompt: string): Promise<string> {
+  // Turns the terminal's echo off, and has no output for an echo of its own.
+  const lines = createInterface({ input: process.stdin, terminal: true });
+  process.stderr.write(printable(prompt));
+  return new Promise<string>((resolve, reject) => {
+    lines.once('line', resolve);
+    lines.once('close', () => reject(new UsageError('No password was entered.')));
+  }).finally(() => {
+    lines.close();
+    process.stderr.write('\n');
+  });
+}
+
+/** From the file, or else the environment, or else the terminal. */
+export async function passwordOf(account: string, file: string | undefined): Promise<string> {
+  const variable = process.env[VARIABLE];
+  // A credential plugin of Kubernetes would inherit it.
+  delete process.env[VARIABLE];
+  if (file !== undefined) return readPasswordFile(file);
+  if (variable !== undefined) return variable.replace(/[\r\n]+$/, '');
+  if (process.stdin.isTTY) return await promptHidden(`Password of ${account}: `);
+  throw new UsageError(
+    `Cannot prompt for the password of the source. Run the command in a terminal, ${ALTERNATIVES}.`,
+  );
+}

@@ -1,0 +1,84 @@
+import { EXIT, print, type Where } from '../../common/command.ts';
+import { serverOf } from '../../maintenance/databases/home.ts';
+import { homeAt } from '../../maintenance/databases/placement.ts';
+import { sourceName } from '../../maintenance/migrate/logins.ts';
+import { requestStep } from '../../maintenance/migrate/request.ts';
+import { isConfirmed } from '../../platform/local/commands/reset.ts';
+import { homesOf } from '../database-homes.ts';
+import { detachOnInterrupt, targetAt, type Target } from './target.ts';
+import { statusText } from './watch.ts';
+
+/** `holdfast migrate status`. */
+export async function status(where: Where & { readonly json?: boolean }): Promise<number> {
+  const { stack, show } = await targetAt(where);
+  const migration = await stack.migration();
+  if (where.json === true) print(JSON.stringify({ migration }, undefined, 2));
+  else if (migration === undefined) show('No migration is in progress.');
+  else show(`Migration: ${statusText(migration)}`);
+  return EXIT.ok;
+}
+
+interface Texts {
+  /** What the user confirms. @param source `HOST:PORT` */
+  readonly consequence?: (source: string) => string;
+  /** What the user does afterward. */
+  readonly next?: (source: string, target: Target) => string | Promise<string>;
+}
+
+const command =
+  (step: Parameters<typeof requestStep>[1], { consequence, next }: Texts = {}) =>
+  async (where: Where & { readonly yes?: boolean }): Promise<number> => {
+    const target = await targetAt(where);
+    const { records, assignment, show } = target;
+    const login = (await assignment())?.login;
+    const source = login === undefined ? 'the source' : sourceName(login);
+    if (consequence && where.yes !== true && !(await isConfirmed(consequence(source)))) {
+      print('Nothing was changed.');
+      return EXIT.failed;
+    }
+    detachOnInterrupt(target, 'operation');
+    show(await requestStep(records, step, show));
+    if (next) show(await next(source, target));
+    return EXIT.ok;
+  };
+
+const redirectTo = (server: string): string =>
+  `Point the application at ${server}. Its user and password stay the same.`;
+
+/** Never throws, because an error would suggest that the cutover has failed. */
+async function clusterAddress({ root, shard }: Target): Promise<string> {
+  const unknown = 'the MySQL address that npx holdfast status shows';
+  try {
+    using homes = await homesOf(root);
+    const address = (await homeAt(homes, shard).primary())?.address;
+    if (address === undefined) return unknown;
+    const warning = ' (the current primary: only the gateway follows failovers)';
+    return serverOf(address) + (address.followsFailovers ? '' : warning);
+  } catch {
+    return unknown;
+  }
+}
+
+export const verify = command('verify');
+
+export const cutover = command('cutover', {
+  consequence: (source) =>
+    `If both sides are equal, the databases on ${source} stop accepting writes, and the application must connect to holdfast.`,
+  next: async (_source, target) =>
+    `${redirectTo(await clusterAddress(target))}\nWhen you no longer need the source: npx holdfast migrate finish`,
+});
+
+export const back = command('back', {
+  consequence: (source) =>
+    `If both sides are equal, the databases here stop accepting writes, and the application must connect to ${source}.`,
+  next: (source) =>
+    `${redirectTo(source)}\nNext: npx holdfast migrate cutover, or npx holdfast migrate cancel`,
+});
+
+export const cancel = command('cancel', {
+  consequence: (source) => `This stops following ${source}, and deletes the copy.`,
+});
+
+export const finish = command('finish', {
+  consequence: (source) => `This ends the migration. You cannot go back to ${source} afterward.`,
+});

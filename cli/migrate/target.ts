@@ -1,0 +1,32 @@
+import { EXIT, print, type Where } from '../../common/command.ts';
+import { withTarget } from '../../common/hints.ts';
+import { printableLines } from '../../common/terminal/printable.ts';
+import { platformAt, stackAt } from '../running-stack.ts';
+
+/** What a command needs of an installation. Shard 0 has it, whichever shard receives the data. */
+export async function targetAt(where: Where) {
+  const located = await platformAt(where).locate();
+  const { shard: _shard, ...root } = located.root;
+  const stack = await stackAt(root);
+  const records = await platformAt(root).record();
+  // Reports an installation that is not running, before any prompt.
+  await records.read();
+  const logins = await stack.logins();
+  const assignment = async () => (await logins.read()).value.assignment;
+  const shard = where.shard ?? (located.shard || ((await assignment())?.shard ?? 0));
+  const show = (text: string): void => print(printableLines(withTarget(text, root)));
+  return { root, shard, stack, records, logins, assignment, show };
+}
+
+export type Target = Awaited<ReturnType<typeof targetAt>>;
+
+/** Makes Ctrl-C say that it ends only the command. */
+export function detachOnInterrupt({ show }: Target, step: string): void {
+  process.once('SIGINT', () => {
+    show(
+      `\nThe ${step} continues in the installation. Repeat this command to watch it, or run ` +
+        'npx holdfast migrate status.',
+    );
+    process.exit(EXIT.failed);
+  });
+}
