@@ -76,10 +76,13 @@ test('every container meets the restricted standard', () => {
 });
 
 test('memory is limited and CPU is not, and images are reused', () => {
+  const [reconciler] = podOf(workloads().get('maintenance')).containers;
+  assert.equal(reconciler?.resources?.limits?.['memory'], '2304Mi');
   for (const { name, image, resources, imagePullPolicy } of containers) {
     assert.deepEqual(Object.keys(resources?.limits ?? {}), ['memory'], name);
     const isAtLimit = resources?.requests?.['memory'] === resources?.limits?.['memory'];
-    assert.equal(isAtLimit, image !== 'mysql:9.7', name);
+    const canBurst = image === 'mysql:9.7' || resources?.limits?.['memory'] === '2304Mi';
+    assert.equal(isAtLimit, !canBurst, name);
     assert.equal(imagePullPolicy, 'IfNotPresent');
   }
 });

@@ -31,6 +31,9 @@ export const USERS = {
   supervisor: 'holdfast_supervisor',
 } as const;
 
+/** Writes the copy of a migration. Unlike {@link USERS}, it is replicated and exists only meanwhile. */
+export const FOLLOWER_USER = 'holdfast_follower';
+
 /** Has the privileges that can bypass replication. root activates it with `SET ROLE ALL`. */
 export const UNSAFE_ROLE = 'holdfast_unsafe';
 

@@ -40,10 +40,9 @@ export function describeMigration(status: MigrationStatus | null): MigrationText
   const { broken, waiting, phase } = status;
   const summary = printable(summaryOf(status));
   if (broken !== null) {
-    const remedy =
-      phase === 'promoted'
-        ? 'There is no way back now. Run npx holdfast migrate finish.'
-        : 'Applications still use the source. Run npx holdfast migrate cancel, then start again.';
+    const end =
+      phase === 'promoted' ? 'finish to give up the way back' : 'cancel to delete the copy';
+    const remedy = `Repeat npx holdfast migrate start to retry, or run npx holdfast migrate ${end}.`;
     return { summary, problem: `Broken: ${sentence(broken)} ${remedy}`, isBroken: true };
   }
   if (waiting === null) return { summary };

@@ -7,7 +7,7 @@ import {
 } from 'node:crypto';
 import { TLSSocket } from 'node:tls';
 import { promisify } from 'node:util';
-import { USERS } from '../../common/names.ts';
+import { FOLLOWER_USER, USERS } from '../../common/names.ts';
 import type { Account } from '../backend.ts';
 import type { ServedCertificate } from '../certificate.ts';
 import { ProtocolError, ServerError } from '../errors.ts';
@@ -32,7 +32,7 @@ const PASSWORD_BYTES = 256;
 /** More than one, since an account has two during a rotation. */
 const PASSWORDS_KEPT = 2;
 
-const INTERNAL_USERS: readonly string[] = ['root', ...Object.values(USERS)];
+const INTERNAL_USERS: readonly string[] = ['root', FOLLOWER_USER, ...Object.values(USERS)];
 
 /** The same for every cause, as MySQL's. The gateway's log has the cause. */
 export const accessDenied = (user: Buffer): ServerError =>
