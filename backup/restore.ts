@@ -8,6 +8,7 @@ import { EPOCH_CHANNEL, EPOCH_TABLE, lastCopyHost, USERS } from '../common/names
 import { Problem } from '../common/problem.ts';
 import type { Program } from '../common/run.ts';
 import { printable } from '../common/terminal/printable.ts';
+import { pauseRestoredMigration } from '../migrate/cutover/restored.ts';
 import { promiserOf } from '../operator/mysql/status.ts';
 import type { Passwords } from '../servers/mysql/accounts.ts';
 import type { MemberFolder } from '../servers/mysql/files.ts';
@@ -209,6 +210,7 @@ async function restoreFiles(planned: PlannedRestore, place: Place): Promise<CutB
   try {
     await replay({ server, directory, binlogs, undone, signal, report });
     await introduce(server, planned, place);
+    await pauseRestoredMigration(server.query);
     await place.inspect?.(server);
     await server.stop();
   } catch (error) {

@@ -1,4 +1,5 @@
 import { databases } from './databases/operation.ts';
+import { migrate } from './migrate/operation.ts';
 import type { Operation } from './operation.ts';
 import { passwords } from './passwords/operation.ts';
 import { scale } from './scale/operation.ts';
@@ -13,4 +14,5 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   scale,
   shards: addShards,
   databases,
+  migrate,
 };

@@ -47,6 +47,12 @@ export class StoredRow<T> {
       ON DUPLICATE KEY UPDATE sequence = ${this.#table}.sequence + 1, value = new.value`);
   }
 
+  /** Removes the value, if there is one. The table stays, so that no sequence number repeats. */
+  async clear(session: Session): Promise<void> {
+    if ((await this.read(session)) !== undefined)
+      await session.query(`UPDATE ${this.#table} SET value = NULL, sequence = sequence + 1`);
+  }
+
   /** @throws Unavailable, without writing, if the row has changed since `last` was read */
   async replace(session: Session, last: Sequenced<T>, value: T): Promise<Sequenced<T>> {
     const { affectedRows } = await session.execute(`UPDATE ${this.#table}

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { SourceLogin } from '../../migrate/server.ts';
 import type { Logins, Selection } from '../../migrate/state.ts';
 import type { Store } from '../installation.ts';
-import type { RecordStore } from '../record.ts';
+import type { OperationRecord, RecordStore } from '../record.ts';
 import { refusal, requestOperation } from '../request.ts';
 import { sourceName, updateLogins, withdraw } from './logins.ts';
 
@@ -23,6 +23,10 @@ export interface StepRequest {
 
 export type MigrateRequest = StartRequest | StepRequest;
 
+/** Any step replaces a recovery, which may be waiting for a new password or for a lost source. */
+export const isRecovery = ({ request }: OperationRecord): boolean =>
+  request.kind === 'migrate' && (request as MigrateRequest).step === 'recover';
+
 type Report = (line: string) => void;
 
 /**
@@ -39,12 +43,16 @@ export async function requestStart(
   const selection = { databases: [...new Set(databases)].sort(), wayBack };
   const request = { kind: 'migrate', step, shard, source: sourceName(login), ...selection };
   const { value: last } = await records.read();
-  if (last?.outcome === null && JSON.stringify(last.request) !== JSON.stringify(request))
+  if (
+    last?.outcome === null &&
+    !isRecovery(last) &&
+    JSON.stringify(last.request) !== JSON.stringify(request)
+  )
     throw refusal(last);
   const offer = { id: randomUUID(), login };
   await updateLogins(logins, (stored) => ({ ...stored, offer }));
   try {
-    return await requestOperation(records, request, { report });
+    return await requestOperation(records, request, { report, replaces: isRecovery });
   } finally {
     // The reconciler also removes an offer that is left behind.
     await withdraw(logins, offer.id).catch(() => undefined);
@@ -59,4 +67,9 @@ export const requestStep = (
   records: RecordStore,
   step: Exclude<StepRequest['step'], 'recover'>,
   report: Report,
-): Promise<string> => requestOperation<StepRequest>(records, { kind: 'migrate', step }, { report });
+): Promise<string> =>
+  requestOperation<StepRequest>(
+    records,
+    { kind: 'migrate', step },
+    { report, replaces: isRecovery },
+  );

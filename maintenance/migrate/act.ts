@@ -1,0 +1,164 @@
+import { endAccess } from '../../migrate/access/access.ts';
+import { reopenUndecided } from '../../migrate/cutover/attempt.ts';
+import { untilCaughtUp } from '../../migrate/cutover/catch-up.ts';
+import {
+  controlIfReachable,
+  takeControl,
+  type Control,
+  type Sides,
+} from '../../migrate/cutover/control.ts';
+import { cutOver } from '../../migrate/cutover/cutover.ts';
+import { endMigration } from '../../migrate/cutover/end.ts';
+import { settle } from '../../migrate/cutover/settle.ts';
+import { Superseded, watched } from '../../migrate/cutover/watch.ts';
+import { Refused, Unavailable } from '../../migrate/errors.ts';
+import { sourceServer, type Direction, type Server } from '../../migrate/server.ts';
+import type { Session } from '../../migrate/session.ts';
+import { MIGRATION, rolesIn, type Migration } from '../../migrate/state.ts';
+import { verify } from '../../migrate/verify/verify.ts';
+import { updateLogins } from './logins.ts';
+import type { MigrateAction } from './next.ts';
+import { clusterOf, type Found } from './observe.ts';
+import { attach, checkAndStart, type MigrateContext } from './start.ts';
+
+/** For what may run while neither side accepts writes. */
+const SHORT_MS = 20_000;
+/** For what takes longer with more tables. */
+const LONG_MS = 600_000;
+
+const within = (timeoutMs: number, context: MigrateContext): MigrateContext => ({
+  ...context,
+  signal: AbortSignal.any([context.signal, AbortSignal.timeout(timeoutMs)]),
+});
+
+export function act(action: MigrateAction, context: MigrateContext): Promise<void> {
+  switch (action.kind) {
+    case 'check':
+      return checkAndStart(action.request, within(LONG_MS, context));
+    case 'attach':
+      return attach(action.found, context);
+    case 'verify':
+      return compare(action.found, context).then((summary) => context.save({ summary }));
+    case 'cutover':
+      return verifyAndCutOver(action.found, context);
+    case 'reopen':
+      return retried(context, reopen(within(SHORT_MS, context)));
+    case 'settle':
+      return retried(
+        context,
+        withControl(action.found, within(SHORT_MS, context), (control) =>
+          settle(control, action.found.row),
+        ),
+      );
+    case 'end':
+      return withControl(action.found, within(LONG_MS, context), (control) =>
+        endMigration(control, action.found.row, (summary) => context.save({ summary })),
+      );
+    default:
+      return forget(within(SHORT_MS, context));
+  }
+}
+
+async function serversOf({ installation }: MigrateContext): Promise<Sides<Server>> {
+  const { assignment } = (await installation.migration.read()).value;
+  if (assignment === undefined) throw new Superseded();
+  return {
+    source: sourceServer(assignment.login),
+    cluster: clusterOf(installation, assignment.shard),
+  };
+}
+
+function directionOf(servers: Sides<Server>, { phase, databases }: Migration): Direction {
+  const { origin, destination } = rolesIn(phase);
+  return { origin: servers[origin], destination: servers[destination], databases };
+}
+
+/** @returns a summary @throws Refused on a difference, and before a cutover also on high lag */
+async function compare({ row }: Found, context: MigrateContext): Promise<string> {
+  const { report, desired } = context;
+  const servers = await serversOf(context);
+  const direction = directionOf(servers, row.value);
+  const isCurrent = async (cluster: Session): Promise<boolean> =>
+    (await MIGRATION.read(cluster))?.sequence === row.sequence;
+  return await watched(
+    { servers: Object.values(servers), isCurrent, signal: context.signal },
+    async (signal) => {
+      if (desired.step !== 'verify') await untilCaughtUp(direction, signal);
+      const { tables, differences } = await verify(direction, { signal, report });
+      if (differences.length > 0)
+        throw new Refused(
+          [
+            'The source and the cluster differ, so there can be no cutover:',
+            ...differences.map((line) => `  ${line}`),
+            `Correct the data on the ${direction.destination.kind}, or end this migration.`,
+          ].join('\n'),
+        );
+      if (desired.step !== 'verify') await untilCaughtUp(direction, signal);
+      return `All tables are equal (${tables} compared).`;
+    },
+  );
+}
+
+/** One action, so that no cutover relies on a verification from before an interruption. */
+async function verifyAndCutOver(found: Found, context: MigrateContext): Promise<void> {
+  const { installation, report, save } = context;
+  const servers = await serversOf(context);
+  report(await compare(found, context));
+  report(`fencing the ${rolesIn(found.row.value.phase).origin}`);
+  await save({ hasAttempted: true });
+  const options = { logins: installation.migration, signal: within(SHORT_MS, context).signal };
+  await cutOver(servers, found.row, options).then(
+    (pausedMs) => save({ pausedMs }),
+    (error: Error) => save({ cutoverError: error.message }),
+  );
+}
+
+/** No error is a reason to leave a cutover incomplete. */
+async function retried({ save, signal }: MigrateContext, work: Promise<void>): Promise<void> {
+  try {
+    await work;
+  } catch (error) {
+    signal.throwIfAborted();
+    const { message } = error as Error;
+    if (!(error instanceof Superseded)) await save({ settleError: message });
+    throw new Unavailable(message);
+  }
+}
+
+async function reopen(context: MigrateContext): Promise<void> {
+  const { source } = await serversOf(context);
+  await reopenUndecided(context.installation.migration, source, context.signal);
+}
+
+async function withControl(
+  { shard, row }: Found,
+  { installation, signal: stop }: MigrateContext,
+  work: (control: Control) => Promise<unknown>,
+): Promise<void> {
+  const { assignment } = (await installation.migration.read()).value;
+  const ownsSource = assignment?.id === row.value.id && row.value.isRestored !== true;
+  const server = clusterOf(installation, shard);
+  await watched({ servers: [server], signal: stop }, async (signal) => {
+    using cluster = await takeControl(server, signal);
+    if ((await MIGRATION.read(cluster))?.sequence !== row.sequence) throw new Superseded();
+    using source = ownsSource
+      ? await controlIfReachable(sourceServer(assignment.login), signal)
+      : undefined;
+    await work({ cluster, source, signal });
+  });
+}
+
+/** After the end of a migration, or a start that did not get as far as its row. */
+async function forget({ installation, signal }: MigrateContext): Promise<void> {
+  const { assignment } = (await installation.migration.read()).value;
+  if (assignment === undefined) return;
+  using cluster = await takeControl(clusterOf(installation, assignment.shard), signal);
+  if ((await MIGRATION.read(cluster)) !== undefined) return;
+  const options = { dropAccounts: true, held: { cluster } };
+  await endAccess(cluster.server, options, signal);
+  await cluster.confirm();
+  await updateLogins(installation.migration, (stored) => {
+    const { assignment: current, offer } = stored;
+    return current?.id === assignment.id ? { ...(offer && { offer }) } : stored;
+  });
+}

@@ -1,0 +1,41 @@
+import { isUndecided } from '../../migrate/cutover/attempt.ts';
+import type { Logins } from '../../migrate/state.ts';
+import type { Installation, Store } from '../installation.ts';
+import type { OperationRecord } from '../record.ts';
+import { withdraw } from './logins.ts';
+import { findMigration } from './observe.ts';
+import { isRecovery, type StepRequest } from './request.ts';
+
+const RECOVER: StepRequest = { kind: 'migrate', step: 'recover' };
+/** For what keeps no application waiting. */
+const PATIENCE_MS = 30_000;
+
+let lastOffer = { id: '', seenAt: 0 };
+
+/** Finds a step that an operation has left incomplete. */
+export async function discover(
+  installation: Installation,
+  last: OperationRecord | undefined,
+): Promise<StepRequest | undefined> {
+  const { value: logins } = await installation.migration.read();
+  await expireOffer(installation.migration, logins);
+  if (logins.assignment === undefined) return undefined;
+  if (isUndecided(logins.attempt)) return RECOVER;
+  const found = await findMigration(installation, logins, new AbortController().signal);
+  const { cutover, ending, isRestored = false } = found?.row.value ?? {};
+  if (isRestored) return undefined;
+  if (cutover !== undefined && cutover.stage !== 'retiring') return RECOVER;
+  const hasJustFailed =
+    last?.outcome?.kind === 'failed' &&
+    isRecovery(last) &&
+    Date.now() - Date.parse(last.requestedAt) < PATIENCE_MS;
+  const isIncomplete = found === undefined || cutover !== undefined || ending !== undefined;
+  return isIncomplete && !hasJustFailed ? RECOVER : undefined;
+}
+
+/** A command can be killed between storing its login and recording its request. */
+async function expireOffer(store: Store<Logins>, { offer }: Logins): Promise<void> {
+  if (offer === undefined) return;
+  if (offer.id !== lastOffer.id) lastOffer = { id: offer.id, seenAt: performance.now() };
+  if (performance.now() - lastOffer.seenAt > PATIENCE_MS) await withdraw(store, offer.id);
+}

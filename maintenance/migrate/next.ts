@@ -1,0 +1,164 @@
+import { isDeepStrictEqual } from 'node:util';
+import { RESTORED, rolesIn, type Migration } from '../../migrate/state.ts';
+import { wait, type Decision } from '../operation.ts';
+import type { Outcome } from '../record.ts';
+import type { Found } from './observe.ts';
+import type { MigrateRequest, StartRequest, StepRequest } from './request.ts';
+
+export interface Checkpoint {
+  /** The result, unless something remains to be cleaned up. */
+  readonly summary: string;
+  /** A request fences at most once, so that no retry pauses writes unattended. */
+  readonly hasAttempted: boolean;
+  readonly pausedMs: number;
+  readonly cutoverError: string;
+  readonly settleError: string;
+}
+
+export interface Observed extends Partial<Checkpoint> {
+  readonly found?: Found | undefined;
+  /** Why the cluster cannot be read. */
+  readonly unavailable?: string;
+  /** The migration whose login is stored. */
+  readonly assigned: string | undefined;
+  /** The source may be fenced, and no promotion has been sent. */
+  readonly canReopen: boolean;
+  readonly hasReopened: boolean;
+}
+
+export type MigrateAction = { readonly reason: string } & (
+  | { readonly kind: 'check'; readonly request: StartRequest }
+  | { readonly kind: 'reopen' | 'forget' }
+  | { readonly kind: 'attach' | 'verify' | 'cutover' | 'settle' | 'end'; readonly found: Found }
+);
+type Next = Decision<MigrateAction>;
+
+const done = (reason: string): Outcome => ({ kind: 'done', reason });
+const refuse = (reason: string): Outcome => ({ kind: 'failed', reason, code: 'MIGRATION_REFUSED' });
+const command = (step: string): string => `npx holdfast migrate ${step}`;
+const endOf = ({ phase }: Migration): string => (phase === 'promoted' ? 'finish' : 'cancel');
+
+const SETTLING = {
+  fencing: 'aborting the cutover',
+  opening: 'completing the cutover',
+  retiring: 'retiring the old side',
+};
+
+export function next(request: MigrateRequest, observed: Observed): Next {
+  const { step } = request;
+  const { found, unavailable, summary, settleError } = observed;
+  // It is discovered again. Meanwhile other operations get their turn.
+  if (step === 'recover' && settleError !== undefined)
+    return {
+      kind: 'failed',
+      code: 'UNAVAILABLE',
+      reason: `A cutover is incomplete, and will be retried. ${settleError}`,
+    };
+  // The other steps must work without the stored login.
+  if (observed.canReopen && ['cutover', 'verify', 'recover'].includes(step))
+    return { kind: 'reopen', reason: 'reopening the source' };
+  if (unavailable !== undefined)
+    return observed.hasAttempted && observed.hasReopened
+      ? aborted('source', observed)
+      : wait(unavailable);
+  if (found === undefined && observed.assigned !== undefined)
+    return { kind: 'forget', reason: 'removing the stored login' };
+  if ('source' in request) return summary === undefined ? toStart(request, found) : done(summary);
+  if (found !== undefined) return toContinue(request, found, observed);
+  if (['cancel', 'finish', 'recover'].includes(step))
+    return done(summary ?? 'No migration is in progress.');
+  return refuse(`No migration is in progress. Begin one with ${command('start')}.`);
+}
+
+function toStart(request: StartRequest, found: Found | undefined): Next {
+  if (found === undefined) return { kind: 'check', request, reason: `checking ${request.source}` };
+  const migration = found.row.value;
+  const { source, databases, wayBack } = migration;
+  if (migration.isRestored) return refuse(RESTORED);
+  const same = { kind: 'migrate', step: 'start', shard: found.shard, source, databases, wayBack };
+  if (isDeepStrictEqual(request, same) && migration.ending === undefined)
+    return { kind: 'attach', found, reason: `logging in to ${source}` };
+  return refuse(
+    `A migration of ${databases.join(', ')} from ${source} is in progress, ` +
+      `${wayBack ? 'with' : 'without'} a way back. Repeat ${command('start')} with the same ` +
+      `options to continue it, or end it with ${command(endOf(migration))}.`,
+  );
+}
+
+function toContinue({ step }: StepRequest, found: Found, observed: Observed): Next {
+  const migration = found.row.value;
+  const { phase, cutover, ending } = migration;
+  if (step === endOf(migration) || (step === 'recover' && ending !== undefined))
+    return { kind: 'end', found, reason: 'ending the migration' };
+  const obstacle = obstacleTo(step, migration, observed);
+  if (obstacle !== undefined) return refuse(obstacle);
+
+  const hasSwitched =
+    step === (phase === 'promoted' ? 'cutover' : 'back') && migration.wasPromoted === true;
+  // Applications must be redirected now, even if the old side cannot be retired yet.
+  if (hasSwitched && cutover?.stage === 'retiring' && observed.settleError !== undefined)
+    return switched(
+      migration,
+      observed,
+      `Retiring the old side failed, and will be retried. ${observed.settleError}`,
+    );
+  if (cutover !== undefined) return { kind: 'settle', found, reason: SETTLING[cutover.stage] };
+  if (hasSwitched) return switched(migration, observed, migration.broken);
+  if (observed.hasAttempted) return aborted(rolesIn(phase).origin, observed);
+  if (step === 'recover') return switched(migration, observed, migration.broken);
+  if (observed.summary !== undefined) return done(observed.summary);
+
+  const reason = whyNotFollowing(step, migration);
+  if (reason !== undefined) return refuse(reason);
+  return { kind: step === 'verify' ? 'verify' : 'cutover', found, reason: 'comparing all tables' };
+}
+
+function obstacleTo(
+  step: StepRequest['step'],
+  migration: Migration,
+  { assigned }: Observed,
+): string | undefined {
+  if (migration.isRestored) return RESTORED;
+  if (step === 'cancel')
+    return (
+      'Cannot cancel after the cutover: the cluster may hold the only copy of a write. ' +
+      `Run ${command('finish')}${migration.wayBack ? `, or first ${command('back')}` : ''}.`
+    );
+  if (step === 'finish')
+    return `Cannot finish: applications use the source. Run ${command('cutover')}, or ${command('cancel')}.`;
+  if (migration.ending !== undefined)
+    return `The migration is ending. Run ${command(endOf(migration))}.`;
+  if (assigned !== migration.id)
+    return `The source's login is not stored. Repeat ${command('start')}.`;
+  return undefined;
+}
+
+function whyNotFollowing(
+  step: StepRequest['step'],
+  { phase, wayBack, broken }: Migration,
+): string | undefined {
+  if (step === 'back' && phase !== 'promoted') return 'Cannot go back: there has been no cutover.';
+  if (phase === 'promoted' && !wayBack)
+    return `The source is not kept current: this migration has no way back. End it with ${command('finish')}.`;
+  if (broken !== undefined)
+    return `The migration has stopped: ${broken}\nFix the cause, then repeat ${command('start')}.`;
+  if (phase === 'copying') return `The copy is not complete. Check ${command('status')}.`;
+  return undefined;
+}
+
+function switched(
+  { phase }: Migration,
+  { pausedMs }: Observed,
+  warning: string | undefined,
+): Outcome {
+  const { origin, destination } = rolesIn(phase);
+  const pause = pausedMs === undefined ? '' : ` Writes were paused for ${Math.ceil(pausedMs)} ms.`;
+  const text = `The ${origin} accepts writes, and the ${destination} does not.${pause}`;
+  return done(warning === undefined ? text : `${text}\nWarning: ${warning}`);
+}
+
+const aborted = (origin: string, { cutoverError = 'It was interrupted' }: Observed): Outcome =>
+  refuse(
+    `The cutover was aborted, and the ${origin} accepts writes. ${cutoverError.replace(/\.$/, '')}.\n` +
+      'Run the command again.',
+  );

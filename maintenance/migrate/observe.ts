@@ -1,0 +1,33 @@
+import type { Row } from '../../migrate/cutover/control.ts';
+import { briefly } from '../../migrate/cutover/watch.ts';
+import { clusterServer, type Server } from '../../migrate/server.ts';
+import { MIGRATION, type Logins } from '../../migrate/state.ts';
+import type { Installation } from '../installation.ts';
+
+export interface Found {
+  readonly shard: number;
+  readonly row: Row;
+}
+
+export const clusterOf = (installation: Installation, shard: number): Server =>
+  clusterServer(installation.shard(shard).databases.primary);
+
+export const shardsOf = async (installation: Installation): Promise<readonly number[]> =>
+  Array.from({ length: await installation.shardCount() }, (_, shard) => shard);
+
+/** Without an assignment it searches all shards, because a backup has the row but not the login. */
+export async function findMigration(
+  installation: Installation,
+  { assignment }: Logins,
+  signal: AbortSignal,
+): Promise<Found | undefined> {
+  for (const shard of assignment ? [assignment.shard] : await shardsOf(installation)) {
+    const row = await briefly(clusterOf(installation, shard), signal, async (session) => {
+      const stored = await MIGRATION.read(session);
+      await session.confirm();
+      return stored;
+    });
+    if (row !== undefined) return { shard, row };
+  }
+  return undefined;
+}

@@ -1,0 +1,114 @@
+import { printable } from '../../common/terminal/printable.ts';
+import { beginAccess } from '../../migrate/access/access.ts';
+import { check } from '../../migrate/check/check.ts';
+import { accessOf, record, takeControl } from '../../migrate/cutover/control.ts';
+import { briefly, uuidOf } from '../../migrate/cutover/watch.ts';
+import { Refused, Unavailable } from '../../migrate/errors.ts';
+import { sourceServer, type SourceLogin } from '../../migrate/server.ts';
+import { Session } from '../../migrate/session.ts';
+import { MIGRATION } from '../../migrate/state.ts';
+import type { Context } from '../operation.ts';
+import { sourceName, updateLogins, withdraw } from './logins.ts';
+import type { Checkpoint } from './next.ts';
+import { clusterOf, shardsOf, type Found } from './observe.ts';
+import type { MigrateRequest, StartRequest } from './request.ts';
+
+export type MigrateContext = Context<MigrateRequest, Checkpoint>;
+
+/** Uses up the login of the command, unless the work will be retried. @param work returns the summary */
+async function withOffer(
+  { installation, save }: MigrateContext,
+  source: string,
+  work: (login: SourceLogin) => Promise<string>,
+): Promise<void> {
+  const { offer } = (await installation.migration.read()).value;
+  if (offer === undefined || sourceName(offer.login) !== source)
+    throw new Refused(`The login for ${source} is no longer stored. Run the command again.`);
+  try {
+    await save({ summary: await work(offer.login) });
+  } catch (error) {
+    if (error instanceof Refused) await withdraw(installation.migration, offer.id);
+    throw error;
+  }
+  await withdraw(installation.migration, offer.id);
+}
+
+export const checkAndStart = (request: StartRequest, context: MigrateContext): Promise<void> =>
+  withOffer(context, request.source, async (login) => {
+    const { installation, signal } = context;
+    const shards = await shardsOf(installation);
+    if (!shards.includes(request.shard))
+      throw new Refused(`There is no shard ${request.shard}. Choose one of ${shards.join(', ')}.`);
+    const servers = {
+      source: sourceServer(login),
+      cluster: clusterOf(installation, request.shard),
+      otherShards: shards
+        .filter((one) => one !== request.shard)
+        .map((one) => clusterOf(installation, one)),
+    };
+    const { findings, grants } = await check(servers, request, signal);
+    const lines = findings.flatMap(({ severity, problem, remedy }) => [
+      `${severity}: ${problem}`,
+      `  ${remedy}`,
+    ]);
+    const needs = ["The source's account needs these privileges:", ...grants];
+    const subject = `${request.databases.join(', ')} from ${request.source}`;
+    if (findings.some(({ severity }) => severity === 'error'))
+      throw new Refused(
+        textOf([`Cannot migrate ${subject}. Nothing was changed.`, ...lines, ...needs]),
+      );
+    if (request.step === 'check')
+      return textOf([...lines, ...needs, `Ready to migrate ${subject}.`]);
+    await start(request, login, context);
+    return textOf([...lines, `Migrating ${subject}.`]);
+  });
+
+const textOf = (lines: readonly string[]): string => lines.map(printable).join('\n');
+
+/** The row comes last. An assignment without one is cleaned up, with all that was created. */
+async function start(
+  request: StartRequest,
+  login: SourceLogin,
+  { installation, id, signal }: MigrateContext,
+): Promise<void> {
+  const { shard, databases, wayBack } = request;
+  using cluster = await takeControl(clusterOf(installation, shard), signal);
+  using source = await Session.open(sourceServer(login), signal);
+  if ((await MIGRATION.read(cluster)) !== undefined)
+    throw new Unavailable('A migration has just started');
+  await updateLogins(installation.migration, (stored) => ({
+    assignment: { id, shard, login },
+    ...stored,
+  }));
+  await beginAccess(accessOf({ source, cluster, signal }, request), signal);
+  await MIGRATION.reset(cluster, {
+    id,
+    source: request.source,
+    databases,
+    wayBack,
+    phase: 'copying',
+  });
+  await cluster.confirm();
+}
+
+/** Replaces the login of a migration, and retries a follower that has stopped. */
+export const attach = ({ shard, row }: Found, context: MigrateContext): Promise<void> =>
+  withOffer(context, row.value.source, async (login) => {
+    const { installation, signal } = context;
+    const { id, source, broken } = row.value;
+    await briefly(sourceServer(login), signal, uuidOf).catch((error: Error) => {
+      signal.throwIfAborted();
+      throw new Refused(
+        `Cannot log in to ${source}, so the migration keeps its login. ${error.message}`,
+      );
+    });
+    await updateLogins(installation.migration, (stored) => ({
+      ...stored,
+      assignment: { id, shard, login },
+    }));
+    if (broken === undefined) return `Continuing the migration from ${source}.`;
+    await briefly(clusterOf(installation, shard), signal, (cluster) =>
+      record(cluster, row, { broken: undefined }),
+    );
+    return `Retrying the migration from ${source}.`;
+  });

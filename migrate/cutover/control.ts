@@ -1,0 +1,89 @@
+import { APPLY_LOCK } from '../cursor.ts';
+import { Rejected, Unavailable } from '../errors.ts';
+import type { Server } from '../server.ts';
+import { Session } from '../session.ts';
+import { MIGRATION, type Migration, type Selection } from '../state.ts';
+import type { Sequenced } from '../stored-row.ts';
+
+/*
+ * Whoever fences, opens or closes a side does so in a session that holds the control lock there. A
+ * successor kills that session, and gets the lock only when its last statement has ended. So neither
+ * a queued statement nor a frozen process can take effect later.
+ */
+
+export type Sides<T> = Readonly<Record<Server['kind'], T>>;
+export type Row = Sequenced<Migration>;
+
+/** Sessions that hold the control lock. */
+export interface Control {
+  readonly cluster: Session;
+  /** Undefined if it is unreachable. */
+  readonly source: Session | undefined;
+  readonly signal: AbortSignal;
+}
+
+const UNREACHABLE: Server = {
+  kind: 'source',
+  access: () => Promise.reject(new Unavailable('The source is unreachable')),
+};
+
+/** Has accounts and events changed under the control lock. */
+export const accessOf = (held: Control, { databases, wayBack }: Selection) => ({
+  databases,
+  wayBack,
+  cluster: held.cluster.server,
+  source: held.source?.server ?? UNREACHABLE,
+  held,
+  guard: () => held.cluster.confirm(),
+});
+
+const CONTROL_LOCK = "'holdfast.cutover'";
+const ER_NO_SUCH_THREAD = 1094;
+
+export async function kill(session: Session, id: string | undefined): Promise<void> {
+  try {
+    if (id !== undefined) await session.query(`KILL ${Number(id)}`);
+  } catch (error) {
+    if (!(error instanceof Rejected && error.errno === ER_NO_SUCH_THREAD)) throw error;
+  }
+}
+
+async function seize(session: Session, lock: string): Promise<void> {
+  if ((await session.value(`SELECT GET_LOCK(${lock}, 1)`)) === '1') return;
+  await kill(session, await session.value(`SELECT IS_USED_LOCK(${lock})`));
+  if ((await session.value(`SELECT GET_LOCK(${lock}, 3)`)) !== '1')
+    throw new Unavailable(`An earlier statement on the ${session.server.kind} has not ended`);
+}
+
+/** Excludes every follower from a side, until the session ends. */
+export const seizeApplyLock = (session: Session): Promise<void> => seize(session, APPLY_LOCK);
+
+/** @returns a session that holds the control lock */
+export async function takeControl(server: Server, signal: AbortSignal): Promise<Session> {
+  using onError = new DisposableStack();
+  const session = onError.use(await Session.open(server, signal));
+  await seize(session, CONTROL_LOCK);
+  onError.move();
+  return session;
+}
+
+/** @returns undefined if the source cannot be logged in to */
+export async function controlIfReachable(
+  source: Server,
+  signal: AbortSignal,
+): Promise<Session | undefined> {
+  using probe = await Session.open(source, signal).catch(() => undefined);
+  signal.throwIfAborted();
+  return probe && (await takeControl(source, signal));
+}
+
+/** Resolves when the change survives a failover, and no other change of `last` can commit. */
+export async function record(
+  cluster: Session,
+  last: Row,
+  change: Partial<Migration>,
+): Promise<Row> {
+  const row = await MIGRATION.replace(cluster, last, { ...last.value, ...change });
+  await cluster.confirm();
+  return row;
+}

@@ -1,0 +1,106 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { slowTest } from '../../testing/tiers.ts';
+import { waitFor } from '../../testing/wait.ts';
+import { Rig, startServers } from './testing/rig.ts';
+
+const servers = await startServers();
+const { source, cluster } = servers;
+
+test('refuses a cutover on a difference, aborts a blocked one, cuts over, and goes back', async (t) => {
+  await using rig = await Rig.create(servers, 'shop', true);
+  await rig.follow();
+
+  await cluster.sql('UPDATE shop_b.t SET n = 7');
+  assert.match(await rig.step('cutover'), /^failed: .* differ.*\n {2}rows of table `shop_b`.`t`\n/);
+  assert.equal(await rig.writable(), 'source source');
+  await cluster.sql('UPDATE shop_b.t SET n = 0');
+
+  using reader = await rig.logIn('source');
+  await reader.query('BEGIN');
+  await reader.query('SELECT * FROM shop_b.t');
+  assert.match(
+    await rig.step('cutover'),
+    new RegExp(`aborted.*connection ${reader.threadId} \\(shop@`),
+  );
+  assert.equal(await rig.writable(), 'source source');
+  await reader.query('COMMIT');
+
+  const summary = await rig.step('cutover');
+  t.diagnostic(summary);
+  assert.match(summary, /^The cluster accepts writes.* ms\.$/);
+  assert.equal(await rig.writable(), 'cluster cluster');
+  await rig.write('cluster', 'INSERT INTO shop_a.t VALUES (2, 0)');
+  assert.match(await rig.step('cancel'), /^failed: .*only copy/);
+
+  assert.match(await rig.step('back'), /^The source accepts writes.* ms\.$/);
+  assert.equal(await rig.writable(), 'source source');
+  assert.equal(await rig.ids('source'), '1 2');
+
+  assert.match(await rig.step('cancel'), /is dropped/);
+  assert.deepEqual(await cluster.sql("SHOW DATABASES LIKE 'shop%'"), []);
+  assert.deepEqual(await source.sql("SHOW DATABASES LIKE 'holdfast%'"), []);
+  assert.deepEqual((await rig.logins.read()).value, {});
+});
+
+slowTest('a check and a refused start leave nothing behind', {}, async () => {
+  await using rig = await Rig.create(servers, 'refused');
+  const history = () =>
+    Promise.all([source, cluster].map(({ sql }) => sql('SELECT @@gtid_executed')));
+  assert.match(await rig.request('check'), /^GRANT /m);
+  assert.deepEqual(await cluster.sql("SHOW DATABASES LIKE 'holdfast%'"), []);
+  await cluster.sql('CREATE DATABASE refused_b');
+  const before = await history();
+  await assert.rejects(rig.request('start', 'wrong'), { code: 'MIGRATION_REFUSED' });
+  await assert.rejects(rig.request('start'), /error: .*refused_b/);
+  assert.deepEqual(await history(), before);
+  assert.deepEqual((await rig.logins.read()).value, {});
+});
+
+slowTest('repeating start replaces the password and retries a broken follower', {}, async (t) => {
+  await using rig = await Rig.create(servers, 'again');
+  const password = async () => (await rig.logins.read()).value.assignment?.login.password;
+  await rig.follow();
+  await cluster.sql('INSERT INTO again_a.t VALUES (2, 0)');
+  await rig.write('source', 'INSERT INTO again_a.t VALUES (2, 0), (3, 0)');
+  await waitFor('the follower to stop', () => Boolean(rig.status?.broken));
+  assert.match(await rig.step('cutover'), /^failed: The migration has stopped/);
+  await assert.rejects(rig.request('start', 'wrong'), /keeps its login/);
+  assert.equal(await password(), 'secret');
+
+  await cluster.sql('DELETE FROM again_a.t WHERE id = 2');
+  await source.sql("ALTER USER mover IDENTIFIED BY 'changed' RETAIN CURRENT PASSWORD");
+  t.after(() => source.sql("ALTER USER mover IDENTIFIED BY 'secret'"));
+  assert.match(await rig.request('start', 'changed'), /^Retrying/);
+  assert.equal(await password(), 'changed');
+  await waitFor('the rows', async () => (await rig.ids('cluster')) === '1 2 3');
+});
+
+slowTest(
+  'refuses a cutover while the lag stays high; cancel keeps the copy of a lost source',
+  {},
+  async () => {
+    await using rig = await Rig.create(servers, 'lost');
+    await rig.follow();
+    await rig.killFollower();
+    await rig.write('source', 'INSERT INTO lost_a.t VALUES (2, 0)');
+    assert.match(await rig.step('cutover'), /^failed: The replication lag/);
+    rig.links.source.cut();
+    assert.match(await rig.step('cancel'), /canceled.\nThe cluster keeps its copy/);
+    assert.equal(await rig.ids('cluster'), '1');
+    assert.equal(await rig.writable(), 'source source');
+    assert.deepEqual((await rig.logins.read()).value, {});
+  },
+);
+
+slowTest('finish fences the old server, and forgets the login', {}, async () => {
+  await using rig = await Rig.create(servers, 'ended', true);
+  await rig.follow();
+  assert.match(await rig.step('finish'), /^failed: Cannot finish/);
+  for (const step of ['cutover', 'back', 'cutover', 'cutover'] as const)
+    assert.match(await rig.step(step), /^The \w+ accepts writes/);
+  assert.match(await rig.step('finish'), /^The migration is finished/);
+  await assert.rejects(source.sql('DELETE FROM ended_b.t'), { errno: 3989 });
+  assert.equal(await rig.writable(), 'cluster cluster');
+  assert.deepEqual((await rig.logins.read()).value, {});
+});

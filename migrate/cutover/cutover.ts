@@ -1,0 +1,107 @@
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { aborted } from 'node:util';
+import type { Store } from '../../maintenance/installation.ts';
+import { confirmHandover, prepareHandover } from '../access/access.ts';
+import { untilApplied } from '../apply/reach.ts';
+import { CURSOR } from '../cursor.ts';
+import { Refused, Unavailable } from '../errors.ts';
+import { currentPosition, hasReached, type Position } from '../position.ts';
+import type { Server } from '../server.ts';
+import { Session } from '../session.ts';
+import { rolesIn, type Logins } from '../state.ts';
+import { noteAttempt } from './attempt.ts';
+import { accessOf, record, seizeApplyLock, takeControl, type Row, type Sides } from './control.ts';
+import { fence, unfence, writableOf } from './fence.ts';
+import { openNewSide } from './settle.ts';
+import { uuidOf } from './watch.ts';
+
+/** The longest pause of writes before a cutover gives up. */
+const TIMEOUT_MS = 5000;
+
+interface Options {
+  readonly logins: Store<Logins>;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Moves writes to the side that follows, in either direction. Call `settle` afterwards, whatever
+ * the result: after an error the cutover may or may not be decided.
+ * @param verified the row as it was before the verification
+ * @returns for how many milliseconds neither side accepted writes
+ */
+export async function cutOver(
+  servers: Sides<Server>,
+  verified: Row,
+  { logins, signal }: Options,
+): Promise<number> {
+  const { phase, databases } = verified.value;
+  const roles = rolesIn(phase);
+  const timeout = new AbortController();
+  const inTime = AbortSignal.any([signal, timeout.signal]);
+  // The origin's session outlasts the timeout, to lift the fence.
+  using origin = await takeControl(servers[roles.origin], signal);
+  using destination = await takeControl(servers[roles.destination], inTime);
+  const isForward = roles.origin === 'source';
+  const [source, cluster] = isForward ? [origin, destination] : [destination, origin];
+  const control = { source, cluster, signal: inTime };
+  const access = accessOf(control, verified.value);
+
+  const writable = await writableOf(origin, databases);
+  const attempt = { id: randomUUID(), writable };
+  const undecided = await record(cluster, verified, { cutover: { stage: 'fencing', writable } });
+  await prepareHandover(access, roles.origin, inTime);
+  if (isForward) await noteAttempt(logins, source, { ...attempt, stage: 'fencing' });
+
+  const fencedAt = performance.now();
+  using _timer = setTimeout(() => timeout.abort(), TIMEOUT_MS);
+  let equalAt: Position;
+  try {
+    await fence(origin, databases);
+    await untilApplied(destination, await currentPosition(origin), inTime);
+    await confirmHandover(access, roles.origin, inTime);
+    await seizeApplyLock(destination);
+    if (isForward) {
+      const noted = noteAttempt(logins, source, { ...attempt, stage: 'deciding' });
+      await Promise.race([noted, aborted(inTime, attempt)]);
+    }
+    await requireFenced(origin, destination, databases, inTime);
+    equalAt = await currentPosition(destination);
+  } catch (error) {
+    const cause = timeout.signal.aborted ? tooSlow(roles.destination) : error;
+    // No decision has been sent. If this fails, `settle` repeats it.
+    await unfence(origin, writable).catch(() => undefined);
+    throw cause;
+  }
+
+  const decided = await record(cluster, undecided, {
+    phase: isForward ? 'promoted' : 'following',
+    cutover: { stage: 'opening', equalAt },
+    wasPromoted: true,
+  });
+  await openNewSide(control, destination, decided, equalAt);
+  return performance.now() - fencedAt;
+}
+
+const tooSlow = (kind: Server['kind']): Unavailable =>
+  new Unavailable(`The ${kind} did not catch up within ${TIMEOUT_MS / 1000} s.`);
+
+/** After a failover, the origin's address can lead to a server that never received the fence. */
+async function requireFenced(
+  origin: Session,
+  destination: Session,
+  databases: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  const { kind } = origin.server;
+  using current = await Session.open(origin.server, signal);
+  if ((await uuidOf(current)) !== (await uuidOf(origin)))
+    throw new Refused(`The ${kind} has failed over to another server.`);
+  if ((await writableOf(current, databases)).length > 0)
+    throw new Refused(`Another session has lifted READ ONLY on the ${kind}.`);
+  // A follower that still reads a former primary may have applied what this one lacks.
+  const cursor = await CURSOR.read(destination);
+  if (cursor === undefined) throw new Refused(`The ${destination.server.kind} is not following.`);
+  while (!hasReached(await currentPosition(current), cursor.value.position))
+    await sleep(5, undefined, { signal });
+}

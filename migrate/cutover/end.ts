@@ -1,0 +1,95 @@
+import { endAccess } from '../access/access.ts';
+import { dropCopiedDatabases } from '../copy/databases.ts';
+import { CURSOR } from '../cursor.ts';
+import { Broken } from '../errors.ts';
+import { currentPosition, hasReached } from '../position.ts';
+import { MIGRATION, type Migration } from '../state.ts';
+import { FOLLOW_DATABASE } from '../stored-row.ts';
+import { accessOf, record, seizeApplyLock, type Control, type Row } from './control.ts';
+import { fence, fencesOf } from './fence.ts';
+import { settle, sideToSettle } from './settle.ts';
+
+/**
+ * Cancels a migration, or finishes one that is promoted.
+ * @param onSummary called before the row is removed, after which a repetition would know nothing
+ */
+export async function endMigration(
+  control: Control,
+  last: Row,
+  onSummary: (summary: string) => Promise<void>,
+): Promise<void> {
+  const { cluster, source } = control;
+  let row = last;
+  while (canSettle(control, row.value)) row = await settle(control, row);
+  const { phase, databases, wayBack, wasPromoted = false } = row.value;
+  const ending = row.value.ending ?? ((await isDisposable(control, row.value)) ? 'drop' : 'keep');
+  row = await record(cluster, row, { ending });
+
+  if (source !== undefined && wasPromoted) {
+    await seizeApplyLock(source);
+    if (phase === 'promoted') await fence(source, databases);
+    if (wayBack) await source.query(`DROP DATABASE IF EXISTS ${FOLLOW_DATABASE}`);
+  }
+  await seizeApplyLock(cluster);
+  await CURSOR.clear(cluster);
+  if (ending === 'drop') await dropCopiedDatabases(cluster, row.value.id);
+  await endAccess(
+    cluster.server,
+    { ...accessOf(control, row.value), dropAccounts: ending === 'drop' },
+    control.signal,
+  );
+  await onSummary(summaryOf(row.value, source !== undefined));
+  await MIGRATION.clear(cluster);
+  await cluster.confirm();
+}
+
+function canSettle(control: Control, migration: Migration): boolean {
+  const { phase, cutover, ending } = migration;
+  if (cutover === undefined || ending !== undefined) return false;
+  // All that is left is to set up the way back.
+  if (phase === 'promoted' && cutover.stage === 'retiring') return false;
+  return control[sideToSettle(migration)] !== undefined;
+}
+
+/** Whether the copy is unfinished, or the source provably has every write that the copy has. */
+async function isDisposable({ cluster, source }: Control, migration: Migration): Promise<boolean> {
+  const { phase, databases, isRestored = false } = migration;
+  if (phase === 'promoted' || isRestored) return false;
+  const cursor = await CURSOR.read(cluster);
+  if (cursor === undefined) return phase === 'copying';
+  if (source === undefined || (await fencesOf(source, databases)).size < databases.length)
+    return false;
+  try {
+    return hasReached(await currentPosition(source), cursor.value.position);
+  } catch (error) {
+    if (error instanceof Broken) return false;
+    throw error;
+  }
+}
+
+function summaryOf(migration: Migration, hasSource: boolean): string {
+  const { phase, source, ending, cutover, wayBack, isRestored = false } = migration;
+  const names = migration.databases.join(', ');
+  const lines = [`The migration is ${phase === 'promoted' ? 'finished' : 'canceled'}.`];
+  if (ending === 'drop') return `${lines[0]} The cluster's copy of ${names} is dropped.`;
+  if (phase !== 'promoted')
+    lines.push(
+      `The cluster keeps its ${phase === 'copying' ? 'partial ' : ''}copy of ${names}, because ` +
+        `it could not confirm that ${source} still has this data. Drop these databases and their ` +
+        'accounts, or use them after ALTER USER ... ACCOUNT UNLOCK.',
+    );
+  if (isRestored) lines.push(`${source} was not contacted.`);
+  else if (phase === 'promoted' && (hasSource || !wayBack))
+    lines.push(`On ${source}, these databases stay read-only: ${names}.`);
+  else if (phase === 'promoted')
+    lines.push(
+      `Warning: ${source} is unreachable, so only its application accounts are locked. If it ` +
+        `returns, run ALTER DATABASE ... READ ONLY = 1 there for ${names}.`,
+    );
+  if (phase !== 'promoted' && cutover !== undefined)
+    lines.push(
+      'Warning: a cutover was interrupted. On the side that you will use, run ALTER DATABASE ... ' +
+        'READ ONLY = 0, and check for locked accounts and disabled events.',
+    );
+  return lines.join('\n');
+}

@@ -1,0 +1,71 @@
+import { literal, literals, quoted } from '../../import/names.ts';
+import { Rejected, Unavailable } from '../errors.ts';
+import type { Session } from '../session.ts';
+
+const ER_LOCK_WAIT_TIMEOUT = 1205;
+
+/** @returns whether each of the databases that exist is read-only */
+export async function fencesOf(
+  session: Session,
+  databases: readonly string[],
+): Promise<ReadonlyMap<string, boolean>> {
+  const rows = await session.query<{ name: string; options: string }>(`
+    SELECT SCHEMA_NAME AS name, OPTIONS AS options FROM information_schema.SCHEMATA_EXTENSIONS
+    WHERE SCHEMA_NAME IN ${literals(databases)}`);
+  return new Map(rows.map(({ name, options }) => [name, options.includes('READ ONLY=1')]));
+}
+
+export async function writableOf(
+  session: Session,
+  databases: readonly string[],
+): Promise<readonly string[]> {
+  const fences = await fencesOf(session, databases);
+  return databases.filter((name) => fences.get(name) === false);
+}
+
+/** Stops all writes, even those of root. After an error, some databases may be fenced. */
+export async function fence(session: Session, databases: readonly string[]): Promise<void> {
+  for (const name of await writableOf(session, databases)) await setReadOnly(session, name, 1);
+}
+
+/** A database that is blocked does not keep the others fenced. */
+export async function unfence(session: Session, databases: readonly string[]): Promise<void> {
+  const errors: unknown[] = [];
+  for (const [name, isFenced] of await fencesOf(session, databases))
+    if (isFenced) await setReadOnly(session, name, 0).catch((error: unknown) => errors.push(error));
+  if (errors.length > 0) throw errors[0];
+}
+
+async function setReadOnly(session: Session, database: string, value: 0 | 1): Promise<void> {
+  const statement = `ALTER DATABASE ${quoted(database)} READ ONLY = ${value}`;
+  // While it waits for open transactions, the application's statements wait behind it.
+  await session.query('SET lock_wait_timeout = 1');
+  try {
+    await session.query(statement);
+  } catch (error) {
+    if (!(error instanceof Rejected && error.errno === ER_LOCK_WAIT_TIMEOUT)) throw error;
+    throw new Unavailable(
+      `An open transaction or a lock on the ${session.server.kind} blocks ${statement}. ` +
+        `Let it end, or KILL it: ${await blockersOf(session, database)}.`,
+    );
+  }
+  await session.query('SET lock_wait_timeout = DEFAULT');
+}
+
+/** Without access to the metadata locks, the oldest transactions are the best guess. */
+async function blockersOf(session: Session, database: string): Promise<string> {
+  const candidates = [
+    `WHERE ID IN (SELECT PROCESSLIST_ID FROM performance_schema.metadata_locks
+      JOIN performance_schema.threads ON THREAD_ID = OWNER_THREAD_ID
+      WHERE OBJECT_SCHEMA = ${literal(database)}) ORDER BY TIME DESC`,
+    'JOIN information_schema.INNODB_TRX ON trx_mysql_thread_id = ID ORDER BY trx_started',
+  ];
+  for (const filter of candidates) {
+    const rows = await session
+      .query(`SELECT ID, USER, HOST FROM information_schema.PROCESSLIST ${filter} LIMIT 3`)
+      .catch(() => []);
+    if (rows.length > 0)
+      return rows.map(({ ID, USER, HOST }) => `connection ${ID} (${USER}@${HOST})`).join(', ');
+  }
+  return 'see SHOW PROCESSLIST';
+}

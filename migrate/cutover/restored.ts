@@ -1,0 +1,15 @@
+import { FOLLOW_DATABASE } from '../stored-row.ts';
+
+/**
+ * Marks a migration in restored data. Its source may since have been retired, or belong to the
+ * installation that took the backup.
+ */
+export async function pauseRestoredMigration(
+  query: (sql: string) => Promise<readonly unknown[]>,
+): Promise<void> {
+  const tables = await query(`SELECT 1 FROM information_schema.TABLES
+    WHERE TABLE_SCHEMA = '${FOLLOW_DATABASE}' AND TABLE_NAME = 'migration'`);
+  if (tables.length > 0)
+    await query(`UPDATE ${FOLLOW_DATABASE}.migration
+      SET value = JSON_SET(value, '$.isRestored', TRUE), sequence = sequence + 1`);
+}

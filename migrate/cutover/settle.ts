@@ -1,0 +1,74 @@
+import { closeSide, openSide } from '../access/access.ts';
+import { CURSOR } from '../cursor.ts';
+import { Unavailable } from '../errors.ts';
+import type { Position } from '../position.ts';
+import type { Server } from '../server.ts';
+import type { Session } from '../session.ts';
+import { rolesIn, type Migration } from '../state.ts';
+import { accessOf, record, seizeApplyLock, type Control, type Row } from './control.ts';
+import { fence, unfence, writableOf } from './fence.ts';
+
+/** The side that the next stage of a cutover changes. */
+export const sideToSettle = ({ phase, cutover }: Migration): Server['kind'] =>
+  rolesIn(phase)[cutover?.stage === 'retiring' ? 'destination' : 'origin'];
+
+/** Aborts a cutover that is not decided, or takes one that is to its next stage. */
+export async function settle(control: Control, last: Row): Promise<Row> {
+  const { cutover, phase, source } = last.value;
+  if (cutover === undefined) return last;
+  const session = control[sideToSettle(last.value)];
+  if (session === undefined) throw new Unavailable(`Cannot log in to the source ${source}`);
+  // A decision can be a hung commit, which reads do not show. This write fails, or defeats it.
+  let row = await record(control.cluster, last, {});
+  if (cutover.stage === 'fencing') {
+    await unfence(session, cutover.writable);
+    await openSide(accessOf(control, row.value), session.server.kind, control.signal);
+    return await record(control.cluster, row, { cutover: undefined });
+  }
+  const old = control[rolesIn(phase).destination];
+  if (old !== undefined) row = await keepFenced(control, old, row);
+  const next = cutover.stage === 'opening' ? openNewSide : retireOldSide;
+  return await next(control, session, row, cutover.equalAt);
+}
+
+/** A failover of the old side can lose the fence even after the decision. */
+async function keepFenced({ cluster }: Control, old: Session, row: Row): Promise<Row> {
+  const writable = await writableOf(old, row.value.databases);
+  // With a cursor, it was closed and then unfenced on purpose.
+  if (writable.length === 0 || (await CURSOR.read(old)) !== undefined) return row;
+  const broken =
+    `The ${old.server.kind} lost its fence during the cutover, and was fenced again. Check its ` +
+    'binary log for writes in between, which were not migrated.';
+  const marked = await record(cluster, row, { broken });
+  await fence(old, writable);
+  return marked;
+}
+
+export async function openNewSide(
+  control: Control,
+  session: Session,
+  row: Row,
+  equalAt: Position,
+): Promise<Row> {
+  // A follower needs the lock and the cursor for every change, also one that wakes up much later.
+  await seizeApplyLock(session);
+  await CURSOR.clear(session);
+  await openSide(accessOf(control, row.value), session.server.kind, control.signal);
+  return await record(control.cluster, row, { cutover: { stage: 'retiring', equalAt } });
+}
+
+async function retireOldSide(
+  control: Control,
+  session: Session,
+  row: Row,
+  equalAt: Position,
+): Promise<Row> {
+  const { wayBack, broken, databases } = row.value;
+  if (wayBack && broken === undefined) {
+    // The fence would also stop the follower, so locked accounts take its place.
+    await closeSide(accessOf(control, row.value), session.server.kind, control.signal);
+    await CURSOR.reset(session, { position: equalAt });
+    await unfence(session, databases);
+  }
+  return await record(control.cluster, row, { cutover: undefined });
+}

@@ -1,0 +1,86 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Unavailable } from '../errors.ts';
+import type { Server } from '../server.ts';
+import { Session } from '../session.ts';
+
+const POLL_MS = { cluster: 1000, source: 5000 };
+const QUERY_TIMEOUT_MS = 5000;
+const SILENCE_MS = 60_000;
+
+/** Runs short queries in a new session. @throws Unavailable if they take long */
+export async function briefly<T>(
+  server: Server,
+  stop: AbortSignal,
+  work: (session: Session) => Promise<T>,
+): Promise<T> {
+  const timeout = AbortSignal.timeout(QUERY_TIMEOUT_MS);
+  try {
+    using session = await Session.open(server, AbortSignal.any([stop, timeout]));
+    const result = await work(session);
+    // Otherwise the server counts an aborted client.
+    await session.connection.end();
+    return result;
+  } catch (error) {
+    throw timeout.aborted ? new Unavailable(`The ${server.kind} does not respond`) : error;
+  }
+}
+
+export const uuidOf = (session: Session): Promise<string | undefined> =>
+  session.value('SELECT @@server_uuid');
+
+interface Watch {
+  readonly servers: readonly Server[];
+  /** Polled. Whether the work is still wanted. */
+  readonly isCurrent?: (cluster: Session) => Promise<boolean>;
+  readonly signal: AbortSignal;
+}
+
+/** The state of the migration no longer calls for some work. */
+export class Superseded extends Unavailable {
+  constructor() {
+    super('The state of the migration has changed');
+  }
+}
+
+/**
+ * Runs work of unknown duration. A frozen server closes no connection, so this aborts the work when
+ * new connections reach another server, or none for a minute.
+ * @throws Unavailable in those cases
+ */
+export async function watched<T>(
+  { servers, isCurrent, signal: stop }: Watch,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const ended = new AbortController();
+  const signal = AbortSignal.any([stop, ended.signal]);
+
+  async function poll(server: Server, uuid: string | undefined): Promise<never> {
+    for (let heardAt = performance.now(); ;) {
+      await sleep(POLL_MS[server.kind], undefined, { signal });
+      try {
+        await briefly(server, signal, async (session) => {
+          if ((await uuidOf(session)) !== uuid)
+            ended.abort(new Unavailable(`The ${server.kind} has a new primary`));
+          else if (server.kind === 'cluster' && (await isCurrent?.(session)) === false)
+            ended.abort(new Superseded());
+        });
+        heardAt = performance.now();
+      } catch (error) {
+        if (performance.now() - heardAt > SILENCE_MS) throw error;
+      }
+    }
+  }
+
+  try {
+    for (const server of servers)
+      poll(server, await briefly(server, signal, uuidOf)).catch((error: unknown) =>
+        ended.abort(error),
+      );
+    return await work(signal);
+  } catch (error) {
+    signal.throwIfAborted();
+    throw error;
+  } finally {
+    ended.abort();
+  }
+}

@@ -1,0 +1,190 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { syncAccounts } from './access/access.ts';
+import { applierOn } from './access/applier.ts';
+import { follow } from './apply/follow.ts';
+import { copy } from './copy/copy.ts';
+import { APPLY_LOCK } from './cursor.ts';
+import { kill, record, type Row, type Sides } from './cutover/control.ts';
+import { briefly, Superseded, watched } from './cutover/watch.ts';
+import { Broken, Refused, Rejected } from './errors.ts';
+import { sourceServer, type Direction, type Server } from './server.ts';
+import type { Session } from './session.ts';
+import {
+  MIGRATION,
+  RESTORED,
+  type Assignment,
+  type CopyProgress,
+  type Migration,
+  type MigrationStatus,
+  type Phase,
+} from './state.ts';
+
+const PAUSE_MS = 250;
+const MAX_PAUSE_MS = 4000;
+const ABANDONED_SECONDS = 10;
+/** Access denied, host blocked, lock wait timeout, user limits (twice), expired, locked. */
+const RETRIED = new Set([1045, 1129, 1205, 1203, 1226, 1862, 3118]);
+
+export interface FollowerOptions {
+  readonly assignment: Assignment;
+  /** With the operator's account. */
+  readonly cluster: Server;
+  /** Gets undefined while the cluster has no such migration. */
+  readonly onStatus: (status: MigrationStatus | undefined) => void;
+  readonly log: (text: string) => void;
+  readonly signal: AbortSignal;
+}
+
+type Activity = Pick<MigrationStatus, 'waiting' | 'copy' | 'lagSeconds'>;
+const IDLE: Activity = { waiting: null, copy: null, lagSeconds: null };
+
+/** The phase whose work is due, if any is. */
+function taskOf(migration: Migration | undefined): Phase | undefined {
+  if (migration === undefined) return undefined;
+  const { phase, wayBack, broken, ending, cutover, isRestored = false } = migration;
+  if (broken !== undefined || ending !== undefined || isRestored) return undefined;
+  if (cutover !== undefined && cutover.stage !== 'fencing') return undefined;
+  return phase === 'promoted' && !wayBack ? undefined : phase;
+}
+
+const isPermanent = (error: unknown): error is Error =>
+  error instanceof Broken ||
+  error instanceof Refused ||
+  (error instanceof Rejected && !RETRIED.has(error.errno));
+
+/** A frozen or disconnected predecessor would keep the lock. One that still runs DDL may finish. */
+async function endAbandonedSession(session: Session): Promise<void> {
+  const id = await session.value(`SELECT ID FROM information_schema.PROCESSLIST
+    WHERE ID = IS_USED_LOCK(${APPLY_LOCK}) AND COMMAND = 'Sleep' AND TIME >= ${ABANDONED_SECONDS}`);
+  await kill(session, id);
+}
+
+class Follower {
+  readonly #options: FollowerOptions;
+  readonly #servers: Sides<Server>;
+  #migration: Migration | undefined;
+  #activity = IDLE;
+  #pauseMs = PAUSE_MS;
+
+  constructor(options: FollowerOptions) {
+    this.#options = options;
+    this.#servers = { source: sourceServer(options.assignment.login), cluster: options.cluster };
+  }
+
+  async run(): Promise<void> {
+    const { log, signal } = this.#options;
+    while (!signal.aborted) {
+      try {
+        await this.#pass();
+        this.#pauseMs = PAUSE_MS;
+        this.#report(IDLE);
+      } catch (error) {
+        if (signal.aborted) return;
+        const waiting = error instanceof Superseded ? null : (error as Error).message;
+        if (waiting !== null && waiting !== this.#activity.waiting) log(`retrying: ${waiting}`);
+        this.#pauseMs = Math.min(this.#pauseMs * 1.5, MAX_PAUSE_MS);
+        this.#report({ ...IDLE, waiting });
+      }
+      await sleep(this.#pauseMs, undefined, { signal }).catch(() => undefined);
+    }
+  }
+
+  async #pass(): Promise<void> {
+    const { cluster, log, signal } = this.#options;
+    const row = await briefly(cluster, signal, (session) => this.#read(session));
+    const task = taskOf(row?.value);
+    if (row === undefined || task === undefined)
+      return await sleep(PAUSE_MS, undefined, { signal });
+    try {
+      await (task === 'copying' ? this.#copy(row) : this.#follow(row.value));
+    } catch (error) {
+      if (!isPermanent(error)) throw error;
+      await briefly(cluster, signal, async (session) => {
+        // An operation that has changed the row may have caused the error.
+        if ((await this.#read(session))?.sequence !== row.sequence) return;
+        await record(session, row, { broken: error.message });
+        log(`stopped: ${error.message}`);
+      });
+    }
+  }
+
+  async #copy(row: Row): Promise<void> {
+    const { cluster, log, signal: stop } = this.#options;
+    const { id } = row.value;
+    const direction = await this.#prepare(row.value);
+    const onProgress = (progress: CopyProgress): void => this.#report({ ...IDLE, copy: progress });
+    // The copy itself continues on a new primary, and checks the row before each write.
+    await watched({ servers: [direction.origin], signal: stop }, (signal) =>
+      copy(direction, { id, signal, onProgress }),
+    );
+    await briefly(cluster, stop, (session) => record(session, row, { phase: 'following' }));
+    log('the copy is complete');
+  }
+
+  async #follow(migration: Migration): Promise<void> {
+    const direction = await this.#prepare(migration);
+    const isCurrent = async (cluster: Session): Promise<boolean> =>
+      taskOf((await this.#read(cluster))?.value) === migration.phase;
+    const onLag = (lagSeconds: number): void => {
+      if (lagSeconds === 0) this.#pauseMs = PAUSE_MS;
+      this.#report({ ...IDLE, lagSeconds });
+    };
+    const watch = {
+      servers: Object.values(this.#servers),
+      isCurrent,
+      signal: this.#options.signal,
+    };
+    await watched(watch, (signal) => follow(direction, { signal, onLag }));
+    throw new Broken(`The ${direction.destination.kind} has no stored position to continue from.`);
+  }
+
+  #prepare(migration: Migration): Promise<Direction> {
+    const { phase, databases } = migration;
+    const { source, cluster } = this.#servers;
+    return watched({ servers: [cluster, source], signal: this.#options.signal }, async (signal) => {
+      await briefly(phase === 'promoted' ? source : cluster, signal, endAbandonedSession);
+      await syncAccounts({ ...migration, source, cluster }, signal).catch((error: unknown) => {
+        // A cutover repeats this, and is refused for the same reason.
+        if (!isPermanent(error)) throw error;
+        this.#options.log(error.message);
+      });
+      if (phase === 'promoted') return { origin: cluster, destination: source, databases };
+      return {
+        origin: source,
+        destination: await applierOn(cluster, databases, signal),
+        databases,
+      };
+    });
+  }
+
+  async #read(cluster: Session): Promise<Row | undefined> {
+    const stored = await MIGRATION.read(cluster);
+    await cluster.confirm();
+    const row = stored?.value.id === this.#options.assignment.id ? stored : undefined;
+    const isSameTask = taskOf(row?.value) === taskOf(this.#migration);
+    this.#migration = row?.value;
+    this.#report(isSameTask ? this.#activity : IDLE);
+    return row;
+  }
+
+  #report(activity: Activity): void {
+    const { assignment, onStatus } = this.#options;
+    this.#activity = activity;
+    if (this.#migration === undefined) return onStatus(undefined);
+    const { id, source, databases, wayBack, phase, isRestored = false } = this.#migration;
+    const broken = isRestored ? RESTORED : (this.#migration.broken ?? null);
+    onStatus({
+      id,
+      shard: assignment.shard,
+      source,
+      databases,
+      wayBack,
+      phase,
+      broken,
+      ...activity,
+    });
+  }
+}
+
+/** Copies, follows, or follows in reverse, as the migration's row says. Resolves when aborted. */
+export const runFollower = (options: FollowerOptions): Promise<void> => new Follower(options).run();

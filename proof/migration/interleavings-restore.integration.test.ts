@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import { copyFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { startPlainServer } from '../../migrate/testing/plain-server.ts';
+import { pathsIn } from '../../platform/local/stack/layout.ts';
+import { TestStack } from '../../testing/stack.ts';
+import { STACK_OPTIONS, startStack, TestBed } from './testing/test-bed.ts';
+
+const stack = await startStack();
+
+/** The GTID of the first transaction after the last row of the copy. */
+async function endOfCopy(): Promise<string> {
+  let events = '';
+  for (const log of await stack.query('SHOW BINARY LOGS'))
+    events += (await stack.query(`SHOW BINLOG EVENTS IN '${log.split(' ')[0]}'`)).join('\n');
+  return (
+    /GTID_NEXT= '(.*)'\n.*CREATE TABLE.*holdfast_follow.applied/.exec(events)?.[1] ?? assert.fail()
+  );
+}
+
+test(
+  'a restored migration is paused, even with its login, and never drops data',
+  { timeout: 400_000 },
+  async (t) => {
+    await using source = await startPlainServer();
+    const bed = await TestBed.create(stack, source, 'shop');
+    await source.sql('CREATE TABLE shop.t (id INT PRIMARY KEY); INSERT INTO shop.t VALUES (1)');
+    await bed.grant();
+    await stack.until('a backup', ({ backup }) => typeof backup?.provenAt === 'string');
+    await bed.migrate('start');
+    const targets = { copying: ['--before', await endOfCopy()], following: [] };
+    const now = new Date().toISOString();
+    await source.sql('INSERT INTO shop.t VALUES (2)');
+    await bed.untilEqual();
+    await stack.until('the upload', ({ backup }) => (backup?.restorableUntil ?? '') > now);
+    await stack.kill();
+    await source.sql('DELETE FROM shop.t');
+
+    for (const [phase, target] of Object.entries(targets)) {
+      const restored = await TestStack.create();
+      t.after(restored.kill);
+      await restored.output('restore', '--of', stack.dataDir, ...target);
+      // On Kubernetes, the Secret can outlast the volumes.
+      copyFileSync(pathsIn(stack.dataDir).migration, pathsIn(restored.dataDir).migration);
+      await restored.start(...STACK_OPTIONS);
+      const { migration } = await restored.until('a report', (status) => Boolean(status.migration));
+      assert.match(migration?.broken ?? '', /restored from a backup/);
+      assert.equal(migration?.phase, phase);
+      assert.match((await restored.run('migrate', 'cutover', '--yes')).stderr, /restored/);
+      assert.match(await restored.output('migrate', 'cancel', '--yes'), /The cluster keeps/);
+      assert.deepEqual(await restored.query('SELECT MIN(id) FROM shop.t'), ['1']);
+      await restored.kill();
+    }
+  },
+);

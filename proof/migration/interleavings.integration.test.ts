@@ -1,0 +1,200 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { applierOn } from '../../migrate/access/applier.ts';
+import { follow } from '../../migrate/apply/follow.ts';
+import { Rig, NO_TLS, startServers } from '../../migrate/cutover/testing/rig.ts';
+import { sourceServer } from '../../migrate/server.ts';
+import { startPlainServer } from '../../migrate/testing/plain-server.ts';
+import { waitFor } from '../../testing/wait.ts';
+
+const servers = await startServers();
+const { source, cluster } = servers;
+
+const FENCE = 'READ ONLY = 1';
+const LAST_FENCE = `_b\` ${FENCE}`;
+const APPLY = "GET_LOCK('holdfast.follow'";
+const DECISION = Buffer.from('"opening"').toString('hex');
+const UNLOCK = 'ACCOUNT UNLOCK';
+const PROMOTED = /^The cluster accepts writes/;
+const ABORTED = /^failed: The cutover was aborted/;
+
+for (const [name, change, inFlight] of [
+  ['dml', 'DELETE FROM dml_a.t', "BINLOG '"],
+  ['ddl', 'TRUNCATE TABLE ddl_a.t', 'TRUNCATE'],
+] as const) {
+  test(`a frozen follower wakes after the promotion: ${name}`, async (t) => {
+    await using rig = await Rig.create(servers, name);
+    await rig.follow();
+    const { databases } = rig;
+    const destination = await applierOn(rig.cluster, databases, t.signal);
+
+    // One is frozen within a change, and holds the lock.
+    const frozen = rig.links.follower.hold(inFlight);
+    await rig.write('source', change);
+    const { release } = await frozen;
+    await rig.killFollower();
+    await rig.startFollower();
+    assert.match(await rig.step('cutover'), PROMOTED);
+    await rig.write('cluster', `INSERT INTO ${name}_a.t VALUES (2, 0)`);
+    await release();
+    assert.equal(await rig.ids('cluster'), '2');
+
+    // Another has just read the phase `following`, and the old server is used for something else.
+    await source.sql(
+      `ALTER DATABASE ${name}_a READ ONLY = 0; ${change}; INSERT INTO ${name}_a.t VALUES (3, 0)`,
+    );
+    const direction = { origin: sourceServer(rig.login), destination, databases };
+    await new Promise<void>((resolve, reject) => {
+      const onLag = (seconds: number): void => (seconds === 0 ? resolve() : undefined);
+      follow(direction, { signal: t.signal, onLag }).then(resolve, reject);
+    });
+    assert.equal(await rig.ids('cluster'), '2');
+  });
+}
+
+test('the cutover times out while the promotion is a hung commit, and completes by itself', async () => {
+  await using rig = await Rig.create(servers, 'hung');
+  await rig.follow();
+  await rig.killReconciler();
+  rig.startReconciler(2000);
+  await cluster.sql(`INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so';
+    SET GLOBAL rpl_semi_sync_source_timeout = 3600000`);
+  const decision = rig.links.reconciler.hold(DECISION);
+  const result = rig.step('cutover');
+  const { release } = await decision;
+  try {
+    await cluster.sql('SET GLOBAL rpl_semi_sync_source_enabled = ON');
+    void release();
+    assert.match(await result, /^failed: /);
+    assert.equal(await rig.writable(), '');
+  } finally {
+    await cluster.sql('SET GLOBAL rpl_semi_sync_source_enabled = OFF');
+  }
+  await waitFor(
+    'the recovery',
+    async () => (await rig.writable()) === 'cluster cluster',
+    60_000,
+    250,
+  );
+});
+
+test('the promotion of an aborted attempt arrives late', async () => {
+  await using rig = await Rig.create(servers, 'delayed_decision');
+  await rig.follow();
+  const decision = rig.links.reconciler.hold(DECISION);
+  assert.match(await rig.step('cutover'), ABORTED);
+  await (await decision).release();
+  assert.match(await rig.step('verify'), /^All tables are equal/);
+  assert.equal(await rig.writable(), 'source source');
+});
+
+test("an aborted attempt's fence reaches the follower late, and does not count for the next", async () => {
+  await using rig = await Rig.create(servers, 'marker');
+  await rig.follow();
+  for (const id of [2, 3]) {
+    const fencing = rig.links.source.hold(FENCE);
+    const result = rig.step('cutover');
+    const fence = await fencing;
+    const applying = rig.links.follower.hold(APPLY);
+    await rig.write('source', `INSERT INTO marker_a.t VALUES (${id}, 0)`);
+    const apply = await applying;
+    await fence.release();
+    assert.match(await result, /aborted.*did not catch up/);
+    await apply.release();
+    assert.equal(await rig.writable(), 'source source');
+  }
+  assert.match(await rig.step('cutover'), PROMOTED);
+  assert.equal(await rig.ids('cluster'), '1 2 3');
+  assert.equal(await rig.writable(), 'cluster cluster');
+});
+
+test('the fence of a dead reconciler reaches the source after the abort', async () => {
+  await using rig = await Rig.create(servers, 'queued');
+  await rig.follow();
+  const fencing = rig.links.source.hold(LAST_FENCE);
+  const result = rig.step('cutover');
+  const { release } = await fencing;
+  await rig.killReconciler();
+  assert.equal(await rig.writable(), 'source');
+  rig.startReconciler();
+  assert.match(await result, ABORTED);
+  await release();
+  assert.equal(await rig.writable(), 'source source');
+});
+
+test('a frozen reconciler wakes and unfences after its successor has promoted', async () => {
+  await using rig = await Rig.create(servers, 'sleeper');
+  await rig.follow();
+  using reader = await rig.logIn('source');
+  await reader.query('LOCK TABLES sleeper_b.t READ');
+  const unfencing = rig.links.source.hold('READ ONLY = 0');
+  const result = rig.step('cutover');
+  const { release } = await unfencing;
+  await reader.query('UNLOCK TABLES');
+  await rig.killReconciler();
+  rig.startReconciler();
+  assert.match(await result, ABORTED);
+  assert.match(await rig.step('cutover'), PROMOTED);
+  await release();
+  assert.equal(await rig.writable(), 'cluster cluster');
+});
+
+test('a new reconciler reopens the source while the cluster is down', async () => {
+  await using rig = await Rig.create(servers, 'down');
+  await rig.follow();
+  const fencing = rig.links.source.hold(LAST_FENCE);
+  const result = rig.step('cutover');
+  const { release } = await fencing;
+  await rig.killReconciler();
+  await release();
+  rig.links.reconciler.cut();
+  assert.equal(await rig.writable(), '');
+  rig.startReconciler(2000);
+  assert.match(await result, ABORTED);
+  assert.equal(await rig.writable(), 'source source');
+});
+
+test('a decided cutover completes without the source', async () => {
+  await using rig = await Rig.create(servers, 'decided', true);
+  await rig.follow();
+  const opening = rig.links.reconciler.hold(UNLOCK);
+  const result = rig.step('cutover');
+  await opening;
+  await rig.killReconciler();
+  rig.links.source.cut();
+  rig.startReconciler();
+  assert.match(await result, /^The cluster accepts writes.*\nWarning: Retiring/);
+  assert.equal(await rig.writable(), 'cluster cluster');
+  await rig.write('cluster', 'INSERT INTO decided_a.t VALUES (2, 0)');
+  rig.links.source.target = source.port;
+  await waitFor('the way back', async () => (await rig.ids('source')) === '1 2', 60_000, 250);
+});
+
+test('a failover of the source loses the fence, before and after the decision', async () => {
+  await using replica = await startPlainServer({ options: [NO_TLS, '--server-id=3'] });
+  await using rig = await Rig.create(servers, 'failover');
+  await replica.sql(`CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_SSL = 0,
+    SOURCE_PORT = ${source.port}, SOURCE_USER = 'root', SOURCE_AUTO_POSITION = 1; START REPLICA`);
+  await rig.follow();
+  await waitFor('the replica', async () => (await replica.sql('TABLE failover_b.t')).length === 1);
+  await replica.sql('STOP REPLICA');
+
+  const deciding = rig.links.reconciler.hold(`${APPLY}, 1)`);
+  const first = rig.step('cutover');
+  const held = await deciding;
+  await rig.killFollower();
+  rig.links.source.target = replica.port;
+  await held.release();
+  assert.match(await first, /aborted.*failed over/);
+  assert.equal(await rig.writable(), 'source source');
+
+  rig.links.source.target = source.port;
+  await rig.startFollower();
+  const opening = rig.links.reconciler.hold(UNLOCK);
+  const second = rig.step('cutover');
+  const { release } = await opening;
+  rig.links.source.target = replica.port;
+  await release();
+  assert.match(await second, /Warning: The source lost its fence/);
+  await assert.rejects(replica.sql('DELETE FROM failover_a.t'), { errno: 3989 });
+});
