@@ -1,0 +1,28 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { print } from '../../common/command.ts';
+import { LOOPBACK } from '../../common/names.ts';
+import { runFollower } from '../follower.ts';
+import { clusterServer, type Server } from '../server.ts';
+import type { Assignment, MigrationStatus } from '../state.ts';
+
+/**
+ * The follower's process, which may be killed at any time.
+ * @param port on loopback. It responds to every request with the last report
+ */
+export async function serveFollower(
+  assignment: Assignment,
+  primary: Server['access'],
+  port: number,
+): Promise<void> {
+  let status: MigrationStatus | undefined;
+  const server = createServer((_, response) => response.end(JSON.stringify(status ?? null)));
+  await once(server.listen(port, LOOPBACK), 'listening');
+  await runFollower({
+    assignment,
+    cluster: clusterServer(primary),
+    onStatus: (next) => (status = next),
+    log: (text) => print(`${new Date().toISOString()} follower: ${text}`),
+    signal: new AbortController().signal,
+  });
+}

@@ -1,0 +1,10 @@
+import { serveFollower } from '../../migrate/process/serve.ts';
+import { localDatabases } from './databases/home.ts';
+import { loginFile } from './stack/file-store.ts';
+
+/* The process `follower`. It reads the cluster's password for each connection. */
+
+const { FOLLOWER_DATA: dataDir = '', FOLLOWER_PORT: port } = process.env;
+const { assignment } = (await loginFile(dataDir).read()).value;
+if (assignment !== undefined)
+  await serveFollower(assignment, localDatabases(dataDir, assignment.shard).primary, Number(port));
