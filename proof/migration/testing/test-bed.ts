@@ -9,13 +9,14 @@ import { waitFor } from '../../../testing/wait.ts';
 import { contentsOf } from './contents.ts';
 import { LEDGER, type Side, Writers } from './writers.ts';
 
-export const STACK_OPTIONS = set('databaseOnly=true', 'gateway.replicas=1');
+export const STACK_OPTIONS = set('databaseOnly=true');
 
 /** A stack for all tests of a file. Call it at the top level. */
 export async function startStack(shards = 1): Promise<TestStack> {
   const stack = await TestStack.create({ maxShards: shards });
-  process.once('exit', () => stack.supervisor.child.kill());
   await stack.start(...STACK_OPTIONS, ...set(`mysql.shards=${shards}`));
+  // An error at the top level skips the hooks.
+  process.once('exit', () => stack.supervisor.child.kill());
   after(shards === 1 ? stack.kill : stack.stop);
   return stack;
 }
