@@ -45,7 +45,7 @@ export class Assembler {
   readonly #filter: RowFilter;
   readonly #changes: Change[] = [];
   #transaction: GtidEvent | undefined;
-  #hasBegun = false;
+  #opener: 'begin' | 'xa' | undefined;
   /** The last followed table that the transaction has changed. */
   #table: string | undefined;
   #bytes = 0;
@@ -68,14 +68,14 @@ export class Assembler {
       isLast,
     };
     this.#bytes = 0;
-    if (isLast) [this.#transaction, this.#hasBegun, this.#table] = [undefined, false, undefined];
+    if (isLast) [this.#transaction, this.#opener, this.#table] = [undefined, undefined, undefined];
     return part;
   }
 
   /** @returns whether the event ends its transaction */
   #take(event: Buffer): boolean {
     const type = typeOf(event);
-    if (type === TYPE.xid) return true;
+    if (type === TYPE.xid || type === TYPE.xaPrepare) return true;
     if (type === TYPE.query)
       return this.#takeStatement(
         classify(parseQueryEvent(event.subarray(0, -CHECKSUM)), this.#scope),
@@ -101,6 +101,10 @@ export class Assembler {
 
   #takeRows(rows: Rows | undefined): void {
     if (rows === undefined) return;
+    if (this.#opener !== 'begin')
+      throw new Broken(
+        `An XA transaction has changed ${rows.table}. Use no XA during a migration.`,
+      );
     this.#table = rows.table;
     this.#changes.push(rows);
   }
@@ -112,11 +116,11 @@ export class Assembler {
         `The binary log has ${kind.toUpperCase()} after changes to ${this.#table} in one ` +
           'transaction. Use only InnoDB tables and binlog_format = ROW.',
       );
-    if (kind === 'begin') this.#hasBegun = true;
+    if (kind === 'begin' || kind === 'xa') this.#opener = kind;
     // No rows precede it, so no savepoint matters.
     if (kind === 'ddl') this.#changes.length = 0;
     if (kind === 'savepoint' || kind === 'ddl') this.#changes.push(statement);
-    return kind === 'commit' || kind === 'rollback' || !this.#hasBegun;
+    return kind === 'commit' || kind === 'rollback' || this.#opener === undefined;
   }
 }
 
