@@ -99,13 +99,22 @@ function readDdl(statement: Statement): Ddl {
   take('IF EXISTS', 'IF NOT EXISTS');
   if (type === 'INDEX') while (next() !== 'ON');
   const action = `${verb} ${type.replace('SCHEMA', 'DATABASE').replace('TABLES', 'TABLE')}`;
-  const rest = statement.rest();
+  const rest = statement.rest().filter(({ word }) => word !== ';');
   const ddl = { kind: 'ddl', statement, action, head } as const;
   if (action === 'ALTER DATABASE' && DATABASE_OPTIONS.test(rest[0]?.word ?? ''))
     return { ...ddl, target: { database: statement.database, name: '' }, tail: rest };
+  if (!statement.isInUtf8 && hasUtf8Names(action, rest))
+    statement.refuse('it is logged in two character sets. Connect with utf8mb4 to run DDL');
   const named = statement.nameIn(rest);
   const target = action.endsWith('DATABASE') ? { database: named.name, name: '' } : named;
   return { ...ddl, target, tail: rest.slice(rest[1]?.word === '.' ? 3 : 1) };
+}
+
+/** MySQL logs the name of a view or routine in UTF-8, and its body in the client's character set. */
+function hasUtf8Names(action: string, rest: readonly Token[]): boolean {
+  if (!/^(?:ALTER VIEW|CREATE (?:VIEW|PROCEDURE|FUNCTION))$/.test(action)) return false;
+  const names = rest.slice(0, findWords(rest, action.endsWith('VIEW') ? 'AS' : '('));
+  return names.some(({ text }) => /[\x80-\xff]/.test(text));
 }
 
 /** The fence of a cutover, or a loadable function, which belongs to no database. */

@@ -19,7 +19,7 @@ export const storedColumns = (
   session: Session,
   { target }: Ddl,
 ): Promise<readonly StoredColumn[]> =>
-  session.query<StoredColumn>(`SELECT LOWER(column_name) AS name, data_type AS type,
+  session.query<StoredColumn>(`SELECT LOWER(column_name) AS name, column_type AS type,
     column_key AS keyKind FROM information_schema.columns
     WHERE table_schema = ${literal(target.database)} AND table_name = ${literal(target.name)}`);
 
@@ -71,7 +71,7 @@ export async function hazardOf(
   } = ddl;
   const setsEngine =
     action === 'CREATE TABLE' || (action === 'ALTER TABLE' && /\bENGINE /.test(wordsOf(tail)));
-  if (setsEngine && !query.isAtomic && !wordsOf(tail).endsWith('START TRANSACTION'))
+  if (setsEngine && !query.isAtomic && !wordsOf(tail).includes('START TRANSACTION'))
     return 'only InnoDB tables can be migrated. Convert the table with ALTER TABLE … ENGINE = InnoDB';
   if (action === 'ALTER TABLE') return tableHazard(session, ddl, stored);
   if (scope.version >= WITHOUT_MD5 || !/(?:PROCEDURE|FUNCTION|TRIGGER|EVENT)$/.test(action))

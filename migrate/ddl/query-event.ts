@@ -1,4 +1,5 @@
 import { HEADER } from '../../common/binlog/events.ts';
+import { AT } from '../../gateway/binlog/events.ts';
 
 /** A statement in a binary log, and the session that ran it. */
 export interface QueryEvent {
@@ -21,11 +22,14 @@ export interface QueryEvent {
   readonly changedDatabases: readonly string[];
   /** For DDL on a table, this means that its engine is InnoDB. */
   readonly isAtomic: boolean;
+  /** Set if it has used a temporary table. */
+  readonly isThreadSpecific: boolean;
 }
 
 const STATUS_VARIABLES = HEADER + 13;
 const CODE = { flags: 0, timeZone: 5, invoker: 11, databases: 12, microseconds: 13, xid: 17 };
 const NO_FOREIGN_KEY_CHECKS = 1 << 26;
+const THREAD_SPECIFIC = 1 << 2;
 const TOO_MANY_DATABASES = 254;
 
 /** By code: the bytes of each value, and the session variables that the values belong to. */
@@ -95,5 +99,6 @@ export function parseQueryEvent(event: Buffer): QueryEvent {
     invoker: texts(CODE.invoker),
     changedDatabases: texts(CODE.databases),
     isAtomic: status.has(CODE.xid),
+    isThreadSpecific: (event.readUInt16LE(AT.flags) & THREAD_SPECIFIC) !== 0,
   };
 }

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import mysql from 'mysql2';
 import { Tokenizer } from '../../common/sql/tokenizer.ts';
 import { Cursor, type Named } from '../../import/dump/cursor.ts';
@@ -18,10 +19,13 @@ export interface Scope {
 }
 
 const { CharsetToEncoding } = mysql as unknown as { CharsetToEncoding: readonly string[] };
+/** The server adds them, and they would push the object's name out of a message. */
+const LOGGED_MODIFIERS = /(?:ALGORITHM=\w+ )?DEFINER=\S+ (?:SQL SECURITY \w+ )?/;
 const MODES = Object.entries({ ANSI_QUOTES: 1 << 2, NO_BACKSLASH_ESCAPES: 1 << 20 });
 /** In these, the second byte of a character can look like ASCII. */
 const AMBIGUOUS_ENCODINGS = /^(?:big5|cp932|gb18030|gbk|sjis)$/;
 const OLDEST_VERSION = 80_000;
+const UTF8MB4 = { character_set_client: 255, collation_connection: 255 };
 
 /** Makes every server run exactly those version comments that the origin has run. */
 function settleComments(sql: string, settings: Settings, version: number): string {
@@ -40,13 +44,27 @@ function settleComments(sql: string, settings: Settings, version: number): strin
   return settled;
 }
 
+/**
+ * For CREATE TABLE with a SELECT, with a generated key, or LIKE a temporary table, MySQL logs the
+ * result of SHOW CREATE TABLE. That is in UTF-8, but is labeled with the client's character set.
+ */
+function withTrueCharacterSet(query: QueryEvent): QueryEvent {
+  const { sql, variables, isThreadSpecific } = query;
+  const isGenerated =
+    /^CREATE TABLE .* \(\n/.test(sql) &&
+    (isThreadSpecific || /\n\).* START TRANSACTION|\(\n {2}\W?my_row_id\b/.test(sql)) &&
+    isUtf8(Buffer.from(sql, 'latin1'));
+  return isGenerated ? { ...query, variables: { ...variables, ...UTF8MB4 } } : query;
+}
+
 /** Reads the tokens of a logged statement, as the origin has read them. */
 export class Statement extends Cursor {
   readonly query: QueryEvent;
   readonly scope: Scope;
   readonly #encoding: string;
 
-  constructor(query: QueryEvent, scope: Scope) {
+  constructor(logged: QueryEvent, scope: Scope) {
+    const query = withTrueCharacterSet(logged);
     const { sql_mode: mode = 0, character_set_client: characterSet = 0 } = query.variables;
     const modes = MODES.flatMap(([name, bit]) => (mode & bit ? name : []));
     const settings = { ...DEFAULT_SETTINGS, sql_mode: modes.join() };
@@ -63,6 +81,10 @@ export class Statement extends Cursor {
   /** Whether the tokens may differ from the server's. */
   get isAmbiguous(): boolean {
     return AMBIGUOUS_ENCODINGS.test(this.#encoding) && /[\x80-\xff][\\`]/.test(this.query.sql);
+  }
+
+  get isInUtf8(): boolean {
+    return this.#encoding === 'utf8';
   }
 
   isSelected(database: string): boolean {
@@ -89,7 +111,8 @@ export class Statement extends Cursor {
 
   /** The message ends before the first string, which may be a password or personal data. */
   override refuse(reason: string): never {
-    const start = excerpt(this.query.sql.replace(/['"].*/s, '...'));
+    const sql = this.query.sql.replace(LOGGED_MODIFIERS, '');
+    const start = excerpt(sql.replace(/['"].*/s, '...'));
     throw new Broken(`Cannot apply "${start}": ${reason.replace(/\.$/, '')}.`);
   }
 }

@@ -24,16 +24,20 @@ async function offsetsOf(
 /** Whether the statement may convert another time than its own between the zone and UTC. */
 function needsRules(ddl: Ddl, stored: readonly StoredColumn[]): boolean {
   const { statement, action, tail } = ddl;
-  if (action.endsWith('EVENT')) return true;
+  if (action.endsWith('EVENT')) return wordsOf(tail).startsWith('ON SCHEDULE');
   if (!action.endsWith('TABLE')) return false;
   if (/UNIX_TIMESTAMP \( \?|SET DEFAULT \?/.test(wordsOf(tail)) && tail.some(isDate)) return true;
   return columnsOf(ddl).some(({ name, isNew, definition }) => {
-    const isTimestamp = definition[0]?.word === 'TIMESTAMP';
+    const type = timestampType(wordsOf(definition));
     const before = stored.find((column) => column.name === statement.nameOf(name).toLowerCase());
-    if (!isNew && isTimestamp !== (before?.type === 'timestamp')) return true;
-    return isTimestamp && definition.some(isDate);
+    // Even a change of the precision converts each value to local time and back.
+    if (!isNew && type !== timestampType(before?.type ?? '')) return true;
+    return type !== undefined && definition.some(isDate);
   });
 }
+
+const timestampType = (definition: string): string | undefined =>
+  /^timestamp(?:\([1-6]\))?/.exec(definition.toLowerCase().replaceAll(' ', ''))?.[0];
 
 const isDate = ({ text }: { readonly text: string }): boolean => /^['"]?[1-9][\d-]{5}/.test(text);
 
