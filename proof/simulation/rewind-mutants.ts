@@ -27,6 +27,11 @@ export const REWIND_MUTANTS = [
     ],
   },
   {
+    name: 'rewind-delays-election',
+    rule: 'A member waits for no order while the election waits for a long backlog.',
+    edits: [script('peers.filter(isLagging)', '[]')],
+  },
+  {
     name: 'rewind-closed-log',
     rule: 'Only a log that awaits crash recovery is cut.',
     edits: [script('rewinds && disk.awaitsRecovery', 'rewinds')],

@@ -24,6 +24,12 @@ export const REWINDS: readonly Story[] = [
     REQUIRED,
   ),
   story(
+    'no-rewind-behind-a-backlog',
+    'P dies while R1 and R2 lag. It starts without waiting for an order, and wins the election.',
+    [fault(3000, 'lag', 1, 18_000), fault(3000, 'lag', 2, 18_000), fault(12_000, 'kill', 0, 100)],
+    { load: { writers: 2, pauseMs: 30 }, gapMs: 5000 },
+  ),
+  story(
     'stopped-with-hung-commits',
     'P shuts down, which commits its hung transactions and closes its log.',
     [fault(5000, 'isolate-from-members', 0, 3000), fault(5600, 'stop', 0, 4000)],

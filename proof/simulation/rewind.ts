@@ -55,6 +55,13 @@ function listed({ uuid, number }: Transaction, offset: number): string {
   return `${offset}:${header}${body}${BEGIN},`;
 }
 
+function isLagging({ member, replication, superReadOnly, world }: Mysqld): boolean {
+  const { receiver, applier } = replication;
+  const [applying] = applier.running || applier.error !== '' ? member.disk.relay : [];
+  if (!superReadOnly || receiver !== 'off' || applying === undefined) return false;
+  return world.timeline.now - applying.loggedAt >= WAIT_MS.order;
+}
+
 /** One run of the script, before a start of mysqld. */
 export class Rewind {
   readonly #member: Member;
@@ -94,6 +101,7 @@ export class Rewind {
         .find((words) => words?.[0] === id)?.[1];
       if (order === 'more') return this.start(most * 8);
       if (order !== undefined) return this.#obey(Number(order) / BYTES);
+      if (peers.filter(isLagging).length === world.members.length - 1) return this.end();
       if (this.#wasRequested && peers.length === 0 && now - askedAt < WAIT_MS.partition)
         since = now;
       const isOutage = !this.#wasRequested && peers.length < world.members.length - 1;

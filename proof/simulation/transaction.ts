@@ -14,6 +14,8 @@ export interface Transaction {
   /** What a retry of the same write is known by. */
   readonly key: string | undefined;
   readonly row: Row | undefined;
+  /** When its writer logged it, simulated ms. */
+  readonly loggedAt: number;
   /** Bits of the members that have it on disk: in the binlog, the data or the relay log. */
   holders: number;
   /** Bits of those that got it with `mysql.durability: received`, even if they have forgotten it. */

@@ -19,7 +19,8 @@ const MARK: Change = { kind: 'mark', key: undefined, row: undefined };
 
 function newTransaction(mysqld: Mysqld, change: Change): Transaction {
   const { uuid } = mysqld.member.disk;
-  return { uuid, number: mysqld.nextNumber(), holders: 0, receivers: 0, kept: false, ...change };
+  const [number, loggedAt] = [mysqld.nextNumber(), mysqld.world.timeline.now];
+  return { uuid, number, loggedAt, holders: 0, receivers: 0, kept: false, ...change };
 }
 
 /** Commits a transaction that locks a row, unless another one has the lock. */

@@ -74,35 +74,45 @@ describe() {
 
 # --- asking the operator ---
 
-# request_statements ID REQUEST: on a primary they wait up to a second for the order.
+# request_statements ID REQUEST: on a primary they wait up to a second for the order. Without one
+# they print "none", or "lagging" on a fenced member whose replication lag exceeds order_wait_s.
 request_statements() {
   response="(SELECT SUBSTRING_INDEX(variable_value, ' ', -1)
     FROM performance_schema.user_variables_by_thread
     WHERE thread_id = PS_THREAD_ID(IS_USED_LOCK('holdfast.operator'))
       AND variable_name = 'holdfast_rewind_order' AND variable_value LIKE '$1 %')"
+  is_lagging="@@super_read_only AND EXISTS (SELECT 1
+    FROM performance_schema.replication_connection_status c
+      JOIN performance_schema.replication_applier_status_by_worker USING (channel_name)
+    WHERE channel_name = '' AND c.service_state = 'OFF'
+      AND UNIX_TIMESTAMP(applying_transaction_immediate_commit_timestamp)
+        BETWEEN 1 AND UNIX_TIMESTAMP() - $order_wait_s)"
   echo "SET @holdfast_rewind_request = '$1 $2';"
   for _ in 1 2 3 4 5 6 7 8 9 10; do
     echo "DO IF(@@read_only OR $response IS NOT NULL, 0, SLEEP(0.1));"
   done
-  echo "SELECT IFNULL($response, 'none');"
+  echo "SELECT IFNULL($response, IF($is_lagging, 'lagging', 'none'));"
 }
 
 # await_order REQUEST: sets `order` to an offset, a word, or "OFFSET+BYTES,…" to describe next.
-# It is empty after a timeout.
+# It is empty if no order comes in time.
 await_order() {
   statements=$(request_statements "$(new_uuid)" "$1")
   asked_at=$(date +%s)
   since=$asked_at
   while :; do
-    patience=$order_wait_s is_alone=yes
+    patience=$order_wait_s is_alone=yes all_lag=yes
     for peer in $peers; do
       order=$(ask "$peer" "$statements" 2>/dev/null)
       case $order in
         '') [ -n "$was_requested" ] || patience=$outage_wait_s ;;
-        none) is_alone= ;;
+        none | lagging) is_alone= ;;
         *) return 0 ;;
       esac
+      [ "$order" = lagging ] || all_lag=
     done
+    # Only a primary gives orders, and the election waits for a backlog that this member has applied.
+    [ -z "$all_lag" ] || break
     now=$(date +%s)
     if [ -n "$was_requested" ] && [ -n "$is_alone" ]; then
       [ $((now - asked_at)) -gt $partition_wait_s ] || since=$now

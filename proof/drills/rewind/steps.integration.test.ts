@@ -80,7 +80,7 @@ async function crashAndFailOver(): Promise<void> {
   await anotherPrimary(operator, victim.name);
 }
 
-function runScript(commands: string): Promise<unknown> {
+function runScript(commands: string): ReturnType<typeof runOnFiles> {
   const peers = victim.peers ?? assert.fail();
   const env = { MYSQL_PWD: peers.password };
   return runOnFiles(victim.folder, `${rewindDefinitions(peers)}\n${commands}`, { env });
@@ -224,6 +224,45 @@ test('nothing is cut after a full outage', LIMIT, async () => {
   await within(60_000, 'a primary', () => primaryOf(operator) !== undefined);
   assert.equal(await heal(), 'unchanged');
   assert.equal((await rowsOn(victim)).get(hung), 1);
+});
+
+test('no order is awaited while both replicas are fenced with a long lag', LIMIT, async () => {
+  using first = await others[0].connect('operator');
+  using second = await others[1].connect('operator');
+  for (const session of [first, second]) await session.query('LOCK TABLES holdfast.probe READ');
+  await insertOn(victim, 'backlog');
+  acknowledged.push('backlog');
+  const [executed] = await valueOnEach([victim], 'SELECT @@gtid_executed');
+  const hasReceived = `SELECT GTID_SUBSET('${String(executed)}', CONCAT(@@gtid_executed, ',', received_transaction_set))
+    FROM performance_schema.replication_connection_status WHERE channel_name = ''`;
+  await within(
+    60_000,
+    'the backlog',
+    async () => String(await valueOnEach(others, hasReceived)) === '1,1',
+  );
+  await hang();
+  await takeDown(cluster, victim);
+
+  // The script's clock stands still, so that no timeout ends the wait.
+  const waits = async (setting = ''): Promise<boolean> => {
+    const { events } = await runScript(`${setting}
+      date() { echo 0; }
+      sleep() { say waits; exit 0; }
+      rewind ${victim.name}`);
+    return events.includes('waits');
+  };
+  await within(30_000, 'a start without a wait', async () => !(await waits()));
+  assert.ok(await waits('order_wait_s=3600'), 'a lag shorter than the wait');
+  await others[0].run("START REPLICA IO_THREAD FOR CHANNEL ''");
+  assert.ok(await waits(), 'a replica that is not fenced');
+  await others[0].run("STOP REPLICA IO_THREAD FOR CHANNEL ''");
+  await first.query('UNLOCK TABLES');
+  await within(30_000, 'a wait once a replica has caught up', () => waits());
+
+  await second.query('UNLOCK TABLES');
+  replaceOperator();
+  await anotherPrimary(operator, victim.name);
+  assert.equal(await heal(), 'rewound');
 });
 
 test('nothing is cut from a log that was closed', LIMIT, async () => {
