@@ -17,7 +17,8 @@ rewind() {
   rm -f "$kill_request"
   binlog=$(last_binlog) old_uuid=$(server_uuid)
   awaits_recovery && wrote_last_transaction || return 0
-  for most in 64 512 4096; do
+  # Few at first, since each takes a process to describe, and mysqld starts only afterward.
+  for most in 8 64 512 4096; do
     await_order "$1 $old_uuid $(last_transactions $most | describe $most)"
     [ "$order" = more ] || break
   done
