@@ -1,4 +1,5 @@
 import { DATABASE, TABLES } from '../common/names.ts';
+import { refuseCopies } from '../migrate/access/copies.ts';
 import type { Root } from './cluster.ts';
 import { IN_PLACE, Refusal } from './errors.ts';
 import { literal, literals, qualified } from './names.ts';
@@ -69,6 +70,11 @@ export async function checkCollisions(
   { existing, replace }: { existing: Existing; replace: boolean },
 ): Promise<readonly string[]> {
   const databases = [...plan.databases.values()];
+  await refuseCopies(
+    root,
+    databases.map(({ target }) => target),
+    'Cannot import',
+  );
   for (const database of databases) checkTypes(database, existing);
   const tables = databases.flatMap(({ target, tables: names }) =>
     [...names.keys()]

@@ -1,5 +1,6 @@
 import { Problem } from '../../common/problem.ts';
 import { newSecret } from '../../common/secrets.ts';
+import { refuseCopies } from '../../migrate/access/copies.ts';
 import { adopt, finishAdoption } from './adopt.ts';
 import { accessChange, changeAccess, grantInitial, type AccessChange } from './grants.ts';
 import { keyOf, subjectOf, type Address, type Databases, type Wanted } from './home.ts';
@@ -86,6 +87,22 @@ async function checkAccess(
   }
 }
 
+/** @throws Problem when the account would gain write access to a migration's copy */
+async function checkMigration(
+  query: Query,
+  wanted: Wanted,
+  account: Account | undefined,
+): Promise<void> {
+  const { database, user, role } = wanted;
+  const operation = `Cannot set up the account ${user}`;
+  if (role === 'admin' && (account === undefined || isPending(account, keyOf(wanted))))
+    await refuseCopies(query, 'all', operation);
+  if (role !== undefined) return;
+  const isSetUp = account?.storedWith === database && (await hasDatabase(query, database));
+  const { granted } = accessChange(wanted, account);
+  await refuseCopies(query, isSetUp ? granted : [database, ...granted], operation);
+}
+
 /** Stores the login, unless its database has that of another account. */
 async function storeLogin(
   { read, store }: Primary,
@@ -146,6 +163,7 @@ export async function ensureDatabase(
   const key = keyOf(wanted);
   const account = await existingAccount(query, wanted);
   await checkAccess(query, wanted, account);
+  await checkMigration(query, wanted, account);
   const database = urlDatabase(wanted, account);
   const { password, isStored } = await storeLogin(primary, { ...wanted, database }, fresh);
 

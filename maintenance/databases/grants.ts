@@ -1,5 +1,6 @@
 import type { Role } from '../../common/database-names.ts';
 import { OPERATOR_DATABASE } from '../../common/names.ts';
+import { FOLLOW_DATABASE } from '../../migrate/stored-row.ts';
 import type { Wanted } from './home.ts';
 import type { Account } from './observe.ts';
 import type { Query } from './primary.ts';
@@ -24,7 +25,9 @@ const GLOBAL: Readonly<Record<Role, readonly string[]>> = {
   cdc: ["GRANT REPLICATION SLAVE, REPLICATION CLIENT, FLUSH_TABLES ON *.* TO ?@'%'"],
   admin: [
     `GRANT ${ADMIN} ON *.* TO ?@'%' WITH GRANT OPTION`,
-    ...['mysql', OPERATOR_DATABASE].map((schema) => `REVOKE ${WRITE} ON ${schema}.* FROM ?@'%'`),
+    ...['mysql', OPERATOR_DATABASE, FOLLOW_DATABASE].map(
+      (schema) => `REVOKE ${WRITE} ON ${schema}.* FROM ?@'%'`,
+    ),
   ],
 };
 

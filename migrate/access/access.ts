@@ -1,19 +1,14 @@
+import { FOLLOWER_USER } from '../../common/names.ts';
 import { refuse } from '../check/finding.ts';
-import { Refused } from '../errors.ts';
+import { Refused, Unavailable } from '../errors.ts';
 import type { Server } from '../server.ts';
-import { Session } from '../session.ts';
+import type { Session } from '../session.ts';
 import type { Selection } from '../state.ts';
 import { nameOf, readCatalog } from './accounts.ts';
-import { APPLIER } from './applier.ts';
 import { closeCluster, closeSource, setLock } from './close.ts';
-import { readEvents, setStatus, type ScheduledEvent } from './events.ts';
-import { ACCESS, Ledger, lockCluster, TIMEOUTS } from './ledger.ts';
-import {
-  NO_SUCH_OBJECT,
-  synchronizeCluster,
-  synchronizeSource,
-  type Target,
-} from './synchronize.ts';
+import { enabledEvents, pauseEvents, resumeEvents } from './events.ts';
+import { ACCESS, Ledger, lockAccounts, openBounded, type Target } from './ledger.ts';
+import { NO_SUCH_OBJECT, synchronizeCluster, synchronizeSource } from './synchronize.ts';
 import {
   countRootWrites,
   ROOT_HAS_WRITTEN,
@@ -28,8 +23,8 @@ export interface Sides extends Selection {
   /** With the operator's account. */
   readonly cluster: Server;
   readonly otherShards?: readonly Server[] | undefined;
-  /** Called under this module's lock. It throws if the caller has lost the right to act. */
-  readonly guard?: () => Promise<void>;
+  /** Replace new sessions, so that killing them stops the caller. No source: it is unreachable. */
+  readonly held?: { readonly cluster: Session; readonly source?: Session | undefined };
 }
 
 type Kind = Server['kind'];
@@ -45,17 +40,18 @@ async function step(
   work: (ledger: Ledger, on: On) => Promise<void>,
 ): Promise<void> {
   using stack = new DisposableStack();
-  const cluster = stack.use(await lockCluster(sides.cluster, signal));
-  await sides.guard?.();
+  const cluster = await lockAccounts(
+    sides.held?.cluster ?? (await openBounded(sides.cluster, stack, signal)),
+  );
   const row = await ACCESS.read(cluster);
   if (row === undefined)
     throw new Refused('The migration has no record of its accounts. Cancel it, and start again.');
   const ledger = new Ledger(cluster, row);
-  let source: Session | undefined;
+  let source = sides.held?.source;
   await work(ledger, async (kind) => {
     if (kind === 'cluster') return { ...sides, ledger, signal, session: cluster };
-    source ??= stack.use(await Session.open(sides.source, signal));
-    await source.query(TIMEOUTS);
+    if (sides.held && !source) throw new Unavailable('The source is unreachable');
+    source ??= await openBounded(sides.source, stack, signal);
     return { ...sides, ledger, signal, session: source };
   });
   await cluster.confirm();
@@ -64,9 +60,17 @@ async function step(
 /** Closes the cluster's side, and creates the accounts there. It changes nothing on the source. */
 export async function beginAccess(sides: Sides, signal: AbortSignal): Promise<void> {
   {
-    using cluster = await lockCluster(sides.cluster, signal);
+    using stack = new DisposableStack();
+    const cluster = await lockAccounts(
+      sides.held?.cluster ?? (await openBounded(sides.cluster, stack, signal)),
+    );
     if ((await ACCESS.read(cluster)) === undefined)
-      await ACCESS.reset(cluster, { users: [], logins: [], events: [] });
+      await ACCESS.reset(cluster, {
+        databases: sides.databases,
+        users: [],
+        logins: [],
+        events: [],
+      });
   }
   await step(sides, signal, async (ledger, on) => {
     const { session } = await on('source');
@@ -96,9 +100,7 @@ export const prepareHandover = (sides: Sides, origin: Kind, signal: AbortSignal)
       // A restart resets the count.
       if (rootWrites !== last && rootWrites > 0) refuse([ROOT_HAS_WRITTEN]);
     }
-    const enabled = await enabledEvents(target);
-    await ledger.record({ events: [...ledger.entries.events, ...enabled.map(({ name }) => name)] });
-    await setStatus(ledger, target.session, enabled, 'DISABLE');
+    await pauseEvents(target);
   });
 
 /** Under the fence, when the destination has caught up. @throws Refused */
@@ -127,14 +129,8 @@ export const openSide = (sides: Sides, kind: Kind, signal: AbortSignal): Promise
       );
       if (kind === 'cluster') await restoreGrants(ledger);
     }
-    if (events.length > 0 && (sides.wayBack || kind === 'cluster')) {
-      const { session } = await on(kind);
-      const all = await readEvents(session, sides.databases);
-      const paused = all.filter(
-        ({ name, status }) => events.includes(name) && status !== 'ENABLED',
-      );
-      await setStatus(ledger, session, paused, 'ENABLE');
-    }
+    if (events.length > 0 && (sides.wayBack || kind === 'cluster'))
+      await resumeEvents(await on(kind));
     await ledger.record({ [kind]: undefined, events: [] });
   });
 
@@ -147,13 +143,13 @@ export const closeSide = (sides: Sides, kind: Kind, signal: AbortSignal): Promis
 /** Removes what the migration has left among the cluster's accounts. */
 export async function endAccess(
   cluster: Server,
-  { dropAccounts, guard }: { readonly dropAccounts: boolean } & Pick<Sides, 'guard'>,
+  { dropAccounts, held }: { readonly dropAccounts: boolean } & Pick<Sides, 'held'>,
   signal: AbortSignal,
 ): Promise<void> {
-  using session = await lockCluster(cluster, signal);
-  await guard?.();
+  using stack = new DisposableStack();
+  const session = await lockAccounts(held?.cluster ?? (await openBounded(cluster, stack, signal)));
   const row = await ACCESS.read(session);
-  const users = [APPLIER, ...(dropAccounts && row ? row.value.users : [])];
+  const users = [FOLLOWER_USER, ...(dropAccounts && row ? row.value.users : [])];
   await session.query(
     `DROP USER IF EXISTS ${users.map((user) => nameOf({ user, host: '%' })).join(', ')}`,
   );
@@ -172,20 +168,10 @@ async function synchronize(on: On, origin: Kind, willClose: boolean): Promise<vo
     return synchronizeCluster(catalog, await on('cluster'));
   }
   const migrated = catalog.accounts.filter(
-    ({ user, isLocked }) => ledger.entries.users.includes(user) && !isLocked && user !== 'root',
+    ({ user, host }) => host === '%' && ledger.entries.users.includes(user),
   );
   if (willClose) refuse(sharedAmong(migrated, catalog));
   return synchronizeSource(catalog, await on('source'));
-}
-
-async function enabledEvents({ session, databases }: Target): Promise<readonly ScheduledEvent[]> {
-  const events = await readEvents(session, databases);
-  const unknown = events.find(({ status }) => status === 'REPLICA_SIDE_DISABLED');
-  if (unknown !== undefined && session.server.kind === 'cluster')
-    throw new Refused(
-      `The status of the event ${unknown.name} has not been restored since the last failover. Retry, or set it with ALTER EVENT.`,
-    );
-  return events.filter(({ status }) => status === 'ENABLED');
 }
 
 async function restoreGrants(ledger: Ledger): Promise<void> {

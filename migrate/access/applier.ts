@@ -1,11 +1,10 @@
 import { createHmac } from 'node:crypto';
+import { FOLLOWER_USER } from '../../common/names.ts';
 import { quoted } from '../../import/names.ts';
 import { Unavailable } from '../errors.ts';
 import { clusterServer, type Server } from '../server.ts';
 import { FOLLOW_DATABASE } from '../stored-row.ts';
-import { lockCluster } from './ledger.ts';
-
-export const APPLIER = 'holdfast_follower';
+import { lockAccounts, openBounded } from './ledger.ts';
 
 /** None of these passes `read_only` or `offline_mode`. */
 const GLOBAL = `REPLICATION_APPLIER, SESSION_VARIABLES_ADMIN, SET_ANY_DEFINER,
@@ -21,16 +20,17 @@ export async function applierOn(
   if (operator === undefined) throw new Unavailable('The cluster has no primary');
   // Derived, so that all processes agree on it without another secret.
   const password = createHmac('sha256', operator.password ?? '')
-    .update(APPLIER)
+    .update(FOLLOWER_USER)
     .digest('base64');
-  const login = `${APPLIER} IDENTIFIED BY '${password}' REQUIRE ${operator.ssl ? 'SSL' : 'NONE'}`;
-  using session = await lockCluster(cluster, signal);
+  const login = `${FOLLOWER_USER} IDENTIFIED BY '${password}' REQUIRE ${operator.ssl ? 'SSL' : 'NONE'}`;
+  using stack = new DisposableStack();
+  const session = await lockAccounts(await openBounded(cluster, stack, signal));
   for (const sql of [
     `CREATE USER IF NOT EXISTS ${login}`,
     `ALTER USER ${login} PASSWORD EXPIRE NEVER`,
-    `GRANT ${GLOBAL} ON *.* TO ${APPLIER}`,
+    `GRANT ${GLOBAL} ON *.* TO ${FOLLOWER_USER}`,
     ...[...databases, FOLLOW_DATABASE].map(
-      (name) => `GRANT ALL ON ${quoted(name)}.* TO ${APPLIER}`,
+      (name) => `GRANT ALL ON ${quoted(name)}.* TO ${FOLLOWER_USER}`,
     ),
   ]) {
     await session.query(sql);
@@ -38,6 +38,6 @@ export async function applierOn(
   }
   return clusterServer(async () => {
     const access = await cluster.access();
-    return access && { ...access, login: { ...access.login, user: APPLIER, password } };
+    return access && { ...access, login: { ...access.login, user: FOLLOWER_USER, password } };
   });
 }

@@ -2,45 +2,58 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { literals } from '../../import/names.ts';
 import { refuse } from '../check/finding.ts';
 import { Unavailable } from '../errors.ts';
-import { nameOf, readCatalog, type AccountName } from './accounts.ts';
+import {
+  isSame,
+  nameOf,
+  readCatalog,
+  type Account,
+  type AccountName,
+  type Catalog,
+} from './accounts.ts';
 import { isAdministrator } from './applications.ts';
+import type { Target } from './ledger.ts';
 import { allowsWrites } from './privileges.ts';
-import type { Target } from './synchronize.ts';
-import { unclosableOnSource, writersIn } from './unclosable.ts';
+import { sharedAmong, unclosableOnSource, writersIn } from './unclosable.ts';
 
 const ER_NO_SUCH_THREAD = 1094;
 /** Longer than the default `connect_timeout`. */
 const DISCONNECT_TIMEOUT_MS = 15_000;
 
 export async function closeSource(target: Target): Promise<void> {
-  const { ledger, session, databases } = target;
+  const { session, databases } = target;
   const catalog = await readCatalog(session, databases);
   refuse(await unclosableOnSource(session, catalog, databases));
-  const locked = writersIn(catalog);
-  await ledger.close('source', { locked });
+  await lockOut(target, catalog, writersIn(catalog));
+}
+
+/** On the source. An account that is already locked can still have sessions. */
+export async function lockOut(
+  target: Target,
+  catalog: Catalog,
+  accounts: readonly Account[],
+): Promise<void> {
+  if (accounts.length === 0) return;
+  refuse(sharedAmong(accounts, catalog));
+  const locked = accounts.filter(({ isLocked }) => !isLocked);
+  await target.ledger.close('source', { locked });
   await setLock(target, locked, 'LOCK');
-  // An account that was locked before can still have sessions.
-  await disconnect(
-    target,
-    writersIn({
-      ...catalog,
-      accounts: catalog.accounts.map((one) => ({ ...one, isLocked: false })),
-    }),
-  );
+  await disconnect(target, accounts);
 }
 
 /** The cluster's own accounts stay usable for other databases. */
 export async function closeCluster(target: Target): Promise<void> {
   const { ledger, session, databases } = target;
   const { users } = ledger.entries;
-  const migrated = users.map((user) => ({ user, host: '%' }));
+  const migrated = users.filter((user) => user !== 'root').map((user) => ({ user, host: '%' }));
   await ledger.close('cluster', {});
   await setLock(target, migrated, 'LOCK');
   // Twice: a REVOKE removes a database-level privilege, or else restricts a global one.
   for (let pass = 0; pass < 2; pass += 1) {
     const catalog = await readCatalog(session, databases);
     const revoked = catalog.accounts
-      .filter((one) => !users.includes(one.user) && !isAdministrator(one, catalog))
+      .filter(
+        (one) => !migrated.some((name) => isSame(name, one)) && !isAdministrator(one, catalog),
+      )
       .flatMap(({ user, host, grants }) =>
         grants.toReversed().flatMap(({ on, privileges }) => {
           const writes = privileges.filter(allowsWrites);

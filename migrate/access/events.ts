@@ -1,11 +1,13 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { literals, qualified, quoted } from '../../import/names.ts';
+import { Refused } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { nameOf, parseName } from './accounts.ts';
-import type { Ledger } from './ledger.ts';
+import type { Target } from './ledger.ts';
 
 /* Scheduled events are always disabled on the destination. A cutover carries over the origin's status. */
 
-export interface ScheduledEvent {
+interface ScheduledEvent {
   /** Qualified and quoted. */
   readonly name: string;
   readonly status: string;
@@ -15,6 +17,7 @@ export interface ScheduledEvent {
 }
 
 const ER_EVENT_DOES_NOT_EXIST = 1539;
+const RESTORE_TIMEOUT_MS = 5000;
 
 export async function readEvents(
   session: Session,
@@ -26,10 +29,51 @@ export async function readEvents(
   return rows.map((row) => ({ ...row, name: qualified(row.db, row.name) }));
 }
 
+/** After a failover, the operator restores each event's status, and could overwrite a change made meanwhile. */
+const awaitsOperator = ({ status }: ScheduledEvent, { server }: Session): boolean =>
+  server.kind === 'cluster' && status === 'REPLICA_SIDE_DISABLED';
+
+async function settledEvents({
+  session,
+  databases,
+  signal,
+}: Target): Promise<readonly ScheduledEvent[]> {
+  const deadline = performance.now() + RESTORE_TIMEOUT_MS;
+  for (;;) {
+    const events = await readEvents(session, databases);
+    if (!events.some((one) => awaitsOperator(one, session)) || performance.now() > deadline)
+      return events;
+    await sleep(100, undefined, { signal });
+  }
+}
+
+export async function enabledEvents(target: Target): Promise<readonly ScheduledEvent[]> {
+  const events = await settledEvents(target);
+  const unknown = events.find((one) => awaitsOperator(one, target.session));
+  if (unknown !== undefined)
+    throw new Refused(
+      `The status of the event ${unknown.name} is unknown since the last failover. Set it with ALTER EVENT.`,
+    );
+  return events.filter(({ status }) => status === 'ENABLED');
+}
+
+export async function pauseEvents(target: Target): Promise<void> {
+  const { ledger } = target;
+  const enabled = await enabledEvents(target);
+  await ledger.record({ events: [...ledger.entries.events, ...enabled.map(({ name }) => name)] });
+  await setStatus(target, enabled, 'DISABLE');
+}
+
+export async function resumeEvents(target: Target): Promise<void> {
+  const paused = (await settledEvents(target)).filter(
+    ({ name, status }) => target.ledger.entries.events.includes(name) && status !== 'ENABLED',
+  );
+  await setStatus(target, paused, 'ENABLE');
+}
+
 /** ALTER EVENT also stores a definer and the session's character set, so both are repeated. */
-export async function setStatus(
-  ledger: Ledger,
-  session: Session,
+async function setStatus(
+  { ledger, session }: Target,
   events: readonly ScheduledEvent[],
   status: 'ENABLE' | 'DISABLE',
 ): Promise<void> {

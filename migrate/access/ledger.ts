@@ -12,6 +12,8 @@ export interface Closure {
 }
 
 interface Entries {
+  /** For copies.ts. */
+  readonly databases: readonly string[];
   /** The user names that are synchronized. */
   readonly users: readonly string[];
   /** Those of them that are not locked on the open side. */
@@ -25,21 +27,34 @@ interface Entries {
   readonly cluster?: Closure | undefined;
 }
 
+/** The side that a step changes. */
+export interface Target {
+  readonly ledger: Ledger;
+  readonly session: Session;
+  readonly databases: readonly string[];
+  readonly otherShards?: readonly Server[] | undefined;
+  readonly signal: AbortSignal;
+}
+
 export const ACCESS = new StoredRow<Entries>('access');
 
-/** A frozen process loses its locks after `wait_timeout`. */
-export const TIMEOUTS = 'SET lock_wait_timeout = 5, wait_timeout = 30';
-
-/** A session that excludes other account changes, also those of `holdfast database`. */
-export async function lockCluster(cluster: Server, signal: AbortSignal): Promise<Session> {
-  using stack = new DisposableStack();
-  const session = stack.use(await Session.open(cluster, signal));
-  await session.query(TIMEOUTS);
-  if ((await session.value("SELECT GET_LOCK('holdfast.database', 10)")) !== '1')
-    throw new Unavailable('Another session is changing accounts on the cluster');
-  await session.confirm();
-  stack.move();
+/** A session whose locks a frozen process loses after `wait_timeout`. */
+export async function openBounded(
+  server: Server,
+  stack: DisposableStack,
+  signal: AbortSignal,
+): Promise<Session> {
+  const session = stack.use(await Session.open(server, signal));
+  await session.query('SET lock_wait_timeout = 5, wait_timeout = 30');
   return session;
+}
+
+/** Excludes other account changes, also those of `holdfast database`, until the session ends. */
+export async function lockAccounts(cluster: Session): Promise<Session> {
+  if ((await cluster.value("SELECT GET_LOCK('holdfast.database', 10)")) !== '1')
+    throw new Unavailable('Another session is changing accounts on the cluster');
+  await cluster.confirm();
+  return cluster;
 }
 
 /** Records each change on the cluster before it is made, so that any later process can undo it. */
@@ -47,7 +62,7 @@ export class Ledger {
   readonly cluster: Session;
   #row: Sequenced<Entries>;
 
-  /** @param cluster from {@link lockCluster} */
+  /** @param cluster from {@link lockAccounts} */
   constructor(cluster: Session, row: Sequenced<Entries>) {
     this.cluster = cluster;
     this.#row = row;

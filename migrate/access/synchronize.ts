@@ -12,25 +12,18 @@ import {
 } from './accounts.ts';
 import {
   applicationsIn,
+  canWrite,
   collisions,
   findingsFor,
   PLUGIN,
   type Application,
 } from './applications.ts';
 import { grantChanges, loginChanges, roleChanges } from './changes.ts';
-import type { Ledger } from './ledger.ts';
+import { lockOut } from './close.ts';
+import type { Ledger, Target } from './ledger.ts';
 
-/** No such table, column or routine. It is not copied yet, or its grant has outlived it. */
-export const NO_SUCH_OBJECT = [1146, 1054, 1305];
-
-export interface Target {
-  readonly ledger: Ledger;
-  /** On the closed side. */
-  readonly session: Session;
-  readonly databases: readonly string[];
-  readonly otherShards?: readonly Server[] | undefined;
-  readonly signal: AbortSignal;
-}
+/** No such database, table, column or routine. It is not copied yet, or its grant has outlived it. */
+export const NO_SUCH_OBJECT = [1049, 1146, 1054, 1305];
 
 export const hasTls = async (cluster: Session): Promise<boolean> =>
   Boolean(await cluster.value('SELECT @@tls_version'));
@@ -111,7 +104,9 @@ export async function synchronizeSource(cluster: Catalog, target: Target): Promi
     .filter(
       ({ user, accounts }) =>
         users.includes(user) ||
-        accounts.every((one) => one.otherDatabases.length === 0 && !one.hasGlobalPrivileges),
+        accounts.every(
+          (one) => one.host === '%' && one.otherDatabases.length === 0 && !one.hasGlobalPrivileges,
+        ),
     );
   const added = wanted.filter(({ user }) => !users.includes(user));
   refuse(collisions(added, before, 'the source'));
@@ -119,6 +114,13 @@ export async function synchronizeSource(cluster: Catalog, target: Target): Promi
     users: [...users, ...added.map(({ user }) => user)],
     logins: loginsOf(wanted),
   });
+  // Readers stay unlocked on the source, until they are to get a write privilege.
+  const writers = wanted.filter(({ accounts }) => accounts.some((one) => canWrite(one, cluster)));
+  await lockOut(
+    target,
+    before,
+    before.accounts.filter((one) => !one.isLocked && writers.some(({ user }) => user === one.user)),
+  );
   const fresh = wanted.filter(({ user }) => !before.accounts.some((one) => one.user === user));
   await ledger.close('source', { locked: fresh });
   // What `app@'%'` has defined on the cluster needs that account, where the source has only `app@localhost`.

@@ -15,7 +15,7 @@ export const STATEMENT_COUNTS = 'events_statements_summary_by_user_by_event_name
 export function writersIn(catalog: Catalog): readonly Account[] {
   const ordinary = catalog.accounts.filter((one) => !isAdministrator(one, catalog));
   const users = new Set(ordinary.filter((one) => canWrite(one, catalog)).map(({ user }) => user));
-  return ordinary.filter(({ user, isLocked }) => users.has(user) && !isLocked);
+  return ordinary.filter(({ user }) => users.has(user));
 }
 
 export const sharedAmong = (accounts: readonly Account[], catalog: Catalog): readonly Finding[] =>
@@ -23,6 +23,7 @@ export const sharedAmong = (accounts: readonly Account[], catalog: Catalog): rea
     const others = new Set(withRoles(account, catalog).flatMap((one) => one.otherDatabases));
     return found(
       others.size > 0 &&
+        !account.isLocked &&
         blocker(
           `The way back must lock the account ${nameOf(account)}, but it also has privileges on ${[...others].join(', ')}.`,
           `Use separate accounts for those databases, include them, ${OR_ONE_WAY}`,

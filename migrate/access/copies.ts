@@ -1,0 +1,34 @@
+import { literals } from '../../import/names.ts';
+import { Refused } from '../errors.ts';
+import { FOLLOW_DATABASE } from '../stored-row.ts';
+
+/**
+ * Keeps holdfast's other commands from writing to a database that follows a source.
+ * @param query runs a statement on the primary. Only the number of its rows matters
+ * @param operation such as `Cannot import`
+ * @throws Refused
+ */
+export async function refuseCopies(
+  query: (sql: string) => Promise<readonly unknown[]>,
+  databases: readonly string[] | 'all',
+  operation: string,
+): Promise<void> {
+  const has = async (from: string): Promise<boolean> =>
+    (await query(`SELECT 1 FROM ${from}`)).length > 0;
+  if (
+    !(await has(
+      `information_schema.tables WHERE table_schema = '${FOLLOW_DATABASE}' AND table_name = 'access'`,
+    ))
+  )
+    return;
+  for (const name of databases === 'all' ? [undefined] : databases) {
+    const text = name && literals([name]);
+    const isChosen = text
+      ? `IF(@@lower_case_table_names, LOWER${text}, ${text}) MEMBER OF (value->'$.databases')`
+      : 'TRUE';
+    if (await has(`${FOLLOW_DATABASE}.access WHERE value->'$.cluster' IS NOT NULL AND ${isChosen}`))
+      throw new Refused(
+        `${operation}: ${name ? `the database ${name}` : 'a database'} is being migrated, and nothing else may write to it. Retry after npx holdfast migrate cutover or cancel.`,
+      );
+  }
+}

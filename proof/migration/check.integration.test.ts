@@ -1,0 +1,254 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
+import { machine, userInfo } from 'node:os';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { makeAuthority, makeCertificate } from '../../common/certificate.ts';
+import { check } from '../../migrate/check/check.ts';
+import { sourceServer, type SourceLogin } from '../../migrate/server.ts';
+import {
+  skipWithout,
+  startPlainServer,
+  type PlainServer,
+} from '../../migrate/testing/plain-server.ts';
+import { freePorts } from '../../testing/ports.ts';
+import { ServerProcess, startGuardian } from '../../testing/process.ts';
+import { waitFor } from '../../testing/wait.ts';
+
+let cluster: PlainServer;
+before(async () => {
+  cluster = await startPlainServer({ options: ['--partial-revokes'] });
+  await cluster.sql('CREATE DATABASE taken; CREATE USER taken');
+});
+after(() => cluster[Symbol.asyncDispose]());
+
+async function report(login: Partial<SourceLogin>, databases = ['a-b']) {
+  const servers = {
+    source: sourceServer({ ...cluster.login, ...login }),
+    cluster: cluster.as('cluster'),
+  };
+  const { findings, grants } = await check(
+    servers,
+    { databases, wayBack: false },
+    AbortSignal.timeout(60_000),
+  );
+  return {
+    grants,
+    text: findings.map(({ severity, problem }) => `${severity}: ${problem}`).join('\n'),
+  };
+}
+
+const assertAll = (text: string, expected: readonly RegExp[]): void => {
+  const missing = expected.filter((one) => !one.test(text));
+  assert.equal(missing.length, 0, `${missing.join('\n')}\nnot found in:\n${text}`);
+};
+
+const ORDINARY = `CREATE DATABASE \`a-b\`; CREATE DATABASE other; USE \`a-b\`; CREATE TABLE other.t (id INT PRIMARY KEY);
+  CREATE TABLE other (id INT PRIMARY KEY) COMMENT 'DATA DIRECTORY';
+  CREATE TABLE child (id INT, FOREIGN KEY (id) REFERENCES other (id));
+  CREATE FUNCTION f() RETURNS INT DETERMINISTIC RETURN 1; CREATE SQL SECURITY INVOKER VIEW fine AS SELECT id, f() FROM other;
+  CREATE USER mover IDENTIFIED BY 'pw'; CREATE ROLE moving; GRANT moving TO mover; SET DEFAULT ROLE ALL TO mover`;
+
+const OBSTACLES: readonly (readonly [string, RegExp])[] = [
+  ['CREATE TABLE m (id INT) ENGINE = MyISAM', /error: .*`m` uses MyISAM/],
+  [
+    'CREATE TABLESPACE ts; CREATE TABLE s (id INT) TABLESPACE ts',
+    /error: .*`s` is in a general tablespace/,
+  ],
+  [
+    'CREATE TABLE o (id INT, FOREIGN KEY (id) REFERENCES other.t (id))',
+    /error: .*from a-b.o to other.t/,
+  ],
+  [
+    'CREATE TABLE other.i (id INT, FOREIGN KEY (id) REFERENCES `a-b`.other (id))',
+    /error: .*from other.i to a-b.other/,
+  ],
+  [
+    'CREATE VIEW leaves AS SELECT * FROM other.t',
+    /error: The view a-b.leaves uses the database other/,
+  ],
+  [
+    'CREATE TRIGGER audit AFTER INSERT ON o FOR EACH ROW INSERT INTO other.t VALUES (1)',
+    /error: The trigger a-b.audit uses/,
+  ],
+  [
+    'CREATE TABLE d (id INT); CREATE VIEW broken AS SELECT * FROM d; DROP TABLE d',
+    /error: The view a-b.broken refers/,
+  ],
+  ["CREATE PROCEDURE digest() SELECT MD5('a')", /error: The routine a-b.digest calls MD5/],
+  [
+    'CREATE DEFINER = holdfast_service PROCEDURE p() DO 1',
+    /error: .*`holdfast_service`@`%`, which is reserved/,
+  ],
+  [
+    'CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO DO 1; SET GLOBAL event_scheduler = OFF',
+    /error: .*scheduler is off/,
+  ],
+  [
+    `CREATE TABLE big (id INT); INSERT INTO big SELECT 1 FROM information_schema.collations a, information_schema.collations b LIMIT 30000;
+    ANALYZE TABLE big`,
+    /warning: .*`big` is large/,
+  ],
+  ['CREATE DATABASE taken', /error: The database taken already exists/],
+  ['ALTER DATABASE taken READ ONLY = 1', /error: The database taken is already READ ONLY/],
+  ['CREATE USER taken; GRANT SELECT ON * TO taken', /error: The user name taken already exists/],
+  [
+    "CREATE USER old IDENTIFIED WITH sha256_password BY 'a'; GRANT SELECT ON * TO old",
+    /error: .*uses sha256_password/,
+  ],
+  [
+    'CREATE USER app@localhost; GRANT SELECT ON * TO app@localhost',
+    /error: .*`app`@`localhost` has no password/,
+  ],
+  ["CREATE USER app@'10.%'; GRANT ALL ON * TO app@'10.%'", /error: .*their privileges differ/],
+  ['CREATE USER strict REQUIRE X509; GRANT SELECT ON * TO strict', /error: .*client certificate/],
+  ["CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1'", /error: The source is a replica/],
+  ['SET GLOBAL binlog_format = MIXED', /error: .*binlog_format is MIXED/],
+  ['SET GLOBAL gtid_mode = ON_PERMISSIVE', /error: .*ON_PERMISSIVE/],
+  ['SET GLOBAL binlog_expire_logs_seconds = 600', /error: .*after 600 s/],
+  ["SET GLOBAL sql_mode = 'ANSI_QUOTES'", /warning: sql_mode is 'ANSI_QUOTES'/],
+  ["SET GLOBAL time_zone = '+02:00'", /warning: default_time_zone is '\+02:00'/],
+  [
+    "XA START 'x'; INSERT INTO other VALUES (1); XA END 'x'; XA PREPARE 'x'",
+    /error: .*prepared XA/,
+  ],
+];
+
+for (const series of ['8.0', '8.4', '9.7'] as const)
+  test(
+    `reports every obstacle on ${series} at once, with the printed grants in a role`,
+    { skip: skipWithout(series) },
+    async () => {
+      await using source = await startPlainServer({ series });
+      await source.sql(ORDINARY);
+      const login = { port: source.port, user: 'mover', password: 'pw' };
+      const databases = ['a-b', 'taken', 'absent', 'mysql'];
+      const { grants } = await report(login, databases);
+      await source.sql(grants.join('').replaceAll('`mover`', 'moving'));
+      assert.doesNotMatch((await report(login)).text, /error/);
+
+      await source.sql(['USE `a-b`', ...OBSTACLES.map(([sql]) => sql)].join(';'));
+      const logs = () => Promise.all([source, cluster].map(({ sql }) => sql('SHOW BINARY LOGS')));
+      const unchanged = await logs();
+      assertAll((await report(login, databases)).text, [
+        ...OBSTACLES.map(([, expected]) => expected),
+        /no database absent/,
+        /mysql belongs to MySQL/,
+      ]);
+      assert.deepEqual(await logs(), unchanged);
+
+      await source.sql('REVOKE TRIGGER ON `a-b`.* FROM moving');
+      assert.match((await report(login)).text, /error: .*lacks privileges/);
+    },
+  );
+
+test(
+  'reports startup options, and what only 8.0 accepts',
+  { skip: skipWithout('8.0') },
+  async () => {
+    const options = ['--binlog-ignore-db=x', '--lower-case-table-names=1', '--tls-version='];
+    await using source = await startPlainServer({ series: '8.0', options });
+    await source.sql(`CREATE DATABASE \`a-b\`; USE \`a-b\`; CREATE TABLE t (id DOUBLE PRIMARY KEY AUTO_INCREMENT);
+    CREATE USER old IDENTIFIED WITH mysql_native_password BY 'a'; GRANT ALL ON * TO old`);
+    assertAll((await report(source.login)).text, [
+      /binlog-ignore-db/,
+      /error: lower_case/,
+      /offers no TLS/,
+      /floating-point/,
+      /mysql_native_password/,
+    ]);
+    await assert.rejects(
+      report({ ...source.login, ca: makeAuthority().certificate }),
+      /No password was sent. Enable TLS/,
+    );
+  },
+);
+
+test('refuses a source without a binary log, and the cluster itself', async () => {
+  await using source = await startPlainServer({ options: ['--skip-log-bin'] });
+  assert.match((await report(source.login)).text, /error: The source has no binary log/);
+  assert.match((await report({})).text, /error: The source is this cluster itself/);
+});
+
+test('refuses a wrong password, a closed port, a silent one and other protocols', async () => {
+  await assert.rejects(report({ password: 'wrong' }), /Access denied.*\nCheck the user name/);
+  const [closed = 0] = await freePorts(1);
+  await assert.rejects(report({ port: closed }), /ECONNREFUSED.*\nCheck the host/);
+  const greetings = [
+    '',
+    'SSH-2.0-OpenSSH\r\n',
+    '\u0005\0\0\0\u000B\b\u0005\u001A\0',
+    '\u0001\0\0\0\n',
+  ];
+  await Promise.all(
+    greetings.map(async (greeting) => {
+      await using other = createServer((socket) =>
+        socket
+          .on('error', () => undefined)
+          .resume()
+          .write(greeting),
+      );
+      await once(other.listen(0, '127.0.0.1'), 'listening');
+      await assert.rejects(
+        report({ port: (other.address() as AddressInfo).port }),
+        /Refused: Cannot log in.*\nCheck the host/,
+      );
+    }),
+  );
+});
+
+test("verifies the source's certificate, and its name unless MySQL has generated it", async () => {
+  const file = (name: string): string => join(cluster.directory, 'data', name);
+  const authority = makeAuthority();
+  const ca = authority.certificate;
+  const refused = /No password was sent. Use the CA/;
+  assert.match((await report({})).text, /warning: .*not verified/);
+  assert.doesNotMatch(
+    (await report({ ca: readFileSync(file('ca.pem'), 'utf8') })).text,
+    /not verified/,
+  );
+  await assert.rejects(report({ ca }), refused);
+  await assert.rejects(report({ ca: 'text' }), /PEM format/);
+  for (const [name, other] of [
+    ['localhost', '127.0.0.1'],
+    ['127.0.0.1', 'localhost'],
+  ] as const) {
+    const { certificate, key } = makeCertificate(authority, { names: [name], days: 1 });
+    writeFileSync(file('ca.pem'), ca);
+    writeFileSync(file('server-cert.pem'), certificate);
+    writeFileSync(file('server-key.pem'), key);
+    await cluster.sql('ALTER INSTANCE RELOAD TLS');
+    await report({ ca, host: name });
+    await assert.rejects(report({ ca, host: other }), refused);
+  }
+});
+
+const MARIADB = process.env['MARIADB_DIR'];
+
+test('refuses MariaDB', { skip: !MARIADB && 'needs the setting MARIADB_DIR' }, async (t) => {
+  const guardian = startGuardian('mariadb');
+  t.after(() => guardian.end());
+  const [port = 0] = await freePorts(1);
+  new ServerProcess(guardian, join(guardian.folder, 'log')).spawn(
+    [
+      `${MARIADB}/usr/sbin/mariadbd`,
+      '--no-defaults',
+      `--basedir=${MARIADB}/usr`,
+      `--datadir=${guardian.folder}`,
+      `--user=${userInfo().username}`,
+      '--socket=mariadb.sock',
+      '--bind-address=127.0.0.1',
+      `--port=${port}`,
+      '--skip-grant-tables',
+      '--innodb-use-native-aio=OFF',
+    ],
+    { LD_LIBRARY_PATH: `${MARIADB}/usr/lib/${machine()}-linux-gnu` },
+  );
+  await waitFor('MariaDB', () => report({ port }).then(() => true), 60_000, 500);
+  assert.match(
+    (await report({ port })).text,
+    /^error: The source is version .*MariaDB.*only MySQL/,
+  );
+});
