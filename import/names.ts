@@ -35,6 +35,7 @@ const SYSTEM_DATABASES = new Set([
   'ndbinfo',
   'mysql_innodb_cluster_metadata',
   OPERATOR_DATABASE,
+  'holdfast_follow',
 ]);
 
 /** Whether a database belongs to the server or to holdfast. An import never writes there. */

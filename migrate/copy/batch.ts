@@ -2,7 +2,8 @@ import { bytesOf, quoted } from '../../import/names.ts';
 import { Broken, Rejected } from '../errors.ts';
 import type { Session } from '../session.ts';
 import type { Column, Table } from '../snapshot/tables.ts';
-import { escaped, jsonExpression } from './json.ts';
+import { escaped } from './escaped.ts';
+import { jsonExpression } from './json.ts';
 
 /** The results of `exactValue` for each column, with one character for each byte. */
 export type Row = readonly (string | null)[];

@@ -1,6 +1,6 @@
-/* Rebuilds a JSON document with the types of its values. Text has one character for each byte. */
+import { escaped } from './escaped.ts';
 
-export const escaped = (bytes: string): string => `'${bytes.replaceAll(/['\\]/g, '\\$&')}'`;
+/* Rebuilds a JSON document with the types of its values. Text has one character for each byte. */
 
 interface Value {
   /** Of a container, only its opening bracket. */

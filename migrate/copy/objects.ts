@@ -1,5 +1,7 @@
-import { edited, findWords, removal, tokenize } from '../../import/dump/tokens.ts';
+import { edited, removal, tokenize } from '../../import/dump/tokens.ts';
 import { bytesOf, literal, literals, qualified, quoted } from '../../import/names.ts';
+import { disabledEvent } from '../ddl/scheduled-event.ts';
+import { Broken } from '../errors.ts';
 import { type Session, translated } from '../session.ts';
 import { LOAD_SETTINGS } from './writer.ts';
 
@@ -29,15 +31,10 @@ const SETTINGS = ['sql_mode', 'time_zone', 'character_set_client', 'collation_co
 
 /** Disables an event, and removes the table options that name files of the source. */
 function adapted(type: string, sql: string, mode = ''): string {
-  if (type !== 'TABLE' && type !== 'EVENT') return sql;
-  const tokens = [
-    ...tokenize(sql, { hasEscapes: true, hasAnsiQuotes: mode.includes('ANSI_QUOTES') }),
-  ];
-  if (type === 'EVENT') {
-    const rest = tokens.slice(findWords(tokens, 'PRESERVE') + 1);
-    const end = rest.find(({ word }) => word === 'COMMENT' || word === 'DO')?.start;
-    return `${sql.slice(0, rest[0]?.start)}DISABLE ${sql.slice(end)}`;
-  }
+  const quoting = { hasEscapes: true, hasAnsiQuotes: mode.includes('ANSI_QUOTES') };
+  if (type === 'EVENT') return disabledEvent(sql, quoting);
+  if (type !== 'TABLE') return sql;
+  const tokens = [...tokenize(sql, quoting)];
   const options = tokens.flatMap(({ word }, at) => {
     const end = at + (tokens[at + 1]?.word === '=' ? 3 : 2);
     if (word === 'TABLESPACE') return tokens.slice(at, end);
@@ -54,24 +51,32 @@ async function showCreate(reader: Session, what: string): Promise<Record<string,
   return (rows as Record<string, string>[])[0] ?? {};
 }
 
+function refuseZone(path: string): never {
+  throw new Broken(
+    `Cannot copy the event ${path}: the cluster has another system time zone. ` +
+      'Create the event again with a named or numeric time_zone.',
+  );
+}
+
 /** The objects of the reader's snapshot, but with their current definitions. */
 export async function readObjects(
   reader: Session,
   databases: readonly string[],
+  systemZone: string | undefined,
 ): Promise<readonly SchemaObject[]> {
   const objects: SchemaObject[] = [];
   await reader.query('SAVEPOINT objects');
   for (const [kind, typeOf, order] of KINDS) {
-    const rows = await reader.query<{ db: string; name: string; type: string; at: string }>(
-      `SELECT ${kind}_SCHEMA AS db, ${kind}_NAME AS name, ${typeOf} AS type,
-          ${kind === 'EVENT' ? 'UNIX_TIMESTAMP(CREATED)' : 0} AS at FROM information_schema.${kind}S
+    const rows = await reader.query<{ db: string; name: string; type: string }>(
+      `SELECT ${kind}_SCHEMA AS db, ${kind}_NAME AS name, ${typeOf} AS type FROM information_schema.${kind}S
         WHERE ${kind}_SCHEMA IN ${literals(databases)} AND ${typeOf} IS NOT NULL ORDER BY ${order}`,
     );
-    for (const { db, name, type, at } of rows) {
+    for (const { db, name, type } of rows) {
       const path = qualified(db, name);
       const shown = await showCreate(reader, `${type} ${path}`);
       // Releases its metadata lock.
       await reader.query('ROLLBACK TO SAVEPOINT objects');
+      if (shown['time_zone'] === 'SYSTEM') shown['time_zone'] = systemZone ?? refuseZone(path);
       const sql = Object.entries(shown).find(([key]) => /^(?:Create|SQL) /.test(key))?.[1] ?? '';
       objects.push({
         type,
@@ -79,8 +84,8 @@ export async function readObjects(
         path,
         sql: adapted(type, sql, shown['sql_mode']),
         settings: [
-          // MySQL discards a new event whose time has passed. 0 is the current time.
-          `timestamp = ${Number(at)}`,
+          // MySQL discards a new event whose time has passed.
+          `timestamp = ${type === 'EVENT' ? 1 : 'DEFAULT'}`,
           ...SETTINGS.flatMap((key) =>
             key in shown ? `${key} = ${literal(shown[key] ?? '')}` : [],
           ),

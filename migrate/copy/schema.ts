@@ -1,10 +1,11 @@
-import { differences, listed } from '../../backup/fingerprints.ts';
+import { listed } from '../../backup/fingerprints.ts';
 import { literals } from '../../import/names.ts';
 import { Broken, Rejected } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { definitionsOf } from '../snapshot/definitions.ts';
+import { compareDefinitions } from '../snapshot/compare.ts';
 import { createDatabase } from './databases.ts';
 import { createObject, readObjects, type SchemaObject } from './objects.ts';
+import { systemZoneOn } from './time-zone.ts';
 import type { Writer } from './writer.ts';
 
 /** The cause is either DDL just after the snapshot, or permanent. */
@@ -42,7 +43,8 @@ export async function copySchema(
   id: string,
   databases: readonly string[],
 ): Promise<readonly SchemaObject[]> {
-  const objects = await readObjects(reader, databases).catch((error: unknown) => {
+  const zone = await writer.change((session) => systemZoneOn(session, reader));
+  const objects = await readObjects(reader, databases, zone).catch((error: unknown) => {
     throw error instanceof Rejected ? new SchemaNotCopied('a definition', error.message) : error;
   });
   const schemata = await reader.query<{ name: string; collation: string }>(
@@ -54,9 +56,8 @@ export async function copySchema(
   for (const one of schemata) await writer.change((session) => createDatabase(session, id, one));
   await createObjects(writer, objects);
 
-  const unequal = differences(
-    await definitionsOf(reader, databases),
-    await writer.change((session) => definitionsOf(session, databases)),
+  const unequal = await writer.change((session) =>
+    compareDefinitions(reader, session, session, databases),
   );
   if (unequal.length > 0)
     throw new SchemaNotCopied(`the ${listed(unequal)}`, 'The cluster stores another definition.');

@@ -26,6 +26,9 @@ const COPIER = new StoredRow<Copier>('copier');
 /** How long the snapshot is kept for a cluster that accepts no writes. */
 const RESUME_TIMEOUT_MS = 300_000;
 
+/** A frozen primary closes no connection. */
+const STEP_TIMEOUT_MS = 60_000;
+
 class Superseded extends Unavailable {}
 
 /** Makes every change of a copy, and none once that copy was replaced, finished or canceled. */
@@ -36,6 +39,7 @@ export class Writer {
   readonly #owner = randomUUID();
   #batches = 0;
   #session: Session | undefined;
+  #disconnect = new AbortController();
 
   constructor(server: Server, id: string, signal: AbortSignal) {
     this.#server = server;
@@ -84,14 +88,17 @@ export class Writer {
   }
 
   [Symbol.dispose](): void {
-    this.#session?.[Symbol.dispose]();
+    this.#disconnect.abort();
+    this.#disconnect = new AbortController();
     this.#session = undefined;
   }
 
   async #locked<T>(work: (session: Session) => Promise<T>): Promise<T> {
+    using _ = setTimeout(() => this.#disconnect.abort(), STEP_TIMEOUT_MS);
     try {
       if (this.#session === undefined) {
-        this.#session = await Session.open(this.#server, this.#signal);
+        const signal = AbortSignal.any([this.#signal, this.#disconnect.signal]);
+        this.#session = await Session.open(this.#server, signal);
         await this.#session.query(LOAD_SETTINGS);
       }
       const session = this.#session;

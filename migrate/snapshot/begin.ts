@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Rejected, Unavailable } from '../errors.ts';
-import { currentPosition, type Position } from '../position.ts';
+import { currentPosition, hasReached, type Position } from '../position.ts';
 import { Session } from '../session.ts';
 import { definitionsOf } from './definitions.ts';
 import { tablesOf } from './tables.ts';
@@ -31,7 +31,7 @@ export async function beginBetweenCommits(reader: Session): Promise<Position | u
     if (position.kind === 'file' && (await isCommitting(reader, position))) continue;
     await reader.query(BEGIN);
     if (position.kind === 'gtid' && (await isCommitting(reader, position))) continue;
-    if (isDeepStrictEqual(position, await currentPosition(reader))) return position;
+    if (hasReached(position, await currentPosition(reader))) return position;
   }
   return undefined;
 }

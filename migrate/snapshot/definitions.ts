@@ -1,5 +1,5 @@
 import { type Fingerprints, OBJECTS } from '../../backup/fingerprints.ts';
-import { literals, qualified, quoted } from '../../import/names.ts';
+import { literal, literals, qualified, quoted } from '../../import/names.ts';
 import type { Session } from '../session.ts';
 
 /** A hash of a group's values that ignores their order. Unlike with XOR, duplicates do not cancel. */
@@ -14,23 +14,42 @@ const ofTable = (kind: string, view: string, columns: string, db = 'TABLE_SCHEMA
   columns,
 });
 
+/** Its literals change their character set whenever MySQL parses it again. */
+const expression = (column: string): string =>
+  `REGEXP_REPLACE(CONVERT(${column} USING utf8mb4), ${literal(String.raw`\b_[a-z\d]+(?=\\?')|[^ -~]`)}, '')`;
+
+/** The same time zone can have another name on the destination. */
+const FIRST_RUN = "CONVERT_TZ(IFNULL(STARTS, EXECUTE_AT), TIME_ZONE, '+00:00')";
+
 /** SHOW CREATE TABLE differs between versions, and does not read from a snapshot. */
 const PARTS = [
-  ...OBJECTS,
+  ...OBJECTS.map((part) => ({
+    ...part,
+    // A body that was sent in a query with several statements can include its delimiter. Only
+    // its end is searched, because of `regexp_time_limit`.
+    columns: part.columns.replace('TIME_ZONE', FIRST_RUN).replace(
+      /\w+_DEFINITION|ACTION_STATEMENT/,
+      (body) => `CONCAT(LEFT(${body}, CHAR_LENGTH(${body}) - 99),
+        REGEXP_REPLACE(RIGHT(${body}, 99), '[;[:space:]]+$', ''))`,
+    ),
+  })),
   ofTable('options', 'TABLES', 'ENGINE, TABLE_COLLATION, TABLE_COMMENT'),
   ofTable(
     'columns',
     'COLUMNS',
-    // Tables from before 8.0.19 keep their display widths.
-    `ORDINAL_POSITION, COLUMN_NAME, COLUMN_DEFAULT, IS_NULLABLE, COLLATION_NAME, EXTRA, SRS_ID,
+    // Tables from before 8.0.19 keep their display widths. A constant TIMESTAMP default is shown in
+    // the time zone of the session that last altered the table.
+    `ORDINAL_POSITION, COLUMN_NAME, IS_NULLABLE, COLLATION_NAME, EXTRA, SRS_ID,
       REGEXP_REPLACE(COLUMN_TYPE, '^([a-z]*int|year)[(][0-9]+[)](?!.*zerofill)', '$1'),
-      COLUMN_COMMENT, GENERATION_EXPRESSION`,
+      CASE WHEN EXTRA LIKE 'DEFAULT_GENERATED%' THEN ${expression('COLUMN_DEFAULT')}
+        WHEN DATA_TYPE = 'timestamp' THEN ISNULL(COLUMN_DEFAULT) ELSE HEX(COLUMN_DEFAULT) END,
+      COLUMN_COMMENT, ${expression('GENERATION_EXPRESSION')}`,
   ),
   ofTable(
     'indexes',
     'STATISTICS',
     `INDEX_NAME, NON_UNIQUE, SEQ_IN_INDEX, COLUMN_NAME, COLLATION, SUB_PART, INDEX_TYPE, IS_VISIBLE,
-      EXPRESSION`,
+      ${expression('EXPRESSION')}`,
   ),
   ofTable(
     'partitions',
@@ -56,7 +75,7 @@ const PARTS = [
     view: 'CHECK_CONSTRAINTS',
     db: 'CONSTRAINT_SCHEMA',
     name: 'CONSTRAINT_NAME',
-    columns: 'CHECK_CLAUSE',
+    columns: expression('CHECK_CLAUSE'),
   },
 ];
 

@@ -1,3 +1,4 @@
+import { addAbortListener } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Broken, Rejected, Unavailable } from '../errors.ts';
@@ -30,31 +31,39 @@ export class Snapshot {
   readonly reader: Session;
   /** Sees the present. */
   readonly #observer: Session;
-  readonly #closed = new AbortController();
-  readonly #signal: AbortSignal;
+  /** Closes both sessions, and rejects their queries. */
+  readonly #closed: AbortController;
   #ids: readonly TableIds[] = [];
   #held: readonly Table[] = [];
   #interruption: unknown;
 
-  private constructor(reader: Session, observer: Session, signal: AbortSignal) {
+  private constructor(
+    reader: Session,
+    observer: Session,
+    closed: AbortController,
+    signal: AbortSignal,
+  ) {
     this.reader = reader;
     this.#observer = observer;
-    this.#signal = AbortSignal.any([signal, this.#closed.signal]);
-    this.#watch().catch((error: unknown) => {
-      this.#interruption = error;
+    this.#closed = closed;
+    this.#watch(signal).catch((error: unknown) => {
+      this.#interruption = signal.reason ?? error;
       return this[Symbol.asyncDispose]();
     });
   }
 
   static async connect(server: Server, signal: AbortSignal): Promise<Snapshot> {
+    signal.throwIfAborted();
+    const closed = new AbortController();
+    using _ = addAbortListener(signal, () => closed.abort());
     using sessions = new DisposableStack();
-    const reader = sessions.use(await Session.open(server, signal));
-    const observer = sessions.use(await Session.open(server, signal));
+    const reader = sessions.use(await Session.open(server, closed.signal));
+    const observer = sessions.use(await Session.open(server, closed.signal));
     await observer.query(SHOW_ALL_COLUMNS);
     await reader.query(`${SHOW_ALL_COLUMNS}, character_set_results = binary,
       net_write_timeout = 3600, lock_wait_timeout = 3600, group_concat_max_len = 4294967295`);
     sessions.move();
-    return new Snapshot(reader, observer, signal);
+    return new Snapshot(reader, observer, closed, signal);
   }
 
   /** For a caller that has stopped all changes. */
@@ -69,12 +78,12 @@ export class Snapshot {
       const idsBefore = await tableIds(this.#observer);
       const position = await (lock === undefined
         ? beginBetweenCommits(this.reader)
-        : beginUnderLock(this.reader, databases, lock, this.#signal));
+        : beginUnderLock(this.reader, databases, lock, this.#closed.signal));
       if (position !== undefined) {
         await this.#mark([idsBefore]);
         return position;
       }
-      await sleep(lock === undefined ? 50 : 1000, undefined, { signal: this.#signal });
+      await sleep(lock === undefined ? 50 : 1000, undefined, { signal: this.#closed.signal });
     }
     throw new Unavailable(
       `Cannot take a snapshot of the ${this.reader.server.kind}: long transactions or DDL keep its tables locked`,
@@ -113,7 +122,6 @@ export class Snapshot {
 
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#closed.signal.aborted) return;
-    this.#closed.abort();
     if (this.#held.length > 0) {
       // A scan does not notice that its client has left.
       const kill = async (): Promise<void> => {
@@ -121,8 +129,7 @@ export class Snapshot {
       };
       await Promise.race([kill().catch(() => undefined), sleep(1000, undefined, { ref: false })]);
     }
-    this.reader[Symbol.dispose]();
-    this.#observer[Symbol.dispose]();
+    this.#closed.abort();
   }
 
   async #mark(idsBefore: readonly TableIds[]): Promise<void> {
@@ -143,10 +150,11 @@ export class Snapshot {
     return isDeepStrictEqual(columns, await columnsOf(this.#observer, table));
   }
 
-  async #watch(): Promise<never> {
+  async #watch(signal: AbortSignal): Promise<never> {
+    using _aborting = addAbortListener(signal, () => void this[Symbol.asyncDispose]());
     for (;;) {
-      await sleep(1000, undefined, { signal: this.#signal });
-      using _ = setTimeout(() => this.#observer[Symbol.dispose](), RESPONSE_TIMEOUT_MS);
+      await sleep(1000, undefined, { signal: this.#closed.signal });
+      using _ = setTimeout(() => this.#closed.abort(), RESPONSE_TIMEOUT_MS);
       const stalled = await this.#observer.query<{ statement: string }>(STALLED);
       const table = this.#held.find(({ name }) => {
         const word = new RegExp(`(?<!\\w)${name.replaceAll(/\W/g, '.')}(?!\\w)`, 'i');

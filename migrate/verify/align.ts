@@ -1,9 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { untilApplied } from '../apply/reach.ts';
-import { type Cursor, CURSOR, withApplyLock } from '../cursor.ts';
+import { type Cursor, CURSOR, VERIFY_LOCK, withApplyLock } from '../cursor.ts';
 import { Refused, Unavailable } from '../errors.ts';
 import { currentPosition } from '../position.ts';
 import { Session } from '../session.ts';
+import { compareDefinitions } from '../snapshot/compare.ts';
 import type { Snapshot } from '../snapshot/snapshot.ts';
 import type { Sequenced } from '../stored-row.ts';
 
@@ -13,19 +14,22 @@ async function cursorOf(session: Session): Promise<Sequenced<Cursor>> {
   return cursor;
 }
 
-/** Begins both snapshots at the same position. The follower pauses only until then. */
+/**
+ * Begins both snapshots at the same position, with the follower paused there.
+ * @returns the definitions that differ. Comparing views needs their tables as they were then
+ */
 export async function align(
   origin: Snapshot,
   destination: Snapshot,
   databases: readonly string[],
   signal: AbortSignal,
-): Promise<void> {
+): Promise<readonly string[]> {
   using session = await Session.open(destination.reader.server, signal);
   // An old snapshot would hold back the origin's purge, and be more exposed to DDL.
   await untilApplied(session, await currentPosition(origin.reader), signal);
   // `stopAt` counts only while this lock is held, and the server ends a frozen holder's session.
   await session.query('SET wait_timeout = 30');
-  if ((await session.value("SELECT GET_LOCK('holdfast.verify', 10)")) !== '1')
+  if ((await session.value(`SELECT GET_LOCK(${VERIFY_LOCK}, 10)`)) !== '1')
     throw new Unavailable('Another verification is starting');
 
   // The lock keeps the follower from passing the position before it is known.
@@ -36,11 +40,12 @@ export async function align(
     return position;
   });
   await untilApplied(session, stopAt, signal);
-  await withApplyLock(session, async () => {
+  return await withApplyLock(session, async () => {
     const cursor = await cursorOf(session);
     if (!isDeepStrictEqual(cursor.value.stopAt, stopAt))
       throw new Unavailable('The follower did not pause for the verification');
     await destination.begin();
     await CURSOR.replace(session, cursor, { ...cursor.value, stopAt: undefined });
+    return compareDefinitions(origin.reader, destination.reader, session, databases);
   });
 }

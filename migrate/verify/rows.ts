@@ -7,10 +7,12 @@ import { exactValue } from '../snapshot/values.ts';
 /** Hashed separately, because a concatenation is limited to `max_allowed_packet`. */
 const LONG_TYPES = /blob|text|json|geom|point|linestring|polygon|vector/;
 
-/** QUOTE marks the ends of a value, and returns the bare word for NULL. */
+/** A length marks where a value ends. */
 const encoded = (column: Column): readonly string[] =>
-  exactValue(column).map((value) =>
-    LONG_TYPES.test(column.type) ? `QUOTE(SHA2(${value}, 256))` : `QUOTE(CAST(${value} AS BINARY))`,
+  exactValue(column).flatMap((value) =>
+    LONG_TYPES.test(column.type)
+      ? [`IFNULL(SHA2(${value}, 256), 'NULL')`]
+      : [`IFNULL(LENGTH(${value}), 'NULL')`, `CAST(${value} AS BINARY)`],
   );
 
 /** The number of rows and a hash of their bytes. CHECKSUM TABLE depends on the storage format. */

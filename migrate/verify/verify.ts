@@ -1,7 +1,6 @@
-import { differences, listed } from '../../backup/fingerprints.ts';
+import { listed } from '../../backup/fingerprints.ts';
 import { Refused } from '../errors.ts';
 import type { Direction } from '../server.ts';
-import { definitionsOf } from '../snapshot/definitions.ts';
 import { Snapshot } from '../snapshot/snapshot.ts';
 import { groupsOf, type Table, tablesOf } from '../snapshot/tables.ts';
 import { align } from './align.ts';
@@ -32,25 +31,26 @@ export async function verify(direction: Direction, options: VerifyOptions): Prom
   for (let round = 1; ; round += 1) {
     await using origin = await Snapshot.connect(direction.origin, signal);
     await using destination = await Snapshot.connect(direction.destination, signal);
-    await align(origin, destination, databases, signal);
+    const unequal = await align(origin, destination, databases, signal);
 
     const tables = await tablesOf(origin.reader, databases);
     const pending = tables.filter((table) => !verified.has(origin.identity(table)));
     const results = new Map<Table, boolean>();
     for (const group of groupsOf(pending)) {
-      await report(`Compared ${tables.length - pending.length + results.size} of ${tables.length} tables`);
+      await report(
+        `Compared ${tables.length - pending.length + results.size} of ${tables.length} tables`,
+      );
       for (const result of await compareRows(origin, destination, group)) results.set(...result);
     }
     for (const table of results.keys()) verified.add(origin.identity(table));
     const postponed = pending.filter((table) => !results.has(table)).map(({ path }) => path);
-    const found = [...results].flatMap(([{ path }, isEqual]) => isEqual ? [] : `rows of table ${path}`);
-    const unequal = differences(
-      await definitionsOf(origin.reader, databases),
-      await definitionsOf(destination.reader, databases),
-    ).concat(found);
+    const found = [...results].flatMap(([{ path }, isEqual]) =>
+      isEqual ? [] : `rows of table ${path}`,
+    );
+    const differences = [...unequal, ...found];
 
-    if (unequal.length > 0 || postponed.length === 0)
-      return { tables: tables.length, differences: unequal };
+    if (differences.length > 0 || postponed.length === 0)
+      return { tables: tables.length, differences };
     if (round === ROUNDS)
       throw new Refused(
         `Cannot verify ${listed(postponed)}: DDL keeps changing it. Pause the DDL.`,

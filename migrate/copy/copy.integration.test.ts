@@ -1,0 +1,242 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { after, test } from 'node:test';
+import { slowTest } from '../../testing/tiers.ts';
+import { waitFor } from '../../testing/wait.ts';
+import { CURSOR } from '../cursor.ts';
+import { Session } from '../session.ts';
+import { MIGRATION } from '../state.ts';
+import { type PlainServer, skipWithout, startPlainServer } from '../testing/plain-server.ts';
+import { dropCopiedDatabases } from './databases.ts';
+import { migration } from './testing/pair.ts';
+import { Writer } from './writer.ts';
+
+const [source, cluster] = await Promise.all([
+  startPlainServer(),
+  startPlainServer({ options: ['--server-id=2', '--sql-generate-invisible-primary-key=ON'] }),
+]);
+after(() => Promise.all([source[Symbol.asyncDispose](), cluster[Symbol.asyncDispose]()]));
+
+const EVERYTHING = readFileSync(new URL('testing/everything.sql', import.meta.url), 'utf8');
+const TWINS = `CREATE TABLE a (x INT, y INT); CREATE TABLE b LIKE a;
+  CREATE TABLE p (x INT, y INT) PARTITION BY HASH (x);
+  INSERT INTO a VALUES (1, 2); INSERT INTO b VALUES (3, 4); INSERT INTO p VALUES (5, 6)`;
+const SWAP = 'RENAME TABLE a TO c, b TO a, c TO b';
+const HAS_DATABASE = "SHOW DATABASES LIKE 'shop'";
+const HAS_ROWS = 'SELECT 1 FROM shop.big LIMIT 1';
+const BIG = `CREATE TABLE big (v LONGBLOB); INSERT INTO big VALUES (REPEAT('x', 1100000));
+  ${'INSERT INTO big SELECT * FROM big;'.repeat(3)}`;
+
+async function copiesEverything(origin: PlainServer): Promise<void> {
+  await using run = await migration(origin, cluster, EVERYTHING);
+  await run.copy();
+  assert.deepEqual(await run.differences(), []);
+  // Independent of how the copy and the verification read values.
+  const checksums = 'USE shop; CHECKSUM TABLE numbers, times, `té?xt ``表`, shapes, parts, aux';
+  assert.deepEqual((await cluster.sql(checksums))[1], (await origin.sql(checksums))[1]);
+  await cluster.sql('INSERT INTO shop.numbers () VALUES (); INSERT INTO shop.aux VALUES (4)');
+  const facts = await cluster.sql(`SELECT (SELECT MAX(id) FROM shop.numbers) AS id,
+    (SELECT MAX(a) FROM shop.aux) AS triggered, v->>'$.price' AS price, JSON_TYPE(v->'$.a.b.c') AS type,
+    (SELECT GROUP_CONCAT(status) FROM information_schema.events) AS events FROM shop.docs WHERE id = 1`);
+  assert.deepEqual(facts, [
+    { id: 900, triggered: 50, price: '1.50', type: 'DATE', events: 'DISABLED,DISABLED' },
+  ]);
+}
+
+test('copies every column type and kind of object', () => copiesEverything(source));
+
+for (const series of ['8.0', '8.4'] as const) {
+  slowTest(`copies everything from MySQL ${series}`, { skip: skipWithout(series) }, async () => {
+    await using origin = await startPlainServer({ series, gtids: false });
+    await copiesEverything(origin);
+  });
+}
+
+slowTest('copies a value that escaping takes beyond max_allowed_packet', {}, async () => {
+  const seed = `CREATE TABLE a (v LONGBLOB, j JSON);
+    INSERT INTO a VALUES (CONCAT(0xff, REPEAT('''', 34e6)), JSON_ARRAY(REPEAT('表', 2e6)))`;
+  await using run = await migration(source, cluster, seed);
+  await run.copy();
+  assert.deepEqual(await run.differences(), []);
+});
+
+test('stops at a warning', async () => {
+  const seed = `CREATE TABLE a (x INT, y TINYINT AS (x) STORED); INSERT IGNORE INTO a (x) VALUES (999)`;
+  await using run = await migration(source, cluster, seed);
+  await assert.rejects(run.copy(), /Broken: Cannot copy a row of `shop`.`a` exactly. Out of range/);
+});
+
+for (const ddl of [
+  SWAP,
+  'TRUNCATE a',
+  'DROP TABLE a',
+  'ALTER TABLE a RENAME COLUMN x TO y, RENAME COLUMN y TO x',
+  'ALTER TABLE a DROP y, ALGORITHM = INSTANT; ALTER TABLE a ADD y INT, ALGORITHM = INSTANT',
+  'ALTER TABLE p EXCHANGE PARTITION p0 WITH TABLE a',
+]) {
+  test(`copies again after ${ddl}`, async () => {
+    await using run = await migration(source, cluster, TWINS);
+    const copying = run.copyAround(HAS_DATABASE, () => source.sql(`USE shop; ${ddl}`));
+    await assert.rejects(copying, /starts again, because DDL changed `shop`.`a`/);
+    await run.copy();
+    assert.deepEqual(await run.differences(), []);
+  });
+}
+
+test('continues after DDL that leaves the snapshot valid', async () => {
+  await using run = await migration(source, cluster, TWINS);
+  const ddl = 'USE shop; CREATE INDEX i ON a (x, y); CREATE TABLE c LIKE a; UPDATE a SET x = 9';
+  await run.copyAround(HAS_DATABASE, () => source.sql(ddl));
+  assert.deepEqual(await cluster.sql('TABLE shop.a'), [{ x: 1, y: 2 }]);
+  assert.deepEqual(await run.differences(), []);
+});
+
+test('releases the tables that it has read', async () => {
+  await using run = await migration(source, cluster, `${TWINS}; ${BIG} ANALYZE TABLE big`);
+  await run.copyAround(HAS_ROWS, () => source.sql('SET lock_wait_timeout = 5; TRUNCATE shop.a'));
+  assert.deepEqual(await run.differences(), []);
+});
+
+slowTest('gives way when the application waits behind DDL', {}, async () => {
+  await using run = await migration(source, cluster, BIG);
+  const copying = run.copyAround(HAS_ROWS, async () => {
+    const altering = source.sql('ALTER TABLE shop.big ADD z INT');
+    const waiting =
+      "SELECT 1 FROM information_schema.processlist WHERE state LIKE '%metadata lock'";
+    await waitFor('the DDL to wait', async () => (await source.sql(waiting)).length > 0);
+    await Promise.all([altering, source.sql(HAS_ROWS)]);
+  });
+  await assert.rejects(copying, /Stopped reading `shop`.`big`/);
+});
+
+test('does not repeat a batch whose commit was not acknowledged', async () => {
+  await using run = await migration(source, cluster, BIG);
+  await run.copyAround(HAS_ROWS, async () => {
+    await cluster.sql('SET GLOBAL binlog_group_commit_sync_delay = 1000000');
+    await run.session.query('DO RELEASE_ALL_LOCKS()');
+    await waitFor('a commit', async () => {
+      const owned = await run.session.value('SELECT @@global.gtid_owned');
+      return Boolean(await run.session.query(`KILL ${owned?.split('#')[1]}`));
+    });
+    await cluster.sql('SET GLOBAL binlog_group_commit_sync_delay = 0');
+  });
+  assert.deepEqual(await cluster.sql('SELECT COUNT(*) AS n FROM shop.big'), [{ n: 8 }]);
+});
+
+test('a copier writes nothing after a cancel', async () => {
+  await using run = await migration(source, cluster, TWINS);
+  const copying = run.copyAround(HAS_DATABASE, () => MIGRATION.reset(run.session, undefined));
+  await assert.rejects(copying, /no longer copying/);
+  assert.equal(await CURSOR.read(run.session), undefined);
+});
+
+test('a copier drops nothing after another has finished', async () => {
+  await using run = await migration(source, cluster, TWINS);
+  using stale = new Writer(run.direction.destination, 'first', run.signal);
+  await stale.claim();
+  await run.copy();
+  await cluster.sql('UPDATE shop.a SET x = 7');
+  await assert.rejects(
+    stale.change((session) => dropCopiedDatabases(session, 'first')),
+    /taken over/,
+  );
+  await run.copy();
+  assert.deepEqual(await cluster.sql('TABLE shop.a'), [{ x: 7, y: 2 }]);
+});
+
+test('never drops a database that it has not created', async () => {
+  await using run = await migration(source, cluster, TWINS);
+  await cluster.sql('CREATE DATABASE shop');
+  await assert.rejects(run.copy(), /has a database of that name/);
+  await dropCopiedDatabases(run.session, 'first');
+  assert.equal((await cluster.sql(HAS_DATABASE)).length, 1);
+});
+
+test('verification names what differs', async () => {
+  await using run = await migration(
+    source,
+    cluster,
+    `${TWINS};
+    CREATE TABLE blank (v TEXT) SELECT '' AS v;
+    CREATE TABLE cased SELECT 'a' AS v;
+    CREATE TABLE doubled SELECT 1 AS v UNION ALL SELECT 1;
+    CREATE TABLE rounded (v FLOAT) SELECT 16777215 AS v;
+    CREATE TABLE shifted SELECT 'a,' AS v, ',,' AS w;
+    CREATE TABLE typed SELECT JSON_ARRAY(1.5) AS v; UPDATE shifted SET w = 'b';
+    CREATE VIEW v AS SELECT x FROM a WHERE y > 1; CREATE PROCEDURE r() DO 1`,
+  );
+  await run.copy();
+  await cluster.sql(`USE shop; UPDATE blank SET v = NULL; UPDATE cased SET v = 'A';
+    UPDATE doubled SET v = 2; UPDATE rounded SET v = 16777214; UPDATE shifted SET v = 'a', w = ',b';
+    DELETE FROM typed; INSERT INTO typed VALUES ('[1.5]');
+    CREATE INDEX i ON a (x); ALTER TABLE b ALTER x SET DEFAULT 1;
+    ALTER VIEW v AS SELECT x FROM a WHERE y > 2; DROP PROCEDURE r`);
+  assert.deepEqual((await run.differences()).toSorted(), [
+    'columns of table `shop`.`b`',
+    'indexes of table `shop`.`a`',
+    'routine `shop`.`r`',
+    'rows of table `shop`.`blank`',
+    'rows of table `shop`.`cased`',
+    'rows of table `shop`.`doubled`',
+    'rows of table `shop`.`rounded`',
+    'rows of table `shop`.`shifted`',
+    'rows of table `shop`.`typed`',
+    'view `shop`.`v`',
+  ]);
+});
+
+test('verification compares a table again that DDL has changed', async () => {
+  await using run = await migration(source, cluster, TWINS);
+  await run.copy();
+  const once = (ddl: string) => {
+    let done: Promise<unknown> | undefined;
+    return () => (done ??= source.sql(`USE shop; ${ddl}`));
+  };
+  assert.deepEqual(await run.differences(once(`${SWAP}; TRUNCATE p`)), []);
+  await cluster.sql('UPDATE shop.a SET x = 0');
+  assert.deepEqual(await run.differences(once('RENAME TABLE a TO c')), [
+    'rows of table `shop`.`c`',
+  ]);
+});
+
+test('an interrupted verification does not leave the follower paused', async () => {
+  await using run = await migration(source, cluster, TWINS);
+  await run.copy();
+  const { position } = (await CURSOR.read(run.session))?.value ?? assert.fail();
+  await CURSOR.reset(run.session, { position, stopAt: position });
+  await source.sql('DELETE FROM shop.a');
+  assert.deepEqual(await run.differences(), []);
+});
+
+for (const gtids of [true, false]) {
+  slowTest(
+    `snapshots match their positions under load, with GTIDs ${gtids ? 'on' : 'off'}`,
+    {},
+    async () => {
+      await using origin = await startPlainServer({
+        gtids,
+        options: ['--binlog-group-commit-sync-delay=10000'],
+      });
+      await using run = await migration(origin, cluster, TWINS);
+      // One writer leaves gaps between its commits. Several leave none, so the tables must be locked.
+      for (const [writers, pause] of [
+        [1, 0.01],
+        [6, 0],
+      ] as const) {
+        const stop = new AbortController();
+        const load = Array.from({ length: writers }, async (_, index) => {
+          using session = await Session.open(run.direction.origin, run.signal);
+          while (!stop.signal.aborted)
+            await session.query(`INSERT INTO shop.a VALUES (1, SLEEP(${pause + index * 0.003}))`);
+        });
+        try {
+          await run.copy();
+          for (let round = 0; round < 4; round += 1) assert.deepEqual(await run.differences(), []);
+        } finally {
+          stop.abort();
+          await Promise.all(load);
+        }
+      }
+    },
+  );
+}

@@ -1,0 +1,14 @@
+const [QUOTE, BACKSLASH] = [0x27, 0x5c];
+
+/** A string literal. `replaceAll` would allocate for each match. @param bytes one character each */
+export function escaped(bytes: string): string {
+  if (!bytes.includes("'") && !bytes.includes('\\')) return `'${bytes}'`;
+  const result = Buffer.allocUnsafe(2 * bytes.length);
+  let length = 0;
+  for (let at = 0; at < bytes.length; at += 1) {
+    const byte = bytes.charCodeAt(at);
+    if (byte === QUOTE || byte === BACKSLASH) result[length++] = BACKSLASH;
+    result[length++] = byte;
+  }
+  return `'${result.toString('latin1', 0, length)}'`;
+}

@@ -1,0 +1,72 @@
+SET NAMES utf8mb4, sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES', time_zone = '+03:00';
+
+CREATE TABLE numbers (id INT AUTO_INCREMENT PRIMARY KEY, f FLOAT DEFAULT 1.5, d DOUBLE, fm FLOAT(9,3),
+  dm DOUBLE(20,6), n DECIMAL(65,30), u BIGINT UNSIGNED, z INT(5) ZEROFILL, b BIT(64) DEFAULT b'101',
+  flag BOOL, e ENUM('', '2', '1'), s SET('2', '1')) AUTO_INCREMENT = 900;
+INSERT INTO numbers VALUES
+  (0, 16777215, 0.1e0 + 0.2e0, 1234.567, -0.1, 1 / 3, ~0, 7, ~0, 1, 'invalid', '1'),
+  (1, 3.4028234e38, -0e0, -0.001, 123456789012.345678, -1, 0, 0, 39, 0, '', ''),
+  (2, 1e-45, 5e-324, NULL, NULL, NULL, NULL, NULL, NULL, NULL, '1', 3);
+
+CREATE TABLE times (d DATE, dt DATETIME(6) DEFAULT '0000-00-00', t TIME(3), y YEAR,
+  ts TIMESTAMP(6) DEFAULT '2020-01-01' ON UPDATE NOW(6));
+INSERT INTO times VALUES (0, 0, 0, 0, 0), (0, 0, 0, 0, 0), (NULL, NULL, NULL, NULL, NULL),
+  ('2021-02-31', '2020-00-00 01:02:03.000004', '-838:59:59', 2000, '2021-10-31 02:30:00.5');
+
+CREATE TABLE `té?xt ``表` (`é` VARCHAR(9) CHARSET latin1 DEFAULT 'é', sj TEXT CHARSET sjis,
+  wide CHAR(4) CHARSET utf16, old VARCHAR(9) CHARSET utf8mb3, emoji VARCHAR(40) DEFAULT '😀',
+  fixed BINARY(3) DEFAULT 0xff00, raw BLOB, e ENUM('ä', 'ö') CHARSET latin1, FULLTEXT (emoji)) COMMENT 'ü';
+INSERT INTO `té?xt ``表` VALUES (0x81e9ff, '表\\''', '😀', 'a ', 'SET NAMES ?😀', 0xe25c, 0xf0275c001a0d, 'ö'),
+  ('', '', '', '', '', '', '', NULL);
+
+CREATE TABLE shapes (p POINT NOT NULL SRID 4326, g GEOMETRY, SPATIAL KEY (p) /*!90000 , v VECTOR(2) */);
+INSERT INTO shapes VALUES (ST_GeomFromText('POINT(1 2)', 4326), ST_GeomFromText('LINESTRING(0 0,1 1)')
+  /*!90000 , STRING_TO_VECTOR('[1.2345678,2]') */);
+
+CREATE TABLE docs (id SERIAL, v JSON, KEY ((CAST(v->'$.tags' AS UNSIGNED ARRAY))));
+INSERT INTO docs (v) VALUES (JSON_OBJECT('price', 1.50, 'é"''\\', JSON_ARRAY(JSON_ARRAY(1.5, 1.5e0), 'x\n'),
+    'a', JSON_OBJECT('b', JSON_OBJECT('c', DATE '2020-01-01')), 'b', JSON_OBJECT('c', '2020-01-01'))),
+  (NULL), ('null'), ('"😀"'), ('[{}, [], true, 1.0, -0.0, 4294967296, -4294967296, 1e300]'),
+  (CAST(CAST(5 AS DECIMAL) AS JSON)), (JSON_ARRAY(4294967296, 1e15, 0xff, REPEAT(0xfe, 100)));
+INSERT INTO docs (v) SELECT JSON_ARRAY(f, d, n, u, b) FROM numbers;
+INSERT INTO docs (v) SELECT JSON_ARRAY(d, dt, t, y, ts) FROM times;
+INSERT INTO docs (v) SELECT JSON_ARRAY(fixed, raw) FROM `té?xt ``表`;
+INSERT INTO docs (v) SELECT JSON_ARRAY(RAND(1) * 1000, ROUND(RAND(2) * 1000, 12)) FROM docs a, docs b;
+
+CREATE TABLE computed (id INT PRIMARY KEY, price DECIMAL(6,2) CHECK (price > 0), hidden INT INVISIBLE,
+  gross DECIMAL(6,2) AS (price * 1.19) STORED, label VARCHAR(20) AS (CONCAT('é''', id)),
+  token CHAR(36) DEFAULT (UUID()), KEY (label DESC), CHECK (token NOT IN ('ä', 'b')),
+  FOREIGN KEY (id) REFERENCES numbers (id) ON DELETE CASCADE ON UPDATE RESTRICT) TABLESPACE innodb_system;
+INSERT INTO computed (id, price, hidden) VALUES (1, 9.99, 5);
+
+CREATE TABLE parts (d DATE) PARTITION BY RANGE (YEAR(d)) SUBPARTITION BY HASH (TO_DAYS(d)) SUBPARTITIONS 2
+  (PARTITION old VALUES LESS THAN (2000), PARTITION new VALUES LESS THAN MAXVALUE);
+INSERT INTO parts VALUES ('1999-01-01'), ('2001-01-01');
+
+SET sql_generate_invisible_primary_key = ON;
+CREATE TABLE aux (a INT);
+INSERT INTO aux VALUES (1), (2);
+DELETE FROM aux WHERE a = 1;
+
+CREATE FUNCTION twice(a INT) RETURNS INT DETERMINISTIC RETURN 2 * a;
+CREATE VIEW z_inner AS SELECT twice(a) AS a, 'é' AS b FROM aux;
+CREATE VIEW a_outer AS SELECT * FROM z_inner WHERE a;
+CREATE VIEW joined AS SELECT n.id, COUNT(*), GROUP_CONCAT(DISTINCT c.label ORDER BY c.id), -1,
+    CASE WHEN n.id BETWEEN 1 AND 2 THEN 'a very long expression without an alias' ELSE NULL END
+  FROM numbers n LEFT JOIN computed c USING (id) RIGHT JOIN aux ON a = n.id, parts
+  WHERE NOT n.flag AND n.e NOT LIKE 'x%' AND parts.d > NOW() - INTERVAL 1 DAY GROUP BY 1 HAVING COUNT(*) > 0;
+CREATE VIEW nested AS WITH c AS (SELECT id, v->>'$.a' AS a FROM docs)
+  SELECT RANK() OVER (ORDER BY id) AS r, CAST(a AS CHAR) AS a FROM c
+  WHERE id NOT IN (SELECT a FROM aux) AND NOT EXISTS (SELECT 1 FROM parts) AND id IN (SELECT id FROM numbers)
+  UNION ALL SELECT 1, IF(id, CONCAT(`é`, emoji), 'b') FROM (SELECT 1 AS id) d, `té?xt ``表` ORDER BY 1 LIMIT 5;
+CREATE TRIGGER a_second BEFORE INSERT ON aux FOR EACH ROW SET NEW.a = NEW.a * 10;
+CREATE TRIGGER z_first BEFORE INSERT ON aux FOR EACH ROW PRECEDES a_second SET NEW.a = NEW.a + 1;
+CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' COMMENT 'ENABLE' DO DELETE FROM aux;
+
+SET NAMES latin1, sql_mode = 'ANSI,NO_BACKSLASH_ESCAPES', timestamp = 1000000000;
+CREATE EVENT past ON SCHEDULE AT '2010-01-01' DISABLE DO DELETE FROM aux;
+CREATE DEFINER = author@elsewhere PROCEDURE "greet"(name TEXT) SELECT 'é\' || name;
+CREATE VIEW latin AS SELECT 'é' AS a;
+CREATE TABLE legacy (a VARCHAR(9) CHECK (a <> 'x'), b VARCHAR(9) AS (CONCAT(a, 'é')) STORED);
+INSERT INTO legacy (a) VALUES ('a');
+ALTER DATABASE COLLATE latin1_bin;

@@ -1,0 +1,51 @@
+import { waitFor } from '../../../testing/wait.ts';
+import { follow } from '../../apply/follow.ts';
+import { Session } from '../../session.ts';
+import { MIGRATION } from '../../state.ts';
+import type { PlainServer } from '../../testing/plain-server.ts';
+import { verify } from '../../verify/verify.ts';
+import { copy } from '../copy.ts';
+
+/** A migration of a new database `shop` between two plain servers. */
+export async function migration(source: PlainServer, cluster: PlainServer, seed: string) {
+  const stop = new AbortController();
+  const { signal } = stop;
+  const databases = ['shop'];
+  const direction = { origin: source.as('source'), destination: cluster.as('cluster'), databases };
+  await source.sql(`DROP DATABASE IF EXISTS shop; CREATE DATABASE shop; USE shop; ${seed}`);
+  await cluster.sql('DROP DATABASE IF EXISTS shop; DROP DATABASE IF EXISTS holdfast_follow');
+  const session = await Session.open(direction.destination, signal);
+  const id = 'first';
+  await MIGRATION.reset(session, { id, source: '', phase: 'copying', databases, wayBack: false });
+  let following: Promise<void> | undefined;
+  const run = () => copy(direction, { id, signal, onProgress: () => undefined });
+
+  return {
+    direction,
+    session,
+    signal,
+    copy: run,
+    /** Holds the copy between two of its writes, as soon as a query on the cluster finds a row. */
+    async copyAround(query: string, action: () => Promise<unknown>): Promise<void> {
+      const interrupt = async (): Promise<void> => {
+        const step = async (): Promise<boolean> => {
+          await session.query("DO RELEASE_ALL_LOCKS(), GET_LOCK('holdfast.follow', 60)");
+          return (await session.query(query)).length > 0;
+        };
+        await waitFor(query, step, 60_000, 5);
+        await action();
+        await session.query('DO RELEASE_ALL_LOCKS()');
+      };
+      await Promise.all([run(), interrupt()]);
+    },
+    async differences(report: () => unknown = () => undefined): Promise<readonly string[]> {
+      following ??= follow(direction, { signal, onLag: () => undefined });
+      const result = await Promise.race([verify(direction, { signal, report }), following]);
+      return result?.differences ?? ['the follower has ended'];
+    },
+    async [Symbol.asyncDispose](): Promise<void> {
+      stop.abort();
+      await following?.catch(() => undefined);
+    },
+  };
+}

@@ -1,0 +1,20 @@
+import type { Session } from '../session.ts';
+
+/** The distinct offsets of the SYSTEM time zone in a year, such as `+01:00` and `+02:00`. */
+async function offsetsOf(session: Session): Promise<readonly string[]> {
+  const rows = await session.query<{ hours: string }>(`SELECT DISTINCT
+      TIME_FORMAT(TIMEDIFF(CONVERT_TZ(utc, '+00:00', 'SYSTEM'), utc), '%H:%i') AS hours
+    FROM (SELECT UTC_TIMESTAMP() + INTERVAL n QUARTER AS utc
+      FROM JSON_TABLE('[0, 1, 2, 3]', '$[*]' COLUMNS (n INT PATH '$')) AS quarters) AS times`);
+  return rows.map(({ hours }) => hours.replace(/^(?!-)/, '+'));
+}
+
+/** What the destination calls the origin's SYSTEM time zone, if it has an equivalent. */
+export async function systemZoneOn(
+  destination: Session,
+  origin: Session,
+): Promise<string | undefined> {
+  const offsets = await offsetsOf(origin);
+  if (offsets.join() === (await offsetsOf(destination)).join()) return 'SYSTEM';
+  return offsets.length === 1 ? offsets[0] : undefined;
+}

@@ -1,0 +1,64 @@
+import { differences } from '../../backup/fingerprints.ts';
+import { literal, literals, qualified } from '../../import/names.ts';
+import { Rejected } from '../errors.ts';
+import type { Session } from '../session.ts';
+import { FOLLOW_DATABASE } from '../stored-row.ts';
+import { definitionsOf } from './definitions.ts';
+
+/** What {@link definitionsOf} hashes of a view. */
+interface View {
+  readonly query: string;
+  readonly options: string;
+}
+
+async function viewsOf(session: Session, databases: readonly string[]): Promise<Map<string, View>> {
+  const rows = await session.query<View & { db: string; name: string }>(
+    `SELECT TABLE_SCHEMA AS db, TABLE_NAME AS name, VIEW_DEFINITION AS query,
+        CONCAT_WS(' ', CHECK_OPTION, DEFINER, SECURITY_TYPE) AS options
+      FROM information_schema.VIEWS WHERE TABLE_SCHEMA IN ${literals(databases)}`,
+  );
+  return new Map(rows.map((row) => [`view ${qualified(row.db, row.name)}`, row]));
+}
+
+/** MySQL rewrites the query of a view, each version differently, and again when it is copied. */
+async function rewritten(scratch: Session, query: string, times = 2): Promise<string> {
+  const view = `${FOLLOW_DATABASE}.rewritten`;
+  try {
+    await scratch.query(`CREATE OR REPLACE SQL SECURITY INVOKER VIEW ${view} AS ${query}`);
+  } catch (error) {
+    if (error instanceof Rejected) return query;
+    throw error;
+  }
+  const next = await scratch.value(`SELECT VIEW_DEFINITION FROM information_schema.VIEWS
+    WHERE TABLE_SCHEMA = ${literal(FOLLOW_DATABASE)} AND TABLE_NAME = 'rewritten'`);
+  await scratch.query(`DROP VIEW ${view}`);
+  if (!next) return query;
+  return times === 1 ? next : rewritten(scratch, next, times - 1);
+}
+
+/**
+ * Names the objects whose definitions differ.
+ * @param scratch on the destination. It holds the apply lock, and is in no transaction
+ */
+export async function compareDefinitions(
+  origin: Session,
+  destination: Session,
+  scratch: Session,
+  databases: readonly string[],
+): Promise<readonly string[]> {
+  const unequal = new Set(
+    differences(
+      await definitionsOf(origin, databases),
+      await definitionsOf(destination, databases),
+    ),
+  );
+  if (unequal.size === 0) return [];
+  const copies = await viewsOf(destination, databases);
+  for (const [what, view] of await viewsOf(origin, databases)) {
+    const copy = copies.get(what);
+    if (!unequal.has(what) || copy?.options !== view.options) continue;
+    if ((await rewritten(scratch, view.query)) === (await rewritten(scratch, copy.query)))
+      unequal.delete(what);
+  }
+  return [...unequal];
+}
