@@ -18,8 +18,8 @@ const progressOf = ({ table, tables, tablesDone, bytes, estimatedBytes }: CopyPr
   (table === '' ? '' : `, now ${table}`);
 
 function summaryOf(status: MigrationStatus): string {
-  const { phase, databases, source, wayBack, copy, lagSeconds, broken } = status;
-  const what = `${databases.join(', ')} from ${source}`;
+  const { phase, databases, source, shard, wayBack, copy, lagSeconds, broken } = status;
+  const what = `${databases.join(', ')} from ${source}${shard === 0 ? '' : ` on shard ${shard}`}`;
   const lag = lagSeconds === null ? 'lag unknown' : `lag ${lagSeconds.toFixed(1)} s`;
   if (phase === 'promoted') {
     const isCurrent = wayBack && broken === null;

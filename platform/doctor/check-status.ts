@@ -1,3 +1,4 @@
+import { describeMigration } from '../../migrate/describe.ts';
 import { seriesOf } from '../../common/mysql-series.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import { keylessWarnings } from '../status/keyless-warnings.ts';
@@ -56,6 +57,14 @@ function judgeBackup({ backup }: StatusView): readonly Finding[] {
     : [ok('backup', `The last full backup was verified at ${backup.provenAt}.`)];
 }
 
+function judgeMigration({ migration }: StatusView): readonly Finding[] {
+  if (migration === undefined) return [];
+  const { summary, problem, isBroken = false } = describeMigration(migration);
+  const cause = `Migration: ${summary}.`;
+  if (problem === undefined) return [ok('migration', cause)];
+  return [(isBroken ? error : warning)('migration', cause, problem)];
+}
+
 /** The other checks cover shard 0. */
 const judgeShards = ({ shards = [] }: StatusView): readonly Finding[] =>
   shards.slice(1).map(({ shard, joined, situation, paused, primary, problems }) => {
@@ -109,5 +118,6 @@ export const judgeStatus = (status: StatusView): readonly Finding[] => [
     warning('tables', reason, remedy),
   ),
   ...judgeBackup(status),
+  ...judgeMigration(status),
   ...judgeShards(status),
 ];
