@@ -101,7 +101,7 @@ export const CONNECTIONS: readonly Connection[] = [
   { from: 'metrics-client', to: 'gateway', port: PORTS.gatewayMetrics, why: 'metrics' },
   { from: 'metrics-client', to: 'web', port: PORTS.webMetrics, why: 'metrics' },
   { from: 'metrics-client', to: 'operator', port: PORTS.operator, why: 'metrics and status' },
-  { from: 'metrics-client', to: 'maintenance', port: PORTS.maintenance, why: 'metrics and status' },
+  { from: 'metrics-client', to: 'maintenance', port: PORTS.maintenance, why: 'metrics' },
   { from: 'node', to: 'web', port: PORTS.web, why: 'probe' },
   { from: 'node', to: 'edge', port: PORTS.edgeHealth, why: 'probe' },
   { from: 'node', to: 'operator', port: PORTS.operator, why: 'probe' },

@@ -42,8 +42,10 @@ export function describeMigration(status: MigrationStatus | null): MigrationText
   if (broken !== null) {
     const end =
       phase === 'promoted' ? 'finish to give up the way back' : 'cancel to delete the copy';
-    const remedy = `Repeat npx holdfast migrate start to retry, or run npx holdfast migrate ${end}.`;
-    return { summary, problem: `Broken: ${sentence(broken)} ${remedy}`, isBroken: true };
+    const remedy = broken.includes('holdfast migrate')
+      ? ''
+      : ` To retry, repeat npx holdfast migrate start. If that fails, run npx holdfast migrate ${end}.`;
+    return { summary, problem: `Broken: ${sentence(broken)}${remedy}`, isBroken: true };
   }
   if (waiting === null) return { summary };
   return { summary, problem: `Waiting to retry: ${sentence(waiting)} ${log}` };

@@ -1,5 +1,5 @@
-import { describeMigration } from '../../migrate/describe.ts';
 import { seriesOf } from '../../common/mysql-series.ts';
+import { describeMigration } from '../../migrate/describe.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import { keylessWarnings } from '../status/keyless-warnings.ts';
 import type { StatusView } from '../status/view.ts';

@@ -1,4 +1,4 @@
-import { createServer, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { print } from '../../common/command.ts';
 import { PORTS } from '../../common/kubernetes.ts';
 import { readConfig, text } from '../../config/environment.ts';
@@ -23,9 +23,12 @@ const { namespace } = readConfig(
 
 const follower = new FollowerKeeper(loginStore(new Kube(namespace)), PORTS.follower);
 
-async function respond(path: string | undefined, response: ServerResponse): Promise<void> {
-  if (path === '/metrics') await sendMetrics(response, await follower.report());
-  else if (path === '/status') response.end(JSON.stringify({ migration: await follower.report() }));
+async function respond({ url, socket }: IncomingMessage, response: ServerResponse): Promise<void> {
+  // An error in the status can quote the source's SQL, which is not for clients of the metrics.
+  const isInPod = socket.remoteAddress === socket.localAddress;
+  if (url === '/metrics') await sendMetrics(response, await follower.report());
+  else if (url === '/status' && isInPod)
+    response.end(JSON.stringify({ migration: await follower.report() }));
   else response.writeHead(404).end();
 }
 
@@ -45,7 +48,7 @@ function lead(kube: Kube, signal: AbortSignal): void {
   }).run();
 }
 
-createServer(({ url }, response) => void respond(url, response)).listen(PORTS.maintenance);
+createServer((request, response) => void respond(request, response)).listen(PORTS.maintenance);
 const stop = new AbortController();
 process.once('SIGTERM', () => stop.abort());
 await new Leadership(new Kube(namespace), print).run(lead, stop.signal);

@@ -2,7 +2,12 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { findChromium, NO_BROWSER, openBrowser, openPage } from '../../dashboard/testing/browser.ts';
+import {
+  findChromium,
+  NO_BROWSER,
+  openBrowser,
+  openPage,
+} from '../../dashboard/testing/browser.ts';
 import { applierOn } from '../../migrate/access/applier.ts';
 import { clusterServer } from '../../migrate/server.ts';
 import { startPlainServer } from '../../migrate/testing/plain-server.ts';
@@ -83,7 +88,9 @@ test('a broken follower is reported with the remedy', async (t) => {
 test('the process and the password are gone afterward', async () => {
   await bed.migrate('cancel', '--yes');
   assert.equal(await metrics(), '');
-  await stack.until('the exit', ({ processes }) => processes.every(({ kind }) => kind !== 'follower'));
+  await stack.until('the exit', ({ processes }) =>
+    processes.every(({ kind }) => kind !== 'follower'),
+  );
   for (const file of globSync(join(stack.dataDir, '{*.json*,logs/*}')))
     assert.ok(!readFileSync(file, 'utf8').includes(bed.password), file);
 });

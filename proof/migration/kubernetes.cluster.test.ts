@@ -14,7 +14,7 @@ import { startSourcePod } from './testing/source-pod.ts';
 import { grantsIn } from './testing/test-bed.ts';
 import { LEDGER, type Side, Writers } from './testing/writers.ts';
 
-const kube = new Installation('holdfast-migrate', ['databaseOnly=true', 'gateway.replicas=1']);
+const kube = new Installation('holdfast-migrate', ['databaseOnly=true']);
 const password = randomUUID();
 
 function fileWith(content: string): string {
@@ -39,7 +39,10 @@ async function assertPasswordIsHidden(): Promise<void> {
     JSON.stringify((await kube.list('secrets')).map(({ metadata }) => metadata)),
     await kube.holdfast('status', '--json'),
   ];
-  assert.deepEqual(texts.map((text) => text.includes(password)), [false, false, false, false]);
+  assert.deepEqual(
+    texts.map((text) => text.includes(password)),
+    [false, false, false, false],
+  );
   assert.deepEqual(await kube.exposing(), []);
 }
 
