@@ -20,6 +20,7 @@ import {
 } from './state.ts';
 
 const PAUSE_MS = 250;
+const IDLE_MS = 750;
 const MAX_PAUSE_MS = 4000;
 const ABANDONED_SECONDS = 10;
 /** Access denied, host blocked, lock wait timeout, user limits (twice), expired, locked. */
@@ -93,8 +94,7 @@ class Follower {
     const { cluster, log, signal } = this.#options;
     const row = await briefly(cluster, signal, (session) => this.#read(session));
     const task = taskOf(row?.value);
-    if (row === undefined || task === undefined)
-      return await sleep(PAUSE_MS, undefined, { signal });
+    if (row === undefined || task === undefined) return await sleep(IDLE_MS, undefined, { signal });
     try {
       await (task === 'copying' ? this.#copy(row) : this.#follow(row.value));
     } catch (error) {
@@ -149,6 +149,9 @@ class Follower {
         this.#options.log(error.message);
       });
       if (phase === 'promoted') return { origin: cluster, destination: source, databases };
+      // That may have waited for a cancellation, which drops the applier's account.
+      const row = await briefly(cluster, signal, (session) => this.#read(session));
+      if (taskOf(row?.value) !== phase) throw new Superseded();
       return {
         origin: source,
         destination: await applierOn(cluster, databases, signal),

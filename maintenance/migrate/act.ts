@@ -18,7 +18,7 @@ import { MIGRATION, rolesIn, type Migration } from '../../migrate/state.ts';
 import { verify } from '../../migrate/verify/verify.ts';
 import { updateLogins } from './logins.ts';
 import type { MigrateAction } from './next.ts';
-import { clusterOf, type Found } from './observe.ts';
+import { clusterOf, shardsBesides, type Found } from './observe.ts';
 import { attach, checkAndStart, type MigrateContext } from './start.ts';
 
 /** For what may run while neither side accepts writes. */
@@ -26,12 +26,30 @@ const SHORT_MS = 20_000;
 /** For what takes longer with more tables. */
 const LONG_MS = 600_000;
 
+/** A cutover pauses writes for at least as long as the lag. */
+const MAX_LAG_MS = 500;
+
 const within = (timeoutMs: number, context: MigrateContext): MigrateContext => ({
   ...context,
   signal: AbortSignal.any([context.signal, AbortSignal.timeout(timeoutMs)]),
 });
 
-export function act(action: MigrateAction, context: MigrateContext): Promise<void> {
+export async function act(action: MigrateAction, context: MigrateContext): Promise<void> {
+  const { desired, checkpoint, save, signal } = context;
+  const isRepair = desired.step === 'recover' || ['reopen', 'settle'].includes(action.kind);
+  try {
+    await perform(action, context);
+  } catch (error) {
+    if (!isRepair || signal.aborted || error instanceof Superseded) throw error;
+    // No error is a reason to leave a cutover incomplete.
+    const { message } = error as Error;
+    await save({ repairError: message });
+    throw new Unavailable(message);
+  }
+  if (isRepair && checkpoint.repairError !== undefined) await save({ repairError: undefined });
+}
+
+function perform(action: MigrateAction, context: MigrateContext): Promise<void> {
   switch (action.kind) {
     case 'check':
       return checkAndStart(action.request, within(LONG_MS, context));
@@ -42,13 +60,10 @@ export function act(action: MigrateAction, context: MigrateContext): Promise<voi
     case 'cutover':
       return verifyAndCutOver(action.found, context);
     case 'reopen':
-      return retried(context, reopen(within(SHORT_MS, context)));
+      return reopen(within(SHORT_MS, context));
     case 'settle':
-      return retried(
-        context,
-        withControl(action.found, within(SHORT_MS, context), (control) =>
-          settle(control, action.found.row),
-        ),
+      return withControl(action.found, within(SHORT_MS, context), (control) =>
+        settle(control, action.found.row),
       );
     case 'end':
       return withControl(action.found, within(LONG_MS, context), (control) =>
@@ -73,7 +88,7 @@ function directionOf(servers: Sides<Server>, { phase, databases }: Migration): D
   return { origin: servers[origin], destination: servers[destination], databases };
 }
 
-/** @returns a summary @throws Refused on a difference, and before a cutover also on high lag */
+/** @returns a summary @throws Refused on a difference or on high lag */
 async function compare({ row }: Found, context: MigrateContext): Promise<string> {
   const { report, desired } = context;
   const servers = await serversOf(context);
@@ -83,7 +98,7 @@ async function compare({ row }: Found, context: MigrateContext): Promise<string>
   return await watched(
     { servers: Object.values(servers), isCurrent, signal: context.signal },
     async (signal) => {
-      if (desired.step !== 'verify') await untilCaughtUp(direction, signal);
+      await untilCaughtUp(direction, Infinity, signal);
       const { tables, differences } = await verify(direction, { signal, report });
       if (differences.length > 0)
         throw new Refused(
@@ -93,7 +108,7 @@ async function compare({ row }: Found, context: MigrateContext): Promise<string>
             `Correct the data on the ${direction.destination.kind}, or end this migration.`,
           ].join('\n'),
         );
-      if (desired.step !== 'verify') await untilCaughtUp(direction, signal);
+      if (desired.step !== 'verify') await untilCaughtUp(direction, MAX_LAG_MS, signal);
       return `All tables are equal (${tables} compared).`;
     },
   );
@@ -106,23 +121,15 @@ async function verifyAndCutOver(found: Found, context: MigrateContext): Promise<
   report(await compare(found, context));
   report(`fencing the ${rolesIn(found.row.value.phase).origin}`);
   await save({ hasAttempted: true });
-  const options = { logins: installation.migration, signal: within(SHORT_MS, context).signal };
+  const options = {
+    logins: installation.migration,
+    otherShards: await shardsBesides(installation, found.shard),
+    signal: within(SHORT_MS, context).signal,
+  };
   await cutOver(servers, found.row, options).then(
     (pausedMs) => save({ pausedMs }),
     (error: Error) => save({ cutoverError: error.message }),
   );
-}
-
-/** No error is a reason to leave a cutover incomplete. */
-async function retried({ save, signal }: MigrateContext, work: Promise<void>): Promise<void> {
-  try {
-    await work;
-  } catch (error) {
-    signal.throwIfAborted();
-    const { message } = error as Error;
-    if (!(error instanceof Superseded)) await save({ settleError: message });
-    throw new Unavailable(message);
-  }
 }
 
 async function reopen(context: MigrateContext): Promise<void> {
@@ -154,8 +161,7 @@ async function forget({ installation, signal }: MigrateContext): Promise<void> {
   if (assignment === undefined) return;
   using cluster = await takeControl(clusterOf(installation, assignment.shard), signal);
   if ((await MIGRATION.read(cluster)) !== undefined) return;
-  const options = { dropAccounts: true, held: { cluster } };
-  await endAccess(cluster.server, options, signal);
+  await endAccess(cluster.server, { dropAccounts: true, held: { cluster } }, signal);
   await cluster.confirm();
   await updateLogins(installation.migration, (stored) => {
     const { assignment: current, offer } = stored;

@@ -12,7 +12,7 @@ export interface Checkpoint {
   readonly hasAttempted: boolean;
   readonly pausedMs: number;
   readonly cutoverError: string;
-  readonly settleError: string;
+  readonly repairError: string | undefined;
 }
 
 export interface Observed extends Partial<Checkpoint> {
@@ -21,6 +21,8 @@ export interface Observed extends Partial<Checkpoint> {
   readonly unavailable?: string;
   /** The migration whose login is stored. */
   readonly assigned: string | undefined;
+  /** This operation has stored it. */
+  readonly isStarting: boolean;
   /** The source may be fenced, and no promotion has been sent. */
   readonly canReopen: boolean;
   readonly hasReopened: boolean;
@@ -46,22 +48,22 @@ const SETTLING = {
 
 export function next(request: MigrateRequest, observed: Observed): Next {
   const { step } = request;
-  const { found, unavailable, summary, settleError } = observed;
+  const { found, unavailable, summary, repairError } = observed;
   // It is discovered again. Meanwhile other operations get their turn.
-  if (step === 'recover' && settleError !== undefined)
+  if (step === 'recover' && repairError !== undefined)
     return {
       kind: 'failed',
       code: 'UNAVAILABLE',
-      reason: `A cutover is incomplete, and will be retried. ${settleError}`,
+      reason: `A step of the migration is incomplete, and will be retried. ${repairError}`,
     };
-  // The other steps must work without the stored login.
-  if (observed.canReopen && ['cutover', 'verify', 'recover'].includes(step))
-    return { kind: 'reopen', reason: 'reopening the source' };
+  // These must work when the source is gone, or rejects the stored login.
+  const mayGoOn = ['start', 'cancel'].includes(step) && repairError !== undefined;
+  if (observed.canReopen && !mayGoOn) return { kind: 'reopen', reason: 'reopening the source' };
   if (unavailable !== undefined)
     return observed.hasAttempted && observed.hasReopened
       ? aborted('source', observed)
       : wait(unavailable);
-  if (found === undefined && observed.assigned !== undefined)
+  if (found === undefined && observed.assigned !== undefined && !observed.isStarting)
     return { kind: 'forget', reason: 'removing the stored login' };
   if ('source' in request) return summary === undefined ? toStart(request, found) : done(summary);
   if (found !== undefined) return toContinue(request, found, observed);
@@ -96,11 +98,11 @@ function toContinue({ step }: StepRequest, found: Found, observed: Observed): Ne
   const hasSwitched =
     step === (phase === 'promoted' ? 'cutover' : 'back') && migration.wasPromoted === true;
   // Applications must be redirected now, even if the old side cannot be retired yet.
-  if (hasSwitched && cutover?.stage === 'retiring' && observed.settleError !== undefined)
+  if (hasSwitched && cutover?.stage === 'retiring' && observed.repairError !== undefined)
     return switched(
       migration,
       observed,
-      `Retiring the old side failed, and will be retried. ${observed.settleError}`,
+      `Retiring the old side failed, and will be retried. ${observed.repairError}`,
     );
   if (cutover !== undefined) return { kind: 'settle', found, reason: SETTLING[cutover.stage] };
   if (hasSwitched) return switched(migration, observed, migration.broken);

@@ -15,6 +15,14 @@ export const clusterOf = (installation: Installation, shard: number): Server =>
 export const shardsOf = async (installation: Installation): Promise<readonly number[]> =>
   Array.from({ length: await installation.shardCount() }, (_, shard) => shard);
 
+export const shardsBesides = async (
+  installation: Installation,
+  own: number,
+): Promise<readonly Server[]> =>
+  (await shardsOf(installation))
+    .filter((shard) => shard !== own)
+    .map((shard) => clusterOf(installation, shard));
+
 /** Without an assignment it searches all shards, because a backup has the row but not the login. */
 export async function findMigration(
   installation: Installation,

@@ -10,11 +10,12 @@ import type { MigrateRequest } from './request.ts';
 /** The steps of a migration. The follower works between them, without the operation lock. */
 export const migrate: Operation<MigrateRequest, Observed, MigrateAction, Checkpoint> = {
   timeoutMs: 60_000,
-  async observe({ installation, checkpoint, signal }) {
+  async observe({ installation, id, checkpoint, signal }) {
     const { value: logins } = await installation.migration.read();
     const known = {
       ...checkpoint,
       assigned: logins.assignment?.id,
+      isStarting: logins.assignment?.id === id,
       canReopen: isUndecided(logins.attempt),
       hasReopened: logins.attempt?.stage === 'reopened',
     };

@@ -10,7 +10,7 @@ import { MIGRATION } from '../../migrate/state.ts';
 import type { Context } from '../operation.ts';
 import { sourceName, updateLogins, withdraw } from './logins.ts';
 import type { Checkpoint } from './next.ts';
-import { clusterOf, shardsOf, type Found } from './observe.ts';
+import { clusterOf, shardsBesides, shardsOf, type Found } from './observe.ts';
 import type { MigrateRequest, StartRequest } from './request.ts';
 
 export type MigrateContext = Context<MigrateRequest, Checkpoint>;
@@ -42,9 +42,7 @@ export const checkAndStart = (request: StartRequest, context: MigrateContext): P
     const servers = {
       source: sourceServer(login),
       cluster: clusterOf(installation, request.shard),
-      otherShards: shards
-        .filter((one) => one !== request.shard)
-        .map((one) => clusterOf(installation, one)),
+      otherShards: await shardsBesides(installation, request.shard),
     };
     const { findings, grants } = await check(servers, request, signal);
     const lines = findings.flatMap(({ severity, problem, remedy }) => [

@@ -4,14 +4,17 @@ import { currentPosition } from '../position.ts';
 import type { Direction } from '../server.ts';
 import { Session } from '../session.ts';
 
-const MAX_LAG_MS = 500;
 const TIMEOUT_MS = 30_000;
 
 /**
- * Waits until the lag is small, because a cutover pauses writes for as long.
- * @throws Refused if it stays high
+ * Waits until the follower applies the origin's latest change within `maxLagMs`.
+ * @throws Refused if the lag stays high
  */
-export async function untilCaughtUp(direction: Direction, stop: AbortSignal): Promise<void> {
+export async function untilCaughtUp(
+  direction: Direction,
+  maxLagMs: number,
+  stop: AbortSignal,
+): Promise<void> {
   const timeout = AbortSignal.timeout(TIMEOUT_MS);
   const signal = AbortSignal.any([stop, timeout]);
   using origin = await Session.open(direction.origin, signal);
@@ -20,12 +23,12 @@ export async function untilCaughtUp(direction: Direction, stop: AbortSignal): Pr
     for (;;) {
       const startedAt = performance.now();
       await untilApplied(destination, await currentPosition(origin), signal);
-      if (performance.now() - startedAt <= MAX_LAG_MS) return;
+      if (performance.now() - startedAt <= maxLagMs) return;
     }
   } catch (error) {
     if (!timeout.aborted) throw error;
     throw new Refused(
-      `The replication lag has stayed above ${MAX_LAG_MS} ms for ${TIMEOUT_MS / 1000} s. Check ` +
+      `The replication lag has stayed too high for ${TIMEOUT_MS / 1000} s. Check ` +
         `npx holdfast migrate status, and retry when the ${direction.origin.kind} has fewer writes.`,
     );
   }

@@ -1,3 +1,4 @@
+import type { Sides as AccessSides } from '../access/access.ts';
 import { APPLY_LOCK } from '../cursor.ts';
 import { Rejected, Unavailable } from '../errors.ts';
 import type { Server } from '../server.ts';
@@ -28,13 +29,12 @@ const UNREACHABLE: Server = {
 };
 
 /** Has accounts and events changed under the control lock. */
-export const accessOf = (held: Control, { databases, wayBack }: Selection) => ({
+export const accessOf = (held: Control, { databases, wayBack }: Selection): AccessSides => ({
   databases,
   wayBack,
   cluster: held.cluster.server,
   source: held.source?.server ?? UNREACHABLE,
   held,
-  guard: () => held.cluster.confirm(),
 });
 
 const CONTROL_LOCK = "'holdfast.cutover'";

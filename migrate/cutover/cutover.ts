@@ -9,7 +9,7 @@ import { Refused, Unavailable } from '../errors.ts';
 import { currentPosition, hasReached, type Position } from '../position.ts';
 import type { Server } from '../server.ts';
 import { Session } from '../session.ts';
-import { rolesIn, type Logins } from '../state.ts';
+import { rolesIn, type Attempt, type Logins } from '../state.ts';
 import { noteAttempt } from './attempt.ts';
 import { accessOf, record, seizeApplyLock, takeControl, type Row, type Sides } from './control.ts';
 import { fence, unfence, writableOf } from './fence.ts';
@@ -21,6 +21,7 @@ const TIMEOUT_MS = 5000;
 
 interface Options {
   readonly logins: Store<Logins>;
+  readonly otherShards: readonly Server[];
   readonly signal: AbortSignal;
 }
 
@@ -33,7 +34,7 @@ interface Options {
 export async function cutOver(
   servers: Sides<Server>,
   verified: Row,
-  { logins, signal }: Options,
+  { logins, otherShards, signal }: Options,
 ): Promise<number> {
   const { phase, databases } = verified.value;
   const roles = rolesIn(phase);
@@ -45,13 +46,15 @@ export async function cutOver(
   const isForward = roles.origin === 'source';
   const [source, cluster] = isForward ? [origin, destination] : [destination, origin];
   const control = { source, cluster, signal: inTime };
-  const access = accessOf(control, verified.value);
+  const access = { ...accessOf(control, verified.value), otherShards };
 
   const writable = await writableOf(origin, databases);
-  const attempt = { id: randomUUID(), writable };
+  const id = randomUUID();
+  const note = (stage: Attempt['stage']): Promise<void> =>
+    noteAttempt(logins, source, { id, writable, stage });
   const undecided = await record(cluster, verified, { cutover: { stage: 'fencing', writable } });
   await prepareHandover(access, roles.origin, inTime);
-  if (isForward) await noteAttempt(logins, source, { ...attempt, stage: 'fencing' });
+  if (isForward) await note('fencing');
 
   const fencedAt = performance.now();
   using _timer = setTimeout(() => timeout.abort(), TIMEOUT_MS);
@@ -61,16 +64,15 @@ export async function cutOver(
     await untilApplied(destination, await currentPosition(origin), inTime);
     await confirmHandover(access, roles.origin, inTime);
     await seizeApplyLock(destination);
-    if (isForward) {
-      const noted = noteAttempt(logins, source, { ...attempt, stage: 'deciding' });
-      await Promise.race([noted, aborted(inTime, attempt)]);
-    }
+    if (isForward) await Promise.race([note('deciding'), aborted(inTime, timeout)]);
+    inTime.throwIfAborted();
     await requireFenced(origin, destination, databases, inTime);
     equalAt = await currentPosition(destination);
   } catch (error) {
     const cause = timeout.signal.aborted ? tooSlow(roles.destination) : error;
-    // No decision has been sent. If this fails, `settle` repeats it.
+    // No decision has been sent. If unfencing fails, the note lets it be repeated without the cluster.
     await unfence(origin, writable).catch(() => undefined);
+    if (isForward) await note('fencing').catch(() => undefined);
     throw cause;
   }
 

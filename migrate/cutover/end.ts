@@ -5,7 +5,7 @@ import { Broken } from '../errors.ts';
 import { currentPosition, hasReached } from '../position.ts';
 import { MIGRATION, type Migration } from '../state.ts';
 import { FOLLOW_DATABASE } from '../stored-row.ts';
-import { accessOf, record, seizeApplyLock, type Control, type Row } from './control.ts';
+import { record, seizeApplyLock, type Control, type Row } from './control.ts';
 import { fence, fencesOf } from './fence.ts';
 import { settle, sideToSettle } from './settle.ts';
 
@@ -35,7 +35,7 @@ export async function endMigration(
   if (ending === 'drop') await dropCopiedDatabases(cluster, row.value.id);
   await endAccess(
     cluster.server,
-    { ...accessOf(control, row.value), dropAccounts: ending === 'drop' },
+    { held: control, dropAccounts: ending === 'drop' },
     control.signal,
   );
   await onSummary(summaryOf(row.value, source !== undefined));

@@ -13,10 +13,23 @@ async function endOfCopy(): Promise<string> {
   let events = '';
   for (const log of await stack.query('SHOW BINARY LOGS'))
     events += (await stack.query(`SHOW BINLOG EVENTS IN '${log.split(' ')[0]}'`)).join('\n');
-  return (
-    /GTID_NEXT= '(.*)'\n.*CREATE TABLE.*holdfast_follow.applied/.exec(events)?.[1] ?? assert.fail()
-  );
+  const matches = events.matchAll(/GTID_NEXT= '(.*)'\n.*CREATE TABLE.*holdfast_follow.applied/g);
+  return [...matches].at(-1)?.[1] ?? assert.fail();
 }
+
+test('the follower and a cutover find the new primary behind a frozen one', async (t) => {
+  await using source = await startPlainServer();
+  await using bed = await TestBed.create(stack, source, 'frozen');
+  await bed.grant();
+  await bed.migrate('start');
+  const primary = await stack.primary();
+  stack.signal(primary, 'SIGSTOP');
+  t.after(() => stack.signal(primary, 'SIGCONT'));
+  await source.sql('CREATE TABLE frozen.t (id INT PRIMARY KEY)');
+  assert.match(await bed.migrate('cutover', '--yes'), /The cluster accepts writes/);
+  await (await stack.logIn(bed.loginAt('cluster'))).query('INSERT INTO t VALUES (1)');
+  stack.disconnect();
+});
 
 test(
   'a restored migration is paused, even with its login, and never drops data',
