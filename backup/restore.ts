@@ -8,7 +8,6 @@ import { EPOCH_CHANNEL, EPOCH_TABLE, lastCopyHost, USERS } from '../common/names
 import { Problem } from '../common/problem.ts';
 import type { Program } from '../common/run.ts';
 import { printable } from '../common/terminal/printable.ts';
-import { pauseRestoredMigration } from '../migrate/cutover/restored.ts';
 import { promiserOf } from '../operator/mysql/status.ts';
 import type { Passwords } from '../servers/mysql/accounts.ts';
 import type { MemberFolder } from '../servers/mysql/files.ts';
@@ -29,6 +28,7 @@ import { PRIVATE_FILES, type PrivateMysqld, startPrivateMysqld } from './private
 import { type CutBinlogs, cutBinlogs, replay } from './replay.ts';
 import type { Archived, Repository } from './repository.ts';
 import { DamagedError } from './restic-errors.ts';
+import { pauseRestoredMigration } from './restored-migration.ts';
 
 /*
  * A restore, from top to bottom: locally (platform/local/backup/restore.ts) and on Kubernetes

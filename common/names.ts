@@ -8,6 +8,8 @@ export const TABLES = { property: 'property', change: 'row_change' } as const;
 
 /** The operator's own schema. All others may only read it. */
 export const OPERATOR_DATABASE = 'holdfast_operator';
+/** Has the state of a migration. It is never copied or followed. */
+export const FOLLOW_DATABASE = 'holdfast_follow';
 
 /** The table with the epoch row, which says who is the primary. */
 export const EPOCH_TABLE = `${OPERATOR_DATABASE}.epoch`;

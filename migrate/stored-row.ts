@@ -1,9 +1,9 @@
+import { FOLLOW_DATABASE } from '../common/names.ts';
 import { literal } from '../import/names.ts';
 import { Rejected, Unavailable } from './errors.ts';
 import type { Session } from './session.ts';
 
-/** Has the state of a migration. It is never copied or followed. */
-export const FOLLOW_DATABASE = 'holdfast_follow';
+export { FOLLOW_DATABASE };
 
 /** ER_BAD_DB_ERROR, ER_NO_SUCH_TABLE. */
 const MISSING = new Set([1049, 1146]);

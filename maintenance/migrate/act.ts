@@ -69,8 +69,10 @@ function perform(action: MigrateAction, context: MigrateContext): Promise<void> 
       return withControl(action.found, within(LONG_MS, context), (control) =>
         endMigration(control, action.found.row, (summary) => context.save({ summary })),
       );
-    default:
+    case 'forget':
       return forget(within(SHORT_MS, context));
+    default:
+      return action satisfies never;
   }
 }
 

@@ -1,4 +1,4 @@
-import { FOLLOW_DATABASE } from '../stored-row.ts';
+import { FOLLOW_DATABASE } from '../common/names.ts';
 
 /**
  * Marks a migration in restored data. Its source may since have been retired, or belong to the
