@@ -120,7 +120,7 @@ export class Session {
   }
 
   [Symbol.dispose](): void {
-    this.connection.destroy();
+    // The driver's own destroy() would leave a pending statement unsettled.
     this.#socket.destroy();
   }
 

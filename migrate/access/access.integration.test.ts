@@ -1,4 +1,6 @@
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Session } from '../session.ts';
 import { startPlainServer } from '../testing/plain-server.ts';
 import { testRoundTrip } from './testing/round-trip.ts';
 
@@ -10,4 +12,12 @@ test('accounts and events move there and back', async (t) => {
   await using source = servers[0];
   await using cluster = servers[1];
   await testRoundTrip(t, source, { ...cluster, server: cluster.as('cluster') });
+
+  await t.test('closing a session rejects its statement', async () => {
+    const session = await Session.open(source.as('source'), t.signal);
+    const pending = session.query('DO SLEEP(600)');
+    session[Symbol.dispose]();
+    await assert.rejects(pending, { name: 'Unavailable' });
+    await assert.rejects(session.query('DO 1'), { name: 'Unavailable' });
+  });
 });

@@ -35,7 +35,7 @@ type On = (kind: Kind) => Promise<Target>;
 const ER_CANT_CREATE_USER_WITH_GRANT = 1410;
 
 async function step(
-  sides: Sides,
+  sides: Sides & Pick<Target, 'postponesNewUsers'>,
   signal: AbortSignal,
   work: (ledger: Ledger, on: On) => Promise<void>,
 ): Promise<void> {
@@ -82,10 +82,14 @@ export async function beginAccess(sides: Sides, signal: AbortSignal): Promise<vo
 
 /** From the open side to the closed one, if there is one of each. @throws Refused */
 export const syncAccounts = (sides: Sides, signal: AbortSignal): Promise<void> =>
-  step(sides, signal, async ({ entries: { source, cluster } }, on) => {
-    if (Boolean(source) !== Boolean(cluster))
-      await synchronize(on, source ? 'cluster' : 'source', false);
-  });
+  step(
+    { ...sides, postponesNewUsers: true },
+    signal,
+    async ({ entries: { source, cluster } }, on) => {
+      if (Boolean(source) !== Boolean(cluster))
+        await synchronize(on, source ? 'cluster' : 'source', false);
+    },
+  );
 
 /** Before the fence, under which events cannot be disabled. After a failure, open the origin. @throws Refused */
 export const prepareHandover = (sides: Sides, origin: Kind, signal: AbortSignal): Promise<void> =>

@@ -41,12 +41,13 @@ export interface Application extends Omit<Account, 'otherDatabases'> {
   readonly isStandIn: boolean;
 }
 
+const INTERNAL = /^(?:mysql\.|holdfast_)/;
 const ROOT = { user: 'root', host: 'localhost' };
 
 /** The user names that have privileges on the databases, or define objects in them. */
 export function applicationsIn(catalog: Catalog): readonly Application[] {
   const definers = catalog.definers.filter(
-    (name) => !isSame(name, ROOT) && !/^(?:mysql\.|holdfast_)/.test(name.user),
+    (name) => !isSame(name, ROOT) && !INTERNAL.test(name.user),
   );
   const isDefiner = (account: Account): boolean => definers.some((name) => isSame(name, account));
   const chosen = catalog.accounts.filter(
@@ -165,3 +166,19 @@ export const collisions = (
         'Rename or drop the account on one side.',
       ),
     );
+
+const REDEFINE = "Recreate them with the application's account as their definer.";
+
+export const definerFindings = ({ definers, accounts: all }: Catalog): readonly Finding[] =>
+  definers.flatMap((definer) => {
+    const { user, host } = definer;
+    const objects = `Stored objects have the definer ${nameOf(definer)}`;
+    return found(
+      INTERNAL.test(user) && blocker(`${objects}, which is reserved on the cluster.`, REDEFINE),
+      user === 'root' &&
+        host === 'localhost' &&
+        warning(`${objects}, and will run with the privileges of the cluster's root.`, REDEFINE),
+      !all.some((one) => one.user === user) &&
+        warning(`${objects}, which does not exist.`, REDEFINE),
+    );
+  });

@@ -6,9 +6,9 @@ import { clusterServer, type Server } from '../server.ts';
 import { FOLLOW_DATABASE } from '../stored-row.ts';
 import { lockAccounts, openBounded } from './ledger.ts';
 
-/** None of these passes `read_only` or `offline_mode`. */
+/** None of these passes `read_only` or `offline_mode`. SYSTEM_USER is for objects that root defines. */
 const GLOBAL = `REPLICATION_APPLIER, SESSION_VARIABLES_ADMIN, SET_ANY_DEFINER,
-  ALLOW_NONEXISTENT_DEFINER, SHOW_ROUTINE, REPLICATION SLAVE, REPLICATION CLIENT`;
+  ALLOW_NONEXISTENT_DEFINER, SHOW_ROUTINE, REPLICATION SLAVE, REPLICATION CLIENT, SYSTEM_USER`;
 
 /** Creates the account that writes the copy. A demotion stops it like any application. */
 export async function applierOn(

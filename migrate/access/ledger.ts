@@ -33,6 +33,8 @@ export interface Target {
   readonly session: Session;
   readonly databases: readonly string[];
   readonly otherShards?: readonly Server[] | undefined;
+  /** The follower cannot see the other shards' user names, so it adds accounts only for a new definer. */
+  readonly postponesNewUsers?: boolean;
   readonly signal: AbortSignal;
 }
 

@@ -14,6 +14,7 @@ import {
   applicationsIn,
   canWrite,
   collisions,
+  definerFindings,
   findingsFor,
   PLUGIN,
   type Application,
@@ -49,9 +50,12 @@ export async function synchronizeCluster(source: Catalog, target: Target): Promi
   const wanted = applicationsIn(source);
   const { users } = ledger.entries;
   const added = wanted.filter(({ user }) => !users.includes(user));
+  const isUrgent = source.definers.some(({ user }) => added.some((one) => one.user === user));
+  if (target.postponesNewUsers && added.length > 0 && !isUrgent) return;
   const before = await readCatalog(session, databases);
   refuse([
     ...wanted.flatMap((one) => findingsFor(one, isEncrypted)),
+    ...definerFindings(source),
     ...collisions(added, before, 'the cluster'),
     ...(await shardCollisions(added, otherShards, signal)),
   ]);

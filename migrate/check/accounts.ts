@@ -1,26 +1,14 @@
-import { nameOf, readCatalog, type Catalog } from '../access/accounts.ts';
-import { applicationsIn, collisions, findingsFor } from '../access/applications.ts';
+import { readCatalog } from '../access/accounts.ts';
+import {
+  applicationsIn,
+  collisions,
+  definerFindings,
+  findingsFor,
+} from '../access/applications.ts';
 import { hasTls, shardCollisions } from '../access/synchronize.ts';
 import { unclosableOnSource } from '../access/unclosable.ts';
-import { blocker, found, warning, type Finding } from './finding.ts';
+import { blocker, found, warning } from './finding.ts';
 import type { Inspection } from './subject.ts';
-
-const REDEFINE = "Recreate them with the application's account as their definer.";
-
-const definerFindings = ({ definers, accounts: all }: Catalog): readonly Finding[] =>
-  definers.flatMap((definer) => {
-    const { user, host } = definer;
-    const objects = `Stored objects have the definer ${nameOf(definer)}`;
-    return found(
-      /^(?:mysql\.|holdfast_)/.test(user) &&
-        blocker(`${objects}, which is reserved on the cluster.`, REDEFINE),
-      user === 'root' &&
-        host === 'localhost' &&
-        warning(`${objects}, and will run with the privileges of the cluster's root.`, REDEFINE),
-      !all.some((one) => one.user === user) &&
-        warning(`${objects}, which does not exist.`, REDEFINE),
-    );
-  });
 
 export const accounts: Inspection = async ({
   source,

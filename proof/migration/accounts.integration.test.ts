@@ -51,10 +51,8 @@ async function assertOnlyTheApplierWrites(signal: AbortSignal): Promise<void> {
   using applier = await Session.open(await applierOn(server, ['my_shop'], signal), signal);
   await applier.query('CREATE DEFINER = root@localhost VIEW my_shop.own AS SELECT 1');
   await assert.rejects(applier.query('CREATE TABLE shop.t (id INT)'), { errno: 1142 });
-  await assert.rejects(
-    applier.query(`CREATE DEFINER = ${USERS.operator} VIEW my_shop.other AS SELECT 1`),
-    { errno: 1227 },
-  );
+  await bed.switchover();
+  await assert.rejects(applier.query('DO 1'), { name: 'Unavailable' });
 }
 
 for (const series of ['8.0', '8.4', '9.7'] as const)

@@ -28,6 +28,7 @@ async function report(login: Partial<SourceLogin>, databases = ['a-b']) {
   const servers = {
     source: sourceServer({ ...cluster.login, ...login }),
     cluster: cluster.as('cluster'),
+    otherShards: [cluster.as('cluster')],
   };
   const { findings, grants } = await check(
     servers,
@@ -135,6 +136,7 @@ for (const series of ['8.0', '8.4', '9.7'] as const)
       assertAll((await report(login, databases)).text, [
         ...OBSTACLES.map(([, expected]) => expected),
         /no database absent/,
+        /taken already exists on another shard/,
         /mysql belongs to MySQL/,
       ]);
       assert.deepEqual(await logs(), unchanged);
@@ -148,15 +150,23 @@ test(
   'reports startup options, and what only 8.0 accepts',
   { skip: skipWithout('8.0') },
   async () => {
-    const options = ['--binlog-ignore-db=x', '--lower-case-table-names=1', '--tls-version='];
+    const options = [
+      '--binlog-ignore-db=x',
+      '--lower-case-table-names=1',
+      '--tls-version=',
+      '--early-plugin-load=keyring_file.so',
+      '--keyring-file-data=./keyring',
+    ];
     await using source = await startPlainServer({ series: '8.0', options });
-    await source.sql(`CREATE DATABASE \`a-b\`; USE \`a-b\`; CREATE TABLE t (id DOUBLE PRIMARY KEY AUTO_INCREMENT);
+    await source.sql(`CREATE DATABASE \`a-b\` ENCRYPTION 'Y'; USE \`a-b\`; CREATE TABLE t (id DOUBLE PRIMARY KEY AUTO_INCREMENT);
     CREATE USER old IDENTIFIED WITH mysql_native_password BY 'a'; GRANT ALL ON * TO old`);
     assertAll((await report(source.login)).text, [
       /binlog-ignore-db/,
       /error: lower_case/,
       /offers no TLS/,
       /floating-point/,
+      /`t` is encrypted/,
+      /encrypted by default/,
       /mysql_native_password/,
     ]);
     await assert.rejects(

@@ -103,7 +103,12 @@ const STEPS: Readonly<Record<string, (bed: Bed) => Promise<void>>> = {
 
   async 'a cutover refuses what it could not close'({ source, sides, signal }) {
     const prepare = () => prepareHandover(sides, 'source', signal);
-    await source.sql('CREATE DATABASE my_blog');
+    await source.sql('CREATE USER boss; GRANT SELECT ON my_shop.* TO boss');
+    await assert.rejects(prepare(), /boss already exists on the cluster/);
+    await syncAccounts(sides, signal);
+    await source.sql('CREATE DEFINER = holdfast_operator PROCEDURE my_shop.q() DO 1');
+    await assert.rejects(prepare(), /reserved on the cluster/);
+    await source.sql('DROP PROCEDURE my_shop.q; DROP USER boss; CREATE DATABASE my_blog');
     await assert.rejects(prepare(), /`clerk`@`%`, but it also has privileges on my_blog/);
     await source.sql("DROP DATABASE my_blog; ALTER USER root@'%' ACCOUNT UNLOCK");
     await assert.rejects(prepare(), /could write to the old server as `root`@`%`/);
