@@ -102,7 +102,7 @@ export class Applier {
         ...cursor.value,
         position: this.#progress.position,
       });
-    await this.#session.query('COMMIT');
+    await this.#writer.commit();
   }
 
   async #write(part: StreamedPart): Promise<void> {

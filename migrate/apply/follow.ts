@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CURSOR } from '../cursor.ts';
-import { Unavailable } from '../errors.ts';
-import type { Direction } from '../server.ts';
+import type { Direction, Server } from '../server.ts';
 import { Session } from '../session.ts';
 import { ReadAhead } from '../stream/read-ahead.ts';
 import { stream } from '../stream/stream.ts';
@@ -10,7 +9,7 @@ import { Applier } from './applier.ts';
 const READ_AHEAD_BYTES = 2 * 1024 * 1024;
 /** The least time from one batch to the next, since each syncs the disks of all members. */
 const BATCH_INTERVAL_MS = 20;
-const PROBE = { intervalMs: 250, timeoutMs: 10_000 };
+const LAG_INTERVAL_MS = 250;
 
 export interface FollowOptions {
   readonly signal: AbortSignal;
@@ -25,29 +24,22 @@ interface Backlog {
 
 /**
  * Applies the origin's changes after the destination's cursor, each exactly once, until the cursor
- * is removed.
+ * is removed. DDL may take hours, so statements have no timeout: abort if a server is frozen.
  * @throws Unavailable, Broken, Rejected, or the signal's reason
  */
 export async function follow(direction: Direction, options: FollowOptions): Promise<void> {
   const stop = new AbortController();
   const signal = AbortSignal.any([options.signal, stop.signal]);
   const backlog: Backlog = {};
-  // A frozen server closes no connection, and DDL may take hours. So only the probes have a timeout.
-  const watchdog = setTimeout(
-    () => stop.abort(new Unavailable('The source or the cluster does not respond')),
-    PROBE.timeoutMs,
+  reportLag(direction.origin, backlog, { ...options, signal }).catch((error: unknown) =>
+    stop.abort(error),
   );
-  probe(direction, signal, (now) => {
-    watchdog.refresh();
-    if (backlog.since !== undefined) options.onLag(Math.max(0, now - backlog.since) / 1000);
-  }).catch((error: unknown) => stop.abort(error));
   try {
     await apply(direction, backlog, signal);
   } catch (error) {
     signal.throwIfAborted();
     throw error;
   } finally {
-    clearTimeout(watchdog);
     stop.abort();
   }
 }
@@ -69,18 +61,16 @@ async function apply(direction: Direction, backlog: Backlog, signal: AbortSignal
   }
 }
 
-/** @param onResponse gets the origin's time, so that the lag depends on no other clock */
-async function probe(
-  direction: Direction,
-  signal: AbortSignal,
-  onResponse: (originMs: number) => void,
+/** Uses only the origin's clock. */
+async function reportLag(
+  origin: Server,
+  backlog: Backlog,
+  { signal, onLag }: FollowOptions,
 ): Promise<never> {
-  using origin = await Session.open(direction.origin, signal);
-  using destination = await Session.open(direction.destination, signal);
+  using session = await Session.open(origin, signal);
   for (;;) {
-    await destination.confirm();
-    if (origin.server.kind === 'cluster') await origin.confirm();
-    onResponse(1000 * Number(await origin.value('SELECT UNIX_TIMESTAMP(NOW(3))')));
-    await sleep(PROBE.intervalMs, undefined, { signal });
+    const now = Number(await session.value('SELECT UNIX_TIMESTAMP(NOW(3))'));
+    if (backlog.since !== undefined) onLag(Math.max(0, now - backlog.since / 1000));
+    await sleep(LAG_INTERVAL_MS, undefined, { signal });
   }
 }

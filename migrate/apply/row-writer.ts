@@ -7,8 +7,8 @@ const STATEMENT_BYTES = 512 * 1024;
 /** Its Base64 form must fit into a string. */
 const MAX_EVENT_BYTES = 380_000_000;
 const ER_UNKNOWN_ERROR = 1105;
-/** A full disk (three), a lock wait timeout, a read-only database. */
-const TEMPORARY = new Set([1021, 1026, 1114, 1205, 3989]);
+/** A full disk (four), a lock wait timeout, a read-only database. */
+const TEMPORARY = new Set([3, 1021, 1026, 1114, 1205, 3989]);
 
 const binlog = (events: Buffer): string => `BINLOG '${events.toString('base64')}'`;
 const packetBytes = (eventBytes: number): number => Math.ceil(eventBytes / 3) * 4 + 16;
@@ -31,6 +31,8 @@ export class RowWriter {
       await this.#session.execute(binlog(format));
       // That event makes the session expect a GTID.
       await this.#session.query("SET gtid_next = 'AUTOMATIC'");
+      // The server would log the whole statement for each event in it.
+      await this.#session.query('SET binlog_rows_query_log_events = OFF');
       this.#maxPacket = Number(await this.#session.value('SELECT @@max_allowed_packet'));
       this.#format = format;
     }
@@ -68,6 +70,15 @@ export class RowWriter {
     }
   }
 
+  async commit(): Promise<void> {
+    // Row events set the session's clock, which would also date a new binary log.
+    await this.#session.query('SET timestamp = DEFAULT');
+    await this.#session.query('COMMIT').catch((cause: unknown) => {
+      // The rows were accepted, so the fault is the server's. The cursor tells the outcome.
+      throw new Unavailable(`Committing changes failed. ${(cause as Error).message}`, { cause });
+    });
+  }
+
   async #explained(cause: Rejected, rows: readonly Rows[]): Promise<Error> {
     // A demotion can hide behind any error number.
     await this.#session.confirm();
@@ -78,7 +89,7 @@ export class RowWriter {
     const advice =
       cause.errno === ER_UNKNOWN_ERROR
         ? `A column has another type on the ${kind}, or the account lacks a privilege for the table. MySQL's error log there has the reason.`
-        : `Check whether anything else has changed the data on the ${kind}.`;
+        : `Check for other writers on the ${kind}, and for a multi-table DELETE from a parent and its cascading child, which MySQL cannot replicate.`;
     return new Broken(`${failure} ${advice}`, { cause });
   }
 }

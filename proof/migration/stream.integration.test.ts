@@ -1,0 +1,99 @@
+import assert from 'node:assert/strict';
+import { rm, truncate } from 'node:fs/promises';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { untilApplied } from '../../migrate/apply/reach.ts';
+import { link } from '../../migrate/apply/testing/link.ts';
+import { rowCases } from '../../migrate/apply/testing/row-cases.ts';
+import { CURSOR, VERIFY_LOCK } from '../../migrate/cursor.ts';
+import type { FilePosition } from '../../migrate/position.ts';
+import { skipWithout, startPlainServer } from '../../migrate/testing/plain-server.ts';
+import { waitFor } from '../../testing/wait.ts';
+
+const member = await startPlainServer({ options: ['--loose-innodb-native-foreign-keys=ON'] });
+after(() => member[Symbol.asyncDispose]());
+
+const insert = (...ids: number[]): string =>
+  ids.map((id) => `INSERT INTO app.t VALUES (${id}, 0)`).join(';');
+
+for (const [series, gtids] of [
+  ['8.0', true],
+  ['8.4', false],
+] as const)
+  test(
+    `MySQL ${series} ${gtids ? 'with' : 'without'} GTIDs`,
+    { skip: skipWithout(series) },
+    async (t) => {
+      await using source = await startPlainServer({ series, gtids });
+      await t.test('as the origin', (t) => rowCases(t, source, member));
+      await t.test('as the destination', (t) => rowCases(t, member, source));
+    },
+  );
+
+test('a source that is followed by file and offset', async (t) => {
+  await using source = await startPlainServer({ gtids: false });
+  async function crash(damage: (data: string) => Promise<void>): Promise<void> {
+    await source.process.kill('SIGKILL');
+    await damage(join(source.directory, 'data'));
+    await source.start();
+  }
+
+  await t.test('pauses exactly at stopAt', async () => {
+    using pair = await link(source, member);
+    const position = await pair.position();
+    await source.sql(`${insert(1)}; FLUSH BINARY LOGS`);
+    const stopAt = await pair.position();
+    await source.sql(insert(2));
+    await pair.session.query(`DO GET_LOCK(${VERIFY_LOCK}, 10)`);
+    await CURSOR.reset(pair.session, { position, stopAt });
+    const { lags } = pair.start();
+    await untilApplied(pair.session, stopAt, pair.signal);
+    await waitFor('the lag to grow', () => lags.filter((lag) => lag > 0).length > 2);
+    assert.equal(await pair.ids(), '1');
+  });
+
+  await t.test('resumes after a crash and a shutdown', async () => {
+    using pair = await link(source, member);
+    for (const [id, signal] of (['SIGKILL', 'SIGTERM'] as const).entries()) {
+      const follower = pair.start();
+      await source.sql(insert(id));
+      await follower.caughtUp();
+      await source.process.kill(signal);
+      await assert.rejects(follower.ended, /Unavailable/);
+      await source.start();
+    }
+    await pair.apply(insert(2));
+    assert.equal(await pair.ids(), '0,1,2');
+  });
+
+  await t.test('stops when the tail of the log is lost', async () => {
+    using pair = await link(source, member);
+    const { file, offset } = (await pair.position()) as FilePosition;
+    await pair.apply(insert(1));
+    await crash((data) => truncate(join(data, file), offset));
+    await assert.rejects(pair.apply(insert(2)), /Broken: .*position > file size/);
+  });
+
+  await t.test('stops at another server UUID', async () => {
+    using pair = await link(source, member);
+    await crash((data) => rm(join(data, 'auto.cnf')));
+    await source.sql(insert(1));
+    await assert.rejects(pair.start().ended, /Broken: .*another server_uuid/);
+    assert.equal(await pair.ids(), undefined);
+  });
+
+  await t.test('stops at purged logs', async () => {
+    using pair = await link(source, member);
+    await source.sql(`${insert(1)}; FLUSH BINARY LOGS`);
+    const { file } = (await pair.position()) as FilePosition;
+    await assert.rejects(pair.apply(`PURGE BINARY LOGS TO '${file}'`), /Broken: .*purged/);
+  });
+
+  await t.test('stops at a reset log that has an event at the same offset', async () => {
+    using pair = await link(source, member, 'RESET BINARY LOGS AND GTIDS');
+    await pair.apply(insert(1));
+    // The times of files have whole seconds.
+    const reset = `DO SLEEP(1); RESET BINARY LOGS AND GTIDS; ${insert(2, 3)}`;
+    await assert.rejects(pair.apply(reset), /Broken: .*was reset/);
+  });
+});
