@@ -40,12 +40,15 @@ async function runOnce(assignment: Assignment, signal: AbortSignal): Promise<str
   const child = spawn(process.execPath, args, { stdio: ['pipe', 'inherit', 'inherit'] });
   const exited = once(child, 'exit').then(([code, cause]) => `exited with ${cause ?? code}`);
   const over = new AbortController();
+  const kill = (): boolean => child.kill('SIGKILL');
+  process.once('exit', kill);
   try {
     child.stdin.on('error', () => undefined).end(JSON.stringify(assignment));
     return await Promise.race([exited, watch(child.pid, AbortSignal.any([signal, over.signal]))]);
   } finally {
     over.abort();
-    child.kill('SIGKILL');
+    process.off('exit', kill);
+    kill();
     await exited;
   }
 }
