@@ -1,0 +1,126 @@
+import assert from 'node:assert/strict';
+import { after, before, test, type TestContext } from 'node:test';
+import { slowTest } from '../../testing/tiers.ts';
+import { waitFor } from '../../testing/wait.ts';
+import type { Direction } from '../server.ts';
+import { type PlainServer, skipWithout, startPlainServer } from '../testing/plain-server.ts';
+import { APPLIED, STOPPED } from './testing/cases.ts';
+import { contentOf } from './testing/content.ts';
+import { catchUp, followFromNow } from './testing/following.ts';
+
+/** Two servers with the same empty databases. */
+async function pairOf({ signal }: TestContext, origin: PlainServer, destination: PlainServer) {
+  const databases = ['app', 'shop'];
+  const empty = (name: string) => `DROP DATABASE IF EXISTS ${name}; CREATE DATABASE ${name};`;
+  const requireKeys = (value: string) =>
+    `SET GLOBAL sql_generate_invisible_primary_key = ${value}, GLOBAL sql_require_primary_key = ${value}`;
+  await origin.sql([...databases, 'other'].map(empty).join('') + requireKeys('OFF'));
+  await destination.sql(`${databases.map(empty).join('')} DROP DATABASE IF EXISTS other;
+    CREATE USER IF NOT EXISTS follower; GRANT ALL ON *.* TO follower; ${requireKeys('ON')}`);
+  const direction: Direction = {
+    origin: origin.as('source'),
+    destination: destination.as('cluster', { user: 'follower' }),
+    databases,
+  };
+  await followFromNow(direction, signal);
+  return {
+    direction,
+    async run(sql: string): Promise<void> {
+      await origin.sql(`USE app; ${sql}`);
+      await catchUp(direction, signal);
+    },
+    async assertEqual(): Promise<void> {
+      using from = await origin.connect();
+      using to = await destination.connect();
+      for (const name of databases)
+        assert.deepEqual(await contentOf(to, name), await contentOf(from, name));
+      assert.deepEqual(
+        await destination.sql(
+          "SELECT event_name FROM information_schema.events WHERE status != 'DISABLED'",
+        ),
+        [],
+      );
+    },
+  };
+}
+
+async function runCases(parent: TestContext, origin: PlainServer, destination: PlainServer) {
+  for (const [name, sql] of Object.entries(APPLIED))
+    await parent.test(`follows ${name}`, async (t) => {
+      const pair = await pairOf(t, origin, destination);
+      await pair.run(sql);
+      await pair.assertEqual();
+    });
+  for (const [sql, message] of STOPPED)
+    await parent.test(`stops at ${sql.split('; ').at(-1)}`, async (t) => {
+      const pair = await pairOf(t, origin, destination);
+      await assert.rejects(pair.run(sql), { name: 'Broken', message });
+      await origin.sql('DROP DATABASE shop; SET foreign_key_checks = 0; DROP DATABASE other');
+    });
+  await interruptions(parent, origin, destination);
+}
+
+/** A second run of the first would succeed and undo it. The second has rows in its transaction. */
+const NOT_IDEMPOTENT = ['RENAME TABLE a TO c, b TO a, c TO b', 'CREATE TABLE c SELECT * FROM a'];
+
+async function interruptions(parent: TestContext, origin: PlainServer, destination: PlainServer) {
+  /** @returns the ID of the follower's connection, once its statement matches */
+  async function running(condition: string) {
+    const read = () =>
+      destination.sql<{ ID: number }>(
+        `SELECT ID FROM information_schema.processlist WHERE user = 'follower' AND ${condition}`,
+      );
+    await waitFor(condition, async () => (await read()).length > 0);
+    return (await read())[0]?.ID;
+  }
+  for (const sql of NOT_IDEMPOTENT)
+    await parent.test(`applies once if killed before and after its commit: ${sql}`, async (t) => {
+      const pair = await pairOf(t, origin, destination);
+      await pair.run('CREATE TABLE a SELECT 1 AS n; CREATE TABLE b SELECT 2 AS n');
+      using ddlLock = await destination.connect();
+      using cursorLock = await destination.connect();
+      await ddlLock.query('LOCK INSTANCE FOR BACKUP');
+      const isBlocked = "state = 'Waiting for backup lock'";
+      const first = assert.rejects(pair.run(sql), { name: 'Unavailable' });
+      const killed = await running(isBlocked);
+      await destination.sql(`KILL ${killed}`);
+      await first;
+
+      const second = assert.rejects(catchUp(pair.direction, t.signal), { name: 'Unavailable' });
+      await running(`${isBlocked} AND id != ${killed}`);
+      await cursorLock.query('BEGIN; SELECT * FROM holdfast_follow.applied FOR UPDATE');
+      await ddlLock.query('UNLOCK INSTANCE');
+      await destination.sql(`KILL ${await running("info LIKE 'UPDATE holdfast_follow.applied%'")}`);
+      await second;
+      await cursorLock.query('ROLLBACK; FLUSH BINARY LOGS');
+
+      await catchUp(pair.direction, t.signal);
+      await pair.assertEqual();
+      const [{ executed = '' } = {}] = await destination.sql<{ executed?: string }>(
+        'SELECT @@gtid_executed AS executed',
+      );
+      assert.doesNotMatch(executed, /:[a-z_]/);
+    });
+}
+
+/** As on a cluster's members. */
+const options = ['--innodb-native-foreign-keys=ON'];
+let current: PlainServer;
+before(async () => {
+  current = await startPlainServer({ options });
+});
+after(() => current[Symbol.asyncDispose]());
+
+test('from 9.7 to 9.7', async (t) => {
+  await using origin = await startPlainServer({ options });
+  await runCases(t, origin, current);
+});
+
+for (const series of ['8.0', '8.4'] as const)
+  slowTest(`between ${series} and 9.7`, { skip: skipWithout(series) }, async (t) => {
+    await using old = await startPlainServer({ series, gtids: series === '8.4' });
+    await t.test('forward', (t) => runCases(t, old, current));
+    await t.test('back', (t) => runCases(t, current, old));
+    const pair = await pairOf(t, old, current);
+    await assert.rejects(pair.run('CREATE PROCEDURE p() DO MD5(1)'), /it calls MD5\(\)/);
+  });

@@ -1,0 +1,28 @@
+import { follow } from '../../apply/follow.ts';
+import { untilApplied } from '../../apply/reach.ts';
+import { CURSOR } from '../../cursor.ts';
+import { currentPosition } from '../../position.ts';
+import type { Direction } from '../../server.ts';
+import { Session } from '../../session.ts';
+
+/** Sets the cursor to the end of the origin's log, without a copy. */
+export async function followFromNow(
+  { origin, destination }: Direction,
+  signal: AbortSignal,
+): Promise<void> {
+  using from = await Session.open(origin, signal);
+  using to = await Session.open(destination, signal);
+  await CURSOR.reset(to, { position: await currentPosition(from) });
+}
+
+/** Follows up to the end of the origin's log. @throws what the follower throws */
+export async function catchUp(direction: Direction, outer: AbortSignal): Promise<void> {
+  const stop = new AbortController();
+  const signal = AbortSignal.any([outer, stop.signal]);
+  using origin = await Session.open(direction.origin, signal);
+  using destination = await Session.open(direction.destination, signal);
+  const reached = untilApplied(destination, await currentPosition(origin), signal);
+  await Promise.race([reached, follow(direction, { signal, onLag() {} })]).finally(() =>
+    stop.abort(),
+  );
+}
