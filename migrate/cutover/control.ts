@@ -67,14 +67,14 @@ export async function takeControl(server: Server, signal: AbortSignal): Promise<
   return session;
 }
 
-/** @returns undefined if the source cannot be logged in to */
+/** @returns undefined after any failure, since the cluster must open whatever the source does */
 export async function controlIfReachable(
   source: Server,
   signal: AbortSignal,
 ): Promise<Session | undefined> {
-  using probe = await Session.open(source, signal).catch(() => undefined);
+  const session = await takeControl(source, signal).catch(() => undefined);
   signal.throwIfAborted();
-  return probe && (await takeControl(source, signal));
+  return session;
 }
 
 /** Resolves when the change survives a failover, and no other change of `last` can commit. */

@@ -17,7 +17,10 @@ export async function settle(control: Control, last: Row): Promise<Row> {
   const { cutover, phase, source } = last.value;
   if (cutover === undefined) return last;
   const session = control[sideToSettle(last.value)];
-  if (session === undefined) throw new Unavailable(`Cannot log in to the source ${source}`);
+  if (session === undefined)
+    throw new Unavailable(
+      `The source ${source} is unreachable, rejects the login, or is stuck in a statement`,
+    );
   // A decision can be a hung commit, which reads do not show. This write fails, or defeats it.
   let row = await record(control.cluster, last, {});
   if (cutover.stage === 'fencing') {

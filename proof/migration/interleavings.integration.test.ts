@@ -170,6 +170,27 @@ test('a decided cutover completes without the source', async () => {
   await waitFor('the way back', async () => (await rig.ids('source')) === '1 2', 60_000, 250);
 });
 
+test('an interrupted return is aborted before its decision, and completed after it', async () => {
+  await using rig = await Rig.create(servers, 'back', true);
+  await rig.follow();
+  assert.match(await rig.step('cutover'), PROMOTED);
+  await rig.write('cluster', 'INSERT INTO back_a.t VALUES (2, 0)');
+  for (const [link, statement, expected] of [
+    [rig.links.reconciler, DECISION, 'cluster cluster'],
+    [rig.links.source, UNLOCK, 'source source'],
+  ] as const) {
+    const held = link.hold(statement);
+    const result = rig.step('back');
+    await held;
+    await rig.killReconciler();
+    assert.equal(await rig.writable(), '');
+    rig.startReconciler();
+    await result;
+    assert.equal(await rig.writable(), expected);
+  }
+  assert.equal(await rig.ids('source'), '1 2');
+});
+
 test('a failover of the source loses the fence, before and after the decision', async () => {
   await using replica = await startPlainServer({ options: [NO_TLS, '--server-id=3'] });
   await using rig = await Rig.create(servers, 'failover');
