@@ -110,7 +110,7 @@ function addComparisons(program: Command): void {
     .option('--seconds <n>', 'duration of each run, in seconds', whole(1, 600), 5)
     .option(
       '--gigabytes <n>',
-      'data size for "backup", "large-database" and "recovery", in GB',
+      'data size for "backup", "large-database", "migration" and "recovery", in GB',
       decimal(0.1, 100),
       1,
     )

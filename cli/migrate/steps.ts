@@ -43,7 +43,7 @@ const command =
   };
 
 const redirectTo = (server: string): string =>
-  `Point the application at ${server}. Its user and password stay the same.`;
+  `Point the application at ${server}. The migrated accounts keep their passwords.`;
 
 /** Never throws, because an error would suggest that the cutover has failed. */
 async function clusterAddress({ root, shard }: Target): Promise<string> {
