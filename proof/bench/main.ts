@@ -13,6 +13,7 @@ import { failover } from './cases/failover.ts';
 import { flowControlCost } from './cases/flow-control.ts';
 import { gatewayMemory } from './cases/gateway-memory.ts';
 import { largeDatabase } from './cases/large-database.ts';
+import { migration } from './cases/migration.ts';
 import { connections, pageCached, pageRedis } from './cases/pages.ts';
 import { PEER_CASES } from './cases/peers.ts';
 import { deep, pageMysql } from './cases/reads.ts';
@@ -48,6 +49,7 @@ export const CASES: readonly Case[] = [
   backup,
   largeDatabase,
   recovery,
+  migration,
   ...PEER_CASES,
 ];
 

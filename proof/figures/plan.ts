@@ -33,6 +33,7 @@ export const STEPS: readonly Step[] = [
   bench('--pairs 20 --seconds 2', 'flow-control-cost'),
   bench('--pairs 3 --seconds 2 --gigabytes 1', 'recovery'),
   bench('--pairs 1 --gigabytes 1', 'large-database'),
+  bench('--pairs 5 --gigabytes 5', 'migration'),
 ];
 
 /** Drops the results that no step regenerates. */

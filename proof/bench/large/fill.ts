@@ -48,28 +48,39 @@ export function requireSpace(gigabytes: number): void {
   }
 }
 
+interface Context {
+  readonly signal: AbortSignal;
+  readonly say: (text: string) => void;
+}
+
 /** Fills the database `bulk` until its tables have about so many bytes of pages. */
-export async function fill(
-  stack: Stack,
+export async function insertBulk(
+  primary: Connection,
   bytes: number,
-  { signal, say }: { readonly signal: AbortSignal; readonly say: (text: string) => void },
+  { signal, say }: Context,
+  members: readonly Connection[] = [],
 ): Promise<void> {
-  const primary = await stack.root(await primaryOf(stack, signal));
+  await primary.query('CREATE DATABASE bulk');
+  for (let table = 0; table < TABLES; table += 1) {
+    await primary.query(`CREATE TABLE bulk.t${table}
+        (id INT PRIMARY KEY AUTO_INCREMENT, noise VARBINARY(1000), text VARCHAR(2700))`);
+  }
+  const batches = Math.ceil(bytes / ROW_BYTES / BATCH_ROWS);
+  for (let batch = 1; batch <= batches; batch += 1) {
+    signal.throwIfAborted();
+    await primary.query(insertInto(batch % TABLES));
+    if (batch % WAIT_EVERY === 0 || batch === batches) await replicated(primary, members);
+    if (batch % 100 === 0) say(`inserted ${Math.round((100 * batch) / batches)} %`);
+  }
+}
+
+/** Runs {@link insertBulk} on a stack. */
+export async function fill(stack: Stack, bytes: number, context: Context): Promise<void> {
+  const primary = await stack.root(await primaryOf(stack, context.signal));
   const members = await Promise.all(stack.memberNames.map((name) => stack.root(name)));
   try {
     const resets = await Promise.all(members.map(tuneForLoading));
-    await primary.query('CREATE DATABASE bulk');
-    for (let table = 0; table < TABLES; table += 1) {
-      await primary.query(`CREATE TABLE bulk.t${table}
-        (id INT PRIMARY KEY AUTO_INCREMENT, noise VARBINARY(1000), text VARCHAR(2700))`);
-    }
-    const batches = Math.ceil(bytes / ROW_BYTES / BATCH_ROWS);
-    for (let batch = 1; batch <= batches; batch += 1) {
-      signal.throwIfAborted();
-      await primary.query(insertInto(batch % TABLES));
-      if (batch % WAIT_EVERY === 0 || batch === batches) await replicated(primary, members);
-      if (batch % 100 === 0) say(`inserted ${Math.round((100 * batch) / batches)} %`);
-    }
+    await insertBulk(primary, bytes, context, members);
     await Promise.all(resets.map((reset) => reset()));
   } finally {
     for (const sql of [primary, ...members]) sql.destroy();
