@@ -23,6 +23,12 @@ const nameOf = ({ transaction, end }: StreamedPart): string =>
     ? gtidOf(transaction)
     : `${end?.file}:${end?.offset}`;
 
+/** The lag is the age of a batch's first part, so transactions join only another transaction. */
+const canJoin = (first: StreamedPart, next: StreamedPart): boolean =>
+  next.format === first.format &&
+  next.changes[0]?.kind !== 'ddl' &&
+  (first.transaction !== undefined || next.transaction === undefined);
+
 /** Commits the transactions of a stream together with the cursor. Discard it after an error. */
 export class Applier {
   readonly #session: Session;
@@ -88,8 +94,7 @@ export class Applier {
     await this.#writer.begin(first.format);
     for (let bytes = 0; ;) {
       const next = await this.#parts.peek();
-      if (next.format !== first.format || (next !== first && next.changes[0]?.kind === 'ddl'))
-        break;
+      if (next !== first && !canJoin(first, next)) break;
       if (!this.#progress.admits(next, stopAt)) break;
       await this.#write(await this.#parts.take());
       bytes += next.bytes;

@@ -59,6 +59,14 @@ test('pauses exactly at stopAt while a verification runs, and ends without a cur
   await follower.ended;
 });
 
+test('reports lag while the first transaction is blocked', async () => {
+  using pair = await link(origin, destination);
+  await pair.session.query('LOCK TABLES app.t READ');
+  await origin.sql(insert(1));
+  const { lags } = pair.start();
+  await waitFor('a lag', () => lags.some((lag) => lag > 0));
+});
+
 test('two followers apply a transaction once', async () => {
   using pair = await link(origin, destination, 'ALTER TABLE t DROP PRIMARY KEY');
   await pair.session.query(`DO GET_LOCK(${APPLY_LOCK}, 10)`);

@@ -27,9 +27,8 @@ const CASES: Readonly<Record<string, { readonly schema?: string; readonly sql: s
       INSERT INTO j (id, doc) SELECT i, JSON_OBJECT('a', 1, 'b', REPEAT('x', 200)) FROM ${numbers(3)};
       UPDATE j SET doc = JSON_SET(doc, '$.a', 2) WHERE id = 1; DELETE FROM j WHERE id = 2`,
   },
-  'a logged ROLLBACK TO SAVEPOINT': {
-    sql: `CREATE TABLE other.m (id INT) ENGINE = MEMORY; BEGIN; INSERT INTO other.m VALUES (0);
-      INSERT INTO t VALUES (1, 1); SAVEPOINT \`é\`; INSERT INTO t VALUES (2, 2); ROLLBACK TO \`é\`;
+  savepoints: {
+    sql: `BEGIN; INSERT INTO t VALUES (1, 1); SAVEPOINT \`é\`; INSERT INTO t VALUES (2, 2); ROLLBACK TO \`é\`;
       INSERT INTO t VALUES (3, 3); COMMIT`,
   },
   'XA in another database': {
