@@ -27,6 +27,12 @@ const HAS_ROWS = 'SELECT 1 FROM shop.big LIMIT 1';
 const BIG = `CREATE TABLE big (v LONGBLOB); INSERT INTO big VALUES (REPEAT('x', 1100000));
   ${'INSERT INTO big SELECT * FROM big;'.repeat(3)}`;
 
+function untilWaiting(statement: string): Promise<void> {
+  const waiting = `SELECT 1 FROM information_schema.processlist
+    WHERE state LIKE '%metadata lock' AND info LIKE '${statement}%'`;
+  return waitFor(`${statement} to wait`, async () => (await source.sql(waiting)).length > 0);
+}
+
 async function copiesEverything(origin: PlainServer): Promise<void> {
   await using run = await migration(origin, cluster, EVERYTHING);
   await run.copy();
@@ -101,9 +107,7 @@ slowTest('gives way when the application waits behind DDL', {}, async () => {
   await using run = await migration(source, cluster, BIG);
   const copying = run.copyAround(HAS_ROWS, async () => {
     const altering = source.sql('ALTER TABLE shop.big ADD z INT');
-    const waiting =
-      "SELECT 1 FROM information_schema.processlist WHERE state LIKE '%metadata lock'";
-    await waitFor('the DDL to wait', async () => (await source.sql(waiting)).length > 0);
+    await untilWaiting('ALTER');
     await Promise.all([altering, source.sql(HAS_ROWS)]);
   });
   await assert.rejects(copying, /Stopped reading `shop`.`big`/);
@@ -197,6 +201,31 @@ test('verification compares a table again that DDL has changed', async () => {
   assert.deepEqual(await run.differences(once('RENAME TABLE a TO c')), [
     'rows of table `shop`.`c`',
   ]);
+});
+
+test('verification raises no alarm at a swap that the follower has yet to apply', async () => {
+  await using run = await migration(source, cluster, `${TWINS}; ${BIG} ANALYZE TABLE big`);
+  await run.copy();
+  // Before the small tables, and before the large one.
+  const steps = [
+    async () => {
+      await run.session.query("DO GET_LOCK('holdfast.follow', 60)");
+      await source.sql(`USE shop; ${SWAP}`);
+    },
+    () => run.session.query('DO RELEASE_ALL_LOCKS()'),
+  ];
+  assert.deepEqual(await run.differences(() => steps.shift()?.()), []);
+});
+
+test('does not deadlock with DDL that waits for a table that it holds', async () => {
+  await using run = await migration(source, cluster, `${TWINS}; CREATE TABLE z LIKE a`);
+  using blocker = await source.connect();
+  const copying = run.copyAround(HAS_DATABASE, () => blocker.query('LOCK TABLES shop.z WRITE'));
+  await untilWaiting('SELECT 1 FROM');
+  const truncating = source.sql('SET lock_wait_timeout = 20; TRUNCATE shop.p');
+  await untilWaiting('TRUNCATE');
+  await Promise.all([blocker.query('UNLOCK TABLES'), truncating, copying]);
+  assert.deepEqual(await cluster.sql('TABLE shop.p'), [{ x: 5, y: 6 }]);
 });
 
 test('an interrupted verification does not leave the follower paused', async () => {

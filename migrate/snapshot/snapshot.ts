@@ -75,7 +75,7 @@ export class Snapshot {
   /** @returns the position before which the snapshot has exactly the changes to the databases */
   async beginAtPosition(databases: readonly string[]): Promise<Position> {
     for (const lock of ATTEMPTS) {
-      const idsBefore = await tableIds(this.#observer);
+      const idsBefore = await tableIds(this.reader);
       const position = await (lock === undefined
         ? beginBetweenCommits(this.reader)
         : beginUnderLock(this.reader, databases, lock, this.#closed.signal));
@@ -105,7 +105,7 @@ export class Snapshot {
       this.#held = readable;
       for (const table of tables) if (await this.#hold(table)) readable.push(table);
       // InnoDB reports no error when another old table has taken the name.
-      const now = await tableIds(this.#observer);
+      const now = await tableIds(this.reader);
       const foreign = readable.find((table) => now(table) === undefined);
       if (foreign) throw new Broken(`${foreign.path} is not an InnoDB table. Convert it.`);
       const intact = readable.filter((table) =>
@@ -133,7 +133,7 @@ export class Snapshot {
   }
 
   async #mark(idsBefore: readonly TableIds[]): Promise<void> {
-    this.#ids = [...idsBefore, await tableIds(this.#observer)];
+    this.#ids = [...idsBefore, await tableIds(this.reader)];
     await this.reader.query('SAVEPOINT unlocked');
     if (this.reader.server.kind === 'cluster') await this.reader.confirm();
   }

@@ -43,7 +43,10 @@ export type TableIds = (table: Table) => string | undefined;
 /** Names that differ only in special characters share a key, which errs toward a retry. */
 const keyOf = (name: string): string => name.replaceAll(/\W/g, '?').toLowerCase();
 
-/** Reads the current IDs, also in a transaction. */
+/**
+ * Reads the current IDs, also in a transaction. It takes metadata locks, so use the session that
+ * holds tables: another would queue behind the DDL that waits for them.
+ */
 export async function tableIds(session: Session): Promise<TableIds> {
   const ids = new Map<string, string>();
   const rows = await session.query<{ file: string; id: string }>(
