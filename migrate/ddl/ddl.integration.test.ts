@@ -1,9 +1,18 @@
 import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
+import { CHECKSUM } from '../../common/binlog/events.ts';
+import { TYPE, typeOf } from '../../gateway/binlog/events.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { waitFor } from '../../testing/wait.ts';
+import { CURSOR } from '../cursor.ts';
+import { currentPosition } from '../position.ts';
 import type { Direction } from '../server.ts';
+import { Session } from '../session.ts';
+import { loggedSince } from '../stream/logged.ts';
 import { type PlainServer, skipWithout, startPlainServer } from '../testing/plain-server.ts';
+import { applyDdl } from './apply.ts';
+import { classify } from './classify.ts';
+import { parseQueryEvent } from './query-event.ts';
 import { APPLIED, STOPPED } from './testing/cases.ts';
 import { contentOf } from './testing/content.ts';
 import { catchUp, followFromNow } from './testing/following.ts';
@@ -114,6 +123,29 @@ after(() => current[Symbol.asyncDispose]());
 test('from 9.7 to 9.7', async (t) => {
   await using origin = await startPlainServer({ options });
   await runCases(t, origin, current);
+});
+
+test('restores the session, and resolves names as an origin with lowercase names does', async ({
+  signal,
+}) => {
+  using session = await Session.open(current.as('cluster'), signal);
+  await CURSOR.reset(session, { position: await currentPosition(session) });
+  const cursor = (await CURSOR.read(session)) ?? assert.fail();
+  await current.sql(`SET NAMES latin1, sql_mode = ANSI, foreign_key_checks = 0, timestamp = 1,
+    auto_increment_increment = 3; DROP TABLE IF EXISTS "App".missing`);
+  const events = await Array.fromAsync(loggedSince(session.server, cursor.value.position, signal));
+  const event = events.findLast((one) => typeOf(one) === TYPE.query) ?? assert.fail();
+  const query = parseQueryEvent(event.subarray(0, -CHECKSUM));
+  const ddl = classify(query, { databases: ['app'], version: 90_700, lowerCaseNames: true });
+  assert.equal(ddl.kind, 'ddl');
+
+  const read = () =>
+    session.query(`SHOW SESSION VARIABLES
+    WHERE variable_name NOT REGEXP '^(timestamp|statement_id|gtid_executed|warning_count)$'`);
+  const variables = await read();
+  await applyDdl(session, ddl, { cursor, transaction: '1', origin: session.server, signal });
+  assert.deepEqual(await read(), variables);
+  assert.equal(await session.value('SELECT @@timestamp > 1'), '1');
 });
 
 for (const series of ['8.0', '8.4'] as const)

@@ -1,0 +1,233 @@
+import assert from 'node:assert/strict';
+import { connect } from 'node:net';
+import { after, test } from 'node:test';
+import { USERS } from '../../common/names.ts';
+import { GatewayBed } from '../../gateway/testing/bed.ts';
+import { applierOn } from '../../migrate/access/applier.ts';
+import { copy } from '../../migrate/copy/copy.ts';
+import { CURSOR } from '../../migrate/cursor.ts';
+import { contentOf } from '../../migrate/ddl/testing/content.ts';
+import { catchUp, followFromNow } from '../../migrate/ddl/testing/following.ts';
+import { clusterServer } from '../../migrate/server.ts';
+import { Session } from '../../migrate/session.ts';
+import { MIGRATION } from '../../migrate/state.ts';
+import {
+  type PlainServer,
+  skipWithout,
+  startPlainServer,
+} from '../../migrate/testing/plain-server.ts';
+import { verify } from '../../migrate/verify/verify.ts';
+import { driverOptions } from '../../mysql-client/encryption.ts';
+import { primaryOf } from '../../operator/testing/cluster.ts';
+import { connectSql } from '../../testing/sql.ts';
+import { waitFor } from '../../testing/wait.ts';
+import { Client } from '../oracle/client/client.ts';
+import { PASSWORD } from '../oracle/client/login.ts';
+import { generateSchema } from '../oracle/generate/schema.ts';
+import { generateScript } from '../oracle/generate/scripts.ts';
+import { IDS, type Script } from '../oracle/script.ts';
+import { select } from '../oracle/servers/databases.ts';
+import { Random } from '../random.ts';
+import { FIXED_SCRIPTS } from './oracle-scripts.ts';
+
+const SEED = Number(process.env['SEED'] ?? 1);
+const [ROUNDS, SCRIPTS_PER_ROUND] = [4, 20];
+
+/** Every other script must end with equal sides. */
+const STOPS: Readonly<Record<string, RegExp>> = {
+  'follow a new AUTO_INCREMENT key': /ALTER TABLE t.*number the rows.*its own order/,
+  'copy a latin1 name in a trigger': /Cannot copy the trigger `oracle_0`.`tr`.*Change or drop it/,
+  'follow XA': /XA transaction has changed oracle_0\.t/,
+  'follow MyISAM': /ALTER TABLE t.*only InnoDB/,
+  'copy MyISAM': /Cannot copy the table `oracle_0`.`t`.*MyISAM is disabled/,
+};
+
+const bed = await GatewayBed.start();
+after(() => bed.stop());
+const { cluster, operator } = bed;
+const primary = () => cluster.member(primaryOf(operator) ?? '');
+const asOperator = clusterServer(async () => ({
+  login: {
+    user: USERS.operator,
+    password: cluster.passwords.operator,
+    ...driverOptions(undefined),
+  },
+  connect: (signal) => connect({ host: primary().host, port: primary().port, signal }),
+}));
+
+/** @returns the errors of its steps */
+async function run(port: number, database: string, script: Script): Promise<readonly string[]> {
+  // Like an application, the account creates its own stored programs.
+  using owner = await connectSql({
+    host: '127.0.0.1',
+    port,
+    ...driverOptions(undefined),
+    user: 'oracle',
+    password: PASSWORD,
+    database,
+    multipleStatements: true,
+  });
+  await owner.query([...script.schema, 'SET foreign_key_checks = 0', ...script.rows].join(';'));
+  const client = await Client.connect({ port, user: 'oracle', database }, script.capabilities);
+  const fields = [];
+  for (const step of script.steps) fields.push(...(await client.run(step)));
+  await client.end();
+  return fields.filter(([kind]) => /error|closed/.test(kind)).map(([, text]) => text);
+}
+
+/** Compares a replica, which has applied the primary's log of the follower's changes, and the primary. */
+async function assertEqual(source: PlainServer, databases: readonly string[]): Promise<void> {
+  using origin = await source.connect();
+  using first = await primary().connectAsRoot();
+  using second = await (
+    cluster.members.find((one) => one !== primary()) ?? assert.fail()
+  ).connectAsRoot();
+  const [[gtids] = []] = await select(first, 'SELECT @@gtid_executed');
+  assert.deepEqual(await select(second, `SELECT WAIT_FOR_EXECUTED_GTID_SET('${gtids}', 60)`), [
+    [0],
+  ]);
+  for (const database of databases) {
+    const expected = await contentOf(origin, database);
+    for (const member of [first, second])
+      assert.deepEqual(await contentOf(member, database), expected);
+  }
+}
+
+/** Follows scripts from their empty databases on, and then copies what they have left. */
+async function migrate(
+  source: PlainServer,
+  scripts: readonly Script[],
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const databases = scripts.map((_, index) => `oracle_${index}`);
+  for (const name of databases)
+    await source.sql(
+      `DROP DATABASE IF EXISTS ${name}; CREATE DATABASE ${name}; GRANT ALL ON ${name}.* TO oracle`,
+    );
+  const destination = await applierOn(asOperator, databases, signal);
+  const direction = { origin: source.as('source'), destination, databases };
+  using session = await Session.open(destination, signal);
+  await MIGRATION.reset(session, {
+    id: 'oracle',
+    source: '',
+    phase: 'copying',
+    databases,
+    wayBack: false,
+  });
+  const ways = {
+    follow: () => catchUp(direction, signal),
+    async copy() {
+      await CURSOR.reset(session, undefined);
+      await copy(direction, { id: 'oracle', signal, onProgress() {} });
+    },
+  };
+  await ways.copy();
+  const errors = [];
+  for (const [index, script] of scripts.entries())
+    errors.push(...(await run(source.port, `oracle_${index}`, script)));
+  for (const [way, transfer] of Object.entries(ways)) {
+    const message = STOPS[`${way} ${scripts[0]?.name}`];
+    if (message !== undefined) {
+      await assert.rejects(transfer(), { name: 'Broken', message });
+      continue;
+    }
+    await transfer();
+    await assertEqual(source, databases);
+    // A false difference would prevent the cutover.
+    assert.deepEqual(
+      (await verify({ ...direction, destination: asOperator }, { signal, report() {} }))
+        .differences,
+      [],
+    );
+  }
+  return errors;
+}
+
+function generated(round: number): readonly Script[] {
+  return Array.from({ length: SCRIPTS_PER_ROUND }, (_, index) => {
+    const random = new Random(SEED, round * SCRIPTS_PER_ROUND + index);
+    const schema = generateSchema(random, index % 4 !== 0);
+    return generateScript(random, schema, {
+      name: `${round}-${index}`,
+      idBase: IDS.perRound,
+      isReadOnly: false,
+    });
+  });
+}
+
+test(
+  "back to 8.0, through the gateway and past all of holdfast's own statements",
+  { skip: skipWithout('8.0') },
+  async ({ signal }) => {
+    await using source = await startPlainServer({ series: '8.0' });
+    await bed.startGateway(0);
+    await bed.asRoot(`CREATE USER oracle IDENTIFIED BY '${PASSWORD}'`);
+    const scripts = generated(2 * ROUNDS);
+    for (const [index, script] of scripts.entries()) {
+      await bed.asRoot(`CREATE DATABASE back_${index}; GRANT ALL ON back_${index}.* TO oracle`);
+      await run(bed.port, `back_${index}`, script);
+    }
+    const databases = scripts.map((_, index) => `back_${index}`);
+    using session = await Session.open(source.as('source'), signal);
+    await CURSOR.reset(session, { position: { kind: 'gtid', executed: '' } });
+    await catchUp({ origin: asOperator, destination: session.server, databases }, signal);
+    await assertEqual(source, databases);
+  },
+);
+
+for (const series of ['8.0', '9.7'] as const)
+  test(`from ${series}`, { skip: skipWithout(series) }, async (parent) => {
+    await using source = await startPlainServer({
+      series,
+      gtids: series === '9.7',
+      options: ['--log-bin-trust-function-creators'],
+    });
+    await source.sql(`CREATE USER oracle IDENTIFIED BY '${PASSWORD}'`);
+    for (const script of FIXED_SCRIPTS)
+      await parent.test(script.name, async ({ signal }) => {
+        assert.deepEqual(await migrate(source, [script], signal), []);
+      });
+    for (let round = 0; round < ROUNDS; round += 1)
+      await parent.test(`generated scripts, round ${round + 1}`, async (t) => {
+        const scripts = generated(series === '8.0' ? round : ROUNDS + round);
+        const errors = await migrate(source, scripts, t.signal);
+        const { length } = scripts.flatMap(({ steps }) => steps);
+        t.diagnostic(`${scripts.length} scripts, ${length} commands, ${errors.length} SQL errors`);
+        assert.ok(errors.length < length / 4, errors.join('\n'));
+      });
+  });
+
+test('DDL is not repeated if the primary fails between it and the cursor', async ({ signal }) => {
+  await using source = await startPlainServer();
+  const databases = ['swap'];
+  const direction = {
+    origin: source.as('source'),
+    destination: await applierOn(asOperator, databases, signal),
+    databases,
+  };
+  await followFromNow(direction, signal);
+  await source.sql(
+    'CREATE DATABASE swap; USE swap; CREATE TABLE a SELECT 1 n; CREATE TABLE b SELECT 2 n',
+  );
+  await catchUp(direction, signal);
+
+  using reader = await Session.open(direction.destination, signal);
+  using cursorLock = await Session.open(direction.destination, signal);
+  const untilRunning = (start: string) =>
+    waitFor(start, async () =>
+      (await reader.query('SHOW PROCESSLIST')).some((row) => row['Info']?.startsWith(start)),
+    );
+  await reader.query('LOCK TABLES swap.a READ');
+  await source.sql('USE swap; RENAME TABLE a TO c, b TO a, c TO b');
+  const interrupted = assert.rejects(catchUp(direction, signal), { name: 'Unavailable' });
+  await untilRunning('RENAME');
+  await cursorLock.query('LOCK TABLES holdfast_follow.applied READ');
+  await reader.query('UNLOCK TABLES');
+  await untilRunning('UPDATE holdfast_follow.applied');
+  await bed.fail('SIGKILL');
+  await interrupted;
+
+  await bed.primary();
+  await catchUp(direction, signal);
+  await assertEqual(source, databases);
+});
