@@ -1,12 +1,18 @@
 import assert from 'node:assert/strict';
 import { copyFileSync } from 'node:fs';
-import { test } from 'node:test';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
 import { startPlainServer } from '../../migrate/testing/plain-server.ts';
 import { pathsIn } from '../../platform/local/stack/layout.ts';
+import { startCli, stdoutOf } from '../../testing/cli.ts';
+import { temporaryDirectory } from '../../testing/directory.ts';
 import { TestStack } from '../../testing/stack.ts';
-import { STACK_OPTIONS, startStack, TestBed } from './testing/test-bed.ts';
+import { STACK_OPTIONS, TestBed } from './testing/test-bed.ts';
 
-const stack = await startStack();
+const BACKUPS = { BACKUP_REPOSITORY: join(temporaryDirectory('holdfast-'), 'backups') };
+const stack = await TestStack.create({ env: BACKUPS });
+await stack.start(...STACK_OPTIONS);
+after(stack.kill);
 
 /** The GTID of the first transaction after the last row of the copy. */
 async function endOfCopy(): Promise<string> {
@@ -52,7 +58,8 @@ test(
     for (const [phase, target] of Object.entries(targets)) {
       const restored = await TestStack.create();
       t.after(restored.kill);
-      await restored.output('restore', '--of', stack.dataDir, ...target);
+      const places = ['--data', restored.dataDir, '--of', stack.dataDir];
+      await stdoutOf(startCli(['restore', ...places, ...target], BACKUPS));
       // On Kubernetes, the Secret can outlast the volumes.
       copyFileSync(pathsIn(stack.dataDir).migration, pathsIn(restored.dataDir).migration);
       await restored.start(...STACK_OPTIONS);
