@@ -407,8 +407,10 @@ const CHAIN: readonly Fault[] = [
     on: { statement: 'START REPLICA', nth: 2, when: 'before' },
   },
 ];
+/** Few seeds give this order. If `unmarked-errant-wins` survives, find one that catches it. */
 const CHAIN_TIMES: Partial<Schedule> = {
-  seed: 35_729,
+  seed: 121,
+  rewind: 'unsupported',
   operators: 2,
   lease: true,
   load: { writers: 2, pauseMs: 434.87331519485105, retries: false },
@@ -432,7 +434,7 @@ const FOLLOWERS: readonly Story[] = [
   story(
     'chain-without-its-primary',
     'The same, and R1 dies: only the mark of P shows that R2 is errant.',
-    [...CHAIN, fault(15_750, 'kill', 1, 9000)],
+    [...CHAIN, fault(15_750, 'kill', 2, 9000)],
     CHAIN_TIMES,
   ),
   story(
