@@ -38,7 +38,8 @@ export class Writers implements AsyncDisposable {
   async untilAccepted(side: Side): Promise<void> {
     const { length } = this.acknowledged;
     const hasAccepted = (): boolean => {
-      if (this.acknowledged.slice(length).filter((one) => one.side === side).length > 2) return true;
+      if (this.acknowledged.slice(length).filter((one) => one.side === side).length > 2)
+        return true;
       throw this.#errors.get(side);
     };
     await waitFor(`the ${side} to accept writes`, hasAccepted, 120_000);

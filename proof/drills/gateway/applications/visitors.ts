@@ -20,7 +20,7 @@ export class Browser {
   }
 
   /** Waits until the server responds. @throws Error with the server's log */
-  async waitForServer({ signal }: Stage, path: string): Promise<void> {
+  async waitForServer({ signal }: Pick<Stage, 'signal'>, path: string): Promise<void> {
     const wait = { what: 'The start of the web server', limitMs: START_MS, everyMs: 200, signal };
     await until(wait, () => this.request(path, 200));
   }
@@ -51,7 +51,7 @@ export class Browser {
   }
 }
 
-interface Site {
+export interface Site {
   /** Creates a row with this text. @returns its ID, if the response has it */
   readonly write: (text: string) => Promise<number | undefined>;
   /** A page that must contain the text. */

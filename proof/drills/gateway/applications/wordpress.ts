@@ -8,14 +8,14 @@ import { Problem } from '../../../../common/problem.ts';
 import { freePorts } from '../../../../testing/ports.ts';
 import type { Clients, Reports, Stage } from '../../scenario.ts';
 import { Child } from '../child.ts';
-import { createDatabase, variablesOf } from '../database.ts';
+import { createDatabase, variablesOf, type Account } from '../database.ts';
 import { runClients } from '../journal.ts';
 import { requireToolchains } from '../toolchains.ts';
-import { Browser, VISITORS, visitorsOf } from './visitors.ts';
+import { Browser, VISITORS, visitorsOf, type Site } from './visitors.ts';
 
 /** It sends no request to other hosts, and does not update itself. */
 const CONFIG = `<?php
-define('DB_HOST', getenv('DB_HOST') . ':' . getenv('DB_PORT'));
+define('DB_HOST', file_get_contents(__DIR__ . '/db-host'));
 define('DB_NAME', getenv('DB_NAME'));
 define('DB_USER', getenv('DB_USER'));
 define('DB_PASSWORD', getenv('DB_PASSWORD'));
@@ -58,16 +58,26 @@ async function install(browser: Browser): Promise<string> {
   return await browser.request('/wp-admin/admin-ajax.php?action=rest-nonce', 200);
 }
 
-/** Serves a copy of WordPress with PHP's built-in server, installs it, and starts visitors. */
-export async function startWordpress(stage: Stage, reports: Reports): Promise<Clients> {
-  const account = await createDatabase(stage);
-  await using resources = new AsyncDisposableStack();
+interface Wordpress extends Site {
+  /** Changes the database server of later requests. */
+  readonly connectTo: (host: string, port: number) => void;
+}
+
+/** Serves a copy of WordPress with PHP's built-in server, and installs it. */
+export async function serveWordpress(
+  account: Account,
+  resources: AsyncDisposableStack,
+  signal: AbortSignal,
+): Promise<Wordpress> {
   const cwd = mkdtempSync(join(tmpdir(), 'holdfast-wordpress-'));
   resources.defer(() => rmSync(cwd, { recursive: true, force: true }));
   // These may be links into a real site, and wp-content may hold its plugins.
   const filter = (path: string): boolean => !/\/(wp-config\.php|\.htaccess|wp-content)$/.test(path);
   cpSync(await findWordpress(), cwd, { recursive: true, filter });
   writeFileSync(join(cwd, 'wp-config.php'), CONFIG);
+  const connectTo = (host: string, port: number): void =>
+    writeFileSync(join(cwd, 'db-host'), `${host}:${port}`);
+  connectTo(account.host, account.port);
 
   const address = `${LOOPBACK}:${(await freePorts(1))[0]}`;
   const settings = ['sendmail_path=true', 'opcache.enable_cli=1', 'max_execution_time=0'];
@@ -75,11 +85,11 @@ export async function startWordpress(stage: Stage, reports: Reports): Promise<Cl
   // The installer sends a request to its own site.
   const env = { ...variablesOf(account), PHP_CLI_SERVER_WORKERS: String(VISITORS + 1) };
   const browser = new Browser(`http://${address}`, resources.use(new Child({ argv, env, cwd })));
-  await browser.waitForServer(stage, '/wp-admin/install.php');
-  stage.note('Installing WordPress through the gateway …');
+  await browser.waitForServer({ signal }, '/wp-admin/install.php');
   const _wpnonce = await install(browser);
 
-  const clients = visitorsOf({
+  return {
+    connectTo,
     write: async (title) => {
       const form = { title, content: title, status: 'publish', _wpnonce };
       return (JSON.parse(await browser.request(POSTS, 201, form)) as { id: number }).id;
@@ -88,7 +98,15 @@ export async function startWordpress(stage: Stage, reports: Reports): Promise<Cl
       const query = new URLSearchParams({ search: `"${title}"`, _fields: 'title' });
       return browser.request(`${POSTS}&${query.toString()}`, 200);
     },
-  });
+  };
+}
+
+/** Installs WordPress, and starts visitors. */
+export async function startWordpress(stage: Stage, reports: Reports): Promise<Clients> {
+  const account = await createDatabase(stage);
+  await using resources = new AsyncDisposableStack();
+  stage.note('Installing WordPress through the gateway …');
+  const clients = visitorsOf(await serveWordpress(account, resources, stage.signal));
   const finalRows = `SELECT ID AS id, post_title AS name, 1 AS value FROM ${account.database}.wp_posts
     WHERE post_type = 'post' AND post_title LIKE 'visitor-%'`;
   return runClients(stage, reports, { clients, finalRows, resources: resources.move() });

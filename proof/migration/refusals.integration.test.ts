@@ -1,0 +1,168 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { after, test } from 'node:test';
+import { makeAuthority } from '../../common/certificate.ts';
+import { programPath } from '../../common/paths.ts';
+import { startPlainServer } from '../../migrate/testing/plain-server.ts';
+import { renew, tls } from '../../testing/certificate.ts';
+import { freePorts } from '../../testing/ports.ts';
+import { waitFor } from '../../testing/wait.ts';
+import { Child } from '../drills/gateway/child.ts';
+import { startStack, TestBed } from './testing/test-bed.ts';
+
+renew('localhost');
+const [stack, source] = await Promise.all([
+  startStack(2),
+  startPlainServer({ options: [`--ssl-cert=${tls.certificate}`, `--ssl-key=${tls.key}`] }),
+]);
+after(source[Symbol.asyncDispose]);
+const bed = await TestBed.create(stack, source, 'shop');
+await bed.grant();
+
+function fileWith(name: string, text: string): string {
+  writeFileSync(join(source.directory, name), text);
+  return join(source.directory, name);
+}
+
+const WRONG_PASSWORD = ['--password-file', fileWith('wrong', `not ${bed.password}`)];
+
+/** Searches logs, records, binary logs and tablespaces alike. */
+function filesWithPassword(): readonly string[] {
+  const options = { input: bed.password, encoding: 'utf8' } as const;
+  const { stdout } = spawnSync('grep', ['-rlFf', '-', stack.dataDir], options);
+  return (stdout.match(/.+/g) ?? []).map((path) => relative(stack.dataDir, path));
+}
+
+const OBJECTS = `SELECT schema_name FROM information_schema.schemata
+  UNION ALL SELECT user FROM mysql.user ORDER BY 1`;
+
+const state = async () =>
+  [
+    await source.sql('SELECT @@global.gtid_executed'),
+    await stack.query(OBJECTS),
+    await stack.shard(1).query(OBJECTS),
+    filesWithPassword().map((path) => readFileSync(join(stack.dataDir, path), 'utf8')),
+  ] as const;
+
+/** Asserts that the command fails, and changes neither side nor the stored login. */
+async function assertRefused(reason: RegExp, ...args: readonly string[]): Promise<void> {
+  const before = await state();
+  const { code, stdout, stderr } = await bed.command(...args).ended;
+  assert.equal(code, 1, stdout + stderr);
+  assert.match(stderr, reason);
+  assert.match(stderr, /^Error code: MIGRATION_(REFUSED|BROKEN)$/m);
+  assert.ok(!(stdout + stderr).includes(bed.password));
+  assert.deepEqual(await state(), before);
+}
+
+test('refuses a wrong password', () =>
+  assertRefused(/Access denied/, 'start', bed.url, ...WRONG_PASSWORD));
+
+test('refuses a source that is down or frozen', async (t) => {
+  const [port] = await freePorts(1);
+  await assertRefused(/ECONNREFUSED/, 'start', `mover@127.0.0.1:${port}/shop`);
+  t.after(() => source.process.kill('SIGCONT'));
+  await source.process.kill('SIGSTOP');
+  assert.match((await bed.command('start').ended).stderr, /MIGRATION_REFUSED/);
+});
+
+test('refuses a certificate of another CA, or for another host', async () => {
+  const named = bed.url.replace('127.0.0.1', 'localhost');
+  const other = fileWith('other.crt', makeAuthority().certificate);
+  await assertRefused(/certificate/, 'start', named, '--ca-file', other);
+  await assertRefused(/certificate/, 'start', bed.url, '--ca-file', tls.ca);
+});
+
+test('refuses a database that exists on any shard', async () => {
+  for (const shard of [stack, stack.shard(1)]) {
+    await shard.query('CREATE DATABASE shop');
+    await assertRefused(/shop.* exists/, 'start');
+    await shard.query('DROP DATABASE shop');
+  }
+});
+
+test('refuses a cutover without a migration', () =>
+  assertRefused(/no migration/i, 'cutover', '--yes'));
+
+test(
+  'prompts for the password without an echo',
+  { skip: process.platform !== 'linux' && 'needs Linux' },
+  async () => {
+    const words = [process.execPath, programPath('cli/main.ts'), '--data', stack.dataDir];
+    const command = `'${words.join("' '")}' migrate check ${bed.url}`;
+    await using terminal = new Child({ argv: ['script', '-qec', command, '/dev/null'] });
+    let screen = '';
+    terminal.process.stdout.on('data', (text) => (screen += text));
+    await waitFor('the prompt', () => screen.includes('Password of move_shop@127.0.0.1: '), 60_000);
+    terminal.process.stdin.write(`${bed.password}x\u007F\r`);
+    await terminal.ended;
+    assert.equal(terminal.process.exitCode, 0, screen);
+    assert.ok(!screen.includes(bed.password));
+  },
+);
+
+test('a running migration', { timeout: 600_000 }, async (t) => {
+  await bed.migrate('start');
+
+  await t.test('keeps its login when a second one is refused', async () => {
+    const other = await TestBed.create(stack, source, 'blog');
+    await assertRefused(
+      /migration/,
+      'start',
+      other.url,
+      '--password-file',
+      fileWith('blog', other.password),
+    );
+    await assertRefused(/Access denied/, 'start', bed.url, ...WRONG_PASSWORD);
+  });
+
+  await t.test('has the password in one file, and in no argument list or status', async () => {
+    assert.deepEqual(filesWithPassword(), ['migration.json']);
+    const status = await stack.status();
+    const pids = status.processes.map(({ pid }) => pid).join();
+    const { stdout } = spawnSync('ps', ['-ww', '-o', 'args', '-p', pids], { encoding: 'utf8' });
+    assert.match(stdout, /follower/);
+    assert.ok(!(stdout + JSON.stringify(status)).includes(bed.password));
+  });
+
+  await t.test('can neither go back nor finish before the cutover', async () => {
+    for (const step of ['back', 'finish']) await assertRefused(/^Cannot/, step, '--yes');
+  });
+
+  await t.test('stops when the source has purged logs that it needs', async () => {
+    await source.sql('ALTER USER move_shop ACCOUNT LOCK');
+    await source.process.kill('SIGKILL');
+    await source.start();
+    await source.sql('UPDATE shop.counter SET n = 1; FLUSH BINARY LOGS');
+    const [log] = await source.sql<{ File: string }>('SHOW BINARY LOG STATUS');
+    await source.sql(`PURGE BINARY LOGS TO '${log?.File}'; ALTER USER move_shop ACCOUNT UNLOCK`);
+    await stack.until('the follower to stop', ({ migration }) => Boolean(migration?.broken));
+    assert.match(await bed.migrate('status'), /purged/);
+    await assertRefused(/purged/, 'cutover', '--yes');
+  });
+
+  await t.test('is canceled without a change to the source', async () => {
+    const [before] = await state();
+    await bed.migrate('cancel', '--yes');
+    const [now, objects, , logins] = await state();
+    assert.deepEqual([now, logins], [before, []]);
+    assert.doesNotMatch(objects.join(), /shop|follower/);
+  });
+});
+
+test('after all refusals, migrates into another shard with verified TLS', async () => {
+  await source.sql('ALTER USER move_shop REQUIRE SSL; UPDATE shop.counter SET n = 0');
+  await using writers = bed.startWriters();
+  const start = ['start', bed.url.replace('127.0.0.1', 'localhost'), '--ca-file', tls.ca];
+  await bed.migrate(...start, '--shard', '1');
+  await bed.migrate(...start);
+  await bed.migrate('cutover', '--yes');
+  await writers.untilAccepted('cluster');
+  await bed.migrate('finish', '--yes');
+  using root = await stack.shard(1).connect();
+  await root.query('USE shop');
+  await writers.assertKept(root);
+  assert.deepEqual(filesWithPassword(), []);
+});

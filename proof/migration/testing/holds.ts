@@ -1,0 +1,103 @@
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { APPLY_LOCK } from '../../../migrate/cursor.ts';
+import type { RunningCli } from '../../../testing/cli.ts';
+import type { SqlSession } from '../../../testing/sql.ts';
+import type { TestBed } from './test-bed.ts';
+import type { Side } from './writers.ts';
+
+/** Runs a command, and resolves when locks hold the migration at one point. */
+export type Hold = (bed: TestBed, locks: DisposableStack) => Promise<RunningCli>;
+
+/** A table that only the holds use. */
+export const GATE = `CREATE TABLE gate (id INT PRIMARY KEY); INSERT INTO gate VALUES (1), (2)`;
+
+/** The command that moves writes to a side. */
+export const STEP_TO = { cluster: 'cutover', source: 'back' } as const;
+
+const waiting = (statement: string, state = 'Waiting for %lock'): string =>
+  `SELECT 1 FROM information_schema.processlist WHERE state LIKE '${state}' AND info LIKE '${statement}'`;
+
+const hasRows = async (session: SqlSession, sql: string): Promise<boolean> =>
+  ((await session.query(sql))[0] as unknown[]).length > 0;
+
+/** @returns false if the command ends first */
+async function sees(session: SqlSession, sql: string, command?: RunningCli): Promise<boolean> {
+  const deadline = performance.now() + 120_000;
+  while (!(await hasRows(session, sql))) {
+    assert.ok(performance.now() < deadline, `No rows from ${sql}\n${command?.output() ?? ''}`);
+    if (typeof command?.child.exitCode === 'number') return false;
+    await sleep(20);
+  }
+  return true;
+}
+
+async function heldAt(session: SqlSession, sql: string, command: RunningCli): Promise<RunningCli> {
+  if (await sees(session, sql, command)) return command;
+  return assert.fail(`The command was not held: ${JSON.stringify(await command.ended)}`);
+}
+
+/** Lets the copy take one step at a time, until some tables have their rows. */
+export const copying: Hold = async (bed, locks) => {
+  const root = locks.use(await bed.stack.connect());
+  await root.query(`DO GET_LOCK(${APPLY_LOCK}, -1)`);
+  const command = bed.command('start');
+  for (;;) {
+    await heldAt(root, waiting('%', 'User lock'), command);
+    if (await hasRows(root, `TABLE ${bed.database}.gate`).catch(() => false)) return command;
+    await root.query(`DO RELEASE_LOCK(${APPLY_LOCK}), GET_LOCK(${APPLY_LOCK}, -1)`);
+  }
+};
+
+/** The follower has applied half of a writer's transaction, and the command watches the lag. */
+export const following =
+  (destination: Side): Hold =>
+  async (bed, locks) => {
+    const root = locks.use(await bed.root(destination));
+    await root.query('LOCK TABLES ledger READ');
+    await sees(root, waiting('%'));
+    await bed.stack.until('lag', ({ migration }) => (migration?.lagSeconds ?? 0) > 2);
+    const command = bed.command('start');
+    while (!command.output().includes('Migration: ') && command.child.exitCode === null)
+      await sleep(20);
+    return command;
+  };
+
+export const verifying: Hold = async (bed, locks) => {
+  const root = locks.use(await bed.root('cluster'));
+  await root.query('LOCK TABLES gate WRITE');
+  return heldAt(root, waiting('%gate%'), bed.command('verify'));
+};
+
+/** The origin is read-only, and the follower cannot apply the rest. */
+export const fenced =
+  (destination: Side): Hold =>
+  async (bed, locks) => {
+    using origin = await bed.root(destination === 'source' ? 'cluster' : 'source');
+    const root = locks.use(await bed.root(destination));
+    const isFenced = `SELECT 1 FROM information_schema.schemata_extensions
+      WHERE schema_name = '${bed.database}' AND options LIKE '%READ ONLY=1%'`;
+    await origin.query('USE mysql');
+    // A reader delays the fence by at most a second, which a busy machine can miss.
+    for (;;) {
+      await origin.query('BEGIN');
+      await origin.query(`TABLE ${bed.database}.gate`);
+      const command = bed.command(STEP_TO[destination], '--yes');
+      await heldAt(origin, waiting('ALTER DATABASE%'), command);
+      await root.query('LOCK TABLES holdfast_follow.applied READ');
+      await origin.query('COMMIT');
+      if (await sees(origin, isFenced, command)) return command;
+      await root.query('UNLOCK TABLES');
+    }
+  };
+
+/** The cutover is decided, and the destination's accounts cannot be unlocked. */
+export const decided =
+  (destination: Side): Hold =>
+  async (bed, locks) => {
+    const root = locks.use(await bed.root(destination));
+    // A follower that is still starting would wait for this lock too.
+    await bed.migrate('verify');
+    await root.query('LOCK TABLES mysql.user READ');
+    return heldAt(root, waiting('%ACCOUNT UNLOCK%'), bed.command(STEP_TO[destination], '--yes'));
+  };
