@@ -1,6 +1,7 @@
 import { EXIT, print, UsageError, type Where } from '../common/command.ts';
 import { compareSeries, seriesOf } from '../common/mysql-series.ts';
 import { Problem } from '../common/problem.ts';
+import { findIncompatible } from '../common/sql/incompatible.ts';
 import { plainProgress } from '../common/terminal/progress.ts';
 import { rootOn } from '../import/cluster.ts';
 import type { Upgrade } from '../maintenance/installation.ts';
@@ -13,7 +14,6 @@ import {
   type Checked,
   type Checking,
 } from '../maintenance/upgrade/check.ts';
-import { findIncompatible } from '../maintenance/upgrade/incompatible.ts';
 import {
   NOTHING_TO_UNDO,
   whyIrreversible,

@@ -1,7 +1,7 @@
 import { DATABASE, TABLES } from '../common/names.ts';
-import { refuseCopies } from '../migrate/access/copies.ts';
 import type { Root } from './cluster.ts';
 import { IN_PLACE, Refusal } from './errors.ts';
+import { refuseCopies } from './migrating.ts';
 import { literal, literals, qualified } from './names.ts';
 import { Notes } from './notes.ts';
 import { type DatabasePlan, isReplaceable, keepsRows, keyOf, type Plan } from './plan.ts';

@@ -1,4 +1,5 @@
 import type { OperatorAnswer, Order } from '../common/operator-api.ts';
+import type { Store } from '../common/store.ts';
 import type { Logins } from '../migrate/state.ts';
 import type { OperatorView } from '../operator/view.ts';
 import type { Databases } from './databases/home.ts';
@@ -49,19 +50,6 @@ export interface Installation {
   readonly tiers: Tiers;
   /** Use it on shard 0. */
   readonly shards: Shards;
-}
-
-export interface Versioned<T> {
-  readonly value: T;
-  /** Opaque. */
-  readonly version: string;
-}
-
-/** A durable value with compare-and-swap. */
-export interface Store<T> {
-  readonly read: () => Promise<Versioned<T>>;
-  /** @returns false, without writing, when the value no longer has that version */
-  readonly write: (value: NonNullable<T>, version: string) => Promise<boolean>;
 }
 
 export type Secrets = Readonly<Record<string, string>>;

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { ErrorCode } from '../common/error-codes.ts';
-import type { Store } from './installation.ts';
+import type { Store } from '../common/store.ts';
 
 /** What an administrator wants. Each operation adds its own fields, as JSON. */
 export interface Request {

@@ -1,7 +1,7 @@
 import type { OperatorAnswer, Order } from '../common/operator-api.ts';
+import type { Store } from '../common/store.ts';
 import type { Counts, WantedCounts } from '../config/sections/counts.ts';
 import type { Cluster } from '../import/cluster.ts';
-import type { Store } from '../maintenance/installation.ts';
 import type { Logins } from '../migrate/state.ts';
 import type { StatusView } from './status/view.ts';
 

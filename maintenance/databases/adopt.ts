@@ -1,4 +1,5 @@
 import { Problem } from '../../common/problem.ts';
+import { qualifiersIn } from '../../common/sql/qualifiers.ts';
 import { printable } from '../../common/terminal/printable.ts';
 import {
   definitionOf,
@@ -6,7 +7,6 @@ import {
   identifier,
   importedObjects,
   nextTrigger,
-  qualifiersIn,
   type Definition,
   type ImportedObject,
 } from './imported.ts';
@@ -91,7 +91,9 @@ async function adoptOne(
   const { type, name, detail } = object;
   const definition = await definitionOf(query, object);
   if (definition === undefined) return 'its text is not UTF-8';
-  const used = [...qualifiersIn(definition)].filter((one) => foreign.includes(one));
+  const used = [...qualifiersIn(definition.sql, definition.mode)].filter((one) =>
+    foreign.includes(one),
+  );
   if (used.length > 0) return `it uses ${used.join(', ')}, on which ${owner.user} lacks privileges`;
   if (await hasOwnGrants(query, object)) return 'it has grants of its own';
   const statement = {

@@ -1,6 +1,6 @@
 import { Problem } from '../../common/problem.ts';
 import { newSecret } from '../../common/secrets.ts';
-import { refuseCopies } from '../../migrate/access/copies.ts';
+import { refuseCopies } from '../../import/migrating.ts';
 import { adopt, finishAdoption } from './adopt.ts';
 import { accessChange, changeAccess, grantInitial, type AccessChange } from './grants.ts';
 import { keyOf, subjectOf, type Address, type Databases, type Wanted } from './home.ts';

@@ -1,6 +1,5 @@
 import type { Role } from '../../common/database-names.ts';
-import { OPERATOR_DATABASE } from '../../common/names.ts';
-import { FOLLOW_DATABASE } from '../../migrate/stored-row.ts';
+import { FOLLOW_DATABASE, OPERATOR_DATABASE } from '../../common/names.ts';
 import type { Wanted } from './home.ts';
 import type { Account } from './observe.ts';
 import type { Query } from './primary.ts';

@@ -1,5 +1,4 @@
 import { escapeId } from 'mysql2';
-import { DEFAULT_DIALECT, Tokenizer } from '../../common/sql/tokenizer.ts';
 import type { Query } from './primary.ts';
 
 /* Reads the stored objects that `holdfast import` has left with its locked definer account. */
@@ -61,23 +60,6 @@ export async function definitionOf(
   if (sql.includes('\uFFFD') || (isConverted && (hasIntroducer || type === 'EVENT')))
     return undefined;
   return { sql, mode, collation };
-}
-
-/** The names before a dot, also in strings, which a routine can prepare. */
-export function qualifiersIn({ sql, mode }: Definition): ReadonlySet<string> {
-  const tokens = new Tokenizer(Buffer.from(sql), {
-    ...DEFAULT_DIALECT,
-    hasEscapes: !mode.includes('NO_BACKSLASH_ESCAPES'),
-    hasAnsiQuotes: mode.includes('ANSI_QUOTES'),
-  });
-  const names = new Set<string>();
-  for (let previous = ''; tokens.next() !== 'end';) {
-    const text = tokens.content('utf8');
-    if (text.startsWith('.')) names.add(previous);
-    for (const [, name = ''] of text.matchAll(/([\w$-]+)`?\./g)) names.add(name);
-    previous = text;
-  }
-  return names;
 }
 
 /** The trigger that fires right after one of the current database. */

@@ -1,6 +1,7 @@
+import type { Store } from '../../common/store.ts';
 import { isUndecided } from '../../migrate/cutover/attempt.ts';
 import type { Logins } from '../../migrate/state.ts';
-import type { Installation, Store } from '../installation.ts';
+import type { Installation } from '../installation.ts';
 import type { OperationRecord } from '../record.ts';
 import { withdraw } from './logins.ts';
 import { findMigration } from './observe.ts';

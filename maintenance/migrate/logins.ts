@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { Store } from '../../common/store.ts';
 import type { SourceLogin } from '../../migrate/server.ts';
 import type { Logins } from '../../migrate/state.ts';
 import { serverOf } from '../databases/home.ts';
-import type { Store } from '../installation.ts';
 
 /** `HOST:PORT`. */
 export const sourceName = ({ host, port }: SourceLogin): string =>

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
+import type { Store } from '../../common/store.ts';
 import type { SourceLogin } from '../../migrate/server.ts';
 import type { Logins, Selection } from '../../migrate/state.ts';
-import type { Store } from '../installation.ts';
 import type { OperationRecord, RecordStore } from '../record.ts';
 import { refusal, requestOperation } from '../request.ts';
 import { sourceName, updateLogins, withdraw } from './logins.ts';

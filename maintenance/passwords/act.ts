@@ -1,4 +1,5 @@
-import type { Installation, Secrets, Versioned } from '../installation.ts';
+import type { Versioned } from '../../common/store.ts';
+import type { Installation, Secrets } from '../installation.ts';
 import type { Context } from '../operation.ts';
 import type { Request } from '../record.ts';
 import { switchOver } from '../switchover.ts';

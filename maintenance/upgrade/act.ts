@@ -1,11 +1,11 @@
 import { seriesOf } from '../../common/mysql-series.ts';
 import { Problem } from '../../common/problem.ts';
+import { findIncompatible } from '../../common/sql/incompatible.ts';
 import { primaryIn } from '../health.ts';
 import type { Installation } from '../installation.ts';
 import type { Context } from '../operation.ts';
 import { switchOver } from '../switchover.ts';
 import { QUERIES_MS, refuse } from './check.ts';
-import { findIncompatible } from './incompatible.ts';
 import type { RollbackAction, RollbackCheckpoint, RollbackRequest } from './next-rollback.ts';
 import type { Checkpoint, UpgradeAction, UpgradeRequest } from './next.ts';
 

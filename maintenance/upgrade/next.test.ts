@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { refusedIn } from '../../common/sql/incompatible.ts';
 import { observation, UUID } from '../testing.ts';
 import { whyUnsupported } from './check.ts';
-import { refusedIn } from './incompatible.ts';
 import { nextRollback } from './next-rollback.ts';
 import { next } from './next.ts';
 

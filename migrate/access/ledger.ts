@@ -12,7 +12,7 @@ export interface Closure {
 }
 
 interface Entries {
-  /** For copies.ts. */
+  /** For import/migrating.ts. */
   readonly databases: readonly string[];
   /** The user names that are synchronized. */
   readonly users: readonly string[];

@@ -1,6 +1,6 @@
+import { incompatibleObjects, PROGRAMS } from '../../common/sql/incompatible.ts';
+import { qualifiersIn } from '../../common/sql/qualifiers.ts';
 import { isProtected, literals } from '../../import/names.ts';
-import { qualifiersIn } from '../../maintenance/databases/imported.ts';
-import { incompatibleObjects, PROGRAMS } from '../../maintenance/upgrade/incompatible.ts';
 import { readEvents } from '../access/events.ts';
 import { blocker, found, warning } from './finding.ts';
 import { databasesOn } from './schema.ts';
@@ -42,7 +42,7 @@ export const references: Inspection = async ({ source, databases }) => {
   const rows = await source.query<Record<'object' | 'text', string>>(selects.join(' UNION ALL '));
   const remedy = 'Migrate both databases together, or change the object.';
   return rows.flatMap(({ object, text }) => {
-    const possible = qualifiersIn({ sql: text, mode: '', collation: '' });
+    const possible = qualifiersIn(text);
     const certain = new Set(
       text.matchAll(QUALIFIED).map(([, table, routine]) => (table ?? routine)?.replaceAll('`', '')),
     );

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { aborted } from 'node:util';
-import type { Store } from '../../maintenance/installation.ts';
+import type { Store } from '../../common/store.ts';
 import { confirmHandover, prepareHandover } from '../access/access.ts';
 import { untilApplied } from '../apply/reach.ts';
 import { CURSOR } from '../cursor.ts';

@@ -1,5 +1,5 @@
+import { refusedIn } from '../../common/sql/incompatible.ts';
 import { literal, qualified, quoted, textOf } from '../../import/names.ts';
-import { refusedIn } from '../../maintenance/upgrade/incompatible.ts';
 import type { Session } from '../session.ts';
 import type { Ddl } from './classify.ts';
 import { columnsOf } from './columns.ts';

@@ -1,3 +1,4 @@
+import { RESERVED } from '../../common/sql/incompatible.ts';
 import { quotingOf } from '../../import/dump/settings.ts';
 import {
   type Edit,
@@ -9,7 +10,6 @@ import {
   tokenize,
 } from '../../import/dump/tokens.ts';
 import { bytesOf, quoted } from '../../import/names.ts';
-import { RESERVED } from '../../maintenance/upgrade/incompatible.ts';
 import type { Ddl } from './classify.ts';
 import { columnsOf } from './columns.ts';
 import { disabledEvent } from './scheduled-event.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { fetchJson } from '../../common/http.ts';
-import type { Store } from '../../maintenance/installation.ts';
+import type { Store } from '../../common/store.ts';
 import type { Assignment, Logins, MigrationStatus } from '../state.ts';
 
 const POLL_MS = 500;

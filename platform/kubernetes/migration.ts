@@ -1,5 +1,5 @@
 import { APP, LABELS, MIGRATION_SECRET, PORTS, WORKLOADS } from '../../common/kubernetes.ts';
-import type { Store } from '../../maintenance/installation.ts';
+import type { Store } from '../../common/store.ts';
 import type { Logins } from '../../migrate/state.ts';
 import { Kube } from '../../operator/kubernetes/client.ts';
 import { loginStore } from './installation/stores.ts';

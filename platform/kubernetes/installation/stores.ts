@@ -5,7 +5,8 @@ import {
   MIGRATION_SECRET,
   SECRET,
 } from '../../../common/kubernetes.ts';
-import type { Secrets, Store } from '../../../maintenance/installation.ts';
+import type { Store } from '../../../common/store.ts';
+import type { Secrets } from '../../../maintenance/installation.ts';
 import type { OperationRecord, RecordStore } from '../../../maintenance/record.ts';
 import { parseLogins } from '../../../migrate/process/parse-logins.ts';
 import type { Logins } from '../../../migrate/state.ts';

@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { dirname } from 'node:path';
 import { diskProblem, Problem } from '../../../common/problem.ts';
-import type { Store } from '../../../maintenance/installation.ts';
+import type { Store } from '../../../common/store.ts';
 import type { OperationRecord, RecordStore } from '../../../maintenance/record.ts';
 import { parseLogins } from '../../../migrate/process/parse-logins.ts';
 import type { Logins } from '../../../migrate/state.ts';

@@ -1,12 +1,13 @@
-import { literals } from '../../import/names.ts';
-import { Refused } from '../errors.ts';
-import { FOLLOW_DATABASE } from '../stored-row.ts';
+import { FOLLOW_DATABASE } from '../common/names.ts';
+import { Problem } from '../common/problem.ts';
+import { printable } from '../common/terminal/printable.ts';
+import { literals } from './names.ts';
 
 /**
  * Keeps holdfast's other commands from writing to a database that follows a source.
  * @param query runs a statement on the primary. Only the number of its rows matters
  * @param operation such as `Cannot import`
- * @throws Refused
+ * @throws Problem
  */
 export async function refuseCopies(
   query: (sql: string) => Promise<readonly unknown[]>,
@@ -27,8 +28,9 @@ export async function refuseCopies(
       ? `IF(@@lower_case_table_names, LOWER${text}, ${text}) MEMBER OF (value->'$.databases')`
       : 'TRUE';
     if (await has(`${FOLLOW_DATABASE}.access WHERE value->'$.cluster' IS NOT NULL AND ${isChosen}`))
-      throw new Refused(
-        `${operation}: ${name ? `the database ${name}` : 'a database'} is being migrated, and nothing else may write to it. Retry after npx holdfast migrate cutover or cancel.`,
+      throw new Problem(
+        `${operation}: ${name ? `the database ${printable(name)}` : 'a database'} is being migrated, and nothing else may write to it. Retry after npx holdfast migrate cutover or cancel.`,
+        { code: 'MIGRATION_REFUSED' },
       );
   }
 }

@@ -1,5 +1,5 @@
-import { BYTE } from '../../common/sql/spans.ts';
-import { DEFAULT_DIALECT, Tokenizer } from '../../common/sql/tokenizer.ts';
+import { BYTE } from './spans.ts';
+import { DEFAULT_DIALECT, Tokenizer } from './tokenizer.ts';
 
 /* What works in MySQL 8.4 and not in 9.7, as far as the database itself shows it. */
 
