@@ -2,6 +2,7 @@ import { Broken, Rejected, Unavailable } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { versionIn } from '../stream/dump.ts';
 import type { Rows } from '../stream/rows.ts';
+import { lenientSetting } from './leniency.ts';
 
 const STATEMENT_BYTES = 512 * 1024;
 /** Its Base64 form must fit into a string. */
@@ -28,6 +29,11 @@ export class RowWriter {
   /** Starts a transaction for events that this Format_description event describes. */
   async begin(format: Buffer): Promise<void> {
     if (format !== this.#format) {
+      const setting = await lenientSetting(this.#session);
+      if (setting !== undefined)
+        throw new Unavailable(
+          `Cannot apply changes exactly. Remove the setting ${setting} on the ${this.#session.server.kind}`,
+        );
       await this.#session.execute(binlog(format));
       // That event makes the session expect a GTID.
       await this.#session.query("SET gtid_next = 'AUTOMATIC'");

@@ -4,14 +4,17 @@ import { Session } from '../session.ts';
 import type { Selection } from '../state.ts';
 import { accounts } from './accounts.ts';
 import { blocker, type Finding } from './finding.ts';
+import { generatedValues } from './generated.ts';
 import { readGrants } from './grants.ts';
 import { encryption, logIn } from './login.ts';
+import { lossyDefaults, lossyLabels } from './lossy.ts';
 import { idleEvents, invalidViews, references, removedFeatures } from './objects.ts';
 import { chosenDatabases, foreignKeys, isReserved, tables } from './schema.ts';
 import {
   binaryLog,
   filters,
   globals,
+  leniency,
   preparedTransactions,
   replication,
   role,
@@ -37,10 +40,14 @@ const INSPECTIONS: Readonly<Record<string, Inspection>> = {
   replication,
   'the binary log': binaryLog,
   'binary log filters': filters,
+  'replication settings': leniency,
   'XA transactions': preparedTransactions,
   'global variables': globals,
   databases: chosenDatabases,
   tables,
+  'generated columns': generatedValues,
+  defaults: lossyDefaults,
+  'ENUM and SET values': lossyLabels,
   'foreign keys': foreignKeys,
   views: invalidViews,
   events: idleEvents,

@@ -2,9 +2,9 @@ import { incompatibleObjects, PROGRAMS } from '../../common/sql/incompatible.ts'
 import { qualifiersIn } from '../../common/sql/qualifiers.ts';
 import { isProtected, literals } from '../../import/names.ts';
 import { readEvents } from '../access/events.ts';
-import { blocker, found, warning } from './finding.ts';
+import { blocker, type Finding, found, warning } from './finding.ts';
 import { databasesOn } from './schema.ts';
-import type { Inspection } from './subject.ts';
+import type { Inspection, Schema } from './subject.ts';
 
 export const removedFeatures: Inspection = async ({ source, databases, here }) => {
   if (here['version']?.startsWith('8.')) return [];
@@ -25,7 +25,7 @@ export const removedFeatures: Inspection = async ({ source, databases, here }) =
 const QUALIFIED =
   /\b(?:from|join|into|update|table|call)[\s(]+(`[^`]+`|[\w$]+)\.|(`[^`]+`|\b[\w$]+)\.(?:`[^`]+`|[\w$]+)\(/gi;
 
-export const references: Inspection = async ({ source, databases }) => {
+export const references = async ({ source, databases }: Schema): Promise<readonly Finding[]> => {
   const others = (await databasesOn(source)).filter(
     (name) => !databases.includes(name) && !isProtected(name),
   );

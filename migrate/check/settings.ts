@@ -1,3 +1,4 @@
+import { lenientSetting } from '../apply/leniency.ts';
 import { blocker, found, warning } from './finding.ts';
 import type { Inspection } from './subject.ts';
 
@@ -47,6 +48,17 @@ export const filters: Inspection = async ({ source, version }) => {
       blocker(
         'The source filters its binary log with binlog-ignore-db.',
         'Restart it without that option.',
+      ),
+  );
+};
+
+export const leniency: Inspection = async ({ source, wayBack }) => {
+  const setting = wayBack ? await lenientSetting(source) : undefined;
+  return found(
+    setting !== undefined &&
+      blocker(
+        `The source's ${setting} would hide lost changes on the way back.`,
+        'Remove that setting, or omit --way-back.',
       ),
   );
 };

@@ -18,4 +18,7 @@ export interface Subject extends Selection {
   readonly signal: AbortSignal;
 }
 
+/** Enough for the inspections that a verification repeats. */
+export type Schema = Pick<Subject, 'source' | 'databases'>;
+
 export type Inspection = (subject: Subject) => readonly Finding[] | Promise<readonly Finding[]>;

@@ -4,6 +4,7 @@ import type { Direction } from '../server.ts';
 import { Snapshot } from '../snapshot/snapshot.ts';
 import { groupsOf, type Table, tablesOf } from '../snapshot/tables.ts';
 import { align } from './align.ts';
+import { recheck } from './recheck.ts';
 import { rowsFingerprint } from './rows.ts';
 
 interface VerifyOptions {
@@ -19,11 +20,16 @@ interface Verification {
 
 const ROUNDS = 10;
 
-/**
- * Compares both sides while the origin is in use and the follower runs. Tables that DDL changes
- * before they are read are compared in another round, with new snapshots.
- */
+/** Compares both sides while the origin is in use and the follower runs. */
 export async function verify(direction: Direction, options: VerifyOptions): Promise<Verification> {
+  const verification = await compare(direction, options);
+  // Last, because DDL continues during the comparison.
+  await recheck(direction, options.signal);
+  return verification;
+}
+
+/** Tables that DDL changes before they are read are compared in another round, with new snapshots. */
+async function compare(direction: Direction, options: VerifyOptions): Promise<Verification> {
   const { databases } = direction;
   const { signal, report } = options;
   /** By name and ID, because an unverified table can take the name of a verified one. */

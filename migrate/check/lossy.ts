@@ -1,0 +1,61 @@
+import { literals, qualified, quoted } from '../../import/names.ts';
+import { Rejected } from '../errors.ts';
+import { blocker, type Finding } from './finding.ts';
+import type { Schema } from './subject.ts';
+
+/*
+ * Definitions that SHOW CREATE TABLE does not show exactly. Neither does information_schema, so a
+ * changed copy would compare as equal.
+ */
+
+type Row = Readonly<Record<'db' | 'owner' | 'name' | 'shown', string>>;
+
+/** ER_BAD_FIELD_ERROR, ER_NO_SUCH_TABLE. */
+const DROPPED = new Set([1054, 1146]);
+
+const columnsWhere = ({ source, databases }: Schema, condition: string): Promise<readonly Row[]> =>
+  source.query<Row>(`SELECT TABLE_SCHEMA AS db, TABLE_NAME AS owner, COLUMN_NAME AS name,
+      COLUMN_DEFAULT AS shown
+    FROM information_schema.COLUMNS JOIN information_schema.TABLES USING (TABLE_SCHEMA, TABLE_NAME)
+    WHERE TABLE_SCHEMA IN ${literals(databases)} AND TABLE_TYPE = 'BASE TABLE' AND ${condition}`);
+
+/** A character beyond utf8mb3 is shown as a question mark. */
+export async function lossyLabels(schema: Schema): Promise<readonly Finding[]> {
+  const columns = await columnsWhere(
+    schema,
+    "COLUMN_TYPE LIKE '%?%' AND CHARACTER_SET_NAME REGEXP '^(utf8mb4|utf16|utf32|gb18030)'",
+  );
+  return columns.map(({ db, owner, name }) =>
+    blocker(
+      `An ENUM or SET value of the column ${quoted(name)} of ${qualified(db, owner)} has an emoji or a question mark, which MySQL exports alike.`,
+      'Change the column to VARCHAR or, for a question mark, to CHARACTER SET utf8mb3.',
+    ),
+  );
+}
+
+/** A FLOAT is shown with six digits. */
+export async function lossyDefaults(schema: Schema): Promise<readonly Finding[]> {
+  const columns = await columnsWhere(
+    schema,
+    "DATA_TYPE = 'float' AND COLUMN_DEFAULT <> '0' AND EXTRA NOT LIKE '%GENERATED%'",
+  );
+  const findings: Finding[] = [];
+  for (const { db, owner, name, shown } of columns) {
+    const [table, column] = [qualified(db, owner), quoted(name)];
+    // The derived table has the same default, and a row even if the table has none.
+    const sql = `SELECT DEFAULT(v) * 1e0 FROM
+      (SELECT t.${column} AS v FROM (SELECT 1) AS one LEFT JOIN ${table} AS t ON FALSE LIMIT 1) AS d`;
+    const exact = await schema.source.value(sql).catch((error: unknown) => {
+      if (!(error instanceof Rejected && DROPPED.has(error.errno))) throw error;
+    });
+    if (exact === undefined || Number(exact) === Math.fround(Number(shown))) continue;
+    findings.push(
+      blocker(
+        `MySQL exports the default of the column ${column} of ${table} rounded to ${shown}.`,
+        // ALTER would store a lone literal as a constant again.
+        `Run ALTER TABLE ${table} ALTER ${column} SET DEFAULT (${exact} + 0).`,
+      ),
+    );
+  }
+  return findings;
+}
