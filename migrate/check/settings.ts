@@ -1,6 +1,6 @@
 import { lenientSetting } from '../apply/leniency.ts';
-import { blocker, found, warning } from './finding.ts';
-import type { Inspection } from './subject.ts';
+import { blocker, found, warning, type Finding } from './finding.ts';
+import type { Inspection, Subject } from './subject.ts';
 
 const [HOUR, DAY] = [3600, 86_400];
 
@@ -88,7 +88,9 @@ export const replication: Inspection = async ({ source }) =>
       ),
     );
 
-export const preparedTransactions: Inspection = async ({ source }) =>
+export const preparedTransactions = async ({
+  source,
+}: Pick<Subject, 'source'>): Promise<readonly Finding[]> =>
   found(
     (await source.query('XA RECOVER')).length > 0 &&
       blocker(

@@ -4,7 +4,7 @@ import type { Direction } from '../server.ts';
 import { Snapshot } from '../snapshot/snapshot.ts';
 import { groupsOf, type Table, tablesOf } from '../snapshot/tables.ts';
 import { align } from './align.ts';
-import { recheck } from './recheck.ts';
+import { recheck, refusePrepared } from './recheck.ts';
 import { rowsFingerprint } from './rows.ts';
 
 interface VerifyOptions {
@@ -22,6 +22,7 @@ const ROUNDS = 10;
 
 /** Compares both sides while the origin is in use and the follower runs. */
 export async function verify(direction: Direction, options: VerifyOptions): Promise<Verification> {
+  await refusePrepared(direction, options.signal);
   const verification = await compare(direction, options);
   // Last, because DDL continues during the comparison.
   await recheck(direction, options.signal);

@@ -79,6 +79,16 @@ async function definitions(t: TestContext, source: PlainServer): Promise<void> {
     });
 }
 
+test('an XA transaction that was prepared before the copy is not lost unnoticed', async () => {
+  await using source = await startPlainServer();
+  await using run = await migration(source, cluster, 'CREATE TABLE t (id INT PRIMARY KEY)');
+  await source.sql("XA START 'x'; INSERT INTO shop.t VALUES (1); XA END 'x'; XA PREPARE 'x'");
+  await run.copy();
+  await assert.rejects(run.differences(), /prepared XA/);
+  await source.sql("XA COMMIT 'x'");
+  assert.deepEqual(await run.differences(), ['rows of table `shop`.`t`']);
+});
+
 for (const series of ['8.0', '9.7'] as const)
   test(`from ${series}`, { skip: skipWithout(series) }, async (t) => {
     await using source = await startPlainServer({
