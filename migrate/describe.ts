@@ -1,5 +1,5 @@
 import { printable } from '../common/terminal/printable.ts';
-import type { CopyProgress, MigrationStatus } from './state.ts';
+import type { CopyProgress, MigrationStatus, Phase } from './state.ts';
 
 /** A migration in words, for the status, the command and the dashboard. Each text is one line. */
 export interface MigrationText {
@@ -32,6 +32,13 @@ function summaryOf(status: MigrationStatus): string {
 
 const sentence = (text: string): string => printable(text.replace(/\.?$/, '.'));
 
+/** Why a migration has stopped, and what to run next, unless the reason already says so. */
+export function withRemedy(broken: string, phase: Phase): string {
+  if (broken.includes('holdfast migrate')) return sentence(broken);
+  const end = phase === 'promoted' ? 'finish to give up the way back' : 'cancel to delete the copy';
+  return `${sentence(broken)} If you can fix the cause, repeat npx holdfast migrate start. Otherwise run npx holdfast migrate ${end}.`;
+}
+
 /** @param status null while the follower has no report */
 export function describeMigration(status: MigrationStatus | null): MigrationText {
   const log = 'If this lasts, read npx holdfast logs follower.';
@@ -39,14 +46,8 @@ export function describeMigration(status: MigrationStatus | null): MigrationText
     return { summary: 'state unknown', problem: `The follower has not reported. ${log}` };
   const { broken, waiting, phase } = status;
   const summary = printable(summaryOf(status));
-  if (broken !== null) {
-    const end =
-      phase === 'promoted' ? 'finish to give up the way back' : 'cancel to delete the copy';
-    const remedy = broken.includes('holdfast migrate')
-      ? ''
-      : ` To retry, repeat npx holdfast migrate start. If that fails, run npx holdfast migrate ${end}.`;
-    return { summary, problem: `Broken: ${sentence(broken)}${remedy}`, isBroken: true };
-  }
+  if (broken !== null)
+    return { summary, problem: `Broken: ${withRemedy(broken, phase)}`, isBroken: true };
   if (waiting === null) return { summary };
   return { summary, problem: `Waiting to retry: ${sentence(waiting)} ${log}` };
 }

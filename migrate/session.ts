@@ -23,11 +23,18 @@ export const OWN_SESSION_LOCK = 'holdfast.session.';
 /** Too many connections, shutdown, deadlock, read-only (twice), interrupted, offline, killed, closed. */
 const TRANSIENT = new Set([1040, 1053, 1213, 1290, 1836, 1317, 3032, 3169, 4031]);
 
+/** Without the driver's internals, and without Node's advice on options that have no effect here. */
+function connectionFailure({ code, message }: DriverError): string {
+  if (/in closed state|^Connection lost|ECONNRESET|EPIPE|socket has been ended/.test(message))
+    return 'the connection was lost';
+  // The error for a host with several addresses has only a code.
+  return message.replace(/;[^;]*--use-system-ca.*/, '') || String(code);
+}
+
 /** The driver's error is not kept as a cause, because it holds the statement. */
 export function translated({ kind }: Server, error: unknown): Rejected | Unavailable {
-  const { errno = 0, code, message: text } = error as DriverError;
-  // The error for a host with several addresses has only a code.
-  const message = text || String(code);
+  const { errno = 0, message: text } = error as DriverError;
+  const message = errno < 1000 ? connectionFailure(error as DriverError) : text;
   return errno < 1000 || TRANSIENT.has(errno)
     ? new Unavailable(`The ${kind} is unavailable: ${textOf(message)}`)
     : new Rejected(errno, `The ${kind} reports: ${textOf(message)}`);

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { withRemedy } from '../../migrate/describe.ts';
 import { RESTORED, rolesIn, type Migration } from '../../migrate/state.ts';
 import { wait, type Decision } from '../operation.ts';
 import type { Outcome } from '../record.ts';
@@ -142,8 +143,7 @@ function whyNotFollowing(
   if (step === 'back' && phase !== 'promoted') return 'Cannot go back: there has been no cutover.';
   if (phase === 'promoted' && !wayBack)
     return `The source is not kept current: this migration has no way back. End it with ${command('finish')}.`;
-  if (broken !== undefined)
-    return `The migration has stopped: ${broken}\nFix the cause, then repeat ${command('start')}.`;
+  if (broken !== undefined) return `The migration has stopped: ${withRemedy(broken, phase)}`;
   if (phase === 'copying') return `The copy is not complete. Check ${command('status')}.`;
   return undefined;
 }

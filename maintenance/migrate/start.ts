@@ -44,19 +44,23 @@ export const checkAndStart = (request: StartRequest, context: MigrateContext): P
       cluster: clusterOf(installation, request.shard),
       otherShards: await shardsBesides(installation, request.shard),
     };
-    const { findings, grants } = await check(servers, request, signal);
+    const { findings, grants, missingGrants } = await check(servers, request, signal);
     const lines = findings.flatMap(({ severity, problem, remedy }) => [
       `${severity}: ${problem}`,
       `  ${remedy}`,
     ]);
-    const needs = ["The source's account needs these privileges:", ...grants];
     const subject = `${request.databases.join(', ')} from ${request.source}`;
     if (findings.some(({ severity }) => severity === 'error'))
       throw new Refused(
-        textOf([`Cannot migrate ${subject}. Nothing was changed.`, ...lines, ...needs]),
+        textOf([`Cannot migrate ${subject}. Nothing was changed.`, ...lines, ...missingGrants]),
       );
     if (request.step === 'check')
-      return textOf([...lines, ...needs, `Ready to migrate ${subject}.`]);
+      return textOf([
+        ...lines,
+        "The source's account already has the privileges that it needs:",
+        ...grants,
+        `Ready to migrate ${subject}.`,
+      ]);
     await start(request, login, context);
     return textOf([...lines, `Migrating ${subject}.`]);
   });

@@ -26,6 +26,7 @@ export interface Report {
   readonly findings: readonly Finding[];
   /** All that the source's account needs, as statements. */
   readonly grants: readonly string[];
+  readonly missingGrants: readonly string[];
 }
 
 interface Servers {
@@ -98,6 +99,7 @@ async function report(
         blocker(problem, 'Move a dump with npx holdfast import, or upgrade an older MySQL first.'),
       ],
       grants: [],
+      missingGrants: [],
     };
   }
   await source.query('SET lock_wait_timeout = 5');
@@ -124,6 +126,7 @@ async function report(
   return {
     findings: findings.toSorted((a, b) => a.severity.localeCompare(b.severity)),
     grants: all,
+    missingGrants: missing,
   };
 }
 
@@ -137,7 +140,7 @@ async function inspect(
     findings.push(
       blocker(
         "The source's account lacks privileges, and what it cannot see is not checked yet.",
-        `Run on the source: ${missingGrants.join(' ')}`,
+        'Run the GRANT statements below on the source, then check again.',
       ),
     );
   for (const [name, inspection] of Object.entries(INSPECTIONS)) {

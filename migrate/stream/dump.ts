@@ -89,9 +89,13 @@ function eventIn(packet: Buffer, kind: string): Buffer {
     /net_|unknown error/i.test(reason)
   )
     throw new Unavailable(`Reading the binary log of the ${kind} failed: ${reason}`);
+  if (!/purged|find first log file/.test(reason))
+    throw new Broken(`The ${kind} cannot send the changes that are not applied yet: ${reason}`);
   throw new Broken(
-    `The ${kind} cannot send the changes that are not applied yet. If it has purged its binary ` +
-      `logs, raise binlog_expire_logs_seconds. It reports: ${reason}`,
+    `The ${kind} has purged binary logs with changes that are not applied yet. ` +
+      (kind === 'source'
+        ? 'Raise its binlog_expire_logs_seconds, run npx holdfast migrate cancel, and start again.'
+        : 'The way back is lost. Run npx holdfast migrate finish.'),
   );
 }
 

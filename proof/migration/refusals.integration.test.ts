@@ -140,7 +140,7 @@ test('a running migration', { timeout: 600_000 }, async (t) => {
     await source.sql(`PURGE BINARY LOGS TO '${log?.File}'; ALTER USER move_shop ACCOUNT UNLOCK`);
     await stack.until('the follower to stop', ({ migration }) => Boolean(migration?.broken));
     assert.match(await bed.migrate('status'), /purged/);
-    await assertRefused(/purged/, 'cutover', '--yes');
+    await assertRefused(/purged.*migrate cancel, and start again\.$/m, 'cutover', '--yes');
   });
 
   await t.test('is canceled without a change to the source', async () => {
