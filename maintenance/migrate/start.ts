@@ -56,13 +56,14 @@ export const checkAndStart = (request: StartRequest, context: MigrateContext): P
       );
     if (request.step === 'check')
       return textOf([
+        `Ready to migrate ${subject}.`,
         ...lines,
         "The source's account already has the privileges that it needs:",
         ...grants,
-        `Ready to migrate ${subject}.`,
+        'Next: npx holdfast migrate start, with the same arguments',
       ]);
     await start(request, login, context);
-    return textOf([...lines, `Migrating ${subject}.`]);
+    return textOf([`Migrating ${subject}.`, ...lines]);
   });
 
 const textOf = (lines: readonly string[]): string => lines.map(printable).join('\n');
@@ -95,9 +96,12 @@ async function start(
 
 /** Replaces the login of a migration, and retries a follower that has stopped. */
 export const attach = ({ shard, row }: Found, context: MigrateContext): Promise<void> =>
-  withOffer(context, row.value.source, async (login) => {
+  withOffer(context, row.value.source, async (offered) => {
     const { installation, signal } = context;
     const { id, source, broken } = row.value;
+    const { assignment } = (await installation.migration.read()).value;
+    // Keeps the stored CA, so that a forgotten --ca-file does not turn verification off.
+    const login = { ...assignment?.login, ...offered };
     await briefly(sourceServer(login), signal, uuidOf).catch((error: Error) => {
       signal.throwIfAborted();
       throw new Refused(

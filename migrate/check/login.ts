@@ -8,7 +8,7 @@ function remedyFor(error: Rejected | Unavailable): string {
   if (error instanceof Rejected)
     return 'Check the user name and the password, and that the account may connect from this address.';
   if (error.message.includes('secure connection'))
-    return 'No password was sent. Enable TLS on the source, or omit the CA.';
+    return 'No password was sent. Enable TLS on the source, or omit --ca-file.';
   if (/certificate|TLS|SSL/.test(error.message))
     return "No password was sent. Use the CA that signed the source's certificate, and a host name or address that is in it.";
   return 'Check the host, the firewall, and that MySQL serves its classic protocol on that port.';
@@ -36,7 +36,7 @@ export const encryption: Inspection = async ({ source }) => {
     status?.['Value']
       ? warning(
           "The source's certificate is not verified, so an attacker on the network could obtain the password and the data.",
-          "Provide its CA certificate, which by default is ca.pem in the source's data directory.",
+          "Add --ca-file with its CA certificate, which by default is ca.pem in the source's data directory.",
         )
       : warning(
           'The source offers no TLS, so the data is sent unencrypted.',

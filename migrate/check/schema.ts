@@ -38,7 +38,7 @@ export const chosenDatabases: Inspection = async ({
       taken.includes(name) &&
         blocker(
           `The database ${name} already exists on the cluster.`,
-          'Drop it there, and remove it from the setting databases.',
+          'If an earlier cutover has moved it, keep it: it has the latest writes. If you do not need its data, drop it there, and remove it from the setting databases.',
         ),
       row?.['options']?.includes('READ ONLY=1') === true &&
         blocker(

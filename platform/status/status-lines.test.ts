@@ -145,6 +145,11 @@ test('with backups it says what can be restored and how old the last proof is', 
   assert.equal(linesOf({ ...STATUS, backup: null })[2], 'backup: not responding');
 });
 
+test('an event takes one line', () => {
+  const events = [{ at: '2026-01-01T10:00:01.000Z', text: 'Refused.\nerror: a\nerror: b' }];
+  assert.equal(linesOf({ ...STATUS, events }).at(-1), 'hh:mm:ss  Refused. …');
+});
+
 test('a screen shows no members, and as many events as fit', () => {
   assert.deepEqual(linesOf(STATUS, { members: 'hidden', events: 1 }).slice(4), [
     'mysql-1  primary  running  100  18000  -    -        -       0',

@@ -49,7 +49,8 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
     processLines(processes, operator),
     members,
     shardLines(status.shards),
-    events.map((line) => styleText('dim', line)),
+    // The outcome of an operation can be a whole report.
+    events.map((line) => styleText('dim', line.replace(/\n.+/s, ' …'))),
   ];
   return paragraphs.flatMap((lines, index) =>
     index === 0 || lines.length === 0 ? lines : ['', ...lines],

@@ -157,7 +157,8 @@ test('after all refusals, migrates into another shard with verified TLS', async 
   await using writers = bed.startWriters();
   const start = ['start', bed.url.replace('127.0.0.1', 'localhost'), '--ca-file', tls.ca];
   await bed.migrate(...start, '--shard', '1');
-  await bed.migrate(...start);
+  await bed.migrate(...start.slice(0, 2));
+  assert.match(readFileSync(join(stack.dataDir, 'migration.json'), 'utf8'), /BEGIN CERTIFICATE/);
   await bed.migrate('cutover', '--yes');
   await writers.untilAccepted('cluster');
   await bed.migrate('finish', '--yes');
