@@ -3,8 +3,6 @@ import { literal } from '../import/names.ts';
 import { Rejected, Unavailable } from './errors.ts';
 import type { Session } from './session.ts';
 
-export { FOLLOW_DATABASE };
-
 /** ER_BAD_DB_ERROR, ER_NO_SUCH_TABLE. */
 const MISSING = new Set([1049, 1146]);
 

@@ -1,6 +1,6 @@
+import { FOLLOW_DATABASE } from '../../common/names.ts';
 import { isProtected, literals, qualified, quoted } from '../../import/names.ts';
 import type { Session } from '../session.ts';
-import { FOLLOW_DATABASE } from '../stored-row.ts';
 import { bestPattern, PRIVILEGES, wholeDatabase } from './privileges.ts';
 
 /* Reads a server's accounts from its grant tables, as far as they concern some databases. */

@@ -1,9 +1,8 @@
 import { createHmac } from 'node:crypto';
-import { FOLLOWER_USER } from '../../common/names.ts';
+import { FOLLOW_DATABASE, FOLLOWER_USER } from '../../common/names.ts';
 import { quoted } from '../../import/names.ts';
 import { Unavailable } from '../errors.ts';
 import { clusterServer, type Server } from '../server.ts';
-import { FOLLOW_DATABASE } from '../stored-row.ts';
 import { lockAccounts, openBounded } from './ledger.ts';
 
 /** None of these passes `read_only` or `offline_mode`. SYSTEM_USER is for objects that root defines. */

@@ -1,9 +1,9 @@
+import { FOLLOW_DATABASE } from '../../common/names.ts';
 import { nameOf, parseName } from '../access/accounts.ts';
 import { bestPattern, PRIVILEGES, wholeDatabase } from '../access/privileges.ts';
 import { STATEMENT_COUNTS } from '../access/unclosable.ts';
 import type { Session } from '../session.ts';
 import type { Selection } from '../state.ts';
-import { FOLLOW_DATABASE } from '../stored-row.ts';
 
 /** Global without a database. */
 interface Need {

@@ -1,10 +1,10 @@
+import { FOLLOW_DATABASE } from '../../common/names.ts';
 import { endAccess } from '../access/access.ts';
 import { dropCopiedDatabases } from '../copy/databases.ts';
 import { CURSOR } from '../cursor.ts';
 import { Broken } from '../errors.ts';
 import { currentPosition, hasReached } from '../position.ts';
 import { MIGRATION, type Migration } from '../state.ts';
-import { FOLLOW_DATABASE } from '../stored-row.ts';
 import { record, seizeApplyLock, type Control, type Row } from './control.ts';
 import { fence, fencesOf } from './fence.ts';
 import { settle, sideToSettle } from './settle.ts';

@@ -1,9 +1,10 @@
+import { FOLLOW_DATABASE } from '../../common/names.ts';
 import { literal, quoted } from '../../import/names.ts';
 import type { Cursor } from '../cursor.ts';
 import { Rejected, Unavailable } from '../errors.ts';
 import type { Server } from '../server.ts';
 import type { Session } from '../session.ts';
-import { FOLLOW_DATABASE, type Sequenced } from '../stored-row.ts';
+import type { Sequenced } from '../stored-row.ts';
 import { hasCommitted, recordAttempt } from './attempt.ts';
 import type { Ddl } from './classify.ts';
 import { hazardOf, storedColumns } from './hazards.ts';

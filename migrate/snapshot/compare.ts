@@ -1,8 +1,8 @@
 import { differences } from '../../backup/fingerprints.ts';
+import { FOLLOW_DATABASE } from '../../common/names.ts';
 import { literal, literals, qualified } from '../../import/names.ts';
 import { Rejected } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { FOLLOW_DATABASE } from '../stored-row.ts';
 import { definitionsOf } from './definitions.ts';
 
 /** What {@link definitionsOf} hashes of a view. */
