@@ -1,5 +1,5 @@
 import { literal, literals, qualified, quoted } from '../../import/names.ts';
-import { Rejected } from '../errors.ts';
+import { Refused, Rejected } from '../errors.ts';
 import { blocker, type Finding } from './finding.ts';
 import type { Subject } from './subject.ts';
 
@@ -18,7 +18,7 @@ interface Index {
 
 const NAME = '`(?:[^`]|``)+`';
 const SHOWN = new RegExp(
-  `^  FULLTEXT KEY (${NAME}) \\((${NAME}(?:,${NAME})*)\\)(?:.*? WITH PARSER \`(\\w+))?`,
+  `^  FULLTEXT (?:KEY (${NAME}) \\((${NAME}(?:,${NAME})*)\\)(?:.*? WITH PARSER \`(\\w+))?)?`,
   'gm',
 );
 /** By parser. Members have no other. */
@@ -43,8 +43,13 @@ async function indexesOf({ source, databases }: Sides): Promise<readonly Index[]
   for (const table of tables.map(({ db, owner }) => qualified(db, owner))) {
     const shown = await source.query(`SHOW CREATE TABLE ${table}`).catch(ignoreMissing);
     const sql = shown?.[0]?.['Create Table'] ?? '';
-    for (const [, name = '', columns = '', parser = ''] of sql.matchAll(SHOWN))
+    for (const [, name, columns = '', parser = ''] of sql.matchAll(SHOWN)) {
+      if (name === undefined)
+        throw new Refused(
+          `Cannot read the definition of a FULLTEXT index of ${table}. Drop it until the migration has ended.`,
+        );
       indexes.push({ table, name, columns, parser });
+    }
   }
   return indexes;
 }
@@ -91,7 +96,8 @@ async function hasOtherStopwords(sides: Sides, { table, columns }: Index): Promi
   for (const { value } of words) {
     const results = await onBoth(
       sides,
-      `SELECT EXISTS (SELECT 1 FROM ${table} WHERE MATCH (${columns}) AGAINST (${literal(value)} IN BOOLEAN MODE))`,
+      `SELECT /*+ SET_VAR(optimizer_switch = 'use_invisible_indexes=on') */
+        EXISTS (SELECT 1 FROM ${table} WHERE MATCH (${columns}) AGAINST (${literal(value)} IN BOOLEAN MODE))`,
     );
     if (results.includes(undefined)) return false;
     if (results.includes('1')) return results.includes('0');

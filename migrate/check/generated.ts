@@ -6,11 +6,14 @@ type Row = Readonly<Record<'db' | 'owner' | 'name' | 'type' | 'expression', stri
 
 /** Uses of a TIMESTAMP that have the same result in every time zone. */
 const NEUTRAL = /`[^`]+` is (?:not )?null|unix_timestamp\(`[^`]+`\)/g;
+/** Text with an offset, as is usual in JSON, is converted to the session's time zone. */
+const JSON_TO_TIME = /json_\w+\(.* as date/s;
 
 /** @param columns the table's generated columns and TIMESTAMP columns */
 function dependsOnZone({ type, expression }: Row, columns: readonly Row[]): boolean {
   const text = expression.replaceAll(NEUTRAL, '').toLowerCase();
   if (text.includes('from_unixtime(') || (type === 'timestamp' && text !== '')) return true;
+  if (JSON_TO_TIME.test(`${text} as ${type}`)) return true;
   // information_schema can encode an expression twice.
   const isUsed = ({ name }: Row): boolean =>
     [name, bytesOf(name)].some((one) => text.includes(quoted(one).toLowerCase()));

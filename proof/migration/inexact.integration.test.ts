@@ -28,6 +28,8 @@ const FLOAT_DEFAULT = 'CREATE TABLE t (v FLOAT NOT NULL DEFAULT 1234567)';
 
 const REFUSED: readonly (readonly [string, RegExp])[] = [
   ['CREATE TABLE t (n INT, KEY i ((FROM_UNIXTIME(n))))', /index `i` .* UTC/],
+  ["CREATE TABLE t (j JSON, KEY i ((CAST(j->>'$.at' AS DATETIME))))", /index `i` .* UTC/],
+  ["CREATE TABLE t (j JSON, d DATE AS (j->>'$.at'), KEY i (d))", /index `i` .* UTC/],
   ['CREATE TABLE t (dt DATETIME, ts TIMESTAMP AS (dt), KEY i (ts))', /index `i` .* UTC/],
   [
     "CREATE TABLE t (v TEXT, FULLTEXT (v) WITH PARSER ngram COMMENT 'c')",
@@ -105,7 +107,7 @@ async function stopwords(t: TestContext, source: PlainServer): Promise<void> {
     await using run = await migration(
       source,
       cluster,
-      `${seed}; SET innodb_ft_enable_stopword = OFF; ${index}`,
+      `${seed}; SET innodb_ft_enable_stopword = OFF; ${index} INVISIBLE`,
     );
     await run.copy();
     await assert.rejects(run.differences(), /`i` of `shop`.`t` finds stopwords on one side only/);
