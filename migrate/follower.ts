@@ -75,8 +75,8 @@ class Follower {
   }
 
   async run(): Promise<void> {
-    const { assignment, signal } = this.#options;
-    await Promise.all([this.#work(), monitor(this.#servers, assignment.id, signal)]);
+    const { assignment, log, signal } = this.#options;
+    await Promise.all([this.#work(), monitor(this.#servers, assignment.id, log, signal)]);
   }
 
   async #work(): Promise<void> {

@@ -63,7 +63,10 @@ export async function endPeriod(
 export async function audit(sides: Control, databases: readonly string[]): Promise<string[]> {
   const { cluster, signal } = sides;
   const row = await AUDIT.read(cluster);
-  if (row === undefined) return [];
+  if (row === undefined)
+    return [
+      'Warning: writes of other sessions were not checked, because the record of the audit is missing.',
+    ];
   const warnings = { ...row.value.warnings };
   const periods: Period[] = [];
   for (const period of row.value.periods) {

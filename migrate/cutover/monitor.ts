@@ -17,6 +17,7 @@ const POLLS_PER_AUDIT = 60;
 export async function monitor(
   servers: Sides<Server>,
   id: string,
+  log: (text: string) => void,
   stop: AbortSignal,
 ): Promise<void> {
   async function poll(audits: boolean, signal: AbortSignal): Promise<void> {
@@ -32,14 +33,19 @@ export async function monitor(
     await cluster.connection.end();
   }
 
+  let lastReason: string | undefined;
   for (let count = 1; !stop.aborted; count += 1) {
     try {
       await sleep(INTERVAL_MS, undefined, { signal: stop });
       await watched({ servers: [servers.cluster], signal: stop }, (signal) =>
         poll(count % POLLS_PER_AUDIT === 0, signal),
       );
-    } catch {
+      lastReason = undefined;
+    } catch (error) {
       // An old source may be shut down. The commands repeat these checks, and report their errors.
+      const { message } = error as Error;
+      if (!stop.aborted && message !== lastReason) log(`cannot monitor the migration: ${message}`);
+      lastReason = message;
     }
   }
 }

@@ -24,6 +24,7 @@ function definingUser(ddl: Ddl): string | undefined {
 /** Whether the cluster has that user name for another purpose than this migration. */
 async function isForeign(cluster: Session, user: string): Promise<boolean> {
   if (INTERNAL.test(user)) return true;
+  // A migration creates it before the cursor, and removes it after the cursor.
   const ledger = (await ACCESS.read(cluster))?.value;
   if (ledger === undefined || user === 'root' || ledger.users.includes(user)) return false;
   const accounts = await cluster.query(`SELECT User FROM mysql.user WHERE User = ${literal(user)}`);
