@@ -1,5 +1,4 @@
 import { PROGRAMS } from '../../common/sql/incompatible.ts';
-import { qualifiersIn } from '../../common/sql/qualifiers.ts';
 import { literals, quoted } from '../../import/names.ts';
 import { blocker, type Finding } from '../check/finding.ts';
 import { databasesOn, isReserved } from '../check/schema.ts';
@@ -10,13 +9,12 @@ import { writersIn } from './unclosable.ts';
 
 /* A lock stops only logins. Stored objects and proxy users still have the account's privileges. */
 
-type Program = Readonly<
-  Record<'kind' | 'db' | 'name' | 'text' | 'definer' | 'security' | 'mode', string>
->;
+type Program = Readonly<Record<'kind' | 'db' | 'name' | 'text' | 'definer' | 'security', string>>;
 
+const COMMENT = /\/\*.*?\*\/|(?:#|--)[^\n]*/gs;
 const DYNAMIC_SQL = /\bprepare\s+\S+\s+from\b|execute_prepared_stmt/;
 /** Statements, not the string functions INSERT() and REPLACE(). */
-const WRITE = /\b(?:insert|replace|delete)\s+[\w`]|\bupdate\b.*\bset\b/s;
+const WRITE = /\b(?:insert|replace|delete)\s+[\w`"]|\bupdate\b.*\bset\b/s;
 /** A view that is not updatable can still call a stored function. */
 const MAY_WRITE: Readonly<Record<string, string>> = {
   view: "is_updatable = 'YES' OR view_definition LIKE '%`(%'",
@@ -65,7 +63,7 @@ async function programsOn(session: Session): Promise<readonly Program[]> {
   for (const [kind = '', table, schema, name, text] of PROGRAMS)
     programs.push(
       ...(await session.query<Program>(`SELECT '${kind}' AS kind, ${schema} AS db, ${name} AS name,
-        LOWER(IFNULL(${text}, '')) AS text, definer AS definer, ${kind === 'view' ? "''" : 'sql_mode'} AS mode,
+        LOWER(IFNULL(${text}, '')) AS text, definer AS definer,
         ${['view', 'routine'].includes(kind) ? 'security_type' : "'DEFINER'"} AS security
         FROM information_schema.${table} WHERE ${schema} IN ${literals(schemas)} AND (${MAY_WRITE[kind] ?? 'TRUE'})`)),
     );
@@ -74,21 +72,17 @@ async function programsOn(session: Session): Promise<readonly Program[]> {
 
 /** Those that may name the databases, and those that lend their privileges to one that does. */
 function reaching(programs: readonly Program[], databases: readonly string[]): readonly Program[] {
-  const reached = new Set(
-    programs.filter(({ text, mode }) => {
-      const named = qualifiersIn(text, mode);
-      return DYNAMIC_SQL.test(text) || databases.some((name) => named.has(name.toLowerCase()));
-    }),
-  );
+  const patterns = [DYNAMIC_SQL, ...databases.map((name) => word(name, '[`"]?\\s*\\.'))];
+  const reached = new Set(programs.filter((one) => patterns.some((each) => mayContain(one, each))));
   for (const callee of reached)
     for (const caller of callee.security === 'INVOKER' ? programs : [])
-      if (mentions(caller, callee)) reached.add(caller);
+      if (word(callee.name).test(caller.text)) reached.add(caller);
   return [...reached];
 }
 
 function writingViews(programs: readonly Program[]): readonly Program[] {
   const writing = new Set(
-    programs.filter(({ kind, text }) => kind === 'routine' && WRITE.test(text)),
+    programs.filter((one) => one.kind === 'routine' && mayContain(one, WRITE)),
   );
   for (const callee of writing)
     for (const caller of programs)
@@ -100,12 +94,14 @@ function writingViews(programs: readonly Program[]): readonly Program[] {
 const mayCall = (caller: Program, routine: Program): boolean =>
   caller.kind === 'view'
     ? caller.text.includes(`${quoted(routine.name.toLowerCase())}(`)
-    : mentions(caller, routine);
+    : word(routine.name).test(caller.text);
 
-function mentions({ text }: Program, { name }: Program): boolean {
-  const word = name.toLowerCase().replaceAll(/\W/g, '\\$&');
-  return new RegExp(`(?<!\\w)${word}(?!\\w)`).test(text);
-}
+const word = (name: string, next = '(?!\\w)'): RegExp =>
+  new RegExp(`(?<!\\w)${name.toLowerCase().replaceAll(/\W/g, '\\$&')}${next}`);
+
+/** information_schema shows 'it''s' as 'it's', so no tokenizer can tell code from strings and comments. */
+const mayContain = ({ text }: Program, pattern: RegExp): boolean =>
+  pattern.test(text) || pattern.test(text.replaceAll(COMMENT, ' '));
 
 async function proxies(source: Session, catalog: Catalog): Promise<readonly Finding[]> {
   const locked = writersIn(catalog);

@@ -46,10 +46,11 @@ export const references = async ({ source, databases }: Schema): Promise<readonl
     const certain = new Set(
       text.matchAll(QUALIFIED).map(([, table, routine]) => (table ?? routine)?.replaceAll('`', '')),
     );
+    // information_schema unescapes strings, so what looks like a comment may be code.
     return others
-      .filter((name) => possible.has(name))
+      .filter((name) => possible.has(name) || certain.has(name))
       .map((name) =>
-        certain.has(name)
+        possible.has(name) && certain.has(name)
           ? blocker(`The ${object} uses the database ${name}, which is not migrated.`, remedy)
           : warning(`The ${object} may use the database ${name}, which is not migrated.`, remedy),
       );

@@ -78,6 +78,10 @@ const OBSTACLES: readonly (readonly [string, RegExp])[] = [
     'CREATE TABLE d (id INT); CREATE VIEW broken AS SELECT * FROM d; DROP TABLE d',
     /error: The view a-b.broken refers/,
   ],
+  [
+    "CREATE PROCEDURE quoting() SELECT 'it''s', '#' FROM other.t",
+    /warning: The routine a-b.quoting may use the database other/,
+  ],
   ["CREATE PROCEDURE digest() SELECT MD5('a')", /error: The routine a-b.digest calls MD5/],
   [
     'CREATE DEFINER = holdfast_service PROCEDURE p() DO 1',

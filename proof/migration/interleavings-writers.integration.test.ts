@@ -154,8 +154,8 @@ test('a promoted replica loses the sessions of locked accounts', async () => {
 test('stored objects of other databases and proxy users are refused', async (t) => {
   await using rig = await Rig.create(servers, 'lent', true);
   const objects = `CREATE DATABASE other; USE other; CREATE TABLE t (id INT PRIMARY KEY);
-    CREATE PROCEDURE direct() DELETE FROM lent_a.t;
-    CREATE PROCEDURE prepared() BEGIN PREPARE s FROM @text; EXECUTE s; END;
+    CREATE PROCEDURE direct() BEGIN DO 'it''s', '#'; DELETE FROM lent_a.t; END;
+    CREATE PROCEDURE prepared() BEGIN PREPARE s /* any */ FROM @text; EXECUTE s; END;
     CREATE PROCEDURE invoked() SQL SECURITY INVOKER DELETE FROM lent_a.t;
     CREATE PROCEDURE harmless() DELETE FROM t;
     CREATE TRIGGER calling AFTER INSERT ON t FOR EACH ROW CALL invoked();
@@ -194,7 +194,7 @@ test('a view that writes, and a definer that exists only on the cluster, are ref
   await using rig = await Rig.create(servers, 'viewed', true);
   await cluster.sql('CREATE USER resident');
   await source.sql(`USE viewed_a; CREATE DEFINER = resident PROCEDURE orphan() DO 1;
-    CREATE FUNCTION hit() RETURNS INT DETERMINISTIC BEGIN UPDATE t SET n = n + 1; RETURN 1; END;
+    CREATE FUNCTION hit() RETURNS INT DETERMINISTIC BEGIN REPLACE /* one */ t VALUES (1, 1); RETURN 1; END;
     CREATE VIEW hits AS SELECT hit(); CREATE VIEW namesake AS SELECT n AS hit FROM t`);
   await source.sql('TABLE viewed_a.hits');
   assert.deepEqual(await source.sql('SELECT n FROM viewed_a.t'), [{ n: 1 }]);
