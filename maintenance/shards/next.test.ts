@@ -7,7 +7,10 @@ const [ABSENT, STARTED, READY] = [
   { state: 'started' },
   { state: 'prepared' },
 ] as const;
-const failing = (failingMs: number) => ({ ...READY, backup: { problem: 'disk full', failingMs } });
+const failing = (failingMs: number, isRunning = false) => ({
+  ...READY,
+  backup: { problem: 'disk full', failingMs, isRunning },
+});
 const web = { name: 'web-0', kind: 'web', state: 'backing-off' };
 
 const CASES: readonly (readonly [Partial<Observed>, RegExp])[] = [
@@ -17,6 +20,7 @@ const CASES: readonly (readonly [Partial<Observed>, RegExp])[] = [
   [{ shards: [READY, STARTED] }, /^prepare .* shard 1/],
   [{ shards: [READY, failing(1000)], isPublished: false }, /^wait .* backup of shard 1/],
   [{ shards: [READY, failing(31_000)] }, /^failed .*disk full.* scale shards=2/],
+  [{ shards: [READY, failing(31_000, true)] }, /^wait .*disk full/],
   [{ isPublished: false }, /^publish/],
   [{ outdated: [web] }, /^wait the operator is not responding/],
   [{ outdated: [web], health: { operator: null, processes: [web] } }, /^restart .* web-0/],

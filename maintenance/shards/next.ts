@@ -4,7 +4,7 @@ import { wait, type Decision } from '../operation.ts';
 import { nextRestart } from '../rolling-restart.ts';
 import type { ObservedShard, ObservedShards } from './shards.ts';
 
-/** How long the first backup of a shard may keep failing. */
+/** How long the first backup of a shard may keep failing. An attempt in progress may finish. */
 const BACKUP_PROBLEM_MS = 30_000;
 
 export interface ShardsRequest {
@@ -62,9 +62,9 @@ function provision(shards: readonly ObservedShard[]): Decision<ShardsAction> | u
 function firstBackup(shards: readonly ObservedShard[]): Decision<never> | undefined {
   const shard = shards.findIndex(({ backup }) => backup !== undefined);
   if (shard < 0) return undefined;
-  const { problem = null, failingMs = 0 } = shards[shard]?.backup ?? {};
+  const { problem = null, failingMs = 0, isRunning } = shards[shard]?.backup ?? {};
   const why = problem === null ? '' : ` (${problem})`;
-  if (failingMs <= BACKUP_PROBLEM_MS)
+  if (isRunning || failingMs <= BACKUP_PROBLEM_MS)
     return wait(`waiting for the first verified backup of shard ${shard}${why}`);
   const reason =
     `Adding shard ${shard} is incomplete, because its first backup fails${why}. ` +

@@ -1,12 +1,19 @@
 type Report = (text: string) => void;
 
+interface FirstBackup {
+  /** Remains until a later attempt has succeeded. */
+  readonly problem: string | null;
+  readonly failingMs?: number;
+  readonly isRunning?: boolean;
+}
+
 export interface ObservedShard {
   /** A prepared shard has the service's schema and the gateway's procedures. */
   readonly state: 'absent' | 'started' | 'prepared';
   /** Why it cannot be prepared or used yet. */
   readonly pending?: string | undefined;
   /** Present while a new shard has no verified backup. */
-  readonly backup?: { readonly problem: string | null; readonly failingMs?: number } | undefined;
+  readonly backup?: FirstBackup | undefined;
 }
 
 export interface ObservedShards {

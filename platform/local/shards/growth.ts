@@ -79,10 +79,8 @@ export class LocalShards implements Shards {
     const since = this.#backupFailsSince.get(shard) ?? performance.now();
     if (problem === null) this.#backupFailsSince.delete(shard);
     else this.#backupFailsSince.set(shard, since);
-    return {
-      state,
-      backup: { problem, failingMs: problem === null ? 0 : performance.now() - since },
-    };
+    const failingMs = problem === null ? 0 : performance.now() - since;
+    return { state, backup: { problem, failingMs, isRunning: typeof backup?.work === 'string' } };
   }
 
   async #prepare(shard: number, report: Report): Promise<void> {
