@@ -1,4 +1,5 @@
 import { furtherShards } from '../../../common/shards.ts';
+import { whyNotHealthy } from '../../../maintenance/health.ts';
 import { checkGrowth } from '../../../maintenance/shards/next.ts';
 import type { ObservedShard, ObservedShards, Shards } from '../../../maintenance/shards/shards.ts';
 import type { Host } from '../stack/host.ts';
@@ -73,11 +74,13 @@ export class LocalShards implements Shards {
     if (stack === undefined) return { state: 'absent' };
     if (!stack.servesSql) return { state, pending: `shard ${shard} has no primary` };
     if (state === 'started' || hasJoined(stack.dataDir)) return { state };
-    const { backup } = await stack.status();
+    const { backup, operator } = await stack.status();
     if (backup === undefined || typeof backup?.provenAt === 'string') return { state };
     const problem = backup === null ? 'the backup process is not responding' : backup.problem;
     const since = this.#backupFailsSince.get(shard) ?? performance.now();
-    if (problem === null) this.#backupFailsSince.delete(shard);
+    // A backup is retried only while all members are healthy.
+    if (problem === null || whyNotHealthy(operator) !== undefined)
+      this.#backupFailsSince.delete(shard);
     else this.#backupFailsSince.set(shard, since);
     const failingMs = problem === null ? 0 : performance.now() - since;
     return { state, backup: { problem, failingMs, isRunning: typeof backup?.work === 'string' } };
