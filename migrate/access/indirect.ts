@@ -1,5 +1,5 @@
 import { PROGRAMS } from '../../common/sql/incompatible.ts';
-import { literals, quoted } from '../../import/names.ts';
+import { literals } from '../../import/names.ts';
 import { blocker, type Finding } from '../check/finding.ts';
 import { databasesOn, isReserved } from '../check/schema.ts';
 import type { Session } from '../session.ts';
@@ -15,9 +15,12 @@ const COMMENT = /\/\*.*?\*\/|(?:#|--)[^\n]*/gs;
 const DYNAMIC_SQL = /\bprepare\s+\S+\s+from\b|execute_prepared_stmt/;
 /** Statements, not the string functions INSERT() and REPLACE(). */
 const WRITE = /\b(?:insert|replace|delete)\s+[\w`"]|\bupdate\b.*\bset\b/s;
-/** A view that is not updatable can still call a stored function. */
+/**
+ * A view that is not updatable can still call a stored function. Only quotes tell that from a
+ * built-in one, so a view that was created without sql_quote_show_create counts too.
+ */
 const MAY_WRITE: Readonly<Record<string, string>> = {
-  view: "is_updatable = 'YES' OR view_definition LIKE '%`(%'",
+  view: "is_updatable = 'YES' OR view_definition REGEXP '`[(]| AS [^`]'",
   event: "status <> 'DISABLED'",
 };
 
@@ -93,7 +96,7 @@ function writingViews(programs: readonly Program[]): readonly Program[] {
 /** MySQL normalizes a view's text, so a call cannot be mistaken for a column of the same name. */
 const mayCall = (caller: Program, routine: Program): boolean =>
   caller.kind === 'view'
-    ? caller.text.includes(`${quoted(routine.name.toLowerCase())}(`)
+    ? word(routine.name.replaceAll('`', '``'), '`?\\(').test(caller.text)
     : word(routine.name).test(caller.text);
 
 const word = (name: string, next = '(?!\\w)'): RegExp =>

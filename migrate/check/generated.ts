@@ -4,23 +4,29 @@ import type { Schema } from './subject.ts';
 
 type Row = Readonly<Record<'db' | 'owner' | 'name' | 'type' | 'expression', string>>;
 
-/** Uses of a TIMESTAMP that have the same result in every time zone. */
-const NEUTRAL = /`[^`]+` is (?:not )?null|unix_timestamp\(`[^`]+`\)/g;
-/** Text with an offset, as is usual in JSON, is converted to the session's time zone. */
-const JSON_TO_TIME = /json_\w+\(.* as date/s;
+/** Uses of a column that have the same result in every time zone. */
+const NEUTRAL = /`[^`]+` is (?:not )?null|unix_timestamp\(`[^`]+`\)|str_to_date\(`[^`]+`/g;
+/** The members' system time zone need not be that of the source. */
+const ZONED = /from_unixtime\(|convert_tz\(.*system/s;
+const TEXT_TYPE = /char|text|binary|blob|json/;
+/** Conversions to a time. Text with a UTC offset is converted to the session's time zone. */
+const TO_TIME =
+  / as (?:date|time|year)| interval |\b(?:(?:year|quarter|month|week|day|hour|minute|date|time)\w*|to_days|to_seconds|last_day|extract|addtime|subtime|convert_tz)\(/;
 
-/** @param columns the table's generated columns and TIMESTAMP columns */
+/** @param columns the table's generated, TIMESTAMP and text columns */
 function dependsOnZone({ type, expression }: Row, columns: readonly Row[]): boolean {
   const text = expression.replaceAll(NEUTRAL, '').toLowerCase();
-  if (text.includes('from_unixtime(') || (type === 'timestamp' && text !== '')) return true;
-  if (JSON_TO_TIME.test(`${text} as ${type}`)) return true;
+  if (ZONED.test(text) || (type === 'timestamp' && text !== '')) return true;
+  const convertsToTime = TO_TIME.test(`${text} as ${type}`);
   // information_schema can encode an expression twice.
   const isUsed = ({ name }: Row): boolean =>
     [name, bytesOf(name)].some((one) => text.includes(quoted(one).toLowerCase()));
   return columns.some(
     (column, at) =>
       isUsed(column) &&
-      (column.expression === '' || dependsOnZone(column, columns.toSpliced(at, 1))),
+      (column.type === 'timestamp' ||
+        (convertsToTime && TEXT_TYPE.test(column.type)) ||
+        dependsOnZone(column, columns.toSpliced(at, 1))),
   );
 }
 
@@ -30,7 +36,7 @@ async function zonedValues({ source, databases }: Schema): Promise<readonly stri
     FROM information_schema.${view} WHERE TABLE_SCHEMA IN ${literals(databases)}`;
   const columns = await source.query<Row & { readonly extra: string }>(
     `SELECT COLUMN_NAME AS name, DATA_TYPE AS type, GENERATION_EXPRESSION AS expression, EXTRA AS extra,
-      ${from('COLUMNS')} AND (DATA_TYPE = 'timestamp' OR GENERATION_EXPRESSION <> '')`,
+      ${from('COLUMNS')} AND (DATA_TYPE REGEXP 'timestamp|${TEXT_TYPE.source}' OR GENERATION_EXPRESSION <> '')`,
   );
   const indexes = await source.query<Row & { readonly part: string | null }>(
     `SELECT INDEX_NAME AS name, '' AS type, IFNULL(EXPRESSION, '') AS expression, COLUMN_NAME AS part,

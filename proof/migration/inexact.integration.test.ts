@@ -20,6 +20,7 @@ after(() => cluster[Symbol.asyncDispose]());
 
 const EXACT = `CREATE TABLE fine (ts TIMESTAMP, dt DATETIME, day DATE AS (DATE(ts)),
   live BOOL AS (IF(ts IS NULL, 1, NULL)) STORED UNIQUE, KEY (ts), KEY ((DATE(dt))),
+  v CHAR(9), KEY (v), KEY ((LOWER(v))), KEY ((STR_TO_DATE(v, '%d.%m.%Y'))), j JSON, n INT AS (j->>'$.day') STORED,
   a FLOAT DEFAULT 0.1, b FLOAT(12, 2) NOT NULL DEFAULT 1234567.89, c FLOAT DEFAULT (1234567),
   d FLOAT ZEROFILL DEFAULT 1e-9 INVISIBLE, e ENUM('?') CHARSET utf8mb3, f SET('é'));
   CREATE TABLE words (a TEXT, b TEXT, FULLTEXT (a, b)) CHARSET latin1 SELECT 'the word' AS a;
@@ -30,6 +31,8 @@ const REFUSED: readonly (readonly [string, RegExp])[] = [
   ['CREATE TABLE t (n INT, KEY i ((FROM_UNIXTIME(n))))', /index `i` .* UTC/],
   ["CREATE TABLE t (j JSON, KEY i ((CAST(j->>'$.at' AS DATETIME))))", /index `i` .* UTC/],
   ["CREATE TABLE t (j JSON, d DATE AS (j->>'$.at'), KEY i (d))", /index `i` .* UTC/],
+  ['CREATE TABLE t (v CHAR(30), KEY i ((HOUR(v))))', /index `i` .* UTC/],
+  ["CREATE TABLE t (d DATETIME, KEY i ((CONVERT_TZ(d, '+00:00', 'SYSTEM'))))", /index `i` .* UTC/],
   ['CREATE TABLE t (dt DATETIME, ts TIMESTAMP AS (dt), KEY i (ts))', /index `i` .* UTC/],
   [
     "CREATE TABLE t (v TEXT, FULLTEXT (v) WITH PARSER ngram COMMENT 'c')",

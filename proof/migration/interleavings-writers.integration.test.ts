@@ -195,12 +195,13 @@ test('a view that writes, and a definer that exists only on the cluster, are ref
   await cluster.sql('CREATE USER resident');
   await source.sql(`USE viewed_a; CREATE DEFINER = resident PROCEDURE orphan() DO 1;
     CREATE FUNCTION hit() RETURNS INT DETERMINISTIC BEGIN REPLACE /* one */ t VALUES (1, 1); RETURN 1; END;
-    CREATE VIEW hits AS SELECT hit(); CREATE VIEW namesake AS SELECT n AS hit FROM t`);
+    CREATE VIEW hits AS SELECT hit(); CREATE VIEW namesake AS SELECT n AS hit FROM t;
+    SET sql_quote_show_create = OFF; CREATE VIEW unquoted AS SELECT hit() AS n; SET sql_quote_show_create = ON`);
   await source.sql('TABLE viewed_a.hits');
   assert.deepEqual(await source.sql('SELECT n FROM viewed_a.t'), [{ n: 1 }]);
   await assert.rejects(
     rig.request('check'),
-    /^(?!.*namesake).*error: .*only on the cluster.*error: The view viewed_a.hits/s,
+    /^(?!.*namesake)(?=.*The view viewed_a.unquoted).*error: .*only on the cluster.*error: The view viewed_a.hits/s,
   );
 });
 
