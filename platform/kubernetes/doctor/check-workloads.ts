@@ -16,7 +16,7 @@ const ADMISSION_REMEDIES = [
   [/serviceaccount/i, 'Create the ServiceAccount, or correct the setting that names it.'],
   [
     /(?:maximum|minimum) \w+ usage|limit to request ratio/,
-    "Change the namespace's LimitRange, or the resources settings and mysql.burstMemoryMiB.",
+    "Change the namespace's LimitRange, or the resources settings, mysql.burstMemoryMiB and operator.followerMemoryMiB.",
   ],
 ] as const;
 
