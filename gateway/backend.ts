@@ -2,9 +2,9 @@ import { publicEncrypt } from 'node:crypto';
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import type { Member } from '../mysql-client/connections.ts';
 import { ConnectionLost, ProtocolError, ServerError } from './errors.ts';
-import { BASE_CAPABILITIES, CAPABILITY, COM, HEADER } from './protocol/constants.ts';
+import { BASE_CAPABILITIES, CAPABILITY, COM, ERRNO, HEADER } from './protocol/constants.ts';
 import { AUTH, AUTH_PLUGIN, parseGreeting, scramble, xor } from './protocol/handshake.ts';
-import { integer, join, queryPacket } from './protocol/packets.ts';
+import { errorPacket, integer, join, queryPacket } from './protocol/packets.ts';
 import { readResponse, type Response } from './protocol/response.ts';
 import { Wire } from './protocol/wire.ts';
 
@@ -35,6 +35,12 @@ function trusting(ca: string): SecureContext {
   const context = secureContexts.get(ca) ?? createSecureContext({ ca });
   secureContexts.set(ca, context);
   return context;
+}
+
+/** MySQL also asks for another plugin if the user does not exist: it picks one at random. */
+function otherPlugin(user: Buffer): ServerError {
+  const message = `Access denied for user '${user.toString()}' (no such account with ${AUTH_PLUGIN})`;
+  return new ServerError(errorPacket(ERRNO.accessDenied, '28000', message));
 }
 
 /** One connection to a member, with a client's account. */
@@ -84,7 +90,8 @@ export class Backend extends Wire {
     if (packet[0] === HEADER.moreData && packet[1] === AUTH.fullAuthentication)
       await this.#sendPassword(join(password, [0]), isEncrypted ? undefined : nonce);
     if (packet[0] === HEADER.moreData) packet = await this.#readUnlessRefused();
-    if (packet[0] !== HEADER.ok) throw new ProtocolError(`The account does not use ${AUTH_PLUGIN}`);
+    if (packet[0] === HEADER.eof) throw otherPlugin(user);
+    if (packet[0] !== HEADER.ok) throw new ProtocolError('The response to a login is malformed');
   }
 
   /** Runs a statement of the gateway's own. @throws ServerError, ConnectionLost */

@@ -142,6 +142,9 @@ test('logins are refused for wrong passwords, internal accounts and host restric
     ["'holdfast_operator'", TEST_PASSWORDS.operator],
   ] as const)
     await assert.rejects(logIn(user, password), { errno: 1045 }, user);
+  // MySQL gives each unknown user a random authentication plugin.
+  for (let number = 0; number < 20; number += 1)
+    await assert.rejects(logIn(`unknown${number}`, 'p'), { errno: 1045, sqlState: '28000' });
   await assert.rejects(bed.connect({ database: 'mysql' }), { errno: 1044 });
 });
 

@@ -77,9 +77,7 @@ async function routesByAccount(it: Installation): Promise<void> {
   await assert.rejects((await connect(blog)).query(kill), { code: 'ER_NO_SUCH_THREAD' });
 
   await assert.rejects(connect({ ...shop, password: String(blog.password) }), DENIED);
-  // MySQL pretends that an unknown user has an authentication plugin, which it picks at random.
-  const unknown = connect({ ...shop, user: 'nobody' });
-  await assert.rejects(unknown, /Access denied|does not use caching_sha2_password/);
+  await assert.rejects(connect({ ...shop, user: 'nobody' }), DENIED);
   assert.match(await it.holdfast('database', 'list'), /^blog +0 +blog@%\nshop +1 +shop@%$/m);
 }
 
