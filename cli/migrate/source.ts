@@ -44,9 +44,12 @@ export function parseReplica(text: string): Pick<Source, 'host' | 'port'> {
   try {
     return parseServer(text);
   } catch (cause) {
-    throw new UsageError("Write each of --replicas as HOST:PORT. They use the source's login.", {
-      cause,
-    });
+    throw new UsageError(
+      "Write --replicas as HOST:PORT,HOST:PORT, with numeric ports and no spaces. They use the source's login.",
+      {
+        cause,
+      },
+    );
   }
 }
 

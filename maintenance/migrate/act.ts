@@ -147,6 +147,7 @@ async function chosenReplicas(
   report(
     `replicas of the source that must apply the fence: ${[...named.keys()].join(', ') || 'none'}`,
   );
+  if (ignoreOtherReplicas) report('other replicas are not checked: do not promote them');
   return choice;
 }
 

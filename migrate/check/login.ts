@@ -22,8 +22,10 @@ export async function logIn(source: Server, signal: AbortSignal): Promise<Sessio
     signal.throwIfAborted();
     if (!(cause instanceof Rejected || cause instanceof Unavailable)) throw cause;
     const { host, port, user } = (await source.access())?.login ?? {};
+    // It may be a replica of the source.
+    const reason = cause.message.replace(/^The source/, 'The server').replace(/[.: ]*$/, '.');
     throw new Refused(
-      `Cannot log in to ${host}:${port} as ${user}. ${cause.message.replace(/[.: ]*$/, '.')}\n${remedyFor(cause)}`,
+      `Cannot log in to ${host}:${port} as ${user}. ${reason}\n${remedyFor(cause)}`,
       { cause },
     );
   }

@@ -27,8 +27,8 @@ export const TOPOLOGY = new StoredRow<Topology>('topology');
 
 export const GROUP_MEMBERS = 'replication_group_members';
 export const NAME_REPLICAS =
-  'Give npx holdfast migrate cutover their addresses with --replicas HOST:PORT. ' +
-  'If the rest will never be promoted, add --ignore-other-replicas.';
+  'Name each one: npx holdfast migrate cutover --replicas HOST:PORT,HOST:PORT. ' +
+  'To skip those that will never be promoted, add --ignore-other-replicas.';
 const CATCH_UP_MS = 5000;
 const FENCE_MS = 1000;
 
