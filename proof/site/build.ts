@@ -3,24 +3,20 @@ import { join, relative } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build, type Plugin } from 'esbuild';
 import { diskProblem } from '../../common/problem.ts';
-import { MUTANTS } from '../simulation/mutants.ts';
 import { edited, type Edit } from '../simulation/mutate.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const IN_BROWSER = './proof/site/browser/node.ts';
 
 /**
- * The operator without its fence. The checks of its steps are taken out as well, so that the
- * simulation goes on until something is lost.
+ * In a worker named "unfenced", the operator skips its fence. The checks of its steps are skipped
+ * too, so that the simulation continues until a write is lost.
  */
-const UNFENCED: readonly Edit[] = [
-  ...(MUTANTS.find(({ name }) => name === 'fence-not-at-all')?.edits ?? []),
-  ...['held.length < quorum(N)', 'voices.length > 1'].map((find) => ({
-    file: 'proof/simulation/checks.ts',
-    find,
-    replace: 'false',
-  })),
-];
+const OPTIONAL_FENCE: readonly Edit[] = [
+  { file: 'operator/act/fence.ts', find: 'await control.fence(member.status)' },
+  { file: 'proof/simulation/checks.ts', find: 'held.length < quorum(N)' },
+  { file: 'proof/simulation/checks.ts', find: 'voices.length > 1' },
+].map(({ file, find }) => ({ file, find, replace: `(globalThis.name !== 'unfenced' && ${find})` }));
 
 /** One file of all that a program imports. @param edits change that */
 export async function bundle(entry: string, edits: readonly Edit[] = []): Promise<string> {
@@ -78,8 +74,7 @@ export async function buildSite(out: string): Promise<ReadonlyMap<string, number
     ['index.html', html()],
     ['style.css', styles.map((file) => readFileSync(join(ROOT, file), 'utf8')).join('')],
     ['main.js', await bundle('proof/site/browser/main.ts')],
-    ['fenced.js', asText('fenced', await bundle(worker))],
-    ['unfenced.js', asText('unfenced', await bundle(worker, UNFENCED))],
+    ['worker.js', asText('workerSource', await bundle(worker, OPTIONAL_FENCE))],
   ]);
   try {
     mkdirSync(out, { recursive: true });

@@ -17,17 +17,18 @@ export const ask = (question: Question): Promise<Answer> =>
 /** Sees that this program runs. */
 export async function load(program: Program): Promise<void> {
   if (running === program) return;
-  const text = (globalThis as unknown as Readonly<Partial<Record<Program, string>>>)[program];
+  const text = (globalThis as { readonly workerSource?: string }).workerSource;
   if (text === undefined) {
     await new Promise((resolve, reject) => {
-      const script = Object.assign(document.createElement('script'), { src: `${program}.js` });
+      const script = Object.assign(document.createElement('script'), { src: 'worker.js' });
       script.addEventListener('load', resolve);
-      script.addEventListener('error', () => reject(new Error(`${program}.js is missing.`)));
+      script.addEventListener('error', () => reject(new Error('worker.js is missing.')));
       document.head.append(script);
     });
     return load(program);
   }
   worker?.terminate();
-  worker = new Worker(URL.createObjectURL(new Blob([text], { type: 'text/javascript' })));
+  const url = URL.createObjectURL(new Blob([text], { type: 'text/javascript' }));
+  worker = new Worker(url, { name: program });
   running = program;
 }
