@@ -1,0 +1,126 @@
+import type { Context } from './act/context.ts';
+import { RequestError } from './api-error.ts';
+import { lastPrimary, servingPrimary } from './decide/roles.ts';
+import { whyNotSwitchTo } from './decide/series.ts';
+import type { Answer } from './http.ts';
+import type { ControlLoop } from './loop.ts';
+
+const TIMEOUT_MS = 30_000;
+const POLL_MS = 10;
+/** One late response can let another member win. Each attempt pauses writes, so there are few. */
+const ATTEMPTS = 2;
+
+const primaryOf = (loop: ControlLoop): string | undefined =>
+  servingPrimary(loop.observe().members)?.name;
+
+/** Requests a switchover to a member, or to any, and waits until the new primary accepts writes. */
+export async function switchover(
+  context: Context,
+  loop: ControlLoop,
+  to: string | undefined,
+): Promise<Answer> {
+  const deadline = context.clock.now() + TIMEOUT_MS;
+  const last = lastPrimary(loop.observe().members);
+  if (last?.contact.kind === 'silent') await context.watch.refresh([last.name]);
+  const before = primaryOf(loop);
+  let after = before;
+  for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
+    checkSwitchover(context, loop, { to, before });
+    if (to === before) return { text: `${before} is already the primary.` };
+    checkSeries(loop, to);
+    after = await changePrimary(context, loop, { to, deadline });
+    if (to === undefined ? after !== before : after === to)
+      return { text: `${after} is now the primary (previously ${before}).` };
+  }
+  throw new RequestError(
+    'SWITCHOVER_FAILED',
+    after === before
+      ? `${before} is still the primary: the replicas did not receive all its transactions ` +
+          'in time. See npx holdfast status.'
+      : `${after} is now the primary instead of ${to}. Try again.`,
+  );
+}
+
+/**
+ * When the loop has handled the request, no primary may be visible yet: a poll can be late, and a
+ * change that failed halfway is still to be rolled forward.
+ * @returns the member that accepts writes afterward
+ */
+async function changePrimary(
+  { clock, watch }: Context,
+  loop: ControlLoop,
+  { to, deadline }: { to: string | undefined; deadline: number },
+): Promise<string> {
+  const withdraw = loop.requestSwitchover(to);
+  try {
+    while (clock.now() <= deadline) {
+      await clock.sleep(POLL_MS);
+      const primary = primaryOf(loop);
+      const isHandled = !loop.isSwitchoverPending || (primary === to && !loop.isChangePending);
+      if (primary === undefined || !isHandled) continue;
+      // After a failed change, its last status may be from before the drain.
+      await watch.refresh([primary]);
+      if (primaryOf(loop) === primary) return primary;
+    }
+  } finally {
+    withdraw();
+  }
+  throw new RequestError(
+    'SWITCHOVER_TIMEOUT',
+    `The switchover timed out after ${TIMEOUT_MS / 1000} s and was canceled: ` +
+      `${loop.decided?.reason ?? ''}. ${primaryOf(loop) ?? 'No member'} is the primary.`,
+  );
+}
+
+/**
+ * @throws Error when a switchover could not be done now: one that waits would come when
+ * nobody expects it any more
+ */
+function checkSwitchover(
+  { platform, locks }: Context,
+  loop: ControlLoop,
+  { to, before }: { to: string | undefined; before: string | undefined },
+): void {
+  const members = platform.members.map(({ name }) => name);
+  if (to !== undefined && !members.includes(to)) {
+    throw new RequestError(
+      'UNKNOWN_MEMBER',
+      `Unknown member ${to}. The members are ${members.join(', ')}.`,
+    );
+  }
+  if (platform.paused()) {
+    throw new RequestError(
+      'OPERATOR_PAUSED',
+      'The operator is paused: resume it first (npx holdfast resume; on Kubernetes ' +
+        'with --target kubernetes).',
+    );
+  }
+  if (!locks.leads) {
+    throw new RequestError(
+      'OPERATOR_STANDBY',
+      'This operator is on standby. Send the request to the active operator.',
+    );
+  }
+  if (before === undefined) {
+    throw new RequestError(
+      'NO_PRIMARY',
+      'There is no primary to switch from: ' +
+        `${loop.decided?.reason ?? 'the operator has just started'}.`,
+    );
+  }
+}
+
+/** @throws RequestError when the MySQL series of the members rule the switchover out */
+function checkSeries(loop: ControlLoop, to: string | undefined): void {
+  const { members } = loop.observe();
+  const primary = servingPrimary(members);
+  if (primary === undefined) return;
+  const reasons = members
+    .filter(({ name }) => name !== primary.name && name === (to ?? name))
+    .map((member) => whyNotSwitchTo(member, primary, members));
+  if (reasons.includes(undefined)) return;
+  throw new RequestError(
+    'SWITCHOVER_FAILED',
+    `Cannot switch over: ${reasons.join('; ')}. Finish the upgrade with npx holdfast upgrade-mysql.`,
+  );
+}

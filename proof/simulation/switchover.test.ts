@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { OPERATOR_API } from '../../common/operator-api.ts';
+import { ordersOf } from '../../operator/orders.ts';
+import { outside, Simulation } from './run.ts';
+import type { Fault } from './schedule.ts';
+import { at, fault, scheduleOf } from './story.ts';
+
+const REQUEST_AT = 5000;
+
+/** Sends the API's request, and returns its response with the members that are writable then. */
+const switchover = (to: string | undefined, ...faults: Fault[]) =>
+  outside(() => {
+    const { world, operators } = new Simulation(scheduleOf(faults), undefined);
+    while (world.timeline.step(REQUEST_AT));
+    const { context, loop, process } = operators[0] ?? {};
+    assert.ok(context && loop);
+    const responses: (string | undefined)[] = [];
+    const request = () =>
+      void ordersOf(context, loop)
+        [OPERATOR_API.switchover]?.({ to })
+        .then(
+          ({ text }) => responses.push(text),
+          ({ code }) => responses.push(code),
+        );
+    world.timeline.after(0, request, process);
+    while (responses.length === 0 && world.timeline.step(60_000));
+    const writable = world.members.filter(({ mysqld }) => mysqld?.isOpen).map(({ name }) => name);
+    return { response: responses[0], writable };
+  });
+
+for (const [what, kind, forMs] of [
+  ['the operator stalls', 'operator-pause', 700],
+  ['its target stalls', 'freeze', 1500],
+] as const) {
+  test(`a switchover succeeds if ${what} at any point`, async () => {
+    const failed = [];
+    for (let ms = 0; ms < 70; ms += 2) {
+      const { response, writable } = await switchover(
+        'mysql-2',
+        fault(REQUEST_AT + ms, kind, 2, forMs),
+      );
+      if (!response?.startsWith('mysql-2 is now the primary') || writable.join() !== 'mysql-2')
+        failed.push(`${ms} ms: ${response}, ${writable.join()}`);
+    }
+    assert.deepEqual(failed, []);
+  });
+}
+
+test('a switchover waits for a primary whose last poll is late', async () => {
+  const { writable } = await switchover('mysql-2', fault(REQUEST_AT - 620, 'freeze', 0, 700));
+  assert.deepEqual(writable, ['mysql-2']);
+});
+
+test('a switchover that leaves no primary is not reported as a success', async () => {
+  const kills = ([1, 2] as const).map((member) =>
+    at(REQUEST_AT, ['after', 'offline_mode = ON'], ['kill', member, 100_000]),
+  );
+  assert.deepEqual(await switchover(undefined, ...kills), {
+    response: 'SWITCHOVER_TIMEOUT',
+    writable: [],
+  });
+});
+
+test('a switchover without a primary is refused', async () => {
+  const lags = ([1, 2] as const).map((member) => fault(3000, 'lag', member, 100_000));
+  const { response } = await switchover('mysql-2', ...lags, fault(4900, 'kill', 0, 100_000));
+  assert.equal(response, 'NO_PRIMARY');
+});
