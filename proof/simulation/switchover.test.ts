@@ -16,13 +16,12 @@ const switchover = (to: string | undefined, ...faults: Fault[]) =>
     const { context, loop, process } = operators[0] ?? {};
     assert.ok(context && loop);
     const responses: (string | undefined)[] = [];
+    const order = ordersOf(context, loop)[OPERATOR_API.switchover];
     const request = () =>
-      void ordersOf(context, loop)
-        [OPERATOR_API.switchover]?.({ to })
-        .then(
-          ({ text }) => responses.push(text),
-          ({ code }) => responses.push(code),
-        );
+      void order?.({ to }).then(
+        ({ text }) => responses.push(text),
+        ({ code }) => responses.push(code),
+      );
     world.timeline.after(0, request, process);
     while (responses.length === 0 && world.timeline.step(60_000));
     const writable = world.members.filter(({ mysqld }) => mysqld?.isOpen).map(({ name }) => name);
