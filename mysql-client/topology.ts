@@ -220,9 +220,7 @@ export class WatchedTopology implements Topology {
   }
 
   async #waitForPromotion(watch: Watch, status: Status): Promise<void> {
-    // In a long election, the replicas need their CPU time to apply.
-    const waitMs = now() < this.#hurryUntil ? PACE.promotion : PACE.calm;
-    const limits = { waitMs, deadlineMs: PACE.answer };
+    const limits = { waitMs: PACE.promotion, deadlineMs: PACE.answer };
     await waitForPromotion(watch.probe, status, limits).catch(() => {
       delete watch.last;
       this.#conclude();

@@ -173,8 +173,7 @@ export class WatchedStack {
       await ask().catch(() => undefined);
       const ended = performance.now();
       // On a busy machine, rapid polls would slow down the failover that they show.
-      const quietMs = ended - (this.#livelyUntil - LIVELY_MS);
-      const livelyMs = Math.max(LIVELY[whom], (ended - began) * LIVELY_BACKOFF, quietMs / 8);
+      const livelyMs = Math.max(LIVELY[whom], (ended - began) * LIVELY_BACKOFF);
       const pauseMs = Math.min(CALM[whom], ended < this.#livelyUntil ? livelyMs : Infinity);
       await sleep(pauseMs, undefined, { signal: this.#pauses.signal }).catch(() => undefined);
     }

@@ -15,13 +15,17 @@ import { unblockApplier } from './unblock-applier.ts';
 
 /** A member that has applied nothing for so long is not waited for, ms. */
 const STUCK_MS = 10_000;
+/**
+ * Between two looks at members that apply, ms: often at first, later less, since each
+ * look takes time from them.
+ */
+const [LOOK_MS, LATER_LOOK_MS] = [5, 25];
+/** When the looks become fewer, ms. */
+const LATER_MS = 200;
 /** How often an election that waits looks for what holds it up, ms. */
 const SLOW_MS = 1000;
 /** During an upgrade: how long writes wait for a member of the wanted MySQL series, ms. */
 const HAND_OVER_MS = 3000;
-
-/** Each poll takes CPU time from the appliers, so the interval grows with the wait. */
-const pollMs = (waitedMs: number): number => (waitedMs < 200 ? 5 : Math.min(waitedMs / 8, 100));
 
 /**
  * Step 4: chooses the next primary. Usually a member has already applied all that any of them has,
@@ -70,7 +74,7 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
       const awaited = members.filter(({ name }) => waitingFor.includes(name));
       for (const member of awaited) await unblockApplier(context, member);
     }
-    await clock.sleep(pollMs(clock.now() - began));
+    await clock.sleep(clock.now() - began < LATER_MS ? LOOK_MS : LATER_LOOK_MS);
     members = await lookAgain(context, [...members, ...returning.fenceReturning(members)]);
     progress.note(members, clock.now());
   }

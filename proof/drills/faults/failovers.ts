@@ -184,8 +184,7 @@ export const replicasBehind = (forMs: number): Fault =>
  * everything.
  */
 export function promotedAfter({ stack, signal }: Stage, epoch: number): Promise<string> {
-  // Each poll collects the status of the whole stack, and competes with the recovery for CPU time.
-  return waitUntil({ signal, everyMs: 500 }, `A promotion to an epoch after ${epoch}`, async () => {
+  return waitUntil({ signal }, `A promotion to an epoch after ${epoch}`, async () => {
     const operator = await stack.operator();
     const { primary: name = null, epoch: now = null } = operator ?? {};
     return name === null || (now ?? 0) <= epoch ? null : `${name} is the primary, epoch ${now}.`;
