@@ -13,8 +13,7 @@ export const ordersOf = (context: Context, loop: ControlLoop): Readonly<Record<s
   [OPERATOR_API.resume]: () => resume(context, loop),
   [OPERATOR_API.switchover]: (body) => {
     const to = readText(body, 'to');
-    checkNotHeld(loop, to);
-    return switchover(context, loop, to);
+    return switchover(context, loop, to, () => checkNotHeld(loop, to));
   },
   [OPERATOR_API.keepData]: (body) => keep(context, loop, dataOrder(context, loop, body)),
   [OPERATOR_API.discardData]: (body) => discard(context, loop, dataOrder(context, loop, body)),

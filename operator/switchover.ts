@@ -13,11 +13,15 @@ const ATTEMPTS = 2;
 const primaryOf = (loop: ControlLoop): string | undefined =>
   servingPrimary(loop.observe().members)?.name;
 
-/** Requests a switchover to a member, or to any, and waits until the new primary accepts writes. */
+/**
+ * Requests a switchover to a member, or to any, and waits until the new primary accepts writes.
+ * @param check may refuse each attempt, by throwing
+ */
 export async function switchover(
   context: Context,
   loop: ControlLoop,
   to: string | undefined,
+  check?: () => void,
 ): Promise<Answer> {
   const deadline = context.clock.now() + TIMEOUT_MS;
   const last = lastPrimary(loop.observe().members);
@@ -25,6 +29,7 @@ export async function switchover(
   const before = primaryOf(loop);
   let after = before;
   for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
+    check?.();
     checkSwitchover(context, loop, { to, before });
     if (to === before) return { text: `${before} is already the primary.` };
     checkSeries(loop, to);

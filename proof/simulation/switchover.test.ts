@@ -6,7 +6,7 @@ import { outside, Simulation } from './run.ts';
 import type { Fault } from './schedule.ts';
 import { at, fault, scheduleOf } from './story.ts';
 
-const REQUEST_AT = 5000;
+const REQUEST_AT = 15_000;
 
 /** Sends the API's request, and returns its response with the members that are writable then. */
 const switchover = (to: string | undefined, ...faults: Fault[]) =>
@@ -62,7 +62,19 @@ test('a switchover that leaves no primary is not reported as a success', async (
 });
 
 test('a switchover without a primary is refused', async () => {
-  const lags = ([1, 2] as const).map((member) => fault(3000, 'lag', member, 100_000));
-  const { response } = await switchover('mysql-2', ...lags, fault(4900, 'kill', 0, 100_000));
+  const lags = ([1, 2] as const).map((member) => fault(REQUEST_AT - 2000, 'lag', member, 100_000));
+  const { response } = await switchover(
+    'mysql-2',
+    ...lags,
+    fault(REQUEST_AT - 100, 'kill', 0, 100_000),
+  );
   assert.equal(response, 'NO_PRIMARY');
+});
+
+test('unlogged data on the primary prevents a switchover, also if its poll is late', async () => {
+  const unlogged = fault(2500, 'unlogged-write', 0, 1);
+  const refused = await switchover('mysql-2', unlogged);
+  assert.deepEqual(refused.writable, ['mysql-0']);
+  const late = fault(REQUEST_AT - 620, 'freeze', 0, 700);
+  assert.deepEqual(await switchover('mysql-2', unlogged, late), refused);
 });
