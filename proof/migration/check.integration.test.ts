@@ -181,6 +181,19 @@ test(
   },
 );
 
+test('refuses a group in multi-primary mode', async () => {
+  await using source = await startPlainServer({
+    options: [
+      '--plugin-load-add=group_replication.so',
+      '--loose-group-replication-start-on-boot=OFF',
+      '--loose-group-replication-group-name=11111111-1111-4111-8111-111111111111',
+    ],
+  });
+  assert.doesNotMatch((await report(source.login)).text, /multi-primary/);
+  await source.sql('SET GLOBAL group_replication_single_primary_mode = OFF');
+  assert.match((await report(source.login)).text, /error: .*multi-primary/);
+});
+
 test('refuses a source without a binary log, and the cluster itself', async () => {
   await using source = await startPlainServer({ options: ['--skip-log-bin'] });
   assert.match((await report(source.login)).text, /error: The source has no binary log/);

@@ -167,6 +167,39 @@ test('an XA transaction that was prepared before the copy is not lost unnoticed'
   assert.deepEqual(await run.differences(), ['rows of table `shop`.`t`']);
 });
 
+test('refuses an index on a time that JSON_VALUE returns', async () => {
+  await using source = await startPlainServer();
+  const index = (type: string) => `((JSON_VALUE(j, '$.at' RETURNING ${type})))`;
+  await using _ = await migration(
+    source,
+    cluster,
+    `CREATE TABLE t (j JSON, KEY n ${index('UNSIGNED')}, KEY i ${index('DATETIME')});
+    CREATE TABLE zoned (dt DATETIME); SET time_zone = '+02:00'; INSERT INTO zoned
+      VALUES (JSON_VALUE('{"at": "2020-01-01 10:00:00+00:00"}', '$.at' RETURNING DATETIME))`,
+  );
+  assert.deepEqual((await findings(source)).match(/index `\w+`/g), ['index `i`']);
+  // MySQL stores the value in the writer's time zone.
+  assert.deepEqual(await source.sql('SELECT HOUR(dt) AS h FROM shop.zoned'), [{ h: 12 }]);
+});
+
+test('verification refuses a new event that would begin to run at the cutover', async () => {
+  await using source = await startPlainServer({ options: ['--event-scheduler=OFF'] });
+  await using run = await migration(source, cluster, 'CREATE TABLE t (id INT PRIMARY KEY)');
+  await run.copy();
+  assert.deepEqual(await run.differences(), []);
+  await source.sql('USE shop; CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO DELETE FROM t');
+  await assert.rejects(run.differences(), { name: 'Refused', message: /scheduler is off/ });
+  await source.sql('ALTER EVENT shop.e DISABLE');
+  assert.deepEqual(await run.differences(), []);
+});
+
+test('refuses a way back without the Performance Schema', async () => {
+  await using source = await startPlainServer({ options: ['--performance-schema=OFF'] });
+  await using _ = await migration(source, cluster, 'CREATE TABLE t (id INT PRIMARY KEY)');
+  assert.doesNotMatch(await findings(source), /Performance Schema/);
+  assert.match(await findings(source, true), /Performance Schema is off/);
+});
+
 for (const series of ['8.0', '9.7'] as const)
   test(`from ${series}`, { skip: skipWithout(series), timeout: 600_000 }, async (t) => {
     await using source = await startPlainServer({

@@ -205,6 +205,46 @@ test('a view that writes, and a definer that exists only on the cluster, are ref
   );
 });
 
+test('going back ends a session that is inside a procedure of root', async () => {
+  await using rig = await Rig.create(servers, 'called', true);
+  await source.sql("CREATE PROCEDURE called_a.p() DO GET_LOCK('gate', 300)");
+  await rig.follow();
+  assert.match(await rig.step('cutover', IGNORED), PROMOTED);
+
+  using gate = await cluster.connect();
+  await gate.query("DO GET_LOCK('gate', 0)");
+  using pooled = await rig.logIn('cluster');
+  const call = pooled.query('CALL called_a.p()').catch(() => undefined);
+  const asRoot = `SELECT 1 FROM information_schema.processlist
+    WHERE id = ${pooled.threadId} AND state = 'User lock' AND user = 'root'`;
+  await waitFor('the call', async () => (await cluster.sql(asRoot)).length > 0);
+
+  assert.match(await rig.step('back', IGNORED), /^The source accepts writes/);
+  await rig.write('source', 'INSERT INTO called_a.t VALUES (2, 0)');
+  await waitFor('the cluster to follow', async () => (await rig.ids('cluster')) === '1 2');
+  await gate.query('DO RELEASE_ALL_LOCKS()');
+  await call;
+  await assert.rejects(pooled.query('INSERT INTO called_a.t VALUES (3, 0)'));
+  assert.equal(await rig.ids('cluster'), '1 2');
+});
+
+test('stored objects of the system schemas are refused too', async (t) => {
+  await using rig = await Rig.create(servers, 'purged', true);
+  const drop = 'DROP EVENT IF EXISTS mysql.nightly; DROP PROCEDURE IF EXISTS sys.tidy';
+  for (const side of ['source', 'cluster'] as const) {
+    const { sql } = servers[side];
+    t.after(() => sql(drop));
+    await sql(`CREATE PROCEDURE sys.tidy() DELETE FROM purged_a.t;
+      CREATE EVENT mysql.nightly ON SCHEDULE AT '2037-01-01' DO DELETE FROM purged_a.t`);
+    await assert.rejects(
+      rig.request('check'),
+      new RegExp(`sys.tidy on the ${side}.*mysql.nightly on the ${side}`, 's'),
+    );
+    await sql(drop);
+  }
+  assert.doesNotMatch(await rig.request('check'), /could write/);
+});
+
 test('replicas and writes are also checked without GTIDs', async (t) => {
   await replicate();
   for (const mode of ['ON_PERMISSIVE', 'OFF_PERMISSIVE', 'OFF'])
