@@ -86,9 +86,12 @@ export async function disconnect(
   { ledger, session, databases, signal }: Target,
   accounts: readonly AccountName[],
 ): Promise<void> {
+  const users = accounts.map(({ user }) => user);
+  // information_schema lists a session that runs a stored routine under the routine's definer.
   const list = (): Promise<readonly Record<'id' | 'user', string>[]> =>
     session.query(`SELECT id AS id, user AS user FROM information_schema.processlist
-      WHERE CAST(user AS BINARY) IN ${literals([...accounts.map(({ user }) => user), 'unauthenticated user'])}
+      WHERE CAST(user AS BINARY) IN ${literals([...users, 'unauthenticated user'])}
+      OR id IN (SELECT id FROM performance_schema.processlist WHERE CAST(user AS BINARY) IN ${literals(users)})
       OR (command = 'Connect' AND CAST(db AS BINARY) IN ${literals(databases)})`);
   const deadline = performance.now() + DISCONNECT_TIMEOUT_MS;
   let left = await list();

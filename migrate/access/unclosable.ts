@@ -47,6 +47,11 @@ export async function unclosableOnSource(
     WHERE db IN ${literals(databases)} AND user IN ${literals(administrators.map(({ user }) => user))}
     AND command <> 'Connect' AND IS_FREE_LOCK(CONCAT('${OWN_SESSION_LOCK}', id))`);
   return found(
+    (await session.value('SELECT @@performance_schema')) !== '1' &&
+      blocker(
+        "The source's Performance Schema is off, so the way back cannot find all sessions of the accounts that it locks.",
+        `Restart it with performance_schema = ON, ${OR_ONE_WAY}`,
+      ),
     ...sharedAmong(writersIn(catalog), catalog),
     ...remote.map((account) =>
       blocker(
