@@ -13,6 +13,8 @@ type Program = Readonly<Record<'kind' | 'db' | 'name' | 'text' | 'definer' | 'se
 
 const COMMENT = /\/\*.*?\*\/|(?:#|--)[^\n]*/gs;
 const DYNAMIC_SQL = /\bprepare\s+\S+\s+from\b|execute_prepared_stmt/;
+/** Administrators add their own objects to these. The vendor's use dynamic SQL, so only names count. */
+const SYSTEM = new Set(['mysql', 'sys']);
 /** Statements, not the string functions INSERT() and REPLACE(). */
 const WRITE = /\b(?:insert|replace|delete)\s+[\w`"]|\bupdate\b.*\bset\b/s;
 /**
@@ -61,7 +63,8 @@ export async function indirectWriters(
 }
 
 async function programsOn(session: Session): Promise<readonly Program[]> {
-  const schemas = (await databasesOn(session)).filter((name) => !isReserved(name));
+  const visible = await databasesOn(session);
+  const schemas = visible.filter((name) => SYSTEM.has(name) || !isReserved(name));
   const programs: Program[] = [];
   for (const [kind = '', table, schema, name, text] of PROGRAMS)
     programs.push(
@@ -75,8 +78,11 @@ async function programsOn(session: Session): Promise<readonly Program[]> {
 
 /** Those that may name the databases, and those that lend their privileges to one that does. */
 function reaching(programs: readonly Program[], databases: readonly string[]): readonly Program[] {
-  const patterns = [DYNAMIC_SQL, ...databases.map((name) => word(name, '[`"]?\\s*\\.'))];
-  const reached = new Set(programs.filter((one) => patterns.some((each) => mayContain(one, each))));
+  const names = databases.map((name) => word(name, '[`"]?\\s*\\.'));
+  const mayName = (one: Program): boolean =>
+    names.some((name) => mayContain(one, name)) ||
+    (!SYSTEM.has(one.db) && mayContain(one, DYNAMIC_SQL));
+  const reached = new Set(programs.filter(mayName));
   for (const callee of reached)
     for (const caller of callee.security === 'INVOKER' ? programs : [])
       if (word(callee.name).test(caller.text)) reached.add(caller);
