@@ -1,4 +1,5 @@
 import { lenientSetting } from '../apply/leniency.ts';
+import { isInGroup } from '../cutover/replicas.ts';
 import { blocker, found, warning, type Finding } from './finding.ts';
 import type { Inspection, Subject } from './subject.ts';
 
@@ -77,18 +78,28 @@ export const role: Inspection = ({ there, here }) =>
       ),
   );
 
-export const replication = async ({
+/** READ ONLY does not stop a replication applier. */
+export async function replication({
   source,
-}: Pick<Subject, 'source'>): Promise<readonly Finding[]> =>
-  (await source.query('SHOW REPLICA STATUS'))
+}: Pick<Subject, 'source'>): Promise<readonly Finding[]> {
+  const channels = (await source.query('SHOW REPLICA STATUS'))
     // holdfast stores its epoch in a channel that never runs.
-    .filter((channel) => !channel['Source_Host']?.endsWith('.invalid'))
-    .map((channel) =>
+    .filter((channel) => !channel['Source_Host']?.endsWith('.invalid'));
+  return found(
+    ...channels.map((channel) =>
       blocker(
         `The source is a replica of ${channel['Source_Host']}, whose writes would pass the fence.`,
         'Migrate from the primary, or remove an unused channel with RESET REPLICA ALL.',
       ),
-    );
+    ),
+    (await isInGroup(source)) &&
+      (await source.value('SELECT @@global.group_replication_single_primary_mode')) === '0' &&
+      blocker(
+        "The source is in a multi-primary group, so other members' writes would pass the fence.",
+        'Make it the only primary with group_replication_switch_to_single_primary_mode().',
+      ),
+  );
+}
 
 export const preparedTransactions = async ({
   source,
