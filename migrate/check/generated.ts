@@ -11,7 +11,7 @@ const ZONED = /from_unixtime\(|convert_tz\(.*system/s;
 const TEXT_TYPE = /char|text|binary|blob|json/;
 /** Conversions to a time. Text with a UTC offset is converted to the session's time zone. */
 const TO_TIME =
-  / as (?:date|time|year)| interval |\b(?:(?:year|quarter|month|week|day|hour|minute|date|time)\w*|to_days|to_seconds|last_day|extract|addtime|subtime|convert_tz)\(/;
+  / (?:as|returning) (?:date|time|year)| interval |\b(?:(?:year|quarter|month|week|day|hour|minute|date|time)\w*|to_days|to_seconds|last_day|extract|addtime|subtime|convert_tz)\(/;
 
 /** @param columns the table's generated, TIMESTAMP and text columns */
 function dependsOnZone({ type, expression }: Row, columns: readonly Row[]): boolean {
