@@ -71,9 +71,9 @@ export const invalidViews: Inspection = async ({ source, databases }) => {
     );
 };
 
-export const idleEvents: Inspection = async ({ source, databases, there }) =>
+export const idleEvents = async ({ source, databases }: Schema): Promise<readonly Finding[]> =>
   found(
-    there['event_scheduler'] !== 'ON' &&
+    (await source.value('SELECT @@global.event_scheduler')) !== 'ON' &&
       (await readEvents(source, databases)).some(({ status }) => status === 'ENABLED') &&
       blocker(
         "The source's event scheduler is off, so its enabled events would begin to run at the cutover.",

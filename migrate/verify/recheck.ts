@@ -2,7 +2,7 @@ import { refuse } from '../check/finding.ts';
 import { fullText } from '../check/fulltext.ts';
 import { generatedValues } from '../check/generated.ts';
 import { lossyDefaults, lossyLabels } from '../check/lossy.ts';
-import { references } from '../check/objects.ts';
+import { idleEvents, references } from '../check/objects.ts';
 import { preparedTransactions } from '../check/settings.ts';
 import { CURSOR } from '../cursor.ts';
 import { Refused } from '../errors.ts';
@@ -24,7 +24,7 @@ export async function recheck(direction: Direction, signal: AbortSignal): Promis
   const lastDdl = await lastDdlOn(destination);
   const isForward = origin.server.kind === 'source';
   // The way back makes no copy, and the source still has its other databases.
-  const forward = isForward ? [lossyDefaults, lossyLabels, references] : [];
+  const forward = isForward ? [lossyDefaults, lossyLabels, references, idleEvents] : [];
   for (const inspect of [generatedValues, ...forward])
     refuse(await inspect({ source: origin, databases }));
   const [source, cluster] = isForward ? [origin, destination] : [destination, origin];
