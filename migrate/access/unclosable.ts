@@ -42,8 +42,9 @@ export async function unclosableOnSource(
     ({ user, host, isLocked }) =>
       user === 'root' && !isLocked && !['localhost', '127.0.0.1', '::1'].includes(host),
   );
+  // Unlike information_schema, this shows the login of a session that runs a stored routine.
   const connected =
-    await session.query(`SELECT DISTINCT user AS user, db AS db FROM information_schema.processlist
+    await session.query(`SELECT DISTINCT user AS user, db AS db FROM performance_schema.processlist
     WHERE db IN ${literals(databases)} AND user IN ${literals(administrators.map(({ user }) => user))}
     AND command <> 'Connect' AND IS_FREE_LOCK(CONCAT('${OWN_SESSION_LOCK}', id))`);
   return found(

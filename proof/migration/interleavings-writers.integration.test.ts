@@ -228,6 +228,24 @@ test('going back ends a session that is inside a procedure of root', async () =>
   assert.equal(await rig.ids('cluster'), '1 2');
 });
 
+test('does not mistake a session inside a procedure of root for root', async () => {
+  await using rig = await Rig.create(servers, 'calling', true);
+  await source.sql("CREATE PROCEDURE calling_a.p() DO GET_LOCK('gate', 300)");
+  using gate = await source.connect();
+  await gate.query("DO GET_LOCK('gate', 0)");
+  using application = await rig.logIn('source');
+  const call = application.query('CALL calling_a.p()');
+  const asRoot = `SELECT 1 FROM information_schema.processlist
+    WHERE id = ${application.threadId} AND state = 'User lock' AND user = 'root'`;
+  await waitFor('the call', async () => (await source.sql(asRoot)).length > 0);
+  assert.doesNotMatch(await rig.request('check'), /A session uses/);
+
+  await gate.query('USE calling_a');
+  await assert.rejects(rig.request('check'), /A session uses the database calling_a as root/);
+  await gate.query('DO RELEASE_ALL_LOCKS()');
+  await call;
+});
+
 test('stored objects of the system schemas are refused too', async (t) => {
   await using rig = await Rig.create(servers, 'purged', true);
   const drop = 'DROP EVENT IF EXISTS mysql.nightly; DROP PROCEDURE IF EXISTS sys.tidy';
