@@ -175,11 +175,11 @@ test('refuses an index on a time that JSON_VALUE returns', async () => {
     cluster,
     `CREATE TABLE t (j JSON, KEY n ${index('UNSIGNED')}, KEY i ${index('DATETIME')});
     CREATE TABLE zoned (dt DATETIME); SET time_zone = '+02:00'; INSERT INTO zoned
-      VALUES (JSON_VALUE('{"at": "2020-01-01 10:00:00+00:00"}', '$.at' RETURNING DATETIME))`,
+      VALUES (JSON_VALUE('{"at": "2020-01-01 10:00:00+11:00"}', '$.at' RETURNING DATETIME))`,
   );
   assert.deepEqual((await findings(source)).match(/index `\w+`/g), ['index `i`']);
   // MySQL stores the value in the writer's time zone.
-  assert.deepEqual(await source.sql('SELECT HOUR(dt) AS h FROM shop.zoned'), [{ h: 12 }]);
+  assert.deepEqual(await source.sql('SELECT HOUR(dt) AS h FROM shop.zoned'), [{ h: 1 }]);
 });
 
 test('verification refuses a new event that would begin to run at the cutover', async () => {
