@@ -12,9 +12,11 @@ test('the MySQL of a killed restore is ended, another program with its number is
   const directory = memberFolder(temporaryDirectory('holdfast-private-'));
   endLeftMysqld(directory);
   const startAndEnd = async (argument: string): Promise<ChildProcess> => {
-    const child = spawn(process.execPath, ['-e', 'setTimeout(() => {}, 60_000)', '--', argument]);
+    const script = 'console.log(); setTimeout(() => {}, 60_000)';
+    const child = spawn(process.execPath, ['-e', script, '--', argument]);
     t.after(() => child.kill('SIGKILL'));
-    await once(child, 'spawn');
+    // 'spawn' can come during the exec, while /proc still shows no command line.
+    await once(child.stdout, 'data');
     writeFileSync(join(directory.root, 'private-mysqld.pid'), String(child.pid));
     endLeftMysqld(directory);
     return child;
