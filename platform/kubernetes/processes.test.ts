@@ -3,6 +3,8 @@ import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { commandLine } from '../../common/processes.ts';
+import { waitFor } from '../../testing/wait.ts';
 import { delayedKillScript, findScript, killScript } from './processes.ts';
 
 const LIMIT = { timeout: 20_000, skip: process.platform !== 'linux' };
@@ -10,8 +12,9 @@ const LIMIT = { timeout: 20_000, skip: process.platform !== 'linux' };
 /** A process whose command line begins with a word of its own. */
 async function victim(t: TestContext, word: string): Promise<ChildProcess> {
   const child = spawn('sleep', ['60'], { argv0: word, stdio: 'ignore' });
-  await once(child, 'spawn');
   t.after(() => child.kill('SIGKILL'));
+  // 'spawn' can come during the exec, while /proc still shows no command line.
+  await waitFor('the command line', () => commandLine(child.pid ?? 0).startsWith(word));
   return child;
 }
 
