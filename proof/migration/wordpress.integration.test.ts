@@ -20,13 +20,14 @@ test(
     const site = await serveWordpress({ ...bed.loginAt('source'), url: '' }, resources, t.signal);
 
     const posts = new Map<string, number>();
+    let lastFailure: unknown;
     const stopped = new AbortController();
     resources.defer(() => stopped.abort());
     const author = (async () => {
       for (let n = 0; !stopped.signal.aborted; n++) {
         const title = `Grüße 🐬 ${n}`;
         // Requests fail between a cutover and the redirection.
-        const id = await site.write(title).catch(() => undefined);
+        const id = await site.write(title).catch((error: unknown) => void (lastFailure = error));
         if (id !== undefined) posts.set(title, id);
         await sleep(200);
       }
@@ -34,7 +35,8 @@ test(
     async function publishOn(side: Side): Promise<void> {
       site.connectTo('127.0.0.1', bed.loginAt(side).port);
       const goal = posts.size + 10;
-      await waitFor(`posts on the ${side}`, () => posts.size >= goal, 120_000);
+      const hasPosts = () => posts.size >= goal || assert.fail(String(lastFailure));
+      await waitFor(`posts on the ${side}`, hasPosts, 120_000);
     }
 
     await bed.grant('--way-back');
