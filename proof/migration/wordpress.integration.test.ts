@@ -35,8 +35,9 @@ test(
     async function publishOn(side: Side): Promise<void> {
       site.connectTo('127.0.0.1', bed.loginAt(side).port);
       const goal = posts.size + 10;
-      const hasPosts = () => posts.size >= goal || assert.fail(String(lastFailure));
-      await waitFor(`posts on the ${side}`, hasPosts, 120_000);
+      await waitFor(`posts on the ${side}`, () => posts.size >= goal, 120_000).catch(
+        (error: Error) => assert.fail(`${error.message}. Last failure: ${String(lastFailure)}`),
+      );
     }
 
     await bed.grant('--way-back');
