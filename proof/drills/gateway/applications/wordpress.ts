@@ -13,7 +13,10 @@ import { runClients } from '../journal.ts';
 import { requireToolchains } from '../toolchains.ts';
 import { Browser, VISITORS, visitorsOf, type Site } from './visitors.ts';
 
-/** It sends no request to other hosts, and does not update itself. */
+/**
+ * It sends no request to other hosts, and does not update itself. Without `$locale`, a request that
+ * is disconnected while it reads the locale retries forever, because the error page reads it again.
+ */
 const CONFIG = `<?php
 define('DB_HOST', file_get_contents(__DIR__ . '/db-host'));
 define('DB_NAME', getenv('DB_NAME'));
@@ -24,6 +27,7 @@ define('WP_HTTP_BLOCK_EXTERNAL', true);
 define('DISABLE_WP_CRON', true);
 define('AUTOMATIC_UPDATER_DISABLED', true);
 $table_prefix = 'wp_';
+$locale = 'en_US';
 require_once ABSPATH . 'wp-settings.php';
 `;
 
