@@ -45,7 +45,7 @@ export function parseReplica(text: string): Pick<Source, 'host' | 'port'> {
     return parseServer(text);
   } catch (cause) {
     throw new UsageError(
-      "Write --replicas as HOST:PORT,HOST:PORT, with numeric ports and no spaces. They use the source's login.",
+      "Write --replicas as HOST:PORT,HOST:PORT, with numeric ports. They use the source's login.",
       {
         cause,
       },

@@ -162,5 +162,5 @@ function switched(
 const aborted = (origin: string, { cutoverError = 'It was interrupted' }: Observed): Outcome =>
   refuse(
     `The cutover was aborted, and the ${origin} accepts writes. ${cutoverError.replace(/\.$/, '')}.\n` +
-      'Run the command again.',
+      'Resolve the cause if it persists, and run the command again.',
   );

@@ -50,7 +50,9 @@ export async function indirectWriters(
     .map(({ kind, db, name, definer }) =>
       blocker(
         `The ${kind} ${db}.${name} on the ${side} could write to the migrated databases as ${definer} while that side follows.`,
-        `Drop it, or give it a definer that can only read them${side === 'source' ? ', or migrate without a way back' : ''}.`,
+        side === 'source'
+          ? 'Drop it, or give it a definer that can only read them, or migrate without a way back.'
+          : 'Drop it, or give it a definer that can only read them. As root, run SET ROLE ALL first.',
       ),
     );
   const views = writingViews(inside).map(({ db, name }) =>

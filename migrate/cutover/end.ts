@@ -86,7 +86,10 @@ function summaryOf(migration: Migration, hasSource: boolean): string {
     );
   if (isRestored) lines.push(`${source} was not contacted.`);
   else if (phase === 'promoted' && (hasSource || !wayBack))
-    lines.push(`On ${source}, these databases stay read-only: ${names}.`);
+    lines.push(
+      `On ${source}, these databases stay read-only: ${names}.` +
+        (wayBack ? ' Their accounts stay locked there, and their events disabled.' : ''),
+    );
   else if (phase === 'promoted')
     lines.push(
       `Warning: ${source} is unreachable, so only its application accounts are locked, and ` +

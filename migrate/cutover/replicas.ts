@@ -29,6 +29,7 @@ export const GROUP_MEMBERS = 'replication_group_members';
 export const NAME_REPLICAS =
   'Name each one: npx holdfast migrate cutover --replicas HOST:PORT,HOST:PORT. ' +
   'To skip those that will never be promoted, add --ignore-other-replicas.';
+const OMIT_REPLICA = 'If it will never be promoted, omit it and add --ignore-other-replicas.';
 const CATCH_UP_MS = 5000;
 const FENCE_MS = 1000;
 
@@ -78,7 +79,7 @@ export class Replicas implements Disposable {
   /** Before the fence. A replica that has caught up cannot show that of an aborted attempt. */
   async connect(cluster: Session, signal: AbortSignal): Promise<void> {
     for (const [name, server] of this.#choice.named)
-      this.#sessions.set(name, await logIn(server, signal));
+      this.#sessions.set(name, await logIn(server, signal).catch(suggestOmitting));
     await this.#refuseOthers(cluster);
     const goal = await currentPosition(this.#source);
     await this.#untilAll('caught up with the source', CATCH_UP_MS, (one) => hasApplied(one, goal));
@@ -124,12 +125,18 @@ export class Replicas implements Disposable {
       while (!(await isDone(replica))) {
         if (performance.now() > deadline)
           throw new Refused(
-            `The replica ${name} has not ${what} within ${timeoutMs / 1000} s. Check its lag, delay, ` +
-              'filters and open transactions. If it will never be promoted, omit it and add --ignore-other-replicas.',
+            `The replica ${name} has not ${what} within ${timeoutMs / 1000} s. Check that replication ` +
+              `is running, and its lag, delay, filters and open transactions. ${OMIT_REPLICA}`,
           );
         await sleep(5);
       }
   }
+}
+
+function suggestOmitting(cause: unknown): never {
+  throw cause instanceof Refused
+    ? new Refused(`${cause.message} ${OMIT_REPLICA}`, { cause })
+    : cause;
 }
 
 async function hasApplied(replica: Session, goal: Position): Promise<boolean> {

@@ -133,7 +133,13 @@ test('a running migration', { timeout: 600_000 }, async (t) => {
 
   await t.test('is not cut over while a named replica is unreachable', async () => {
     const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-    await assertRefused(/Cannot log in.*ECONNREFUSED/, 'cutover', '--yes', '--replicas', address);
+    await assertRefused(
+      /Cannot log in.*ECONNREFUSED.*add --ignore-other-replicas/s,
+      'cutover',
+      '--yes',
+      '--replicas',
+      address,
+    );
   });
 
   await t.test('stops when the source has purged logs that it needs', async () => {
