@@ -57,7 +57,7 @@ async function killAt(bed: TestBed, hold: Hold, victim: string): Promise<Running
 
 /**
  * Waits until the migration has resumed without any further command.
- * @returns the open side. A later status can lack the phase, while a new follower starts
+ * @returns the open side, from the stored phase: the status can still show the one before a cutover
  */
 async function untilResumed(): Promise<Side> {
   const { migration } = await stack.until('the migration to resume', (now) => {
@@ -66,7 +66,11 @@ async function untilResumed(): Promise<Side> {
   });
   assert.equal(migration?.broken, null);
   await stack.healthy();
-  return migration.phase === 'promoted' ? 'cluster' : 'source';
+  using root = await stack.connect();
+  const [rows] = await root.query(
+    `SELECT 1 FROM holdfast_follow.migration WHERE value->>'$.phase' = 'promoted'`,
+  );
+  return (rows as unknown[]).length > 0 ? 'cluster' : 'source';
 }
 
 for (const victim of Object.keys(KILLS)) {
