@@ -66,11 +66,9 @@ async function untilResumed(): Promise<Side> {
   });
   assert.equal(migration?.broken, null);
   await stack.healthy();
-  using root = await stack.connect();
-  const [rows] = await root.query(
-    `SELECT 1 FROM holdfast_follow.migration WHERE value->>'$.phase' = 'promoted'`,
-  );
-  return (rows as unknown[]).length > 0 ? 'cluster' : 'source';
+  const [phase = ''] = await stack.query("SELECT value->>'$.phase' FROM holdfast_follow.migration");
+  assert.match(phase, /^(following|promoted)$/);
+  return phase === 'promoted' ? 'cluster' : 'source';
 }
 
 for (const victim of Object.keys(KILLS)) {
