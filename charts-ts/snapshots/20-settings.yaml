@@ -511,7 +511,7 @@ metadata:
 apiVersion: v1
 data:
   settings: "{}"
-  version: 0.3.0
+  version: 0.4.0
 kind: ConfigMap
 metadata:
   labels:
