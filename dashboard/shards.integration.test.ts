@@ -91,7 +91,7 @@ slowTest('a click kills the primary of shard 1, and no write is lost', OPTIONS, 
   await page.waitForSelector('#headline:has-text("took over after")');
   const successor = (await statusOf(1)).operator?.primary ?? '';
   assert.notEqual(successor, primary);
-  await page.waitForSelector(`#headline:text-matches("^Shard 1: ${successor} took over after")`);
+  assert.match(await page.innerText('#headline'), new RegExp(`^Shard 1: ${successor} took over`));
   assert.equal(await page.locator('#steps .done').count(), 5);
   await Promise.all([logged(`Shard 1: ${primary} is back as a replica`), healthy(1)]);
   assert.equal(await page.textContent('[data-shard="1"] .leader'), `primary ${successor}`);
