@@ -32,6 +32,17 @@ test("a large member keeps MySQL's rollback segments and log writer threads", ()
   assert.deepEqual(options('64Gi'), ['rollback_segments = 128']);
 });
 
+test('connections and prepared statements follow the memory limit of the pod', () => {
+  const limits = (mysql) =>
+    mysqlFiles(settingsFrom([{ mysql }]))['my.cnf'].match(
+      /(?<=^max_(?:connections|prepared_stmt_count) = ).*/gm,
+    );
+  assert.deepEqual(limits({}), ['1400', '28000']);
+  assert.deepEqual(limits({ burstMemoryMiB: 64 }), ['300', '16382']);
+  assert.deepEqual(limits({ resources: { memory: '8Gi' } }), ['2600', '52000']);
+  assert.deepEqual(limits({ resources: { memory: '64Gi' } }), ['10000', '200000']);
+});
+
 test('the redo log stays small on a small volume', () => {
   assert.equal(sizes('8Gi', '2Gi'), '4096M 64M 4096 256M 8');
 });

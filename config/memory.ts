@@ -6,6 +6,9 @@ export const MYSQLD_MIB = 450;
 /** What `mysql.performanceSchema: full` adds to that, MiB. */
 export const INSTRUMENTATION_MIB = 300;
 
+/** The default of `mysql.burstMemoryMiB`. */
+export const BURST_MIB = 3328;
+
 /** InnoDB allocates the buffer pool in chunks of this size. */
 export const CHUNK_MIB = 128;
 

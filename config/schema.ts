@@ -13,6 +13,7 @@ import {
   type Platform,
 } from './kinds.ts';
 import { stringMap } from './kubernetes-kinds.ts';
+import { BURST_MIB } from './memory.ts';
 import { normalizeMysqlOption } from './mysql-options.ts';
 import { accounts } from './sections/accounts.ts';
 import { api } from './sections/api.ts';
@@ -79,9 +80,9 @@ const mysql = section({
       'Size of the InnoDB buffer pool, MiB. On Kubernetes, the default grows to about half of `mysql.resources.memory`.',
     localDefault: 96,
   }),
-  burstMemoryMiB: integer(3328, [64, MAX_MIB], {
+  burstMemoryMiB: integer(BURST_MIB, [64, MAX_MIB], {
     description:
-      'Added to the memory limit of MySQL and backup containers, for large transactions, MiB.',
+      'Added to the memory limit of MySQL and backup containers, for large transactions and many connections, MiB.',
     ...kubernetes,
   }),
   slowQueryMs: integer(0, [0, 3_600_000], {

@@ -28,6 +28,8 @@ data:
     innodb_rollback_segments = 16
     innodb_log_buffer_size = 8M
     temptable_max_ram = 16M
+    max_connections = 1400
+    max_prepared_stmt_count = 28000
     table_open_cache = 400
     table_definition_cache = 400
     innodb_read_io_threads = 2
@@ -101,7 +103,6 @@ data:
     # and a replica with one forgotten locking read would be re-seeded.
     replica_transaction_retries = 1000000
 
-    max_connections = 300
     thread_cache_size = 32
     table_open_cache_instances = 4
     # The kernel allows few requests on a machine (fs.aio-max-nr): a third stack would not start.

@@ -14,7 +14,11 @@ function options(more: Partial<MemberSettings> = {}, uid = 1000): Record<string,
 
 test('max_connections grows in steps with the number of Koa processes', () => {
   const limit = (webProcesses: number) => options({ webProcesses })['max_connections'];
-  assert.deepEqual([2, 40, 41, 100].map(limit), ['300', '300', '600', '900']);
+  assert.deepEqual([2, 160, 161, 201].map(limit), ['1400', '1400', '1500', '1800']);
+});
+
+test('max_connections of a local member follows its buffer pool', () => {
+  assert.equal(options({ bufferPoolMiB: 4096 })['max_connections'], '2600');
 });
 
 test('the buffer pool divides into its instances without growing', () => {
@@ -70,7 +74,7 @@ test('mysql.config may override only these of the options that holdfast sets', (
     log_timestamps log_error_verbosity log_error_suppression_list
     log_bin_trust_function_creators binlog_expire_logs_seconds
     max_binlog_size loose_clone_max_data_bandwidth
-    max_connections thread_cache_size table_open_cache table_definition_cache
+    max_connections max_prepared_stmt_count thread_cache_size table_open_cache table_definition_cache
     table_open_cache_instances innodb_log_buffer_size innodb_redo_log_capacity
     innodb_use_native_aio innodb_read_io_threads innodb_write_io_threads innodb_page_cleaners
     innodb_purge_threads innodb_buffer_pool_dump_at_shutdown

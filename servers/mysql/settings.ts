@@ -17,8 +17,6 @@ export interface SlowLog {
 export interface SharedSettings extends Resources {
   /** How many members the whole cluster has. */
   readonly members: number;
-  /** The configured number of Koa processes, for `max_connections`. Default: 2. */
-  readonly webProcesses?: number;
   /** Default: minimal. */
   readonly performanceSchema?: 'minimal' | 'full';
   /** `mysql.binlogCompatibility`. Default: false. */
@@ -136,13 +134,6 @@ loose_clone_max_data_bandwidth = 100
 # and a replica with one forgotten locking read would be re-seeded.
 replica_transaction_retries = 1000000`;
 
-/**
- * The Koa processes divide these among themselves. The steps are large, since a change restarts
- * the members.
- */
-const maxConnections = (webProcesses: number): number =>
-  300 * Math.max(1, Math.ceil(webProcesses / 40));
-
 /** The file is always set, since `SET GLOBAL` can enable the log too. */
 const slowLogOptions = ({ file, thresholdMs }: SlowLog): string =>
   renderOptions({
@@ -166,7 +157,6 @@ replica_parallel_workers = 16`;
 /** The `[mysqld]` settings of every member, here and on Kubernetes. */
 export const sharedSettings = ({
   members,
-  webProcesses = 2,
   performanceSchema = 'minimal',
   binlogCompatibility = false,
   durability = 'synced',
@@ -185,8 +175,7 @@ ${DURABLE}${binlogCompatibility ? COMPATIBLE : COMPRESSED}${durability === 'rece
 ${REPLICABLE}
 ${CLOSED}${tls === undefined ? PLAIN : encrypted(tls)}
 ${SERVICE}
-
-max_connections = ${maxConnections(webProcesses)}${SMALL}
+${SMALL}
 ${performanceSchemaOptions(performanceSchema)}
 ${slowLog === undefined ? '' : slowLogOptions(slowLog)}`;
 

@@ -1,4 +1,4 @@
-import { CHUNK_MIB, MYSQLD_MIB } from '../../config/memory.ts';
+import { BURST_MIB, CHUNK_MIB, MYSQLD_MIB } from '../../config/memory.ts';
 
 /** What a member may use. */
 export interface Resources {
@@ -6,6 +6,10 @@ export interface Resources {
   readonly bufferPoolMiB?: number;
   /** Default: twice the buffer pool. */
   readonly memoryMiB?: number;
+  /** What it may use beyond `memoryMiB`. A local member has no limit, and takes the default. */
+  readonly burstMemoryMiB?: number;
+  /** The configured number of Koa processes. Default: 2. */
+  readonly webProcesses?: number;
   /** Default: unlimited. */
   readonly volumeMiB?: number;
 }
@@ -22,10 +26,31 @@ function instancesFor(bufferPoolMiB: number): number {
   return instances;
 }
 
+/**
+ * A session through the gateway takes 1 MiB of mysqld's memory, most of it for its own copies of the
+ * gateway's routines, and 25 KiB for each small prepared statement (9.7.4).
+ */
+const SESSION = { mebibytes: 1.5, statements: 20 };
+/** `MYSQLD_MIB` includes the least. MySQL needs a thread for each, so more belong in a pool. */
+const CONNECTIONS = { least: 300, most: 10_000 };
+const STOCK_PREPARED_STATEMENTS = 16_382;
+
+/** Sessions get half of the available memory. Statements, caches and transactions need the rest. */
+function connectionOptions(availableMiB: number, webProcesses: number): string {
+  const further = 100 * Math.floor(availableMiB / 2 / SESSION.mebibytes / 100);
+  // The steps are large, since a change restarts the members.
+  const forKoa = CONNECTIONS.least * Math.ceil(webProcesses / 40);
+  const connections = Math.max(forKoa, Math.min(CONNECTIONS.most, CONNECTIONS.least + further));
+  return `max_connections = ${connections}
+max_prepared_stmt_count = ${Math.max(STOCK_PREPARED_STATEMENTS, SESSION.statements * connections)}`;
+}
+
 /** The options that grow with a member's memory. `mysql.config` overrides them. */
 export function sizeOptions({
   bufferPoolMiB = 96,
   memoryMiB = 2 * bufferPoolMiB,
+  burstMemoryMiB = BURST_MIB,
+  webProcesses = 2,
   volumeMiB = Infinity,
 }: Resources): string {
   const spareMiB = memoryMiB - bufferPoolMiB - MYSQLD_MIB;
@@ -45,6 +70,7 @@ innodb_redo_log_capacity = ${redoMiB}M${logWriters}
 innodb_rollback_segments = ${rollbackSegments}
 innodb_log_buffer_size = ${step(spareMiB / 32, 8, 64)}M
 temptable_max_ram = ${step(spareMiB / 8, 16, 1024)}M
+${connectionOptions(Math.max(0, spareMiB) + burstMemoryMiB, webProcesses)}
 table_open_cache = ${tables}
 table_definition_cache = ${tables}
 innodb_read_io_threads = ${threads(2, 32)}
