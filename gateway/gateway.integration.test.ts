@@ -302,7 +302,7 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
     await assert.rejects(random.query('COMMIT'), { errno: 1213 });
     assert.equal((await rows(random, 'SHOW WARNINGS'))[0]?.[1], 1213);
     await assert.rejects(unseen.query('COMMIT'), { errno: 1213 });
-    await assert.rejects(large.query('SELECT 1'), { errno: 1213 });
+    await assert.rejects(large.query('SELECT 1 FROM item'), { errno: 1213 });
     assert.equal(await value(random, "SELECT COUNT(*) FROM item WHERE name = 'random'"), 0);
   });
   await t.test('FOUND_ROWS() is calculated again', async () => {

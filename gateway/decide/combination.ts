@@ -40,6 +40,11 @@ function combine(before: Statement, next: Statement): Omit<Statement, 'names'> {
     isDiagnostic: before.isDiagnostic === true && next.isDiagnostic === true,
     kill: (before.kill ?? next.kill) && { scope: 'CONNECTION', id: undefined },
     callsRoutine: either('callsRoutine'),
+    locksOrEnds: either('locksOrEnds'),
+    ignoresTransaction:
+      before.ignoresTransaction === true &&
+      next.ignoresTransaction === true &&
+      !either('isSavepoint'),
     hasLockingClause: either('hasLockingClause'),
     setsLastInsertId: either('setsLastInsertId'),
   };

@@ -27,12 +27,31 @@ const CONDITIONS = setOf('where on having');
 const CHOICES = setOf('limit select table');
 /** In these, as in DDL, `@` is part of an account name. */
 const WITH_ACCOUNTS = setOf('grant revoke');
+const LOCKING_WORDS = setOf('update share');
+const LOCKING_OR_ENDING = setOf(
+  'insert replace update delete load binlog call execute begin start commit rollback xa',
+);
+const BEFORE_TABLES = setOf('from table tables update');
+const FROM_DUAL = setOf('select from dual');
 
 function timeOf(outline: Outline, { kind }: Form, callsRoutine: boolean): Statement['time'] {
   const { hintsTime, words, reads } = outline;
   if (hintsTime || (kind !== 'read' && kind !== 'write' && kind !== 'set')) return 'running';
   const isNamed = reads.has('@@timestamp') || !words.isDisjointFrom(TIME_FUNCTIONS);
   return kind === 'write' || callsRoutine || isNamed ? 'once' : undefined;
+}
+
+function locksOrEnds({ verb, words, isUnreadable }: Outline, form: Form): boolean {
+  if (form.isQuery === true) return !words.isDisjointFrom(LOCKING_WORDS);
+  return isUnreadable || (LOCKING_OR_ENDING.has(verb) && form.isSavepoint !== true);
+}
+
+/** For a statement that calls no routine and reads no earlier result. */
+function ignoresTransaction({ verb, words, names }: Outline, { kind }: Form): boolean {
+  if (kind !== 'read' && kind !== 'set') return false;
+  const isForNext = words.has('transaction') && !words.has('session');
+  if (kind === 'set' && (names.has('autocommit') || isForNext)) return false;
+  return verb === 'show' || names.isSubsetOf(FROM_DUAL) || words.isDisjointFrom(BEFORE_TABLES);
 }
 
 function statementOf(outline: Outline, sql: Buffer): Statement {
@@ -60,7 +79,9 @@ function statementOf(outline: Outline, sql: Buffer): Statement {
     uses,
     names,
     callsRoutine,
-    hasLockingClause: words.has('update') || words.has('share'),
+    locksOrEnds: locksOrEnds(outline, form),
+    ignoresTransaction: !callsRoutine && uses.length === 0 && ignoresTransaction(outline, form),
+    hasLockingClause: !words.isDisjointFrom(LOCKING_WORDS),
     bindsResults:
       (uses.includes('rowCount') || uses.includes('foundRows')) &&
       !words.isDisjointFrom(CONDITIONS),

@@ -50,6 +50,7 @@ interface Lookup {
   readonly programs: readonly AnalyzedProgram[];
 }
 
+const WRITING_WORDS = new Set(['insert', 'replace', 'update', 'delete']);
 const NO_PROGRAMS: Lookup = { keys: new Set(), programs: [] };
 
 /** The stored programs of a shard. It follows references by name, and in doubt assumes one. */
@@ -107,6 +108,18 @@ export class Catalog {
     // The iteration includes what it adds.
     for (const caller of reached) for (const callee of this.#calleesOf(caller)) reached.add(callee);
     return [...reached];
+  }
+
+  /** Whether a statement that does not write by itself may run a program that does. */
+  writesFor({ names }: Pick<Statement, 'names'>, defaultSchema: Buffer): boolean {
+    const reached = new Set(this.namedBy(names, defaultSchema.toString()));
+    // The iteration includes what it adds. A trigger runs only after a write.
+    for (const program of reached) {
+      if (program.kind === 'trigger') continue;
+      if (program.kind !== 'view' && !program.names.isDisjointFrom(WRITING_WORDS)) return true;
+      for (const callee of this.namedBy(program.names, program.schema)) reached.add(callee);
+    }
+    return false;
   }
 
   #lookUp(names: ReadonlySet<string>): Lookup {

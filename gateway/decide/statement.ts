@@ -99,6 +99,10 @@ export interface Statement extends Form {
   readonly time?: 'once' | 'running' | undefined;
   /** It may run SQL that it does not show: a stored routine, or a prepared statement. */
   readonly callsRoutine?: boolean;
+  /** It may change or lock rows, or it ends a transaction explicitly. No client ignores its error. */
+  readonly locksOrEnds?: boolean;
+  /** It neither ends the open transaction, nor depends on its rows or results. */
+  readonly ignoresTransaction?: boolean;
   /** `FOR UPDATE` or `FOR SHARE`. */
   readonly hasLockingClause?: boolean;
   /** It may have `ROW_COUNT()` or `FOUND_ROWS()` in a condition, which MySQL evaluates in a PREPARE. */
@@ -123,6 +127,7 @@ export const plainStatement = (kind: StatementKind): Statement => ({
   kind,
   uses: [],
   names: new Set(),
+  ignoresTransaction: true,
 });
 
 /** The meaning of a statement, once its response has shown how many it was. */

@@ -2,8 +2,9 @@ import { decideRecovery, type Recovery } from '../decide/recovery.ts';
 import { ConnectionLost, ServerError, SessionEnded } from '../errors.ts';
 import type { AbortReason } from '../metrics.ts';
 import { CREATE_SCRATCH } from '../procedures/results.ts';
-import { ERRNO, SESSION_STATUS, STATUS } from '../protocol/constants.ts';
+import { ERRNO, SESSION_STATUS } from '../protocol/constants.ts';
 import { firstRow } from '../protocol/response.ts';
+import { AbortedTransaction } from './aborted.ts';
 import { commitsSql, parseCommits } from './commit-count.ts';
 import type { Connector } from './connector.ts';
 import { inspect } from './inspection.ts';
@@ -31,10 +32,7 @@ export class Mover {
   link: Link;
   /** The response to the commit that was in flight, until the client gets it. */
   committed: readonly Buffer[] | undefined;
-  /** The client has not been told yet that its transaction is gone. An empty one stands in for it. */
-  isAborted = false;
-  /** That transaction had neither changes nor locks, so its COMMIT can succeed. */
-  hadOnlyRead = false;
+  readonly aborted: AbortedTransaction;
   /** The last epoch in which the open transaction had its locks. */
   heldEpoch: number;
   readonly #connector: Connector;
@@ -44,6 +42,7 @@ export class Mover {
   constructor(connector: Connector, runner: Runner, recorder: Recorder, link: Link) {
     [this.#connector, this.#runner, this.#recorder] = [connector, runner, recorder];
     [this.link, this.heldEpoch] = [link, link.entry.epoch];
+    this.aborted = new AbortedTransaction(connector.context, runner, recorder);
   }
 
   /** @throws SessionEnded, ServerError */
@@ -54,9 +53,9 @@ export class Mover {
       try {
         await this.#restore();
         if (recovery === 'replay') await this.#replay();
-        if (this.isAborted) await this.#standIn(status);
+        if (this.aborted.hasStandIn) await this.aborted.openStandIn(this.link, status);
         this.heldEpoch = this.link.entry.epoch;
-        return recovery === 'replay' && this.isAborted ? 'abort' : recovery;
+        return recovery === 'replay' && this.aborted.hasStandIn ? 'abort' : recovery;
       } catch (error) {
         if (!isLoss(error)) throw error;
       }
@@ -189,29 +188,18 @@ export class Mover {
       return previous.adopt(replay.previous);
     }
     await link.backend.query('ROLLBACK');
-    this.#abort(failure);
-    this.hadOnlyRead = replay.onlyReads;
+    this.#abort(failure, replay.onlyReads);
     // A rollback does not undo the transaction's changes to the session.
     return this.#restore(replay.mayHaveLeftState);
   }
 
-  /** Some drivers send no COMMIT if the last status flags, such as a ping's, show no transaction. */
-  async #standIn(status: number): Promise<void> {
-    const mode = status & STATUS.inReadOnlyTransaction ? ' READ ONLY' : '';
-    if (status & STATUS.inTransaction)
-      this.#recorder.state.status = (
-        await this.link.backend.query(`START TRANSACTION${mode}`)
-      ).status;
-  }
-
-  #abort(reason: AbortReason): void {
+  #abort(reason: AbortReason, hadOnlyRead = false): void {
     const { identity, context } = this.#connector;
     context.log.warn(
       { connection: identity.id, user: identity.account.user.toString() },
       `Rolled back a transaction: ${ABORTS[reason]}`,
     );
     context.metrics.abortedTransactions.inc({ reason });
-    [this.isAborted, this.hadOnlyRead] = [true, false];
-    this.#recorder.endTransaction();
+    this.aborted.begin(hadOnlyRead);
   }
 }

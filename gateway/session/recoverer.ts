@@ -3,7 +3,7 @@ import { SessionEnded } from '../errors.ts';
 import { ERRNO, HEADER } from '../protocol/constants.ts';
 import { Packets } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
-import { signal, type Command } from './command.ts';
+import type { Command } from './command.ts';
 import type { Connector } from './connector.ts';
 import type { Context } from './context.ts';
 import { relayFile } from './file-relay.ts';
@@ -16,12 +16,6 @@ import type { SessionState } from './state.ts';
 /** A reader that cannot move waits so long for its replica. */
 const CATCH_UP_MS = 10_000;
 const POLL_MS = 20;
-
-const ROLLED_BACK = signal(
-  ERRNO.deadlock,
-  '40001',
-  'The transaction was rolled back by a failover; try restarting transaction',
-);
 
 /** Keeps a session on a live member: it decides when a command may run, and when the session moves. */
 export class Recoverer {
@@ -57,12 +51,14 @@ export class Recoverer {
 
   /** Whether the client believes that it has no open transaction. */
   get isBetweenTransactions(): boolean {
-    return !this.recorder.state.isInTransaction && !this.#mover.isAborted && !this.#recovery;
+    return (
+      !this.recorder.state.isInTransaction && !this.#mover.aborted.hasStandIn && !this.#recovery
+    );
   }
 
   get isQuiet(): boolean {
     const { isInTransaction, pin, isPinnedForGood } = this.recorder.state;
-    const isOpen = isInTransaction && !this.#mover.isAborted;
+    const isOpen = isInTransaction && !this.#mover.aborted.hasStandIn;
     // A single read can run again.
     if (this.connector.identity.isReadOnly) return !isOpen;
     // Like a transaction, a named lock or a temporary table often ends soon.
@@ -154,13 +150,12 @@ export class Recoverer {
     return await this.#runToEnd(command);
   }
 
-  async #runToEnd(requested: Command): Promise<Packets> {
-    let command = requested;
+  async #runToEnd(command: Command): Promise<Packets> {
     let wasHeld = false;
     for (;;) {
       // It may have given up while it was held, and sent the statement again elsewhere.
       if (this.#client.isClosed) throw new SessionEnded('the client has left');
-      const { committed } = this.#mover;
+      const { committed, aborted } = this.#mover;
       this.#mover.committed = undefined;
       if (committed !== undefined) return Packets.of(committed);
       const hold = this.#holdFor(command);
@@ -174,7 +169,7 @@ export class Recoverer {
       if (command.onlyOn !== undefined && command.onlyOn !== this.link.backend)
         throw new SessionEnded('the thread that it kills was on the previous member');
       try {
-        if (this.#reportsAbort(command)) command = await this.#endStandIn(command);
+        if (aborted.exists) return await aborted.run(this.link, command);
         this.link.started = command.statement;
         return await this.#runner.run(this.link, command);
       } catch (error) {
@@ -237,21 +232,6 @@ export class Recoverer {
       if (performance.now() > endsAt) link.abandon();
       await Promise.all([replicas.use(), sleep(POLL_MS)]);
     }
-  }
-
-  /** A driver that reads the warnings by itself might swallow the error. */
-  #reportsAbort({ statement }: Command): boolean {
-    return this.#mover.isAborted && statement !== undefined && statement.isDiagnostic !== true;
-  }
-
-  /** @returns what runs in place of a command that has lost its transaction */
-  async #endStandIn(command: Command): Promise<Command> {
-    await this.link.backend.query('ROLLBACK');
-    this.recorder.endTransaction();
-    this.#mover.isAborted = false;
-    const kind = command.statement?.kind;
-    const hasSameResult = kind === 'rollback' || (kind === 'commit' && this.#mover.hadOnlyRead);
-    return hasSameResult && !this.recorder.hasTemporaryTables ? command : ROLLED_BACK;
   }
 
   #watch(): void {

@@ -1,4 +1,4 @@
-import type { AnalyzedProgram, Catalog } from '../decide/programs.ts';
+import type { Catalog } from '../decide/programs.ts';
 import type { Statement } from '../decide/statement.ts';
 import { SessionEnded } from '../errors.ts';
 import { STATUS } from '../protocol/constants.ts';
@@ -9,8 +9,6 @@ import type { Runner } from './runner.ts';
 
 /* Without a tag, no member can tell whether a session's last command has committed. */
 
-const WRITING_WORDS = new Set(['insert', 'replace', 'update', 'delete']);
-
 /** A session at the loss of its member. */
 interface Interrupted {
   readonly runner: Pick<Runner, 'inFlight' | 'isWrapping'>;
@@ -19,19 +17,8 @@ interface Interrupted {
   readonly catalog: Catalog;
 }
 
-function mayWrite(statement: Statement, { catalog, recorder }: Interrupted): boolean {
-  if (statement.isReadOnly !== true) return true;
-  const reached = new Set<AnalyzedProgram>(
-    catalog.namedBy(statement.names, recorder.state.schema.toString()),
-  );
-  // The iteration includes what it adds. A trigger runs only after a write.
-  for (const { kind, names, schema } of reached) {
-    if (kind === 'trigger') continue;
-    if (kind !== 'view' && !names.isDisjointFrom(WRITING_WORDS)) return true;
-    for (const callee of catalog.namedBy(names, schema)) reached.add(callee);
-  }
-  return false;
-}
+const mayWrite = (statement: Statement, { catalog, recorder }: Interrupted): boolean =>
+  statement.isReadOnly !== true || catalog.writesFor(statement, recorder.state.schema);
 
 /** Whether the open transaction may have anything to commit. */
 function hasChanges(session: Interrupted): boolean {

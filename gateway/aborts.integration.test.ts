@@ -1,0 +1,91 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Connection } from 'mysql2/promise';
+import { outcomeOf, rows, run } from './testing/queries.ts';
+import { bed, session } from './testing/shared-bed.ts';
+
+/** Statements whose errors a framework may ignore, and their outcomes in an aborted transaction. */
+const HARMLESS = {
+  'RELEASE SAVEPOINT nested': 1213,
+  'SAVEPOINT another': 'ok',
+  'SELECT 1': 'ok',
+  'SELECT 1 FROM DUAL': 'ok',
+  'SELECT 1 FROM wallet LIMIT 0': 1213,
+  'SELECT LAST_INSERT_ID()': 1213,
+  'SET sql_select_limit = 100': 'ok',
+  'SET @user = 1': 'ok',
+  'SET autocommit = @@autocommit': 1213,
+  'SHOW COLUMNS FROM wallet': 'ok',
+  'DROP TEMPORARY TABLE IF EXISTS scratch': 1213,
+};
+
+async function outcomes(connection: Connection, statements: readonly string[]) {
+  const seen = [];
+  for (const sql of statements) seen.push(await outcomeOf(connection.query(sql)));
+  return seen;
+}
+
+test('an aborted transaction never commits in part', async (t) => {
+  await bed.startGateway(0);
+  const observer = await session(
+    'CREATE TABLE wallet (id INT, side INT, PRIMARY KEY (id, side))',
+    'CREATE FUNCTION credit(n INT) RETURNS INT BEGIN INSERT INTO wallet VALUES (n, 2); RETURN 1; END',
+  );
+  let lastId = 0;
+  const start = async (begin: string) => {
+    const id = (lastId += 1);
+    const first = [
+      begin,
+      'SELECT UUID(), COUNT(*) FROM wallet',
+      'SAVEPOINT nested',
+      `INSERT INTO wallet VALUES (${id}, 1)`,
+    ];
+    const sides = async () =>
+      (await rows(observer, `SELECT side FROM wallet WHERE id = ${id}`)).flat();
+    const second = `INSERT INTO wallet VALUES (${id}, 2)`;
+    return { id, first, second, sides, connection: await session(...first) };
+  };
+  const cases = [];
+  for (const begin of ['BEGIN', 'SET autocommit = 0'])
+    for (const [sql, outcome] of Object.entries(HARMLESS))
+      cases.push({
+        begin,
+        sql,
+        outcome,
+        ignoring: await start(begin),
+        retrying: await start(begin),
+      });
+  const calling = await start('BEGIN');
+  const twice = [await start('BEGIN'), await start('SET autocommit = 0')] as const;
+
+  await bed.fail('SIGKILL');
+
+  for (const { begin, sql, outcome, ignoring, retrying } of cases) {
+    await t.test(`after ${begin}, if the client ignores the error of ${sql}`, async () => {
+      const { connection, second, sides } = ignoring;
+      const seen = await outcomes(connection, [sql, 'SELECT 1 FROM wallet', second, 'COMMIT']);
+      assert.deepEqual([seen[0], seen[2]], [outcome, 1213]);
+      assert.deepEqual(await sides(), []);
+    });
+    await t.test(`after ${begin}, if it retries at ${sql} without a ROLLBACK`, async () => {
+      const { connection, first, second, sides } = retrying;
+      const rest = [sql, second, 'COMMIT'];
+      let last = await outcomeOf(run(connection, ...rest));
+      for (let retries = 0; last === 1213 && retries < 3; retries += 1)
+        last = await outcomeOf(run(connection, ...first, ...rest));
+      assert.deepEqual([last, await sides()], ['ok', [1, 2]]);
+    });
+  }
+  await t.test('if a function would write the rest', async () => {
+    const { connection, id, sides } = calling;
+    const seen = await outcomes(connection, ['TABLE wallet', `SELECT credit(${id})`]);
+    assert.deepEqual([seen, await sides()], [[1213, 1213], []]);
+  });
+  await t.test('after a second failover', async () => {
+    await run(twice[0].connection, 'SELECT UUID()');
+    await outcomes(twice[1].connection, ['TABLE wallet', 'SELECT UUID() FROM wallet']);
+    await bed.fail('SIGKILL');
+    for (const { connection } of twice)
+      assert.equal(await outcomeOf(connection.query('COMMIT')), 1213);
+  });
+});
