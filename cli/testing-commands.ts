@@ -4,6 +4,10 @@ import { decimal, does, MAX_SEED, path, paths, whole } from './arguments.ts';
 
 const MAX_COUNT = 1_000_000_000;
 const EDGES = 'http://127.0.0.1:8000,http://127.0.0.1:8001';
+const PRODUCTION = [
+  '--production',
+  'emulate production: 1,000 connections, 2,000 tables, disk and network latency',
+] as const;
 
 /** Adds what drills and chaos have in common. */
 const asDrill = (command: Command): Command =>
@@ -45,6 +49,7 @@ function addDrills(program: Command): void {
       ),
     )
     .option('--no-time-limits', 'check data, requests and recovery, but not how long they take')
+    .option(...PRODUCTION)
     .option('--here', 'use the running installation instead of a temporary one')
     .action(does(async () => (await import('../proof/drills/main.ts')).drill));
   asDrill(program.command('chaos'))
@@ -119,6 +124,7 @@ function addComparisons(program: Command): void {
       'compare POST throughput or failover time with another checkout',
       path,
     )
+    .option(...PRODUCTION)
     .option('--keep', 'also record the results, and update the tables that show them')
     .action(does(async () => (await import('../proof/bench/main.ts')).bench));
 }

@@ -5,6 +5,7 @@ import type { Outcome, Sums } from './drills/results.ts';
 interface DrillReport {
   readonly passed: boolean;
   readonly slack: number;
+  readonly production: boolean;
   readonly outcomes: readonly Outcome[];
   /** Failures that belong to no single run, such as a median above its limit. */
   readonly complaints: readonly string[];
@@ -24,6 +25,7 @@ interface BenchReport {
   readonly machine: string;
   readonly pairs: number;
   readonly seconds: number;
+  readonly production: boolean;
   readonly results: readonly CaseResult[];
 }
 

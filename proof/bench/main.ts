@@ -1,6 +1,7 @@
 import { EXIT, UsageError } from '../../common/command.ts';
 import { reasonOf } from '../../common/reports.ts';
 import { chosen, inColumns, list, say, untilInterrupted } from '../command.ts';
+import { checkPrerequisites, CONDITIONS } from '../drills/production/conditions.ts';
 import { circumstancesNow, hardware, readFigures, type Circumstances } from '../figures/record.ts';
 import { writeFigures } from '../figures/writer.ts';
 import { publish } from '../report.ts';
@@ -58,11 +59,16 @@ export interface BenchOptions extends Pick<BenchContext, 'pairs' | 'seconds' | '
   readonly keep: boolean;
   /** Another checkout to compare with. It has its own list of cases. */
   readonly baseline?: string;
+  readonly production?: boolean;
 }
 
 /** `holdfast bench`: measures the cases that are named, or lists all. */
 export async function bench(options: BenchOptions, names: readonly string[]): Promise<number> {
-  const { baseline } = options;
+  const { baseline, production = false } = options;
+  if (production && options.keep)
+    throw new UsageError(
+      '--keep records only the standard conditions: omit --keep or --production.',
+    );
   if (baseline !== undefined && options.keep) {
     throw new UsageError('--keep records only the standard cases: omit --keep or --baseline.');
   }
@@ -72,25 +78,30 @@ export async function bench(options: BenchOptions, names: readonly string[]): Pr
     list([...all, ...[...suites].map(([name, parts]) => ({ name, says: parts.join(', ') }))]);
     return EXIT.ok;
   }
-  const cases = chosen(
+  const named = chosen(
     names.flatMap((name) => suites.get(name) ?? name),
     all,
     'case',
   );
+  const cases = production ? forProduction(named, names) : named;
   const circumstances = options.keep ? circumstancesNow() : undefined;
   const signal = untilInterrupted('The measurement was interrupted.');
-  let testBed = await TestBed.create(signal, say);
+  let testBed = await TestBed.create(signal, say, production);
   const results: CaseResult[] = [];
   try {
     for (const [index, { name, says, suite, run }] of cases.entries()) {
-      if (index > 0 && suite !== cases[index - 1]?.suite) {
+      const isOtherSuite = index > 0 && suite !== cases[index - 1]?.suite;
+      if (isOtherSuite || testBed.invalidBecause !== undefined) {
         await testBed.end();
-        testBed = await TestBed.create(signal, say);
+        testBed = await TestBed.create(signal, say, production);
       }
       const tell = (text: string): void => say(`${index + 1} of ${cases.length}, ${name}: ${text}`);
       results.push(
         await run({ ...options, testBed, signal, say: tell }).then(
-          (rows) => ({ name, says, rows }),
+          (rows) => {
+            const broken = testBed.invalidBecause;
+            return broken === undefined ? { name, says, rows } : { name, says, rows: [], broken };
+          },
           (error: unknown) => {
             signal.throwIfAborted();
             return { name, says, rows: [], broken: reasonOf(error) };
@@ -107,6 +118,20 @@ export async function bench(options: BenchOptions, names: readonly string[]): Pr
   return results.some(({ broken }) => broken !== undefined) ? EXIT.failed : EXIT.ok;
 }
 
+/** Skips the cases of `all` or a suite that refuse `--production`. @throws UsageError for a named one */
+function forProduction(cases: readonly Case[], names: readonly string[]): readonly Case[] {
+  for (const { name, notInProduction } of cases) {
+    if (notInProduction === undefined) continue;
+    const refusal = `${name} does not support --production, because ${notInProduction}.`;
+    if (names.includes(name)) throw new UsageError(`${refusal} Omit the case or the flag.`);
+    say(`Skipped: ${refusal}`);
+  }
+  const supported = cases.filter(({ notInProduction }) => notInProduction === undefined);
+  if (supported.length === 0) throw new UsageError('No case is left to run. Omit --production.');
+  checkPrerequisites();
+  return supported;
+}
+
 /** The names of the cases in each suite. */
 function suitesOf(cases: readonly Case[]): ReadonlyMap<string, readonly string[]> {
   const suites = new Map<string, readonly string[]>();
@@ -120,7 +145,10 @@ The paired ratio is the median of each round's ratio. CPU is the time of all ser
 Data is in the temporary directory, so on a memory file system, syncs cost nothing. TMPDIR moves it.
 `;
 
-function report(results: readonly CaseResult[], { pairs, seconds }: BenchOptions): void {
+function report(
+  results: readonly CaseResult[],
+  { pairs, seconds, production = false }: BenchOptions,
+): void {
   const how =
     pairs === 1
       ? `Single runs of ${seconds} s, which vary widely: raise --pairs`
@@ -130,7 +158,8 @@ function report(results: readonly CaseResult[], { pairs, seconds }: BenchOptions
   process.stdout.write(
     `Hardware: ${machine}, shared with the load generator. ${how}.\n\n${table}${LEGEND}`,
   );
-  publish({ machine, pairs, seconds, results }, {});
+  if (production) process.stdout.write(`${CONDITIONS}\n`);
+  publish({ machine, pairs, seconds, production, results }, {});
 }
 
 /** Replaces the recorded results of these cases. */

@@ -24,6 +24,8 @@ export interface Case {
   readonly name: string;
   /** A name that runs several cases. No servers of other cases run beside them. */
   readonly suite?: string;
+  /** Why it refuses `--production`. Any other case must get its stacks from `startStack`. */
+  readonly notInProduction?: string;
   /** What is compared with what. */
   readonly says: string;
   readonly run: (context: BenchContext) => Promise<readonly Row[]>;

@@ -51,7 +51,7 @@ for (const scenario of [...SCENARIOS, ...RECEIVED_SCENARIOS]) {
     const outcome = await runOne({ ...scenario, bounds }, 1, { runs: 1, out }, stages);
     const report = details(outcome);
     assert.ok(isPassed(outcome), report);
-    if (scenario.clients !== undefined)
+    if (scenario.clients !== undefined && scenario.hasFleet !== true)
       assert.equal(report.match(/: [1-9]\d* acknowledged writes/g)?.length, scenario.load.writers);
     if (scenario.name === 'gateway-drivers')
       assert.match(report, /Session recoveries.* committed [1-9]/);

@@ -124,3 +124,15 @@ test('slack multiplies every time, and allows no other failures', () => {
     healMs: 30_000,
   });
 });
+
+test("the limit on locked rows is a timing limit, but the clients' own checks always apply", () => {
+  const bounds = { ...BOUNDS, lockedMs: 10_000 };
+  const findings = [{ evidence: [], complaints: ['Counter 1 is wrong.'] }];
+  const seen = { ...SEEN, damage: { ...SEEN.damage, lockedMs: 12_000 }, findings };
+  assert.deepEqual(judge(slackened(bounds, 1), seen).complaints, [
+    'Counter 1 is wrong.',
+    'The wait for the locked rows was 12000 ms; the limit is 10000 ms.',
+  ]);
+  for (const relaxed of [slackened(bounds, 2), withoutTimeLimits(bounds)])
+    assert.deepEqual(judge(relaxed, seen).complaints, ['Counter 1 is wrong.']);
+});

@@ -8,7 +8,7 @@ import {
   type Requests,
   type TimedRequest,
 } from '../load/requests.ts';
-import type { Bounds, Damage } from './scenario.ts';
+import type { Bounds, Damage, Findings } from './scenario.ts';
 
 /** Everything that was seen in one run of a drill. */
 export interface Observation {
@@ -23,6 +23,8 @@ export interface Observation {
   readonly unhealthy: readonly string[];
   /** How members differ from the primary at the end. */
   readonly differences: readonly string[];
+  /** Of clients that have checks of their own. */
+  readonly findings?: readonly Findings[];
 }
 
 /** The verdict on one run. */
@@ -41,13 +43,12 @@ export interface Verdict extends Counts {
 
 /** Compares what was seen with what the drill allows. */
 export function judge(bounds: Bounds, seen: Observation): Verdict {
-  const { requests, damage, history, healMs } = seen;
+  const { requests, damage, history, healMs, findings = [] } = seen;
   const broken = bounds.failures === 'on the broken nginx' ? damage.broken : undefined;
   const { outageMs } = damage;
   const figures = figuresOf(requests, broken);
   const mayFail = (one: TimedRequest): boolean =>
     bounds.failures === 'any' || (broken !== undefined && isOnBroken(one, broken));
-  const failed = requests.all.filter((one) => one.failure !== null && !mayFail(one));
   const { longestWriteGapMs: gapMs, longestWriteGapFromMs: gapFromMs } = figures;
   const slowestMs = Math.max(figures.slowestReadMs, figures.slowestWriteMs);
   const gapAfterFaultMs = Math.round(gapFromMs - damage.firstMs);
@@ -66,13 +67,16 @@ export function judge(bounds: Bounds, seen: Observation): Verdict {
         `It began ${Math.abs(gapAfterFaultMs)} ms ` +
         `${gapAfterFaultMs < 0 ? 'before' : 'after'} the fault.`,
       `${sizeOf(history)} The history is in ${seen.file}.`,
+      ...findings.flatMap(({ evidence }) => evidence),
     ],
     complaints: [
       ...(figures.acknowledgedWrites === 0
         ? ['No write was acknowledged, so this run is invalid.']
         : []),
       ...firstOf(history.wrong.map(({ kind, text }) => `${kind}: ${text}`)),
-      ...firstOf(failed.map(failureIn)),
+      ...failuresIn(requests.all.filter((one) => !mayFail(one))),
+      ...findings.flatMap(({ complaints }) => complaints),
+      ...over('The wait for the locked rows', damage.lockedMs ?? 0, bounds.lockedMs ?? null),
       ...over('The longest gap between write acknowledgements', gapMs, bounds.longestWriteGapMs),
       ...over('The maximum request latency', slowestMs, bounds.slowestRequestMs),
       ...(healMs === null
@@ -92,6 +96,10 @@ const over = (what: string, ms: number, limitMs: number | null): readonly string
 const failureIn = ({ worker, action, startedMs, endedMs, failure }: TimedRequest): string =>
   `A request failed after ${Math.round(endedMs - startedMs)} ms (${action} by ${worker}): ` +
   `${failure ?? ''}.`;
+
+/** Describes the first failed requests. */
+export const failuresIn = (requests: readonly TimedRequest[]): readonly string[] =>
+  firstOf(requests.filter(({ failure }) => failure !== null).map(failureIn));
 
 const SHOWN = 5;
 
@@ -125,6 +133,7 @@ export function slackened(bounds: Bounds, slack: number): Bounds {
     longestWriteGapMs: times(bounds.longestWriteGapMs),
     medianWriteGapMs: times(bounds.medianWriteGapMs),
     ...(bounds.medianOutageMs !== undefined && { medianOutageMs: bounds.medianOutageMs * slack }),
+    ...(bounds.lockedMs !== undefined && { lockedMs: bounds.lockedMs * slack }),
     slowestRequestMs: times(bounds.slowestRequestMs),
     healMs: times(bounds.healMs),
   };

@@ -15,9 +15,10 @@ import { judgeMedians, slackened, limitsMedian } from './judge.ts';
 import { clusterStages } from './kubernetes/cluster.ts';
 import { CLUSTER_KINDS, CLUSTER_SCENARIOS } from './kubernetes/scenarios.ts';
 import { clusterIn, type ChaosOptions, type DrillOptions } from './options.ts';
+import { checkPrerequisites, CONDITIONS } from './production/conditions.ts';
 import { RECEIVED_SCENARIOS } from './received.ts';
 import { details, isPassed, sumsOf, table, verdictsOf, type Outcome } from './results.ts';
-import { newMarker, removeRowsOf, runOnce } from './run.ts';
+import { newMarker, removeFleetOf, removeRowsOf, runOnce } from './run.ts';
 import { withoutTimeLimits, type Bounds, type Ground, type Scenario } from './scenario.ts';
 import { SCENARIOS } from './scenarios.ts';
 import { OwnStages, runningStages, type Common, type Stages } from './stages.ts';
@@ -29,19 +30,25 @@ const localScenarios = ({ durability }: DrillOptions): readonly Scenario[] =>
 export async function drill(options: DrillOptions, names: readonly string[]): Promise<number> {
   if (options.durability !== undefined && (options.target !== 'local' || options.here === true))
     throw new UsageError('A running installation has its own mysql.durability: omit --durability.');
+  const { slack, json = false, production = false } = options;
+  if (production && (options.target !== 'local' || options.here === true))
+    throw new UsageError(
+      '--production requires a temporary local stack: omit --here and --target, or omit --production.',
+    );
   if (names.length === 0) {
     list(options.target === 'local' ? localScenarios(options) : CLUSTER_SCENARIOS);
     return EXIT.ok;
   }
-  const { slack, json = false } = options;
+  if (production) checkPrerequisites();
   const { passed, outcomes, complaints } = await runDrills(options, names);
   const text = `\n${table(outcomes)}${complaints.map((one) => `FAIL: ${one}\n`).join('')}`;
   (json ? process.stderr : process.stdout).write(text);
+  if (production) say(CONDITIONS);
   if (options.timeLimits === false) say('Skipped: all timing limits (--no-time-limits).');
   else if (slack !== 1) say(`All timing limits were multiplied by ${slack} (--slack).`);
   if ('slowdown' in options)
     say(`The clients' pauses were multiplied by ${options.slowdown} (--slowdown).`);
-  publish({ passed, slack, outcomes, complaints }, { json });
+  publish({ passed, slack, production, outcomes, complaints }, { json });
   return passed ? EXIT.ok : EXIT.failed;
 }
 
@@ -67,7 +74,7 @@ export async function runDrills(options: DrillOptions, names: readonly string[])
     runAll(
       scenarios,
       options,
-      options.here === true ? runningStages(options.data, common) : new OwnStages(common),
+      options.here === true ? runningStages(options.data, common) : new OwnStages(common, options),
     ),
   );
 }
@@ -139,6 +146,7 @@ export async function runOne<S extends Ground>(
     return outcome;
   } finally {
     await removeRowsOf(stage, marker);
+    if (scenario.hasFleet === true) await removeFleetOf(stage);
   }
 }
 

@@ -27,6 +27,8 @@ export interface DrillOptions extends SharedOptions {
   readonly timeLimits?: boolean;
   /** Uses the stack that runs already. */
   readonly here?: boolean;
+  /** Emulates production conditions on a temporary stack. */
+  readonly production?: boolean;
 }
 
 export interface ChaosOptions extends SharedOptions {

@@ -6,11 +6,13 @@ import { textOf, type Entry } from '../history/entry.ts';
 import { shownIn, takeNotes, type StoredProperty } from '../history/notes.ts';
 import { startLoad, type Load } from '../load/load.ts';
 import { markedRows, removeRows } from '../sql.ts';
+import { dropFleetDatabase, FLEET_USER } from './fleet/database.ts';
 import { judge, type Observation, type Verdict } from './judge.ts';
+import { startBackground } from './production/background.ts';
 import { Recorder } from './recorder.ts';
 import type { Outcome } from './results.ts';
 import type { Calm, Damage, Ground, Scenario } from './scenario.ts';
-import { differences, primaryOf, withSql } from './stack/table.ts';
+import { differences, FLEET_DATABASE, primaryOf, withSql } from './stack/table.ts';
 import { Unhealthy } from './stack/under-test.ts';
 
 /** The stack must be healthy before the fault; it may just have come out of another drill. */
@@ -70,6 +72,7 @@ async function carriedOut<S extends Ground>(
   const { stack, signal, now, recording } = stage;
   await stack.waitForHealth(HEALTHY_BEFORE_MS, signal);
   await scenario.prepare?.(stage);
+  await using background = scenario.hasFleet === true ? undefined : await startBackground(stage);
   const loadOptions = (await scenario.fitLoad?.(stage, scenario.load)) ?? scenario.load;
   const entries: Entry[] = [];
   const write = (entry: Entry): void => void entries.push(entry);
@@ -96,14 +99,21 @@ async function carriedOut<S extends Ground>(
       );
     const struck = await strike(scenario, stage, load);
     recorder.stop();
+    await background?.stop();
     const unequal = await differences(stack, EQUAL_MS, signal);
     const primary = await primaryOf(stack, signal);
     const rows = await withSql(stack, primary, (sql) => markedRows(sql, marker));
     const inspected = await clients?.inspect();
     const final = { time: now(), rows: inspected?.rows ?? shownIn(marker, rows) };
     const history = checkHistory(textOf(marker, entries, final));
-    const judged = judge(scenario.bounds, { ...struck, history, file, differences: unequal });
-    const verdict = { ...judged, evidence: [...judged.evidence, ...(inspected?.evidence ?? [])] };
+    const beside = await background?.check(scenario.bounds, file.replace(/\.jsonl$/, '-sql$&'));
+    const verdict = judge(scenario.bounds, {
+      ...struck,
+      history: { ...history, wrong: [...history.wrong, ...(beside?.wrong ?? [])] },
+      file,
+      differences: unequal,
+      findings: [inspected, beside].filter((one) => one !== undefined),
+    });
     recorder.end(verdict, final.rows.length);
     const lines = recording.news.map((news) => ({ type: 'news', news }) as const);
     writeFileSync(file, textOf(marker, [...entries, ...lines], final));
@@ -132,6 +142,17 @@ export async function removeRowsOf(
       `Cleanup failed (${reason}). Manually delete the rows whose address begins with "${marker}".`,
     );
   }
+}
+
+/** Removes the database and the account of a drill's fleet from a stack that outlives the drill. */
+export async function removeFleetOf({ stack, own, note }: Ground): Promise<void> {
+  if (own !== null) return;
+  await dropFleetDatabase({ stack, signal: AbortSignal.timeout(CLEAN_UP_MS) }).catch(
+    (error: unknown) =>
+      note(
+        `Cleanup failed (${reasonOf(error)}). Manually drop the database ${FLEET_DATABASE} and the user ${FLEET_USER}.`,
+      ),
+  );
 }
 
 type Struck = Pick<Observation, 'requests' | 'damage' | 'healMs' | 'unhealthy'>;

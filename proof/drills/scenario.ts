@@ -42,6 +42,8 @@ export interface Damage {
   readonly broken?: EdgeFault;
   /** The longest time without a response on new connections, if the fault measured it. */
   readonly outageMs?: number;
+  /** How long a lost gateway kept rows locked. */
+  readonly lockedMs?: number;
 }
 
 /**
@@ -61,6 +63,8 @@ export interface Bounds {
   readonly medianWriteGapMs: number | null;
   /** For the median of {@link Damage.outageMs} in several runs. */
   readonly medianOutageMs?: number;
+  /** For {@link Damage.lockedMs}. */
+  readonly lockedMs?: number;
   readonly slowestRequestMs: number | null;
   /** From {@link Damage.lastMs} until the stack is healthy. */
   readonly healMs: number | null;
@@ -78,15 +82,22 @@ export interface Reports {
   readonly onEnd: (request: TimedRequest) => void;
 }
 
+/** What was seen, and what is wrong, one sentence each. */
+export interface Findings {
+  readonly evidence: readonly string[];
+  readonly complaints: readonly string[];
+}
+
+export interface Inspection extends Findings {
+  readonly rows: readonly Shown[];
+}
+
 /** Running clients that have tables of their own. */
 export interface Clients {
   /** Waits for the requests in flight. May be called again. */
   readonly stop: () => Promise<Requests>;
   /** Reads their final rows, and describes each client's result. */
-  readonly inspect: () => Promise<{
-    readonly rows: readonly Shown[];
-    readonly evidence: readonly string[];
-  }>;
+  readonly inspect: () => Promise<Inspection>;
 }
 
 /** A drill. */
@@ -110,6 +121,8 @@ export interface Scenario<S extends Ground = Stage> {
   readonly fitLoad?: (stage: S, load: LoadOptions) => Promise<LoadOptions>;
   /** Starts the clients that replace the HTTP load. */
   readonly clients?: (stage: S, reports: Reports) => Promise<Clients>;
+  /** Those clients are a `Fleet`, so `--production` adds no other. */
+  readonly hasFleet?: boolean;
   /** Default: three seconds before the fault, five after it. */
   readonly calm?: Calm;
 }

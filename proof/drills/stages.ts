@@ -1,5 +1,6 @@
 import { needsApi } from '../../common/database-only.ts';
 import { Problem } from '../../common/problem.ts';
+import { applyConditions } from './production/conditions.ts';
 import type { Ground, Scenario, Stage } from './scenario.ts';
 import { OwnStack } from './stack/own.ts';
 import { Stack } from './stack/stack.ts';
@@ -50,12 +51,14 @@ export const runningStages = (dataDir: string, common: Common): Stages => ({
  */
 export class OwnStages implements Stages {
   readonly #common: Common;
+  readonly #production: boolean;
   #own: OwnStack | undefined;
   #stage: Stage | undefined;
   #madeFor = '';
   #isGood = true;
 
-  constructor(common: Common) {
+  constructor(common: Common, { production = false }: { readonly production?: boolean } = {}) {
+    this.#production = production;
     this.#common = common;
   }
 
@@ -64,16 +67,20 @@ export class OwnStages implements Stages {
     cache = 'sentinel',
     durability = 'synced',
   }: Needs): Promise<Stage> => {
+    const production = this.#production;
     const madeFor = `${['links', 'disks', 'clocks', 'virtual IP'].includes(needs) ? needs : ''} ${cache} ${durability}`;
     if (this.#stage !== undefined && this.#isGood && this.#madeFor === madeFor) return this.#stage;
     await this.end();
     const { note, signal } = this.#common;
     const settings = { HOLDFAST_MYSQL_DURABILITY: durability };
-    this.#own = await OwnStack.create({ needs, cache, settings }, (line) => note(`  | ${line}`));
+    this.#own = await OwnStack.create({ needs, cache, production, settings }, (line) =>
+      note(`  | ${line}`),
+    );
     note(`Starting a stack in ${this.#own.dataDir} …`);
     // Until it runs.
     this.#isGood = false;
     this.#stage = { ...this.#common, own: this.#own, stack: await this.#own.start(signal) };
+    if (this.#own.latency !== null) await applyConditions(this.#stage, this.#own.latency);
     [this.#madeFor, this.#isGood] = [madeFor, true];
     return this.#stage;
   };

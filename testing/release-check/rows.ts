@@ -37,11 +37,26 @@ function upgradeFrom(version: string, commit: string): Row {
 
 /** The tests apply no time limits. These rows do, so they need an idle machine. */
 const TIMED: readonly Row[] = SCENARIOS.filter(
-  ({ bounds }) => bounds.medianWriteGapMs !== null || bounds.medianOutageMs !== undefined,
+  ({ bounds }) =>
+    bounds.medianWriteGapMs !== null ||
+    bounds.medianOutageMs !== undefined ||
+    bounds.lockedMs !== undefined,
 ).map(({ name }) => ({
   name: `local/timed/${name}`,
   file: 'cli/main.ts',
   args: ['drill', '--runs=5', name],
+}));
+
+const IN_PRODUCTION: readonly Row[] = [
+  'gateway-fleet',
+  'gateway-lost',
+  'mysql-primary-freeze',
+  'mysql-primary-switchover',
+  'replica-wiped',
+].map((name) => ({
+  name: `local/production/${name}`,
+  file: 'cli/main.ts',
+  args: ['drill', '--production', '--no-time-limits', name],
 }));
 
 const NAMED: readonly Row[] = [
@@ -50,6 +65,7 @@ const NAMED: readonly Row[] = [
     ...RECEIVED_SCENARIOS,
   ]),
   ...TIMED,
+  ...IN_PRODUCTION,
   { name: 'local/frameworks', file: 'proof/compatibility/main.ts' },
   upgradeFrom('0.3.0', '033fbba'),
   upgradeFrom('0.2.0', '9b3843c'),

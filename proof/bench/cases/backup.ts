@@ -5,13 +5,14 @@ import { DATABASE, USERS } from '../../../common/names.ts';
 import { programPath } from '../../../common/paths.ts';
 import { run } from '../../../common/run.ts';
 import { newMarker } from '../../drills/run.ts';
-import { OwnStack } from '../../drills/stack/own.ts';
+import type { OwnStack } from '../../drills/stack/own.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { primaryOf } from '../../drills/stack/table.ts';
 import { DRILL_LOAD, startLoad } from '../../load/load.ts';
 import type { TimedRequest } from '../../load/requests.ts';
 import { rowOf, type Row } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
+import { startStack } from '../servers/own-stack.ts';
 
 /** Milliseconds for replicas to apply all that was added. */
 const APPLIED_MS = 120_000;
@@ -23,8 +24,10 @@ export const backup: Case = {
   says: 'with 1 GB of data (--gigabytes): full backups, their effect on request latency, and a restore',
   run: async (context) => {
     const { testBed, signal, gigabytes, say } = context;
-    await using own = await OwnStack.create({ repository: testBed.directory('repository') });
-    const stack = await own.start(signal);
+    await using started = await startStack(testBed, {
+      repository: testBed.directory('repository'),
+    });
+    const { own, stack } = started;
     say(`inserting ${gigabytes} GB of data`);
     await fill(stack, gigabytes * 1e9, signal);
     await stack.waitForHealth(APPLIED_MS, signal);

@@ -44,6 +44,7 @@ const page = (baseline: string): Case => ({
 
 const inserts = (baseline: string): Case => ({
   name: 'insert-32',
+  notInProduction: 'it freezes the gateways of the idle cluster',
   suite: 'peers',
   says: 'sysbench oltp_insert, 32 clients through the gateway, compared with the baseline checkout',
   run: async (context) => {

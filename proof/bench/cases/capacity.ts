@@ -135,6 +135,7 @@ export const capacity: Case = {
 
 export const capacityOfShards: Case = {
   name: 'capacity-shards',
+  notInProduction: 'it has several shards',
   says: 'CPU time and fsyncs of each tier per POST and per uncached page, with three shards',
   run: async (context) => {
     const shards = await threeShards(context.testBed);

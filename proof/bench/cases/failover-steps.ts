@@ -1,13 +1,13 @@
 import { USERS } from '../../../common/names.ts';
 import { Problem } from '../../../common/problem.ts';
 import type { EventCode } from '../../../operator/event-codes.ts';
-import { OwnStack } from '../../drills/stack/own.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { primaryOf } from '../../drills/stack/table.ts';
 import { wallClock, writeThroughKill } from '../load/write-gap.ts';
 import { rowOf } from '../results.ts';
 import type { Case } from '../rounds.ts';
 import { connectApplication, createApplication } from '../servers/application.ts';
+import { startStack } from '../servers/own-stack.ts';
 
 const TABLE = 'failover_steps';
 const HEALTH_MS = 60_000;
@@ -51,9 +51,11 @@ async function timeSteps(
 export const failoverSteps: Case = {
   name: 'failover-steps',
   says: 'the steps from kill -9 of the primary to the next OK of one writer through the gateway',
-  run: async ({ pairs, signal, say }) => {
-    await using own = await OwnStack.create({ settings: { HOLDFAST_DATABASE_ONLY: 'true' } });
-    const running = await own.start(signal);
+  run: async ({ testBed, pairs, signal, say }) => {
+    await using started = await startStack(testBed, {
+      settings: { HOLDFAST_DATABASE_ONLY: 'true' },
+    });
+    const running = started.stack;
     const { gateway } = await running.status();
     if (gateway === undefined)
       throw new Problem('This case needs the gateway: set gateway.replicas.');

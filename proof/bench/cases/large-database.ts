@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { newMarker } from '../../drills/run.ts';
-import { OwnStack } from '../../drills/stack/own.ts';
+import type { OwnStack } from '../../drills/stack/own.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { DRILL_LOAD, type LoadOptions, startLoad } from '../../load/load.ts';
 import { fill, requireSpace } from '../large/fill.ts';
@@ -17,6 +17,7 @@ import {
 import { peakRss } from '../large/usage.ts';
 import { type RatioGoal, type Row, type Unit, figure, rowOf } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
+import { startStack } from '../servers/own-stack.ts';
 
 /** The baseline has so many times less data. */
 const SCALE = 10;
@@ -65,10 +66,10 @@ async function withStack(context: BenchContext, gigabytes: number): Promise<Figu
   const { testBed, signal } = context;
   const say = (text: string): void => context.say(`${sizeText(gigabytes)}: ${text}`);
   const repository = testBed.directory(`repository-${gigabytes}`);
-  const own = await OwnStack.create({ repository });
   try {
     say('starting a stack');
-    const stack = await own.start(signal);
+    await using started = await startStack(testBed, { repository });
+    const { own, stack } = started;
     // The first full backup starts by itself.
     await backupIdle(stack, signal);
     const before = await stack.status();
@@ -94,8 +95,6 @@ async function withStack(context: BenchContext, gigabytes: number): Promise<Figu
       restarts: ours.filter((one) => !pids.has(one.pid)).length,
     };
   } finally {
-    await own.end();
-    own.remove();
     await rm(repository, { recursive: true, force: true });
   }
 }

@@ -29,6 +29,7 @@ interface Setup extends BenchContext {
 
 export const migration: Case = {
   name: 'migration',
+  notInProduction: 'its source is a server outside the stack',
   says: 'holdfast migrate: the write pause of a cutover, and the copy of --gigabytes and of a tenth of that',
   run: async (context) => {
     const { gigabytes, signal } = context;

@@ -28,6 +28,7 @@ const withoutProxy = ({ what, cluster }: Peer): Peer => ({
 const throughput = (name: string, workload: Workload, target?: RatioGoal): Case => ({
   name,
   suite: 'peers',
+  notInProduction: 'its other clusters would not have the same conditions',
   says:
     `sysbench ${workload.script.join(' ')}, ${workload.clients === 1 ? '1 client' : `${workload.clients} clients`}: ` +
     'holdfast, Group Replication and one stock server',
@@ -49,6 +50,7 @@ const throughput = (name: string, workload: Workload, target?: RatioGoal): Case 
 
 const kill: Case = {
   name: 'peers-kill',
+  notInProduction: 'its other clusters would not have the same conditions',
   suite: 'peers',
   says: 'write gap at kill -9 of the primary, 1 client: holdfast and Group Replication',
   run: async (context) => {

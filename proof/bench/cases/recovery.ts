@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { signalProcess } from '../../../common/processes.ts';
 import { until } from '../../../common/wait.ts';
-import { OwnStack } from '../../drills/stack/own.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { primaryOf } from '../../drills/stack/table.ts';
 import { fill, requireSpace } from '../large/fill.ts';
 import { LIMIT_MS } from '../large/operations.ts';
 import { figure, rowOf, type Row } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
+import { startStack } from '../servers/own-stack.ts';
 
 const SMALL_BYTES = 50e6;
 const WRITERS = 16;
@@ -21,7 +21,7 @@ interface Recovery {
 async function stackWith(context: BenchContext, bytes: number): Promise<Stack> {
   const { testBed, signal, say } = context;
   say(`starting a stack with ${figure(bytes / 1e6)} MB`);
-  const stack = await testBed.use(await OwnStack.create({})).start(signal);
+  const { stack } = testBed.use(await startStack(testBed));
   await fill(stack, bytes, context);
   await stack.waitForHealth(LIMIT_MS, signal);
   return stack;

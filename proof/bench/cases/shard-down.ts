@@ -114,6 +114,7 @@ async function whileDown(
 
 export const shardDown: Case = {
   name: 'shard-down',
+  notInProduction: 'it has several shards',
   says: "p99 of two shards' rows while all members of a third are down, compared with no fault",
   run: async (context) => {
     const shards = await threeShards(context.testBed);

@@ -5,9 +5,9 @@ import { Problem } from '../../../common/problem.ts';
 import { until } from '../../../common/wait.ts';
 import { portsFrom } from '../../../platform/local/stack/layout.ts';
 import { memberFolder } from '../../../servers/mysql/files.ts';
-import { OwnStack } from '../../drills/stack/own.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { createApplication } from '../servers/application.ts';
+import { startStack } from '../servers/own-stack.ts';
 import type { TestBed } from '../servers/test-bed.ts';
 import type { Cluster, Topology } from './cluster.ts';
 import { Suspension } from './suspension.ts';
@@ -35,8 +35,7 @@ export const holdfast = (
       // Earlier releases lack the setting.
       ...(checkout === ROOT && { HOLDFAST_MYSQL_DURABILITY: durability }),
     };
-    const own = testBed.use(await OwnStack.create({ settings }));
-    const stack = await own.start(testBed.signal, checkout);
+    const { stack } = testBed.use(await startStack(testBed, { settings }, checkout));
     const suspension = testBed.use(new Suspension());
     const suspend = async (): Promise<void> => {
       if (suspension.isActive) return;

@@ -57,7 +57,7 @@ export const application = (testBed: TestBed): Promise<Application> =>
     const primary = await primaryOf(running, testBed.signal);
     using root = await running.root(primary);
     const password = await createApplication(root);
-    await root.query('SET GLOBAL max_connections = 2500');
+    await root.query('SET GLOBAL max_connections = 3500');
     return { password, gatewayPort: gateway.port };
   });
 

@@ -5,9 +5,9 @@ import { ROOT, programPath } from '../../../common/paths.ts';
 import { run } from '../../../common/run.ts';
 import { membersFrom, numbered, portsFrom } from '../../../platform/local/stack/layout.ts';
 import { freePorts } from '../../../testing/ports.ts';
-import { OwnStack } from '../../drills/stack/own.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { startUncachedNginx } from './nginx.ts';
+import { startStack } from './own-stack.ts';
 import type { TestBed } from './test-bed.ts';
 
 export const ROWS = 20_000;
@@ -33,8 +33,7 @@ export const stack = (testBed: TestBed, checkout: string = ROOT): Promise<BenchS
   testBed.part(`stack of ${checkout}`, async () => {
     const { signal } = testBed;
     testBed.say(`starting a stack from ${checkout}`);
-    const own = testBed.use(await OwnStack.create({}));
-    const started = await own.start(signal, checkout);
+    const { own, stack: started } = testBed.use(await startStack(testBed, {}, checkout));
     let there = 0;
     const grow = async (wanted: number): Promise<void> => {
       const more = Math.max(0, wanted - there);

@@ -31,19 +31,33 @@ export class TestBed implements Found {
   readonly signal: AbortSignal;
   /** Tells the user what is being done. */
   readonly say: (text: string) => void;
+  /** Whether its stacks run under production conditions. */
+  readonly production: boolean;
+  /** Set when those conditions no longer hold. */
+  invalidBecause: string | undefined;
   readonly #guardian: Guardian = startGuardian('bench');
   readonly #servers = new AsyncDisposableStack();
   /** Without it this process would end while it waits for a server. */
   readonly #alive = setInterval(() => undefined, 60_000);
   readonly #parts = new Map<string, Promise<unknown>>();
 
-  private constructor({ nginx, wrk }: Found, signal: AbortSignal, say: (text: string) => void) {
+  private constructor(
+    { nginx, wrk }: Found,
+    signal: AbortSignal,
+    say: (text: string) => void,
+    production: boolean,
+  ) {
+    this.production = production;
     [this.nginx, this.wrk] = [nginx, wrk];
     [this.signal, this.say] = [signal, say];
   }
 
   /** Finds the programs, or fetches them. @throws Problem that says what to install */
-  static async create(signal: AbortSignal, say: (text: string) => void): Promise<TestBed> {
+  static async create(
+    signal: AbortSignal,
+    say: (text: string) => void,
+    production: boolean,
+  ): Promise<TestBed> {
     const fetching = fetchOptions(signal, say);
     const { nginx } = await findPrograms(fetching);
     const wrk = await findWrk(fetching);
@@ -51,7 +65,7 @@ export class TestBed implements Found {
       throw new Problem(
         'The load generator wrk is not on PATH. Install it, for example with brew install wrk.',
       );
-    return new TestBed({ nginx, wrk }, signal, say);
+    return new TestBed({ nginx, wrk }, signal, say, production);
   }
 
   /** Finds or fetches a program that only some cases need. */

@@ -9,7 +9,7 @@ import { DATABASE, FENCED_HOST, TABLES, USERS } from '../../../common/names.ts';
 import { programPath } from '../../../common/paths.ts';
 import { isAlive } from '../../../common/processes.ts';
 import { membersFrom, pathsIn, portsFrom } from '../../../platform/local/stack/layout.ts';
-import type { Fault, Stage } from '../scenario.ts';
+import type { Fault, Ground, Stage } from '../scenario.ts';
 import { valueOn } from '../stack/table.ts';
 import { waitUntil } from '../wait.ts';
 import { kill, killPrimary, suspend, end } from './processes.ts';
@@ -104,8 +104,12 @@ export const twoOperators: Fault = inSteps(async (stage, steps) => {
   }
 });
 
-export const epochOf = (stage: Stage): Promise<number> =>
-  waitUntil(stage, 'Reading the epoch', async () => (await stage.stack.operator())?.epoch ?? null);
+export const epochOf = (stage: Ground): Promise<number> =>
+  waitUntil(
+    stage,
+    'Reading the epoch',
+    async () => (await stage.stack.operator(stage.signal))?.epoch ?? null,
+  );
 
 /** Ends the primary. It may win the election: it can be back before a replica has caught up. */
 export const primaryGets =

@@ -5,9 +5,19 @@ import type { Side } from '../../../platform/local/links/link.ts';
 import type { Traveller } from '../../../platform/local/links/links.ts';
 import { commitsBlocked } from '../faults/errant.ts';
 import { epochOf, promotedAfter, primaryGets } from '../faults/failovers.ts';
-import { freeze, gone, kill, switchover } from '../faults/processes.ts';
+import {
+  freeze,
+  frozen,
+  gone,
+  kill,
+  suspend,
+  suspendSupervisor,
+  switchover,
+} from '../faults/processes.ts';
 import { inSteps } from '../faults/steps.ts';
-import { primary, primaryMoved, restarted, type Victim } from '../faults/victims.ts';
+import { named, primary, primaryMoved, restarted, type Victim } from '../faults/victims.ts';
+import { onThisMachine } from '../fleet/local.ts';
+import { LOST, type FleetPlatform } from '../fleet/scenarios.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { withSql } from '../stack/table.ts';
 
@@ -118,3 +128,18 @@ export const FIVE_KILLS: readonly NamedFault[] = [
   KILL_DURING_COMMITS,
   KILL,
 ];
+
+export const LOCAL_FLEET: FleetPlatform<Stage> = {
+  host: ({ stack }) => onThisMachine(stack),
+  killPrimary: primaryGets('SIGKILL'),
+  silence: async (stage, steps, meanwhile) => {
+    const victim = await named(`gateway-${LOST}`)(stage);
+    // It would kill the frozen gateway, and the kernel would then close the sockets.
+    using _supervisor = suspendSupervisor((await stage.stack.status()).pid);
+    steps.did(`${victim.name} and its supervisor were frozen.`);
+    using _gateway = suspend(victim);
+    await frozen(victim, stage.signal);
+    await meanwhile();
+    steps.did('Both were resumed (SIGCONT).');
+  },
+};

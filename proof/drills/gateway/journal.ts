@@ -50,7 +50,8 @@ export class Journal {
     [this.#now, this.#reports] = [now, reports];
   }
 
-  senderFor(process: string): Send {
+  /** @param excuse the outcome of an error that the drill allows. Only the history records those. */
+  senderFor(process: string, excuse?: (error: unknown) => 'fail' | 'unknown' | undefined): Send {
     return async (operations, send) => {
       const startedMs = this.#now();
       const ops = operations.map((operation) => {
@@ -58,11 +59,17 @@ export class Journal {
         this.#write({ type: 'invoke', op, process, time: startedMs, ...operation });
         return op;
       });
-      const end = (results: readonly Result[], failure: string | null): void => {
+      const end = (
+        results: readonly Result[],
+        failure: string | null,
+        excused?: End['type'],
+      ): void => {
         const endedMs = this.#now();
-        const outcome = failure === null ? { type: 'ok' as const } : unknown(failure);
+        const outcome =
+          failure === null ? { type: 'ok' as const } : { type: excused ?? 'unknown', why: failure };
         for (const [index, op] of ops.entries())
           this.#write({ ...outcome, op, process, time: endedMs, ...results[index] });
+        if (excused !== undefined) return;
         const [{ action }] = operations;
         const request = { action, worker: process, startedMs, endedMs, failure, connection: null };
         this.requests.push(request);
@@ -73,7 +80,7 @@ export class Journal {
         end(results, null);
         return results;
       } catch (error) {
-        end([], reasonOf(error));
+        end([], reasonOf(error), excuse?.(error));
         throw error;
       }
     };
@@ -105,8 +112,6 @@ export class Journal {
   }
 }
 
-const unknown = (why: string): Pick<End, 'type' | 'why'> => ({ type: 'unknown', why });
-
 /** Runs the clients until the drill stops them. A client ends at its first error. */
 export function runClients(stage: Stage, reports: Reports, workload: Workload): Clients {
   const { clients, finalRows, resources } = workload;
@@ -136,7 +141,7 @@ export function runClients(stage: Stage, reports: Reports, workload: Workload): 
         Number(row['value']),
       ]);
       const results = clients.map(({ name }) => journal.describe(name, rows));
-      return { rows, evidence: [await describeRecoveries(stage), ...results] };
+      return { rows, evidence: [await describeRecoveries(stage), ...results], complaints: [] };
     },
   };
 }

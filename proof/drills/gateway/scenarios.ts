@@ -1,11 +1,12 @@
 import { DRILL_LOAD } from '../../load/load.ts';
+import { fleetDrills } from '../fleet/scenarios.ts';
 import type { Written } from '../scenario.ts';
 import { installDjango, startDjango } from './applications/django.ts';
 import { VISITORS } from './applications/visitors.ts';
 import { findWordpress, startWordpress } from './applications/wordpress.ts';
 import { installDrivers } from './drivers/install.ts';
 import { startDrivers } from './drivers/workload.ts';
-import { EVERY_FAULT, FIVE_KILLS, inSequence, type NamedFault } from './faults.ts';
+import { EVERY_FAULT, FIVE_KILLS, inSequence, LOCAL_FLEET, type NamedFault } from './faults.ts';
 
 /** They require toolchains, so `all` leaves them out. The dashboard shows the number of writers. */
 const shared = (writers: number): Partial<Written> => ({
@@ -38,6 +39,7 @@ function untilFailure(
 
 /** Drills whose clients know nothing of holdfast, and connect to the gateway. */
 export const GATEWAY: readonly Written[] = [
+  ...fleetDrills(LOCAL_FLEET),
   {
     ...shared(5),
     name: 'gateway-drivers',

@@ -70,7 +70,7 @@ export const allNodesFail: ClusterFault = nodesFail(
   20_000,
 );
 
-const nodeOf = ({ metadata, spec }: Pod): string => {
+export const nodeOf = ({ metadata, spec }: Pod): string => {
   if (spec.nodeName === undefined) throw new Error(`${metadata.name} is not scheduled on a node.`);
   return spec.nodeName;
 };

@@ -2,9 +2,11 @@ import { CLUSTER_LOAD } from '../../load/load.ts';
 import { twoAtRandom, type Kind } from '../chaos/faults.ts';
 import { longTransaction } from '../faults/clients.ts';
 import { cpuShortageDrills } from '../faults/cpu-shortage.ts';
+import { fleetDrills } from '../fleet/scenarios.ts';
 import { NOTHING_FAILS, scenariosOf, type Bounds, type Written } from '../scenario.ts';
 import type { ClusterStage } from './cluster.ts';
 import { THROTTLED_NODES } from './cpu-shortage.ts';
+import { CLUSTER_FLEET } from './fleet.ts';
 import {
   allNodesFail,
   nodeFails,
@@ -176,7 +178,10 @@ const WHOLE: readonly Written<ClusterStage>[] = [
 ];
 
 /** All drills on Kubernetes, in the order of the list. */
-export const CLUSTER_SCENARIOS = scenariosOf([...PODS, ...NODES, ...WHOLE, ...VIRTUAL_IP_DRILLS], {
-  bounds: BOUNDS,
-  load: CLUSTER_LOAD,
-});
+export const CLUSTER_SCENARIOS = scenariosOf(
+  [...PODS, ...NODES, ...WHOLE, ...fleetDrills(CLUSTER_FLEET), ...VIRTUAL_IP_DRILLS],
+  {
+    bounds: BOUNDS,
+    load: CLUSTER_LOAD,
+  },
+);

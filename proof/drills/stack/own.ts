@@ -12,6 +12,7 @@ import { openDataFolder } from '../../../platform/local/stack/data-folder.ts';
 import { numbered } from '../../../platform/local/stack/layout.ts';
 import { startCli, type RunningCli } from '../../../testing/cli.ts';
 import { freePorts, reserveBlocks, reservePorts } from '../../../testing/ports.ts';
+import { Latency } from '../production/latency.ts';
 import { Clocks } from './clocks.ts';
 import { Disks } from './disks.ts';
 import { Stack } from './stack.ts';
@@ -36,6 +37,8 @@ export interface Wishes {
   readonly shards?: number;
   /** For how many shards ports are reserved. Default: `shards`. */
   readonly maxShards?: number;
+  /** Preloads the library that `applyConditions` needs. */
+  readonly production?: boolean;
   /** Environment variables that override its settings. */
   readonly settings?: Readonly<Record<string, string>>;
 }
@@ -44,6 +47,7 @@ interface Parts {
   readonly links: Links | null;
   readonly disks: Disks | null;
   readonly clocks: Clocks | null;
+  readonly latency: Latency | null;
 }
 
 /** A stack that a drill starts for itself, with its own folder and ports. It must be ended. */
@@ -52,6 +56,7 @@ export class OwnStack implements Parts {
   readonly links: Links | null;
   readonly disks: Disks | null;
   readonly clocks: Clocks | null;
+  readonly latency: Latency | null;
   /** Its settings. */
   readonly env: Readonly<Record<string, string>>;
   readonly #say: (line: string) => void;
@@ -59,18 +64,31 @@ export class OwnStack implements Parts {
 
   private constructor(
     dataDir: string,
-    { links, disks, clocks }: Parts,
+    { links, disks, clocks, latency }: Parts,
     env: Readonly<Record<string, string>>,
     say: (line: string) => void,
   ) {
     [this.dataDir, this.links, this.disks, this.clocks] = [dataDir, links, disks, clocks];
+    this.latency = latency;
     this.env = env;
     this.#say = say;
   }
 
+  get isProduction(): boolean {
+    return this.latency !== null;
+  }
+
   /** Nothing runs yet. @param say gets each line that the stack prints */
   static async create(
-    { needs, cache, repository = '', shards = 1, maxShards = shards, settings }: Wishes,
+    {
+      needs,
+      cache,
+      repository = '',
+      shards = 1,
+      maxShards = shards,
+      production = false,
+      settings,
+    }: Wishes,
     say: (line: string) => void = () => undefined,
   ): Promise<OwnStack> {
     const dataDir = mkdtempSync(join(tmpdir(), 'holdfast-drill-'));
@@ -79,10 +97,12 @@ export class OwnStack implements Parts {
     const [httpPort] = await freePorts(1);
     const members = numbered('mysql').map(({ name }) => name);
     // The stack makes a data folder only where nothing is.
-    if (needs === 'disks' || needs === 'clocks') openDataFolder(dataDir);
+    if (needs === 'disks' || needs === 'clocks' || production) openDataFolder(dataDir);
+    const latency = production ? await Latency.build(dataDir) : null;
     const clocks = needs === 'clocks' ? await Clocks.open(dataDir, members) : null;
     const disks = needs === 'disks' ? await Disks.open(dataDir, members) : null;
     const links = linkPort === undefined ? null : await Links.open(linkPort, basePort);
+    const libraries = [clocks, latency].flatMap((one) => one?.library ?? []);
     const env = {
       PORT: String(httpPort),
       HOLDFAST_BASE_PORT: String(basePort),
@@ -93,10 +113,11 @@ export class OwnStack implements Parts {
       HOLDFAST_MYSQL_SHARDS: String(shards),
       ...(needs === 'virtual IP' && { HOLDFAST_EDGE_VIRTUAL_IP_ENABLED: 'true' }),
       ...(linkPort !== undefined && { [LINK_SETTING]: String(linkPort) }),
-      ...(clocks !== null && { LD_PRELOAD: clocks.library }),
+      ...(libraries.length > 0 && { LD_PRELOAD: libraries.join(':') }),
+      ...(latency !== null && { LATENCY_FILE: latency.file }),
       ...settings,
     };
-    return new OwnStack(dataDir, { links, disks, clocks }, env, say);
+    return new OwnStack(dataDir, { links, disks, clocks, latency }, env, say);
   }
 
   /**

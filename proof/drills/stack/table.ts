@@ -9,7 +9,9 @@ import type { StackUnderTest } from './under-test.ts';
 export const SYSBENCH_DATABASE = 'holdfast_sysbench';
 /** The database of the gateway drills. */
 export const GATEWAY_DATABASE = 'drill';
-const COMPARED = [DATABASE, OPERATOR_DATABASE, SYSBENCH_DATABASE, GATEWAY_DATABASE];
+/** The database of a `Fleet`. */
+export const FLEET_DATABASE = 'holdfast_fleet';
+const COMPARED = [DATABASE, OPERATOR_DATABASE, SYSBENCH_DATABASE, GATEWAY_DATABASE, FLEET_DATABASE];
 
 /** A failover may be under way. */
 const PRIMARY_MS = 20_000;

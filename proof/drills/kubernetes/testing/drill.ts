@@ -29,7 +29,7 @@ export const VIRTUAL_IP = {
 
 const REQUIRED_COMMANDS: readonly (readonly [drills: RegExp, ...CommandName[]])[] = [
   [/^(node-kill|zone-kill|all-nodes)/, 'node-kill', 'node-start'],
-  [/^(node|virtual-ip)-cut/, 'node-cut', 'node-heal'],
+  [/^(node-cut|virtual-ip-cut|gateway-lost)/, 'node-cut', 'node-heal'],
   [/^(node|virtual-ip)-pause/, 'node-pause', 'node-resume'],
   [/^cpu-shortage/, 'node-throttle', 'node-unthrottle'],
   [/^api-away/, 'api-stop', 'api-start'],

@@ -1,0 +1,42 @@
+import { CONNECTIONS, Fleet } from '../../drills/fleet/fleet.ts';
+import { onThisMachine } from '../../drills/fleet/local.ts';
+import { applyConditions } from '../../drills/production/conditions.ts';
+import { OwnStack, type Wishes } from '../../drills/stack/own.ts';
+import type { Stack } from '../../drills/stack/stack.ts';
+import type { TimedRequest } from '../../load/requests.ts';
+import type { TestBed } from './test-bed.ts';
+
+interface StartedStack extends AsyncDisposable {
+  readonly own: OwnStack;
+  readonly stack: Stack;
+}
+
+/**
+ * Starts a stack, under production conditions if the test bed has them.
+ * @param checkout whose code runs; default: this one
+ */
+export async function startStack(
+  testBed: TestBed,
+  wishes: Wishes = {},
+  checkout?: string,
+): Promise<StartedStack> {
+  const { signal, say: note, production } = testBed;
+  await using starting = new AsyncDisposableStack();
+  const own = starting.use(await OwnStack.create({ ...wishes, production }));
+  const stack = await own.start(signal, checkout);
+  if (own.latency !== null) {
+    const stage = { stack, own, signal, note, now: () => performance.now() };
+    await applyConditions(stage, own.latency);
+    let isInUse = true;
+    const onEnd = ({ failure }: TimedRequest): void => {
+      if (failure !== null && isInUse)
+        testBed.invalidBecause ??= `A connection of --production failed: ${failure}`;
+    };
+    // Cases count commits, and wait for the replicas to have all of them.
+    const plan = { host: await onThisMachine(stack), pooled: CONNECTIONS, isReading: true };
+    starting.use(await Fleet.start(stage, { write: () => undefined, onEnd }, plan));
+    starting.defer(() => void (isInUse = false));
+  }
+  const started = starting.move();
+  return { own, stack, [Symbol.asyncDispose]: () => started.disposeAsync() };
+}

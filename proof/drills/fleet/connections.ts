@@ -1,0 +1,95 @@
+import { createInterface } from 'node:readline';
+import type { ConnectionOptions } from 'mysql2/promise';
+import { Child, type Launch } from '../gateway/child.ts';
+import { REQUEST_MS } from '../gateway/journal.ts';
+import type { Command, Response } from './client-process.ts';
+
+/** The machine or pod of the clients. */
+export interface Host extends AsyncDisposable {
+  /** Starts client-process.ts there. */
+  readonly launch: Launch;
+  /** The address that all gateways share, as seen from there. */
+  readonly address: { readonly host: string; readonly port: number };
+}
+
+/** What the driver reported. A timeout is a plain Error. */
+export class SqlError extends Error {
+  readonly errno: number;
+  readonly isClosed: boolean;
+
+  constructor({ error, errno, isClosed }: Extract<Response, { error: string }>) {
+    super(error);
+    [this.errno, this.isClosed] = [errno, isClosed];
+  }
+}
+
+export interface FleetConnection {
+  /** The index of its gateway. */
+  readonly gateway: number;
+  /** @returns the first value of the result or else 0, or the ID of the inserted row */
+  readonly run: (sql: string, ...values: (string | number)[]) => Promise<number>;
+}
+
+/** A connection ID is 2³⁰, plus 2²⁴ for each index, plus a counter. */
+const gatewayOf = (connectionId: number): number => (connectionId - 2 ** 30) >> 24;
+const LOGINS_TO_FIND_GATEWAY = 100;
+
+/** TLS connections to the gateways. Another process holds them, and disposing ends it. */
+export class Connections implements AsyncDisposable {
+  readonly #child: Child;
+  readonly #login: ConnectionOptions;
+  readonly #pending = new Map<number, PromiseWithResolvers<Response>>();
+  #count = 0;
+  #exit: Error | undefined;
+
+  constructor({ launch, address }: Host, account: ConnectionOptions) {
+    // The account is temporary, and a user's own certificate need not name this address.
+    const ssl = { rejectUnauthorized: false };
+    this.#login = { ...address, ...account, ssl, connectTimeout: 60_000 };
+    this.#child = new Child(launch);
+    createInterface(this.#child.process.stdout).on('line', (line) => {
+      // A killed process may leave an incomplete line.
+      if (!line.endsWith('}')) return;
+      const response = JSON.parse(line) as Response;
+      this.#pending.get(response.id)?.resolve(response);
+    });
+    void this.#child.ended.then(() => {
+      this.#exit = new Error(`The process of the SQL clients exited: ${this.#child.errors}`);
+      for (const { reject } of this.#pending.values()) reject(this.#exit);
+    });
+  }
+
+  /** @param wanted the index of a gateway; default: any */
+  async open(wanted?: number): Promise<FleetConnection> {
+    const connection = (this.#count += 1);
+    for (let attempt = 0; attempt < LOGINS_TO_FIND_GATEWAY; attempt += 1) {
+      const gateway = gatewayOf(await this.#send({ connection, login: this.#login }));
+      if (gateway === (wanted ?? gateway))
+        return { gateway, run: (sql, ...values) => this.#send({ connection, sql, values }) };
+    }
+    throw new Error(`No connection reached gateway-${wanted}. Set gateway.replicas to 2.`);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#child[Symbol.asyncDispose]();
+  }
+
+  async #send(command: Command): Promise<number> {
+    if (this.#exit !== undefined) throw this.#exit;
+    const [id, pending] = [(this.#count += 1), Promise.withResolvers<Response>()];
+    this.#pending.set(id, pending);
+    const timeout = setTimeout(
+      () => pending.reject(new Error(`No response within ${REQUEST_MS / 1000} s`)),
+      REQUEST_MS,
+    );
+    this.#child.process.stdin.write(`${JSON.stringify({ id, ...command })}\n`);
+    try {
+      const response = await pending.promise;
+      if ('error' in response) throw new SqlError(response);
+      return response.value;
+    } finally {
+      clearTimeout(timeout);
+      this.#pending.delete(id);
+    }
+  }
+}

@@ -1,0 +1,98 @@
+import { randomUUID } from 'node:crypto';
+import type { ConnectionOptions, RowDataPacket } from 'mysql2/promise';
+import { Problem } from '../../../common/problem.ts';
+import type { Shown } from '../../history/entry.ts';
+import { LARGE_SCHEMA, triggerOn } from '../production/schema.ts';
+import type { Ground } from '../scenario.ts';
+import { FLEET_DATABASE, primaryOf, withSql } from '../stack/table.ts';
+
+type Where = Pick<Ground, 'stack' | 'signal'>;
+
+export const FLEET_USER = 'drill_fleet';
+const [ENTRY, COUNTER] = [`${FLEET_DATABASE}.entry`, `${FLEET_DATABASE}.counter`];
+const COUNTERS = 256;
+/** For the API, the operator, and the gateways' own sessions. */
+const OTHER_CONNECTIONS = 200;
+
+/** Runs statements without the gateway. @returns the last result */
+async function onPrimary({ stack, signal }: Where, ...texts: string[]): Promise<RowDataPacket[]> {
+  return await withSql(stack, await primaryOf(stack, signal), async (sql) => {
+    let rows: RowDataPacket[] = [];
+    for (const text of texts)
+      [rows] = await sql.query<RowDataPacket[]>({ sql: text, timeout: 60_000 });
+    return rows;
+  });
+}
+
+export async function dropFleetDatabase(where: Where): Promise<void> {
+  await onPrimary(
+    where,
+    `DROP USER IF EXISTS ${FLEET_USER}`,
+    `DROP DATABASE IF EXISTS ${FLEET_DATABASE}`,
+  );
+}
+
+/** @throws Problem when the members do not accept so many clients */
+export async function checkCapacity(where: Where, connections: number): Promise<void> {
+  const [row] = await onPrimary(where, 'SELECT @@max_connections AS allowed');
+  const [allowed, needed] = [Number(row?.['allowed']), connections + OTHER_CONNECTIONS];
+  if (allowed < needed)
+    throw new Problem(
+      `${connections} SQL clients require max_connections of ${needed}, but the primary has ${allowed}. ` +
+        'Give the members more memory, or set mysql.config.max_connections. A low ulimit -Hn also reduces it.',
+    );
+}
+
+/** Creates the tables and an account. @returns its login */
+export async function createFleetDatabase(
+  where: Where,
+  hasLargeSchema: boolean,
+): Promise<ConnectionOptions> {
+  const password = randomUUID();
+  await dropFleetDatabase(where);
+  await onPrimary(
+    where,
+    `CREATE DATABASE ${FLEET_DATABASE}`,
+    `CREATE TABLE ${ENTRY} (id INT PRIMARY KEY AUTO_INCREMENT, name VARCHAR(40), counter INT)`,
+    `CREATE TABLE ${COUNTER} (id INT PRIMARY KEY, value INT NOT NULL)`,
+    `INSERT INTO ${COUNTER} VALUES ${Array.from({ length: COUNTERS }, (_, id) => `(${id}, 0)`).join()}`,
+    `CREATE USER ${FLEET_USER} IDENTIFIED BY '${password}'`,
+    `GRANT SELECT, INSERT, UPDATE ON ${FLEET_DATABASE}.* TO ${FLEET_USER}`,
+    ...(hasLargeSchema
+      ? [...triggerOn(ENTRY), `GRANT SELECT ON ${LARGE_SCHEMA}.* TO ${FLEET_USER}`]
+      : []),
+  );
+  return { user: FLEET_USER, password, database: FLEET_DATABASE };
+}
+
+/** What the primary sees of the fleet, as a sentence. */
+export async function describeSessions(where: Where): Promise<string> {
+  const [row] = await onPrimary(
+    where,
+    `SELECT COUNT(*) AS sessions, COUNT(trx_id) AS locking FROM information_schema.processlist
+    LEFT JOIN information_schema.innodb_trx ON trx_mysql_thread_id = id AND trx_rows_locked > 0
+    WHERE user = '${FLEET_USER}'`,
+  );
+  return `Before the fault, the primary had ${row?.['sessions']} sessions of SQL clients, and ${row?.['locking']} of them held row locks.`;
+}
+
+export const readEntries = async (where: Where): Promise<readonly Shown[]> =>
+  (await onPrimary(where, `SELECT id, name FROM ${ENTRY}`)).map((row) => [
+    Number(row['id']),
+    String(row['name']),
+    1,
+  ]);
+
+export interface Counter {
+  readonly id: number;
+  readonly value: number;
+  /** A transaction increments a counter, and adds one entry for it. */
+  readonly entries: number;
+}
+
+export const readCounters = async (where: Where): Promise<readonly Counter[]> =>
+  (await onPrimary(
+    where,
+    `SELECT c.id, c.value, COUNT(e.id) AS entries
+    FROM ${COUNTER} c LEFT JOIN ${ENTRY} e ON e.counter = c.id GROUP BY c.id`,
+  )) as Counter[];

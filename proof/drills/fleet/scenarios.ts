@@ -1,0 +1,141 @@
+import { DRILL_LOAD } from '../../load/load.ts';
+import { epochOf } from '../faults/failovers.ts';
+import { Steps } from '../faults/steps.ts';
+import type { Clients, Damage, Fault, Ground, Written } from '../scenario.ts';
+import type { FleetClient } from './client.ts';
+import type { Host } from './connections.ts';
+import { describeSessions } from './database.ts';
+import { CONNECTIONS, Fleet } from './fleet.ts';
+import { SHARED_COUNTER } from './tally.ts';
+
+/** The indexes of the gateway that is lost, and of one that remains. */
+export const [LOST, SURVIVOR] = [0, 1];
+
+const HEAL_MS = 120_000;
+const IN_TRANSACTION = 200;
+const [LOCKED_ROWS, INCREMENTERS] = [8, 3];
+/** Longer than the rows may stay locked. */
+const SILENT_MS = 15_000;
+
+/** What differs between the platforms. */
+export interface FleetPlatform<S extends Ground> {
+  readonly host: (stage: S) => Promise<Host>;
+  readonly killPrimary: Fault<S>;
+  readonly prepareLoss?: (stage: S) => Promise<void>;
+  /** Silences the gateway {@link LOST} without closing its sockets, until `meanwhile` settles. */
+  readonly silence: (stage: S, steps: Steps, meanwhile: () => Promise<void>) => Promise<void>;
+}
+
+/** Also counts the promotions, to the end: the recovery of the sessions can cause another. */
+const expectingFailovers = (
+  stage: Ground,
+  fleet: Fleet,
+  before: number,
+  count: number,
+): Clients => ({
+  stop: fleet.stop,
+  inspect: async () => {
+    const { rows, evidence, complaints } = await fleet.inspect();
+    const after = await epochOf(stage);
+    const seen = `Failovers: ${after - before} (the epoch went from ${before} to ${after}).`;
+    return after - before === count
+      ? { rows, evidence: [...evidence, seen], complaints }
+      : { rows, evidence, complaints: [...complaints, `${seen} Expected: ${count}.`] };
+  },
+});
+
+/** The dashboard shows the number of writers. */
+const shared = (writers: number): Pick<Written, 'hasFleet' | 'onlyByName' | 'load'> => ({
+  hasFleet: true,
+  onlyByName: true,
+  load: { ...DRILL_LOAD, writers, readers: 0, contenders: 0 },
+});
+
+const manyConnections = <S extends Ground>(platform: FleetPlatform<S>): Written<S> => ({
+  ...shared(CONNECTIONS),
+  name: 'gateway-fleet',
+  says: 'kill -9 of the primary while 1,000 SQL clients use the gateway, 200 of them in a transaction',
+  bounds: { healMs: HEAL_MS },
+  clients: async (stage, reports) => {
+    const epoch = await epochOf(stage);
+    const fleet = await Fleet.start(stage, reports, {
+      host: await platform.host(stage),
+      pooled: CONNECTIONS - IN_TRANSACTION,
+      inTransaction: IN_TRANSACTION,
+    });
+    return expectingFailovers(stage, fleet, epoch, 1);
+  },
+  fault: async (stage) => {
+    const sessions = await describeSessions(stage);
+    const damage = await platform.killPrimary(stage);
+    return { ...damage, evidence: [sessions, ...damage.evidence] };
+  },
+});
+
+async function loseGateway<S extends Ground>(
+  stage: S,
+  fleet: Fleet,
+  { silence }: FleetPlatform<S>,
+): Promise<Damage> {
+  const connect = (name: string, length: number, gateway: number): Promise<FleetClient[]> =>
+    Promise.all(Array.from({ length }, (_, index) => fleet.connect(`${name}-${index}`, gateway)));
+  const holders = await connect('holder', LOCKED_ROWS, LOST);
+  const waiters = await connect('waiter', LOCKED_ROWS + 1, SURVIVOR);
+  // The gateway wraps these statements in transactions, one of which almost always has the lock.
+  for (const client of await connect('incrementer', INCREMENTERS, LOST))
+    fleet.repeat(client, () => client.increment(), 0);
+  const commits = await Promise.all(holders.map((client, index) => client.begin(index + 1)));
+  const sessions = await describeSessions(stage);
+
+  const steps = new Steps(stage);
+  let lockedMs = 0;
+  let inFlight: readonly Promise<boolean>[] = [];
+  fleet.expectLossOf(LOST);
+  await silence(stage, steps, async () => {
+    // Half of the holders continue during the silence, and the others after it.
+    inFlight = commits.splice(LOCKED_ROWS / 2).map((commit) => commit());
+    const results = await Promise.all(
+      waiters.map(async (client, counter) =>
+        counter === SHARED_COUNTER ? client.increment() : (await client.begin(counter))(),
+      ),
+    );
+    lockedMs = stage.now() - steps.startedMs;
+    const written = `${results.filter(Boolean).length} of ${waiters.length} locked rows were written through gateway-${SURVIVOR}`;
+    if (results.includes(false))
+      throw new Error(`After ${Math.round(lockedMs)} ms, only ${written}.`);
+    steps.saw(`${written}.`);
+    await steps.lasted(SILENT_MS);
+  });
+  await Promise.all([...inFlight, ...commits.map((commit) => commit())]);
+  await stage.stack.waitForHealth(HEAL_MS, stage.signal);
+  await fleet.connect('returned', LOST);
+  steps.saw(`gateway-${LOST} accepted a new client.`);
+  const damage = steps.damage();
+  return { ...damage, evidence: [sessions, ...damage.evidence], lockedMs };
+}
+
+function lostGateway<S extends Ground>(platform: FleetPlatform<S>): Written<S> {
+  const pooled = 20;
+  let fleet: Fleet;
+  return {
+    ...shared(pooled),
+    name: 'gateway-lost',
+    says: 'a gateway falls silent while its sessions hold row locks, and returns after 15 s',
+    bounds: { lockedMs: 10_000, healMs: HEAL_MS },
+    ...(platform.prepareLoss && { prepare: platform.prepareLoss }),
+    clients: async (stage, reports) => {
+      const epoch = await epochOf(stage);
+      fleet = await Fleet.start(stage, reports, {
+        host: await platform.host(stage),
+        pooled: stage.own?.isProduction === true ? CONNECTIONS : pooled,
+      });
+      return expectingFailovers(stage, fleet, epoch, 0);
+    },
+    fault: (stage) => loseGateway(stage, fleet, platform),
+  };
+}
+
+/** The drills with SQL clients that run on both platforms. */
+export const fleetDrills = <S extends Ground>(
+  platform: FleetPlatform<S>,
+): readonly Written<S>[] => [manyConnections(platform), lostGateway(platform)];

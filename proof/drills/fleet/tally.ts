@@ -1,0 +1,30 @@
+import type { Counter } from './database.ts';
+
+/** The counter that autocommit statements increment. Transactions use the others. */
+export const SHARED_COUNTER = 0;
+
+/** What the clients of a fleet have seen, beside their history. */
+export class Tally {
+  commits = 0;
+  /** Error 1213. */
+  aborts = 0;
+  /** Sessions that a lost gateway has closed. */
+  closed = 0;
+  slowestStatementMs = 0;
+  /** Of the shared counter. */
+  readonly increments = { acknowledged: 0, unknown: 0 };
+
+  /** Finds partial transactions, lost updates and repeated statements. */
+  violationsIn(counters: readonly Counter[]): readonly string[] {
+    const { acknowledged, unknown } = this.increments;
+    return counters.flatMap(({ id, value, entries }) => {
+      if (id !== SHARED_COUNTER)
+        return value === entries
+          ? []
+          : `Counter ${id} is ${value} after ${entries} transactions: an update was lost, or a transaction committed in part.`;
+      return value >= acknowledged && value <= acknowledged + unknown
+        ? []
+        : `Counter ${id} is ${value} after ${acknowledged} acknowledged increments, and ${unknown} with an unknown outcome.`;
+    });
+  }
+}

@@ -1,0 +1,46 @@
+import { writeFileSync } from 'node:fs';
+import { checkHistory } from '../../history/check.ts';
+import { textOf, type Entry } from '../../history/entry.ts';
+import type { Wrong } from '../../history/wrong.ts';
+import { CONNECTIONS, Fleet } from '../fleet/fleet.ts';
+import { onThisMachine } from '../fleet/local.ts';
+import { failuresIn } from '../judge.ts';
+import type { Bounds, Findings, Ground } from '../scenario.ts';
+import { Stack } from '../stack/stack.ts';
+
+interface Background extends AsyncDisposable {
+  readonly stop: () => Promise<unknown>;
+  /** @param file gets its history */
+  readonly check: (
+    bounds: Bounds,
+    file: string,
+  ) => Promise<Findings & { readonly wrong: readonly Wrong[] }>;
+}
+
+/**
+ * The idle connections of `--production`, beside a drill's own load. They have a separate history,
+ * so that their writes do not hide a gap in the drill's.
+ * @returns undefined without `--production`
+ */
+export async function startBackground(stage: Ground): Promise<Background | undefined> {
+  if (stage.own?.isProduction !== true) return undefined;
+  const entries: Entry[] = [];
+  const reports = { write: (entry: Entry) => void entries.push(entry), onEnd: () => undefined };
+  const host = await onThisMachine(await Stack.find(stage.own.dataDir));
+  const fleet = await Fleet.start(stage, reports, { host, pooled: CONNECTIONS });
+  return {
+    [Symbol.asyncDispose]: () => fleet[Symbol.asyncDispose](),
+    stop: fleet.stop,
+    check: async ({ failures }, file) => {
+      const { all } = await fleet.stop();
+      const { rows, evidence, complaints } = await fleet.inspect();
+      const history = textOf('fleet', entries, { time: stage.now(), rows });
+      writeFileSync(file, history);
+      return {
+        wrong: checkHistory(history).wrong,
+        evidence: [...evidence, `Their history is in ${file}.`],
+        complaints: [...complaints, ...(failures === 'any' ? [] : failuresIn(all))],
+      };
+    },
+  };
+}

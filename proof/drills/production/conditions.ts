@@ -1,0 +1,46 @@
+import { spawnSync } from 'node:child_process';
+import { Problem } from '../../../common/problem.ts';
+import { gatewayOf } from '../fleet/local.ts';
+import type { Stage } from '../scenario.ts';
+import { primaryOf, withSql } from '../stack/table.ts';
+import type { Latency } from './latency.ts';
+import { createLargeSchema } from './schema.ts';
+
+/** For reports. */
+export const CONDITIONS =
+  'Production conditions: 1,000 connections with TLS, 2,000 tables, 2 ms more for a sync, and 1 ms more for a round trip between members.';
+
+const APPLIED_MS = 600_000;
+
+/** @throws Problem when this machine cannot emulate production conditions */
+export function checkPrerequisites(): void {
+  if (process.platform !== 'linux')
+    throw new Problem(
+      '--production requires Linux, because it preloads a library. Use a Linux machine, or omit --production.',
+    );
+  if (spawnSync('cc', ['--version']).error)
+    throw new Problem(
+      '--production requires a C compiler (cc) on PATH. Install one, for example with apt install gcc libc6-dev.',
+      { code: 'PROGRAM_MISSING' },
+    );
+}
+
+/** Gives a new stack its schema, and then its latency, which would only prolong the setup. */
+export async function applyConditions(
+  stage: Pick<Stage, 'stack' | 'signal' | 'note'>,
+  latency: Latency,
+): Promise<void> {
+  const { stack, signal, note } = stage;
+  await gatewayOf(stack);
+  for (const name of stack.memberNames) {
+    const member = await stack.process(name);
+    if (member === null || !latency.appliesTo(member.pid))
+      throw new Problem(
+        `${name} has not loaded ${latency.library}. Set TMPDIR to a path without spaces or colons, on a file system without noexec.`,
+      );
+  }
+  await withSql(stack, await primaryOf(stack, signal), (sql) => createLargeSchema(sql, stage));
+  note('Waiting for the replicas to create the tables …');
+  await stack.waitForHealth(APPLIED_MS, signal);
+  latency.set({ syncMs: 2, roundTripMs: 1 });
+}

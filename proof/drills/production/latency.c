@@ -1,0 +1,84 @@
+/*
+ * Gives the processes that preload it the latency of a network disk, and mysqld that of a network.
+ * The file LATENCY_FILE holds two 32-bit integers in the machine's byte order: the microseconds to
+ * add to a sync, and to a round trip. They may change while the process runs.
+ */
+#undef _FORTIFY_SOURCE
+#define _DEFAULT_SOURCE
+#include <errno.h>
+#include <fcntl.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+extern char *program_invocation_short_name;
+
+struct latency {
+  int32_t sync_us, round_trip_us;
+};
+
+static const struct latency none;
+static volatile const struct latency *latency = &none;
+static int is_mysqld;
+
+__attribute__((constructor)) static void begin(void)
+{
+  is_mysqld = strcmp(program_invocation_short_name, "mysqld") == 0;
+  const char *path = getenv("LATENCY_FILE");
+  int file = path == NULL ? -1 : open(path, O_RDONLY | O_CLOEXEC);
+  if (file < 0) return;
+  void *page = mmap(NULL, sizeof none, PROT_READ, MAP_SHARED, file, 0);
+  if (page != MAP_FAILED) latency = page;
+  close(file);
+}
+
+static void delay(int64_t us)
+{
+  struct timespec left = {us / 1000000, us % 1000000 * 1000};
+  while (us > 0 && clock_nanosleep(CLOCK_MONOTONIC, 0, &left, &left) == EINTR) continue;
+}
+
+int fsync(int file)
+{
+  delay(latency->sync_us);
+  return syscall(SYS_fsync, file);
+}
+
+int fdatasync(int file)
+{
+  delay(latency->sync_us);
+  return syscall(SYS_fdatasync, file);
+}
+
+/* mysqld connects only to other members. The kernel records when data arrives on those sockets. */
+int connect(int socket, const struct sockaddr *address, socklen_t length)
+{
+  const int on = 1;
+  if (is_mysqld) setsockopt(socket, SOL_SOCKET, SO_TIMESTAMPNS, &on, sizeof on);
+  return syscall(SYS_connect, socket, address, length);
+}
+
+/* The delay counts from the arrival. A fixed delay for each call would also limit the bandwidth. */
+ssize_t recv(int socket, void *buffer, size_t length, int flags)
+{
+  if (!is_mysqld) return recvfrom(socket, buffer, length, flags, NULL, NULL);
+  _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct timespec))];
+  struct iovec data = {buffer, length};
+  struct msghdr message = {.msg_iov = &data, .msg_iovlen = 1, .msg_control = control, .msg_controllen = sizeof control};
+  ssize_t received = recvmsg(socket, &message, flags);
+  struct cmsghdr *header = received > 0 ? CMSG_FIRSTHDR(&message) : NULL;
+  if (header == NULL || header->cmsg_type != SCM_TIMESTAMPNS) return received;
+
+  struct timespec arrival, now;
+  memcpy(&arrival, CMSG_DATA(header), sizeof arrival);
+  /* The clock drills replace the C library's function. */
+  syscall(SYS_clock_gettime, CLOCK_REALTIME, &now);
+  int64_t age_us = (now.tv_sec - arrival.tv_sec) * 1000000 + (now.tv_nsec - arrival.tv_nsec) / 1000;
+  delay(latency->round_trip_us - (age_us > 0 ? age_us : 0));
+  return received;
+}

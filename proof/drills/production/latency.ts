@@ -1,0 +1,43 @@
+import { readFileSync, realpathSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Problem } from '../../../common/problem.ts';
+import { reasonOf } from '../../../common/reports.ts';
+import { run } from '../../../common/run.ts';
+
+/** Slower syncs and round trips, through a library that the stack preloads. Initially off. */
+export class Latency {
+  /** For LD_PRELOAD. */
+  readonly library: string;
+  /** For LATENCY_FILE. */
+  readonly file: string;
+
+  private constructor(directory: string) {
+    [this.library, this.file] = [join(directory, 'latency.so'), join(directory, 'latency')];
+  }
+
+  /** @throws Problem when the library does not compile */
+  static async build(directory: string): Promise<Latency> {
+    const latency = new Latency(realpathSync(directory));
+    const source = join(import.meta.dirname, 'latency.c');
+    await run(['cc', '-shared', '-fPIC', '-O2', '-o', latency.library, source]).catch(
+      (cause: unknown) => {
+        throw new Problem(
+          `Compiling ${source} failed: ${reasonOf(cause)}\nInstall the C library's headers, for example with apt install libc6-dev.`,
+          { code: 'PROGRAM_MISSING', cause },
+        );
+      },
+    );
+    writeFileSync(latency.file, new Int32Array(2));
+    return latency;
+  }
+
+  set({ syncMs, roundTripMs }: { readonly syncMs: number; readonly roundTripMs: number }): void {
+    // The processes have mapped this file, so it must not be truncated.
+    writeFileSync(this.file, Int32Array.of(syncMs * 1000, roundTripMs * 1000), { flag: 'r+' });
+  }
+
+  /** The dynamic linker only warns of a library that it cannot preload. */
+  appliesTo(pid: number): boolean {
+    return readFileSync(`/proc/${pid}/maps`, 'utf8').includes(`${this.file}\n`);
+  }
+}

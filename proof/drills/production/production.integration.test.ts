@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer, type AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { run } from '../../../common/run.ts';
+import { runCli } from '../../../testing/cli.ts';
+import { temporaryDirectory } from '../../../testing/directory.ts';
+import { Clocks } from '../stack/clocks.ts';
+import { Latency } from './latency.ts';
+
+const skip = Clocks.missingPrerequisite() ?? false;
+
+/** Prints the milliseconds of each kind of sync, and of a round trip to the port in its argument. */
+const PROBE = `#include <arpa/inet.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+static double now(void) {
+  struct timespec at;
+  clock_gettime(CLOCK_MONOTONIC, &at);
+  return at.tv_sec * 1e3 + at.tv_nsec / 1e6;
+}
+#define TIMED(succeeds) { double from = now(); if (!(succeeds)) return 1; printf("%f ", now() - from); }
+int main(int count, char **args) {
+  int file = fileno(tmpfile()), peer = socket(AF_INET, SOCK_STREAM, 0);
+  struct sockaddr_in to = {AF_INET, htons(atoi(args[1])), {htonl(INADDR_LOOPBACK)}};
+  char byte;
+  if (connect(peer, (struct sockaddr *)&to, sizeof to) != 0) return 1;
+  TIMED(fsync(file) == 0)
+  TIMED(fdatasync(file) == 0)
+  TIMED(send(peer, "x", 1, 0) == 1 && recv(peer, &byte, 1, 0) == 1 && byte == 'x')
+}`;
+
+test(
+  "the library delays syncs, and the round trips of mysqld's own connections",
+  { skip },
+  async () => {
+    const directory = temporaryDirectory('holdfast-latency-');
+    const [latency, probe] = [await Latency.build(directory), join(directory, 'mysqld')];
+    await run(['cc', '-x', 'c', '-o', probe, '-'], { input: PROBE });
+    await using echo = createServer((socket) => socket.pipe(socket)).listen(0, '127.0.0.1');
+    await once(echo, 'listening');
+    latency.set({ syncMs: 200, roundTripMs: 200 });
+    const { stdout } = await run([probe, String((echo.address() as AddressInfo).port)], {
+      env: { LD_PRELOAD: latency.library, LATENCY_FILE: latency.file },
+    });
+    const areDelayed = stdout
+      .trim()
+      .split(' ')
+      .map((ms) => Number(ms) >= 199);
+    assert.deepEqual(areDelayed, [true, true, true], stdout);
+    assert.equal(latency.appliesTo(process.pid), false);
+  },
+);
+
+test('--production is refused where it would have no effect', async () => {
+  for (const [line, message] of [
+    ['drill no-fault --here', /requires a temporary local stack/],
+    ['bench post-1 --keep', /omit --keep or --production/],
+    ['bench peers-kill', /peers-kill does not support --production/],
+  ] as const) {
+    const { code, stderr } = await runCli([...line.split(' '), '--production']);
+    assert.equal(code, 2, stderr);
+    assert.match(stderr, message);
+  }
+});
+
+test('--production names a missing compiler before it starts anything', { skip }, async () => {
+  const { code, stderr } = await runCli(['drill', '--production', 'no-fault'], { PATH: '/none' });
+  assert.equal(code, 1);
+  assert.match(stderr, /^--production requires a C compiler \(cc\) on PATH\. Install one/);
+});
