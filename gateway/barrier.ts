@@ -1,8 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { GATEWAY_LOCK_PREFIX } from '../common/names.ts';
 import { Deadline, unlessAborted } from '../mysql-client/async.ts';
+import type { Results } from '../mysql-client/connections.ts';
 import type { Log } from '../mysql-client/log.ts';
 import type { Primary, Topology } from '../mysql-client/topology.ts';
+import { coalesced } from './coalesced.ts';
 import { SessionEnded } from './errors.ts';
 import { isReplaced, runOn } from './primary.ts';
 import { BARRIER_TABLE, OPENED, RECORD_EPOCH, WITHDRAW } from './procedures/barrier.ts';
@@ -50,6 +52,7 @@ const openedIn = (rows: readonly Row[]): number =>
 export class ReplayBarrier {
   readonly #options: Options;
   readonly #sessions: Replayers;
+  readonly #readers = new WeakMap<Primary, () => Promise<Results>>();
   #followedEpoch = 0;
   #openEpoch = 0;
   #joinedEpoch = -1;
@@ -176,7 +179,10 @@ export class ReplayBarrier {
   }
 
   async #read(primary: Primary): Promise<readonly Row[]> {
-    const { sets } = await runOn(this.#options.topology, primary, READ);
+    const read =
+      this.#readers.get(primary) ?? coalesced(() => runOn(this.#options.topology, primary, READ));
+    this.#readers.set(primary, read);
+    const { sets } = await read();
     return sets.flat() as unknown as Row[];
   }
 }

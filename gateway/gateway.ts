@@ -3,17 +3,15 @@ import { createServer, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { unlessAborted } from '../mysql-client/async.ts';
 import type { ServedCertificate } from './certificate.ts';
+import { FIRST_CONNECTION_ID, IDS } from './connection-id.ts';
 import { listenTogether } from './listen.ts';
 import { Authenticator } from './login/authenticator.ts';
 import { Wire } from './protocol/wire.ts';
 import { Router } from './router.ts';
-import { FIRST_CONNECTION_ID } from './session/commands.ts';
 import type { Reception } from './session/reception.ts';
 import { Session } from './session/session.ts';
 import { Shard, type ShardOptions } from './shard.ts';
 
-/** Each gateway has so many connection IDs. */
-const IDS = 2 ** 24;
 /** On each port, including those that have not logged in. */
 const MAX_CONNECTIONS = 10_000;
 const POLL_MS = 50;

@@ -5,6 +5,7 @@ import type { Log } from '../mysql-client/log.ts';
 import type { Primary, Topology } from '../mysql-client/topology.ts';
 import { CREATE_BARRIER_TABLE } from './procedures/barrier.ts';
 import { GRANTS_TO_GATEWAY, ROUTINES } from './procedures/index.ts';
+import { CREATE_LEASE_TABLE } from './procedures/leases.ts';
 import { KEY_PLACEHOLDER, TICKET_KEY } from './procedures/sessions.ts';
 
 const LIMITS = { deadlineMs: 10_000 };
@@ -51,7 +52,8 @@ async function withKey(create: string, writes: Primary['writes']): Promise<strin
 }
 
 async function createMissing({ writes }: Primary): Promise<void> {
-  await writes.run(CREATE_BARRIER_TABLE, [], LIMITS);
+  for (const create of [CREATE_BARRIER_TABLE, CREATE_LEASE_TABLE])
+    await writes.run(create, [], LIMITS);
   const [rows = []] = (await writes.run(EXISTING, [], LIMITS)).sets;
   for (const [name, create] of Object.entries(ROUTINES)) {
     if (rows.some((row) => row['name'] === name)) continue;

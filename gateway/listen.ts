@@ -3,6 +3,8 @@ import type { Server } from 'node:net';
 import type { Endpoint } from '../common/members.ts';
 
 const RETRY_MS = 100;
+/** For a fleet of clients that connect at once. The kernel lowers it to its own limit. */
+const BACKLOG = 10_000;
 
 /**
  * Listens on a port that the gateways of one machine have in common, until `signal` is aborted.
@@ -17,7 +19,7 @@ export async function listenTogether(
 ): Promise<void> {
   if (signal.aborted) return;
   try {
-    await once(server.listen({ host, port, reusePort: canShare }), 'listening');
+    await once(server.listen({ host, port, backlog: BACKLOG, reusePort: canShare }), 'listening');
     if (signal.aborted) server.close();
     else signal.addEventListener('abort', () => server.close());
   } catch (error) {

@@ -9,6 +9,7 @@ import { ServedCertificate } from './certificate.ts';
 import { gatewayConfig } from './config.ts';
 import { Gateway } from './gateway.ts';
 import { createMetrics } from './metrics.ts';
+import { POOL_SIZE } from './primary.ts';
 import { LiveSettings } from './settings.ts';
 import { statusServer } from './status-server.ts';
 import { Topologies } from './topologies.ts';
@@ -37,7 +38,7 @@ async function main(): Promise<void> {
   const log = createLog(`gateway-${index}`, config.logLevel);
   const metrics = createMetrics();
   const tls = followCertificate(pemFiles(config), log);
-  const topologies = new Topologies(2, log);
+  const topologies = new Topologies(POOL_SIZE, log);
   const gateway = new Gateway({ index, config: () => config, tls, metrics, log });
 
   const apply = (variables: Variables): void => {

@@ -1,10 +1,14 @@
 import type { Results } from '../mysql-client/connections.ts';
 import type { Primary, Topology } from '../mysql-client/topology.ts';
 import { coalesced } from './coalesced.ts';
+import { ConnectionLost, ServerError } from './errors.ts';
 import { ERRNO } from './protocol/constants.ts';
+import { errorPacket } from './protocol/packets.ts';
 
 /* Queries on the gateway's own connections, which leave the clients' sessions untouched. */
 
+/** For reads, and for writes. The switchover drain and the lease each keep one of the latter. */
+export const POOL_SIZE = 4;
 const QUERY_MS = 5000;
 
 export const isReplaced = (topology: Topology, epoch: number): boolean =>
@@ -13,29 +17,50 @@ export const isReplaced = (topology: Topology, epoch: number): boolean =>
 export const errnoOf = (error: unknown): number | undefined =>
   (error as { readonly errno?: number }).errno;
 
-/** @throws as `MemberPool.run`; also as soon as there is a newer primary, since this one may be frozen */
+/**
+ * For a login that has needed a failed query: ServerError at `max_connections`. Otherwise
+ * ConnectionLost, also until the routines are installed.
+ */
+export const loginError = (cause: unknown): Error =>
+  errnoOf(cause) === ERRNO.tooManyConnections
+    ? new ServerError(errorPacket(ERRNO.tooManyConnections, '08004', 'Too many connections'))
+    : new ConnectionLost('A query of the gateway failed', { cause });
+
+/** Waits for so long, unless the primary or its replicas change first. */
+export async function untilChange(topology: Topology, timeoutMs: number): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  using _ = setTimeout(resolve, timeoutMs);
+  await promise.finally(topology.onChange(resolve));
+}
+
+/** A signal that is aborted as soon as there is a newer primary, since this one may be frozen. */
+export function whilePrimary(
+  topology: Topology,
+  { epoch }: Primary,
+): Disposable & { readonly signal: AbortSignal; readonly abort: () => void } {
+  const controller = new AbortController();
+  const abort = (): void => controller.abort(new ConnectionLost());
+  const check = (): void => {
+    if (isReplaced(topology, epoch)) abort();
+  };
+  check();
+  return { signal: controller.signal, abort, [Symbol.dispose]: topology.onChange(check) };
+}
+
+/** @throws as `MemberPool.run`; ConnectionLost as soon as there is a newer primary */
 export async function runOn(
   topology: Topology,
-  { pool, epoch }: Primary,
+  primary: Primary,
   sql: string,
   deadlineMs = QUERY_MS,
 ): Promise<Results> {
-  const replaced = new AbortController();
-  const check = (): void => {
-    if (isReplaced(topology, epoch)) replaced.abort();
-  };
-  const stopWatching = topology.onChange(check);
-  check();
-  try {
-    return await pool.run(sql, [], { deadlineMs, signal: replaced.signal });
-  } finally {
-    stopWatching();
-  }
+  using current = whilePrimary(topology, primary);
+  return await primary.pool.run(sql, [], { deadlineMs, signal: current.signal });
 }
 
 async function readIsClosing(topology: Topology, primary: Primary): Promise<boolean> {
-  // `offline_mode` also closes the two pooled connections, and then refuses a new one.
-  for (let attempt = 0; attempt < 3; attempt += 1) {
+  // `offline_mode` also closes the pooled connections, and then refuses a new one.
+  for (let attempt = 0; attempt <= POOL_SIZE; attempt += 1) {
     try {
       const { sets } = await runOn(topology, primary, 'SELECT @@offline_mode AS yes');
       return Number(sets[0]?.[0]?.['yes']) === 1;

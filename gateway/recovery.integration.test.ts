@@ -4,6 +4,7 @@ import type { Connection, ResultSetHeader } from 'mysql2/promise';
 import { EPOCH_TABLE } from '../common/names.ts';
 import { waitFor } from '../testing/wait.ts';
 import { Backend } from './backend.ts';
+import { TAG_MARK } from './procedures/marks.ts';
 import { ENTER } from './procedures/sessions.ts';
 import { COM, STATUS } from './protocol/constants.ts';
 import { SHOP } from './testing/bed.ts';
@@ -23,7 +24,11 @@ const times = <T>(length: number, make: (index: number) => Promise<T>) =>
 async function enter(connection: Connection, { tag = '', addsTls = false, epochsAgo = 0 }) {
   using root = await (await bed.primary()).connectAsRoot();
   const epoch = Number(await value(root, `SELECT epoch FROM ${EPOCH_TABLE}`)) - epochsAgo;
-  await connection.query(`CALL ${ENTER}(?, TRUE, ?, ?, SHA2('', 256))`, [epoch, addsTls, tag]);
+  await connection.query(`CALL ${ENTER}(?, TRUE, ?, ?, SHA2('', 256), '', '')`, [
+    epoch,
+    addsTls,
+    tag,
+  ]);
 }
 
 before(() => Promise.all([bed.startGateway(0), bed.startGateway(1)]));
@@ -52,9 +57,9 @@ test('accounts reuse the same tags, and cannot take one themselves', async () =>
     }
     tags.push(String(await value(root, 'SELECT @@gtid_executed')).match(/:g\w+/g));
   }
-  assert.deepEqual(tags.at(-1), [':gw0_0', ':gw1_0']);
+  assert.deepEqual(tags.at(-1), [':g0_0', ':g1_0']);
   const intruder = await direct();
-  await assert.rejects(enter(intruder, { tag: 'gw0_9' }), { message: 'ticket' });
+  await assert.rejects(enter(intruder, { tag: 'g0_9' }), { message: 'ticket' });
   assert.equal(await value(intruder, 'SELECT @@gtid_next'), 'AUTOMATIC');
 });
 
@@ -81,17 +86,26 @@ test("a login is refused in another epoch, or if only the gateway's side has the
   await assert.rejects(enter(connection, { addsTls: true }), { message: 'tls' });
 });
 
-test('a restarted gateway skips the tag of a session that can still commit', async () => {
-  const holder = await run(await direct(), 'BEGIN', 'SELECT * FROM tagged FOR UPDATE');
+test('a restarted gateway kills its old sessions, and skips a tag that is still marked', async () => {
+  // A killed session keeps its mark like this for as long as its commit waits.
+  const holder = await run(
+    await direct(),
+    `SET @${TAG_MARK}g0_0 = 1`,
+    'BEGIN',
+    'SELECT * FROM tagged FOR UPDATE',
+  );
   const orphan = await bed.connectTo(0);
-  const tag = await value(orphan, 'SELECT @@gtid_next');
   const sent = outcomeOf(orphan.query('DELETE FROM tagged'));
   await untilRunning(holder, 'DELETE FROM tagged');
   gateway(0).kill('SIGKILL');
   assert.equal(await sent, 'closed');
   await bed.startGateway(0);
-  assert.notEqual(await value(await bed.connectTo(0), 'SELECT @@gtid_next'), tag);
-  await holder.query('ROLLBACK');
+  assert.match(String(await value(await bed.connectTo(0), 'SELECT @@gtid_next')), /:g0_[1-9]/);
+  await waitFor(
+    'the orphan to end',
+    async () => !(await rows(holder, 'SHOW PROCESSLIST')).flat().includes('DELETE FROM tagged'),
+  );
+  await holder.end();
 });
 
 test('a kill -9 with a replicated commit in flight', async (t) => {

@@ -1,14 +1,19 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ReplayBarrier } from './barrier.ts';
 import type { GatewayConfig } from './config.ts';
+import { DetachedSessions } from './detached.ts';
 import { FlowControl } from './flow/control.ts';
+import { Lease } from './lease.ts';
 import { LogMemory } from './log-memory.ts';
 import { Credentials } from './login/credentials.ts';
+import { LoginQueue } from './login/queue.ts';
 import { StoredPrograms } from './programs.ts';
+import { ReplayOrder } from './replay-order.ts';
 import { FreshReplicas } from './replicas.ts';
 import type { Context } from './session/context.ts';
 import { SwitchoverDrain } from './switchover.ts';
-import { Tags } from './tags.ts';
+import { Tags } from './tags/tags.ts';
+import { Tickets } from './tags/tickets.ts';
 
 const RETRY_MS = 50;
 const PRIMARY_MS = 1000;
@@ -35,12 +40,15 @@ export class Shard {
   version: string | undefined;
   readonly #sessions = new Set<Guest>();
   readonly #writers = new Set<Guest>();
+  readonly #logins = new Map<string, LoginQueue>();
   #reading: Promise<void> | undefined;
 
   /** @param count of all shards, which share the memory for replay logs */
   constructor({ config, ...options }: ShardOptions, shard: number, count: () => number) {
     const { topology, index } = options;
     const holdMs = (): number => config().holdSeconds * 1000;
+    const detached = new DetachedSessions(topology);
+    const lease = new Lease(options, () => !detached.exist);
     this.context = {
       ...options,
       get holdMs(): number {
@@ -57,13 +65,18 @@ export class Shard {
           mustReplayIn: (epoch) => this.#writers.values().some((one) => one.mustReplayIn(epoch)),
         },
       ),
+      replayOrder: new ReplayOrder(topology, index, () => this.context.barrier.advanced()),
       programs: new StoredPrograms(options),
       flow: new FlowControl({
         ...options,
         shard,
         targetMs: () => config().flowControlSeconds * 1000,
       }),
-      tags: new Tags(topology, index),
+      detached,
+      lease,
+      loginsOn: ({ name }) => this.#loginsOn(name),
+      tags: new Tags(topology, lease),
+      tickets: new Tickets(topology),
       switchover: new SwitchoverDrain(topology, index, {
         exist: () => this.#sessions.size > 0,
         areQuiet: () => this.#sessions.values().every((session) => session.isQuiet),
@@ -91,6 +104,12 @@ export class Shard {
   /** Waits for a member for as long as it takes. Never rejects. */
   readVersion(): Promise<void> {
     return (this.#reading ??= this.#readVersion());
+  }
+
+  #loginsOn(member: string): LoginQueue {
+    const queue = this.#logins.get(member) ?? new LoginQueue();
+    this.#logins.set(member, queue);
+    return queue;
   }
 
   async #readVersion(): Promise<void> {

@@ -7,7 +7,7 @@ import type { Primary } from '../../mysql-client/topology.ts';
 import { Backend } from '../backend.ts';
 import { ConnectionLost } from '../errors.ts';
 import { isReplaced } from '../primary.ts';
-import { SESSION_MARK } from '../procedures/sessions.ts';
+import { SESSION_MARK } from '../procedures/marks.ts';
 import { DEFAULT_COLLATION } from '../protocol/handshake.ts';
 import { integer, join } from '../protocol/packets.ts';
 import { firstRow } from '../protocol/response.ts';

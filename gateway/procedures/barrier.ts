@@ -1,4 +1,5 @@
 import { EPOCH_TABLE } from '../../common/names.ts';
+import { MARKS } from './marks.ts';
 import { qualified, type Routines } from './routine.ts';
 
 /** For each gateway with clients, the last epoch in which it has finished its replays. */
@@ -7,6 +8,7 @@ export const BARRIER_TABLE = qualified('gateway_barrier');
 export const OPENED = -1;
 export const RECORD_EPOCH = qualified('gateway_record_epoch_2');
 export const WITHDRAW = qualified('gateway_withdraw_1');
+export const EXCHANGE_POSITIONS = qualified('gateway_exchange_positions_1');
 
 export const CREATE_BARRIER_TABLE = `CREATE TABLE IF NOT EXISTS ${BARRIER_TABLE} (
   gateway SMALLINT NOT NULL PRIMARY KEY,
@@ -30,7 +32,26 @@ BEGIN
   COMMIT AND NO CHAIN NO RELEASE;
 END`;
 
+const replayLock = (gateway: string): string =>
+  `CONCAT_WS('.', 'holdfast.replay', known_epoch, ${gateway})`;
+
+/**
+ * Returns the lowest position in the replay order among the gateways that the barrier waits for; -1 for
+ * one that has reported none. A variable, which a named lock leads to, spares each step a commit.
+ */
+const CREATE_EXCHANGE_POSITIONS = `CREATE PROCEDURE ${EXCHANGE_POSITIONS}(known_epoch BIGINT UNSIGNED, id SMALLINT, own BIGINT)
+BEGIN
+  SET @holdfast.position = own;
+  DO IFNULL(IS_USED_LOCK(${replayLock('id')}), GET_LOCK(${replayLock('id')}, 0));
+  SELECT MIN(IFNULL(CAST(variable_value AS SIGNED), -1)) AS others
+  FROM (SELECT DISTINCT PS_THREAD_ID(IS_USED_LOCK(${replayLock('gateway')})) AS thread
+    FROM ${BARRIER_TABLE} WHERE gateway NOT IN (id, ${OPENED}) AND epoch < known_epoch
+    AND epoch >= (SELECT epoch FROM ${BARRIER_TABLE} WHERE gateway = ${OPENED})) AS awaited
+  LEFT JOIN ${MARKS} ON thread_id = thread AND variable_name = 'holdfast.position';
+END`;
+
 export const BARRIER_ROUTINES: Routines = {
+  [EXCHANGE_POSITIONS]: CREATE_EXCHANGE_POSITIONS,
   [RECORD_EPOCH]: CREATE_RECORD_EPOCH,
   [WITHDRAW]: CREATE_WITHDRAW,
 };

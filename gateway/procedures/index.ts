@@ -1,6 +1,7 @@
 import { USERS } from '../../common/names.ts';
-import { BARRIER_ROUTINES, RECORD_EPOCH, WITHDRAW } from './barrier.ts';
+import { BARRIER_ROUTINES, EXCHANGE_POSITIONS, RECORD_EPOCH, WITHDRAW } from './barrier.ts';
 import { INSPECT, INSPECTION_ROUTINES } from './inspection.ts';
+import { ACQUIRE_LEASE, LEASE_ROUTINES, REVOKE_LEASE, SURVEY } from './leases.ts';
 import { LIST_ACCOUNTS, LIST_PROGRAMS, LIST_ROUTINES } from './lists.ts';
 import { CLEAR_INSERT_ID, RESTORE_COUNTS, RESULT_ROUTINES } from './results.ts';
 import { qualified, type Routines } from './routine.ts';
@@ -18,7 +19,7 @@ import {
  * the operator's account. Dropping one would revoke its grants, so a changed one gets a new name.
  */
 
-export const ADMIT = qualified('gateway_admit_4');
+export const ADMIT = qualified('gateway_admit_5');
 
 const grantTo = (routine: string): string => `
   SET @holdfast_grant = CONCAT('GRANT EXECUTE ON ${routine} TO ', QUOTE(account), '@''%''');
@@ -41,6 +42,7 @@ export const ROUTINES: Routines = {
   ...RESULT_ROUTINES,
   ...INSPECTION_ROUTINES,
   ...BARRIER_ROUTINES,
+  ...LEASE_ROUTINES,
   ...LIST_ROUTINES,
   [ADMIT]: CREATE_ADMIT,
 };
@@ -55,7 +57,11 @@ export const GRANTS_TO_GATEWAY: readonly string[] = [
     READ_PASSWORDS,
     RECORD_EPOCH,
     WITHDRAW,
+    EXCHANGE_POSITIONS,
+    ACQUIRE_LEASE,
+    REVOKE_LEASE,
     ADMIT,
+    SURVEY,
   ].map((name) => `PROCEDURE ${name}`),
   `FUNCTION ${TICKET_KEY}`,
 ].map((routine) => `GRANT EXECUTE ON ${routine} TO '${USERS.service}'@'%'`);

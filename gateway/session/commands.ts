@@ -3,6 +3,7 @@ import type { Dialect } from '../../common/sql/tokenizer.ts';
 import { asksForPosition } from '../binlog/positions.ts';
 import { Replication } from '../binlog/replication.ts';
 import { REPLICATION } from '../binlog/request.ts';
+import { FIRST_CONNECTION_ID } from '../connection-id.ts';
 import { describe } from '../decide/describe.ts';
 import { Shapes, SHORT_BYTES } from '../decide/shapes.ts';
 import { plainStatement, type Statement } from '../decide/statement.ts';
@@ -16,9 +17,6 @@ import { MemoryTables } from './memory-tables.ts';
 import { Prepared } from './prepared.ts';
 import type { Recoverer } from './recoverer.ts';
 import { refusalToNumber } from './row-order.ts';
-
-/** The connection IDs of gateways begin here, far from those of the members. */
-export const FIRST_CONNECTION_ID = 2 ** 30;
 
 /** Each part of a split query is classified again. */
 const SPLIT_BYTES = 4096;
@@ -68,6 +66,8 @@ export class Commands {
 
   /** @returns the rest of the response, which may be empty. @throws SessionEnded, ProtocolError */
   serve(packet: Buffer): Reply {
+    // Its meaning can depend on the member's version.
+    if (this.recoverer.isDetached) return this.recoverer.attach().then(() => this.serve(packet));
     switch (packet[0] ?? 0) {
       case COM.query:
         return asksForPosition(packet)

@@ -6,7 +6,6 @@ import { SessionEnded } from '../errors.ts';
  * the text, since MySQL takes long to parse a set with thousands of tags.
  */
 export function commitsSql({ serverUuid, tag }: Source): string {
-  if (tag === '') return "''";
   const after = (text: string, separator: string): string =>
     `SUBSTRING_INDEX(CONCAT('${separator},', ${text}), '${separator}', -1)`;
   const upToComma = (text: string): string => `SUBSTRING_INDEX(${text}, ',', 1)`;

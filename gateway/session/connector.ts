@@ -1,11 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Deadline } from '../../mysql-client/async.ts';
+import { between, Deadline, unlessAborted } from '../../mysql-client/async.ts';
 import type { Member } from '../../mysql-client/connections.ts';
 import type { Primary } from '../../mysql-client/topology.ts';
 import { Backend, type BackendLogin } from '../backend.ts';
 import { ConnectionLost, ServerError, SessionEnded } from '../errors.ts';
 import type { Credential } from '../login/credentials.ts';
-import { errnoOf, isReplaced } from '../primary.ts';
+import { PRIORITY, type Priority } from '../login/queue.ts';
+import { errnoOf, isReplaced, untilChange } from '../primary.ts';
 import { ADMIT } from '../procedures/index.ts';
 import { ERRNO } from '../protocol/constants.ts';
 import { DEFAULT_COLLATION } from '../protocol/handshake.ts';
@@ -15,6 +16,7 @@ import { Entrance, type Identity } from './entry.ts';
 import { Link } from './link.ts';
 
 const RETRY_MS = 20;
+const MAX_BACKOFF_MS = 1000;
 /** For one attempt. A frozen member accepts connections and never responds. */
 const ATTEMPT_MS = 10_000;
 const PROBE_MS = 2000;
@@ -50,6 +52,8 @@ interface Visit {
 export class Connector {
   /** The client's choice of capabilities. COM_SET_OPTION changes it. */
   choices: number;
+  /** No login begins for a client that has left. */
+  hasClient: () => boolean = () => true;
   readonly identity: Identity;
   readonly context: Context;
   readonly #entrance: Entrance;
@@ -70,20 +74,28 @@ export class Connector {
 
   /**
    * Waits for a member and logs in there.
+   * @param priority in the member's queue of logins
    * @throws ServerError when the login is refused; SessionEnded after the hold time
    */
-  async open<T>(schema: Buffer, finish: Finish<T>): Promise<T> {
-    const { holdMs, metrics } = this.context;
+  async open<T>(
+    schema: Buffer,
+    finish: Finish<T>,
+    priority: Priority = () => PRIORITY.login,
+  ): Promise<T> {
+    const { holdMs, metrics, topology, loginsOn } = this.context;
     using hold = new Deadline(
       holdMs,
       () => new SessionEnded(`no primary within ${holdMs / 1000} s`, 'hold_timeout'),
     );
     metrics.held.inc();
     try {
-      for (;;) {
+      for (let backoffMs = RETRY_MS; ; backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)) {
         const primary = await this.#waitForPrimary(hold.signal);
         try {
-          const backend = new Backend(await this.#choose(primary));
+          const member = await unlessAborted(this.#choose(primary), hold.signal);
+          using _ = await loginsOn(member).enter(priority, hold.signal);
+          this.#throwIfObsolete(primary);
+          const backend = new Backend(member);
           return await this.#attempt(
             { backend, primary },
             () => this.#logIn(backend, schema),
@@ -92,6 +104,8 @@ export class Connector {
         } catch (error) {
           await this.#beforeRetry(error, primary);
         }
+        if (isReplaced(topology, primary.epoch)) backoffMs = RETRY_MS;
+        else await untilChange(topology, between([backoffMs / 2, backoffMs]));
       }
     } finally {
       metrics.held.dec();
@@ -107,7 +121,7 @@ export class Connector {
       return await this.#attempt(link, () => backend.reset(), finish);
     } catch (error) {
       if (!isTransient(error)) throw error;
-      return await this.open(schema, finish);
+      return await this.open(schema, finish, () => PRIORITY.session);
     }
   }
 
@@ -144,8 +158,9 @@ export class Connector {
     return this.#credential.accepted(backend.member);
   }
 
-  release(): void {
-    this.#entrance.releaseAll();
+  /** As {@link Entrance.release}. */
+  release(commits?: number): void {
+    this.#entrance.release(commits);
   }
 
   /** A reader makes do with a stand-in. @throws the signal's reason */
@@ -161,25 +176,31 @@ export class Connector {
     }
   }
 
+  /** For a login that has waited for its turn. */
+  #throwIfObsolete({ epoch }: Primary): void {
+    if (!this.hasClient()) throw new SessionEnded('the client has left');
+    if (isReplaced(this.context.topology, epoch)) throw new ConnectionLost();
+  }
+
   /** @throws the error, unless another attempt may succeed */
   async #beforeRetry(error: unknown, primary: Primary): Promise<void> {
     const errno = error instanceof ServerError ? error.errno : 0;
     if (errno === ERRNO.procedureAccessDenied) await this.#admit(primary);
-    else if (this.#hasConnected && FULL.has(errno)) await sleep(10 * RETRY_MS);
-    else if (!isTransient(error)) throw error;
-    await sleep(RETRY_MS);
+    else if (!isTransient(error) && !(this.#hasConnected && FULL.has(errno))) throw error;
   }
 
   /** @throws ConnectionLost to wait; ServerError */
   async #choose(primary: Primary): Promise<Member> {
-    const { replicas, tags } = this.context;
+    const { replicas, tags, tickets } = this.context;
     if (!this.identity.isReadOnly) {
       // This opens the gateway's own connection before its clients can use up `max_connections`.
-      await tags.signerFor(primary);
+      await Promise.all([tickets.signerFor(primary), tags.poolFor(primary)]);
       return primary.pool.member;
     }
     if (isStandIn(primary)) return primary.pool.member;
-    if (!replicas.exist && replicas.areExpected) throw new ConnectionLost();
+    // The lease covers readers too, but they need not wait for it.
+    tags.poolFor(primary).catch(() => undefined);
+    while (!replicas.exist && replicas.areExpected) await sleep(RETRY_MS);
     return replicas.next() ?? primary.pool.member;
   }
 
@@ -215,7 +236,6 @@ export class Connector {
     leaveIfReplaced();
     try {
       await begin();
-      if (this.#hasConnected) this.context.barrier.advanced();
       const entry = await this.#entrance.enter(backend, primary);
       const result = await finish(new Link(backend, entry, primary));
       this.#entrance.releaseEarlier();

@@ -1,14 +1,20 @@
+import type { Member } from '../../mysql-client/connections.ts';
 import type { Log } from '../../mysql-client/log.ts';
 import type { Topology } from '../../mysql-client/topology.ts';
 import type { ReplayBarrier } from '../barrier.ts';
+import type { DetachedSessions } from '../detached.ts';
 import type { FlowControl } from '../flow/control.ts';
+import type { Lease } from '../lease.ts';
 import type { LogMemory } from '../log-memory.ts';
 import type { Credentials } from '../login/credentials.ts';
+import type { LoginQueue } from '../login/queue.ts';
 import type { GatewayMetrics } from '../metrics.ts';
 import type { StoredPrograms } from '../programs.ts';
+import type { ReplayOrder } from '../replay-order.ts';
 import type { FreshReplicas } from '../replicas.ts';
 import type { SwitchoverDrain } from '../switchover.ts';
-import type { Tags } from '../tags.ts';
+import type { Tags } from '../tags/tags.ts';
+import type { Tickets } from '../tags/tickets.ts';
 
 /** What the sessions of one gateway on one shard share. */
 export interface Context {
@@ -23,9 +29,14 @@ export interface Context {
   readonly topology: Topology;
   readonly replicas: FreshReplicas;
   readonly credentials: Credentials;
+  readonly loginsOn: (member: Member) => LoginQueue;
+  readonly lease: Lease;
   readonly tags: Tags;
+  readonly tickets: Tickets;
+  readonly detached: DetachedSessions;
   readonly logMemory: LogMemory;
   readonly barrier: ReplayBarrier;
+  readonly replayOrder: ReplayOrder;
   readonly programs: StoredPrograms;
   readonly switchover: SwitchoverDrain;
   readonly flow: FlowControl;

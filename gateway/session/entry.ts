@@ -4,17 +4,18 @@ import type { Account, Backend } from '../backend.ts';
 import type { Source } from '../decide/commits.ts';
 import { ConnectionLost, ProtocolError, ServerError } from '../errors.ts';
 import { accessDenied } from '../login/authenticator.ts';
-import { CHECK_ACCOUNT, ENTER, REFUSED, SESSION_MARK, TAG_MARK } from '../procedures/sessions.ts';
+import { PROCESS_MARK, SESSION_MARK, TAG_MARK } from '../procedures/marks.ts';
+import { CHECK_ACCOUNT, ENTER, REFUSED } from '../procedures/sessions.ts';
 import { ERRNO, STATUS } from '../protocol/constants.ts';
 import { firstRow } from '../protocol/response.ts';
-import { commitsSql, parseCommits } from './commit-count.ts';
+import { NO_TAG, type Tag, type TagPool } from '../tags/pool.ts';
 import type { Context } from './context.ts';
 
 const TRACK = `session_track_system_variables = '*', session_track_state_change = ON,
   session_track_schema = ON, session_track_gtids = OWN_GTID,
   session_track_transaction_info = CHARACTERISTICS, completion_type = NO_CHAIN`;
 const FACTS = `CURRENT_USER(), @@server_uuid, @@max_allowed_packet, @@autocommit, @@sql_mode,
-  @@transaction_isolation`;
+  @@transaction_isolation, @@wait_timeout`;
 /** A new session has the status flag of autocommit whatever the global value, until it changes its own. */
 const CLEAR_AUTOCOMMIT_FLAG = 'SET autocommit = ON, autocommit = OFF';
 
@@ -34,7 +35,10 @@ export interface Entry extends Source {
   readonly epoch: number;
   /** It may commit. Its tag is empty if the gateway uses none. */
   readonly isWriter: boolean;
+  /** Where a writer's tag is from. */
+  readonly tagPool: TagPool | undefined;
   readonly commits: number;
+  readonly waitTimeoutSeconds: number;
   readonly status: number;
   readonly maxPacketBytes: number;
   readonly sqlMode: string;
@@ -42,6 +46,10 @@ export interface Entry extends Source {
   /** Such a session is not tagged. */
   readonly isPasswordExpired: boolean;
 }
+
+/** An argument with this value, which marks the session before the procedure runs. */
+const marking = (mark: string, value: string): string =>
+  value === '' ? "''" : `@${mark}${value} := '${value}'`;
 
 function integerOf(value: unknown): number {
   if (!/^\d{1,15}$/.test(String(value))) throw new ProtocolError('A member reported no number');
@@ -53,9 +61,7 @@ export class Entrance {
   readonly #context: Context;
   readonly #identity: Identity;
   /** The last is in use. No other session may commit under an earlier one until it is counted. */
-  readonly #tags: string[] = [];
-  /** How many of them have marked the most recent connection. A refused one leaves its mark too. */
-  #marks = 0;
+  readonly #held: { readonly pool: TagPool; readonly tag: Tag }[] = [];
 
   constructor(context: Context, identity: Identity) {
     [this.#context, this.#identity] = [context, identity];
@@ -65,31 +71,33 @@ export class Entrance {
   async enter(backend: Backend, primary: Primary): Promise<Entry> {
     const { tags, usesTags } = this.#context;
     const { isReadOnly } = this.#identity;
-    this.#marks = !isReadOnly && usesTags() ? 1 : 0;
-    if (this.#tags.length < this.#marks) this.#tags.push(tags.take());
-    for (;;) {
-      try {
-        return await this.#call(backend, primary);
-      } catch (error) {
-        if (!(error instanceof ServerError)) throw error;
-        if (error.errno === ERRNO.mustChangePassword && !isReadOnly)
-          return this.#enterExpired(primary);
-        if (error.errno !== REFUSED) throw error;
-        this.#throwUnlessTaken(error.message, primary);
-      }
-      await this.#takeAnother(backend);
+    const pool = isReadOnly ? undefined : await tags.poolFor(primary);
+    const tag = pool !== undefined && usesTags() ? await pool.take() : NO_TAG;
+    try {
+      const entry = await this.#call(backend, primary, pool, tag);
+      if (pool !== undefined) this.#held.push({ pool, tag });
+      return entry;
+    } catch (error) {
+      pool?.release(tag.name, tag.commits);
+      if (!(error instanceof ServerError)) throw error;
+      if (error.errno === ERRNO.mustChangePassword && !isReadOnly)
+        return this.#enterExpired(primary);
+      if (error.errno !== REFUSED) throw error;
+      return this.#onRefusal(error.message, primary, pool);
     }
   }
 
   /** Releases the tags of earlier connections, whose commits have been counted. */
   releaseEarlier(): void {
-    for (const tag of this.#tags.splice(0, this.#tags.length - this.#marks))
-      this.#context.tags.release(tag);
+    for (const { pool, tag } of this.#held.splice(0, this.#held.length - 1))
+      pool.release(tag.name, undefined);
   }
 
-  releaseAll(): void {
-    this.#marks = 0;
+  /** Releases all tags. @param commits of the last, as for {@link TagPool.release} */
+  release(commits?: number): void {
     this.releaseEarlier();
+    const last = this.#held.pop();
+    last?.pool.release(last.tag.name, commits);
   }
 
   /** @throws ServerError */
@@ -99,31 +107,35 @@ export class Entrance {
     throw accessDenied(user);
   }
 
-  /** One round trip. The commits are counted after the procedure has found the tag free. */
-  async #call(backend: Backend, primary: Primary): Promise<Entry> {
-    const { tags, ca } = this.#context;
+  /** One round trip. */
+  async #call(
+    backend: Backend,
+    primary: Primary,
+    tagPool: TagPool | undefined,
+    { name: tag, commits }: Tag,
+  ): Promise<Entry> {
+    const { tickets, lease, ca } = this.#context;
     const { id, isReadOnly, account } = this.#identity;
     const { epoch } = primary;
-    const tag = this.#marks === 0 ? '' : (this.#tags.at(-1) ?? '');
-    const ticket = tag === '' ? '' : (await tags.signerFor(primary))(tag, backend.connectionId);
-    const marking = tag === '' ? "''" : `@${TAG_MARK}${tag} := '${tag}'`;
+    const ticket = tag === '' ? '' : (await tickets.signerFor(primary))(tag, backend.connectionId);
+    const owner = `${marking(PROCESS_MARK, lease.process)}, '${tagPool?.survey.lease?.id ?? ''}'`;
     // Otherwise the member has checked whether the account requires TLS, or the client has it.
     const addsTls = ca !== '' && !account.isEncrypted;
     const responses = await backend.queries([
-      `CALL ${ENTER}(${epoch}, ${!isReadOnly}, ${addsTls}, ${marking}, '${ticket}')`,
-      `SELECT ${commitsSql({ serverUuid: primary.serverUuid, tag })} AS commits, ${FACTS} LIMIT 1`,
+      `CALL ${ENTER}(${epoch}, ${!isReadOnly}, ${addsTls}, ${marking(TAG_MARK, tag)}, '${ticket}', ${owner})`,
+      `SELECT ${FACTS} LIMIT 1`,
       // These reset `FOUND_ROWS()` and `ROW_COUNT()`.
       'SELECT 1 LIMIT 0',
       `SET ${TRACK}, @${SESSION_MARK}${id} = 1${isReadOnly ? ', SESSION transaction_read_only = ON' : ''}`,
     ]);
     const [
-      commits,
       user = '',
       serverUuid = '',
       maxPacket,
       autocommit,
       sqlMode = '',
       isolation = '',
+      waitTimeout,
     ] = responses.slice(1, 2).flatMap(firstRow);
     if (INTERNAL_ACCOUNTS.has(user)) this.refuse(HAS_HOSTS);
     const last = autocommit === '0' ? await backend.query(CLEAR_AUTOCOMMIT_FLAG) : responses.at(-1);
@@ -132,7 +144,9 @@ export class Entrance {
       serverUuid,
       epoch,
       isWriter: !isReadOnly,
-      commits: parseCommits(commits),
+      tagPool,
+      commits,
+      waitTimeoutSeconds: integerOf(waitTimeout),
       status: integerOf(last?.status),
       maxPacketBytes: integerOf(maxPacket),
       sqlMode,
@@ -141,18 +155,12 @@ export class Entrance {
     };
   }
 
-  #throwUnlessTaken(refusal: string, primary: Primary): void {
+  #onRefusal(refusal: string, primary: Primary, pool: TagPool | undefined): never {
     if (refusal === 'hosts') this.refuse(HAS_HOSTS);
     if (refusal === 'tls') this.refuse(NEEDS_TLS);
-    if (refusal === 'ticket') this.#context.tags.forgetKey(primary);
-    if (refusal !== 'taken') throw new ConnectionLost();
-  }
-
-  async #takeAnother(backend: Backend): Promise<void> {
-    const [marks = ''] = firstRow(await backend.query('SELECT @holdfast.report LIMIT 1'));
-    const taken = new Set(JSON.parse(marks) as string[]);
-    this.#tags.push(this.#context.tags.take((other) => taken.has(TAG_MARK + other)));
-    this.#marks += 1;
+    if (refusal === 'ticket') this.#context.tickets.forgetKey(primary);
+    if (refusal === 'lease' && pool !== undefined) this.#context.tags.wasRevoked(pool);
+    throw new ConnectionLost();
   }
 
   /** MySQL lets the session do nothing but change its password. */
@@ -172,7 +180,9 @@ export class Entrance {
       serverUuid,
       epoch,
       isWriter: false,
+      tagPool: undefined,
       commits: 0,
+      waitTimeoutSeconds: Infinity,
       status: STATUS.autocommit,
       maxPacketBytes: integerOf(row?.['maxPacketBytes']),
       sqlMode: '',

@@ -1,11 +1,15 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member, MemberPool } from '../../mysql-client/connections.ts';
+import { gatewayOf } from '../connection-id.ts';
 import type { Kill, Statement } from '../decide/statement.ts';
-import { ServerError } from '../errors.ts';
+import { ServerError, SessionEnded } from '../errors.ts';
 import { FIND_SESSION } from '../procedures/sessions.ts';
 import { ERRNO } from '../protocol/constants.ts';
 import { okPacket, Packets, queryPacket } from '../protocol/packets.ts';
 import { signal, type Command } from './command.ts';
 import type { Recoverer } from './recoverer.ts';
+
+const POLL_MS = 250;
 
 const AMBIGUOUS = signal(
   ERRNO.notSupported,
@@ -28,6 +32,26 @@ async function threadOn(pool: MemberPool, connectionId: number, user: string): P
   return { member: pool.member, id: Number(row['thread']) };
 }
 
+/** After a failover, it waits until an idle session has been moved. @throws SessionEnded, ServerError */
+async function findSession(recoverer: Recoverer, id: number): Promise<Thread | undefined> {
+  const { identity, context } = recoverer.connector;
+  const { topology, lease, holdMs } = context;
+  const user = identity.account.user.toString();
+  for (const endsAt = performance.now() + holdMs; performance.now() < endsAt;) {
+    await recoverer.settled();
+    const { link } = recoverer;
+    const primary = topology.primary() ?? link.primary;
+    const mayAppear = await lease.isMovingSessions(gatewayOf(id), primary).catch(() => true);
+    const pools = [primary.pool, ...topology.lastResort()];
+    const thread = await Promise.any(pools.map((pool) => threadOn(pool, id, user))).catch(
+      () => undefined,
+    );
+    if (!link.backend.isClosed && (thread !== undefined || !mayAppear)) return thread;
+    await sleep(POLL_MS);
+  }
+  throw new SessionEnded('the session that it kills is on no member yet', 'hold_timeout');
+}
+
 /**
  * Serves a KILL with the connection ID of a greeting. That session may belong to another gateway, and
  * run on another member. The member checks the privileges of the client's account.
@@ -38,14 +62,8 @@ export async function killSession(
   statement: Statement,
   { scope, id = 0 }: Kill,
 ): Promise<Packets> {
-  await recoverer.settled();
+  const thread = await findSession(recoverer, id);
   const { connector, link, recorder } = recoverer;
-  const user = connector.identity.account.user.toString();
-  const { topology } = connector.context;
-  const pools = [(topology.primary() ?? link.primary).pool, ...topology.lastResort()];
-  const thread = await Promise.any(pools.map((pool) => threadOn(pool, id, user))).catch(
-    () => undefined,
-  );
   // The member reports an unknown ID itself.
   const sql = `KILL ${scope} ${thread?.id ?? id}`;
   if (thread === undefined || thread.member.name === link.backend.member.name)

@@ -1,17 +1,18 @@
 import { decideRecovery, type Recovery } from '../decide/recovery.ts';
 import { ConnectionLost, ServerError, SessionEnded } from '../errors.ts';
+import type { Priority } from '../login/queue.ts';
 import type { AbortReason } from '../metrics.ts';
 import { CREATE_SCRATCH } from '../procedures/results.ts';
 import { ERRNO, SESSION_STATUS } from '../protocol/constants.ts';
-import { firstRow } from '../protocol/response.ts';
+import type { Place } from '../replay-order.ts';
+import { commitsIn } from '../tags/survey.ts';
 import { AbortedTransaction } from './aborted.ts';
-import { commitsSql, parseCommits } from './commit-count.ts';
 import type { Connector } from './connector.ts';
 import { inspect } from './inspection.ts';
 import { haveSameVariables } from './inventory.ts';
 import type { Link } from './link.ts';
 import type { Recorder } from './recorder.ts';
-import { mayNeedScratch, Replay } from './replay.ts';
+import { isOrdered, mayNeedScratch, Replay } from './replay.ts';
 import type { Runner } from './runner.ts';
 import { checkUntagged } from './untagged.ts';
 
@@ -45,14 +46,15 @@ export class Mover {
     this.aborted = new AbortedTransaction(connector.context, runner, recorder);
   }
 
-  /** @throws SessionEnded, ServerError */
-  async move(): Promise<Recovery['kind']> {
+  /** @param priority of its login. @throws SessionEnded, ServerError */
+  async move(priority: Priority): Promise<Recovery['kind']> {
     const { status } = this.#recorder.state;
     for (;;) {
-      const recovery = await this.#reconnect();
+      using place = this.#takePlace();
+      const recovery = await this.#reconnect(place?.position ?? priority);
       try {
         await this.#restore();
-        if (recovery === 'replay') await this.#replay();
+        if (recovery === 'replay') await this.#replay(place);
         if (this.aborted.hasStandIn) await this.aborted.openStandIn(this.link, status);
         this.heldEpoch = this.link.entry.epoch;
         return recovery === 'replay' && this.aborted.hasStandIn ? 'abort' : recovery;
@@ -62,9 +64,16 @@ export class Mover {
     }
   }
 
-  async #reconnect(): Promise<Recovery['kind']> {
+  #takePlace(): Place | undefined {
+    const { state, log } = this.#recorder;
+    if (log.state !== 'replayable' || !this.link.entry.isWriter) return undefined;
+    const ordered = log.entries.filter((entry) => isOrdered(entry, state));
+    return this.#connector.context.replayOrder.join(ordered.map(({ statementId }) => statementId));
+  }
+
+  async #reconnect(priority: Priority): Promise<Recovery['kind']> {
     const [connector, runner, old] = [this.#connector, this.#runner, this.link];
-    const { topology, programs } = connector.context;
+    const { topology, programs, barrier } = connector.context;
     const { state, previous, usedNames, clock } = this.#recorder;
     old.backend.onClose = undefined;
     old.backend.destroy();
@@ -75,24 +84,26 @@ export class Mover {
     else if (!old.isAbandoned && (await connector.isServing(old.backend.member)))
       throw new SessionEnded('its member has closed the connection', 'member_closed');
 
-    const recovery = await connector.open(state.schema, async (link) => {
-      this.#checkSuccessor(old, link);
-      const [commits] = firstRow(
-        await link.backend.query(`SELECT ${commitsSql(old.entry)} LIMIT 1`),
-      );
-      const kind = this.#decide(old, parseCommits(commits) - old.commits.value);
-      await programs.listAfter(old.entry.epoch, link.primary);
-      const program = usedNames.statefulProgram();
-      if (program !== undefined)
-        throw new SessionEnded(`${program} may have left state in the session`, 'session_state');
-      await checkUntagged(old, link, {
-        runner,
-        recorder: this.#recorder,
-        catalog: programs.catalog,
-      });
-      this.link = link;
-      return kind;
-    });
+    const recovery = await connector.open(
+      state.schema,
+      async (link) => {
+        this.#checkSuccessor(old, link);
+        const kind = this.#decide(old, this.#extraCommits(old, link));
+        if (kind === 'replay') barrier.advanced();
+        await programs.listAfter(old.entry.epoch, link.primary);
+        const program = usedNames.statefulProgram();
+        if (program !== undefined)
+          throw new SessionEnded(`${program} may have left state in the session`, 'session_state');
+        await checkUntagged(old, link, {
+          runner,
+          recorder: this.#recorder,
+          catalog: programs.catalog,
+        });
+        this.link = link;
+        return kind;
+      },
+      priority,
+    );
     if (recovery === 'abort') this.#abort('not_replayable');
     if (recovery === 'committed') this.committed = runner.ifCommitted?.();
     runner.settle();
@@ -118,13 +129,27 @@ export class Mover {
     // Continuing would undo a KILL, and the statement in flight could still commit.
     if (entry.epoch <= old.epoch)
       throw new SessionEnded('the primary has closed the connection', 'member_closed');
+  }
+
+  /** The session's commits that the new primary has, minus the confirmed ones. @throws SessionEnded */
+  #extraCommits({ entry: old, commits }: Link, { entry }: Link): number {
+    if (old.tagPool === undefined) return 0;
+    const { survey, successor } = old.tagPool;
+    if (successor === undefined || entry.tagPool === undefined)
+      throw new SessionEnded('its commits cannot be counted', 'response_lost');
+    // Others may have had its locks, and a replacement of this gateway its tag.
+    if (survey.lease !== undefined && survey.lease.id !== successor.lease?.id)
+      [commits.isExact, this.heldEpoch] = [false, -1];
+    if (old.tag === '') return 0;
     // The same member was elected again, and the session's previous thread still has the tag.
-    if (
-      entry.serverUuid === old.serverUuid &&
-      entry.tag !== old.tag &&
-      this.#runner.inFlight !== 'nothing'
-    )
+    const isAlive = successor.serverUuid === old.serverUuid && successor.marked.has(old.tag);
+    if (isAlive && this.#runner.inFlight !== 'nothing')
       throw new SessionEnded('its statement may still be running', 'response_lost');
+    const [final, current] = [commitsIn(successor, old), commitsIn(entry.tagPool.survey, old)];
+    if (final === undefined || current === undefined)
+      throw new SessionEnded('its GTIDs are not consecutive');
+    // A forced failover since may have lost some.
+    return Math.min(final, current) - commits.value;
   }
 
   /** @throws SessionEnded */
@@ -164,12 +189,13 @@ export class Mover {
     if (rest.length > 0) await backend.queries(rest);
   }
 
-  async #replay(): Promise<void> {
+  async #replay(place: Place | undefined): Promise<void> {
     const { link } = this;
     const { state, log, previous, clock } = this.#recorder;
     const { barrier, programs } = this.#connector.context;
     const isWriter = !this.#connector.identity.isReadOnly;
     const replay = new Replay({
+      place,
       link,
       state,
       clock,
@@ -188,6 +214,12 @@ export class Mover {
       return previous.adopt(replay.previous);
     }
     await link.backend.query('ROLLBACK');
+    // Statements that overlapped may have got their locks in another order than they began.
+    const isUnchanged = !replay.mayHaveLeftState && log.entries[0]?.before === state.snapshot;
+    if (replay.contested !== undefined && isUnchanged && place?.retry(replay.contested) === true) {
+      await this.#restore();
+      return this.#replay(place);
+    }
     this.#abort(failure, replay.onlyReads);
     // A rollback does not undo the transaction's changes to the session.
     return this.#restore(replay.mayHaveLeftState);

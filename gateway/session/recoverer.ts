@@ -1,21 +1,19 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import type { Detached } from '../detached.ts';
 import { SessionEnded } from '../errors.ts';
-import { ERRNO, HEADER } from '../protocol/constants.ts';
+import { PRIORITY } from '../login/queue.ts';
 import { Packets } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
 import type { Command } from './command.ts';
 import type { Connector } from './connector.ts';
 import type { Context } from './context.ts';
 import { relayFile } from './file-relay.ts';
+import { IdleTimeout } from './idle-timeout.ts';
 import type { Link } from './link.ts';
 import { isLoss, Mover } from './mover.ts';
+import { changeMember } from './read-member.ts';
 import { Recorder } from './recorder.ts';
 import { Runner } from './runner.ts';
 import type { SessionState } from './state.ts';
-
-/** A reader that cannot move waits so long for its replica. */
-const CATCH_UP_MS = 10_000;
-const POLL_MS = 20;
 
 /** Keeps a session on a live member: it decides when a command may run, and when the session moves. */
 export class Recoverer {
@@ -27,6 +25,8 @@ export class Recoverer {
   readonly #client: Wire;
   readonly #runner: Runner;
   readonly #mover: Mover;
+  readonly #idleTimeout: IdleTimeout;
+  #detached: Detached | undefined;
   #recovery: Promise<void> | undefined;
   #isBusy = false;
   #isStopped = false;
@@ -38,6 +38,7 @@ export class Recoverer {
     this.recorder = new Recorder(state, this.#context);
     this.#runner = new Runner(this.#context, client, this.recorder);
     this.#mover = new Mover(connector, this.#runner, this.recorder, link);
+    this.#idleTimeout = new IdleTimeout(client);
     this.#watch();
     // The member then stops waiting for a lock, and frees the session's own.
     client.onClose = () => {
@@ -47,6 +48,11 @@ export class Recoverer {
 
   get link(): Link {
     return this.#mover.link;
+  }
+
+  /** It has lost its member while it was idle, and has no other yet. */
+  get isDetached(): boolean {
+    return this.#detached !== undefined;
   }
 
   /** Whether the client believes that it has no open transaction. */
@@ -75,6 +81,7 @@ export class Recoverer {
   /** @returns the rest of the client's response. @throws SessionEnded, ServerError */
   async serve(command: Command): Promise<Packets> {
     this.#isBusy = true;
+    this.#idleTimeout.cancel();
     try {
       return await (this.connector.identity.isReadOnly
         ? this.#read(command)
@@ -84,6 +91,7 @@ export class Recoverer {
       throw error;
     } finally {
       this.#isBusy = false;
+      this.#idleTimeout.restart();
       if (this.link.backend.isClosed) this.#recoverWhileIdle();
     }
   }
@@ -106,9 +114,18 @@ export class Recoverer {
     return undefined;
   }
 
-  /** Resolves when no recovery is running. @throws SessionEnded, ServerError */
+  /** Moves a detached session for its next command. @throws as {@link settled} */
+  attach(): Promise<void> {
+    this.#context.metrics.heldStatements.inc();
+    return this.settled();
+  }
+
+  /** During a command: resolves when the session is on a member. @throws SessionEnded, ServerError */
   async settled(): Promise<void> {
-    while (this.#recovery !== undefined) await this.#recovery;
+    while (this.#recovery !== undefined || this.isDetached) {
+      this.#idleTimeout.cancel();
+      await this.#recover();
+    }
   }
 
   /** A frozen or isolated primary closes no connection. */
@@ -119,10 +136,22 @@ export class Recoverer {
   /** Ends the session, and hands over its connection. */
   async stop(): Promise<Link> {
     this.#isStopped = true;
+    this.#idleTimeout.cancel();
     await this.#recovery?.catch(() => undefined);
+    this.#endDetachment();
+    this.connector.release(this.#finalCommits());
     this.link.backend.onClose = undefined;
     this.recorder.log.clear();
     return this.link;
+  }
+
+  /** The count of the session's tag, if session tracking has reported each commit that it can have. */
+  #finalCommits(): number | undefined {
+    const { commits, backend } = this.link;
+    const { state, usedNames } = this.recorder;
+    const isIdle = this.#runner.inFlight === 'nothing' && !backend.isClosed && !this.#recovery;
+    const isTracked = (state.pin ?? usedNames.statefulProgram()) === undefined;
+    return isIdle && isTracked && commits.isExact ? commits.value : undefined;
   }
 
   #mustRespond(): boolean {
@@ -193,7 +222,9 @@ export class Recoverer {
     const isHeld = hold !== undefined && this.#isNewWork(command) && this.isQuiet;
     if (!this.connector.identity.isReadOnly) return isHeld ? hold : undefined;
     const mayBegin = command.statement?.kind !== 'read' || !this.recorder.state.isPlainAutocommit;
-    return isHeld && mayBegin ? hold : this.#changeMember(command);
+    if (isHeld && mayBegin) return hold;
+    if (!this.isBetweenTransactions || command.onlyOn !== undefined) return undefined;
+    return changeMember(this.#context, link, this.recorder, command);
   }
 
   #barrierFor(command: Command): Promise<void> | undefined {
@@ -208,32 +239,6 @@ export class Recoverer {
     return statement !== undefined && onlyOn === undefined;
   }
 
-  /** For the read port: it prefers a fresh replica to the primary, and the primary to a stale one. */
-  #changeMember({ statement, onlyOn }: Command): Promise<void> | undefined {
-    const { replicas } = this.#context;
-    const { link } = this;
-    if (!this.isBetweenTransactions || onlyOn !== undefined) return undefined;
-    const isUsable = link.isOnPrimary || replicas.has(link.backend.member);
-    const hasBetter = link.isOnPrimary ? replicas.exist : replicas.isLeaving(link.backend.member);
-    if (isUsable && !hasBetter) return undefined;
-    const { state, usedNames } = this.recorder;
-    const isPinned = (state.pin ?? usedNames.statefulProgram()) !== undefined;
-    // A move could lose the results that the statement reads.
-    if (isPinned || (statement?.uses.length ?? 0) > 0)
-      return isUsable ? undefined : this.#waitForReplica(link);
-    link.abandon();
-    return this.#recover();
-  }
-
-  async #waitForReplica(link: Link): Promise<void> {
-    const { replicas, holdMs } = this.#context;
-    const endsAt = performance.now() + Math.min(holdMs, CATCH_UP_MS);
-    while (!link.backend.isClosed && !replicas.has(link.backend.member)) {
-      if (performance.now() > endsAt) link.abandon();
-      await Promise.all([replicas.use(), sleep(POLL_MS)]);
-    }
-  }
-
   #watch(): void {
     const { link } = this;
     link.backend.onClose = () => this.#recoverWhileIdle();
@@ -243,9 +248,42 @@ export class Recoverer {
     };
   }
 
-  /** An open transaction must be replayed before others take its rows. */
+  /**
+   * An open transaction must be replayed before others take its rows, a client must learn that it has
+   * lost a lock, and a thread ID must be marked before a `KILL` uses it. Any other session can wait.
+   */
   #recoverWhileIdle(): void {
-    if (!this.#isBusy && !this.#isStopped) this.#recover().catch((error) => this.onEnd(error));
+    if (this.#isBusy || this.#isStopped || this.isDetached) return;
+    const { state, log } = this.recorder;
+    this.#idleTimeout.takeOver(state.waitTimeoutSeconds, (error) => this.onEnd(error));
+    const canWait = log.state === 'none' && state.pin === undefined && !state.knowsThreadId;
+    if (!canWait || this.link.backend.hasUnread) void this.#recoverOrEnd();
+    else this.#detach();
+  }
+
+  #detach(): void {
+    const { link, connector } = this;
+    const { topology, detached } = this.#context;
+    const session: Detached = {
+      isMemberServing: () => connector.isServing(link.backend.member),
+      memberHasFailed: () => void (link.isAbandoned = true),
+      move: async () => {
+        if (this.#detached === session) await this.#recoverOrEnd();
+      },
+    };
+    this.#detached = session;
+    detached.add(session, link.isAbandoned ? undefined : link.backend.member);
+    if (link.entry.isWriter) topology.suspect(link.primary, 'slow');
+  }
+
+  #endDetachment(): void {
+    if (this.#detached !== undefined) this.#context.detached.delete(this.#detached);
+    this.#detached = undefined;
+  }
+
+  async #recoverOrEnd(): Promise<void> {
+    if (this.#recovery !== undefined || this.#isStopped) return;
+    await this.#recover().catch((error) => this.onEnd(error));
   }
 
   /** After a failure the promise is kept, so that no later command runs. */
@@ -254,27 +292,22 @@ export class Recoverer {
   }
 
   async #move(): Promise<void> {
+    const priority = (): number =>
+      this.#isBusy || this.isDetached ? PRIORITY.session : PRIORITY.idle;
     const { recoveries } = this.#context.metrics;
     try {
-      this.#passOnIdleTimeout();
-      recoveries.inc({ outcome: await this.#mover.move() });
+      if (this.#runner.inFlight === 'nothing')
+        this.#idleTimeout.passOn(this.link.backend, this.#isBusy);
+      recoveries.inc({ outcome: await this.#mover.move(priority) });
     } catch (error) {
       recoveries.inc({ outcome: 'close' });
       this.recorder.log.clear();
       throw error;
+    } finally {
+      this.#endDetachment();
     }
     this.#recovery = undefined;
     this.#watch();
     if (this.link.backend.isClosed) this.#recoverWhileIdle();
-  }
-
-  /** @throws SessionEnded after `wait_timeout`, which MySQL announces with an error packet */
-  #passOnIdleTimeout(): void {
-    const { backend } = this.link;
-    const packet = this.#runner.inFlight === 'nothing' ? backend.take() : undefined;
-    if (packet?.[0] !== HEADER.error || packet.readUInt16LE(1) !== ERRNO.idleTimeout) return;
-    if (!this.#isBusy) this.#client.startSequence(backend.sequence);
-    this.#client.reply([packet]);
-    throw new SessionEnded('it was idle for longer than wait_timeout', 'member_closed');
   }
 }

@@ -4,6 +4,7 @@ import { SessionEnded } from '../errors.ts';
 import type { AbortReason } from '../metrics.ts';
 import { CLEAR_INSERT_ID } from '../procedures/results.ts';
 import type { Response } from '../protocol/response.ts';
+import type { Place } from '../replay-order.ts';
 import type { Clock } from './clock.ts';
 import { inspect } from './inspection.ts';
 import { isExplained } from './inspector.ts';
@@ -27,7 +28,7 @@ export async function repeat(
   state: SessionState,
   { command, digest: expected }: Pick<LoggedCommand, 'command' | 'digest'>,
   setup: readonly Step[] = [],
-): Promise<{ readonly response: Response; readonly isSame: boolean }> {
+): Promise<{ readonly response: Response; readonly isSame: boolean; readonly digest: string }> {
   const digest = new Digest();
   const response = await link.exchange(command, state, {
     setup,
@@ -36,7 +37,11 @@ export async function repeat(
   if (response.tracked.gtids.length > 0) throw new SessionEnded('a replayed statement committed');
   state.status = response.status;
   if (command.prepared?.isClosed === true) command.prepared.close();
-  return { response, isSame: digest.add(response.packets).value() === expected };
+  return {
+    response,
+    isSame: digest.add(response.packets).value() === expected,
+    digest: digest.value(),
+  };
 }
 
 /** Whether a replay may force an ID or restore `ROW_COUNT()`, for which it needs a temporary table. */
@@ -47,7 +52,15 @@ export const mayNeedScratch = (entries: readonly LoggedCommand[]): boolean =>
       (isReadOnly !== true && uses.includes('rowCount')),
   );
 
+/** Whether a statement takes its turn in the replay order. */
+export const isOrdered = ({ statement }: LoggedCommand, state: SessionState): boolean =>
+  statement.kind !== 'begin' &&
+  statement.ignoresTransaction !== true &&
+  (statement.locksOrEnds === true || statement.callsRoutine === true || state.mayBeSerializable);
+
 export interface ReplayOptions {
+  /** Undefined for a reader. */
+  readonly place: Place | undefined;
   readonly link: Link;
   readonly state: SessionState;
   readonly clock: Clock;
@@ -69,6 +82,8 @@ export class Replay {
   mayHaveLeftState = false;
   /** It has no write, no locking read, and no call that could be one. */
   onlyReads = false;
+  /** The checksum of a result that has differed, and that depends on other transactions' locks. */
+  contested: string | undefined;
   readonly #options: ReplayOptions;
 
   constructor(options: ReplayOptions) {
@@ -132,6 +147,20 @@ export class Replay {
     return undefined;
   }
 
+  /** After a different result it keeps its turn, since it may hold another transaction's rows. */
+  async #inTurn(entry: LoggedCommand, setup: readonly Step[]): ReturnType<typeof repeat> {
+    const { link, state } = this.#options;
+    const place = isOrdered(entry, state) ? this.#options.place : undefined;
+    await place?.turn(link.primary);
+    const repeated = await repeat(link, state, entry, setup);
+    const { names, hasLockingClause } = entry.statement;
+    entry.statementId = repeated.response.tracked.statementId;
+    if (repeated.isSame) place?.advance();
+    else if (hasLockingClause === true && (names.has('locked') || names.has('nowait')))
+      this.contested = repeated.digest;
+    return repeated;
+  }
+
   async #runOne(entry: LoggedCommand): Promise<AbortReason | undefined> {
     const { link, state, catalog, clock } = this.#options;
     const { previous } = this;
@@ -153,7 +182,7 @@ export class Replay {
     else if ('respond' in plan) {
       if (new Digest().add(plan.respond).value() !== entry.digest) failure = 'replay_differed';
     } else {
-      const { response, isSame } = await repeat(link, state, entry, [...clockSteps, ...plan.setup]);
+      const { response, isSame } = await this.#inTurn(entry, [...clockSteps, ...plan.setup]);
       // A trigger can take another branch this time.
       if (changesIn(response) !== entry.changes)
         throw new SessionEnded('a replayed statement has set other variables', 'session_state');

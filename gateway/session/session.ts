@@ -127,6 +127,7 @@ export class Session {
     this.#shard = shard;
     shard.add(this, isReadOnly);
     const connector = new Connector(shard.context, identity, capabilities & CLIENT_CHOICES);
+    connector.hasClient = () => !this.#client.isClosed;
     this.#connector = connector;
     const own = Buffer.from(schema);
     const commands = await connector.open(own, (link) => this.#begin(connector, link, own));

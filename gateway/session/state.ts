@@ -1,6 +1,6 @@
 import type { Dialect } from '../../common/sql/tokenizer.ts';
 import { UNKNOWN_STATEMENT, type Statement } from '../decide/statement.ts';
-import { SESSION_MARK } from '../procedures/sessions.ts';
+import { SESSION_MARK } from '../procedures/marks.ts';
 import { ERRNO, STATUS } from '../protocol/constants.ts';
 import type { Response, Tracked } from '../protocol/response.ts';
 import type { Entry } from './entry.ts';
@@ -32,6 +32,7 @@ export class SessionState {
   /** The server status flags. */
   status: number;
   schema: Buffer;
+  waitTimeoutSeconds: number;
   /** Undefined: a statement may have changed it since the gateway last read it. */
   lastInsertId: string | undefined = '0';
   /** A failover has replaced it with 0, and the session is not known to have changed it since. */
@@ -56,6 +57,7 @@ export class SessionState {
 
   constructor(schema: Buffer, collation: number, entry: Entry) {
     this.status = entry.status;
+    this.waitTimeoutSeconds = entry.waitTimeoutSeconds;
     this.#sqlMode = entry.sqlMode;
     this.#noteIsolation(entry.isolation);
     if (entry.isPasswordExpired) this.pinTo('a password that had expired');
@@ -76,6 +78,10 @@ export class SessionState {
   /** Whether `SET TRANSACTION` has given characteristics to the next or the open transaction. */
   get hasNextTransaction(): boolean {
     return this.#nextTransaction !== '';
+  }
+
+  get knowsThreadId(): boolean {
+    return this.#threadIds.size > 0;
   }
 
   get inventory(): Inventory {
@@ -220,6 +226,7 @@ export class SessionState {
 
   #noteVariable(name: string, value: Buffer): void {
     const text = value.toString('latin1');
+    if (name === 'wait_timeout') this.waitTimeoutSeconds = Number(text);
     if (name === 'sql_mode') this.#sqlMode = text;
     if (name === 'transaction_isolation') this.#noteIsolation(text);
     this.hasRequestedReadWrite ||= name === 'transaction_read_only' && text !== 'ON';

@@ -66,6 +66,8 @@ export interface LoggedCommand extends Execution, Outcome {
   readonly digest: string;
   /** See {@link changesIn}. */
   readonly changes: string;
+  /** On the member that ran it last. */
+  statementId: number;
 }
 
 /** The system variables that a command has set, with their values. */
@@ -141,6 +143,7 @@ export class TransactionLog {
       affectedRows,
       warnings,
       info,
+      statementId: response.tracked.statementId,
       changes: changesIn(response),
       digest: digest.add(packets).value(),
     });

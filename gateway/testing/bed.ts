@@ -21,7 +21,7 @@ import { untilCommitHangs } from '../../testing/replication.ts';
 import { TEST_PASSWORDS, type TestMember } from '../../testing/servers.ts';
 import { connectSql } from '../../testing/sql.ts';
 import { waitFor } from '../../testing/wait.ts';
-import { FIRST_CONNECTION_ID } from '../session/commands.ts';
+import { gatewayOf as indexOf } from '../connection-id.ts';
 
 export const SHOP = {
   host: '127.0.0.1',
@@ -30,8 +30,7 @@ export const SHOP = {
   database: 'shop',
 };
 
-export const gatewayOf = ({ threadId }: Connection): number =>
-  (threadId - FIRST_CONNECTION_ID) >> 24;
+export const gatewayOf = ({ threadId }: Connection): number => indexOf(threadId);
 
 /** Connects until the kernel picks this one of the gateways that share a port. */
 export async function connectThrough(index: number, connect: () => Promise<Connection>) {
@@ -49,7 +48,7 @@ export class GatewayBed {
   readonly port: number;
   readonly readPort: number;
   readonly gateways: ChildProcess[] = [];
-  readonly #metricsPorts: readonly number[];
+  readonly #metricsPorts: number[];
   readonly #connections: Connection[] = [];
   readonly #settings = temporaryDirectory('holdfast-gateway-');
 
@@ -78,6 +77,7 @@ export class GatewayBed {
     env: Readonly<Record<string, string>> = {},
     program = programPath('gateway/main.ts'),
   ): Promise<void> {
+    this.#metricsPorts[index] = Number(env['METRICS_PORT'] ?? this.#metricsPorts[index]);
     this.gateways[index] = this.#spawn(program, {
       [SETTINGS_VARIABLE]: this.#settings,
       GATEWAY_INDEX: String(index),

@@ -1,0 +1,8 @@
+/** The connection IDs of gateways begin here, far from those of the members. */
+export const FIRST_CONNECTION_ID = 2 ** 30;
+/** Each gateway has so many. */
+export const IDS = 2 ** 24;
+
+/** The index of the gateway that has sent this ID in a greeting. */
+export const gatewayOf = (connectionId: number): number =>
+  Math.floor((connectionId - FIRST_CONNECTION_ID) / IDS);

@@ -1,0 +1,140 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Connection } from 'mysql2/promise';
+import { slowTest } from '../testing/tiers.ts';
+import { waitFor } from '../testing/wait.ts';
+import { outcomeOf, rows, run, value } from './testing/queries.ts';
+import { bed, session } from './testing/shared-bed.ts';
+
+/* Many sessions at one failover: idle ones, and transactions that depend on each other's locks. */
+
+const OPTIONS = { timeout: 600_000 };
+const times = <T>(length: number, make: (index: number) => Promise<T>) =>
+  Promise.all(Array.from({ length }, (_, index) => make(index)));
+const outcomesOf = async (connections: readonly Connection[], sql: string) =>
+  new Set(await Promise.all(connections.map((one) => outcomeOf(one.query(sql)))));
+const OK = new Set(['ok']);
+
+before(() => Promise.all([bed.startGateway(0), bed.startGateway(1)]));
+
+/** Workers on both gateways that each hold a job. They connect in the reverse order of their jobs. */
+async function holdJobs(table: string, count: number) {
+  const observer = await session(
+    `CREATE TABLE ${table} (id INT PRIMARY KEY AUTO_INCREMENT)`,
+    `INSERT INTO ${table} VALUES ${'(),'.repeat(2 * count)} ()`,
+  );
+  const take = `SELECT id FROM ${table} ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED`;
+  const workers = await times(count, async (index) => run(await bed.connectTo(index % 2), 'BEGIN'));
+  await Promise.all(workers.toReversed().map((one) => one.query(take)));
+  return async () => {
+    assert.deepEqual(await outcomesOf(workers, `DELETE FROM ${table} WHERE id = -1`), OK);
+    assert.equal(await value(observer, take), count + 1);
+  };
+}
+
+test('transactions are replayed in an order in which they can coexist', OPTIONS, async (t) => {
+  const checkJobs = await holdJobs('job', 6);
+  const observer = await session(
+    'CREATE TABLE gap (id INT PRIMARY KEY)',
+    'CREATE TABLE race (id INT PRIMARY KEY)',
+    'INSERT INTO race VALUES (1), (2), (3)',
+  );
+  // The second one's gap lock would cover the first one's row if it came first.
+  const gaps = [
+    await run(await bed.connectTo(0), 'BEGIN', 'DO SLEEP(0.1)', 'INSERT INTO gap VALUES (1)'),
+    await run(await bed.connectTo(1), 'BEGIN', 'DELETE FROM gap WHERE id = 5'),
+  ];
+  // The first one skips a row that the second one locks only later.
+  const take = ['BEGIN', 'SELECT id FROM race ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED'];
+  await run(observer, ...take);
+  const racers = [await run(await bed.connectTo(0), ...take)];
+  await observer.query('ROLLBACK');
+  racers.push(await run(await bed.connectTo(1), ...take));
+  await run(observer, ...take);
+  const overtaken = await session(...take);
+  await observer.query('ROLLBACK');
+
+  await bed.fail('SIGKILL');
+
+  await t.test('each SKIP LOCKED worker keeps its job', checkJobs);
+  await t.test('an insert precedes a later gap lock', async () => {
+    assert.deepEqual(await outcomesOf(gaps, 'COMMIT'), OK);
+  });
+  await t.test('a replay that finds a row unlocked too early is repeated', async () => {
+    assert.deepEqual(await outcomesOf(racers, 'COMMIT'), OK);
+  });
+  await t.test('one that no order can repeat gets 1213', async () => {
+    assert.equal(await outcomeOf(overtaken.query('COMMIT')), 1213);
+  });
+});
+
+test('a reused tag has the right count, also after unreported commits', OPTIONS, async () => {
+  await bed.primary();
+  const observer = await session(
+    'CREATE TABLE counted (id INT PRIMARY KEY AUTO_INCREMENT, n INT)',
+    'CREATE PROCEDURE fails() BEGIN INSERT INTO counted VALUES (); SELECT unknown; END',
+  );
+  for (let count = 0; count < 150; count += 1) {
+    const connection = await session(count % 9 === 0 ? 'DO 1' : 'SET timestamp = 1');
+    assert.equal(await outcomeOf(connection.query('CALL fails()')), 1054);
+    await connection.end();
+  }
+  const tags = String(await value(observer, 'SELECT @@gtid_executed')).match(/:g\w+/g);
+  assert.ok(new Set(tags).size < 100);
+  const writers = await times(20, () => session('BEGIN', 'INSERT INTO counted (n) VALUES (1)'));
+  const primary = await bed.primary();
+  await primary.freeze();
+  const commits = outcomesOf(writers, 'COMMIT');
+  await sleep(100);
+  await primary.kill('SIGKILL');
+  assert.deepEqual(await commits, OK);
+  assert.deepEqual(await rows(observer, 'SELECT COUNT(*), COUNT(n) FROM counted'), [[170, 20]]);
+});
+
+test('idle sessions move after those that are waiting', OPTIONS, async (t) => {
+  const primary = await bed.primary();
+  const idle = await times(200, async () =>
+    run(await bed.connect({ database: '' }), 'SET @kept = 7'),
+  );
+  const [waiting, victim, killed] = [
+    await bed.connectTo(0),
+    await bed.connectTo(1),
+    await session(),
+  ];
+  await Promise.all([once(killed, 'error'), waiting.query(`KILL ${killed.threadId}`)]);
+  const expiring = await session('SET wait_timeout = 3');
+  const expired = once(expiring, 'error');
+  const sessions =
+    "SELECT COUNT(*) FROM performance_schema.processlist WHERE db IS NULL AND user = 'shop'";
+
+  await primary.kill('SIGKILL');
+
+  await t.test('a statement does not wait for them', async () => {
+    assert.ok(Number(await value(waiting, sessions)) < idle.length);
+  });
+  await t.test('a KILL through another gateway finds one that has not moved yet', async () => {
+    await waiting.query(`KILL ${victim.threadId}`);
+    assert.equal(await outcomeOf(victim.query('DO 1')), 'closed');
+  });
+  await t.test('wait_timeout counts from the last command, not from the move', async () => {
+    assert.match((await expired)[0].message, /inactivity: see wait_timeout/);
+  });
+  await t.test('all others move without a command', async () => {
+    await waitFor('the moves', async () => (await value(waiting, sessions)) === 200, 120_000);
+    for (const one of idle) assert.equal(await value(one, 'SELECT @kept'), 7);
+  });
+  await Promise.all(idle.map((one) => one.end()));
+});
+
+for (const count of [6, 60])
+  slowTest(`${count} SKIP LOCKED workers keep their jobs in ten faults`, OPTIONS, async () => {
+    const checkJobs = await holdJobs(`queue${count}`, count);
+    for (let fault = 0; fault < 10; fault += 1) {
+      await (fault % 3 === 1
+        ? bed.switchover()
+        : bed.fail(fault % 3 === 0 ? 'SIGKILL' : 'SIGSTOP'));
+      await checkJobs();
+    }
+  });

@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict';
+import { before, test } from 'node:test';
+import { freePorts } from '../testing/ports.ts';
+import { slowTest } from '../testing/tiers.ts';
+import { waitFor } from '../testing/wait.ts';
+import { outcomeOf, rows, run, value } from './testing/queries.ts';
+import { bed } from './testing/shared-bed.ts';
+
+/* To the members, a stopped process is a lost machine: it neither sends nor closes anything. */
+
+const [port = 0, replacementPort = 0, metricsPort = 0] = await freePorts(3);
+const gateway = () => bed.gateways[0] ?? assert.fail();
+const throughLost = async (...statements: string[]) =>
+  run(await bed.connect({ port }), ...statements);
+
+before(async () => {
+  await Promise.all([bed.startGateway(0, { GATEWAY_PORT: String(port) }), bed.startGateway(1)]);
+  await throughLost(
+    'CREATE TABLE cell (id INT PRIMARY KEY, n INT)',
+    'INSERT INTO cell VALUES (1, 0)',
+  );
+});
+
+test('a silent gateway loses its locks, and serves new sessions when it returns', async () => {
+  const holder = await throughLost('BEGIN', 'UPDATE cell SET n = n + 1');
+  // The other gateway has never had a client.
+  const direct = await bed.connect({ port: (await bed.primary()).port });
+  gateway().kill('SIGSTOP');
+  await direct.query('UPDATE cell SET n = n + 10');
+  gateway().kill('SIGCONT');
+  assert.equal(await outcomeOf(holder.query('COMMIT')), 'closed');
+  const next = await throughLost('UPDATE cell SET n = n + 100');
+  assert.deepEqual(await rows(next, 'SELECT n FROM cell'), [[110]]);
+  assert.match(String(await value(next, 'SELECT @@gtid_next')), /:g0_/);
+});
+
+slowTest('a silent gateway loses the global read lock', {}, async () => {
+  await bed.asRoot('GRANT FLUSH_TABLES ON *.* TO shop');
+  const other = await bed.connect();
+  await other.query('DO 1');
+  await throughLost('FLUSH TABLES WITH READ LOCK');
+  gateway().kill('SIGSTOP');
+  assert.equal(await outcomeOf(other.query('UPDATE cell SET n = 0')), 'ok');
+  gateway().kill('SIGCONT');
+});
+
+test("a gateway that returns does not take its replacement's commit for its own", async (t) => {
+  const lost = gateway();
+  t.after(() => lost.kill('SIGKILL'));
+  const holder = await throughLost();
+  const tag = await value(holder, 'SELECT @@gtid_next');
+  await run(holder, 'BEGIN', 'INSERT INTO cell VALUES (2, 0)');
+  using root = await (await bed.primary()).connectAsRoot();
+  const count = (state: string) =>
+    value(
+      root,
+      `SELECT COUNT(*) FROM performance_schema.processlist WHERE user = 'shop' AND state LIKE '${state}'`,
+    );
+  await root.query('FLUSH TABLES WITH READ LOCK');
+  const commit = outcomeOf(holder.query('COMMIT'));
+  await waitFor('the commit to wait', async () => (await count('%commit lock')) === 1);
+  lost.kill('SIGSTOP');
+  await waitFor('its session to end', async () => (await count('%commit lock')) === 0, 60_000);
+  await root.query('UNLOCK TABLES');
+
+  const env = { GATEWAY_PORT: String(replacementPort), METRICS_PORT: String(metricsPort) };
+  await bed.startGateway(0, env);
+  await waitFor('the replacement to use the tag', async () => {
+    const connection = await bed.connect({ port: replacementPort });
+    if ((await value(connection, 'SELECT @@gtid_next')) !== tag) return false;
+    await connection.query('INSERT INTO cell VALUES (3, 0)');
+    return true;
+  });
+  await bed.fail('SIGKILL');
+  lost.kill('SIGCONT');
+  assert.equal(await commit, 'closed');
+  assert.deepEqual(await rows(await throughLost(), 'SELECT id FROM cell'), [[1], [3]]);
+});

@@ -1,0 +1,146 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Session } from '../mysql-client/connections.ts';
+import type { Primary, Topology } from '../mysql-client/topology.ts';
+import { whilePrimary } from './primary.ts';
+import { EXCHANGE_POSITIONS } from './procedures/barrier.ts';
+
+/** The remaining replays then run concurrently, so that they still precede the barrier's deadline. */
+const ORDERED_MS = 5000;
+/** The same when one statement or one gateway keeps the others waiting for so long. */
+const STALL_MS = 1500;
+const POLL_MS = 1;
+const END = Number.MAX_SAFE_INTEGER;
+/** More than any statement ID, so a repeated replay follows all that have had fewer attempts. */
+const ATTEMPT_OFFSET = 2 ** 46;
+const MAX_ATTEMPTS = 64;
+
+/** A transaction's place among the replays. */
+export interface Place extends Disposable {
+  /** That of its next statement that may take locks. */
+  readonly position: () => number;
+  /** Resolves when that statement may run. Never rejects. */
+  readonly turn: (primary: Primary) => Promise<void>;
+  readonly advance: () => void;
+  /**
+   * Starts again, after all others. The caller has rolled back.
+   * @param result what has differed. If it stays the same, no other replay has taken those rows
+   * @returns false if another attempt is of no use
+   */
+  readonly retry: (result: string) => boolean;
+}
+
+interface Pending {
+  position: number;
+  wake?: () => void;
+}
+
+/** The replays on one primary. */
+interface Round {
+  readonly epoch: number;
+  /** The lowest position in the other gateways. */
+  others: number;
+  isOver: boolean;
+}
+
+/**
+ * Replays the locking statements of all gateways in the order in which the old primary began them.
+ * In another order, `SKIP LOCKED` finds other rows, and an insert waits for a later gap lock. The order
+ * decides only how many transactions continue: each replay is still compared with its first execution.
+ */
+export class ReplayOrder {
+  readonly #topology: Topology;
+  readonly #index: number;
+  readonly #onProgress: () => void;
+  readonly #pending = new Set<Pending>();
+  #round: Round = { epoch: 0, others: END, isOver: true };
+  #onChange: (() => void) | undefined;
+
+  constructor(topology: Topology, index: number, onProgress: () => void) {
+    [this.#topology, this.#index, this.#onProgress] = [topology, index, onProgress];
+  }
+
+  /** @param statementIds those of a transaction's statements that may take locks */
+  join(statementIds: readonly number[]): Place {
+    const own: Pending = { position: statementIds[0] ?? END };
+    let [next, attempt, lastResult] = [0, 0, ''];
+    const moveTo = (index: number): void => {
+      next = index;
+      own.position = Math.min(attempt * ATTEMPT_OFFSET + (statementIds[index] ?? END), END);
+      if (own.position === END) this.#pending.delete(own);
+      this.#admit();
+      this.#onChange?.();
+    };
+    if (own.position < END) this.#pending.add(own);
+    return {
+      position: () => own.position,
+      turn: (primary) => this.#turn(own, primary),
+      advance: () => moveTo(next + 1),
+      retry: (result) => {
+        if (this.#round.isOver || result === lastResult || attempt === MAX_ATTEMPTS) return false;
+        [attempt, lastResult] = [attempt + 1, result];
+        moveTo(0);
+        return true;
+      },
+      [Symbol.dispose]: () => moveTo(Infinity),
+    };
+  }
+
+  async #turn(own: Pending, primary: Primary): Promise<void> {
+    if (primary.epoch > this.#round.epoch) void this.#run(primary);
+    if (!this.#pending.has(own) || primary.epoch < this.#round.epoch) return;
+    await new Promise<void>((resolve) => {
+      own.wake = resolve;
+      this.#admit();
+    });
+  }
+
+  #lowest(): number {
+    let lowest = END;
+    for (const { position } of this.#pending) lowest = Math.min(lowest, position);
+    return lowest;
+  }
+
+  #admit(): void {
+    const { isOver, others } = this.#round;
+    const limit = isOver ? END : Math.min(this.#lowest(), others);
+    for (const { position, wake } of this.#pending) if (position <= limit) wake?.();
+  }
+
+  async #run(primary: Primary): Promise<void> {
+    const round = { epoch: primary.epoch, others: -1, isOver: false };
+    this.#round = round;
+    using current = whilePrimary(this.#topology, primary);
+    using _ = setTimeout(current.abort, ORDERED_MS);
+    await primary.writes
+      .use(current.signal, (session) => this.#exchange(session, round))
+      .catch(() => undefined);
+    round.isOver = true;
+    this.#admit();
+  }
+
+  /** Tells the other gateways this one's position, and reads theirs, until the replays end or stall. */
+  async #exchange(session: Session, round: Round): Promise<void> {
+    let [reached, reachedAt] = [-1, performance.now()];
+    for (let own = 0; own < END && !round.isOver;) {
+      own = performance.now() - reachedAt > STALL_MS ? END : this.#lowest();
+      const { sets } = await session.send(
+        `CALL ${EXCHANGE_POSITIONS}(${round.epoch}, ${this.#index}, ${own})`,
+      );
+      round.others = Number(sets[0]?.[0]?.['others'] ?? END);
+      this.#admit();
+      if (Math.min(own, round.others) > reached) {
+        [reached, reachedAt] = [Math.min(own, round.others), performance.now()];
+        this.#onProgress();
+      }
+      await this.#pause(own, round);
+    }
+  }
+
+  /** While it is this gateway's turn, the others need to hear only of its progress. */
+  async #pause(published: number, { others }: Round): Promise<void> {
+    if (published === END || this.#lowest() !== published) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#onChange = resolve;
+    await Promise.race([promise, sleep(published > others ? POLL_MS : STALL_MS / 10)]);
+  }
+}

@@ -1,0 +1,76 @@
+import { commitsIn, type Survey } from './survey.ts';
+
+/** So many tags with an unknown count share a survey, or a part of all tags if that is more. */
+const BATCH = { tags: 16, part: 1 / 16 };
+
+/** A GTID tag that no other session can commit with, and the number of its commits on the primary. */
+export interface Tag {
+  readonly name: string;
+  readonly commits: number;
+}
+
+export const NO_TAG: Tag = { name: '', commits: 0 };
+
+/**
+ * The GTID tags of one lease in one epoch. Nobody else uses them, so the pool knows their counts
+ * without a query. A tag stays in `gtid_executed` for good, so free ones are reused, whatever the account.
+ */
+export class TagPool {
+  /** Taken before any session had a tag of this pool. */
+  readonly survey: Survey;
+  /** The first survey of a later epoch. It has the final counts, and precedes any reuse of the tags. */
+  successor: Survey | undefined;
+  readonly #takeSurvey: () => Promise<Survey>;
+  readonly #free: Tag[] = [];
+  /** Their last sessions may have commits that were not reported, or may still commit. */
+  readonly #uncounted = new Set<string>();
+  /** How many of them the last survey has not seen. */
+  #unsurveyed = 0;
+  #recount: Promise<void> | undefined;
+  #size = 0;
+
+  constructor(survey: Survey, takeSurvey: () => Promise<Survey>) {
+    [this.survey, this.#takeSurvey] = [survey, takeSurvey];
+  }
+
+  /** Never rejects. @returns {@link NO_TAG} without a lease */
+  async take(): Promise<Tag> {
+    const { lease } = this.survey;
+    if (lease === undefined) return NO_TAG;
+    const isDue = this.#unsurveyed >= Math.max(BATCH.tags, this.#size * BATCH.part);
+    if (this.#free.length === 0 && isDue) await (this.#recount ??= this.#countAgain());
+    for (;;) {
+      const tag = this.#free.pop();
+      if (tag !== undefined) return tag;
+      this.#add(`g${lease.slot}_${this.#size}`, this.survey);
+      this.#size += 1;
+    }
+  }
+
+  /** @param commits undefined unless the count is exact, and the session can commit nothing more */
+  release(name: string, commits: number | undefined): void {
+    if (name === '') return;
+    if (commits === undefined) {
+      this.#uncounted.add(name);
+      this.#unsurveyed += 1;
+    } else this.#free.push({ name, commits });
+  }
+
+  #add(name: string, survey: Survey): void {
+    const commits = commitsIn(survey, { serverUuid: survey.serverUuid, tag: name });
+    if (survey.marked.has(name)) this.#uncounted.add(name);
+    else if (commits !== undefined) this.#free.push({ name, commits });
+  }
+
+  async #countAgain(): Promise<void> {
+    const [names, unsurveyed] = [[...this.#uncounted], this.#unsurveyed];
+    const survey = await this.#takeSurvey().catch(() => undefined);
+    this.#unsurveyed -= unsurveyed;
+    this.#recount = undefined;
+    if (survey === undefined) return;
+    for (const name of names) {
+      this.#uncounted.delete(name);
+      this.#add(name, survey);
+    }
+  }
+}

@@ -1,0 +1,44 @@
+import { parseGtidSet, type GtidSet } from '../../common/gtid.ts';
+import type { Primary, Topology } from '../../mysql-client/topology.ts';
+import type { Source } from '../decide/commits.ts';
+import { ConnectionLost } from '../errors.ts';
+import { runOn } from '../primary.ts';
+import { SURVEY } from '../procedures/leases.ts';
+
+const QUERY_MS = 30_000;
+
+/** What a primary reports of all GTID tags. Its cost grows with their number, so sessions share it. */
+export interface Survey {
+  readonly serverUuid: string;
+  /** The tags of sessions that may still commit there. */
+  readonly marked: ReadonlySet<string>;
+  readonly executed: GtidSet;
+  /** That of this process. Its ID is never used again once it is revoked. */
+  readonly lease: { readonly id: string; readonly slot: number } | undefined;
+}
+
+/** @throws ConnectionLost if the member is no longer the primary; as {@link runOn} */
+export async function takeSurvey(
+  topology: Topology,
+  primary: Primary,
+  process: string,
+): Promise<Survey> {
+  const sql = `CALL ${SURVEY}(${primary.epoch}, '${process}')`;
+  const { sets } = await runOn(topology, primary, sql, QUERY_MS);
+  const [before, marks, gtids, after] = sets.map(([row]) => row);
+  const id = after?.['lease'] ?? undefined;
+  if (after?.['isPrimary'] !== 1 || id !== before?.['lease']) throw new ConnectionLost();
+  return {
+    serverUuid: primary.serverUuid,
+    marked: new Set(JSON.parse(String(marks?.['tags'])) as string[] | null),
+    executed: parseGtidSet(String(gtids?.['executed'])),
+    lease: typeof id === 'string' ? { id, slot: Number(after['slot']) } : undefined,
+  };
+}
+
+/** How many transactions of a source the primary has. @returns undefined if their numbers have a gap */
+export function commitsIn({ executed }: Survey, { serverUuid, tag }: Source): number | undefined {
+  const [interval, next] = executed.get(`${serverUuid}:${tag}`) ?? [];
+  if (interval === undefined) return 0;
+  return interval.first === 1 && next === undefined ? interval.last : undefined;
+}

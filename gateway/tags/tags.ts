@@ -1,0 +1,73 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Primary, Topology } from '../../mysql-client/topology.ts';
+import { ConnectionLost } from '../errors.ts';
+import type { Lease } from '../lease.ts';
+import { loginError } from '../primary.ts';
+import { TagPool } from './pool.ts';
+import { takeSurvey, type Survey } from './survey.ts';
+
+const RETRY_MS = 100;
+
+/** Provides the pool of GTID tags for each epoch. */
+export class Tags {
+  readonly #topology: Topology;
+  readonly #lease: Lease;
+  /** The pools without a successor, and their epochs. */
+  readonly #open = new Map<TagPool, number>();
+  #epoch = 0;
+  #opening: Promise<TagPool> | undefined;
+  #pool: TagPool | undefined;
+
+  constructor(topology: Topology, lease: Lease) {
+    [this.#topology, this.#lease] = [topology, lease];
+  }
+
+  /** @throws as {@link loginError} */
+  async poolFor(primary: Primary): Promise<TagPool> {
+    if (primary.epoch < this.#epoch) throw new ConnectionLost();
+    if (primary.epoch > this.#epoch) this.#forget();
+    this.#epoch = primary.epoch;
+    const opening = (this.#opening ??= this.#openPool(primary));
+    try {
+      return await opening;
+    } catch (cause) {
+      if (opening === this.#opening) this.#forget();
+      throw loginError(cause);
+    }
+  }
+
+  /** The primary has refused the lease of a pool. */
+  wasRevoked(pool: TagPool): void {
+    if (pool !== this.#pool) return;
+    this.#forget();
+    this.#lease.wasRevoked();
+  }
+
+  #forget(): void {
+    [this.#opening, this.#pool] = [undefined, undefined];
+  }
+
+  async #openPool(primary: Primary): Promise<TagPool> {
+    const survey = (): Promise<Survey> => takeSurvey(this.#topology, primary, this.#lease.process);
+    let latest = await survey();
+    if (latest.lease === undefined && (await this.#lease.acquire(primary))) latest = await survey();
+    if (primary.epoch < this.#epoch) throw new ConnectionLost();
+    for (const [earlier, epoch] of this.#open) {
+      if (epoch === primary.epoch) continue;
+      earlier.successor = latest;
+      this.#open.delete(earlier);
+    }
+    const pool = new TagPool(latest, survey);
+    this.#open.set(pool, primary.epoch);
+    this.#pool = pool;
+    if (latest.lease === undefined) void this.#acquireLater(pool, primary);
+    return pool;
+  }
+
+  /** A dump can hold the global read lock until its other sessions are admitted. Those get no tag. */
+  async #acquireLater(pool: TagPool, primary: Primary): Promise<void> {
+    while (pool === this.#pool && !(await this.#lease.acquire(primary).catch(() => false)))
+      await sleep(RETRY_MS);
+    if (pool === this.#pool) this.#forget();
+  }
+}

@@ -1,0 +1,40 @@
+import { hash } from 'node:crypto';
+import type { Primary, Topology } from '../../mysql-client/topology.ts';
+import { loginError, runOn } from '../primary.ts';
+import { TICKET_KEY } from '../procedures/sessions.ts';
+
+/** Proves to the primary that a gateway has assigned a tag to one of its connections. */
+export type Signer = (tag: string, connectionId: number) => string;
+
+/** Signs the tickets without which an account cannot use a GTID tag. */
+export class Tickets {
+  readonly #topology: Topology;
+  readonly #signers = new WeakMap<Primary, Promise<Signer>>();
+
+  constructor(topology: Topology) {
+    this.#topology = topology;
+  }
+
+  /** @throws as {@link loginError} */
+  signerFor(primary: Primary): Promise<Signer> {
+    const signer = this.#signers.get(primary) ?? this.#readKey(primary);
+    this.#signers.set(primary, signer);
+    return signer;
+  }
+
+  /** The primary has refused a ticket. */
+  forgetKey(primary: Primary): void {
+    this.#signers.delete(primary);
+  }
+
+  async #readKey(primary: Primary): Promise<Signer> {
+    try {
+      const { sets } = await runOn(this.#topology, primary, `SELECT ${TICKET_KEY}() AS secret`);
+      const rest = [primary.serverUuid, primary.epoch, String(sets[0]?.[0]?.['secret'])].join(' ');
+      return (tag, connectionId) => hash('sha256', `${tag} ${connectionId} ${rest}`);
+    } catch (cause) {
+      this.forgetKey(primary);
+      throw loginError(cause);
+    }
+  }
+}
