@@ -4,7 +4,7 @@ import type { Member } from '../mysql-client/connections.ts';
 import { ConnectionLost, ProtocolError, ServerError } from './errors.ts';
 import { BASE_CAPABILITIES, CAPABILITY, COM, ERRNO, HEADER } from './protocol/constants.ts';
 import { AUTH, AUTH_PLUGIN, parseGreeting, scramble, xor } from './protocol/handshake.ts';
-import { errorPacket, integer, join, queryPacket } from './protocol/packets.ts';
+import { errorPacket, integer, join, lengthEncoded, queryPacket } from './protocol/packets.ts';
 import { readResponse, type Response } from './protocol/response.ts';
 import { Wire } from './protocol/wire.ts';
 
@@ -15,6 +15,8 @@ export interface Account {
   readonly collation: number;
   /** Whether the client's own connection is encrypted. */
   readonly isEncrypted: boolean;
+  /** Its connection attributes, as it has sent them. */
+  readonly attributes?: Buffer | undefined;
 }
 
 export interface BackendLogin {
@@ -57,7 +59,7 @@ export class Backend extends Wire {
 
   /** @throws ServerError when the member refuses; ConnectionLost; ProtocolError */
   async logIn({ account, choices, schema, ca }: BackendLogin): Promise<void> {
-    const { user, password, collation } = account;
+    const { user, password, collation, attributes = Buffer.of() } = account;
     const { nonce, hasTls, connectionId, version } = parseGreeting(await this.#readUnlessRefused());
     this.connectionId = connectionId;
     this.version = version
@@ -68,6 +70,7 @@ export class Backend extends Wire {
       BASE_CAPABILITIES |
       choices |
       CAPABILITY.connectWithDb |
+      CAPABILITY.connectionAttributes |
       CAPABILITY.sessionTrack |
       CAPABILITY.deprecateEof |
       (isEncrypted ? CAPABILITY.ssl : 0);
@@ -85,7 +88,8 @@ export class Backend extends Wire {
       );
     }
     const proof = scramble(password, nonce);
-    this.reply([join(header, user, [0, proof.length], proof, schema, `\0${AUTH_PLUGIN}\0`)]);
+    const login = join(header, user, [0, proof.length], proof, schema, `\0${AUTH_PLUGIN}\0`);
+    this.reply([join(login, lengthEncoded(attributes))]);
     let packet = await this.#readUnlessRefused();
     if (packet[0] === HEADER.moreData && packet[1] === AUTH.fullAuthentication)
       await this.#sendPassword(join(password, [0]), isEncrypted ? undefined : nonce);

@@ -1,6 +1,6 @@
 import { MAX_NAMES } from './outline.ts';
 import { namesCharacterSet } from './set-form.ts';
-import { SCHEMA_COLLATION, type Statement, type Use } from './statement.ts';
+import { OWN_TRACKING, SCHEMA_COLLATION, type Statement, type Use } from './statement.ts';
 
 /** Unlike the others, these outlast the next statement. */
 const LASTING = new Set<Use>(['foundRows', 'lastInsertId', 'connectionId']);
@@ -24,9 +24,15 @@ function combine(before: Statement, next: Statement): Omit<Statement, 'names'> {
   const isInherited = (use: Use): boolean =>
     LASTING.has(use) ? !isFresh(use) : before.isDiagnostic === true && use !== 'rowCount';
   const isBatch = isReplayable(before) && isReplayable(next);
+  // A tracker does not report that it was turned off.
+  const ofTracking = (before.setsTracking ?? next.setsTracking) && OWN_TRACKING;
   return {
     kind: isBatch ? 'batch' : 'other',
-    pin: before.pin ?? next.pin ?? (hidesCollation(before, next) ? 'its collation' : undefined),
+    pin:
+      ofTracking ??
+      before.pin ??
+      next.pin ??
+      (hidesCollation(before, next) ? 'its collation' : undefined),
     collation: next.collation ?? before.collation,
     isReadOnly: before.isReadOnly === true && next.isReadOnly === true,
     uses: [...new Set([...before.uses, ...next.uses.filter(isInherited)])],

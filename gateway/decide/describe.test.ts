@@ -38,7 +38,7 @@ for (const [sql, kind, pin] of [
   ['INSERT INTO t VALUES (1); -- a comment has its own OK', 'batch'],
   ['START TRANSACTION READ ONLY, WITH CONSISTENT SNAPSHOT', 'other'],
   ['COMMIT WORK AND NO CHAIN NO RELEASE', 'commit'],
-  ["SET @@session.`session_track_gtids` = 'OFF'", 'set', 'its own session tracking'],
+  ['SET @@session.`session_track_gtids` = ?', 'set', 'its own session tracking'],
   ['SET @@transaction_read_only = 1', 'set', 'a variable for the next transaction'],
   ["BINLOG 'AA=='", 'other', UNKNOWN],
   ['CREATE SERVER s FOREIGN DATA WRAPPER mysql OPTIONS (PORT 1)', 'other', UNKNOWN],

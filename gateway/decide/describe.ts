@@ -5,6 +5,7 @@ import { effectsOf } from './effects.ts';
 import { formOf } from './forms.ts';
 import { Outline } from './outline.ts';
 import { UNKNOWN_STATEMENT, type Form, type Statement, type Use } from './statement.ts';
+import { readsTracking } from './tracking-form.ts';
 
 /** There is a pause after every 32 KiB. */
 const SLICE_BITS = 15;
@@ -72,6 +73,7 @@ function statementOf(outline: Outline, sql: Buffer): Statement {
   return {
     ...form,
     ...(form.kind !== 'ddl' && !WITH_ACCOUNTS.has(verb) && { variables: userVariables }),
+    ...(readsTracking(outline) && { readsTracking: true }),
     leavesState: form.leavesState === true || assignsVariable || usesNamedLock,
     assignsVariable,
     usesNamedLock,
@@ -111,6 +113,9 @@ function lengthWithoutTrailer(sql: Buffer): number {
   return sql.findLastIndex((byte) => byte !== 0x3b && byte !== 0x20 && (byte < 9 || byte > 13)) + 1;
 }
 
+const isServedSeparately = (statement: Statement): boolean =>
+  (statement.kill?.id ?? statement.setsTracking ?? statement.readsTracking) !== undefined;
+
 /** Reads up to the next semicolon. */
 function* nextOutline(tokens: Tokenizer): Generator<void, Outline> {
   const outline = new Outline();
@@ -130,15 +135,20 @@ export function* describe(sql: Buffer, dialect: Dialect): Generator<void, Statem
   const tokens = new Tokenizer(sql, dialect);
   const length = lengthWithoutTrailer(sql);
   const first = statementOf(yield* nextOutline(tokens), sql);
-  const afterFirst = tokens.end;
+  // The gateway may have the warnings that a first statement lists.
+  let splitAt = first.listing !== undefined || isServedSeparately(first) ? tokens.end : undefined;
   let combination: Combination | undefined;
-  while (tokens.end < length)
-    (combination ??= new Combination(first)).add(statementOf(yield* nextOutline(tokens), sql));
+  while (tokens.end < length) {
+    const start = tokens.end;
+    const next = statementOf(yield* nextOutline(tokens), sql);
+    (combination ??= new Combination(first)).add(next);
+    if (isServedSeparately(next) && !combination.hasDefinition) splitAt ??= start;
+  }
   let all = combination?.whole(sql) ?? first;
   const hasDefinition = combination?.hasDefinition ?? first.defines !== undefined;
   if (first.defines !== undefined && all !== first)
     all = { ...all, ifSingle: withDefinition(first, sql) };
-  if (first.listing !== undefined && all !== first) all = { ...all, afterListing: afterFirst };
+  if (splitAt !== undefined && all !== first) all = { ...all, splitAt };
   if (tokens.dependsOnVersion) all = { ...all, dependsOnVersion: true };
   return hasDefinition ? withDefinition(all, sql) : all;
 }

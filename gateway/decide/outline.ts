@@ -90,7 +90,8 @@ export class Outline {
     const text = textOf(tokens, this.#previous, isInHead);
     if (text === ';') return false;
     if (isInHead) this.head.push(text);
-    if (this.length < SOURCE_TOKENS) this.#offsets.push(tokens.start, tokens.end);
+    if (this.length < SOURCE_TOKENS || (isInHead && this.verb === 'set'))
+      this.#offsets.push(tokens.start, tokens.end);
     this.length += 1;
     this.isUnreadable ||=
       kind === 'invalid' || this.names.size + this.userVariables.size > MAX_NAMES;
@@ -111,7 +112,12 @@ export class Outline {
 
   /** The bytes of one of the first five tokens. */
   sourceOf(sql: Buffer, index: number): Buffer {
-    return sql.subarray(this.#offsets[2 * index] ?? 0, this.#offsets[2 * index + 1] ?? 0);
+    return sql.subarray(...this.rangeOf(index, index));
+  }
+
+  /** The byte offsets around some of those, or around tokens in the head of a SET. */
+  rangeOf(first: number, last: number): readonly [start: number, end: number] {
+    return [this.#offsets[2 * first] ?? 0, this.#offsets[2 * last + 1] ?? 0];
   }
 
   #addName(text: string): void {

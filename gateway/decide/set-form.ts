@@ -1,6 +1,7 @@
 import { BUILT_INS } from './built-ins.ts';
 import { valueOf, type Outline } from './outline.ts';
 import { SCHEMA_COLLATION, type Form, type Statement } from './statement.ts';
+import { trackingForm } from './tracking-form.ts';
 
 const SET: Form = { kind: 'set', isReadOnly: true };
 const CHARACTER_SETS = ['names', 'char', 'character', 'charset'];
@@ -45,8 +46,6 @@ function pinOf(outline: Outline): string | undefined {
   const { head, length, reads } = outline;
   const mayHideOne = namesCharacterSet(outline) || hasNameFrom({ names: reads }, '@@transaction_');
   if (length > head.length && mayHideOne) return 'a long SET';
-  // A tracker does not report that it was turned off.
-  if (hasNameFrom(outline, 'session_track_')) return 'its own session tracking';
   const isForNext = assignmentsOf(head).some(
     ([first, name = '']) => first === '@@' && valueOf(name).startsWith('transaction_'),
   );
@@ -54,7 +53,7 @@ function pinOf(outline: Outline): string | undefined {
 }
 
 /** The form of a statement that begins with SET. */
-export function setForm(outline: Outline): Form {
+export function setForm(outline: Outline, sql: Buffer): Form {
   const [, second] = outline.head;
   if (second === 'password' || second === 'default') return { kind: 'other' };
   if (second === 'role') return { kind: 'other', leavesState: true, isReadOnly: true };
@@ -63,5 +62,7 @@ export function setForm(outline: Outline): Form {
   // Session tracking cannot tell what a function, also in a view, has changed from what the SET has.
   const leavesState = !calls.isSubsetOf(BUILT_INS) || words.has('from') || words.has('table');
   const pin = pinOf(outline);
-  return { ...SET, leavesState, ...(pin === undefined ? collationOf(outline) : { pin }) };
+  const form = { ...SET, leavesState, ...(pin === undefined ? collationOf(outline) : { pin }) };
+  if (!hasNameFrom(outline, 'session_track_')) return form;
+  return { ...form, ...trackingForm(outline, sql, assignmentsOf(outline.head)) };
 }

@@ -49,6 +49,16 @@ export interface Kill {
   readonly id: number | undefined;
 }
 
+/** The assignments to `session_track_*` in a SET. */
+export interface TrackingAssignments {
+  /** A statement with only these. */
+  readonly sql: Buffer;
+  /** Their byte offsets in the query. */
+  readonly ranges: readonly (readonly [start: number, end: number])[];
+  /** No other assignment follows them. */
+  readonly isLast: boolean;
+}
+
 /** What follows from the form of a statement. */
 export interface Form {
   readonly kind: StatementKind;
@@ -75,6 +85,9 @@ export interface Form {
   readonly numberedTables?: readonly Buffer[];
   readonly insertion?: Insertion;
   readonly listing?: Listing;
+  readonly setsTracking?: TrackingAssignments;
+  /** It reads a `session_track_*` variable, and changes nothing but user variables. */
+  readonly readsTracking?: boolean;
   readonly kill?: Kill | undefined;
   /** The names in its `PREPARE` and `DEALLOCATE`, and whether each exists after it. */
   readonly preparations?: ReadonlyMap<string, boolean>;
@@ -116,8 +129,8 @@ export interface Statement extends Form {
   readonly dependsOnVersion?: boolean;
   /** It defines a program that the gateway must know of before its first use. */
   readonly changesCatalog?: boolean;
-  /** It begins with a {@link Listing}, and its second statement begins at this byte. */
-  readonly afterListing?: number;
+  /** The gateway serves one of its statements separately, which begins or ends at this byte. */
+  readonly splitAt?: number;
   /** Its meaning if it has one result, which shows that its semicolons were inside a definition. */
   readonly ifSingle?: Statement;
 }
@@ -143,6 +156,9 @@ export const runsHiddenSql = ({ kind, names }: Statement): boolean =>
 
 /** The pin of a statement that is not on the list of known forms. */
 export const UNKNOWN_STATEMENT = 'a statement that the gateway does not know';
+
+/** The pin of a session whose member has the client's values of `session_track_*`. */
+export const OWN_TRACKING = 'its own session tracking';
 
 /** What `SET CHARACTER SET` does in addition to what it reports. */
 export const SCHEMA_COLLATION = 'collation_connection = @@collation_database';

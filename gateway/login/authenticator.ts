@@ -25,8 +25,8 @@ import {
 import { errorPacket, join } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
 
-/** For each packet before a client has logged in. */
-const LOGIN_PACKET_BYTES = 16 * 1024;
+/** For each packet before a client has logged in. MySQL accepts 64 KiB of connection attributes. */
+const LOGIN_PACKET_BYTES = 65 * 1024;
 /** MySQL's own limit. */
 const PASSWORD_BYTES = 256;
 /** More than one, since an account has two during a rotation. */
@@ -90,7 +90,7 @@ export class Authenticator {
   /** @throws ServerError for an internal account; ProtocolError; ConnectionLost */
   async claim(client: Wire, handshake: Handshake): Promise<Claim> {
     const { request, nonce, isEncrypted } = handshake;
-    const { user, collation } = request;
+    const { user, collation, attributes } = request;
     // MySQL also strips quotes from the name, and truncates it to 32 characters.
     const name = user.toString('latin1');
     if (name === '' || /^'|\s$/.test(name) || INTERNAL_USERS.includes(name))
@@ -102,7 +102,7 @@ export class Authenticator {
     }
     if (proof.length <= 1)
       return {
-        account: { user, password: Buffer.alloc(0), collation, isEncrypted },
+        account: { user, password: Buffer.alloc(0), collation, isEncrypted, attributes },
         accept: () => [],
       };
     const cached = this.#passwords.get(name)?.find((one) => isEqual(scramble(one, nonce), proof));
@@ -113,7 +113,7 @@ export class Authenticator {
       this.#passwords.set(name, [password, ...others].slice(0, PASSWORDS_KEPT));
       return [];
     };
-    return { account: { user, password, collation, isEncrypted }, accept };
+    return { account: { user, password, collation, isEncrypted, attributes }, accept };
   }
 
   /** Full authentication. */

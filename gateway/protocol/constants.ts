@@ -25,6 +25,7 @@ export const COM = {
   closeStatement: 25,
   resetStatement: 26,
   setOption: 27,
+  fetch: 28,
   resetConnection: 31,
 } as const;
 
@@ -45,6 +46,7 @@ export const CAPABILITY = {
   multiResults: 1 << 17,
   preparedMultiResults: 1 << 18,
   pluginAuth: 1 << 19,
+  connectionAttributes: 1 << 20,
   expiredPasswords: 1 << 22,
   sessionTrack: 1 << 23,
   deprecateEof: 1 << 24,
@@ -69,12 +71,14 @@ export const CLIENT_CHOICES =
   CAPABILITY.multiStatements |
   CAPABILITY.multiResults |
   CAPABILITY.preparedMultiResults |
-  CAPABILITY.expiredPasswords;
+  CAPABILITY.expiredPasswords |
+  CAPABILITY.sessionTrack;
 
 export const STATUS = {
   inTransaction: 1,
   autocommit: 1 << 1,
   moreResults: 1 << 3,
+  cursorExists: 1 << 6,
   noBackslashEscapes: 1 << 9,
   outParameters: 1 << 12,
   inReadOnlyTransaction: 1 << 13,
@@ -114,6 +118,7 @@ export const ERRNO = {
   interrupted: 1317,
   procedureAccessDenied: 1370,
   noSuchAccountToGrant: 1410,
+  noOpenCursor: 1421,
   mustChangePassword: 1820,
   executionTimeout: 3024,
   offlineMode: 3032,

@@ -14,7 +14,12 @@ export const DEFAULT_COLLATION = 255;
 const PROTOCOL_VERSION = 10;
 
 const OFFERED =
-  BASE_CAPABILITIES | CLIENT_CHOICES | CAPABILITY.connectWithDb | CAPABILITY.zlib | CAPABILITY.zstd;
+  BASE_CAPABILITIES |
+  CLIENT_CHOICES |
+  CAPABILITY.connectWithDb |
+  CAPABILITY.connectionAttributes |
+  CAPABILITY.zlib |
+  CAPABILITY.zstd;
 
 export const xor = (bytes: Buffer, mask: Buffer): Buffer =>
   Buffer.from(bytes.map((byte, index) => byte ^ (mask[index % mask.length] ?? 0)));
@@ -69,7 +74,12 @@ export interface LoginRequest {
   readonly proof: Buffer;
   readonly schema: Buffer;
   readonly plugin: string;
+  /** The connection attributes, as length-encoded names and values. */
+  readonly attributes: Buffer | undefined;
 }
+
+const readAttributes = (fields: Fields, capabilities: number): Buffer | undefined =>
+  capabilities & CAPABILITY.connectionAttributes && !fields.isAtEnd ? fields.string() : undefined;
 
 /** The length of the fixed part of a handshake response. Alone, it asks for TLS. */
 export const SSL_REQUEST_BYTES = 32;
@@ -84,7 +94,9 @@ export function parseLogin(packet: Buffer): LoginRequest {
   const user = fields.terminated();
   const proof = fields.bytes(fields.integer(1));
   const schema = capabilities & CAPABILITY.connectWithDb ? fields.terminated() : Buffer.alloc(0);
-  return { capabilities, collation, user, proof, schema, plugin: fields.terminated().toString() };
+  const plugin = fields.terminated().toString();
+  const attributes = readAttributes(fields, capabilities);
+  return { capabilities, collation, user, proof, schema, plugin, attributes };
 }
 
 /** @throws ProtocolError */
@@ -95,6 +107,8 @@ export function parseChangeUser(packet: Buffer, capabilities: number): LoginRequ
   const schema = fields.terminated();
   const collation = fields.isAtEnd ? DEFAULT_COLLATION : fields.integer(2);
   if (collation > 0xff) throw new ProtocolError('Collation IDs above 255 need SET NAMES');
+  fields.terminated();
+  const attributes = readAttributes(fields, capabilities);
   // Clients differ in which nonce the proof is for, so the gateway always asks again.
-  return { capabilities, collation, user, proof, schema, plugin: '' };
+  return { capabilities, collation, user, proof, schema, plugin: '', attributes };
 }

@@ -100,6 +100,28 @@ export function integer(value: number, length: number): Buffer {
   return bytes;
 }
 
+/** A string of less than 16 MiB, after its length. */
+export function lengthEncoded(bytes: Buffer): Buffer {
+  const { length } = bytes;
+  if (length < 0xfb) return join([length], bytes);
+  const size = length > 0xff_ff ? 3 : 2;
+  return join([0xfa + size], integer(length, size), bytes);
+}
+
+/** Where an OK or EOF packet has its status flags. */
+export function statusOffset(payload: Buffer): number {
+  if (payload[0] === HEADER.eof) return 3;
+  const fields = new Fields(payload, 1);
+  fields.bigInteger();
+  fields.bigInteger();
+  return fields.offset;
+}
+
+export function addStatus(payload: Buffer, flags: number): void {
+  const offset = statusOffset(payload);
+  payload.writeUInt16LE(payload.readUInt16LE(offset) | flags, offset);
+}
+
 export const queryPacket = (sql: string): Buffer => join([COM.query], sql);
 
 export const okPacket = (status: number): Buffer =>

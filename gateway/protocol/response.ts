@@ -1,6 +1,7 @@
 import { ProtocolError } from '../errors.ts';
-import { Fields, type Packets } from './packets.ts';
+import { Fields, statusOffset, type Packets } from './packets.ts';
 import { Scanner, type Response } from './scanner.ts';
+import type { Detail, Report } from './trackers.ts';
 import type { Wire } from './wire.ts';
 
 export { emptyResponse, type Response } from './scanner.ts';
@@ -10,13 +11,15 @@ export type { Tracked } from './trackers.ts';
 const BUFFERED_BYTES = 64 * 1024;
 
 /** Takes the packets of a large response as they arrive. @returns true if their memory may be reused */
-export type Sink = (packets: Packets) => Promise<boolean> | void;
+export type Sink = (packets: Packets, reports: readonly Report[]) => Promise<boolean> | void;
 
 export interface Reading {
   /** The command byte. */
   readonly type: number;
   /** The session's status before the command. */
   readonly status: number;
+  /** For {@link Response.reports}. */
+  readonly detail?: Detail | undefined;
   readonly sink?: Sink | undefined;
   /** Sends the file that a packet requests. The sink has got all earlier results by then. */
   readonly sendFile?: ((request: Buffer) => Promise<void>) | undefined;
@@ -24,29 +27,31 @@ export interface Reading {
 
 /** @throws ConnectionLost, ProtocolError, or what the sink throws */
 export async function readResponse(wire: Wire, reading: Reading): Promise<Response> {
-  const { type, status, sink } = reading;
-  const scanner = new Scanner(wire.inbox, type, status);
+  const { type, status, sink, detail } = reading;
+  const scanner = new Scanner(wire.inbox, type, status, detail);
   for (;;) {
     const stop = scanner.scan(sink === undefined ? Infinity : BUFFERED_BYTES);
     if (stop === 'done') break;
     if (stop === 'starved') await wire.arrival();
-    else if (stop === 'file') await serveFileRequest(wire, scanner.flush(), reading);
+    else if (stop === 'file') await serveFileRequest(wire, scanner, reading);
     else {
       const packets = scanner.flush();
-      if ((await sink?.(packets)) === true) wire.inbox.giveBack(packets.bytes);
+      const reports = scanner.response.reports.splice(0);
+      if ((await sink?.(packets, reports)) === true) wire.inbox.giveBack(packets.bytes);
     }
   }
   wire.resumeIfRead();
   return scanner.response;
 }
 
-async function serveFileRequest(wire: Wire, earlier: Packets, reading: Reading): Promise<void> {
+async function serveFileRequest(wire: Wire, scanner: Scanner, reading: Reading): Promise<void> {
   const { sink, sendFile } = reading;
   if (sink === undefined || sendFile === undefined) {
     wire.destroy();
     throw new ProtocolError('A member has requested a file unexpectedly');
   }
-  if (!earlier.isEmpty) await sink(earlier);
+  const earlier = scanner.flush();
+  if (!earlier.isEmpty) await sink(earlier, scanner.response.reports.splice(0));
   await sendFile(await wire.read());
 }
 
@@ -61,11 +66,7 @@ export function withAdvisoryFlags({ packets, advisory }: Response): Packets {
 export function setStatus(response: Response, status: number): void {
   response.status = status;
   const packet = response.packets.payloads().at(-1);
-  if (packet === undefined) return;
-  const fields = new Fields(packet, 1);
-  fields.bigInteger();
-  fields.bigInteger();
-  packet.writeUInt16LE(status, fields.offset);
+  packet?.writeUInt16LE(status, statusOffset(packet));
 }
 
 /** The values of the first row of a text result without NULL. */

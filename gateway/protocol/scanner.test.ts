@@ -70,6 +70,27 @@ const CASES = [
     facts: { results: 0 },
   },
   {
+    name: 'a handled error ends the rows with an EOF packet',
+    sent: '01 0361 0178 fe00002a00 00000002000000',
+    expected: '01 0361 fe00000a00 0178 fe00002a00 00000002000000',
+    facts: { results: 2 },
+  },
+  {
+    name: 'a cursor has one EOF packet, even if its columns exceed the limit',
+    type: COM.execute,
+    limit: 5,
+    sent: '01 0361 fe000042000100',
+    expected: '01 0361 fe01004200',
+    facts: { hasCursor: true, status: 2 },
+  },
+  {
+    name: 'a fetch has only rows',
+    type: COM.fetch,
+    sent: '000001 fe000082000000',
+    expected: '000001 fe00008200',
+    facts: { hasCursor: false },
+  },
+  {
     name: 'a preparation has parameters and columns',
     type: COM.prepare,
     sent: '000100000001000200000000 033f 033f 0361',

@@ -2,7 +2,14 @@ import { ServerError } from '../errors.ts';
 import { COM, HEADER, MAX_PAYLOAD, STABLE_STATUS, STATUS } from './constants.ts';
 import type { Inbox } from './inbox.ts';
 import { EOF_BYTES, Fields, lengthAt, Packets, writeEof, writeLength } from './packets.ts';
-import { nothingTracked, readTrackers, type Tracked } from './trackers.ts';
+import {
+  nothingTracked,
+  readChanges,
+  readTrackers,
+  type Detail,
+  type Report,
+  type Tracked,
+} from './trackers.ts';
 
 /** The response to one command. The numbers are those of its last result. */
 export interface Response {
@@ -20,9 +27,14 @@ export interface Response {
   /** The status flags that its packets lack until their checksum is taken. */
   readonly advisory: { readonly offset: number; readonly flags: number }[];
   readonly tracked: Tracked;
+  /** For a client with session tracking. Those that the sink has received are missing. */
+  readonly reports: Report[];
+  /** The member has kept rows for COM_STMT_FETCH. */
+  hasCursor: boolean;
 }
 
 const NO_COUNT = -1n;
+const NO_CHANGES: Report['changes'] = [];
 
 export const emptyResponse = (status: number): Response => ({
   packets: Packets.NONE,
@@ -34,6 +46,8 @@ export const emptyResponse = (status: number): Response => ({
   results: 0,
   advisory: [],
   tracked: nothingTracked(),
+  reports: [],
+  hasCursor: false,
 });
 
 /** From the start of the packet's header. */
@@ -56,12 +70,13 @@ type Stop = 'done' | 'starved' | 'full' | 'file';
  * first byte of a row. Where it stops for its limit does not depend on how the bytes have arrived.
  *
  * Members send the current format: without EOF packets, and with session tracking. Clients get the
- * older one, which every driver reads.
+ * older one, which every driver reads. What they track is added after the checksum.
  */
 export class Scanner {
   readonly response: Response;
   readonly #inbox: Inbox;
   readonly #type: number;
+  readonly #detail: Detail | undefined;
   #expects: 'result' | 'definitions' | 'rows' | 'nothing';
   /** So many bytes at the start of the inbox are ready for the client. */
   #scanned = 0;
@@ -76,17 +91,19 @@ export class Scanner {
    * @param type the command byte
    * @param status the session's, before the command
    */
-  constructor(inbox: Inbox, type: number, status: number) {
+  constructor(inbox: Inbox, type: number, status: number, detail?: Detail) {
+    this.#detail = detail;
     this.response = emptyResponse(status);
     this.#inbox = inbox;
     this.#type = type;
-    this.#expects = type === COM.fieldList ? 'rows' : 'result';
+    this.#expects = type === COM.fieldList || type === COM.fetch ? 'rows' : 'result';
   }
 
   /** Continues with what has arrived. @throws ProtocolError */
   scan(limitBytes: number): Stop {
     while (this.#expects !== 'nothing') {
-      if (this.#expects === 'rows' && this.#scanned >= limitBytes) return 'full';
+      if (this.#expects === 'rows' && this.#scanned >= limitBytes && !this.#isBeforeRows)
+        return 'full';
       const { bytes, start, end } = this.#inbox;
       const at = start + this.#scanned;
       if (at + 4 > end) return 'starved';
@@ -109,6 +126,10 @@ export class Scanner {
     this.#afterColumns = undefined;
     this.#scanned = 0;
     return packets;
+  }
+
+  get #isBeforeRows(): boolean {
+    return this.#afterColumns === this.#scanned - 4 - EOF_BYTES;
   }
 
   #begin(first: number, length: number): void {
@@ -160,11 +181,25 @@ export class Scanner {
       this.#expects = 'nothing';
       return;
     }
-    this.#ok(length, first === HEADER.eof);
+    if (length === EOF_BYTES) this.#abandonedResult();
+    else this.#ok(length, first === HEADER.eof);
     // Drivers recognize the OUT parameters of a procedure there.
     if (this.#afterColumns !== undefined) this.#putStatus(this.#afterColumns + EOF_STATUS_OFFSET);
     this.#afterColumns = undefined;
     this.#expects = response.status & STATUS.moreResults ? 'result' : 'nothing';
+  }
+
+  /** If a stored program handles an error among rows, MySQL ends them in the older format. */
+  #abandonedResult(): void {
+    const { response } = this;
+    const fields = this.#fields(EOF_BYTES);
+    fields.skip(1);
+    response.warnings = fields.integer(2);
+    const status = fields.integer(2);
+    response.status = status & STABLE_STATUS;
+    response.affectedRows = NO_COUNT;
+    response.results += 1;
+    this.#endRows(EOF_BYTES, status);
   }
 
   /** Reads the OK packet that ends a result, and leaves what the client gets in its place. */
@@ -184,18 +219,45 @@ export class Scanner {
     response.info = fields.isAtEnd ? '' : fields.text('latin1');
     response.results += 1;
     const keptBytes = (response.info === '' ? statusAt + 4 : fields.offset) - payloadAt;
-    // The trackers fill the rest of the packet.
-    if (status & STATUS.sessionStateChanged && fields.length() > 0)
-      readTrackers(fields, response.tracked);
+    const hasChanges = (status & STATUS.sessionStateChanged) !== 0 && fields.length() > 0;
+    const changes = hasChanges ? this.#trackers(fields) : NO_CHANGES;
+    if (this.#detail !== undefined && (!hasRows || changes.length > 0))
+      response.reports.push({ okAt: hasRows ? undefined : this.#scanned, changes });
 
-    const offset = this.#scanned + (hasRows ? EOF_STATUS_OFFSET : 4 + statusAt - payloadAt);
-    const flags = status & ~(STABLE_STATUS | STATUS.sessionStateChanged);
-    if (flags !== 0) response.advisory.push({ offset, flags });
-    if (hasRows) this.#putEof(4 + length, response.warnings);
+    if (hasRows) this.#endRows(length, status);
     else {
+      const offset = this.#scanned + 4 + statusAt - payloadAt;
+      this.#keepAdvisory(offset, status);
       this.#putStatus(offset);
       this.#put(4 + length, keptBytes);
     }
+  }
+
+  /** They fill the rest of the packet. @returns those that the client may want */
+  #trackers(fields: Fields): Report['changes'] {
+    const { tracked } = this.response;
+    const { offset } = fields;
+    readTrackers(fields, tracked);
+    const hasSettings = tracked.variables.length > 0 || tracked.schema !== undefined;
+    if (this.#detail === undefined || (this.#detail === 'settings' && !hasSettings))
+      return NO_CHANGES;
+    fields.offset = offset;
+    return readChanges(fields);
+  }
+
+  #endRows(length: number, status: number): void {
+    const { response } = this;
+    response.hasCursor = (status & STATUS.cursorExists) !== 0;
+    // A single EOF packet follows the columns of a cursor.
+    const surplus = response.hasCursor && this.#isBeforeRows ? 4 + EOF_BYTES : 0;
+    this.#scanned -= surplus;
+    this.#keepAdvisory(this.#scanned + EOF_STATUS_OFFSET, status);
+    this.#putEof(surplus + 4 + length, response.warnings);
+  }
+
+  #keepAdvisory(offset: number, status: number): void {
+    const flags = status & ~(STABLE_STATUS | STATUS.sessionStateChanged);
+    if (flags !== 0) this.response.advisory.push({ offset, flags });
   }
 
   /** Those of the next packet. */

@@ -1,5 +1,6 @@
 import { Buffer } from 'node:buffer';
-import type { Fields } from './packets.ts';
+import { STATUS } from './constants.ts';
+import { addStatus, Fields, join, lengthEncoded, Packets, statusOffset } from './packets.ts';
 
 /** What a member's session trackers reported. */
 export interface Tracked {
@@ -33,7 +34,14 @@ export function addTracked(tracked: Tracked, later: Tracked): void {
   tracked.characteristics = later.characteristics ?? tracked.characteristics;
 }
 
-const TRACKER = { variable: 0, schema: 1, change: 2, gtids: 3, characteristics: 4 };
+export const TRACKER = {
+  variable: 0,
+  schema: 1,
+  change: 2,
+  gtids: 3,
+  characteristics: 4,
+  transaction: 5,
+} as const;
 
 /** Every response reports this variable, and it cannot be set. */
 const STATEMENT_ID = Buffer.from('\u000Cstatement_id');
@@ -63,4 +71,64 @@ export function readTrackers(fields: Fields, tracked: Tracked): void {
       tracked.gtids.push(data.text('utf8'));
     }
   }
+}
+
+/** One item of an OK packet's session state. */
+export interface Change {
+  readonly type: number;
+  /** Empty unless it is a variable's. */
+  readonly name: string;
+  readonly data: Buffer;
+}
+
+/** The changes at the end of one result. */
+export interface Report {
+  /** The offset of its OK packet among the client's packets. Undefined: it has none. */
+  readonly okAt: number | undefined;
+  changes: readonly Change[];
+}
+
+/** `settings`: changes are needed only of a response that sets a variable or the schema. */
+export type Detail = 'settings' | 'all';
+
+/** For the types that have one string. That of GTIDs follows the number of its encoding. */
+export const changeOf = (type: number, value: Buffer | string): Change => ({
+  type,
+  name: '',
+  data: join(type === TRACKER.gtids ? [0] : [], lengthEncoded(join(value))),
+});
+
+export const isOfTransaction = ({ type }: Change): boolean =>
+  type === TRACKER.transaction || type === TRACKER.characteristics;
+
+/** As {@link readTrackers}, for passing them on. @throws ProtocolError */
+export function readChanges(fields: Fields): readonly Change[] {
+  const changes: Change[] = [];
+  while (!fields.isAtEnd) {
+    const type = fields.integer(1);
+    const data = Buffer.from(fields.string());
+    changes.push({
+      type,
+      name: type === TRACKER.variable ? new Fields(data).text('latin1') : '',
+      data,
+    });
+  }
+  return changes;
+}
+
+/** @param additions by the offset of an OK packet that has no session state */
+export function withChanges(
+  packets: Packets,
+  additions: ReadonlyMap<number, readonly Change[]>,
+): Packets {
+  const payloads = packets.payloads().map((payload) => {
+    const changes = additions.get(payload.byteOffset - packets.bytes.byteOffset - 4);
+    if (changes === undefined) return payload;
+    const items = changes.map(({ type, data }) => join([type], lengthEncoded(data)));
+    const hasInfo = payload.length > statusOffset(payload) + 4;
+    const extended = join(payload, hasInfo ? [] : [0], lengthEncoded(join(...items)));
+    addStatus(extended, STATUS.sessionStateChanged);
+    return extended;
+  });
+  return Packets.of(payloads);
 }

@@ -62,6 +62,7 @@ export class AbortedTransaction {
     }
     await link.backend.query('ROLLBACK');
     recorder.endTransaction();
+    recorder.state.tracking.endTransaction();
     // A rollback would have warned of the temporary tables.
     const succeeds = step === 'end' && !recorder.hasTemporaryTables;
     const packets = await this.#send(link, succeeds ? command : ROLLED_BACK);

@@ -8,7 +8,7 @@ import { describe } from '../decide/describe.ts';
 import { Shapes, SHORT_BYTES } from '../decide/shapes.ts';
 import { plainStatement, type Statement } from '../decide/statement.ts';
 import { CAPABILITY, COM, ERRNO, HEADER, STATUS } from '../protocol/constants.ts';
-import { eofPacket, errorPacket, Fields, join, Packets, queryPacket } from '../protocol/packets.ts';
+import { addStatus, errorPacket, Fields, join, Packets, queryPacket } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
 import { withPlaceholderEngine } from '../view-placeholder.ts';
 import { signal, type Command } from './command.ts';
@@ -17,6 +17,7 @@ import { MemoryTables } from './memory-tables.ts';
 import { Prepared } from './prepared.ts';
 import type { Recoverer } from './recoverer.ts';
 import { refusalToNumber } from './row-order.ts';
+import { withoutTracking } from './tracking-variables.ts';
 
 /** Each part of a split query is classified again. */
 const SPLIT_BYTES = 4096;
@@ -76,6 +77,7 @@ export class Commands {
       case COM.prepare:
         return this.#prepare(packet);
       case COM.execute:
+      case COM.fetch:
       case COM.sendLongData:
       case COM.closeStatement:
       case COM.resetStatement:
@@ -114,7 +116,7 @@ export class Commands {
 
   /** The command as the member gets it. */
   #forMember(packet: Buffer, statement: Statement): Buffer {
-    const sent = withPlaceholderEngine(packet, statement);
+    const sent = withPlaceholderEngine(withoutTracking(packet, statement), statement);
     return this.#memoryTables.substitute(sent, statement, this.#dialect);
   }
 
@@ -131,17 +133,17 @@ export class Commands {
 
   #dispatch(packet: Buffer, statement: Statement): Promise<Packets> {
     const { recoverer } = this;
-    const { kill } = statement;
+    const { kill, splitAt } = statement;
+    if (
+      splitAt !== undefined &&
+      recoverer.connector.choices & CAPABILITY.multiStatements &&
+      packet.length < SPLIT_BYTES
+    )
+      return this.#inTwoParts(packet, 1 + splitAt);
     if (kill?.id !== undefined && kill.id >= FIRST_CONNECTION_ID)
       return killSession(recoverer, statement, kill);
     if (this.#isRefused(statement)) return this.recoverer.serve(READ_PORT);
     if (kill?.id !== undefined) return killThread(recoverer, { packet, statement }, kill.id);
-    if (
-      statement.afterListing !== undefined &&
-      recoverer.connector.choices & CAPABILITY.multiStatements &&
-      packet.length < SPLIT_BYTES
-    )
-      return this.#inTwoParts(packet, 1 + statement.afterListing);
     if (statement.releases === true) return this.#release(statement);
     return this.#run({ packet: this.#forMember(packet, statement), statement });
   }
@@ -164,14 +166,13 @@ export class Commands {
     return this.#memoryTables.serve(refusal ?? command);
   }
 
-  /** The gateway may have the warnings that the first statement lists, and the member runs the rest. */
+  /** Like MySQL, it stops at the first error. */
   async #inTwoParts(packet: Buffer, offset: number): Promise<Packets> {
-    const listed = await this.#query(packet.subarray(0, offset));
-    const payloads = listed.payloads();
-    const end = payloads.at(-1);
-    if (end?.[0] !== HEADER.eof) return listed;
-    const more = eofPacket(end.readUInt16LE(3) | STATUS.moreResults);
-    this.#client.reply(payloads.map((one) => (one[0] === HEADER.eof ? more : one)));
+    const first = await this.#query(packet.subarray(0, offset));
+    const end = first.payloads().at(-1);
+    if (end === undefined || end[0] === HEADER.error || this.isReleased) return first;
+    addStatus(end, STATUS.moreResults);
+    this.#client.forward(first);
     return this.#query(join([COM.query], packet.subarray(offset)));
   }
 
@@ -201,6 +202,8 @@ export class Commands {
       prepared?.addLongData(packet, 2 * link.entry.maxPacketBytes);
       return Packets.NONE;
     }
+    if (packet[0] === COM.fetch && prepared !== undefined) return this.#fetch(packet, prepared, id);
+    const hadCursor = prepared?.cursor?.close(link) === true;
     if (packet[0] === COM.closeStatement) {
       prepared?.close();
       this.#prepared.delete(id);
@@ -209,8 +212,19 @@ export class Commands {
     if (prepared === undefined) return Packets.of(UNKNOWN_STATEMENT);
     if (packet[0] === COM.execute) return this.#run(prepared.execution(packet));
     prepared.takeLongData();
-    // It has the same response and effect on the session.
-    return this.recoverer.serve({ packet: PING });
+    // Without a cursor, a ping has the same response and effect on the session.
+    return this.recoverer.serve(hadCursor ? { packet, prepared } : { packet: PING });
+  }
+
+  #fetch(packet: Buffer, prepared: Prepared, id: number): Promise<Packets> {
+    const { recoverer } = this;
+    const { cursor } = prepared;
+    if (cursor?.isOpen !== true)
+      return recoverer.serve(
+        signal(ERRNO.noOpenCursor, 'HY000', `The statement (${id}) has no open cursor.`),
+      );
+    const statement = cursor.statementIn(recoverer.recorder.log);
+    return recoverer.serve({ packet, prepared, cursor, ...(statement && { statement }) });
   }
 
   async #setOption(packet: Buffer): Promise<Packets> {

@@ -10,12 +10,11 @@ import { ERRNO, STATUS } from '../protocol/constants.ts';
 import { firstRow } from '../protocol/response.ts';
 import { NO_TAG, type Tag, type TagPool } from '../tags/pool.ts';
 import type { Context } from './context.ts';
+import { TRACK_ALL, TRACKING_SQL, TrackingVariables } from './tracking-variables.ts';
 
-const TRACK = `session_track_system_variables = '*', session_track_state_change = ON,
-  session_track_schema = ON, session_track_gtids = OWN_GTID,
-  session_track_transaction_info = CHARACTERISTICS, completion_type = NO_CHAIN`;
+const TRACK = `${TRACK_ALL}, completion_type = NO_CHAIN`;
 const FACTS = `CURRENT_USER(), @@server_uuid, @@max_allowed_packet, @@autocommit, @@sql_mode,
-  @@transaction_isolation, @@wait_timeout`;
+  @@transaction_isolation, @@wait_timeout, ${TRACKING_SQL}`;
 /** A new session has the status flag of autocommit whatever the global value, until it changes its own. */
 const CLEAR_AUTOCOMMIT_FLAG = 'SET autocommit = ON, autocommit = OFF';
 
@@ -43,6 +42,8 @@ export interface Entry extends Source {
   readonly maxPacketBytes: number;
   readonly sqlMode: string;
   readonly isolation: string;
+  /** The values that the gateway has replaced with its own. */
+  readonly tracking?: TrackingVariables;
   /** Such a session is not tagged. */
   readonly isPasswordExpired: boolean;
 }
@@ -136,6 +137,7 @@ export class Entrance {
       sqlMode = '',
       isolation = '',
       waitTimeout,
+      tracking = '',
     ] = responses.slice(1, 2).flatMap(firstRow);
     if (INTERNAL_ACCOUNTS.has(user)) this.refuse(HAS_HOSTS);
     const last = autocommit === '0' ? await backend.query(CLEAR_AUTOCOMMIT_FLAG) : responses.at(-1);
@@ -151,6 +153,7 @@ export class Entrance {
       maxPacketBytes: integerOf(maxPacket),
       sqlMode,
       isolation,
+      tracking: TrackingVariables.parse(tracking),
       isPasswordExpired: false,
     };
   }

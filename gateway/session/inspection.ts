@@ -51,7 +51,11 @@ interface Row {
 const asBytes = (expression: string): string => `CAST(${expression} AS BINARY)`;
 
 /** The query fails after its first row, because one that ends would change `FOUND_ROWS()`. */
-async function select(backend: Backend, columns: readonly string[], first?: string): Promise<Row> {
+export async function select(
+  backend: Backend,
+  columns: readonly string[],
+  first?: string,
+): Promise<Row> {
   const statements = [
     ...(first === undefined ? [] : [first]),
     `SELECT /*+ SET_VAR(sql_buffer_result = OFF) */ ${columns.join(', ')}

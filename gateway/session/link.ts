@@ -7,6 +7,7 @@ import { addTracked } from '../protocol/trackers.ts';
 import { isStandIn } from '../stand-ins.ts';
 import type { Command } from './command.ts';
 import { CommitCount } from './commit-count.ts';
+import type { Cursor } from './cursor.ts';
 import type { Entry } from './entry.ts';
 import type { SessionState } from './state.ts';
 import type { Step } from './step.ts';
@@ -28,6 +29,7 @@ export interface Exchange {
    */
   readonly confirm?: 'pipelined' | 'after' | undefined;
   readonly sink?: Sink;
+  readonly detail?: Reading['detail'];
 }
 
 /** A session's connection to one member. */
@@ -37,6 +39,8 @@ export class Link {
   /** The primary when the connection was made. For a reader, it may be a stand-in. */
   readonly primary: Primary;
   readonly commits: CommitCount;
+  /** Those that are open here, at the row that the client expects. */
+  readonly cursors = new Set<Cursor>();
   /** The gateway, not the member, has closed the connection. */
   isAbandoned = false;
   /** The client's most recent statement, unless it is known that the member cannot finish it. */
@@ -69,7 +73,7 @@ export class Link {
   async exchange(command: Command, state: SessionState, options: Exchange = {}): Promise<Response> {
     const { backend } = this;
     const { packet, prepared, longData = NONE } = command;
-    const { setup = NONE, before = NONE, confirm, sink } = options;
+    const { setup = NONE, before = NONE, confirm, sink, detail } = options;
     if (prepared !== undefined) {
       const id = prepared.knownIdOn(backend) ?? (await prepared.idOn(backend, state));
       packet.writeUInt32LE(id, 1);
@@ -88,6 +92,7 @@ export class Link {
       type: packet[0] ?? 0,
       status: state.status,
       sink,
+      detail,
       // The member would read a pipelined command as a part of the file.
       sendFile: confirm === 'pipelined' ? undefined : this.sendFile,
     });
@@ -97,7 +102,7 @@ export class Link {
     const isPing = confirm === 'pipelined' || error !== undefined || affectedRows === 0n;
     if (confirm !== 'pipelined') backend.send([isPing ? PING : STATISTICS]);
     const type = isPing ? COM.ping : COM.statistics;
-    return this.#confirmed(response, await readResponse(backend, { type, status }));
+    return this.#confirmed(response, await readResponse(backend, { type, status, detail }));
   }
 
   async #runSteps(steps: readonly Step[]): Promise<void> {
@@ -115,10 +120,11 @@ export class Link {
     throw new SessionEnded(`a statement of the gateway ended with ${errno ?? 'an unexpected OK'}`);
   }
 
-  #confirmed(response: Response, { status, tracked, error }: Response): Response {
+  #confirmed(response: Response, { status, tracked, reports, error }: Response): Response {
     if (error !== undefined && error.errno !== ERRNO.mustChangePassword) this.#fail();
     response.status = status;
     addTracked(response.tracked, tracked);
+    for (const { changes } of reports) response.reports.push({ okAt: undefined, changes });
     return response;
   }
 

@@ -5,9 +5,11 @@ import { COM } from '../protocol/constants.ts';
 import { insertInto } from '../protocol/large-command.ts';
 import { Fields, integer, join } from '../protocol/packets.ts';
 import { readResponse } from '../protocol/response.ts';
+import { Cursor } from './cursor.ts';
 import type { SessionState } from './state.ts';
 
 const FLAGS_OFFSET = 5;
+const CURSOR_FLAG = 1;
 const NULL_BITMAP_OFFSET = 10;
 
 /** What COM_STMT_PREPARE was sent, and where. */
@@ -25,12 +27,15 @@ interface ExecuteCommand {
   readonly packet: Buffer;
   readonly statement: Statement;
   readonly prepared: Prepared;
+  readonly cursor: Cursor | undefined;
   readonly longData: readonly Buffer[];
 }
 
 /** A prepared statement. Its ID changes with the member; the client's does not. */
 export class Prepared {
   isClosed = false;
+  /** That of its last execution. */
+  cursor: Cursor | undefined;
   readonly #packet: Buffer;
   readonly #statement: Statement;
   readonly #parsing: string;
@@ -68,8 +73,8 @@ export class Prepared {
   execution(sent: Buffer): ExecuteCommand {
     const fields = new Fields(sent);
     fields.skip(NULL_BITMAP_OFFSET);
-    // A cursor could not be restored. Clients accept a result that is sent without one.
-    sent[FLAGS_OFFSET] = 0;
+    const cursor = sent.readUInt8(FLAGS_OFFSET) & CURSOR_FLAG ? new Cursor() : undefined;
+    this.cursor = cursor;
     let packet = sent;
     if (this.#parameters > 0) {
       // Clients send the types only when they change, and a new member has never seen them.
@@ -81,7 +86,13 @@ export class Prepared {
         packet = insertInto(sent, offset + 1, this.#types);
       }
     }
-    return { packet, statement: this.#statement, prepared: this, longData: this.takeLongData() };
+    return {
+      packet,
+      statement: this.#statement,
+      prepared: this,
+      cursor,
+      longData: this.takeLongData(),
+    };
   }
 
   /** Its ID on a member, if it is prepared there. */

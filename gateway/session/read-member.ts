@@ -25,15 +25,17 @@ export function changeMember(
   context: Context,
   link: Link,
   { state, usedNames }: Recorder,
-  { statement }: Command,
+  { statement, cursor }: Command,
 ): Promise<void> | undefined {
   const { replicas } = context;
+  // The rows of an open cursor do not become stale.
+  if (cursor?.isOpen === true) return undefined;
   const isUsable = link.isOnPrimary || replicas.has(link.backend.member);
   const hasBetter = link.isOnPrimary ? replicas.exist : replicas.isLeaving(link.backend.member);
   if (isUsable && !hasBetter) return undefined;
   const isPinned = (state.pin ?? usedNames.statefulProgram()) !== undefined;
   // A move could lose the results that the statement reads.
-  if (isPinned || (statement?.uses.length ?? 0) > 0)
+  if (isPinned || link.cursors.size > 0 || (statement?.uses.length ?? 0) > 0)
     return isUsable ? undefined : waitForReplica(context, link);
   link.abandon();
   return Promise.resolve();

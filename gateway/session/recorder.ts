@@ -138,7 +138,11 @@ export class Recorder {
     return [...clock.slice(0, -1), last ? together(last, this.#report) : this.#report];
   }
 
-  #isRepeatable({ choosesRows, usesNamedLock }: Statement, { tracked }: Response): boolean {
+  #isRepeatable(
+    { choosesRows, usesNamedLock, readsTracking }: Statement,
+    { tracked }: Response,
+  ): boolean {
+    if (readsTracking === true) return false;
     // Other sessions may have changed the rows from which it chose.
     if (choosesRows === true && this.state.mayLackGapLocks) return false;
     return usesNamedLock !== true && !tracked.variables.some(([name]) => name === 'autocommit');
@@ -181,7 +185,7 @@ export class Recorder {
     else if (mayHaveEnded && this.log.state !== 'none') this.log.abandon();
     const isSmall = command.packet.length < LARGE_BYTES;
     const isPure = response.error === undefined && execution.before === this.state.snapshot;
-    if (calculatesFoundRows === true && isPure && isSmall)
+    if (calculatesFoundRows === true && isPure && isSmall && !response.hasCursor)
       this.foundRowsQuery = { command, digest: digest.add(response.packets).value() };
   }
 

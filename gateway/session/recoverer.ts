@@ -64,7 +64,8 @@ export class Recoverer {
 
   get isQuiet(): boolean {
     const { isInTransaction, pin, isPinnedForGood } = this.recorder.state;
-    const isOpen = isInTransaction && !this.#mover.aborted.hasStandIn;
+    const isOpen =
+      (isInTransaction && !this.#mover.aborted.hasStandIn) || this.link.cursors.size > 0;
     // A single read can run again.
     if (this.connector.identity.isReadOnly) return !isOpen;
     // Like a transaction, a named lock or a temporary table often ends soon.

@@ -29,6 +29,8 @@ export async function repeat(
   { command, digest: expected }: Pick<LoggedCommand, 'command' | 'digest'>,
   setup: readonly Step[] = [],
 ): Promise<{ readonly response: Response; readonly isSame: boolean; readonly digest: string }> {
+  // This replaces the cursor that an earlier attempt may have restored.
+  if (command.prepared?.cursor !== undefined) link.cursors.delete(command.prepared.cursor);
   const digest = new Digest();
   const response = await link.exchange(command, state, {
     setup,
@@ -36,12 +38,10 @@ export async function repeat(
   });
   if (response.tracked.gtids.length > 0) throw new SessionEnded('a replayed statement committed');
   state.status = response.status;
-  if (command.prepared?.isClosed === true) command.prepared.close();
-  return {
-    response,
-    isSame: digest.add(response.packets).value() === expected,
-    digest: digest.value(),
-  };
+  const isSame = digest.add(response.packets).value() === expected;
+  const hasMoreFetches = isSame && command.cursor?.replayed(command, link) === true;
+  if (command.prepared?.isClosed === true && !hasMoreFetches) command.prepared.close();
+  return { response, isSame, digest: digest.value() };
 }
 
 /** Whether a replay may force an ID or restore `ROW_COUNT()`, for which it needs a temporary table. */

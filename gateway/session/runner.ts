@@ -1,10 +1,10 @@
 import { performance } from 'node:perf_hooks';
 import type { Situation } from '../decide/recovery.ts';
-import type { Statement } from '../decide/statement.ts';
+import { OWN_TRACKING, type Statement } from '../decide/statement.ts';
 import { ConnectionLost, SessionEnded } from '../errors.ts';
 import { isClosing, runOn } from '../primary.ts';
-import { SESSION_STATUS, STATUS } from '../protocol/constants.ts';
-import { okPacket, queryPacket, type Packets } from '../protocol/packets.ts';
+import { ERRNO, SESSION_STATUS, STATUS } from '../protocol/constants.ts';
+import { queryPacket, statusOffset, type Packets } from '../protocol/packets.ts';
 import {
   emptyResponse,
   setStatus,
@@ -12,16 +12,18 @@ import {
   type Response,
   type Sink,
 } from '../protocol/response.ts';
+import { isOfTransaction } from '../protocol/trackers.ts';
 import type { Wire } from '../protocol/wire.ts';
-import type { Command } from './command.ts';
+import { resignal, signal, type Command } from './command.ts';
 import { commitsSql, parseCommits } from './commit-count.ts';
 import type { Context } from './context.ts';
 import { Inspector } from './inspector.ts';
 import type { Link } from './link.ts';
 import { NO_STEPS, Prelude, type Course, type Steps } from './prelude.ts';
-import { REPORT_LAST_INSERT_ID, reportedInsertId } from './previous.ts';
+import { readsWarnings, REPORT_LAST_INSERT_ID, reportedInsertId } from './previous.ts';
 import type { Recorder } from './recorder.ts';
 import type { Step } from './step.ts';
+import type { Evaluation } from './tracking.ts';
 import { Digest } from './transaction-log.ts';
 import { dropScratchWarnings, hasWarnings, Warnings } from './warnings.ts';
 import { WriteMeter } from './write-meter.ts';
@@ -29,6 +31,11 @@ import { WriteMeter } from './write-meter.ts';
 const BEGIN: Step = { packet: queryPacket('BEGIN') };
 const COMMIT: Command = { packet: queryPacket('COMMIT') };
 const ROLLBACK: Command = { packet: queryPacket('ROLLBACK') };
+const MIXED_TRACKING = signal(
+  ERRNO.notSupported,
+  '42000',
+  'The gateway cannot combine session_track variables with ROW_COUNT() or warning counts. Use two statements',
+);
 /** A statement that took so long may have waited for a row lock. */
 const WAITED_MS = 50;
 
@@ -37,6 +44,13 @@ function mayHideCommit({ kind }: Statement, { error, tracked }: Response): boole
   if (error !== undefined) return kind !== 'read' && kind !== 'write';
   return (kind === 'ddl' || kind === 'other') && tracked.gtids.length === 0;
 }
+
+const concernsTracking = ({ setsTracking, readsTracking, pin, ifSingle }: Statement): boolean =>
+  (setsTracking ?? readsTracking) !== undefined || (pin === OWN_TRACKING && ifSingle === undefined);
+
+/** That of the next commit. */
+const nextGtid = ({ entry, commits }: Link): string =>
+  `${entry.serverUuid}:${entry.tag}:${commits.value + 1}`;
 
 /**
  * Runs a session's commands on its current member. A response is recorded in one synchronous step,
@@ -64,7 +78,9 @@ export class Runner {
 
   /** @returns the rest of the client's response. @throws ConnectionLost, SessionEnded, ServerError */
   run(link: Link, command: Command): Promise<Packets> {
-    const { preparing } = command;
+    const { preparing, cursor } = command;
+    if (cursor?.isOpen === true && !link.cursors.has(cursor))
+      throw new SessionEnded('its cursor was on the previous member', 'partial_result');
     const statement = preparing?.bindsResults === true ? preparing : command.statement;
     this.inFlight = this.#isRepeatable(link, statement) ? 'statement' : 'unrepeatable';
     if (statement === undefined) return this.#plain(link, command, NO_STEPS);
@@ -80,6 +96,9 @@ export class Runner {
       this.settle();
       return Promise.resolve(plan.respond);
     }
+    const { statement } = command;
+    if (statement !== undefined && concernsTracking(statement))
+      return this.#withTracking(link, command, statement, plan);
     this.isWrapping = plan.wraps;
     return plan.wraps ? this.#wrapped(link, command, plan) : this.#plain(link, command, plan);
   }
@@ -98,13 +117,42 @@ export class Runner {
     return !this.#recorder.state.hasRequestedReadWrite && statement?.kind !== 'other';
   }
 
-  async #plain(link: Link, command: Command, steps: Steps): Promise<Packets> {
+  /** For a statement that reads or sets the client's values of `session_track_*`. */
+  async #withTracking(
+    link: Link,
+    command: Command,
+    statement: Statement,
+    steps: Steps,
+  ): Promise<Packets> {
+    const { state } = this.#recorder;
+    const { tracking } = state;
+    const { setsTracking, readsTracking, pin, uses } = statement;
+    // The gateway's statements would overwrite them.
+    if (uses.includes('rowCount') || readsWarnings(uses))
+      return this.#plain(link, MIXED_TRACKING, NO_STEPS);
+    const evaluation = setsTracking && (await tracking.evaluate(link.backend, setsTracking));
+    const error = evaluation?.response.error;
+    if (error !== undefined) return this.#plain(link, resignal(error), NO_STEPS);
+    let setup = readsTracking === true ? tracking.lend() : [];
+    if (pin === OWN_TRACKING || evaluation?.variables.wantAllGtids === true) {
+      state.pinTo(OWN_TRACKING);
+      setup = tracking.handOver(evaluation?.variables);
+    }
+    return this.#plain(link, command, { ...steps, setup: [...setup, ...steps.setup] }, evaluation);
+  }
+
+  async #plain(
+    link: Link,
+    command: Command,
+    steps: Steps,
+    evaluation?: Evaluation,
+  ): Promise<Packets> {
     const recorder = this.#recorder;
     const { state } = recorder;
     const { statement } = command;
     const kind = statement?.kind;
     const commitsOnce = state.isInTransaction ? kind === 'commit' : kind === 'ddl';
-    if (commitsOnce && statement?.pin === undefined) this.#expectOk(command);
+    if (commitsOnce && statement?.pin === undefined) this.#expectOk(link, command);
     const ends = kind === 'commit' || kind === 'rollback';
     const digest = new Digest();
     const mayBeRepeated = !state.isPlainAutocommit || statement?.calculatesFoundRows === true;
@@ -114,8 +162,12 @@ export class Runner {
       setup: steps.setup,
       confirm: this.#confirmationOf(statement),
       sink: this.#sink(mayBeRepeated ? digest : undefined),
+      detail: evaluation === undefined ? state.tracking.detail : 'all',
     });
     const elapsedMs = performance.now() - beganAt;
+    const isLent = statement?.readsTracking === true;
+    const kept = isLent ? await Warnings.read(link.backend, response) : undefined;
+    if (isLent) await state.tracking.takeBack(link.backend);
     if (this.#mayHaveOvertaken(link, response, elapsedMs)) await this.#ruleOutClosing(link);
     if (response.warnings > 0 && recorder.isWarnedOfScratch(statement))
       await dropScratchWarnings(link.backend, response);
@@ -127,6 +179,9 @@ export class Runner {
     this.meter.observe(command, response, elapsedMs);
     recorder.record(command, response, { digest, elapsedMs, finding });
     recorder.previous.repeatWarningCount(command, response);
+    command.cursor?.observe(command, response, link, recorder.log);
+    if (isLent) recorder.previous.overwritten(kept);
+    if (evaluation !== undefined) this.#adopt(evaluation, response);
     this.settle();
 
     if (statement?.changesCatalog === true) await this.#context.programs.refresh();
@@ -136,7 +191,18 @@ export class Runner {
       if (isUnread && state.isPlainAutocommit && state.pin === undefined)
         await this.#readLastInsertId(link);
     }
-    return withAdvisoryFlags(response);
+    return state.tracking.report(withAdvisoryFlags(response), response.reports);
+  }
+
+  #adopt(evaluation: Evaluation, response: Response): void {
+    const { state, previous } = this.#recorder;
+    const { warnings } = evaluation;
+    if (response.error !== undefined) return;
+    state.tracking.adopt(evaluation, response);
+    if (warnings === undefined || response.warnings > 0) return;
+    previous.overwritten(warnings);
+    const [ok] = response.packets.payloads();
+    ok?.writeUInt16LE(evaluation.response.warnings, statusOffset(ok) + 2);
   }
 
   /** An autocommit write gets a transaction, so that its response is known before it commits. */
@@ -147,7 +213,10 @@ export class Runner {
     const response = await link.exchange(command, state, {
       before: [...steps.clock, BEGIN],
       setup: steps.setup,
+      detail: state.tracking.detail,
     });
+    for (const report of response.reports)
+      report.changes = report.changes.filter((change) => !isOfTransaction(change));
     if (response.tracked.gtids.length > 0) throw new SessionEnded('a wrapped statement committed');
     if (this.#mayHaveOvertaken(link, response, performance.now() - beganAt))
       await this.#ruleOutClosing(link);
@@ -161,7 +230,7 @@ export class Runner {
     const finish = (outcome: Response, kept?: Warnings): Packets => {
       recordChanges();
       recorder.recordEnd(command, outcome, kept);
-      return withAdvisoryFlags(outcome);
+      return state.tracking.report(withAdvisoryFlags(outcome), outcome.reports);
     };
 
     this.meter.observe(command, response);
@@ -169,7 +238,10 @@ export class Runner {
     if (commits) {
       setStatus(response, state.status);
       this.inFlight = 'commit';
-      this.ifCommitted = () => finish(response, warnings).payloads();
+      this.ifCommitted = () => {
+        state.tracking.committed(nextGtid(link));
+        return finish(response, warnings).payloads();
+      };
     }
     const end = await link.exchange(commits ? COMMIT : ROLLBACK, state, {
       before: recorder.beforeEnd(),
@@ -178,6 +250,7 @@ export class Runner {
     if (end.status & STATUS.inTransaction)
       throw new SessionEnded('a wrapped statement did not end');
     this.#count(link, end);
+    for (const gtid of end.tracked.gtids) state.tracking.committed(gtid);
     this.meter.observe(commits ? COMMIT : ROLLBACK, end);
     this.settle();
     if (end.error === undefined) return finish(response, warnings);
@@ -189,7 +262,7 @@ export class Runner {
     return this.#inspector.isNeededAfter(command, response, this.#context.programs.catalog);
   }
 
-  #expectOk(command: Command): void {
+  #expectOk(link: Link, command: Command): void {
     const recorder = this.#recorder;
     if (this.inFlight !== 'statement') return;
     this.inFlight = 'commit';
@@ -197,7 +270,10 @@ export class Runner {
       const status = recorder.state.status & SESSION_STATUS;
       recorder.recordEnd(command, { ...emptyResponse(status), affectedRows: 0n });
       if (command.statement?.kind === 'ddl') recorder.previous.forget();
-      return [okPacket(status)];
+      const { tracking } = recorder.state;
+      tracking.committed(nextGtid(link));
+      tracking.endTransaction();
+      return tracking.ok(status);
     };
   }
 
@@ -263,10 +339,10 @@ export class Runner {
   }
 
   #sink(digest?: Digest): Sink {
-    return async (packets) => {
+    return async (packets, reports) => {
       this.inFlight = 'streaming';
       digest?.add(packets);
-      this.#client.forward(packets);
+      this.#client.forward(this.#recorder.state.tracking.report(packets, reports));
       if (this.#client.isCongested) await this.#client.drained();
       if (this.#client.isClosed) throw new ConnectionLost();
       return this.#client.isFlushed;

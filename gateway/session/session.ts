@@ -3,6 +3,7 @@ import type { Handshake } from '../login/authenticator.ts';
 import { CLIENT_CHOICES, COM, ERRNO } from '../protocol/constants.ts';
 import { parseChangeUser } from '../protocol/handshake.ts';
 import { errorPacket, okPacket } from '../protocol/packets.ts';
+import { changeOf, TRACKER } from '../protocol/trackers.ts';
 import type { Wire } from '../protocol/wire.ts';
 import type { Shard } from '../shard.ts';
 import { Commands } from './commands.ts';
@@ -90,7 +91,7 @@ export class Session {
     this.#commands?.replication.drain();
   }
 
-  /** Closes the connection once it has no statement in flight and no open transaction. */
+  /** Closes the connection once it has no statement in flight and no open transaction or cursor. */
   drain(): void {
     this.#isDraining = true;
     this.endStream();
@@ -103,7 +104,9 @@ export class Session {
   }
 
   #isDrained(): boolean {
-    const isBetween = this.#commands?.recoverer.isBetweenTransactions === true;
+    const recoverer = this.#commands?.recoverer;
+    const isBetween =
+      recoverer?.isBetweenTransactions === true && recoverer.link.cursors.size === 0;
     return this.#isDraining && isBetween && !this.#client.hasUnread;
   }
 
@@ -131,7 +134,9 @@ export class Session {
     this.#connector = connector;
     const own = Buffer.from(schema);
     const commands = await connector.open(own, (link) => this.#begin(connector, link, own));
-    this.#client.reply([...claim.accept(), okPacket(commands.recoverer.recorder.state.status)]);
+    const { tracking, status } = commands.recoverer.recorder.state;
+    const changes = own.length > 0 ? [changeOf(TRACKER.schema, own)] : [];
+    this.#client.reply([...claim.accept(), ...tracking.ok(status, changes)]);
     return commands;
   }
 
@@ -147,7 +152,7 @@ export class Session {
 
   /** Starts with an empty state on a connection that is new or was reset. */
   #begin(connector: Connector, link: Link, schema: Buffer): Commands {
-    const state = new SessionState(schema, connector.collation, link.entry);
+    const state = new SessionState(schema, connector.collation, link.entry, connector.choices);
     const recoverer = new Recoverer(connector, this.#client, state, link);
     recoverer.onEnd = (error) => {
       this.#fail(error);

@@ -1,13 +1,14 @@
 import type { Dialect } from '../../common/sql/tokenizer.ts';
-import { UNKNOWN_STATEMENT, type Statement } from '../decide/statement.ts';
+import { OWN_TRACKING, UNKNOWN_STATEMENT, type Statement } from '../decide/statement.ts';
 import { SESSION_MARK } from '../procedures/marks.ts';
-import { ERRNO, STATUS } from '../protocol/constants.ts';
+import { CAPABILITY, ERRNO, STATUS } from '../protocol/constants.ts';
 import type { Response, Tracked } from '../protocol/response.ts';
 import type { Entry } from './entry.ts';
 import type { Finding } from './finding.ts';
 import { handlesAfter, heldBy, NO_HANDLES } from './handles.ts';
 import { EMPTY_INVENTORY, restorationOf, UNINSPECTED, type Inventory } from './inventory.ts';
 import { Settings } from './settings.ts';
+import { Tracking } from './tracking.ts';
 
 /** Variables that apply once, that record the gateway's own statements, or on which those depend. */
 const UNRESTORABLE =
@@ -38,6 +39,7 @@ export class SessionState {
   /** A failover has replaced it with 0, and the session is not known to have changed it since. */
   isLastInsertIdLost = false;
   snapshot: Snapshot = { settings: new Settings(), inventory: EMPTY_INVENTORY };
+  readonly tracking: Tracking;
   handles = NO_HANDLES;
   /** `stored`: a statement may have written `CONNECTION_ID()`. `lost`: it has changed since. */
   connectionId: 'unused' | 'stored' | 'lost' = 'unused';
@@ -55,7 +57,9 @@ export class SessionState {
   #defaults: Settings | undefined;
   #nextTransaction = '';
 
-  constructor(schema: Buffer, collation: number, entry: Entry) {
+  /** @param choices the client's capabilities */
+  constructor(schema: Buffer, collation: number, entry: Entry, choices: number) {
+    this.tracking = new Tracking(this, (choices & CAPABILITY.sessionTrack) !== 0, entry.tracking);
     this.status = entry.status;
     this.waitTimeoutSeconds = entry.waitTimeoutSeconds;
     this.#sqlMode = entry.sqlMode;
@@ -134,11 +138,12 @@ export class SessionState {
         error === undefined ? statement?.collation : undefined,
         finding,
       );
+    this.tracking.observe(response);
     if (finding !== undefined) this.adopt(finding);
   }
 
   adopt({ inspection }: Finding): void {
-    if (inspection?.isTracked === false) this.pinTo('its own session tracking');
+    if (inspection?.isTracked === false) this.pinTo(OWN_TRACKING);
     this.snapshot = { ...this.snapshot, inventory: inspection?.inventory ?? UNINSPECTED };
   }
 

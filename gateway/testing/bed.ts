@@ -15,6 +15,7 @@ import {
   type TestCluster,
 } from '../../operator/testing/cluster.ts';
 import { configureGateway } from '../../platform/local/gateway/settings.ts';
+import type { MemberSettings } from '../../servers/mysql/settings.ts';
 import { temporaryDirectory } from '../../testing/directory.ts';
 import { freePorts } from '../../testing/ports.ts';
 import { untilCommitHangs } from '../../testing/replication.ts';
@@ -62,8 +63,8 @@ export class GatewayBed {
   }
 
   /** With the database and the account {@link SHOP}, and no gateway yet. */
-  static async start(): Promise<GatewayBed> {
-    const bed = new GatewayBed(await startCluster(), await freePorts(4));
+  static async start(settings: Partial<MemberSettings> = {}): Promise<GatewayBed> {
+    const bed = new GatewayBed(await startCluster(3, settings), await freePorts(4));
     await bed.asRoot(`CREATE DATABASE shop; CREATE USER shop IDENTIFIED BY '${SHOP.password}';
       GRANT ALL ON shop.* TO shop`);
     const env = { MYSQL_OPERATOR_PASSWORD: TEST_PASSWORDS.operator };

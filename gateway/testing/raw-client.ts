@@ -1,0 +1,110 @@
+import { ConnectionLost } from '../errors.ts';
+import { BASE_CAPABILITIES, CAPABILITY, COM, HEADER, STATUS } from '../protocol/constants.ts';
+import { AUTH_PLUGIN, DEFAULT_COLLATION, parseGreeting, scramble } from '../protocol/handshake.ts';
+import { integer, join, statusOffset } from '../protocol/packets.ts';
+import { Wire } from '../protocol/wire.ts';
+import { SHOP } from './bed.ts';
+
+const CAPABILITIES =
+  BASE_CAPABILITIES |
+  CAPABILITY.connectWithDb |
+  CAPABILITY.multiStatements |
+  CAPABILITY.multiResults |
+  CAPABILITY.sessionTrack;
+
+/** SQL, or a packet. */
+export type RawCommand = string | Buffer;
+
+export const prepare = (sql: string): Buffer => join([COM.prepare], sql);
+export const openCursor = (id = 1): Buffer =>
+  join([COM.execute], integer(id, 4), [1], integer(1, 4));
+export const fetchRows = (count: number, id = 1): Buffer =>
+  join([COM.fetch], integer(id, 4), integer(count, 4));
+export const resetStatement = (id = 1): Buffer => join([COM.resetStatement], integer(id, 4));
+export const closeStatement = (id = 1): Buffer => join([COM.closeStatement], integer(id, 4));
+
+const has = (end: Buffer, flag: number): boolean =>
+  end[0] !== HEADER.error && (end.readUInt16LE(statusOffset(end)) & flag) !== 0;
+
+/** A client with cursors and session tracking, which shows the bytes of each response. */
+export class RawClient {
+  /** The OK packet. */
+  login = '';
+  readonly #wire: Wire;
+  #packets: Buffer[] = [];
+
+  private constructor(port: number) {
+    this.#wire = new Wire({ host: SHOP.host, port });
+  }
+
+  /** It supports only fast authentication, so another client must have logged in before. */
+  static async connect(port: number): Promise<RawClient> {
+    const client = new RawClient(port);
+    const wire = client.#wire;
+    const proof = scramble(Buffer.from(SHOP.password), parseGreeting(await wire.read()).nonce);
+    const header = join(
+      integer(CAPABILITIES, 4),
+      integer(0, 4),
+      [DEFAULT_COLLATION],
+      Buffer.alloc(23),
+    );
+    wire.reply([
+      join(header, SHOP.user, [0, proof.length], proof, `${SHOP.database}\0${AUTH_PLUGIN}\0`),
+    ]);
+    await wire.read();
+    client.login = (await wire.read()).toString('latin1');
+    return client;
+  }
+
+  /** @returns for each command, its packets as latin1 text, or `closed` */
+  async run(...commands: readonly RawCommand[]): Promise<string[]> {
+    const responses: string[] = [];
+    for (const command of commands) {
+      this.#packets = [];
+      try {
+        await this.#exchange(typeof command === 'string' ? join([COM.query], command) : command);
+        responses.push(this.#packets.map((packet) => packet.toString('latin1')).join(' | '));
+      } catch (error) {
+        if (!(error instanceof ConnectionLost)) throw error;
+        responses.push('closed');
+      }
+    }
+    return responses;
+  }
+
+  [Symbol.dispose](): void {
+    this.#wire.destroy();
+  }
+
+  async #exchange(packet: Buffer): Promise<void> {
+    this.#wire.send([packet]);
+    if (packet[0] === COM.fetch) await this.#readToEnd();
+    else if (packet[0] === COM.prepare) {
+      if ((await this.#read()).readUInt16LE(5) > 0) await this.#readToEnd();
+    } else if (packet[0] !== COM.closeStatement)
+      while (has(await this.#readResult(), STATUS.moreResults));
+  }
+
+  async #readResult(): Promise<Buffer> {
+    const first = await this.#read();
+    if (first[0] === HEADER.ok || first[0] === HEADER.error) return first;
+    const afterColumns = await this.#readToEnd();
+    if (has(afterColumns, STATUS.cursorExists)) return afterColumns;
+    // The gateway cannot know its warning count and flags.
+    this.#packets.pop();
+    return this.#readToEnd();
+  }
+
+  async #readToEnd(): Promise<Buffer> {
+    for (;;) {
+      const packet = await this.#read();
+      if (packet[0] === HEADER.eof || packet[0] === HEADER.error) return packet;
+    }
+  }
+
+  async #read(): Promise<Buffer> {
+    const packet = await this.#wire.read();
+    this.#packets.push(packet);
+    return packet;
+  }
+}
