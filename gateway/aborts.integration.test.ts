@@ -14,10 +14,27 @@ const HARMLESS = {
   'SELECT LAST_INSERT_ID()': 1213,
   'SET sql_select_limit = 100': 'ok',
   'SET @user = 1': 'ok',
-  'SET autocommit = @@autocommit': 1213,
+  'SET autocommit = 0': 'ok',
+  'SELECT 1 AS share': 'ok',
+  'SELECT 1 AS credit': 'ok',
+  'SELECT PI()': 'ok',
   'SHOW COLUMNS FROM wallet': 'ok',
   'DROP TEMPORARY TABLE IF EXISTS scratch': 1213,
 };
+
+/** What a client sends next without autocommit, if it ignores every error, and the outcomes. */
+const SEQUELS: readonly Readonly<Record<string, number | string>>[] = [
+  { 'SELECT LAST_INSERT_ID()': 1213, 'TABLE wallet': 1213, COMMIT: 1213 },
+  { 'DROP TEMPORARY TABLE IF EXISTS scratch': 1213, 'TABLE wallet': 1213, COMMIT: 1213 },
+  { 'SELECT side AS share FROM wallet': 1213, COMMIT: 1213 },
+  { 'TABLE wallet': 1213, 'SET autocommit = 1': 'closed' },
+  { 'TABLE wallet': 1213, 'CREATE TABLE copy AS TABLE wallet': 1213 },
+  { 'TABLE wallet': 1213, 'CREATE VIEW one AS SELECT 1': 1213 },
+  { 'SET autocommit = @@autocommit': 1213, COMMIT: 1213 },
+  { 'SET autocommit = 1': 1213, ROLLBACK: 'ok', 'SET autocommit = ON': 'ok' },
+  { 'ROLLBACK AND CHAIN': 1213, COMMIT: 1213 },
+  { 'RELEASE SAVEPOINT nested': 1213, 'RELEASE SAVEPOINT unknown': 1305, COMMIT: 1213 },
+];
 
 async function outcomes(connection: Connection, statements: readonly string[]) {
   const seen = [];
@@ -55,6 +72,10 @@ test('an aborted transaction never commits in part', async (t) => {
         ignoring: await start(begin),
         retrying: await start(begin),
       });
+  const sequels = [];
+  for (const sequel of SEQUELS) sequels.push({ sequel, ...(await start('SET autocommit = 0')) });
+  const chaining = await start('BEGIN');
+  const reading = await session('BEGIN', 'SELECT UUID(), COUNT(*) FROM wallet');
   const calling = await start('BEGIN');
   const twice = [await start('BEGIN'), await start('SET autocommit = 0')] as const;
 
@@ -76,6 +97,20 @@ test('an aborted transaction never commits in part', async (t) => {
       assert.deepEqual([last, await sides()], ['ok', [1, 2]]);
     });
   }
+  for (const { sequel, connection, sides } of sequels)
+    await t.test(Object.keys(sequel).join('; '), async () => {
+      assert.deepEqual(await outcomes(connection, Object.keys(sequel)), Object.values(sequel));
+      assert.deepEqual(await sides(), []);
+    });
+  await t.test('error 1213 chains no transaction, which would hold later writes', async () => {
+    const { connection, second, sides } = chaining;
+    const seen = await outcomes(connection, ["SET completion_type = 'CHAIN'", second, second]);
+    assert.deepEqual([seen, await sides()], [['ok', 1213, 'ok'], [2]]);
+  });
+  await t.test('reads from two snapshots do not commit', async () => {
+    const seen = await outcomes(reading, ['TABLE wallet', 'TABLE wallet', 'COMMIT']);
+    assert.deepEqual(seen, [1213, 'ok', 1213]);
+  });
   await t.test('if a function would write the rest', async () => {
     const { connection, id, sides } = calling;
     const seen = await outcomes(connection, ['TABLE wallet', `SELECT credit(${id})`]);

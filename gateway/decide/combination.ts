@@ -1,4 +1,5 @@
 import { MAX_NAMES } from './outline.ts';
+import { reachOfBoth } from './reach.ts';
 import { namesCharacterSet } from './set-form.ts';
 import { OWN_TRACKING, SCHEMA_COLLATION, type Statement, type Use } from './statement.ts';
 
@@ -46,11 +47,7 @@ function combine(before: Statement, next: Statement): Omit<Statement, 'names'> {
     isDiagnostic: before.isDiagnostic === true && next.isDiagnostic === true,
     kill: (before.kill ?? next.kill) && { scope: 'CONNECTION', id: undefined },
     callsRoutine: either('callsRoutine'),
-    locksOrEnds: either('locksOrEnds'),
-    ignoresTransaction:
-      before.ignoresTransaction === true &&
-      next.ignoresTransaction === true &&
-      !either('isSavepoint'),
+    reach: reachOfBoth(before, next),
     hasLockingClause: either('hasLockingClause'),
     setsLastInsertId: either('setsLastInsertId'),
   };

@@ -4,6 +4,7 @@ import { Combination } from './combination.ts';
 import { effectsOf } from './effects.ts';
 import { formOf } from './forms.ts';
 import { Outline } from './outline.ts';
+import { reachOf } from './reach.ts';
 import { UNKNOWN_STATEMENT, type Form, type Statement, type Use } from './statement.ts';
 import { readsTracking } from './tracking-form.ts';
 
@@ -28,12 +29,6 @@ const CONDITIONS = setOf('where on having');
 const CHOICES = setOf('limit select table');
 /** In these, as in DDL, `@` is part of an account name. */
 const WITH_ACCOUNTS = setOf('grant revoke');
-const LOCKING_WORDS = setOf('update share');
-const LOCKING_OR_ENDING = setOf(
-  'insert replace update delete load binlog call execute begin start commit rollback xa',
-);
-const BEFORE_TABLES = setOf('from table tables update');
-const FROM_DUAL = setOf('select from dual');
 
 function timeOf(outline: Outline, { kind }: Form, callsRoutine: boolean): Statement['time'] {
   const { hintsTime, words, reads } = outline;
@@ -42,23 +37,11 @@ function timeOf(outline: Outline, { kind }: Form, callsRoutine: boolean): Statem
   return kind === 'write' || callsRoutine || isNamed ? 'once' : undefined;
 }
 
-function locksOrEnds({ verb, words, isUnreadable }: Outline, form: Form): boolean {
-  if (form.isQuery === true) return !words.isDisjointFrom(LOCKING_WORDS);
-  return isUnreadable || (LOCKING_OR_ENDING.has(verb) && form.isSavepoint !== true);
-}
-
-/** For a statement that calls no routine and reads no earlier result. */
-function ignoresTransaction({ verb, words, names }: Outline, { kind }: Form): boolean {
-  if (kind !== 'read' && kind !== 'set') return false;
-  const isForNext = words.has('transaction') && !words.has('session');
-  if (kind === 'set' && (names.has('autocommit') || isForNext)) return false;
-  return verb === 'show' || names.isSubsetOf(FROM_DUAL) || words.isDisjointFrom(BEFORE_TABLES);
-}
-
 function statementOf(outline: Outline, sql: Buffer): Statement {
   const form = formOf(outline, sql);
   const { verb, names, words, calls, reads, setsLastInsertId } = outline;
-  if (form.defines !== undefined) return { ...form, uses: [], names, time: 'running' };
+  if (form.defines !== undefined)
+    return { ...form, uses: [], names, time: 'running', reach: 'commit' };
   const uses = [...(form.uses ?? [])];
   for (const read of reads) {
     const use = READS.get(read);
@@ -81,9 +64,8 @@ function statementOf(outline: Outline, sql: Buffer): Statement {
     uses,
     names,
     callsRoutine,
-    locksOrEnds: locksOrEnds(outline, form),
-    ignoresTransaction: !callsRoutine && uses.length === 0 && ignoresTransaction(outline, form),
-    hasLockingClause: !words.isDisjointFrom(LOCKING_WORDS),
+    reach: reachOf(outline, form),
+    hasLockingClause: words.has('update') || words.has('share'),
     bindsResults:
       (uses.includes('rowCount') || uses.includes('foundRows')) &&
       !words.isDisjointFrom(CONDITIONS),

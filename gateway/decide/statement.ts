@@ -25,6 +25,17 @@ export type Use =
   | 'lastInsertId'
   | 'connectionId';
 
+/**
+ * What a statement has to do with the open transaction, in ascending order.
+ * - `session`: it may depend on the transaction, but cannot lose it on a stock server.
+ * - `tables`: it reads tables, so a deadlock on a metadata lock can roll the transaction back.
+ * - `autocommit`: it may enable autocommit, which commits.
+ * - `commit`: it may commit implicitly in another way.
+ * - `rows`: it may change or lock rows, or it ends the transaction explicitly.
+ */
+export const REACHES = ['nothing', 'session', 'tables', 'autocommit', 'commit', 'rows'] as const;
+export type Reach = (typeof REACHES)[number];
+
 export interface Insertion {
   /** What a duplicate key does. */
   readonly onDuplicate: 'error' | 'ignore' | 'update' | 'replace';
@@ -112,10 +123,7 @@ export interface Statement extends Form {
   readonly time?: 'once' | 'running' | undefined;
   /** It may run SQL that it does not show: a stored routine, or a prepared statement. */
   readonly callsRoutine?: boolean;
-  /** It may change or lock rows, or it ends a transaction explicitly. No client ignores its error. */
-  readonly locksOrEnds?: boolean;
-  /** It neither ends the open transaction, nor depends on its rows or results. */
-  readonly ignoresTransaction?: boolean;
+  readonly reach: Reach;
   /** `FOR UPDATE` or `FOR SHARE`. */
   readonly hasLockingClause?: boolean;
   /** It may have `ROW_COUNT()` or `FOUND_ROWS()` in a condition, which MySQL evaluates in a PREPARE. */
@@ -140,7 +148,7 @@ export const plainStatement = (kind: StatementKind): Statement => ({
   kind,
   uses: [],
   names: new Set(),
-  ignoresTransaction: true,
+  reach: 'nothing',
 });
 
 /** The meaning of a statement, once its response has shown how many it was. */

@@ -1,4 +1,6 @@
 import { stepAfterAbort, type Abort } from '../decide/abort.ts';
+import type { Reach, Statement } from '../decide/statement.ts';
+import { SessionEnded } from '../errors.ts';
 import { ERRNO, HEADER, STATUS } from '../protocol/constants.ts';
 import type { Packets } from '../protocol/packets.ts';
 import { signal, type Command } from './command.ts';
@@ -33,8 +35,11 @@ export class AbortedTransaction {
   }
 
   begin(hadOnlyRead: boolean): void {
-    const isOnlyRead = hadOnlyRead && this.#abort?.hadOnlyRead !== false;
-    this.#abort = { hasStandIn: true, hadOnlyRead: isOnlyRead };
+    this.#abort = {
+      hasStandIn: true,
+      isReported: this.#abort?.isReported === true,
+      hadOnlyRead: hadOnlyRead && this.#abort === undefined,
+    };
     this.#recorder.endTransaction();
   }
 
@@ -53,22 +58,43 @@ export class AbortedTransaction {
     const [abort, recorder] = [this.#abort, this.#recorder];
     const { statement } = command;
     if (abort === undefined || statement === undefined) return this.#send(link, command);
-    const writes = this.#programs.catalog.writesFor(statement, recorder.state.schema);
-    const step = stepAfterAbort(abort, statement, writes);
+    const step = stepAfterAbort(abort, statement, {
+      programs: await this.#reachOfPrograms(statement),
+      isAutocommit: (recorder.state.status & STATUS.autocommit) !== 0,
+    });
+    if (step === 'close')
+      throw new SessionEnded('it set autocommit after error 1213, without a ROLLBACK');
     if (step === 'run' || step === 'try') {
       const packets = await this.#send(link, command);
-      const isLost = step === 'try' && packets.firstByte === HEADER.error;
-      return isLost ? this.#send(link, ROLLED_BACK) : packets;
+      if (step === 'run' || packets.firstByte !== HEADER.error) return packets;
     }
-    await link.backend.query('ROLLBACK');
+    if (step === 'try' || step === 'refuse') {
+      const packets = await this.#send(link, ROLLED_BACK);
+      this.#abort = { ...abort, isReported: true };
+      return packets;
+    }
+    // The client may have set completion_type since the failover.
+    await link.backend.query('ROLLBACK AND NO CHAIN NO RELEASE');
     recorder.endTransaction();
     recorder.state.tracking.endTransaction();
     // A rollback would have warned of the temporary tables.
     const succeeds = step === 'end' && !recorder.hasTemporaryTables;
     const packets = await this.#send(link, succeeds ? command : ROLLED_BACK);
     const lasts = step === 'report' && link.entry.isWriter;
-    this.#abort = lasts ? { ...abort, hasStandIn: false } : undefined;
+    this.#abort = lasts ? { ...abort, hasStandIn: false, isReported: true } : undefined;
     return packets;
+  }
+
+  async #reachOfPrograms(statement: Statement): Promise<Reach> {
+    const { schema } = this.#recorder.state;
+    // SHOW CREATE FUNCTION only names one, and so may an alias.
+    if (statement.callsRoutine !== true && statement.reach !== 'tables') return 'nothing';
+    if (statement.callsRoutine === true && statement.reach !== 'rows')
+      await this.#programs.refresh();
+    const { catalog } = this.#programs;
+    if (catalog.writesFor(statement, schema)) return 'rows';
+    const named = catalog.namedBy(statement.names, schema.toString());
+    return named.some(({ kind }) => kind === 'function') ? 'tables' : 'nothing';
   }
 
   async #send(link: Link, command: Command): Promise<Packets> {

@@ -55,8 +55,9 @@ export const mayNeedScratch = (entries: readonly LoggedCommand[]): boolean =>
 /** Whether a statement takes its turn in the replay order. */
 export const isOrdered = ({ statement }: LoggedCommand, state: SessionState): boolean =>
   statement.kind !== 'begin' &&
-  statement.ignoresTransaction !== true &&
-  (statement.locksOrEnds === true || statement.callsRoutine === true || state.mayBeSerializable);
+  (statement.reach === 'rows' ||
+    statement.callsRoutine === true ||
+    (statement.reach !== 'nothing' && state.mayBeSerializable));
 
 export interface ReplayOptions {
   /** Undefined for a reader. */

@@ -1,0 +1,74 @@
+import { setOf } from './built-ins.ts';
+import { valueOf, type Outline } from './outline.ts';
+import { REACHES, UNKNOWN_STATEMENT, type Form, type Reach, type Statement } from './statement.ts';
+
+const LOCKING_OR_ENDING = setOf(
+  'insert replace update delete load binlog call execute begin start commit rollback xa',
+);
+/** Without `LOCK TABLES`, which no session keeps through a failover, `UNLOCK` does not commit. */
+const WITHOUT_TABLES = setOf('kill unlock');
+const OFF = setOf('0 off false');
+
+function namesTable({ head, length, words }: Outline): boolean {
+  if (words.has('table') || words.has('tables') || words.has('update')) return true;
+  if (!words.has('from')) return false;
+  return length > head.length || head.some((one, at) => one === 'from' && head[at + 1] !== 'dual');
+}
+
+/** `SHARE` is not reserved, so it can name a column. */
+const locksRows = ({ words }: Outline): boolean =>
+  words.has('update') || (words.has('share') && (words.has('for') || words.has('lock')));
+
+function mayEnableAutocommit({ head, length, names }: Outline): boolean {
+  if (length > head.length) return names.has('autocommit');
+  return head.some((token, at) => {
+    const [operator = '', value = '', next = ','] = head.slice(at + 1, at + 4);
+    const isOff = !value.startsWith('@') && OFF.has(valueOf(value)) && next === ',';
+    return valueOf(token) === 'autocommit' && operator.endsWith('=') && !isOff;
+  });
+}
+
+function reachOfSet(outline: Outline): Reach {
+  if (mayEnableAutocommit(outline)) return namesTable(outline) ? 'commit' : 'autocommit';
+  const isForNext = outline.head.some(
+    (token, at, head) => token.startsWith('transaction_') && head[at - 1] === '@@',
+  );
+  // MySQL refuses these in a transaction, so their client believes that it has none.
+  return isForNext || outline.head[1] === 'transaction' || namesTable(outline)
+    ? 'tables'
+    : 'nothing';
+}
+
+/** For DDL and `other` statements. In doubt, they commit. */
+function reachOfOther({ verb, head, words, hasSecondTable }: Outline, form: Form): Reach {
+  if (head[1] === 'temporary' && (verb === 'create' || verb === 'drop'))
+    return words.has('from') || words.has('like') || hasSecondTable ? 'tables' : 'session';
+  const isMisspelled = form.pin === UNKNOWN_STATEMENT && form.isReadOnly === true;
+  const isRole = verb === 'set' && head[1] === 'role';
+  return isMisspelled || isRole || form.preparations !== undefined || WITHOUT_TABLES.has(verb)
+    ? 'session'
+    : 'commit';
+}
+
+/** What the text shows. Stored programs and earlier results can add to it. */
+export function reachOf(outline: Outline, form: Form): Reach {
+  const { verb, words } = outline;
+  if (outline.isUnreadable) return 'commit';
+  if (form.isSavepoint === true || verb === 'show') return 'nothing';
+  // Clients ignore a failed rollback, and would take the chained transaction for open.
+  if (verb === 'rollback' && form.kind === 'other' && words.has('chain')) return 'session';
+  if (LOCKING_OR_ENDING.has(verb) || (form.isQuery === true && locksRows(outline))) return 'rows';
+  if (form.kind === 'read') return namesTable(outline) ? 'tables' : 'nothing';
+  return form.kind === 'set' ? reachOfSet(outline) : reachOfOther(outline, form);
+}
+
+export const widest = (...reaches: readonly Reach[]): Reach =>
+  REACHES.findLast((reach) => reaches.includes(reach)) ?? 'nothing';
+
+/** An error for a lost savepoint cannot be replaced after other results. */
+export const reachOfBoth = (first: Statement, second: Statement): Reach =>
+  widest(
+    first.reach,
+    second.reach,
+    first.isSavepoint === true || second.isSavepoint === true ? 'session' : 'nothing',
+  );
