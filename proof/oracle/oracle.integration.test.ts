@@ -48,3 +48,27 @@ test('an error excuses only the tables that it can explain', async () => {
   assert.equal(await findingAfter(aborted), undefined);
   assert.equal(await findingAfter(aborted, one), 'silent');
 });
+
+test('error 1213 excuses a rollback only if the client must take it for one', async () => {
+  const [one, two] = ['INSERT INTO t VALUES (1)', 'INSERT INTO t VALUES (2)'];
+  const deadlock: Response = [['error', '1213 #40001Rolled back']];
+  /** Judges a server that rolls back at each statement with a `!`. */
+  const findingOf = async (client: string, ...rest: string[]) => {
+    const lines = ['SET autocommit = 0', one, ...rest, 'COMMIT'];
+    const body = lines.toSpliced(2, 0, '-- FAULT idle').join('\n').replaceAll('!', '');
+    const file = `-- SCHEMA\nCREATE TABLE t (n INT)\n-- ROWS\n-- SESSION kill ${client}\n${body}`;
+    const session = parseSession('abort', file);
+    const steps = lines.map((sql) => query(sql.startsWith('!') ? 'ROLLBACK' : sql));
+    const run = await oracle.stock.run({ ...session.script, steps });
+    const responses = run.responses.map((own, at) => (lines[at]?.startsWith('!') ? deadlock : own));
+    const seen = { ...run, responses };
+    return (await judge(session, seen, (script) => oracle.stock.run(script))).finding?.field;
+  };
+  assert.equal(await findingOf('', '!SAVEPOINT s', two), 'table rows');
+  assert.equal(await findingOf('', '!SELECT 1', 'SELECT COUNT(*) FROM t', `!${two}`), 'row');
+  assert.equal(await findingOf('', '!TABLE t', two), 'partial transaction');
+  assert.equal(await findingOf('', '!SAVEPOINT s', `!${two}`), undefined);
+  assert.equal(await findingOf('retry', '!SAVEPOINT s', one, two), undefined);
+  assert.equal(await findingOf('retry', `!${two}`, `!${one}`), 'lasting abort');
+  assert.equal(await findingOf('retry', '!DO 1', '!DO 1', '!DO 1', '!DO 1'), 'lasting abort');
+});

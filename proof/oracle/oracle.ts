@@ -1,11 +1,11 @@
 import type { GatewayBed } from '../../gateway/testing/bed.ts';
 import { Client } from './client/client.ts';
-import { valueOf, type Response } from './client/response.ts';
 import { Contention, CONTENTION_SCHEMA } from './contention.ts';
 import { judge, type Finding, type Verdict } from './judge/verdict.ts';
+import { Run } from './run.ts';
 import { hasFault, type Mode, type Session, type Timing } from './script.ts';
 import { mapOnPrimary, onPrimary, settle, startBed } from './servers/cluster.ts';
-import { Databases, type Database } from './servers/databases.ts';
+import { Databases } from './servers/databases.ts';
 import { kill, switchover } from './servers/faults.ts';
 import { divergentDatabases } from './servers/replicas.ts';
 import { Stock } from './servers/stock.ts';
@@ -22,32 +22,6 @@ const DIVERGENCE: Finding = {
   field: 'replica',
   text: 'The members have different rows',
 };
-
-/** A session on its way through the gateway. */
-class Run {
-  readonly session: Session;
-  readonly database: Database;
-  readonly client: Client;
-  readonly responses: Response[] = [];
-  #done = Promise.resolve();
-
-  constructor(session: Session, database: Database, client: Client) {
-    this.session = { ...session, script: { ...session.script, capabilities: client.capabilities } };
-    this.database = database;
-    this.client = client;
-  }
-
-  /** Runs the steps before `end` that have not run yet. */
-  advance(end: number): Promise<void> {
-    this.#done = this.#done.then(async () => {
-      for (const step of this.session.script.steps.slice(this.responses.length, end)) {
-        if (valueOf(this.responses.at(-1) ?? [], 'closed') !== undefined) return;
-        this.responses.push(await this.client.run(step));
-      }
-    });
-    return this.#done;
-  }
-}
 
 /** A stock server beside a cluster with two gateways. */
 export class Oracle {
@@ -93,10 +67,11 @@ export class Oracle {
 
     const names = runs.map(({ database }) => database.database);
     const divergent = mode === 'write-port' ? await divergentDatabases(bed, names) : [];
-    const ended = await mapOnPrimary(bed, runs, async (root, { session, responses, database }) => ({
-      session,
-      responses,
-      tables: await this.#databases.release(root, database),
+    const ended = await mapOnPrimary(bed, runs, async (root, run) => ({
+      session: run.session,
+      sent: run.sent,
+      responses: run.responses,
+      tables: await this.#databases.release(root, run.database),
     }));
     const violations = await onPrimary(bed, (root) => contention.check(root));
     const [judged] = await Promise.all([

@@ -6,6 +6,7 @@ import type { Stock } from './servers/stock.ts';
 
 /** A round has at most so many schemas. Each is replaced after as many rounds, one in each round. */
 const SCHEMAS = 16;
+const DOOMED_EVERY = 5;
 
 export interface RoundPlan {
   readonly seed: number;
@@ -41,6 +42,7 @@ export async function planRound(stock: Stock, plan: RoundPlan): Promise<readonly
       name: `${seed}-${round}-${index}`,
       idBase: round * IDS.perRound,
       isReadOnly: mode === 'read-port',
+      isDoomed: hasFault(mode) && (round + index) % DOOMED_EVERY === 0,
     });
     const all = await faultPoints(stock, script, mode);
     while (all.length > points) all.splice(random.whole(0, all.length - 1), 1);

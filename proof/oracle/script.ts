@@ -13,6 +13,10 @@ export type Step =
 
 export const query = (...statements: readonly string[]): Step => ({ kind: 'query', statements });
 
+/** After error 1213, a client runs its transaction again: at once, or after a `ROLLBACK`. */
+export const RETRIES = ['retry', 'rollback-retry'] as const;
+export const MAX_RETRIES = 3;
+
 export interface Script {
   readonly name: string;
   /** Creates the tables, and then the other objects. */
@@ -25,6 +29,8 @@ export interface Script {
   readonly steps: readonly Step[];
   /** Uses only what the gateway promises to continue. */
   readonly isPlain: boolean;
+  /** Without it, the client continues after any error. */
+  readonly retry?: (typeof RETRIES)[number] | undefined;
 }
 
 /** What the sessions of a round share. The two ports are rounds without a fault. */

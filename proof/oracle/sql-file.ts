@@ -1,5 +1,5 @@
 import { CAPABILITY_NAMES } from './client/login.ts';
-import { hasFault, MODES, query, TIMINGS } from './script.ts';
+import { hasFault, MODES, query, RETRIES, TIMINGS } from './script.ts';
 import type { Parameter, Session, Step } from './script.ts';
 
 const indent = (sql: string): string => sql.replaceAll('\n', '\n  ');
@@ -24,7 +24,9 @@ export function formatSession({ script, mode, at, timing }: Session, comment: st
     ...script.schema,
     '-- ROWS',
     ...script.rows,
-    ['-- SESSION', mode, ...(script.isPlain ? ['plain'] : []), ...script.capabilities].join(' '),
+    ['-- SESSION', mode, script.isPlain && 'plain', script.retry, ...script.capabilities]
+      .filter(Boolean)
+      .join(' '),
     ...(hasFault(mode) ? steps.toSpliced(at, 0, `-- FAULT ${timing}`) : steps),
     '',
   ].join('\n');
@@ -64,6 +66,7 @@ export function parseSession(name: string, text: string): Session {
     capabilities: CAPABILITY_NAMES.filter((one) => words.includes(one)),
     steps: lines.toSpliced(at, 1).map(parseStep),
     isPlain: words.includes('plain'),
+    retry: RETRIES.find((one) => words.includes(one)),
   };
   return { script, mode, at, timing: timing ?? 'idle' };
 }

@@ -134,6 +134,13 @@ export const GRAMMAR: Readonly<Record<string, readonly string[]>> = {
     'SET TRANSACTION {READ ONLY|ISOLATION LEVEL <level>}',
     "<set>completion_type = 'CHAIN'",
   ],
+  /* A framework may ignore the errors of these. */
+  ignorable: [
+    '{SELECT 1|SELECT 1 FROM DUAL|SELECT PI()|SELECT 1 AS share|<settings>}',
+    '{SELECT 1 FROM <table> LIMIT 0|<read>}',
+    '{<setting>|<assignment>|<inspect>|<diagnostics>}',
+    '{<set>autocommit = 0|DROP TEMPORARY TABLE IF EXISTS missing|UNLOCK TABLES|SAVEPOINT other}',
+  ],
   create: [
     'CREATE~TABLE [IF NOT EXISTS ]<spare> (id INT, k VARCHAR(12)[ UNIQUE], <n> INT, ref INT)',
     'CREATE TABLE <spare> [AS ]SELECT * FROM <table>',

@@ -1,6 +1,6 @@
 import type { Random } from '../../random.ts';
 import { CAPABILITY_NAMES } from '../client/login.ts';
-import { query, type Script, type Step } from '../script.ts';
+import { query, RETRIES, type Script, type Step } from '../script.ts';
 import { seedRows, type Schema } from './schema.ts';
 import { Sentences } from './sentences.ts';
 
@@ -49,6 +49,19 @@ const snapshot: Feature = (sentences) => [
   { kind: 'other', sql: sentences.sql('UPDATE <first> SET <n> = <n> + 1') },
   ...sentences.steps('SELECT * FROM <first> <order>', '<end>'),
 ];
+
+/** A nested transaction that no replay can repeat. */
+const DOOMED = sequence(
+  '{<begin>|<set>autocommit = 0}',
+  'SELECT UUID() AS volatile, COUNT(*) FROM <table>',
+  'SAVEPOINT nested',
+  '{<write>|<insert>|<insert>|<read>}',
+  '<ignorable>',
+  '{RELEASE|RELEASE|ROLLBACK TO}~SAVEPOINT nested',
+  '{<ignorable>|<ignorable>|<read>|<control>}',
+  '{<write>|<write>|<read>}',
+  '{COMMIT|COMMIT|<end>|<implicitCommit>|<set>autocommit = 1}',
+);
 
 const WRITE = sequence('<write>');
 const READS = [sequence('<read>'), prepared('<preparedRead>')];
@@ -177,18 +190,20 @@ interface ScriptOptions {
   readonly name: string;
   readonly idBase: number;
   readonly isReadOnly: boolean;
+  /** A fault aborts its transaction. */
+  readonly isDoomed?: boolean;
 }
 
 export function generateScript(
   random: Random,
   schema: Schema,
-  { name, idBase, isReadOnly }: ScriptOptions,
+  { name, idBase, isReadOnly, isDoomed = false }: ScriptOptions,
 ): Script {
-  const isPlain = !isReadOnly && schema.objects.length === 0 && random.chance(0.45);
+  const isPlain = !isReadOnly && !isDoomed && schema.objects.length === 0 && random.chance(0.45);
   const profile = isPlain ? 'plain' : isReadOnly ? 'read-only' : 'any';
   const sentences = new Sentences(random, schema, idBase);
   const features = featuresOf(random, schema, profile);
-  const steps: Step[] = [];
+  const steps = isDoomed ? [...DOOMED(sentences)] : [];
   const length = random.whole(3, 7);
   while (steps.length < length) steps.push(...block(sentences, features, profile));
   while (random.chance(0.35)) {
@@ -215,5 +230,10 @@ export function generateScript(
     capabilities,
     steps,
     isPlain: isPlain && !hasException(steps),
+    // In a retry, only the stock server would generate IDs above a high one that was rolled back.
+    retry:
+      random.chance(0.5) && !sentences.hasHighIds
+        ? random.pick(['retry', ...RETRIES] as const)
+        : undefined,
   };
 }

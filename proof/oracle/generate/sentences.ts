@@ -19,6 +19,10 @@ export class Sentences {
     this.#commentRate = random.pick([0, 0, 0.3]);
   }
 
+  get hasHighIds(): boolean {
+    return this.#highIds > 0;
+  }
+
   /** One query for each template. `<table>` is the same in all. */
   steps(...templates: readonly string[]): Step[] {
     const table = this.#table();

@@ -12,13 +12,16 @@ const bare = (sql: string): string => sql.replace(LEADING_COMMENTS, '');
 export const errorOf = (response: Response): number =>
   Number.parseInt(valueOf(response, 'error') ?? '0');
 
-function statementsOf({ steps }: Script, step: Step): readonly string[] {
+/** The SQL that a command runs, with any placeholders. */
+export function textsOf({ steps }: Script, step: Step): readonly string[] {
   if (step.kind === 'query') return step.statements;
-  if (step.kind !== 'execute' || step.values.length > 0) return [];
-  return steps.flatMap((one) =>
-    one.kind === 'prepare' && one.name === step.name ? [one.sql] : [],
-  );
+  if (step.kind !== 'execute') return [];
+  const preparation = steps.find((one) => one.kind === 'prepare' && one.name === step.name);
+  return preparation?.kind === 'prepare' ? [preparation.sql] : [];
 }
+
+const statementsOf = (script: Script, step: Step): readonly string[] =>
+  step.kind === 'execute' && step.values.length > 0 ? [] : textsOf(script, step);
 
 export function isDdl(script: Script, step: Step): boolean {
   const [first = '', ...others] = statementsOf(script, step);
@@ -43,8 +46,8 @@ export function partialRuns(script: Script, step: Step): readonly (readonly Step
   return [[], [step], ...parts];
 }
 
-/** Gives a stock session the state that an error of the gateway claims. 1213 claims a rollback. */
-export function failedRun(step: Step, response: Response): readonly Step[] {
+/** Gives a stock session the state that an error of the gateway claims. */
+export function failedRun(step: Step, response: Response, rollsBack: boolean): readonly Step[] {
   const [, errno, state, message = ''] =
     /^(\d+) #(.{5})(.*)/s.exec(valueOf(response, 'error') ?? '') ?? [];
   const succeeded = response.filter(([name]) => name === 'status').length;
@@ -53,7 +56,7 @@ export function failedRun(step: Step, response: Response): readonly Step[] {
     ...(step.kind === 'query' && succeeded > 0
       ? [query(...step.statements.slice(0, succeeded))]
       : []),
-    ...(errno === '1213' ? [query('ROLLBACK AND NO CHAIN')] : []),
+    ...(rollsBack ? [query('ROLLBACK AND NO CHAIN')] : []),
     query(`SIGNAL SQLSTATE '${state}' SET MYSQL_ERRNO = ${errno}, MESSAGE_TEXT = '${text}'`),
   ];
 }

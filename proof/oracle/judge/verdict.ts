@@ -1,14 +1,18 @@
 import { valueOf, type Field, type Response } from '../client/response.ts';
-import { hasFault, type Script, type Session, type Step } from '../script.ts';
+import { hasFault, MAX_RETRIES, type Script, type Session, type Step } from '../script.ts';
 import type { Transcript } from '../servers/stock.ts';
 import { formatStep } from '../sql-file.ts';
+import { repeatedAbort, riskOfStep, unwittingWrite, type Risk } from './aborts.ts';
 import { Comparison, type Difference } from './compare.ts';
 import { errorOf, failedRun, isDdl, partialRuns } from './histories.ts';
+
+const NO_SAVEPOINT = 1305;
 
 export interface Finding extends Difference {
   /**
    * `silent`: unlike any permitted stock run. `promise`: error 1213 or a closed connection in a plain
-   * session, or without a fault. `refusal`: error 1235 or 1290 where MySQL returns neither.
+   * session, or without a fault, or an abort that does not end.
+   * `refusal`: error 1235 or 1290 where MySQL returns neither.
    */
   readonly kind: 'silent' | 'promise' | 'refusal';
 }
@@ -21,28 +25,40 @@ export interface Verdict {
   readonly finding: Finding | undefined;
 }
 
+interface Seen extends Transcript {
+  /** Default: the script's steps. */
+  readonly sent?: readonly Step[];
+}
+
 type RunOnStock = (script: Script) => Promise<Transcript>;
 
 /** A command that the gateway was sent, and the steps that stand for it on the stock server. */
 interface Exchange {
   readonly step: Step;
   readonly response: Response;
+  readonly risk: Risk;
   readonly end: 'answered' | 'aborted' | 'refused' | 'closed';
   readonly onStock: readonly Step[];
 }
 
-function exchangeOf(step: Step, response: Response, stock: Response): Exchange {
-  if (valueOf(response, 'closed') !== undefined)
-    return { step, response, end: 'closed', onStock: [] };
-  const errno = errorOf(response);
-  if (errno === errorOf(stock) || ![1213, 1235, 1290].includes(errno))
-    return { step, response, end: 'answered', onStock: [step] };
-  return {
-    step,
-    response,
-    end: errno === 1213 ? 'aborted' : 'refused',
-    onStock: failedRun(step, response),
-  };
+function exchangesOf(script: Script, seen: Transcript, stock: Transcript): readonly Exchange[] {
+  let hasIgnoredAbort = false;
+  return script.steps.slice(0, seen.responses.length).map((step, index): Exchange => {
+    const response = seen.responses[index] ?? [];
+    const risk = riskOfStep(script, step, seen.responses.slice(0, index));
+    const sent = { step, response, risk };
+    if (valueOf(response, 'closed') !== undefined) return { ...sent, end: 'closed', onStock: [] };
+    const errno = errorOf(response);
+    // A client that ignores the error expects its transaction to continue.
+    const isIgnored = risk === 'harmless' && script.retry === undefined;
+    const isAborted = errno === 1213 || (errno === NO_SAVEPOINT && isIgnored && hasIgnoredAbort);
+    hasIgnoredAbort = isIgnored && (hasIgnoredAbort || isAborted);
+    const isOwn = isAborted || errno === 1235 || errno === 1290;
+    if (!isOwn || errno === errorOf(stock.responses[index] ?? []))
+      return { ...sent, end: 'answered', onStock: [step] };
+    const onStock = failedRun(step, response, isAborted && !isIgnored);
+    return { ...sent, end: isAborted ? 'aborted' : 'refused', onStock };
+  });
 }
 
 /** The documented response to DDL that had committed when its server failed. */
@@ -92,13 +108,21 @@ function compare(
   };
 }
 
-function needlessError(
+/** An error that is needless, or missing. */
+function misplacedError(
   { script, at }: Session,
   exchanges: readonly Exchange[],
 ): Finding | undefined {
+  const [unwitting, repeated] = [unwittingWrite(exchanges), repeatedAbort(exchanges)];
+  let aborts = 0;
   for (const [index, { step, response, end }] of exchanges.entries()) {
-    if (end === 'answered') continue;
     const text = `Step ${index + 1}: ${formatStep(step)}\n  gateway: ${response.at(-1)?.join(' ')}`;
+    if (index === unwitting && script.retry === undefined)
+      return { kind: 'silent', field: 'partial transaction', text };
+    if (end === 'answered') continue;
+    if (errorOf(response) === 1213) aborts += 1;
+    if (index === repeated || aborts > MAX_RETRIES)
+      return { kind: 'promise', field: 'lasting abort', text };
     if (end === 'refused') return { kind: 'refusal', field: end, text };
     if (script.isPlain || index < at) return { kind: 'promise', field: end, text };
   }
@@ -106,12 +130,11 @@ function needlessError(
 }
 
 /** Looks for a stock run that explains all that the client saw through the gateway, and the tables. */
-export async function judge(session: Session, seen: Transcript, run: RunOnStock): Promise<Verdict> {
-  const { script } = session;
-  const { responses } = await run(script);
-  const exchanges = script.steps
-    .slice(0, seen.responses.length)
-    .map((step, index) => exchangeOf(step, seen.responses[index] ?? [], responses[index] ?? []));
+export async function judge(session: Session, seen: Seen, run: RunOnStock): Promise<Verdict> {
+  const { sent = [] } = seen;
+  const hasRetried = sent.some((step, index) => step !== session.script.steps[index]);
+  const script = hasRetried ? { ...session.script, steps: sent } : session.script;
+  const exchanges = exchangesOf(script, seen, await run(script));
   const closed = exchanges.find(({ end }) => end === 'closed');
   const isAborted = exchanges.some(({ end }) => end === 'aborted');
   const outcome = closed ? 'closed' : isAborted ? 'aborted' : 'continued';
@@ -122,7 +145,7 @@ export async function judge(session: Session, seen: Transcript, run: RunOnStock)
     const stock = await run({ ...script, steps: [...prefix, ...ending] });
     const { finding, isRenumbered } = compare(session, exchanges, seen.tables, stock);
     if (finding === undefined)
-      return { session, outcome, isRenumbered, finding: needlessError(session, exchanges) };
+      return { session, outcome, isRenumbered, finding: misplacedError(session, exchanges) };
     if (
       closest === undefined ||
       (closest.field === 'table rows' && finding.field !== closest.field)

@@ -1,0 +1,83 @@
+import { valueOf, type Response } from '../client/response.ts';
+import type { Script, Step } from '../script.ts';
+import { errorOf, textsOf } from './histories.ts';
+
+/**
+ * What a command can do to a transaction on a stock server, in ascending order.
+ * - `harmless`: it cannot lose one.
+ * - `read`: only by a deadlock on a metadata lock, so a client may ignore its error too.
+ * - `implicit`: it commits implicitly.
+ * - `write`: it locks rows, or commits explicitly.
+ */
+const RISKS = ['harmless', 'read', 'implicit', 'rollback', 'write'] as const;
+export type Risk = (typeof RISKS)[number];
+
+const COMMENT_OR_QUOTED =
+  /\/\*!(?!99999)\d*|\/\*.*?\*\/|\*\/|(#|-- ).*?\n|'(\\.|[^'\\])*'|"[^"]*"|`[^`]*`/gs;
+const WRITING_FUNCTION = /^CREATE FUNCTION f\(.*\b(INSERT|REPLACE|UPDATE|DELETE)\b/m;
+const AUTOCOMMIT = 0x2;
+
+/** The first match applies. */
+const RULES: readonly (readonly [RegExp, Risk])[] = [
+  [/^ROLLBACK( WORK)?( AND NO CHAIN)?$/, 'rollback'],
+  [/^(SHOW|PREPARE|DROP TEMPORARY)\b/, 'harmless'],
+  [/^(ALTER|ANALYZE|CREATE|DROP|LOCK|RENAME|TRUNCATE)\b(?! TEMPORARY TABLE)/, 'implicit'],
+  [/^(BEGIN|START|COMMIT|CALL|EXECUTE|LOAD)\b|\b(INSERT|REPLACE|UPDATE|DELETE)\b/, 'write'],
+  [/\b(FOR|LOCK IN) SHARE\b/, 'write'],
+  // A client that sends SET TRANSACTION believes that it has no open transaction.
+  [/\b(FROM(?! DUAL$)|LIKE|(?<!^CREATE TEMPORARY )TABLE)\b|^SET TRANSACTION\b/, 'read'],
+];
+
+function riskOf({ schema }: Script, sql: string, isAutocommit: boolean): Risk {
+  const text = sql
+    .replaceAll(COMMENT_OR_QUOTED, (match) => (match === '`f`' ? 'f' : ' '))
+    .replaceAll(/\s+/g, ' ')
+    .trim()
+    .toUpperCase();
+  if (!isAutocommit && /^SET .*AUTOCOMMIT = (1|ON)$/.test(text)) return 'implicit';
+  const risk = RULES.find(([pattern]) => pattern.test(text))?.[1] ?? 'harmless';
+  if (risk === 'write' || !/\bF ?\(/.test(text)) return risk;
+  return WRITING_FUNCTION.test(schema.join('\n')) ? 'write' : 'read';
+}
+
+/** @param earlier the responses before this command */
+export function riskOfStep(script: Script, step: Step, earlier: readonly Response[]): Risk {
+  if (step.kind === 'reset') return 'rollback';
+  const texts = textsOf(script, step);
+  const status = Number(valueOf(earlier.flat(), 'status') ?? AUTOCOMMIT);
+  const isAutocommit = (status & AUTOCOMMIT) !== 0 && texts.length === 1;
+  const risks = new Set(texts.map((sql) => riskOf(script, sql, isAutocommit)));
+  return RISKS.findLast((risk) => risks.has(risk)) ?? 'harmless';
+}
+
+interface Outcome {
+  readonly risk: Risk;
+  readonly response: Response;
+}
+
+const isDeadlock = ({ response }: Outcome): boolean => errorOf(response) === 1213;
+const hasSucceeded = ({ response }: Outcome): boolean => response.at(-1)?.[0] === 'status';
+
+/** @returns the index of a write or a commit that succeeded after only a read had reported the abort, or -1 */
+export function unwittingWrite(outcomes: readonly Outcome[]): number {
+  let isUnaware = false;
+  for (const [index, outcome] of outcomes.entries()) {
+    const { risk } = outcome;
+    if (risk === 'read') isUnaware ||= isDeadlock(outcome);
+    if (risk === 'read' || risk === 'harmless') continue;
+    if (isDeadlock(outcome)) return -1;
+    if (isUnaware && hasSucceeded(outcome)) return risk === 'rollback' ? -1 : index;
+  }
+  return -1;
+}
+
+/** @returns the index of an error 1213 after a write had reported the abort or a rollback had ended it, or -1 */
+export function repeatedAbort(outcomes: readonly Outcome[]): number {
+  const first = outcomes.findIndex(isDeadlock);
+  const end = outcomes.findIndex(
+    (one, index) =>
+      index >= first &&
+      (one.risk === 'rollback' ? hasSucceeded(one) : one.risk === 'write' && isDeadlock(one)),
+  );
+  return end < 0 ? -1 : outcomes.findIndex((one, index) => index > end && isDeadlock(one));
+}

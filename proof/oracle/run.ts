@@ -1,0 +1,56 @@
+import type { Client } from './client/client.ts';
+import { valueOf, type Response } from './client/response.ts';
+import { errorOf } from './judge/histories.ts';
+import { MAX_RETRIES, query, type Session, type Step } from './script.ts';
+import type { Database } from './servers/databases.ts';
+
+/** A session on its way through the gateway. */
+export class Run {
+  readonly session: Session;
+  readonly database: Database;
+  readonly client: Client;
+  /** The script's steps, with the retries. */
+  readonly sent: Step[] = [];
+  readonly responses: Response[] = [];
+  #next = 0;
+  /** The step after the last response that showed no open transaction. */
+  #restart = 0;
+  #retries = 0;
+  #done = Promise.resolve();
+
+  constructor(session: Session, database: Database, client: Client) {
+    this.session = { ...session, script: { ...session.script, capabilities: client.capabilities } };
+    this.database = database;
+    this.client = client;
+  }
+
+  /** Runs the steps before `end` that have not run yet. */
+  advance(end: number): Promise<void> {
+    this.#done = this.#done.then(() => this.#runUpTo(end));
+    return this.#done;
+  }
+
+  async #runUpTo(end: number): Promise<void> {
+    const { steps, retry } = this.session.script;
+    while (this.#next < end) {
+      const step = steps[this.#next];
+      if (step === undefined || valueOf(this.responses.at(-1) ?? [], 'closed') !== undefined)
+        return;
+      const response = await this.#send(step);
+      this.#next += 1;
+      if (errorOf(response) === 1213 && retry !== undefined && this.#retries < MAX_RETRIES) {
+        this.#retries += 1;
+        this.#next = this.#restart;
+        if (retry === 'rollback-retry') await this.#send(query('ROLLBACK'));
+      } else if (step.kind !== 'other' && Number(valueOf(response, 'status')) % 2 === 0)
+        this.#restart = this.#next;
+    }
+  }
+
+  async #send(step: Step): Promise<Response> {
+    const response = await this.client.run(step);
+    this.sent.push(step);
+    this.responses.push(response);
+    return response;
+  }
+}
