@@ -138,6 +138,19 @@ function isRunnable(pid: number): boolean {
   }
 }
 
+/** How many threads run or wait for a CPU, estimated from at most 250 of them. Off Linux: 0. */
+export function runnableThreads(pid: number): number {
+  try {
+    const ids = readdirSync(`/proc/${pid}/task`);
+    const stride = Math.ceil(ids.length / 250);
+    const sampled = ids.filter((_, index) => index % stride === 0);
+    return stride * sampled.filter((id) => linuxStat(`${pid}/task/${id}`)?.state === 'R').length;
+  } catch {
+    // The process has ended.
+    return 0;
+  }
+}
+
 /** Off Linux, every group looks idle. */
 export function cpuUse(group: number): CpuUse {
   const pids = process.platform === 'linux' ? groupMembers(group).map(({ pid }) => pid) : [];

@@ -144,6 +144,7 @@ export class ControlLoop {
           await watch.refresh([winner]);
       });
       this.#fulfilled(from, winner);
+      if (situation === 'silent' || situation === 'stalled') watch.recordTimeout();
       if (situation === 'switchover') tally.switchover();
       else tally.failover(situation);
     } finally {

@@ -28,6 +28,8 @@ export interface Platform {
   readonly notice: (member: string) => MemberNotice;
   /** The free space at a member's data directory, if the members run on the operator's machine. */
   readonly freeBytes?: (directory: string) => Promise<number>;
+  /** How many threads of the mysqld with this data directory want a CPU. Under the same condition. */
+  readonly runnableThreads?: (directory: string) => Promise<number>;
 }
 
 /** What a platform knows about a member's process. */

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { value } from '../testing/replication.ts';
 import { anotherPrimary, eventually, takeDown, wellAgain } from './testing/cluster.ts';
-import { sameEverywhere } from './testing/load.ts';
+import { clientOf, sameEverywhere } from './testing/load.ts';
 import { asRoot } from './testing/root.ts';
 import { cluster, observed, operator, primary, watchEvents } from './testing/shared-cluster.ts';
 import { NEEDS_STRACE, traceSyncs } from './testing/syncs.ts';
@@ -56,6 +56,23 @@ test('a prepared statement that waits in its commit is observed', TRACED, async 
     connection.execute('INSERT INTO slow (data) VALUES (?)', ['b']),
     eventually('the waiting commit', () => observed(primary).status?.waiting === 1),
   ]);
+});
+
+test('sessions that pile up do not hide a hung disk', TRACED, async (t) => {
+  const { primary, connection, events } = await begin();
+  const locking = "INSERT INTO holdfast.slow VALUES (800000, 'c')";
+  await connection.beginTransaction();
+  await connection.query(locking);
+  for (let count = 0; count < 40; count += 1)
+    (await clientOf(primary)).query(locking).catch(() => undefined);
+  await eventually('the sessions to count', () => (observed(primary).load?.running ?? 0) >= 40);
+  // The sync ends before the operator would give up on a primary that is only busy.
+  t.after(await traceSyncs(primary, 'binlog', 15_000));
+  await Promise.race([
+    connection.commit().catch(() => undefined),
+    anotherPrimary(operator, primary.name),
+  ]);
+  assert.match(events(), /A new primary is needed: .* its disk is stalled/);
 });
 
 test('a failover waits for an applier that needs 13 s, and blames no error', LIMIT, async () => {

@@ -33,7 +33,7 @@ const RELEASE_FILES: readonly string[] = [
   '{backup,import}/kubernetes.*',
   'charts-ts/damaged-member.*',
   'dashboard/{recording,scaling,shards,virtual-ip}.*',
-  'operator/{durability,reseed}.*',
+  'operator/{durability,overload,reseed}.*',
   'platform/kubernetes/databases.*',
   'platform/kubernetes/doctor/*',
   'proof/{bench,conformance,migration,site,workloads}/**',

@@ -116,14 +116,17 @@ data:
     replica_parallel_workers = 16
     performance_schema = ON
     performance_schema_consumer_events_stages_current = ON
+    performance_schema_consumer_events_waits_current = ON
     loose_performance_schema_max_statement_stack = 1
     loose_performance_schema_accounts_size = 16
     loose_performance_schema_hosts_size = 16
     loose_performance_schema_users_size = 16
     performance_schema_instrument = 'wait/io/file/%=OFF'
-    performance_schema_instrument = 'wait/io/file/sql/binlog=COUNTED'
-    performance_schema_instrument = 'wait/io/file/innodb/innodb_data_file=COUNTED'
-    performance_schema_instrument = 'wait/io/file/innodb/innodb_log_file=COUNTED'
+    performance_schema_instrument = 'wait/io/file/sql/binlog=ON'
+    performance_schema_instrument = 'wait/io/file/innodb/innodb_data_file=ON'
+    performance_schema_instrument = 'wait/io/file/innodb/innodb_log_file=ON'
+    performance_schema_instrument = 'wait/io/file/innodb/innodb_dblwr_file=ON'
+    performance_schema_instrument = 'wait/io/file/sql/binlog_index=ON'
     loose_performance_schema_digests_size = 0
     loose_performance_schema_error_size = 0
     loose_performance_schema_events_stages_history_size = 0

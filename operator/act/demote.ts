@@ -2,13 +2,15 @@ import { epochAfterLoss } from '../decide/epoch.ts';
 import { isLastCopy } from '../decide/observation.ts';
 import { needsDemotion } from '../decide/roles.ts';
 import type { MemberControl } from '../mysql/control.ts';
-import { clientSessions } from '../mysql/process-list.ts';
+import { clientSessions, countThreads } from '../mysql/process-list.ts';
 import { errnoOf } from '../mysql/session.ts';
 import { behindWriteBarrier } from '../mysql/write-barrier.ts';
 import { controlOf, type Context } from './context.ts';
 
 /** How long clients may take to be gone once offline_mode is on, ms. */
 const CLIENTS_GONE_MS = 2000;
+/** offline_mode closes one session after the other, and waits for each one's thread, ms. */
+const PER_SESSION_MS = 3;
 const CLIENTS_LOOK_MS = 20;
 /**
  * super_read_only waits for commits that hang, and for locked tables. After so long mysqld is
@@ -119,9 +121,13 @@ export async function closeClients(
   { clock, watch }: Context,
   control: MemberControl,
 ): Promise<void> {
-  await control.run(`SET GLOBAL offline_mode = ON, GLOBAL event_scheduler = OFF,
-    GLOBAL performance_schema_show_processlist = OFF`);
-  const until = clock.now() + CLIENTS_GONE_MS + watch.graceMs(control.name);
+  const timeoutMs = CLIENTS_GONE_MS + PER_SESSION_MS * (await countThreads(control));
+  await control.run(
+    `SET GLOBAL offline_mode = ON, GLOBAL event_scheduler = OFF,
+    GLOBAL performance_schema_show_processlist = OFF`,
+    timeoutMs,
+  );
+  const until = clock.now() + timeoutMs + watch.graceMs(control.name);
   let newest: number | undefined;
   for (;;) {
     const sessions = await clientSessions(control);
@@ -131,7 +137,7 @@ export async function closeClients(
     if (clock.now() > until) {
       throw new Error(
         `${control.name}: ${left.length} client sessions are still connected ` +
-          `${CLIENTS_GONE_MS} ms after offline_mode = ON; KILL them or restart mysqld`,
+          `${timeoutMs} ms after offline_mode = ON; KILL them or restart mysqld`,
       );
     }
     for (const { id } of left) await endSession(control, id);

@@ -28,7 +28,7 @@ export async function drain(context: Context, plan: Failover): Promise<void> {
   const isPlanned = plan.situation === 'switchover' || plan.situation === 'leaving';
   if ((await (isPlanned ? afterGateways(context, from, close) : close())) === 'restarted') return;
   const { executed } = await controlOf(context, from).status();
-  const until = began + CATCH_UP_MS + context.watch.commitGraceMs(from);
+  const until = clock.now() + CATCH_UP_MS + context.watch.commitGraceMs(from);
   const caughtUp = await waitForReplicas(context, plan, { executed, until });
   const result = caughtUp
     ? 'its replicas have received all its transactions'

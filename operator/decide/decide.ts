@@ -12,6 +12,7 @@ import {
   type MemberObservation,
 } from './observation.ts';
 import { withOlderDetached, withUpgradeNote } from './older-members.ts';
+import { waitIfBusy } from './overload.ts';
 import { planFailover } from './plan-failover.ts';
 import { mayFence } from './quorum.ts';
 import { repairsFor } from './repair.ts';
@@ -143,7 +144,8 @@ function whenAnswering(observation: ClusterObservation, primary: AnsweringMember
       ({ member }) => !leaving.includes(member),
     );
   const repairs = allowed(repairsFor(members, primary));
-  if (isCutOff(observation, primary, repairs)) {
+  const busy = waitIfStalledByLoad(observation, primary);
+  if (busy === undefined && isCutOff(observation, primary, repairs)) {
     const reason = `${describeStall(primary)}: it cannot reach its replicas, or its disk is stalled`;
     return planFailover(observation, 'stalled', { from, isOpen: true, reason });
   }
@@ -151,7 +153,21 @@ function whenAnswering(observation: ClusterObservation, primary: AnsweringMember
   if (switchover?.kind === 'failover') return switchover;
   const all = allowed(withIntegrityRepairs(repairs, members, primary));
   if (all.length > 0) return repairing(all);
-  return switchover ?? whenWorking(members, primary);
+  return switchover ?? busy ?? whenWorking(members, primary);
+}
+
+function waitIfStalledByLoad(
+  observation: ClusterObservation,
+  primary: MemberObservation,
+): Decision | undefined {
+  if (primary.stalledMs < STALL_MS) return undefined;
+  const isHeard = replicasThatHear(observation, primary.name).length > 0;
+  const timeoutMs = isHeard ? HEARD_STALL_MS : STALL_MS;
+  return waitIfBusy(observation, primary, {
+    forMs: primary.stalledMs,
+    timeoutMs,
+    isCutOff: !isHeard,
+  });
 }
 
 /** It is neither open nor closed: it is shutting down, or somebody promoted or demoted it half. */
@@ -267,8 +283,11 @@ function whenSilent(
   }
   if (hearing.length === 0) {
     const reason = `${from} has not responded to the operator or its replicas for ${Math.round(forMs)} ms`;
-    return planFailover(observation, 'silent', { from, reason });
+    const busy = waitIfBusy(observation, primary, { forMs, timeoutMs: SILENCE_MS });
+    return busy ?? planFailover(observation, 'silent', { from, reason });
   }
+  const busy = waitIfStalledByLoad(observation, primary);
+  if (busy !== undefined) return busy;
   if (stalledMs < HEARD_STALL_MS) {
     return unreachableFromHere(
       from,

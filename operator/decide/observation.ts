@@ -130,6 +130,15 @@ export type Contact =
   /** It runs, but turns the operator away: a wrong password, say, or too many connections. */
   | { readonly kind: 'unusable'; readonly problem: string };
 
+/** What a primary's sessions are doing. */
+export interface Load {
+  /** Sessions that log in or run a statement, and are not sleeping or waiting in a commit. */
+  readonly running: number;
+  readonly awaitsAcknowledgement: boolean;
+  /** How long its oldest unfinished file operation has lasted. */
+  readonly diskWaitMs: number;
+}
+
 /** One member as the operator sees it now. */
 export interface MemberObservation {
   readonly name: string;
@@ -140,6 +149,8 @@ export interface MemberObservation {
   readonly status: MemberStatus | undefined;
   /** Its last inspection, however old. */
   readonly inspection?: Inspection | undefined;
+  /** On the last primary: its last sample. The times are reduced by the member's grace. */
+  readonly load?: (Load & { readonly ageMs: number }) | undefined;
   /** For how long its commits have hung, ms; 0 when they do not. See `observe/cluster.ts`. */
   readonly stalledMs: number;
   /** For how long it has had transactions that the primary lacks, ms; 0 when it has none. */
@@ -158,6 +169,8 @@ export interface ClusterObservation {
   readonly outdated: readonly string[];
   /** Since N − A members responded and were all closed, as after a start. Undefined once one opens. */
   readonly coldStartMs?: number | undefined;
+  /** How many silent or stalled primaries this operator has replaced in the last minutes. */
+  readonly recentTimeouts?: number;
   /** The highest epoch in which a member was promoted, as far as this operator knows. */
   readonly lastEpoch: number;
   /** Whether this cluster has ever had data, as the platform recorded it. */

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
-import { open, rename, statfs } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { open, readFile, rename, statfs } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { runnableThreads } from '../../common/processes.ts';
 import type { LocalConfig } from '../config.ts';
 import type { Host } from '../operator.ts';
 import type { Platform } from '../ports.ts';
@@ -41,6 +42,8 @@ function platformOf({ members, initialisedMark: mark, outdated = '' }: Settings)
     yields: () => false,
     notice: (member) => ({ leaving: false, outdated: outdated.split(',').includes(member) }),
     freeBytes: (directory) => statfs(directory).then(({ bavail, bsize }) => bavail * bsize),
+    runnableThreads: async (directory) =>
+      runnableThreads(Number(await readFile(join(directory, 'mysqld.pid'), 'utf8'))),
   };
 }
 

@@ -6,6 +6,12 @@ const INTERNAL_USERS = [USERS.operator, USERS.replication, USERS.supervisor, 'sy
 /** A killed session that still waits has no client any more. */
 const WITHOUT_CLIENT = ['Killed', 'Daemon', 'Binlog Dump GTID', 'Binlog Dump'];
 
+export const THREADS_STATEMENT = 'SELECT COUNT(*) AS threads FROM performance_schema.threads';
+
+/** An upper bound of the sessions, which is much quicker to get than their list. */
+export const countThreads = async (control: MemberControl): Promise<number> =>
+  Number((await control.run(THREADS_STATEMENT))[0]?.['threads']);
+
 /**
  * The sessions that have a client. Requires `performance_schema_show_processlist = OFF`, since the
  * Performance Schema does not show which sessions are killed. The list in INFORMATION_SCHEMA does,

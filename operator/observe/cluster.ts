@@ -1,4 +1,5 @@
 import { quorum } from '../../common/members.ts';
+import { SILENCE_MS } from '../decide/decide.ts';
 import { highestRow } from '../decide/epoch.ts';
 import type { Inspection } from '../decide/inspection.ts';
 import {
@@ -6,6 +7,7 @@ import {
   type ClusterObservation,
   type MemberObservation,
 } from '../decide/observation.ts';
+import { isBusy } from '../decide/overload.ts';
 import { isClosed, lastPrimary, servingPrimary } from '../decide/roles.ts';
 import type { Login, OpenSession } from '../mysql/session.ts';
 import type { Clock, MemberNotice, Platform } from '../ports.ts';
@@ -13,6 +15,7 @@ import { ErrantTransactions } from './errant.ts';
 import { HungCommits } from './hung-commits.ts';
 import { HungDisk } from './hung-disk.ts';
 import { Inspector } from './inspector.ts';
+import { LoadSampler } from './load.ts';
 import { Standstill } from './standstill.ts';
 import { MemberWatcher } from './watcher.ts';
 
@@ -22,6 +25,8 @@ const ROUND_MS = 250;
 const SUSPICIOUS_ROUND_MS = 50;
 /** The primary counts as silent for that after so long, ms. */
 const SUSPICION_MS = 300;
+/** How long a failover on a timeout damps further ones, ms. */
+const RECENT_MS = 300_000;
 
 /** What {@link ClusterWatch} needs. */
 export interface ClusterWatchOptions {
@@ -58,6 +63,9 @@ export class ClusterWatch {
   readonly #hungDisk = new HungDisk();
   /** The highest epoch in which a member was promoted, as far as this operator knows. */
   #lastEpoch = 0;
+  #sampler: LoadSampler | undefined;
+  #stalledMs = 0;
+  #timeoutsAt: readonly number[] = [];
   #coldStartAt: number | undefined;
   #cancel: (() => void) | undefined;
 
@@ -65,7 +73,13 @@ export class ClusterWatch {
     const { platform, ...rest } = options;
     this.#options = options;
     this.watchers = platform.members.map(
-      (member) => new MemberWatcher({ ...rest, member, members: platform.members.length }),
+      (member) =>
+        new MemberWatcher({
+          ...rest,
+          member,
+          members: platform.members.length,
+          isBusy: () => this.#isBusy(member.name),
+        }),
     );
     this.#inspectors = new Map(
       platform.members.map((member) => [member.name, new Inspector({ ...rest, member })]),
@@ -88,11 +102,46 @@ export class ClusterWatch {
     for (const { name, status } of answering(this.known())) {
       this.#inspectors.get(name)?.poll(status.serverUuid);
     }
+    this.#sampleLoad(now);
     nudge();
     const delay = this.#isPrimarySilent(now) ? SUSPICIOUS_ROUND_MS : ROUND_MS;
     const next = Math.max(due + delay, now + delay / 2);
     this.#standstill.expect(next);
     this.#cancel = clock.after(next - now, () => this.#round(next));
+  }
+
+  #sampleLoad(now: number): void {
+    const watcher = this.#watcherOf(lastPrimary(this.known())?.name);
+    if (watcher === undefined) return;
+    const { member, times } = watcher;
+    if (this.#sampler?.name !== member.name) {
+      this.#sampler?.stop();
+      this.#sampler = new LoadSampler({ ...this.#options, member });
+    }
+    this.#sampler.poll(Math.max(this.#stalledMs, now - times.answeredAt) > SUSPICION_MS);
+  }
+
+  #loadOf(name: string): MemberObservation['load'] {
+    if (this.#sampler?.name !== name || this.#sampler.last === undefined) return undefined;
+    const { load, at } = this.#sampler.last;
+    const lessGrace = (ms: number): number => Math.max(0, ms - this.graceMs(name));
+    const ageMs = lessGrace(this.#options.clock.now() - at);
+    return { ...load, diskWaitMs: lessGrace(load.diskWaitMs), ageMs };
+  }
+
+  /** Whether a sample of the last second shows that. */
+  #isBusy(name: string): boolean {
+    const load = this.#loadOf(name);
+    return load !== undefined && load.ageMs < SILENCE_MS && isBusy(load);
+  }
+
+  /** A silent or stalled primary has been replaced. */
+  recordTimeout(): void {
+    this.#timeoutsAt = [...this.#recentTimeouts(), this.#options.clock.now()];
+  }
+
+  #recentTimeouts(): readonly number[] {
+    return this.#timeoutsAt.filter((at) => at > this.#options.clock.now() - RECENT_MS);
   }
 
   /** A member is promoted in this epoch: from now on, data of an earlier one is old. */
@@ -103,6 +152,7 @@ export class ClusterWatch {
   /** Ends all connections. */
   stop(): void {
     this.#cancel?.();
+    this.#sampler?.stop();
     for (const watcher of this.watchers) watcher.stop();
     for (const inspector of this.#inspectors.values()) inspector.stop();
   }
@@ -130,6 +180,7 @@ export class ClusterWatch {
     this.knowEpoch(highestRow(members)?.epoch ?? 0);
     const primary = servingPrimary(members);
     const stalled = this.#stalledPrimary(members, now);
+    this.#stalledMs = stalled.ms;
     const stalledMs = Math.max(0, stalled.ms - this.commitGraceMs(stalled.name));
     const noticed = (what: keyof MemberNotice): readonly string[] =>
       platform.members.map(({ name }) => name).filter((name) => platform.notice(name)[what]);
@@ -137,12 +188,14 @@ export class ClusterWatch {
       members: members.map((member) => ({
         ...member,
         work: work.get(member.name),
+        load: this.#loadOf(member.name),
         stalledMs: member.name === stalled.name ? stalledMs : 0,
         errantMs: this.#errantMs(member, primary?.name, now),
       })),
       leaving: noticed('leaving'),
       outdated: noticed('outdated'),
       coldStartMs: this.#coldStartMs(members, now),
+      recentTimeouts: this.#recentTimeouts().length,
       lastEpoch: this.#lastEpoch,
       initialised: platform.initialised(),
       switchover,
@@ -236,11 +289,14 @@ export class ClusterWatch {
       .filter((member) => member.name !== name)
       .map(({ status }) => status);
     const stalledMs = this.#hungCommits.lastingMs(primary, { now, replicas });
+    // A busy member's poll has a long timeout, so no login follows. A sample proves as much.
+    const sampledAt = this.#sampler?.name === name ? (this.#sampler.last?.at ?? 0) : 0;
+    const isSampled = sampledAt > Math.max(answeredAt + SILENCE_MS, watcher.openedAt ?? 0);
     const hungMs = this.#hungDisk.lastingMs({
       primary: name,
       answeredAt,
       hungAt: Math.min(answeredAt, now - stalledMs),
-      openedAt: watcher.openedAt,
+      openedAt: isSampled ? sampledAt : watcher.openedAt,
       received,
       now,
     });

@@ -16,6 +16,8 @@ import type { Clock } from '../ports.ts';
 
 /** How long a member may take to answer. Then its connection is given up, ms. */
 const ANSWER_MS = 1000;
+/** The same for the next attempt on a busy member. Abandoned polls would add to its load. */
+const BUSY_ANSWER_MS = 8000;
 /** A member whose last answer is older counts as silent, ms. Members are asked every 250 ms. */
 const FRESH_MS = 600;
 /** Between two attempts to connect where nothing listens, ms. */
@@ -46,6 +48,8 @@ export interface WatcherOptions {
   readonly clock: Clock;
   /** Called when something has changed that may need a decision at once. */
   readonly nudge: () => void;
+  /** Whether it is known to be overloaded. */
+  readonly isBusy?: () => boolean;
 }
 
 type Trouble = Extract<Contact, { kind: 'refused' | 'stopping' | 'unusable' }>;
@@ -146,9 +150,10 @@ export class MemberWatcher {
   async #ask(): Promise<void> {
     try {
       const session = (this.#session ??= await this.#connect());
-      const { clock, members } = this.#options;
+      const { clock, members, isBusy } = this.#options;
       const askedAt = clock.now();
-      const run = (sql: string): Promise<readonly Row[]> => session.query(sql, ANSWER_MS);
+      const timeoutMs = this.#failures > 0 && isBusy?.() === true ? BUSY_ANSWER_MS : ANSWER_MS;
+      const run = (sql: string): Promise<readonly Row[]> => session.query(sql, timeoutMs);
       let status = await askStatus(run, members);
       if (this.#status !== undefined && syncsWithoutCommits(this.#status, status))
         status = {

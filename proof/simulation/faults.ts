@@ -5,6 +5,7 @@ import { fullDisks } from './full-disk.ts';
 import type { Member, World } from './model.ts';
 import { HOST } from './network.ts';
 import type { OperatorHost } from './operators.ts';
+import { beginLoad, diskHungAt } from './overload.ts';
 import {
   describeFault,
   type Fault,
@@ -109,7 +110,11 @@ export class Faults {
         this.#around(member, OUTSIDE).map(([other, self]) => [self, other]),
         'one way',
       ),
+    busy: ({ forMs }) => beginLoad(this.#world, 'busy', forMs),
+    overload: ({ forMs }) => beginLoad(this.#world, 'overload', forMs),
+    starvation: ({ forMs }) => beginLoad(this.#world, 'starvation', forMs),
     'disk-hangs': ({ member, forMs }) => {
+      diskHungAt.set(member, this.#world.timeline.now);
       member.diskHangs = true;
       this.#later(forMs, () => member.diskResumes());
     },

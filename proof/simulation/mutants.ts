@@ -1,5 +1,6 @@
 import { DURABILITY_MUTANTS } from './durability-mutants.ts';
 import type { Edit } from './mutate.ts';
+import { OVERLOAD_MUTANTS } from './overload-mutants.ts';
 import { REWIND_MUTANTS } from './rewind-mutants.ts';
 
 /** A rule of the operator's, taken away: the simulation must notice. */
@@ -511,6 +512,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...EPOCHS,
   ...LOCKS,
   ...DEMOTIONS,
+  ...OVERLOAD_MUTANTS,
   ...REWIND_MUTANTS,
   ...DURABILITY_MUTANTS,
   ...WIPES,

@@ -1,6 +1,7 @@
 import { USERS } from '../../common/names.ts';
 import { commitTo } from './disk.ts';
 import type { Copy, Member, HungCommit, Mysqld, Replication } from './model.ts';
+import { whenAdmitted } from './overload.ts';
 import { type Done, type Outcome, type Sent, type ServerSession, OK } from './protocol.ts';
 import { SimulatedReplication } from './replication.ts';
 import { execute } from './statements.ts';
@@ -159,7 +160,7 @@ export class SimulatedMysqld implements Mysqld {
 
   commit(session: ServerSession | undefined, make: () => Transaction, done: Done): void {
     if (session !== undefined) this.waitingForDisk.add(session);
-    this.member.whenDisk(() => {
+    whenAdmitted(this, () => {
       if (session !== undefined) this.waitingForDisk.delete(session);
       const transaction = make();
       const { disk, bit } = this.member;

@@ -94,6 +94,7 @@ export class Simulation {
   readonly operators: readonly OperatorHost[];
   readonly #faults: Faults;
   readonly #gapMs: number;
+  readonly #failovers: number;
   readonly #losesDisks: boolean;
   readonly #mayClone: boolean;
 
@@ -103,6 +104,7 @@ export class Simulation {
     );
     this.#mayClone = schedule.rewind !== 'required';
     this.#gapMs = schedule.gapMs ?? Infinity;
+    this.#failovers = schedule.failovers ?? Infinity;
     const { seed, lease } = schedule;
     this.world = newWorld({
       seed,
@@ -132,9 +134,17 @@ export class Simulation {
     this.#faults = new Faults(this.world, operators, schedule);
   }
 
+  #checkFailovers(): void {
+    const count = Math.max(...this.world.members.map(({ disk }) => disk.row?.epoch ?? 0)) - 1;
+    if (count <= this.#failovers) return;
+    const message = `there were ${count} failovers, and ${this.#failovers} are allowed`;
+    throw new Violation('overload is not failure', message);
+  }
+
   run(): Outcome {
     const { timeline, history } = this.world;
     this.#runUntil(HEALED_MS);
+    this.#checkFailovers();
     if (this.clients.gapMs() > this.#gapMs)
       throw new Violation(
         'writes resume',

@@ -25,6 +25,12 @@ export type FaultKind =
   | 'disk-hangs'
   /** Commits are logged, sent and acknowledged, but do not finish. */
   | 'commits-stall'
+  /** Any primary has hundreds of running sessions, and copes. */
+  | 'busy'
+  /** They delay its commits and its status by seconds. */
+  | 'overload'
+  /** They delay everything, also its heartbeats. */
+  | 'starvation'
   /** No table can grow, so the applier fails. The logs still have room. */
   | 'disk-full'
   /** Its data folder is lost, and made anew. */
@@ -106,6 +112,8 @@ export interface Schedule {
   readonly durability?: 'received' | 'to-received' | 'to-synced';
   /** Writes must never stop for longer, ms. */
   readonly gapMs?: number;
+  /** There must be no more failovers than this. */
+  readonly failovers?: number;
   /** `unsupported`: the members have the scripts of release 0.3.0. `required`: none may be cloned. */
   readonly rewind?: 'unsupported' | 'required';
 }

@@ -84,6 +84,8 @@ const PATTERNS = STORIES
   .filter((story) => story.ends !== 'refused' && !BYPASSES.includes(story))
   .filter((story) => !RESEEDS.includes(story) && !DURABILITY.includes(story))
   .map(({ schedule }) => schedule)
+  // Their limits hold only at their own times.
+  .filter(({ faults }) => faults.every(({ kind }) => kind !== 'busy'))
   // A commit without a replica can be lost at other times.
   .filter(({ faults }) => faults.every(({ kind }) => kind !== 'stale-ack'));
 
@@ -141,7 +143,7 @@ function near(pattern: Schedule, seed: number, random: Random): Schedule {
         ]
       : [];
   const operators = random.chance(0.3) ? 2 : pattern.operators;
-  const { gapMs, rewind: _, ...rest } = pattern;
+  const { gapMs, rewind: _, failovers: __, ...rest } = pattern;
   const same =
     gapMs !== undefined && gapMs >= LONG_GAP_MS && more.length === 0 ? { ...rest, gapMs } : rest;
   return {

@@ -12,6 +12,8 @@ import {
   SESSIONS_STATEMENT,
   VARIABLES_STATEMENT,
 } from '../../operator/mysql/inspection.ts';
+import { LOAD_STATEMENT } from '../../operator/mysql/load.ts';
+import { THREADS_STATEMENT } from '../../operator/mysql/process-list.ts';
 import {
   KILL_STATEMENT,
   ORDER_STATEMENT,
@@ -32,6 +34,7 @@ import { addPurged } from './bypass.ts';
 import { clone, trialClone } from './clone.ts';
 import { fullDisks } from './full-disk.ts';
 import type { Mysqld, Handler } from './model.ts';
+import { sampleLoad, whenAdmitted } from './overload.ts';
 import { type ServerSession, type Statement, OK, ModelError } from './protocol.ts';
 import { changeSource, startReplica, stopReplica } from './replica-statements.ts';
 import { listRequests, requestKill, setOrder } from './rewind.ts';
@@ -57,7 +60,7 @@ const answer =
 const afterDisk =
   (handler: Handler): Handler =>
   (mysqld, session, statement) =>
-    mysqld.member.whenDisk(() => handler(mysqld, session, statement));
+    whenAdmitted(mysqld, () => handler(mysqld, session, statement));
 
 /** The worst case: a primary needs the disk for its status, too. */
 const status =
@@ -216,6 +219,8 @@ const QUESTIONS: readonly (readonly [beginning: string, Handler])[] = [
     'SELECT (\n  EXISTS (SELECT 1 FROM performance_schema.processlist',
     afterDisk(answer(() => ({ blocked: 0 }))),
   ],
+  [LOAD_STATEMENT, sampleLoad],
+  [THREADS_STATEMENT, answer(({ sessions }) => ({ threads: sessions.size }))],
   ['FIND', find],
 ];
 

@@ -1,4 +1,5 @@
 import { DURABILITY } from './durability-stories.ts';
+import { OVERLOADS } from './overload-stories.ts';
 import { RESEEDS } from './reseed-stories.ts';
 import { REWINDS } from './rewind-stories.ts';
 import type { Fault, Schedule } from './schedule.ts';
@@ -747,6 +748,7 @@ export const BYPASSES: readonly Story[] = [
 /** All of them. */
 export const STORIES: readonly Story[] = [
   ...PRIMARY_DIES,
+  ...OVERLOADS,
   ...REWINDS,
   ...DURABILITY,
   ...GONE,

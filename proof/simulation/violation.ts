@@ -18,6 +18,7 @@ export type Rule =
   | 'only a crashed log is cut'
   | 'an old primary needs no clone'
   | 'no clone without room'
+  | 'overload is not failure'
   | 'writes resume'
   | 'all members converge';
 

@@ -23,18 +23,22 @@ const UNUSED = [
   'session_connect_attrs_size',
 ];
 
-/** Counters that tell a slow commit from a hung disk: see operator/observe/hung-commits.ts. */
+/** These tell a slow commit from a hung disk: see operator/observe/hung-commits.ts. */
 const FILE_INSTRUMENTS = [
   'wait/io/file/%=OFF',
-  'wait/io/file/sql/binlog=COUNTED',
-  'wait/io/file/innodb/innodb_data_file=COUNTED',
-  'wait/io/file/innodb/innodb_log_file=COUNTED',
+  'wait/io/file/sql/binlog=ON',
+  'wait/io/file/innodb/innodb_data_file=ON',
+  'wait/io/file/innodb/innodb_log_file=ON',
+  'wait/io/file/innodb/innodb_dblwr_file=ON',
+  'wait/io/file/sql/binlog_index=ON',
 ];
 
 const ALWAYS = [
   'performance_schema = ON',
   // For the progress of ALTER TABLE on a replica: see operator/diagnose/take-sample.ts.
   'performance_schema_consumer_events_stages_current = ON',
+  // For file operations that hang: see operator/mysql/load.ts.
+  'performance_schema_consumer_events_waits_current = ON',
 ];
 
 /** Only the tables that holdfast reads: replication, clone, threads, locks and files. */

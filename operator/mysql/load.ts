@@ -1,0 +1,26 @@
+import type { Load } from '../decide/observation.ts';
+import type { Row } from './session.ts';
+
+/**
+ * Unlike the status, this needs neither the disk nor a lock that commits take. For a file operation
+ * that has not ended, `TIMER_WAIT` is its duration so far, in picoseconds.
+ */
+export const LOAD_STATEMENT = `SELECT
+  COUNT(IF(PROCESSLIST_COMMAND IN ('Query', 'Prepare', 'Execute', 'Fetch', 'Connect')
+    AND LEFT(COALESCE(PROCESSLIST_STATE, ''), 4) NOT IN ('Wait', 'User'), 1, NULL)) AS running,
+  COUNT(IF(PROCESSLIST_STATE = 'Waiting for semi-sync ACK from replica', 1, NULL)) AS unacknowledged,
+  (SELECT MAX(TIMER_WAIT) DIV 1000000000 FROM performance_schema.events_waits_current
+    WHERE END_EVENT_ID IS NULL AND EVENT_NAME LIKE 'wait/io/file/%') AS diskWaitMs,
+  (SELECT ENABLED FROM performance_schema.setup_consumers
+    WHERE NAME = 'events_waits_current') AS isMeasured
+  FROM performance_schema.threads WHERE NAME = 'thread/sql/one_connection'`;
+
+/** @returns undefined if the member does not time its file operations, as up to release 0.4.0 */
+export const readLoad = ([row]: readonly Row[]): Load | undefined =>
+  row?.['isMeasured'] === 'YES'
+    ? {
+        running: Number(row['running']),
+        awaitsAcknowledgement: Number(row['unacknowledged']) > 0,
+        diskWaitMs: Number(row['diskWaitMs'] ?? 0),
+      }
+    : undefined;

@@ -1,0 +1,116 @@
+import type { MemberAddress } from '../../common/members.ts';
+import type { Load } from '../decide/observation.ts';
+import { isBusy } from '../decide/overload.ts';
+import { VOLUME_STATEMENT } from '../mysql/disk-space.ts';
+import { LOAD_STATEMENT, readLoad } from '../mysql/load.ts';
+import { adminSession, type Access } from '../mysql/poller.ts';
+import type { Session } from '../mysql/session.ts';
+import type { Platform } from '../ports.ts';
+
+/** The least time between two samples: normally, and while the primary is slow. */
+const [CALM_MS, SUSPECT_MS] = [900, 200];
+/** Long, because a new login would wait in the same queue. */
+const TIMEOUT_MS = 10_000;
+/** When a load ends, the commits and polls that have queued behind it need time to finish. */
+const PEAK_MS = 2000;
+/** A thread that has only been preempted also seems to wait, so a wait must persist this long. */
+const PERSISTS_MS = 1000;
+
+interface Sample {
+  readonly load: Load;
+  readonly at: number;
+}
+
+interface SamplerOptions extends Access {
+  readonly member: MemberAddress;
+  readonly platform: Platform;
+}
+
+/** Samples a primary's load in a session of its own, which a slow status poll does not delay. */
+export class LoadSampler {
+  readonly name: string;
+  readonly #options: SamplerOptions;
+  #session: Session | undefined;
+  #directory: string | undefined;
+  #samples: readonly Sample[] = [];
+  #polledAt = -Infinity;
+  #isQuerying = false;
+  #isCounting = false;
+  #stopped = false;
+
+  constructor(options: SamplerOptions) {
+    this.#options = options;
+    this.name = options.member.name;
+  }
+
+  /** A summary of the last samples, however old. */
+  get last(): Sample | undefined {
+    const at = this.#samples.at(-1)?.at;
+    if (at === undefined) return undefined;
+    const latest = this.#samples.filter((one) => one.at > at - PERSISTS_MS);
+    return {
+      at,
+      load: {
+        running: Math.max(...this.#samples.map(({ load }) => load.running)),
+        awaitsAcknowledgement: latest.every(({ load }) => load.awaitsAcknowledgement),
+        diskWaitMs: Math.min(...latest.map(({ load }) => load.diskWaitMs)),
+      },
+    };
+  }
+
+  /** Takes a sample if one is due. */
+  poll(isSuspect: boolean): void {
+    const now = this.#options.clock.now();
+    if (now - this.#polledAt < (isSuspect ? SUSPECT_MS : CALM_MS)) return;
+    this.#polledAt = now;
+    void (this.#isQuerying ? this.#countThreads(now) : this.#query(now));
+  }
+
+  /** Closes its connection for good. */
+  stop(): void {
+    this.#stopped = true;
+    this.#session?.end();
+  }
+
+  async #query(since: number): Promise<void> {
+    const { member, clock } = this.#options;
+    this.#isQuerying = true;
+    try {
+      if (this.#session?.alive !== true) this.#session = await adminSession(this.#options, member);
+      const session = this.#session;
+      if (this.#stopped) session.end();
+      this.#directory ??= String(
+        (await session.query(VOLUME_STATEMENT, TIMEOUT_MS))[0]?.['directory'],
+      );
+      const load = readLoad(await session.query(LOAD_STATEMENT, TIMEOUT_MS));
+      // A file operation may have waited for a CPU as long as this query.
+      const delayMs = clock.now() - since;
+      if (load === undefined) this.#samples = [];
+      else this.#record({ ...load, diskWaitMs: load.diskWaitMs - delayMs }, since);
+    } catch {
+      // The status poll reports what is wrong with the member.
+      this.#session?.end();
+    }
+    this.#isQuerying = false;
+  }
+
+  /**
+   * When hundreds of threads wake at once, mysqld sends nothing until each has had its time slice.
+   * Only its kernel can tell that from a freeze.
+   */
+  async #countThreads(since: number): Promise<void> {
+    const { runnableThreads } = this.#options.platform;
+    const before = this.#samples.at(-1)?.load;
+    if (this.#isCounting || !runnableThreads || !before || this.#directory === undefined) return;
+    this.#isCounting = true;
+    const running = await runnableThreads(this.#directory).catch(() => 0);
+    this.#isCounting = false;
+    const load = { running, awaitsAcknowledgement: false, diskWaitMs: 0 };
+    if (isBusy(load)) this.#record({ ...load, diskWaitMs: before.diskWaitMs }, since);
+  }
+
+  #record(load: Load, since: number): void {
+    const recent = this.#samples.filter(({ at }) => at > since - PEAK_MS);
+    this.#samples = [...recent, { load, at: this.#options.clock.now() }];
+  }
+}
