@@ -64,9 +64,13 @@ export async function askStatus(probe: Pool, deadlineMs: number): Promise<Status
   return undefined;
 }
 
+/** Its own first untagged interval, which precedes its tags. Parsing thousands of those is slow. */
+const OWN_GTIDS = `COALESCE(CONCAT(@@server_uuid, REGEXP_SUBSTR(
+  LEFT(SUBSTRING_INDEX(@@global.gtid_executed, @@server_uuid, -1), 50), '^:[0-9-]+')), '')`;
+
 /** The GTID of the member's next own transaction. On a replica, that is its epoch row. */
 const NEXT_GTID = `SUBSTRING_INDEX(
-  GTID_SUBTRACT(CONCAT(@@server_uuid, ':1-${Number.MAX_SAFE_INTEGER}'), @@global.gtid_executed), '-', 5)`;
+  GTID_SUBTRACT(CONCAT(@@server_uuid, ':1-${Number.MAX_SAFE_INTEGER}'), ${OWN_GTIDS}), '-', 5)`;
 
 /**
  * Waits on a replica until it has committed an epoch row of its own, or for `waitMs`. This is only
