@@ -54,6 +54,7 @@ test('a primary that is about to be stopped hands over to a renewed member', LIM
   await operator.settle(10_000);
   assert.equal(operator.loop.isChangePending, false);
   assert.equal(primaryOf(operator), 'mysql-2');
+  assert.match(textsOf(operator), /^mysql-1 and mysql-2 fenced/m);
   await load.more();
   await cluster.member('mysql-0').kill('SIGKILL');
   cluster.notices.clear();

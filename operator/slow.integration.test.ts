@@ -58,6 +58,16 @@ test('a prepared statement that waits in its commit is observed', TRACED, async 
   ]);
 });
 
+test('a switchover lets a commit in flight finish, and demotes afterward', TRACED, async (t) => {
+  const { primary, events } = await begin();
+  t.after(await traceSyncs(primary, 'binlog', 500));
+  (await clientOf(primary)).query('INSERT INTO holdfast.slow VALUES ()').catch(() => undefined);
+  await sleep(50);
+  operator.loop.requestSwitchover(undefined);
+  await anotherPrimary(operator, primary.name);
+  assert.doesNotMatch(events(), /demoted.*has stopped accepting writes/s);
+});
+
 test('sessions that pile up do not hide a hung disk', TRACED, async (t) => {
   const { primary, connection, events } = await begin();
   const locking = "INSERT INTO holdfast.slow VALUES (800000, 'c')";

@@ -75,7 +75,7 @@ async function close(context: Context, control: MemberControl): Promise<'closed'
 
 /**
  * Closes a primary whose commits do not hang, and that is not needed as a follower at once. So it
- * can become read-only first, and the return of that statement proves that no commit hangs. The
+ * can become read-only first, which waits for commits in flight and proves that none hangs. The
  * switch of step 2, which takes mysqld a second, is left for later: `rejoin.ts` does it.
  */
 export async function closeQuickly(
@@ -84,7 +84,6 @@ export async function closeQuickly(
 ): Promise<'closed' | 'restarted'> {
   const control = controlOf(context, name);
   await closeClients(context, control);
-  if ((await control.status()).waiting > 0) return demote(context, name);
   return (await tryReadOnly(control)) ? 'closed' : demote(context, name);
 }
 

@@ -1,6 +1,7 @@
 import { contains, type GtidSet } from '../../common/gtid.ts';
 import type { Failover } from '../decide/decision.ts';
 import { everything } from '../decide/observation.ts';
+import { mayFence } from '../decide/quorum.ts';
 import { controlOf, type Context } from './context.ts';
 import { closeQuickly, demote } from './demote.ts';
 import { afterGateways } from './drain-gateways.ts';
@@ -14,10 +15,11 @@ const LOOK_MS = 5;
  * Step 1, only if the old primary still works: closes it in order, and lets its replicas get all
  * that it has. This replaces no later step: its replicas are fenced as in any failover. If they
  * are too slow, the election chooses the old primary again.
+ * @returns the plan for the remaining steps
  */
-export async function drain(context: Context, plan: Failover): Promise<void> {
+export async function drain(context: Context, plan: Failover): Promise<Failover> {
   const { from, fence } = plan;
-  if (!plan.drain || from === undefined) return;
+  if (!plan.drain || from === undefined) return plan;
   const { clock, journal } = context;
   let began = clock.now();
   // With too few others the old primary is fenced as well, and may have to follow at once.
@@ -26,7 +28,8 @@ export async function drain(context: Context, plan: Failover): Promise<void> {
     return (fence.length < context.quorum ? demote : closeQuickly)(context, from);
   };
   const isPlanned = plan.situation === 'switchover' || plan.situation === 'leaving';
-  if ((await (isPlanned ? afterGateways(context, from, close) : close())) === 'restarted') return;
+  if ((await (isPlanned ? afterGateways(context, from, close) : close())) === 'restarted')
+    return plan;
   const { executed } = await controlOf(context, from).status();
   const until = clock.now() + CATCH_UP_MS + context.watch.commitGraceMs(from);
   const caughtUp = await waitForReplicas(context, plan, { executed, until });
@@ -36,6 +39,14 @@ export async function drain(context: Context, plan: Failover): Promise<void> {
   journal.note('PRIMARY_DRAINED', `${from} has stopped accepting writes, and ${result}`, {
     durationMs: clock.now() - began,
   });
+  return caughtUp && plan.situation === 'leaving' ? withoutOldPrimary(context, plan) : plan;
+}
+
+/** A member that is shutting down is slow to fence, and of no use as a follower. */
+function withoutOldPrimary({ watch, quorum }: Context, plan: Failover): Failover {
+  const verdict = mayFence(watch.known(), plan.from);
+  const isNeeded = verdict.kind !== 'may' || verdict.drain || plan.fence.length < quorum;
+  return { ...plan, drain: isNeeded };
 }
 
 /**

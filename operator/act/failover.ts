@@ -13,9 +13,9 @@ import type { Promotion } from './promotion.ts';
  * @returns the name of the new primary
  * @throws RefusedError when too few members can be fenced (then none is), or none can be promoted
  */
-export async function failover(context: Context, plan: Failover): Promise<string> {
+export async function failover(context: Context, decided: Failover): Promise<string> {
   const began = context.clock.now();
-  await drain(context, plan);
+  const plan = await drain(context, decided);
   const answering = await look(context, plan);
   const fenced = await fence(context, plan, answering);
   const winner = await elect(context, plan, fenced);
