@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import type { Launch } from '../../drills/gateway/child.ts';
 import {
   GO,
@@ -11,6 +11,7 @@ import {
   type Toolchain,
 } from '../../drills/gateway/toolchains.ts';
 import { commandOf, outputOf, sourceOf } from '../application.ts';
+import { buildJava } from '../java.ts';
 import type { Context, Row } from '../row.ts';
 import { schemaOf } from '../schema.ts';
 import { ItemWorkload, type Concurrency } from '../workload.ts';
@@ -21,7 +22,6 @@ const GO_MODULES = [
   'gorm.io/driver/mysql@v1.6.0',
   'github.com/go-sql-driver/mysql@v1.9.3',
 ];
-const MAVEN_COPY = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
 
 const PHP: Toolchain = [
   'PHP 8.2 or newer (apt install php-cli php-mysql)',
@@ -77,20 +77,8 @@ const node = (id: string, title: string): Row => ({
   }),
 });
 
-async function buildHibernate(context: Context): Promise<Launch> {
-  const sources = ['hibernate/pom.xml', 'hibernate/App.java'].map(sourceOf);
-  const directory = await installed(context, {
-    title: 'Hibernate, HikariCP and Flyway',
-    commands: [
-      ['cp', ...sources, '.'],
-      ['mvn', '--batch-mode', MAVEN_COPY, '-DoutputDirectory=.'],
-      ['javac', '--release', '17', '-cp', '*', 'App.java'],
-    ],
-    inputs: sources.map((path) => readFileSync(path, 'utf8')).join(''),
-  });
-  const classPath = [directory, join(directory, '*'), sourceOf('hibernate')].join(delimiter);
-  return { argv: ['java', '-XX:TieredStopAtLevel=1', '-cp', classPath, 'App'] };
-}
+const buildHibernate = (context: Context): Promise<Launch> =>
+  buildJava(context, 'Hibernate, HikariCP and Flyway', 'hibernate');
 
 async function buildGorm(context: Context): Promise<Launch> {
   const directory = await installed(context, {
