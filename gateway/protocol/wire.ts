@@ -1,6 +1,7 @@
 import { connect, type Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Endpoint } from '../../common/members.ts';
+import { between } from '../../mysql-client/async.ts';
 import { ConnectionLost, ProtocolError } from '../errors.ts';
 import { algorithmOf, Compression, FRAME_BYTES } from './compression.ts';
 import { ERRNO, MAX_PAYLOAD } from './constants.ts';
@@ -14,6 +15,7 @@ const KEEP_ALIVE_MS = 30_000;
 /** For a client that sends nothing in the middle of a large command, as `net_read_timeout`. */
 const STALL_MS = 30_000;
 const PROBE_MS = 250;
+const CLOSE_MS = [1000, 3000] as const;
 const PIECE_BYTES = 256 * 1024;
 const READ_BUFFER = Buffer.alloc(64 * 1024);
 const EMPTY = Buffer.alloc(0);
@@ -37,6 +39,8 @@ export class Wire {
   readonly inbox: Inbox = new Inbox();
   #socket: Socket;
   #isReadingLarge = false;
+  /** The peer has closed the connection, though the socket may still be open. */
+  #hasEnded = false;
   #isEnding = false;
   #isPaused = false;
   #probe: NodeJS.Timeout | undefined;
@@ -56,7 +60,7 @@ export class Wire {
   }
 
   get isClosed(): boolean {
-    return this.#socket.destroyed;
+    return this.#hasEnded || this.#socket.destroyed;
   }
 
   get hasUnread(): boolean {
@@ -306,12 +310,22 @@ export class Wire {
     socket.on('close', () => {
       this.#large?.leaveBudget();
       this.#notify();
-      if (socket === this.#socket) this.onClose?.();
+      if (socket === this.#socket && !this.#hasEnded) this.onClose?.();
     });
+    if (socket.allowHalfOpen) socket.on('end', () => socket === this.#socket && this.#closeLater());
     socket.on('data', (chunk: Buffer) => {
       this.inbox.adopt(chunk);
       this.#received();
     });
+  }
+
+  /** A member that fails ends thousands of connections. Closing their sockets would delay the failover. */
+  #closeLater(): void {
+    if (this.onClose === undefined || !this.isFlushed) this.destroy();
+    else setTimeout(() => this.destroy(), between(CLOSE_MS)).unref();
+    this.#hasEnded = true;
+    this.#notify();
+    this.onClose?.();
   }
 
   /** `onread` spares each read an allocation and the stream's bookkeeping. */
@@ -321,7 +335,7 @@ export class Wire {
       this.#received();
       return true;
     };
-    return connect({ host, port, onread: { buffer: READ_BUFFER, callback } });
+    return connect({ host, port, allowHalfOpen: true, onread: { buffer: READ_BUFFER, callback } });
   }
 
   #takeUnread(): Buffer {
