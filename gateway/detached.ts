@@ -25,24 +25,35 @@ export interface Detached {
  */
 export class DetachedSessions {
   readonly #topology: Topology;
-  /** Including those that are moving. */
-  readonly #all = new Set<Detached>();
   readonly #waiting = new Set<Detached>();
   /** By member, the sessions for its next probe. */
   readonly #unexplained = new Map<string, Detached[]>();
   #isMoving = false;
+  #reconnecting = 0;
 
   constructor(topology: Topology) {
     this.#topology = topology;
   }
 
+  /** Whether a `KILL` could miss a session, because no member has its marks. */
   get exist(): boolean {
-    return this.#all.size > 0;
+    return this.#waiting.size + this.#reconnecting > 0;
+  }
+
+  /** Counts a session, idle or not, for as long as it logs in and restores its marks. */
+  reconnecting(): Disposable {
+    this.#reconnecting += 1;
+    return { [Symbol.dispose]: () => void (this.#reconnecting -= 1) };
+  }
+
+  /** They still queue behind all other logins. */
+  moveAtOnce(): void {
+    for (const session of this.#waiting) void session.move();
+    this.#waiting.clear();
   }
 
   /** @param closedBy the member, unless the gateway itself has closed the connection */
   add(session: Detached, closedBy: Member | undefined): void {
-    this.#all.add(session);
     this.#waiting.add(session);
     if (!this.#isMoving) void this.#moveAll();
     if (closedBy === undefined) return;
@@ -53,7 +64,6 @@ export class DetachedSessions {
 
   /** It has moved or ended. */
   delete(session: Detached): void {
-    this.#all.delete(session);
     this.#waiting.delete(session);
   }
 

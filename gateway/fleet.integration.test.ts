@@ -104,6 +104,8 @@ test('idle sessions move after those that are waiting', OPTIONS, async (t) => {
     await session(),
   ];
   await Promise.all([once(killed, 'error'), waiting.query(`KILL ${killed.threadId}`)]);
+  const known = await bed.connectTo(1);
+  const oldId = await value(known, 'SELECT CONNECTION_ID()');
   const expiring = await session('SET wait_timeout = 3');
   const expired = once(expiring, 'error');
   const sessions =
@@ -115,13 +117,17 @@ test('idle sessions move after those that are waiting', OPTIONS, async (t) => {
     assert.ok(Number(await value(waiting, sessions)) < idle.length);
   });
   await t.test('a KILL through another gateway finds one that has not moved yet', async () => {
+    const byOldId = outcomeOf((await bed.connectTo(0)).query('KILL QUERY ?', [oldId]));
     await waiting.query(`KILL ${victim.threadId}`);
+    const outcome = await byOldId;
+    assert.equal(outcome, (await value(known, 'SELECT CONNECTION_ID()')) === oldId ? 'ok' : 1235);
     assert.equal(await outcomeOf(victim.query('DO 1')), 'closed');
   });
   await t.test('wait_timeout counts from the last command, not from the move', async () => {
     assert.match((await expired)[0].message, /inactivity: see wait_timeout/);
   });
   await t.test('all others move without a command', async () => {
+    await bed.switchover();
     await waitFor('the moves', async () => (await value(waiting, sessions)) === 200, 120_000);
     for (const one of idle) assert.equal(await value(one, 'SELECT @kept'), 7);
   });

@@ -25,11 +25,17 @@ test('a silent gateway loses its locks, and serves new sessions when it returns'
   const holder = await throughLost('BEGIN', 'UPDATE cell SET n = n + 1');
   // The other gateway has never had a client.
   const direct = await bed.connect({ port: (await bed.primary()).port });
+  const admin = await (await bed.primary()).connect('operator');
+  const alive =
+    "SELECT 1 FROM performance_schema.metadata_locks WHERE object_name LIKE 'holdfast.alive.%'";
+  await waitFor('both heartbeats', async () => (await rows(admin, alive)).length === 2);
+  await admin.query('SET @limit = @@max_connections, GLOBAL max_connections = 1');
   gateway().kill('SIGSTOP');
   await direct.query('UPDATE cell SET n = n + 10');
+  await admin.query('SET GLOBAL max_connections = @limit');
   gateway().kill('SIGCONT');
   assert.equal(await outcomeOf(holder.query('COMMIT')), 'closed');
-  const next = await throughLost('UPDATE cell SET n = n + 100');
+  const next = await throughLost('UPDATE cell SET n = n + 100', 'DO SLEEP(1)');
   assert.deepEqual(await rows(next, 'SELECT n FROM cell'), [[110]]);
   assert.match(String(await value(next, 'SELECT @@gtid_next')), /:g0_/);
 });

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MAX_GATEWAYS } from '../common/names.ts';
-import type { Session } from '../mysql-client/connections.ts';
+import type { Row, Session } from '../mysql-client/connections.ts';
 import type { Log } from '../mysql-client/log.ts';
 import type { Primary, Topology } from '../mysql-client/topology.ts';
+import type { DetachedSessions } from './detached.ts';
 import { errnoOf, runOn, untilChange, whilePrimary } from './primary.ts';
 import { ACQUIRE_LEASE, ALIVE_LOCK, LEASE_TABLE, REVOKE_LEASE } from './procedures/leases.ts';
 import { ERRNO } from './protocol/constants.ts';
@@ -20,11 +20,15 @@ const QUERY_MS = 30_000;
 
 /** With a process's ID, the named lock that it holds while each of its sessions is on a member. */
 const SETTLED_LOCK = 'holdfast.settled.';
+/** Held by a gateway in which a `KILL` waits for that. */
+const HURRY_LOCK = 'holdfast.hurry';
 
-const hold = (lock: string): string =>
-  `IF(IS_USED_LOCK('${lock}') <=> CONNECTION_ID(), 1, GET_LOCK('${lock}', 0))`;
+const hold = (lock: string, isHeld = true): string =>
+  isHeld
+    ? `IF(IS_USED_LOCK('${lock}') <=> CONNECTION_ID(), 1, GET_LOCK('${lock}', 0))`
+    : `RELEASE_LOCK('${lock}')`;
 const without = (lock: string): string =>
-  `SELECT process, slot FROM ${LEASE_TABLE} WHERE IS_FREE_LOCK(CONCAT('${lock}', process))`;
+  `SELECT process, lease FROM ${LEASE_TABLE} WHERE IS_FREE_LOCK(CONCAT('${lock}', process))`;
 
 interface Options {
   readonly topology: Topology;
@@ -40,21 +44,25 @@ export class Lease {
   /** Marks the sessions of this process. */
   readonly process: string = randomBytes(8).toString('hex');
   readonly #options: Options;
-  readonly #isSettled: () => boolean;
+  readonly #detached: DetachedSessions;
   #reconnect: (() => void) | undefined;
-  #isRevoking = false;
+  #isHurrying = false;
 
-  /** Sends heartbeats from now on. @param isSettled whether each session is on a member */
-  constructor(options: Options, isSettled: () => boolean) {
-    [this.#options, this.#isSettled] = [options, isSettled];
+  /** Sends heartbeats from now on. */
+  constructor(options: Options, detached: DetachedSessions) {
+    [this.#options, this.#detached] = [options, detached];
     void this.#run();
   }
 
   /** @returns false while a global read lock prevents it. @throws as {@link runOn} */
   async acquire(primary: Primary): Promise<boolean> {
-    const { index } = this.#options;
+    const { topology, index } = this.#options;
+    using current = whilePrimary(topology, primary);
+    const sql = `SET @wait = @@lock_wait_timeout, lock_wait_timeout = 1;
+      CALL ${ACQUIRE_LEASE}(${primary.epoch}, '${this.process}', ${index});
+      SET lock_wait_timeout = @wait`;
     try {
-      await this.#call(primary, `${ACQUIRE_LEASE}(${primary.epoch}, '${this.process}', ${index})`);
+      await primary.writes.run(sql, [], { deadlineMs: QUERY_MS, signal: current.signal });
       return true;
     } catch (error) {
       if (errnoOf(error) === ERRNO.lockWaitTimeout) return false;
@@ -71,11 +79,16 @@ export class Lease {
     this.#reconnect?.();
   }
 
-  /** Whether a gateway may have sessions that are on no member. @throws as {@link runOn} */
-  async isMovingSessions(index: number, primary: Primary): Promise<boolean> {
-    if (index === this.#options.index) return !this.#isSettled();
+  /** Whether the sessions of all gateways are on a member. @throws as {@link runOn} */
+  async areAllSettled(primary: Primary): Promise<boolean> {
+    if (this.#detached.exist) return false;
     const { sets } = await runOn(this.#options.topology, primary, without(SETTLED_LOCK));
-    return sets.flat().some(({ slot }) => Number(slot) % MAX_GATEWAYS === index);
+    return sets.flat().every(({ process }) => process === this.process);
+  }
+
+  /** Asks all gateways to move their idle sessions now. Repeat it until they have. */
+  hurry(): void {
+    this.#isHurrying = true;
   }
 
   async #run(): Promise<never> {
@@ -93,49 +106,55 @@ export class Lease {
     using timeout = setTimeout(current.abort, QUERY_MS);
     this.#reconnect = current.abort;
     return await primary.writes.use(current.signal, async (session) => {
-      await session.send(`SET wait_timeout = ${SILENT_SECONDS}`);
-      let missed = new Map<string, number>();
+      await session.send(`SET wait_timeout = ${SILENT_SECONDS}, lock_wait_timeout = 1`);
+      let missed = new Map<unknown, number>();
       for (let count = 0; ; count += 1) {
         const absent = await this.#heartbeat(session);
         if (count >= FIRST_HEARTBEATS)
-          missed = new Map(absent.map((process) => [process, (missed.get(process) ?? 0) + 1]));
-        for (const [process, times] of missed)
-          if (times >= GRACE_HEARTBEATS) void this.#revoke(primary, process);
+          missed = new Map(absent.map(({ lease }) => [lease, (missed.get(lease) ?? 0) + 1]));
+        const lost = absent.find(({ lease }) => (missed.get(lease) ?? 0) >= GRACE_HEARTBEATS);
+        if (lost !== undefined) await this.#revoke(session, primary, String(lost['process']));
         await sleep(HEARTBEAT_MS, undefined, { signal: current.signal });
         timeout.refresh();
       }
     });
   }
 
-  /** @returns the processes that have a lease, but not their lock */
-  async #heartbeat(session: Session): Promise<readonly string[]> {
-    const lock = SETTLED_LOCK + this.process;
-    const settled = this.#isSettled() ? hold(lock) : `RELEASE_LOCK('${lock}')`;
-    const { sets } = await session.send(
-      `DO ${hold(ALIVE_LOCK + this.process)}, ${settled}; ${without(ALIVE_LOCK)}`,
-    );
-    return sets.flat().map(({ process }) => String(process));
+  /** @returns the leases whose processes lack their lock */
+  async #heartbeat(session: Session): Promise<readonly Row[]> {
+    const locks = [
+      hold(ALIVE_LOCK + this.process),
+      hold(SETTLED_LOCK + this.process, !this.#detached.exist),
+      hold(HURRY_LOCK, this.#isHurrying),
+    ];
+    this.#isHurrying = false;
+    const sql = `SELECT ${locks.join()}, IS_FREE_LOCK('${HURRY_LOCK}') AS isCalm; ${without(ALIVE_LOCK)}`;
+    // A lock on the table must not cost this gateway its connection.
+    const { sets } = await session.send(sql).catch((error: unknown) => {
+      if (errnoOf(error) !== ERRNO.lockWaitTimeout) throw error;
+      return { sets: [] };
+    });
+    if (sets[0]?.[0]?.['isCalm'] === 0) this.#detached.moveAtOnce();
+    return sets[1] ?? [];
   }
 
-  /** Never rejects. The next heartbeat repeats it if necessary. */
-  async #revoke(primary: Primary, process: string): Promise<void> {
+  /**
+   * Never rejects. The next heartbeat repeats it if necessary.
+   * @param session that of the heartbeats, since the lost sessions may have filled `max_connections`
+   */
+  async #revoke(session: Session, { epoch }: Primary, process: string): Promise<void> {
     const { log } = this.#options;
-    if (this.#isRevoking) return;
-    this.#isRevoking = true;
     try {
-      await this.#call(primary, `${REVOKE_LEASE}(${primary.epoch}, '${process}')`);
+      const { sets } = await session.send(`CALL ${REVOKE_LEASE}(${epoch}, ?)`, [process]);
       log.info({ process }, 'Ended the sessions of a gateway that has stopped or is unreachable');
+      for (const { survivor } of sets.flat())
+        log.warn(
+          { process },
+          `Session ${String(survivor)} of a lost gateway has SYSTEM_USER. End it with holdfast kill`,
+        );
     } catch (error) {
       const { message: cause } = error as Error;
       log.warn({ process, cause }, 'Ending the sessions of a lost gateway failed; retrying');
     }
-    this.#isRevoking = false;
-  }
-
-  async #call(primary: Primary, procedure: string): Promise<void> {
-    using current = whilePrimary(this.#options.topology, primary);
-    const sql = `SET @wait = @@lock_wait_timeout, lock_wait_timeout = 1; CALL ${procedure};
-      SET lock_wait_timeout = @wait`;
-    await primary.writes.run(sql, [], { deadlineMs: QUERY_MS, signal: current.signal });
   }
 }

@@ -48,7 +48,7 @@ export class Shard {
     const { topology, index } = options;
     const holdMs = (): number => config().holdSeconds * 1000;
     const detached = new DetachedSessions(topology);
-    const lease = new Lease(options, () => !detached.exist);
+    const lease = new Lease(options, detached);
     this.context = {
       ...options,
       get holdMs(): number {

@@ -94,7 +94,7 @@ export class Connector {
         try {
           const member = await unlessAborted(this.#choose(primary), hold.signal);
           using _ = await loginsOn(member).enter(priority, hold.signal);
-          this.#throwIfObsolete(primary);
+          this.#throwIfObsolete(primary, member);
           const backend = new Backend(member);
           return await this.#attempt(
             { backend, primary },
@@ -177,9 +177,11 @@ export class Connector {
   }
 
   /** For a login that has waited for its turn. */
-  #throwIfObsolete({ epoch }: Primary): void {
+  #throwIfObsolete({ epoch, pool }: Primary, member: Member): void {
+    const { topology, replicas } = this.context;
+    const isUsable = member === pool.member || replicas.has(member);
     if (!this.hasClient()) throw new SessionEnded('the client has left');
-    if (isReplaced(this.context.topology, epoch)) throw new ConnectionLost();
+    if (!isUsable || isReplaced(topology, epoch)) throw new ConnectionLost();
   }
 
   /** @throws the error, unless another attempt may succeed */

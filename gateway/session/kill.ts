@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member, MemberPool } from '../../mysql-client/connections.ts';
-import { gatewayOf } from '../connection-id.ts';
 import type { Kill, Statement } from '../decide/statement.ts';
-import { ServerError, SessionEnded } from '../errors.ts';
+import { ServerError } from '../errors.ts';
 import { FIND_SESSION } from '../procedures/sessions.ts';
 import { ERRNO } from '../protocol/constants.ts';
 import { okPacket, Packets, queryPacket } from '../protocol/packets.ts';
@@ -15,6 +14,11 @@ const AMBIGUOUS = signal(
   ERRNO.notSupported,
   '42000',
   'Another session had this ID before a failover. Use the connection ID from the greeting',
+);
+const MOVING = signal(
+  ERRNO.lockWaitTimeout,
+  'HY000',
+  'The session to kill may still be moving after a failover. Try again',
 );
 
 interface Thread {
@@ -32,8 +36,15 @@ async function threadOn(pool: MemberPool, connectionId: number, user: string): P
   return { member: pool.member, id: Number(row['thread']) };
 }
 
-/** After a failover, it waits until an idle session has been moved. @throws SessionEnded, ServerError */
-async function findSession(recoverer: Recoverer, id: number): Promise<Thread | undefined> {
+/**
+ * Finds the session that is marked with an ID. After a failover, it waits for those that have yet to move.
+ * @throws SessionEnded, ServerError
+ */
+async function findSession(
+  recoverer: Recoverer,
+  id: number,
+  where: 'primary' | 'anywhere',
+): Promise<Thread | 'moving' | undefined> {
   const { identity, context } = recoverer.connector;
   const { topology, lease, holdMs } = context;
   const user = identity.account.user.toString();
@@ -41,15 +52,16 @@ async function findSession(recoverer: Recoverer, id: number): Promise<Thread | u
     await recoverer.settled();
     const { link } = recoverer;
     const primary = topology.primary() ?? link.primary;
-    const mayAppear = await lease.isMovingSessions(gatewayOf(id), primary).catch(() => true);
-    const pools = [primary.pool, ...topology.lastResort()];
+    const isFinal = await lease.areAllSettled(primary).catch(() => false);
+    const pools = [primary.pool, ...(where === 'primary' ? [] : topology.lastResort())];
     const thread = await Promise.any(pools.map((pool) => threadOn(pool, id, user))).catch(
       () => undefined,
     );
-    if (!link.backend.isClosed && (thread !== undefined || !mayAppear)) return thread;
+    if (!link.backend.isClosed && (thread !== undefined || isFinal)) return thread;
+    lease.hurry();
     await sleep(POLL_MS);
   }
-  throw new SessionEnded('the session that it kills is on no member yet', 'hold_timeout');
+  return 'moving';
 }
 
 /**
@@ -62,7 +74,8 @@ export async function killSession(
   statement: Statement,
   { scope, id = 0 }: Kill,
 ): Promise<Packets> {
-  const thread = await findSession(recoverer, id);
+  const thread = await findSession(recoverer, id, 'anywhere');
+  if (thread === 'moving') return recoverer.serve(MOVING);
   const { connector, link, recorder } = recoverer;
   // The member reports an unknown ID itself.
   const sql = `KILL ${scope} ${thread?.id ?? id}`;
@@ -87,7 +100,8 @@ export async function killThread(
   command: Command,
   id: number,
 ): Promise<Packets> {
-  const { backend, primary } = recoverer.link;
-  const moved = await threadOn(primary.pool, id, '').catch(() => undefined);
+  const { backend } = recoverer.link;
+  const moved = await findSession(recoverer, id, 'primary');
+  if (moved === 'moving') return recoverer.serve(MOVING);
   return recoverer.serve((moved?.id ?? id) === id ? { ...command, onlyOn: backend } : AMBIGUOUS);
 }

@@ -51,9 +51,8 @@ export class Mover {
     const { status } = this.#recorder.state;
     for (;;) {
       using place = this.#takePlace();
-      const recovery = await this.#reconnect(place?.position ?? priority);
       try {
-        await this.#restore();
+        const recovery = await this.#enter(place?.position ?? priority);
         if (recovery === 'replay') await this.#replay(place);
         if (this.aborted.hasStandIn) await this.aborted.openStandIn(this.link, status);
         this.heldEpoch = this.link.entry.epoch;
@@ -69,6 +68,13 @@ export class Mover {
     if (log.state !== 'replayable' || !this.link.entry.isWriter) return undefined;
     const ordered = log.entries.filter((entry) => isOrdered(entry, state));
     return this.#connector.context.replayOrder.join(ordered.map(({ statementId }) => statementId));
+  }
+
+  async #enter(priority: Priority): Promise<Recovery['kind']> {
+    using _ = this.#connector.context.detached.reconnecting();
+    const recovery = await this.#reconnect(priority);
+    await this.#restore();
+    return recovery;
   }
 
   async #reconnect(priority: Priority): Promise<Recovery['kind']> {
@@ -94,7 +100,7 @@ export class Mover {
         const program = usedNames.statefulProgram();
         if (program !== undefined)
           throw new SessionEnded(`${program} may have left state in the session`, 'session_state');
-        await checkUntagged(old, link, {
+        checkUntagged(old, link, {
           runner,
           recorder: this.#recorder,
           catalog: programs.catalog,

@@ -29,6 +29,8 @@ export class Recoverer {
   #detached: Detached | undefined;
   #recovery: Promise<void> | undefined;
   #isBusy = false;
+  /** A command that has not begun waits for the recovery. */
+  #isAwaited = false;
   #isStopped = false;
   /** The command in flight has asked the client for a file, which the client does not send twice. */
   #hasRequestedFile = false;
@@ -125,8 +127,10 @@ export class Recoverer {
   async settled(): Promise<void> {
     while (this.#recovery !== undefined || this.isDetached) {
       this.#idleTimeout.cancel();
+      this.#isAwaited = true;
       await this.#recover();
     }
+    this.#isAwaited = false;
   }
 
   /** A frozen or isolated primary closes no connection. */
@@ -136,7 +140,7 @@ export class Recoverer {
 
   /** Ends the session, and hands over its connection. */
   async stop(): Promise<Link> {
-    this.#isStopped = true;
+    [this.#isStopped, this.#isAwaited] = [true, true];
     this.#idleTimeout.cancel();
     await this.#recovery?.catch(() => undefined);
     this.#endDetachment();
@@ -250,14 +254,14 @@ export class Recoverer {
   }
 
   /**
-   * An open transaction must be replayed before others take its rows, a client must learn that it has
-   * lost a lock, and a thread ID must be marked before a `KILL` uses it. Any other session can wait.
+   * An open transaction must be replayed before others take its rows, and a client must learn that it has
+   * lost a lock. Any other session can wait.
    */
   #recoverWhileIdle(): void {
     if (this.#isBusy || this.#isStopped || this.isDetached) return;
     const { state, log } = this.recorder;
     this.#idleTimeout.takeOver(state.waitTimeoutSeconds, (error) => this.onEnd(error));
-    const canWait = log.state === 'none' && state.pin === undefined && !state.knowsThreadId;
+    const canWait = log.state === 'none' && state.pin === undefined;
     if (!canWait || this.link.backend.hasUnread) void this.#recoverOrEnd();
     else this.#detach();
   }
@@ -294,7 +298,7 @@ export class Recoverer {
 
   async #move(): Promise<void> {
     const priority = (): number =>
-      this.#isBusy || this.isDetached ? PRIORITY.session : PRIORITY.idle;
+      this.#isBusy || this.#isAwaited ? PRIORITY.session : PRIORITY.idle;
     const { recoveries } = this.#context.metrics;
     try {
       if (this.#runner.inFlight === 'nothing')

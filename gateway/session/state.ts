@@ -84,10 +84,6 @@ export class SessionState {
     return this.#nextTransaction !== '';
   }
 
-  get knowsThreadId(): boolean {
-    return this.#threadIds.size > 0;
-  }
-
   get inventory(): Inventory {
     return this.snapshot.inventory;
   }

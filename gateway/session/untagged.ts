@@ -1,8 +1,8 @@
+import { contains, EMPTY_GTID_SET, parseGtidSet } from '../../common/gtid.ts';
 import type { Catalog } from '../decide/programs.ts';
 import type { Statement } from '../decide/statement.ts';
 import { SessionEnded } from '../errors.ts';
 import { STATUS } from '../protocol/constants.ts';
-import { firstRow } from '../protocol/response.ts';
 import type { Link } from './link.ts';
 import type { Recorder } from './recorder.ts';
 import type { Runner } from './runner.ts';
@@ -45,9 +45,9 @@ function mayHaveCommitted(statement: Statement | undefined, session: Interrupted
 /**
  * Lets a writer without a tag continue only if its command in flight cannot have committed, and the
  * new primary has its last commit.
- * @throws SessionEnded, ServerError, ConnectionLost
+ * @throws SessionEnded
  */
-export async function checkUntagged(old: Link, next: Link, session: Interrupted): Promise<void> {
+export function checkUntagged(old: Link, next: Link, session: Interrupted): void {
   if (!old.entry.isWriter || old.entry.tag !== '') return;
   if (mayHaveCommitted(old.started, session))
     throw new SessionEnded(
@@ -56,7 +56,6 @@ export async function checkUntagged(old: Link, next: Link, session: Interrupted)
     );
   const { lastUntagged } = old.commits;
   if (lastUntagged === undefined) return;
-  const sql = `SELECT GTID_SUBSET('${lastUntagged}', @@global.gtid_executed) LIMIT 1`;
-  if (firstRow(await next.backend.query(sql))[0] !== '1')
+  if (!contains(next.entry.tagPool?.survey.executed ?? EMPTY_GTID_SET, parseGtidSet(lastUntagged)))
     throw new SessionEnded('a forced failover has lost commits of the session');
 }

@@ -7,6 +7,8 @@ import { TagPool } from './pool.ts';
 import { takeSurvey, type Survey } from './survey.ts';
 
 const RETRY_MS = 100;
+/** Clients can still read from a primary whose commits hang. */
+const ACQUIRE_MS = 5000;
 
 /** Provides the pool of GTID tags for each epoch. */
 export class Tags {
@@ -50,7 +52,9 @@ export class Tags {
   async #openPool(primary: Primary): Promise<TagPool> {
     const survey = (): Promise<Survey> => takeSurvey(this.#topology, primary, this.#lease.process);
     let latest = await survey();
-    if (latest.lease === undefined && (await this.#lease.acquire(primary))) latest = await survey();
+    const acquired = latest.lease === undefined ? this.#lease.acquire(primary) : undefined;
+    if (acquired && (await Promise.race([acquired, sleep(ACQUIRE_MS, false)])))
+      latest = await survey();
     if (primary.epoch < this.#epoch) throw new ConnectionLost();
     for (const [earlier, epoch] of this.#open) {
       if (epoch === primary.epoch) continue;
@@ -60,12 +64,13 @@ export class Tags {
     const pool = new TagPool(latest, survey);
     this.#open.set(pool, primary.epoch);
     this.#pool = pool;
-    if (latest.lease === undefined) void this.#acquireLater(pool, primary);
+    if (latest.lease === undefined) void this.#acquireLater(pool, primary, acquired);
     return pool;
   }
 
   /** A dump can hold the global read lock until its other sessions are admitted. Those get no tag. */
-  async #acquireLater(pool: TagPool, primary: Primary): Promise<void> {
+  async #acquireLater(pool: TagPool, primary: Primary, first?: Promise<boolean>): Promise<void> {
+    await first?.catch(() => false);
     while (pool === this.#pool && !(await this.#lease.acquire(primary).catch(() => false)))
       await sleep(RETRY_MS);
     if (pool === this.#pool) this.#forget();
