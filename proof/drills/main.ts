@@ -132,10 +132,10 @@ function checkMedians(name: string, bounds: Bounds, runs: readonly Outcome[]): r
 export async function runOne<S extends Ground>(
   scenario: Scenario<S>,
   run: number,
-  { runs, out, minutes }: Pick<DrillOptions, 'runs' | 'out' | 'minutes'>,
+  { runs, out, minutes, slowdown }: Pick<DrillOptions, 'runs' | 'out' | 'minutes' | 'slowdown'>,
   stages: Stages<S>,
 ): Promise<Outcome> {
-  const stage = { ...(await stages.stageFor(scenario)), minutes };
+  const stage = { ...(await stages.stageFor(scenario)), minutes, slowdown };
   say(`${scenario.name}, run ${run} of ${runs}: ${scenario.says} …`);
   const [marker, file] = [newMarker(), join(out, `${scenario.name}-${stampNow()}.jsonl`)];
   try {

@@ -24,6 +24,8 @@ export interface Ground {
   readonly note: (text: string) => void;
   /** How long a fault with a selectable duration lasts. */
   readonly minutes?: number | undefined;
+  /** Multiplies the pauses of a `Fleet`. */
+  readonly slowdown?: number | undefined;
 }
 
 /** The same on this machine. */

@@ -178,7 +178,10 @@ export class Fleet implements Clients, AsyncDisposable {
   }
 
   #pause(ms: number): Promise<void> {
-    return sleep(ms, undefined, { signal: this.#stopping.signal }).catch(() => undefined);
+    const { slowdown = 1 } = this.#stage;
+    return sleep(ms * slowdown, undefined, { signal: this.#stopping.signal }).catch(
+      () => undefined,
+    );
   }
 
   /** Runs an action for each index, a few at a time, and shows the progress. */
