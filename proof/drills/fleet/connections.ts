@@ -1,5 +1,6 @@
 import { createInterface } from 'node:readline';
 import type { ConnectionOptions } from 'mysql2/promise';
+import { gatewayOf } from '../../../gateway/connection-id.ts';
 import { Child, type Launch } from '../gateway/child.ts';
 import { REQUEST_MS } from '../gateway/journal.ts';
 import type { Command, Response } from './client-process.ts';
@@ -30,8 +31,6 @@ export interface FleetConnection {
   readonly run: (sql: string, ...values: (string | number)[]) => Promise<number>;
 }
 
-/** A connection ID is 2³⁰, plus 2²⁴ for each index, plus a counter. */
-const gatewayOf = (connectionId: number): number => (connectionId - 2 ** 30) >> 24;
 const LOGINS_TO_FIND_GATEWAY = 100;
 
 /** TLS connections to the gateways. Another process holds them, and disposing ends it. */
