@@ -22,8 +22,8 @@ const PROGRAMS = ['function', 'procedure', 'trigger', 'event', 'view'] as const;
 const OBJECTS = setOf(`table tables index database schema user role ${PROGRAMS.join(' ')}`);
 const MODIFIERS = setOf(`or replace algorithm = undefined merge temptable sql security definer
   invoker unique fulltext spatial ( )`);
-/** The condition items that `SHOW WARNINGS` lacks. */
-const DETAILS = setOf(`returned_sqlstate class_origin subclass_origin constraint_catalog
+/** The condition items that neither `SHOW WARNINGS` nor an error packet has. */
+const DETAILS = setOf(`class_origin subclass_origin constraint_catalog
   constraint_schema constraint_name catalog_name schema_name table_name column_name cursor_name`);
 
 const integerOf = (token = ''): number | undefined =>
@@ -108,6 +108,7 @@ function showForm(outline: Outline): Form {
 function getDiagnosticsForm({ words }: Outline): Form {
   const uses: Use[] = [words.has('condition') ? 'conditions' : 'warningCount'];
   if (words.has('row_count')) uses.push('rowCount');
+  if (words.has('returned_sqlstate')) uses.push('sqlState');
   if (!words.isDisjointFrom(DETAILS)) uses.push('conditionDetails');
   return { ...READ, leavesState: true, isDiagnostic: true, uses };
 }

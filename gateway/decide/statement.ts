@@ -20,6 +20,7 @@ export type Use =
   | 'rowCount'
   | 'warningCount'
   | 'conditions'
+  | 'sqlState'
   | 'conditionDetails'
   | 'foundRows'
   | 'lastInsertId'

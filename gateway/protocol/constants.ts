@@ -51,6 +51,7 @@ export const CAPABILITY = {
   sessionTrack: 1 << 23,
   deprecateEof: 1 << 24,
   zstd: 1 << 26,
+  queryAttributes: 1 << 27,
 } as const;
 
 /** What both sides of the gateway always use. */
@@ -109,6 +110,7 @@ export const ERRNO = {
   packetTooLarge: 1153,
   tooManyUserConnections: 1203,
   lockWaitTimeout: 1205,
+  wrongArguments: 1210,
   deadlock: 1213,
   userLimitReached: 1226,
   notSupported: 1235,

@@ -18,6 +18,7 @@ const OFFERED =
   CLIENT_CHOICES |
   CAPABILITY.connectWithDb |
   CAPABILITY.connectionAttributes |
+  CAPABILITY.queryAttributes |
   CAPABILITY.zlib |
   CAPABILITY.zstd;
 

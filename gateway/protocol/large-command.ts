@@ -59,6 +59,13 @@ export class LargeCommand {
   }
 }
 
+/** The command without its first bytes. */
+export function skipStart(command: Buffer, length: number): Buffer {
+  const rest = command.subarray(length);
+  if (command.length > LARGE_BYTES && withHeadroom.delete(command)) withHeadroom.add(rest);
+  return rest;
+}
+
 /** Inserts bytes into a command without copying a large one. Only the result is valid afterwards. */
 export function insertInto(command: Buffer, offset: number, bytes: Buffer): Buffer {
   if (bytes.length > HEADROOM_BYTES || !withHeadroom.delete(command)) {
@@ -69,7 +76,7 @@ export function insertInto(command: Buffer, offset: number, bytes: Buffer): Buff
   }
   const longer = Buffer.from(
     command.buffer,
-    HEADROOM_BYTES - bytes.length,
+    command.byteOffset - bytes.length,
     bytes.length + command.length,
   );
   longer.copyWithin(0, bytes.length, bytes.length + offset).set(bytes, offset);

@@ -143,6 +143,11 @@ const WRITING: Readonly<Record<string, Script>> = {
     'COMMIT',
     READ_TRACKING,
   ],
+  'a condition that does not exist': [
+    'INSERT INTO five VALUES (1)',
+    'GET DIAGNOSTICS CONDITION 9 @a = MYSQL_ERRNO',
+    'SHOW WARNINGS',
+  ],
   'trackers of transactions': [
     TRACK_ALL,
     'TRUNCATE item',
@@ -180,6 +185,32 @@ test("KILL accepts the greeting's ID among other statements", async () => {
   assert.equal(await value(victim, 'SELECT 3'), 3);
   assert.deepEqual((await rows(killer, `KILL ${victim.threadId}; SELECT 1`))[1], [[1]]);
   assert.equal(await outcomeOf(victim.query('DO 1')), 'closed');
+});
+
+test('query attributes do not change the values of a statement', async () => {
+  const connection = await session();
+  const attributes = {
+    trace: 'x'.repeat(300),
+    none: null,
+    number: 1.5,
+    flag: true,
+    at: new Date(),
+  };
+  for (const values of [
+    [],
+    ['a'],
+    ['a', null, 3, 'd', 'e', 'f', 'g', null],
+    ['x'.repeat(2 ** 21)],
+  ]) {
+    const query = {
+      sql: `SELECT 0${', ?'.repeat(values.length)}`,
+      values,
+      attributes,
+      rowsAsArray: true,
+    };
+    assert.deepEqual((await connection.query(query))[0], [[0, ...values]]);
+    assert.deepEqual((await connection.execute(query))[0], [[0, ...values]]);
+  }
 });
 
 const CONTINUED: Readonly<Record<string, readonly [before: Script, after: Script]>> = {

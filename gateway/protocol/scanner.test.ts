@@ -93,8 +93,8 @@ const CASES = [
   {
     name: 'a preparation has parameters and columns',
     type: COM.prepare,
-    sent: '000100000001000200000000 033f 033f 0361',
-    expected: '000100000001000200000000 033f 033f fe00000200 0361 fe00000200',
+    sent: '000100000001000200000300 033f 033f 0361',
+    expected: '000100000001000200000300 033f 033f fe03000200 0361 fe03000200',
   },
   {
     name: 'a field list has no column count',

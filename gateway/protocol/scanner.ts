@@ -85,6 +85,8 @@ export class Scanner {
   #laterDefinitions = 0;
   /** The offset of the EOF packet before the current rows, until it is flushed. */
   #afterColumns: number | undefined;
+  /** For the EOF packet after definitions. Only a preparation announces them. */
+  #earlyWarnings = 0;
   #isRowContinued = false;
 
   /**
@@ -144,6 +146,8 @@ export class Scanner {
     fields.skip(5);
     const columns = fields.integer(2);
     const parameters = fields.integer(2);
+    fields.skip(1);
+    this.#earlyWarnings = fields.integer(2);
     if (parameters > 0) this.#laterDefinitions = columns;
     return this.#expect(parameters > 0 ? parameters : columns);
   }
@@ -159,7 +163,7 @@ export class Scanner {
     this.#definitions -= 1;
     if (this.#definitions > 0) return;
     this.#afterColumns = this.#scanned;
-    this.#putEof(0, 0);
+    this.#putEof(0, this.#earlyWarnings);
     this.#expect(this.#laterDefinitions);
     this.#laterDefinitions = 0;
   }

@@ -9,6 +9,10 @@ import { Shapes, SHORT_BYTES } from '../decide/shapes.ts';
 import { plainStatement, type Statement } from '../decide/statement.ts';
 import { CAPABILITY, COM, ERRNO, HEADER, STATUS } from '../protocol/constants.ts';
 import { addStatus, errorPacket, Fields, join, Packets, queryPacket } from '../protocol/packets.ts';
+import {
+  executionWithoutAttributes,
+  queryWithoutAttributes,
+} from '../protocol/query-attributes.ts';
 import type { Wire } from '../protocol/wire.ts';
 import { withPlaceholderEngine } from '../view-placeholder.ts';
 import { signal, type Command } from './command.ts';
@@ -29,6 +33,11 @@ const UNKNOWN_COMMAND = [errorPacket(ERRNO.unknownCommand, '08S01', 'Unknown com
 const UNKNOWN_STATEMENT = [
   errorPacket(ERRNO.unknownStatement, 'HY000', 'Unknown prepared statement handler'),
 ];
+const TOO_FEW_VALUES = signal(
+  ERRNO.wrongArguments,
+  'HY000',
+  'Incorrect arguments to COM_STMT_EXECUTE',
+);
 const READ_PORT = signal(
   ERRNO.readOnly,
   'HY000',
@@ -57,9 +66,11 @@ export class Commands {
   readonly #client: Wire;
   readonly #prepared = new Map<number, Prepared>();
   readonly #memoryTables: MemoryTables;
+  readonly #hasAttributes: boolean;
   #lastId = 0;
 
-  constructor(recoverer: Recoverer, client: Wire) {
+  constructor(recoverer: Recoverer, client: Wire, capabilities: number) {
+    this.#hasAttributes = (capabilities & CAPABILITY.queryAttributes) !== 0;
     [this.recoverer, this.#client] = [recoverer, client];
     this.#memoryTables = new MemoryTables(recoverer);
     this.replication = new Replication(recoverer, client, (packet) => this.#query(packet));
@@ -70,10 +81,10 @@ export class Commands {
     // Its meaning can depend on the member's version.
     if (this.recoverer.isDetached) return this.recoverer.attach().then(() => this.serve(packet));
     switch (packet[0] ?? 0) {
-      case COM.query:
-        return asksForPosition(packet)
-          ? this.replication.showPosition(packet)
-          : this.#query(packet);
+      case COM.query: {
+        const query = this.#hasAttributes ? queryWithoutAttributes(packet) : packet;
+        return asksForPosition(query) ? this.replication.showPosition(query) : this.#query(query);
+      }
       case COM.prepare:
         return this.#prepare(packet);
       case COM.execute:
@@ -210,10 +221,17 @@ export class Commands {
       return Packets.NONE;
     }
     if (prepared === undefined) return Packets.of(UNKNOWN_STATEMENT);
-    if (packet[0] === COM.execute) return this.#run(prepared.execution(packet));
+    if (packet[0] === COM.execute) return this.#execute(packet, prepared);
     prepared.takeLongData();
     // Without a cursor, a ping has the same response and effect on the session.
     return this.recoverer.serve(hadCursor ? { packet, prepared } : { packet: PING });
+  }
+
+  #execute(sent: Buffer, prepared: Prepared): Promise<Packets> {
+    const packet = this.#hasAttributes
+      ? executionWithoutAttributes(sent, prepared.parameters)
+      : sent;
+    return this.#run(packet === undefined ? TOO_FEW_VALUES : prepared.execution(packet));
   }
 
   #fetch(packet: Buffer, prepared: Prepared, id: number): Promise<Packets> {

@@ -4,13 +4,12 @@ import { ProtocolError, SessionEnded } from '../errors.ts';
 import { COM } from '../protocol/constants.ts';
 import { insertInto } from '../protocol/large-command.ts';
 import { Fields, integer, join } from '../protocol/packets.ts';
+import { FLAGS_OFFSET, PARAMETERS_OFFSET } from '../protocol/query-attributes.ts';
 import { readResponse } from '../protocol/response.ts';
 import { Cursor } from './cursor.ts';
 import type { SessionState } from './state.ts';
 
-const FLAGS_OFFSET = 5;
 const CURSOR_FLAG = 1;
-const NULL_BITMAP_OFFSET = 10;
 
 /** What COM_STMT_PREPARE was sent, and where. */
 export interface Preparation {
@@ -36,10 +35,10 @@ export class Prepared {
   isClosed = false;
   /** That of its last execution. */
   cursor: Cursor | undefined;
+  readonly parameters: number;
   readonly #packet: Buffer;
   readonly #statement: Statement;
   readonly #parsing: string;
-  readonly #parameters: number;
   #backend: Backend | undefined;
   #id: number;
   #types: Buffer | undefined;
@@ -50,7 +49,7 @@ export class Prepared {
     [this.#packet, this.#statement, this.#parsing] = [packet, statement, parsing];
     this.#backend = backend;
     this.#id = header.readUInt32LE(1);
-    this.#parameters = header.readUInt16LE(7);
+    this.parameters = header.readUInt16LE(7);
   }
 
   get bytes(): number {
@@ -72,15 +71,15 @@ export class Prepared {
   /** @param sent COM_STMT_EXECUTE. @throws ProtocolError */
   execution(sent: Buffer): ExecuteCommand {
     const fields = new Fields(sent);
-    fields.skip(NULL_BITMAP_OFFSET);
+    fields.skip(PARAMETERS_OFFSET);
     const cursor = sent.readUInt8(FLAGS_OFFSET) & CURSOR_FLAG ? new Cursor() : undefined;
     this.cursor = cursor;
     let packet = sent;
-    if (this.#parameters > 0) {
+    if (this.parameters > 0) {
       // Clients send the types only when they change, and a new member has never seen them.
-      fields.skip(Math.ceil(this.#parameters / 8));
+      fields.skip(Math.ceil(this.parameters / 8));
       const { offset } = fields;
-      if (fields.integer(1) === 1) this.#types = Buffer.from(fields.bytes(2 * this.#parameters));
+      if (fields.integer(1) === 1) this.#types = Buffer.from(fields.bytes(2 * this.parameters));
       else if (this.#types !== undefined) {
         sent[offset] = 1;
         packet = insertInto(sent, offset + 1, this.#types);

@@ -115,7 +115,10 @@ export class PreviousResults {
     const isPrepare = packet[0] === COM.prepare;
     const hasSql = isPrepare || packet[0] === COM.query || packet[0] === COM.execute;
     if (error !== undefined || hasSql) this.#lastCount = error === undefined ? warnings : 1;
-    if (error !== undefined || (hasSql && statement?.isDiagnostic !== true)) {
+    // A `GET DIAGNOSTICS CONDITION` that fails adds its error to the conditions, and responds with OK.
+    const hasAdded =
+      warnings > 0 && statement?.leavesState === true && statement.uses.includes('conditions');
+    if (error !== undefined || hasAdded || (hasSql && statement?.isDiagnostic !== true)) {
       this.#source = command;
       this.#warnings = 'onMember';
       this.#reported = error === undefined ? { warnings } : { warnings, error };
@@ -203,6 +206,7 @@ export class PreviousResults {
       [this.rowCount, this.#lastCount] = [-1n, 0];
       return { respond: kept.list(statement.listing, state.status) };
     }
+    if (uses.includes('conditionDetails')) return UNSUPPORTED;
     const needsConditions = uses.includes('conditions');
     if (rowCount !== undefined && rowCount > 0n && !needsConditions)
       return kept.areListedWarnings
@@ -210,7 +214,7 @@ export class PreviousResults {
         : UNSUPPORTED;
     if (needsConditions && uses.includes('rowCount') && rowCount !== -1n) return UNSUPPORTED;
     const step = needsConditions
-      ? kept.withSameConditions(uses.includes('conditionDetails'))
+      ? kept.withSameConditions(uses.includes('sqlState'))
       : kept.withSameCounts();
     if (step === undefined) return UNSUPPORTED;
     return { setup: [step, rowCount === -1n ? WITH_ROWS : WITHOUT_ROWS] };

@@ -34,6 +34,7 @@ export class Session {
   #commands: Commands | undefined;
   /** `performance.now()` since which it waits for a command. */
   #idleSince: number | undefined;
+  #capabilities = 0;
   #isDraining = false;
 
   constructor(reception: Reception, arrival: Arrival) {
@@ -122,6 +123,7 @@ export class Session {
   async #logIn(handshake: Handshake): Promise<Commands> {
     const { id, isReadOnly } = this.#arrival;
     const { capabilities, schema } = handshake.request;
+    this.#capabilities = capabilities;
     await this.#leave();
     const claim = await this.#inTime(this.#reception.authenticator.claim(this.#client, handshake));
     const identity = { id, isReadOnly, account: claim.account };
@@ -158,7 +160,7 @@ export class Session {
       this.#fail(error);
       this.#client.destroy();
     };
-    this.#commands = new Commands(recoverer, this.#client);
+    this.#commands = new Commands(recoverer, this.#client, this.#capabilities);
     return this.#commands;
   }
 
