@@ -36,7 +36,7 @@ const RELEASE_FILES: readonly string[] = [
   'operator/{durability,overload,reseed}.*',
   'platform/kubernetes/databases.*',
   'platform/kubernetes/doctor/*',
-  'proof/{bench,compatibility,conformance,migration,site,workloads}/**',
+  'proof/{bench,compatibility,conformance,migration,site,suites,workloads}/**',
   'proof/drills/{alerts,rewind,upgrade}/**',
   'proof/drills/shards/operating.*',
 ];
