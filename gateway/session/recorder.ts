@@ -152,7 +152,9 @@ export class Recorder {
     const { inventory, schema } = this.state;
     return (
       [before.inventory.held, inventory.held].includes(TEMPORARY_TABLE) ||
-      (statement.kind === 'other' && statement.names.has('temporary')) ||
+      (statement.kind === 'other' &&
+        statement.names.has('temporary') &&
+        statement.names.has('create')) ||
       this.#programs.catalog.may('temporary', statement, schema)
     );
   }
