@@ -152,7 +152,6 @@ data:
     loose_performance_schema_max_index_stat = 0
     loose_performance_schema_max_prepared_statements_instances = 0
     loose_performance_schema_max_program_instances = 0
-    loose_performance_schema_session_connect_attrs_size = 0
     slow_query_log_file = "/tmp/slow.log"
     !include /run/mysqld/options.cnf
   mysql-client.sh: (charts-ts/scripts)

@@ -27,7 +27,7 @@ const READ_TRACKING =
   'SELECT @@session_track_system_variables, @@session.session_track_gtids, @@session_track_state_change';
 const WRITE = 'UPDATE counter SET n = n + 1';
 
-const bed = await GatewayBed.start({ performanceSchema: 'full' });
+const bed = await GatewayBed.start();
 after(() => bed.stop());
 const session = async (...statements: string[]) => run(await bed.connect(), ...statements);
 

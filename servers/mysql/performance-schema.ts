@@ -20,7 +20,6 @@ const UNUSED = [
     'prepared_statements_instances',
     'program_instances',
   ].map((name) => `max_${name}`),
-  'session_connect_attrs_size',
 ];
 
 /** These tell a slow commit from a hung disk: see operator/observe/hung-commits.ts. */
