@@ -25,14 +25,15 @@ export interface Detached {
  */
 export class DetachedSessions {
   readonly #topology: Topology;
+  readonly #isPaused: () => boolean;
   readonly #waiting = new Set<Detached>();
   /** By member, the sessions for its next probe. */
   readonly #unexplained = new Map<string, Detached[]>();
   #isMoving = false;
   #reconnecting = 0;
 
-  constructor(topology: Topology) {
-    this.#topology = topology;
+  constructor(topology: Topology, isPaused: () => boolean) {
+    [this.#topology, this.#isPaused] = [topology, isPaused];
   }
 
   /** Whether a `KILL` could miss a session, because no member has its marks. */
@@ -85,7 +86,7 @@ export class DetachedSessions {
     let epoch: number | undefined;
     // The iteration includes what is added meanwhile.
     for (const session of this.#waiting) {
-      while (epoch === undefined || epoch !== this.#topology.primary()?.epoch) {
+      while (this.#isPaused() || epoch === undefined || epoch !== this.#topology.primary()?.epoch) {
         epoch = this.#topology.primary()?.epoch;
         await sleep(HEAD_START_MS);
       }

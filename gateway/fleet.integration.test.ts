@@ -126,8 +126,19 @@ test('idle sessions move after those that are waiting', OPTIONS, async (t) => {
   await t.test('wait_timeout counts from the last command, not from the move', async () => {
     assert.match((await expired)[0].message, /inactivity: see wait_timeout/);
   });
-  await t.test('all others move without a command', async () => {
-    await bed.switchover();
+  await t.test('they leave before a switchover, and then move without a command', async () => {
+    await sleep(1000);
+    const { port } = await bed.primary();
+    const observer = await bed.connect({ port });
+    const open = await session('BEGIN');
+    const switchover = bed.switchover();
+    await waitFor(
+      'idle sessions to leave',
+      async () => Number(await value(observer, sessions)) < 200,
+    );
+    // A ping is not held, so these return to the old primary.
+    await Promise.all(idle.slice(0, 40).map((one) => one.ping()));
+    await Promise.all([open.query('COMMIT'), switchover]);
     await waitFor('the moves', async () => (await value(waiting, sessions)) === 200, 120_000);
     for (const one of idle) assert.equal(await value(one, 'SELECT @kept'), 7);
   });

@@ -91,6 +91,12 @@ export class StoredPrograms {
     }
   }
 
+  /** Waits for a list that was begun after a `performance.now()`. @throws ConnectionLost */
+  async listSince(time: number): Promise<void> {
+    if (this.listedAt <= time) await this.refresh();
+    if (this.listedAt <= time) throw new ConnectionLost();
+  }
+
   /** After a failover, every session needs a list. It is read while they log in. */
   #listAhead(): void {
     const primary = this.#options.topology.primary();

@@ -30,6 +30,7 @@ export interface ShardOptions extends Pick<
 export interface Guest {
   readonly isQuiet: boolean;
   readonly mustReplayIn: (epoch: number) => boolean;
+  readonly releaseIfIdle: () => void;
   readonly leaveBefore: (epoch: number) => void;
 }
 
@@ -47,7 +48,7 @@ export class Shard {
   constructor({ config, ...options }: ShardOptions, shard: number, count: () => number) {
     const { topology, index } = options;
     const holdMs = (): number => config().holdSeconds * 1000;
-    const detached = new DetachedSessions(topology);
+    const detached = new DetachedSessions(topology, () => this.context.switchover.isReleasing);
     const lease = new Lease(options, detached);
     this.context = {
       ...options,
@@ -79,6 +80,7 @@ export class Shard {
       tickets: new Tickets(topology),
       switchover: new SwitchoverDrain(topology, index, {
         exist: () => this.#sessions.size > 0,
+        writers: () => [...this.#writers],
         areQuiet: () => this.#sessions.values().every((session) => session.isQuiet),
       }),
     };

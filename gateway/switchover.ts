@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gatewayLock, MEMBER_LOCK, SWITCHOVER_LOCK } from '../common/names.ts';
+import { FINISH_MS, releaseMs } from '../common/switchover.ts';
 import type { Session } from '../mysql-client/connections.ts';
 import type { Primary, Topology } from '../mysql-client/topology.ts';
 import { isReplaced } from './primary.ts';
@@ -8,6 +9,9 @@ const POLL_MS = 100;
 const DRAINING_POLL_MS = 5;
 /** Longer than the operator waits. It ends a hold whose operator or primary is frozen. */
 const MAX_HOLD_MS = 5000;
+/** A primary closes so few sessions quickly. */
+const FEW_SESSIONS = 50;
+const RELEASED_PER_POLL = 8;
 
 /**
  * Any account can take a lock, so it counts only in the session of the active operator. `offline_mode`
@@ -21,6 +25,7 @@ export interface Sessions {
   readonly exist: () => boolean;
   /** None has a statement in flight or an open transaction. */
   readonly areQuiet: () => boolean;
+  readonly writers: () => readonly { readonly releaseIfIdle: () => void }[];
 }
 
 /**
@@ -31,6 +36,8 @@ export interface Sessions {
 export class SwitchoverDrain {
   /** Defined while new transactions must wait. */
   hold: Promise<void> | undefined;
+  /** Idle sessions are leaving the primary, and should not return by themselves. */
+  isReleasing = false;
   readonly #topology: Topology;
   readonly #lock: string;
   readonly #sessions: Sessions;
@@ -64,6 +71,7 @@ export class SwitchoverDrain {
       .use(replaced.signal, (session) => this.#poll(session, primary))
       .catch(() => undefined);
     stopWatching();
+    this.isReleasing = false;
   }
 
   async #poll(session: Session, { epoch }: Primary): Promise<void> {
@@ -76,9 +84,11 @@ export class SwitchoverDrain {
       if (!this.#sessions.exist()) return void (await session.send(unlock));
       await sleep(POLL_MS);
     }
+    await this.#releaseIdle(isAnnounced);
     if (this.hold === undefined) this.#beginHold(epoch);
+    const endsAt = performance.now() + FINISH_MS;
     for (let isLocked = true; await isAnnounced();) {
-      if (isLocked && this.#sessions.areQuiet()) {
+      if (isLocked && (this.#sessions.areQuiet() || performance.now() > endsAt)) {
         await session.send(unlock);
         isLocked = false;
       }
@@ -86,6 +96,17 @@ export class SwitchoverDrain {
     }
     this.#release?.();
     return void (await session.send(unlock));
+  }
+
+  /** A primary closes its sessions one after the other. The idle ones leave while it still serves. */
+  async #releaseIdle(isAnnounced: () => Promise<boolean>): Promise<void> {
+    const sessions = [...this.#sessions.writers()];
+    const endsAt = performance.now() + releaseMs(sessions.length);
+    this.isReleasing = true;
+    while (sessions.length > FEW_SESSIONS && performance.now() < endsAt && (await isAnnounced())) {
+      for (const session of sessions.splice(0, RELEASED_PER_POLL)) session.releaseIfIdle();
+      await sleep(DRAINING_POLL_MS);
+    }
   }
 
   #beginHold(epoch: number): void {

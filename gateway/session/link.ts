@@ -43,6 +43,8 @@ export class Link {
   readonly cursors = new Set<Cursor>();
   /** The gateway, not the member, has closed the connection. */
   isAbandoned = false;
+  /** When it did so with nothing in flight, on a member to which the session may return. */
+  releasedAt: number | undefined;
   /** The client's most recent statement, unless it is known that the member cannot finish it. */
   started: Command['statement'];
   /** For `LOAD DATA LOCAL`. Undefined during a replay. */
@@ -55,6 +57,12 @@ export class Link {
 
   get isOnPrimary(): boolean {
     return !isStandIn(this.primary) && this.backend.member.name === this.primary.pool.member.name;
+  }
+
+  release(): void {
+    this.releasedAt = performance.now();
+    this.backend.send([Buffer.of(COM.quit)]);
+    this.abandon();
   }
 
   abandon(): void {

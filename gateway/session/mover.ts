@@ -96,7 +96,9 @@ export class Mover {
         this.#checkSuccessor(old, link);
         const kind = this.#decide(old, this.#extraCommits(old, link));
         if (kind === 'replay') barrier.advanced();
-        await programs.listAfter(old.entry.epoch, link.primary);
+        await (old.releasedAt === undefined
+          ? programs.listAfter(old.entry.epoch, link.primary)
+          : programs.listSince(old.releasedAt));
         const program = usedNames.statefulProgram();
         if (program !== undefined)
           throw new SessionEnded(`${program} may have left state in the session`, 'session_state');
@@ -121,7 +123,10 @@ export class Mover {
   }
 
   /** @throws SessionEnded */
-  #checkSuccessor({ entry: old, backend }: Link, { entry, backend: { version } }: Link): void {
+  #checkSuccessor(
+    { entry: old, backend, releasedAt }: Link,
+    { entry, backend: { version } }: Link,
+  ): void {
     if (entry.isPasswordExpired) throw new SessionEnded('its password has expired');
     if (this.#recorder.state.dependsOnVersion && version !== backend.version)
       throw new SessionEnded('the session depends on the MySQL version', 'session_state');
@@ -133,13 +138,14 @@ export class Mover {
       this.#recorder.state.keepDefaults(old);
     if (this.#connector.identity.isReadOnly) return;
     // Continuing would undo a KILL, and the statement in flight could still commit.
-    if (entry.epoch <= old.epoch)
+    if (entry.epoch <= old.epoch && releasedAt === undefined)
       throw new SessionEnded('the primary has closed the connection', 'member_closed');
   }
 
   /** The session's commits that the new primary has, minus the confirmed ones. @throws SessionEnded */
   #extraCommits({ entry: old, commits }: Link, { entry }: Link): number {
-    if (old.tagPool === undefined) return 0;
+    // Only a released session returns in its epoch.
+    if (old.tagPool === undefined || entry.epoch === old.epoch) return 0;
     const { survey, successor } = old.tagPool;
     if (successor === undefined || entry.tagPool === undefined)
       throw new SessionEnded('its commits cannot be counted', 'response_lost');

@@ -138,6 +138,15 @@ export class Recoverer {
     if (this.link.entry.epoch < epoch) this.link.abandon();
   }
 
+  /** Detaches an idle session from a primary that still serves. */
+  release(): void {
+    const { link } = this;
+    if (this.#finalCommits() === undefined || link.backend.hasUnread) return;
+    if (this.recorder.log.state !== 'none' || link.cursors.size > 0) return;
+    link.release();
+    this.#recoverWhileIdle();
+  }
+
   /** Ends the session, and hands over its connection. */
   async stop(): Promise<Link> {
     [this.#isStopped, this.#isAwaited] = [true, true];

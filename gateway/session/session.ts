@@ -16,6 +16,8 @@ import { SessionState } from './state.ts';
 
 /** For the client's part of a login. */
 const LOGIN_MS = 10_000;
+/** A session with a more recent command is likely to need its connection again at once. */
+const RELEASE_AFTER_MS = 1000;
 
 export interface Arrival extends Omit<Identity, 'account'> {
   readonly client: Wire;
@@ -85,6 +87,12 @@ export class Session {
 
   leaveBefore(epoch: number): void {
     this.#commands?.recoverer.leaveBefore(epoch);
+  }
+
+  /** Before a switchover: closes its connection to the primary, if it can continue on another. */
+  releaseIfIdle(): void {
+    const isIdle = performance.now() - (this.#idleSince ?? Infinity) >= RELEASE_AFTER_MS;
+    if (isIdle && this.isQuiet) this.#commands?.recoverer.release();
   }
 
   /** Tells a binary log client to reconnect, since it would never leave by itself. */

@@ -48,7 +48,7 @@ function mayHaveCommitted(statement: Statement | undefined, session: Interrupted
  * @throws SessionEnded
  */
 export function checkUntagged(old: Link, next: Link, session: Interrupted): void {
-  if (!old.entry.isWriter || old.entry.tag !== '') return;
+  if (!old.entry.isWriter || old.entry.tag !== '' || old.entry.epoch === next.entry.epoch) return;
   if (mayHaveCommitted(old.started, session))
     throw new SessionEnded(
       'a statement may have committed, which cannot be checked with mysql.binlogCompatibility',

@@ -1,8 +1,8 @@
 import { gatewayLock, MAX_GATEWAYS, SWITCHOVER_LOCK } from '../../common/names.ts';
+import { FINISH_MS, releaseMs } from '../../common/switchover.ts';
+import { countThreads } from '../mysql/process-list.ts';
 import { controlOf, type Context } from './context.ts';
 
-/** How long open transactions may take to finish, ms. The gateways replay the others. */
-const FINISH_MS = 2000;
 const LOOK_MS = 10;
 
 /** A gateway holds its lock on the primary while its clients may be in a transaction. */
@@ -29,12 +29,17 @@ export async function afterGateways<T>(
   const began = clock.now();
   await control.run(`DO GET_LOCK('${SWITCHOVER_LOCK}', 0)`);
   try {
+    const endsAt = began + releaseMs(await countThreads(control)) + FINISH_MS;
     let isBusy = true;
-    while (isBusy && clock.now() < began + FINISH_MS) {
+    while (isBusy && clock.now() < endsAt) {
       await clock.sleep(LOOK_MS);
       isBusy = await isAnyBusy();
     }
-    const result = isBusy ? 'some open ones did not finish in time' : 'open ones have finished';
+    // A gateway also releases its lock when their time is over.
+    const result =
+      clock.now() < began + FINISH_MS
+        ? 'open ones have finished'
+        : 'open ones have had time to finish';
     journal.note('GATEWAYS_DRAINED', `The gateways hold new transactions, and ${result}`, {
       durationMs: clock.now() - began,
     });
