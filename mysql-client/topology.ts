@@ -80,7 +80,7 @@ interface Watch extends KnownMember {
   doubtedAt: number;
   /** Why it gives no answer; empty: it does. */
   problem: string;
-  /** Nothing listened on its port at the last poll. */
+  /** At the last poll nothing listened on its port, or it alone was closed to clients. */
   isRefused: boolean;
   /** When the pools were last sized. */
   sharedAt: number;
@@ -256,7 +256,12 @@ export class WatchedTopology implements Topology {
       return status && { ...status, answeredAt: Math.min(now(), askedAt + PACE.answer) };
     } catch (error) {
       this.lastError = error;
-      watch.isRefused = (error as { readonly code?: string }).code === 'ECONNREFUSED';
+      const { code } = error as { readonly code?: string };
+      // An old primary in a switchover. Each poll would cost a TLS handshake.
+      const isDemoted =
+        code === 'ER_SERVER_OFFLINE_MODE' &&
+        this.#watches.every((other) => other === watch || other.last !== undefined);
+      watch.isRefused = code === 'ECONNREFUSED' || isDemoted;
       watch.problem = (error as Error).message;
       if (watch.problem !== problem)
         this.#options.log.info({ member: name, err: error }, 'Member is unreachable');

@@ -18,6 +18,10 @@ another_answers() {
   return $found
 }
 
+# A switchover has usually begun by now, and makes the member read-only in its first step. The
+# clients below and mysqld's shutdown would compete with the remaining steps, while writes wait.
+sleep 1
+
 if ! is_primary; then
   timeout 4 sh -c '. /etc/holdfast/mysql-client.sh; . /etc/holdfast/mysql-close-clients.sh
     drain_readers' >/dev/null 2>&1
