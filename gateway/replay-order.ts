@@ -8,6 +8,8 @@ import { EXCHANGE_POSITIONS } from './procedures/barrier.ts';
 const ORDERED_MS = 5000;
 /** The same when one statement or one gateway keeps the others waiting for so long. */
 const STALL_MS = 1500;
+/** Each turn takes round trips. With more transactions, only the statements that are likely to need one wait. */
+const FEW_TRANSACTIONS = 16;
 const POLL_MS = 1;
 const END = Number.MAX_SAFE_INTEGER;
 /** More than any statement ID, so a repeated replay follows all that have had fewer attempts. */
@@ -19,7 +21,7 @@ export interface Place extends Disposable {
   /** That of its next statement that may take locks. */
   readonly position: () => number;
   /** Resolves when that statement may run. Never rejects. */
-  readonly turn: (primary: Primary) => Promise<void>;
+  readonly turn: (primary: Primary, isSensitive: boolean) => Promise<void>;
   readonly advance: () => void;
   /**
    * Starts again, after all others. The caller has rolled back.
@@ -37,6 +39,7 @@ interface Pending {
 /** The replays on one primary. */
 interface Round {
   readonly epoch: number;
+  readonly isStrict: boolean;
   /** The lowest position in the other gateways. */
   others: number;
   isOver: boolean;
@@ -52,7 +55,7 @@ export class ReplayOrder {
   readonly #index: number;
   readonly #onProgress: () => void;
   readonly #pending = new Set<Pending>();
-  #round: Round = { epoch: 0, others: END, isOver: true };
+  #round: Round = { epoch: 0, isStrict: true, others: END, isOver: true };
   #onChange: (() => void) | undefined;
 
   constructor(topology: Topology, index: number, onProgress: () => void) {
@@ -73,7 +76,7 @@ export class ReplayOrder {
     if (own.position < END) this.#pending.add(own);
     return {
       position: () => own.position,
-      turn: (primary) => this.#turn(own, primary),
+      turn: (primary, isSensitive) => this.#turn(own, primary, isSensitive),
       advance: () => moveTo(next + 1),
       retry: (result) => {
         if (this.#round.isOver || result === lastResult || attempt === MAX_ATTEMPTS) return false;
@@ -85,9 +88,10 @@ export class ReplayOrder {
     };
   }
 
-  async #turn(own: Pending, primary: Primary): Promise<void> {
+  async #turn(own: Pending, primary: Primary, isSensitive: boolean): Promise<void> {
     if (primary.epoch > this.#round.epoch) void this.#run(primary);
     if (!this.#pending.has(own) || primary.epoch < this.#round.epoch) return;
+    if (!isSensitive && !this.#round.isStrict) return;
     await new Promise<void>((resolve) => {
       own.wake = resolve;
       this.#admit();
@@ -107,7 +111,8 @@ export class ReplayOrder {
   }
 
   async #run(primary: Primary): Promise<void> {
-    const round = { epoch: primary.epoch, others: -1, isOver: false };
+    const isStrict = this.#pending.size <= FEW_TRANSACTIONS;
+    const round = { epoch: primary.epoch, isStrict, others: -1, isOver: false };
     this.#round = round;
     using current = whilePrimary(this.#topology, primary);
     using _ = setTimeout(current.abort, ORDERED_MS);

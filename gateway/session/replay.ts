@@ -59,6 +59,9 @@ export const isOrdered = ({ statement }: LoggedCommand, state: SessionState): bo
     statement.callsRoutine === true ||
     (statement.reach !== 'nothing' && state.mayBeSerializable));
 
+const seesLocks = ({ statement: { names, hasLockingClause } }: LoggedCommand): boolean =>
+  hasLockingClause === true && (names.has('locked') || names.has('nowait'));
+
 export interface ReplayOptions {
   /** Undefined for a reader. */
   readonly place: Place | undefined;
@@ -148,17 +151,22 @@ export class Replay {
     return undefined;
   }
 
+  /** Whether the order is likely to matter. One row is usually found by its key, without a gap lock. */
+  #isSensitive(entry: LoggedCommand): boolean {
+    const { statement, insertId, hasOneRow } = entry;
+    if (statement.insertion?.hasQuery !== false) return seesLocks(entry) || !hasOneRow;
+    return insertId !== 0n && !mayForceId(statement, entry, this.#programsOf(entry));
+  }
+
   /** After a different result it keeps its turn, since it may hold another transaction's rows. */
   async #inTurn(entry: LoggedCommand, setup: readonly Step[]): ReturnType<typeof repeat> {
     const { link, state } = this.#options;
     const place = isOrdered(entry, state) ? this.#options.place : undefined;
-    await place?.turn(link.primary);
+    await place?.turn(link.primary, this.#isSensitive(entry));
     const repeated = await repeat(link, state, entry, setup);
-    const { names, hasLockingClause } = entry.statement;
     entry.statementId = repeated.response.tracked.statementId;
     if (repeated.isSame) place?.advance();
-    else if (hasLockingClause === true && (names.has('locked') || names.has('nowait')))
-      this.contested = repeated.digest;
+    else if (seesLocks(entry)) this.contested = repeated.digest;
     return repeated;
   }
 

@@ -66,6 +66,8 @@ export interface LoggedCommand extends Execution, Outcome {
   readonly digest: string;
   /** See {@link changesIn}. */
   readonly changes: string;
+  /** It has changed one row, or returned one with a locking clause. */
+  readonly hasOneRow: boolean;
   /** On the member that ran it last. */
   statementId: number;
 }
@@ -78,6 +80,10 @@ export const changesIn = ({ tracked }: Response): string =>
         .map(([name, value]) => `${name}=${value.toString('hex')}`)
         .toSorted()
         .join();
+
+/** A result has its column count, the definitions, and an EOF packet before and after the rows. */
+const isOneRow = (packets: Packets): boolean =>
+  packets.payloads().length === (packets.firstByte ?? 0) + 4;
 
 const sizeOf = ({ settings, inventory }: Snapshot): number =>
   [...settings.restoration(), ...restorationOf(inventory)].reduce(
@@ -143,6 +149,7 @@ export class TransactionLog {
       affectedRows,
       warnings,
       info,
+      hasOneRow: affectedRows === 1n || (statement.hasLockingClause === true && isOneRow(packets)),
       statementId: response.tracked.statementId,
       changes: changesIn(response),
       digest: digest.add(packets).value(),
