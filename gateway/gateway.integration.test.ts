@@ -252,6 +252,7 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
     'SELECT 1; SELECT 2',
   );
   const explicit = await session('BEGIN', 'INSERT INTO audit VALUES (500)', 'SELECT ROW_COUNT()');
+  const computed = await session('BEGIN', 'INSERT INTO audit VALUES (200 + 200)');
   const hidden: Connection[] = [];
   for (const [name, [definition, use]] of Object.entries(HIDDEN)) {
     await bed.asRoot(`CREATE DATABASE \`${name}\`; CREATE USER '${name}' IDENTIFIED BY 'p';
@@ -321,8 +322,11 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
     assert.equal(field?.characterSet, 5);
   });
   await t.test('replaying an explicit ID leaves no trace', async () => {
-    await explicit.query('ROLLBACK');
-    assert.deepEqual(await rows(explicit, 'SHOW WARNINGS'), []);
+    for (const connection of [explicit, computed]) {
+      assert.equal(await value(connection, 'SELECT @@insert_id'), 0);
+      await connection.query('ROLLBACK');
+      assert.deepEqual(await rows(connection, 'SHOW WARNINGS'), []);
+    }
   });
   await t.test(
     'state that a function, trigger or view may have left ends the connection',

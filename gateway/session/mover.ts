@@ -12,8 +12,9 @@ import { inspect } from './inspection.ts';
 import { haveSameVariables } from './inventory.ts';
 import type { Link } from './link.ts';
 import type { Recorder } from './recorder.ts';
-import { isOrdered, mayNeedScratch, Replay } from './replay.ts';
+import { isOrdered, Replay } from './replay.ts';
 import type { Runner } from './runner.ts';
+import { isLikelyToNeedScratch, mayNeedScratch } from './scratch.ts';
 import { checkUntagged } from './untagged.ts';
 
 const ABORTS: Readonly<Record<AbortReason, string>> = {
@@ -195,8 +196,8 @@ export class Mover {
       if (isSame !== true || inventory?.held !== undefined)
         throw new SessionEnded('its restored state differs', 'session_state');
     }
-    const needsScratch = mayNeedScratch(log.entries);
-    previous.hasUsedScratch ||= needsScratch;
+    const needsScratch = log.entries.some(isLikelyToNeedScratch);
+    previous.hasUsedScratch ||= log.entries.some(mayNeedScratch);
     const rest = [...(needsScratch ? [CREATE_SCRATCH, 'COMMIT'] : []), ...state.nextTransaction()];
     if (rest.length > 0) await backend.queries(rest);
   }

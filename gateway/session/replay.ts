@@ -2,7 +2,6 @@ import type { Catalog } from '../decide/programs.ts';
 import { mayForceId, onlyReads } from '../decide/replay.ts';
 import { SessionEnded } from '../errors.ts';
 import type { AbortReason } from '../metrics.ts';
-import { CLEAR_INSERT_ID } from '../procedures/results.ts';
 import type { Response } from '../protocol/response.ts';
 import type { Place } from '../replay-order.ts';
 import type { Clock } from './clock.ts';
@@ -11,6 +10,7 @@ import { isExplained } from './inspector.ts';
 import { haveSameVariables } from './inventory.ts';
 import type { Link } from './link.ts';
 import { PreviousResults, readsWarnings, usesOf } from './previous.ts';
+import { clearInsertId } from './scratch.ts';
 import type { SessionState } from './state.ts';
 import type { Step } from './step.ts';
 import { changesIn, Digest, type LoggedCommand } from './transaction-log.ts';
@@ -43,14 +43,6 @@ export async function repeat(
   if (command.prepared?.isClosed === true && !hasMoreFetches) command.prepared.close();
   return { response, isSame, digest: digest.value() };
 }
-
-/** Whether a replay may force an ID or restore `ROW_COUNT()`, for which it needs a temporary table. */
-export const mayNeedScratch = (entries: readonly LoggedCommand[]): boolean =>
-  entries.some(
-    ({ statement: { insertion, uses, isReadOnly }, insertId }) =>
-      (insertion !== undefined && insertId !== 0n) ||
-      (isReadOnly !== true && uses.includes('rowCount')),
-  );
 
 /** Whether a statement takes its turn in the replay order. */
 export const isOrdered = ({ statement }: LoggedCommand, state: SessionState): boolean =>
@@ -200,7 +192,10 @@ export class Replay {
       else failure = 'replay_differed';
     }
     // The forced ID is still pending if the statement had an explicit one, or failed.
-    if (isForced) await previous.interpose(link.backend, `CALL ${CLEAR_INSERT_ID}()`);
+    if (isForced) {
+      await previous.keep(link.backend);
+      await clearInsertId(link.backend);
+    }
     return failure;
   }
 }
