@@ -324,7 +324,7 @@ test('holdfast mysql gets in when max_connections is reached', LIMIT, async () =
   const options = { host: '127.0.0.1', port, ...login, allowPublicKeyRetrieval: true };
   using idle = new DisposableStack();
   const exhaust = async (): Promise<void> => {
-    for (let count = 0; count < 400; count += 1) idle.use(await connectSql(options));
+    for (let count = 0; count < 2000; count += 1) idle.use(await connectSql(options));
   };
   await assert.rejects(exhaust, { errno: 1040 });
   const cli = stack.holdfast('mysql', '-N', '-e', 'SELECT 1');
