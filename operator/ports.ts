@@ -28,8 +28,19 @@ export interface Platform {
   readonly notice: (member: string) => MemberNotice;
   /** The free space at a member's data directory, if the members run on the operator's machine. */
   readonly freeBytes?: (directory: string) => Promise<number>;
-  /** How many threads of the mysqld with this data directory want a CPU. Under the same condition. */
-  readonly runnableThreads?: (directory: string) => Promise<number>;
+  /** How many threads of a mysqld are running or waiting for a CPU. */
+  readonly runnableThreads?: (member: SilentMember) => Promise<number>;
+}
+
+/** A member that has yet to respond to a query. */
+export interface SilentMember {
+  readonly address: MemberAddress;
+  /** Its data directory. */
+  readonly directory: string;
+  /** How many clients were connected at its last response. */
+  readonly sessions: number;
+  /** The age of the first query that it has not responded to. */
+  readonly silentMs: number;
 }
 
 /** What a platform knows about a member's process. */

@@ -15,6 +15,7 @@ import { decidePlaintext } from './plaintext.ts';
 import { Pods } from './pods.ts';
 import { Publisher } from './publisher.ts';
 import { readRevision } from './reconciler.ts';
+import { estimateRunnableThreads } from './runnable-threads.ts';
 import { ensureSecret, type Passwords } from './secret.ts';
 import { State } from './state.ts';
 import { PodWatch } from './watch.ts';
@@ -116,6 +117,8 @@ class KubernetesHost implements Host {
       recordPause: (paused) => this.lease.recordPause(paused),
       mayTakeLocks: () => this.lease.mayTakeLocks(),
       yields: () => this.lease.heldByAnother,
+      runnableThreads: (member) =>
+        estimateRunnableThreads(member, pods.get(member.address.name)?.status?.podIP),
     };
   }
 

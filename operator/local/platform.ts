@@ -42,7 +42,7 @@ function platformOf({ members, initialisedMark: mark, outdated = '' }: Settings)
     yields: () => false,
     notice: (member) => ({ leaving: false, outdated: outdated.split(',').includes(member) }),
     freeBytes: (directory) => statfs(directory).then(({ bavail, bsize }) => bavail * bsize),
-    runnableThreads: async (directory) =>
+    runnableThreads: async ({ directory }) =>
       runnableThreads(Number(await readFile(join(directory, 'mysqld.pid'), 'utf8'))),
   };
 }

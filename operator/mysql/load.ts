@@ -6,6 +6,7 @@ import type { Row } from './session.ts';
  * that has not ended, `TIMER_WAIT` is its duration so far, in picoseconds.
  */
 export const LOAD_STATEMENT = `SELECT
+  COUNT(*) AS sessions,
   COUNT(IF(PROCESSLIST_COMMAND IN ('Query', 'Prepare', 'Execute', 'Fetch', 'Connect')
     AND LEFT(COALESCE(PROCESSLIST_STATE, ''), 4) NOT IN ('Wait', 'User'), 1, NULL)) AS running,
   COUNT(IF(PROCESSLIST_STATE = 'Waiting for semi-sync ACK from replica', 1, NULL)) AS unacknowledged,

@@ -32,6 +32,8 @@ export class LoadSampler {
   readonly #options: SamplerOptions;
   #session: Session | undefined;
   #directory: string | undefined;
+  #sessions = 0;
+  #silentSince: number | undefined;
   #samples: readonly Sample[] = [];
   #polledAt = -Infinity;
   #isQuerying = false;
@@ -75,6 +77,7 @@ export class LoadSampler {
   async #query(since: number): Promise<void> {
     const { member, clock } = this.#options;
     this.#isQuerying = true;
+    this.#silentSince ??= since;
     try {
       if (this.#session?.alive !== true) this.#session = await adminSession(this.#options, member);
       const session = this.#session;
@@ -82,7 +85,10 @@ export class LoadSampler {
       this.#directory ??= String(
         (await session.query(VOLUME_STATEMENT, TIMEOUT_MS))[0]?.['directory'],
       );
-      const load = readLoad(await session.query(LOAD_STATEMENT, TIMEOUT_MS));
+      const rows = await session.query(LOAD_STATEMENT, TIMEOUT_MS);
+      this.#silentSince = undefined;
+      this.#sessions = Number(rows[0]?.['sessions'] ?? 0);
+      const load = readLoad(rows);
       // A file operation may have waited for a CPU as long as this query.
       const delayMs = clock.now() - since;
       if (load === undefined) this.#samples = [];
@@ -103,7 +109,12 @@ export class LoadSampler {
     const before = this.#samples.at(-1)?.load;
     if (this.#isCounting || !runnableThreads || !before || this.#directory === undefined) return;
     this.#isCounting = true;
-    const running = await runnableThreads(this.#directory).catch(() => 0);
+    const running = await runnableThreads({
+      address: this.#options.member,
+      directory: this.#directory,
+      sessions: this.#sessions,
+      silentMs: since - (this.#silentSince ?? since),
+    }).catch(() => 0);
     this.#isCounting = false;
     const load = { running, awaitsAcknowledgement: false, diskWaitMs: 0 };
     if (isBusy(load)) this.#record({ ...load, diskWaitMs: before.diskWaitMs }, since);

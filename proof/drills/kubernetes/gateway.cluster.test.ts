@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { podNames } from '../../../common/kubernetes.ts';
+import { EPOCH_TABLE } from '../../../common/names.ts';
 import { OPERATOR_API } from '../../../common/operator-api.ts';
 import { kubernetesStack } from '../../../platform/kubernetes/running-stack.ts';
 import { slowTest } from '../../../testing/tiers.ts';
@@ -7,6 +8,7 @@ import { waitFor } from '../../../testing/wait.ts';
 import type { Failure } from './testing/application-process.ts';
 import { Application } from './testing/application.ts';
 import { Installation } from './testing/installation.ts';
+import { asRoot } from './testing/tls.ts';
 
 const NAMESPACE = 'holdfast-gateway';
 const STEP = { limitMs: 300_000 };
@@ -114,6 +116,15 @@ slowTest('an application uses the gateway', { timeout: 1_200_000 }, async (t) =>
   await t.test('status and logs show it', async () => {
     assert.match(await holdfast('status'), /gateway-1 .*proxy/);
     assert.match(await holdfast('logs', 'gateway-1'), /The gateway is listening/);
+  });
+
+  await t.test('500 CPU-heavy queries at once cause no failover', async (step) => {
+    const epoch = async () =>
+      asRoot(installation, await installation.primary(), `SELECT epoch FROM ${EPOCH_TABLE}`);
+    const before = await epoch();
+    const heavy = "SELECT /*+ MAX_EXECUTION_TIME(8000) */ BENCHMARK(1e9, SHA2('a', 256))";
+    assert.deepEqual(await application.writeDuring(step, () => application.burst(heavy)), []);
+    assert.equal(await epoch(), before);
   });
 
   await t.test("deleting the primary's pod fails nothing", async (step) => {

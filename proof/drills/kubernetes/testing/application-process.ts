@@ -6,7 +6,8 @@ import { createConnection, createPool, type Connection } from 'mysql2/promise';
  * An application without retries. It runs in a pod, so it imports nothing of holdfast. Arguments:
  * `query OPTIONS SQL` prints the rows or the error code. `write OPTIONS PREFIX` inserts unique rows
  * until its input ends, and prints a Report. `recycle` does the same through connections with a
- * limited lifetime. OPTIONS are mysql2's, as JSON.
+ * limited lifetime. `burst` runs a query on 500 connections at once. OPTIONS
+ * are mysql2's, as JSON.
  */
 
 export interface Failure {
@@ -131,4 +132,13 @@ async function query(): Promise<unknown> {
   }
 }
 
-process.stdout.write(JSON.stringify(await (command === 'query' ? query() : writeUntilStopped())));
+async function burst(): Promise<number> {
+  const connections: Connection[] = [];
+  while (connections.length < 500) connections.push(await connect());
+  const results = await Promise.all(connections.map((connection) => connection.query(argument)));
+  for (const connection of connections) connection.destroy();
+  return results.length;
+}
+
+const run = { query, burst }[command ?? ''] ?? writeUntilStopped;
+process.stdout.write(JSON.stringify(await run()));

@@ -84,6 +84,11 @@ export class Application {
     return JSON.parse(await this.kubectl.run(this.#command('query', options, sql), LIMIT));
   }
 
+  /** Starts a query on 500 connections at the same moment. Rejects if one fails. */
+  async burst(sql: string): Promise<void> {
+    await this.kubectl.run(this.#command('burst', {}, sql), LIMIT);
+  }
+
   /**
    * Writes through a pool, and through one single connection to each of two gateways. Asserts that
    * the table then has each acknowledged row once, and no other.
