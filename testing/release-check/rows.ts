@@ -24,10 +24,10 @@ const drills = (place: string, file: string, all: readonly { name: string }[]): 
 /** Has a checkout of each release, named by its commit. The nodes have `holdfast:COMMIT`. */
 const RELEASES = process.env['HOLDFAST_RELEASES'];
 
-function upgradeFrom(version: string, commit: string): Row {
+function upgradeFrom(version: string, commit: string, test = 'upgrade'): Row {
   return {
     name: `cluster/upgrade-from-${version}`,
-    file: 'proof/drills/kubernetes/upgrade.cluster.test.ts',
+    file: `proof/drills/kubernetes/${test}.cluster.test.ts`,
     env: {
       HOLDFAST_PREVIOUS: RELEASES === undefined ? '' : join(RELEASES, commit),
       HOLDFAST_PREVIOUS_IMAGE: `holdfast:${commit}`,
@@ -67,6 +67,7 @@ const NAMED: readonly Row[] = [
   ...TIMED,
   ...IN_PRODUCTION,
   { name: 'local/frameworks', file: 'proof/compatibility/main.ts' },
+  upgradeFrom('0.4.0', 'a998e23a', 'upgrade-gateway'),
   upgradeFrom('0.3.0', '033fbba'),
   upgradeFrom('0.2.0', '9b3843c'),
   ...drills(

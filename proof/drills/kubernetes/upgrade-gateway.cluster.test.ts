@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict';
+import { slowTest } from '../../../testing/tiers.ts';
+import { Application } from './testing/application.ts';
+import { Installation } from './testing/installation.ts';
+
+/* HOLDFAST_PREVIOUS is a checkout of release 0.4.0 or later, and HOLDFAST_PREVIOUS_IMAGE its image. */
+const { HOLDFAST_PREVIOUS: previous = '', HOLDFAST_PREVIOUS_IMAGE: image = '' } = process.env;
+const skip =
+  (previous === '' || image === '') &&
+  'needs the settings HOLDFAST_PREVIOUS and HOLDFAST_PREVIOUS_IMAGE';
+
+const installation = new Installation('holdfast-upgrade-gateway', [
+  'databaseOnly=true',
+  'gateway.graceSeconds=40',
+]);
+const WORKLOADS = ['deployment/operator', 'statefulset/mysql', 'statefulset/gateway'];
+
+slowTest(
+  'an upgrade fails no statement of a pool that recycles its connections',
+  { skip, timeout: 1_200_000 },
+  async (t) => {
+    await installation.prepare(t);
+    await installation.synth([`images.holdfast=${image}`], previous);
+    await installation.apply();
+    await installation.rolledOut(...WORKLOADS);
+    const application = await Application.start(t, installation);
+
+    const upgrade = async () => {
+      await installation.change();
+      await installation.rolledOut(...WORKLOADS);
+    };
+    assert.deepEqual(await application.writeDuring(t, upgrade, 'recycle'), []);
+    const images = await installation.run(['get', 'statefulsets', '-o', 'jsonpath={..image}']);
+    assert.ok(!images.split(' ').includes(image), images);
+  },
+);
