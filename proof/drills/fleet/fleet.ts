@@ -42,6 +42,7 @@ export class Fleet implements Clients, AsyncDisposable {
   readonly #loops: Promise<void>[] = [];
   readonly #stopping = new AbortController();
   readonly #startedMs: number;
+  #inTransaction = 0;
   #stopped: Promise<Requests> | undefined;
 
   private constructor(
@@ -109,7 +110,10 @@ export class Fleet implements Clients, AsyncDisposable {
     const { commits, aborts, closed, slowestStatementMs } = this.#tally;
     return {
       rows: await readEntries(this.#stage),
-      complaints: this.#tally.violationsIn(await readCounters(this.#stage)),
+      complaints: [
+        ...this.#tally.violationsIn(await readCounters(this.#stage)),
+        ...this.#tally.excessAborts(this.#inTransaction),
+      ],
       evidence: [
         `${this.#clients.length} SQL clients: ${acknowledgedWrites} acknowledged writes, ${failed} errors. ` +
           `The slowest statement took ${Math.round(slowestStatementMs)} ms.`,
@@ -130,7 +134,7 @@ export class Fleet implements Clients, AsyncDisposable {
   async #startPooled({ pooled, isReading = false }: Plan): Promise<void> {
     const hasLargeSchema = this.#stage.own?.isProduction === true;
     const joined = (index: number): string => (hasLargeSchema ? tableAt(index) : 'counter');
-    const clients = await this.#times(pooled, 'Opening connections', async (index) => {
+    const clients = await this.#times(pooled, 'Opening idle connections', async (index) => {
       const client = await this.connect(`pooled-${index}`);
       await client.read(joined(index));
       return client;
@@ -145,7 +149,8 @@ export class Fleet implements Clients, AsyncDisposable {
   }
 
   async #startTransactions(count: number): Promise<void> {
-    await this.#times(count, 'Opening transactions', async (index) => {
+    this.#inTransaction = count;
+    await this.#times(count, 'Opening connections with a transaction', async (index) => {
       const [client, counter] = [await this.connect(`transaction-${index}`), index + 1];
       let commit = await client.begin(counter);
       const loop = async (): Promise<void> => {
