@@ -21,6 +21,9 @@ const CLEAR_AUTOCOMMIT_FLAG = 'SET autocommit = ON, autocommit = OFF';
 const INTERNAL_ACCOUNTS = new Set(Object.values(USERS).map((user) => `${user}@%`));
 const HAS_HOSTS = "it is internal, or restricted by host: members see only the gateway's address";
 const NEEDS_TLS = 'it requires TLS';
+const NO_LEASE =
+  'Admitted a session without a lease or a GTID tag, so a failover during a commit will close it. ' +
+  'Check the primary for a global read lock or for commits that hang';
 
 /** Who a session is. */
 export interface Identity {
@@ -77,6 +80,8 @@ export class Entrance {
     try {
       const entry = await this.#call(backend, primary, pool, tag);
       if (pool !== undefined) this.#held.push({ pool, tag });
+      if (pool !== undefined && pool.survey.lease === undefined)
+        this.#context.log.warn({ connection: this.#identity.id }, NO_LEASE);
       return entry;
     } catch (error) {
       pool?.release(tag.name, tag.commits);
