@@ -175,6 +175,18 @@ for (const [name, script] of Object.entries({ ...READING, ...WRITING }))
     if (name in READING) assert.deepEqual(await transcript(bed.readPort, script), expected);
   });
 
+test('session tracking can be set after XA END', async () => {
+  const connection = await session(
+    'TABLE five',
+    "XA START 'a'",
+    "XA END 'a'",
+    'SET session_track_schema = 0',
+  );
+  assert.equal(await value(connection, 'SELECT FOUND_ROWS()'), 5);
+  assert.equal(await value(connection, 'SELECT @@session_track_schema'), 0);
+  await connection.end();
+});
+
 test("KILL accepts the greeting's ID among other statements", async () => {
   const [killer, victim] = [await bed.connect({ multipleStatements: true }), await session()];
   const sleeping = value(victim, 'SELECT SLEEP(60)');

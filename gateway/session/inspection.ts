@@ -51,17 +51,28 @@ interface Row {
 const asBytes = (expression: string): string => `CAST(${expression} AS BINARY)`;
 
 /** The query fails after its first row, because one that ends would change `FOUND_ROWS()`. */
-export async function select(
-  backend: Backend,
-  columns: readonly string[],
-  first?: string,
-): Promise<Row> {
-  const statements = [
+function select(backend: Backend, columns: readonly string[], first?: string): Promise<Row> {
+  return readRow(backend, columns, [
     ...(first === undefined ? [] : [first]),
     `SELECT /*+ SET_VAR(sql_buffer_result = OFF) */ ${columns.join(', ')}
       FROM (VALUES ROW(0), ROW(1000)) AS holdfast (n) WHERE EXP(n) LIMIT 2`,
-    'SET @holdfast.report = NULL',
-  ];
+  ]);
+}
+
+/** The same without a derived table, which MySQL refuses after `XA END`. A union changes data types. */
+export async function selectBytes(backend: Backend, column: string): Promise<Buffer | undefined> {
+  const sql = `SELECT /*+ SET_VAR(sql_buffer_result = OFF) */ ${column}
+    UNION ALL SELECT EXP(1000 + CONNECTION_ID()) LIMIT 2`;
+  return (await readRow(backend, [column], [sql])).values[0];
+}
+
+/** @param queries the last one returns the row, and then fails */
+async function readRow(
+  backend: Backend,
+  columns: readonly string[],
+  queries: readonly string[],
+): Promise<Row> {
+  const statements = [...queries, 'SET @holdfast.report = NULL'];
   backend.send(statements.map(queryPacket));
   const responses: Response[] = [];
   for (const _ of statements)

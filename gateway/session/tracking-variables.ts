@@ -3,7 +3,7 @@ import type { Statement } from '../decide/statement.ts';
 import { SessionEnded } from '../errors.ts';
 import { join, queryPacket } from '../protocol/packets.ts';
 import { TRACKER, type Change } from '../protocol/trackers.ts';
-import { select } from './inspection.ts';
+import { selectBytes } from './inspection.ts';
 
 /** MySQL refuses to set `session_track_gtids` inside a transaction. */
 export const TRACK_IN_TRANSACTION = `session_track_system_variables = '*', session_track_schema = ON,
@@ -59,7 +59,7 @@ export class TrackingVariables {
 
   /** @throws ConnectionLost, SessionEnded */
   static async read(backend: Backend): Promise<TrackingVariables> {
-    const [text] = (await select(backend, [TRACKING_SQL])).values;
+    const text = await selectBytes(backend, TRACKING_SQL);
     if (text === undefined) throw new SessionEnded('reading its session_track variables failed');
     return this.parse(text.toString());
   }
