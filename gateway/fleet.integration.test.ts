@@ -55,9 +55,19 @@ test('transactions are replayed in an order in which they can coexist', OPTIONS,
   await run(observer, ...take);
   const overtaken = await session(...take);
   await observer.query('ROLLBACK');
+  const nested = await session(
+    'CREATE TABLE nested (id INT PRIMARY KEY AUTO_INCREMENT)',
+    'BEGIN',
+    'INSERT INTO nested VALUES (40 + 2)',
+    'SAVEPOINT a',
+    'ROLLBACK TO a',
+  );
 
   await bed.fail('SIGKILL');
 
+  await t.test('a rollback to a savepoint is replayed after a computed ID', async () => {
+    assert.equal(await outcomeOf(nested.query('COMMIT')), 'ok');
+  });
   await t.test('each SKIP LOCKED worker keeps its job', checkJobs);
   await t.test('an insert precedes a later gap lock', async () => {
     assert.deepEqual(await outcomesOf(gaps, 'COMMIT'), OK);

@@ -14,7 +14,7 @@ import type { Link } from './link.ts';
 import type { Recorder } from './recorder.ts';
 import { isOrdered, Replay } from './replay.ts';
 import type { Runner } from './runner.ts';
-import { isLikelyToNeedScratch, mayNeedScratch } from './scratch.ts';
+import { mayNeedScratch, needsScratchFirst } from './scratch.ts';
 import { checkUntagged } from './untagged.ts';
 
 const ABORTS: Readonly<Record<AbortReason, string>> = {
@@ -196,7 +196,7 @@ export class Mover {
       if (isSame !== true || inventory?.held !== undefined)
         throw new SessionEnded('its restored state differs', 'session_state');
     }
-    const needsScratch = log.entries.some(isLikelyToNeedScratch);
+    const needsScratch = needsScratchFirst(log.entries);
     previous.hasUsedScratch ||= log.entries.some(mayNeedScratch);
     const rest = [...(needsScratch ? [CREATE_SCRATCH, 'COMMIT'] : []), ...state.nextTransaction()];
     if (rest.length > 0) await backend.queries(rest);

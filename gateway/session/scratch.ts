@@ -30,9 +30,14 @@ function hasExplicitId({ command: { packet }, statement, insertId }: LoggedComma
 export const mayNeedScratch = (entry: LoggedCommand): boolean =>
   readsRowCount(entry) || reportsId(entry);
 
-/** If so, the table is created before the transaction. */
-export const isLikelyToNeedScratch = (entry: LoggedCommand): boolean =>
+const isLikelyToNeedScratch = (entry: LoggedCommand): boolean =>
   readsRowCount(entry) || (reportsId(entry) && hasExplicitId(entry));
+
+/** Whether to create it before the transaction. The warning would change a `ROLLBACK TO`'s checksum. */
+export function needsScratchFirst(entries: readonly LoggedCommand[]): boolean {
+  const rollsBack = entries.some(({ statement }) => statement.names.has('rollback'));
+  return entries.some(rollsBack ? mayNeedScratch : isLikelyToNeedScratch);
+}
 
 /** @throws ServerError, ConnectionLost */
 export async function clearInsertId(backend: Backend): Promise<void> {
