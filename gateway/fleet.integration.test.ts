@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { slowTest } from '../testing/tiers.ts';
 import { waitFor } from '../testing/wait.ts';
+import { FIND_SESSION } from './procedures/sessions.ts';
 import { outcomeOf, rows, run, value } from './testing/queries.ts';
 import { bed, session } from './testing/shared-bed.ts';
 
@@ -103,8 +104,18 @@ test('a reused tag has the right count, also after unreported commits', OPTIONS,
   assert.deepEqual(await rows(observer, 'SELECT COUNT(*), COUNT(n) FROM counted'), [[170, 20]]);
 });
 
+test('a KILL repeats a lookup that has failed', OPTIONS, async () => {
+  const [killer, victim] = [await session(), await session()];
+  await bed.asRoot(`REVOKE EXECUTE ON PROCEDURE ${FIND_SESSION} FROM holdfast_service`);
+  const kill = outcomeOf(killer.query(`KILL ${victim.threadId}`));
+  await sleep(1500);
+  await bed.asRoot(`GRANT EXECUTE ON PROCEDURE ${FIND_SESSION} TO holdfast_service`);
+  assert.equal(await kill, 'ok');
+});
+
 test('idle sessions move after those that are waiting', OPTIONS, async (t) => {
   const primary = await bed.primary();
+  const released = await bed.connectTo(1);
   const idle = await times(200, async () =>
     run(await bed.connect({ database: '' }), 'SET @kept = 7'),
   );
@@ -137,6 +148,7 @@ test('idle sessions move after those that are waiting', OPTIONS, async (t) => {
     assert.match((await expired)[0].message, /inactivity: see wait_timeout/);
   });
   await t.test('they leave before a switchover, and then move without a command', async () => {
+    const thread = await value(released, 'SELECT CONNECTION_ID()');
     await sleep(1000);
     const { port } = await bed.primary();
     const observer = await bed.connect({ port });
@@ -146,9 +158,15 @@ test('idle sessions move after those that are waiting', OPTIONS, async (t) => {
       'idle sessions to leave',
       async () => Number(await value(observer, sessions)) < 200,
     );
+    await waitFor('the victim to leave', async () =>
+      (await rows(observer, 'SHOW PROCESSLIST')).every(([id]) => id !== thread),
+    );
+    const kill = outcomeOf(waiting.query(`KILL ${released.threadId}`));
     // A ping is not held, so these return to the old primary.
     await Promise.all(idle.slice(0, 40).map((one) => one.ping()));
     await Promise.all([open.query('COMMIT'), switchover]);
+    assert.equal(await kill, 'ok');
+    assert.equal(await outcomeOf(released.query('DO 1')), 'closed');
     await waitFor('the moves', async () => (await value(waiting, sessions)) === 200, 120_000);
     for (const one of idle) assert.equal(await value(one, 'SELECT @kept'), 7);
   });

@@ -8,7 +8,7 @@ import { errnoOf, runOn, untilChange, whilePrimary } from './primary.ts';
 import { ACQUIRE_LEASE, ALIVE_LOCK, LEASE_TABLE, REVOKE_LEASE } from './procedures/leases.ts';
 import { ERRNO } from './protocol/constants.ts';
 
-const HEARTBEAT_MS = 500;
+export const HEARTBEAT_MS = 500;
 /** The primary then closes the connection, which frees its lock. */
 const SILENT_SECONDS = 4;
 /** A process whose lock is free at so many heartbeats in a row is lost. Until then, it can reconnect. */

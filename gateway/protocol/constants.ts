@@ -106,6 +106,7 @@ export const ERRNO = {
   unknownDatabase: 1049,
   serverShutdown: 1053,
   syntax: 1064,
+  noSuchThread: 1094,
   noSuchTable: 1146,
   packetTooLarge: 1153,
   tooManyUserConnections: 1203,

@@ -2,8 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member, MemberPool } from '../../mysql-client/connections.ts';
 import type { Kill, Statement } from '../decide/statement.ts';
 import { ServerError } from '../errors.ts';
+import { HEARTBEAT_MS } from '../lease.ts';
 import { FIND_SESSION } from '../procedures/sessions.ts';
-import { ERRNO } from '../protocol/constants.ts';
+import { ERRNO, HEADER } from '../protocol/constants.ts';
 import { okPacket, Packets, queryPacket } from '../protocol/packets.ts';
 import { signal, type Command } from './command.ts';
 import type { Recoverer } from './recoverer.ts';
@@ -18,7 +19,7 @@ const AMBIGUOUS = signal(
 const MOVING = signal(
   ERRNO.lockWaitTimeout,
   'HY000',
-  'The session to kill may still be moving after a failover. Try again',
+  'The session to kill may still be moving after a failover, or its member did not respond. Try again',
 );
 
 interface Thread {
@@ -26,18 +27,21 @@ interface Thread {
   readonly id: number;
 }
 
-/** @throws if the member does not have the session */
+class NoSuchSession extends Error {}
+
+/** @throws NoSuchSession, or as {@link MemberPool.run} */
 async function threadOn(pool: MemberPool, connectionId: number, user: string): Promise<Thread> {
   const { sets } = await pool.run(`CALL ${FIND_SESSION}(?)`, [connectionId], { deadlineMs: 5000 });
   const rows = sets.flat();
   const row = rows.find((one) => one['user'] === user) ?? rows[0];
   if (row === undefined)
-    throw new RangeError(`${pool.member.name} lacks connection ${connectionId}`);
+    throw new NoSuchSession(`${pool.member.name} lacks connection ${connectionId}`);
   return { member: pool.member, id: Number(row['thread']) };
 }
 
 /**
  * Finds the session that is marked with an ID. After a failover, it waits for those that have yet to move.
+ * It repeats a failed lookup for as long as that member responds to the topology's polls.
  * @throws SessionEnded, ServerError
  */
 async function findSession(
@@ -55,9 +59,10 @@ async function findSession(
     const isFinal = await lease.areAllSettled(primary).catch(() => false);
     const pools = [primary.pool, ...(where === 'primary' ? [] : topology.lastResort())];
     const thread = await Promise.any(pools.map((pool) => threadOn(pool, id, user))).catch(
-      () => undefined,
+      ({ errors }: AggregateError) =>
+        isFinal && errors.every((error) => error instanceof NoSuchSession) ? undefined : 'moving',
     );
-    if (!link.backend.isClosed && (thread !== undefined || isFinal)) return thread;
+    if (!link.backend.isClosed && thread !== 'moving') return thread;
     lease.hurry();
     await sleep(POLL_MS);
   }
@@ -70,6 +75,19 @@ async function findSession(
  * @throws as {@link Recoverer.serve}
  */
 export async function killSession(
+  recoverer: Recoverer,
+  statement: Statement,
+  kill: Kill,
+): Promise<Packets> {
+  const packets = await findAndKill(recoverer, statement, kill);
+  const [first] = packets.payloads();
+  if (first?.[0] !== HEADER.error || first.readUInt16LE(1) !== ERRNO.noSuchThread) return packets;
+  // The session may just have left its member, which its gateway reports with the next heartbeat.
+  await sleep(2 * HEARTBEAT_MS);
+  return findAndKill(recoverer, statement, kill);
+}
+
+async function findAndKill(
   recoverer: Recoverer,
   statement: Statement,
   { scope, id = 0 }: Kill,
