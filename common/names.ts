@@ -48,6 +48,12 @@ export const GATEWAY_LOCK_PREFIX = 'holdfast.gateway.';
 export const gatewayLock = (index: number): string => GATEWAY_LOCK_PREFIX + index;
 /** Limited by the range of connection IDs. */
 export const MAX_GATEWAYS = 64;
+/** A row for each gateway process that has had sessions. It alone may use the GTID tags of its slot. */
+export const LEASE_TABLE = `${OPERATOR_DATABASE}.gateway_leases`;
+/** With a process's ID, the named lock that it holds for as long as the primary hears from it. */
+export const ALIVE_LOCK = 'holdfast.alive.';
+/** With a process's ID, the user variable that marks its sessions. */
+export const PROCESS_MARK = 'holdfast.process.';
 
 /**
  * A replication channel that is never started. Its SOURCE_HOST keeps the promised epoch on disk.

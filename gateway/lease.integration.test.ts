@@ -8,13 +8,16 @@ import { bed } from './testing/shared-bed.ts';
 
 /* To the members, a stopped process is a lost machine: it neither sends nor closes anything. */
 
-const [port = 0, replacementPort = 0, metricsPort = 0] = await freePorts(3);
+const [port = 0, replacementPort = 0, metricsPort = 0, readPort = 0] = await freePorts(4);
 const gateway = () => bed.gateways[0] ?? assert.fail();
 const throughLost = async (...statements: string[]) =>
   run(await bed.connect({ port }), ...statements);
 
 before(async () => {
-  await Promise.all([bed.startGateway(0, { GATEWAY_PORT: String(port) }), bed.startGateway(1)]);
+  await Promise.all([
+    bed.startGateway(0, { GATEWAY_PORT: String(port), GATEWAY_READ_PORT: String(readPort) }),
+    bed.startGateway(1),
+  ]);
   await throughLost(
     'CREATE TABLE cell (id INT PRIMARY KEY, n INT)',
     'INSERT INTO cell VALUES (1, 0)',
@@ -23,6 +26,15 @@ before(async () => {
 
 test('a silent gateway loses its locks, and serves new sessions when it returns', async () => {
   const holder = await throughLost('BEGIN', 'UPDATE cell SET n = n + 1');
+  await bed.asRoot(
+    `SET ROLE ALL; CREATE USER dba IDENTIFIED BY 'dba'; GRANT SYSTEM_USER ON *.* TO dba`,
+  );
+  const dba = await bed.connect({ port, user: 'dba', password: 'dba', database: '' });
+  await dba.query("DO GET_LOCK('lost', 0)");
+  const reader = await bed.connect({ port: readPort });
+  await waitFor('a replica', async () => (await value(reader, 'SELECT @@read_only')) === 1);
+  await run(reader, 'BEGIN', 'TABLE cell');
+  const replica = await bed.connect({ port: Number(await value(reader, 'SELECT @@port')) });
   // The other gateway has never had a client.
   const direct = await bed.connect({ port: (await bed.primary()).port });
   const admin = await (await bed.primary()).connect('operator');
@@ -33,6 +45,11 @@ test('a silent gateway loses its locks, and serves new sessions when it returns'
   gateway().kill('SIGSTOP');
   await direct.query('UPDATE cell SET n = n + 10');
   await admin.query('SET GLOBAL max_connections = @limit');
+  assert.equal(await value(direct, "SELECT GET_LOCK('lost', 30)"), 1);
+  await waitFor(
+    'the reader to end',
+    async () => (await rows(replica, 'SHOW PROCESSLIST')).length === 1,
+  );
   gateway().kill('SIGCONT');
   assert.equal(await outcomeOf(holder.query('COMMIT')), 'closed');
   const next = await throughLost('UPDATE cell SET n = n + 100', 'DO SLEEP(1)');

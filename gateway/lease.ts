@@ -1,11 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { ALIVE_LOCK, LEASE_TABLE } from '../common/names.ts';
 import type { Row, Session } from '../mysql-client/connections.ts';
 import type { Log } from '../mysql-client/log.ts';
 import type { Primary, Topology } from '../mysql-client/topology.ts';
 import type { DetachedSessions } from './detached.ts';
 import { errnoOf, runOn, untilChange, whilePrimary } from './primary.ts';
-import { ACQUIRE_LEASE, ALIVE_LOCK, LEASE_TABLE, REVOKE_LEASE } from './procedures/leases.ts';
+import { ACQUIRE_LEASE, REVOKE_LEASE } from './procedures/leases.ts';
 import { ERRNO } from './protocol/constants.ts';
 
 export const HEARTBEAT_MS = 500;
@@ -150,7 +151,7 @@ export class Lease {
       for (const { survivor } of sets.flat())
         log.warn(
           { process },
-          `Session ${String(survivor)} of a lost gateway has SYSTEM_USER. End it with holdfast kill`,
+          `Session ${String(survivor)} of a lost gateway has SYSTEM_USER. If the operator does not end it, use holdfast kill`,
         );
     } catch (error) {
       const { message: cause } = error as Error;

@@ -55,7 +55,9 @@ export const EVENT_CODES = {
   WRITES_BLOCKED: warning('A lock, a limit or the disk blocks writes on the primary.'),
   APPLIER_BLOCKED: warning('A lock or the disk blocks the applier thread of a replica.'),
   DIAGNOSTICS_UNAVAILABLE: info('The operator lacks a privilege to detect blocked writes.'),
-  SESSION_KILLED: info('An administrator ran `holdfast kill`.'),
+  SESSION_KILLED: info(
+    'An administrator ran `holdfast kill`, or a lost gateway had left sessions.',
+  ),
   SCHEDULED_EVENTS_ENABLED: info("MySQL's scheduled events were enabled on the primary."),
   SCHEDULED_EVENT_UNKNOWN: warning(
     'A scheduled event stays disabled: its earlier state is unknown.',

@@ -11,6 +11,7 @@ import { killOrder } from './diagnose/kill.ts';
 import { statusServer, type Page } from './http.ts';
 import type { OperatorEvent } from './journal.ts';
 import type { ControlLoop } from './loop.ts';
+import { LostGateways } from './lost-gateways.ts';
 import { createMetrics, type Metrics, type Snapshot } from './metrics.ts';
 import type { Access } from './mysql/poller.ts';
 import { sessionsWith } from './mysql/session.ts';
@@ -95,6 +96,7 @@ export function startOperator({ name, host, log }: OperatorOptions): Operator {
   const stopped = new AbortController();
   diagnostics.start(access, stopped.signal);
   keepEventsRunning({ context, loop }, access, stopped.signal);
+  new LostGateways(context).start(access, stopped.signal);
   context.watch.start();
   const operator: Operator = {
     server,

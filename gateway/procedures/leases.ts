@@ -1,15 +1,16 @@
-import { EPOCH_TABLE, MAX_GATEWAYS } from '../../common/names.ts';
-import { MARKS, PROCESS_MARK, TAG_MARK } from './marks.ts';
+import {
+  ALIVE_LOCK,
+  EPOCH_TABLE,
+  LEASE_TABLE,
+  MAX_GATEWAYS,
+  PROCESS_MARK,
+} from '../../common/names.ts';
+import { MARKS, TAG_MARK } from './marks.ts';
 import { qualified, type Routines } from './routine.ts';
 
-/** A row for each gateway process that has had sessions. It alone may use the GTID tags of its slot. */
-export const LEASE_TABLE = qualified('gateway_leases');
 export const ACQUIRE_LEASE = qualified('gateway_acquire_lease_1');
 export const REVOKE_LEASE = qualified('gateway_revoke_lease_1');
 export const SURVEY = qualified('gateway_survey_1');
-
-/** With a process's ID, the named lock that it holds for as long as the primary hears from it. */
-export const ALIVE_LOCK = 'holdfast.alive.';
 
 export const CREATE_LEASE_TABLE = `CREATE TABLE IF NOT EXISTS ${LEASE_TABLE} (
   slot SMALLINT NOT NULL PRIMARY KEY,

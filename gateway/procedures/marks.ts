@@ -5,7 +5,6 @@
 
 export const TAG_MARK = 'holdfast.tag.';
 export const SESSION_MARK = 'holdfast.session.';
-export const PROCESS_MARK = 'holdfast.process.';
 
 /** A search by name visits every session, so no login may need one. */
 export const MARKS = 'performance_schema.user_variables_by_thread';

@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { EPOCH_TABLE, USERS } from '../../common/names.ts';
-import { LEASE_TABLE } from './leases.ts';
+import { EPOCH_TABLE, LEASE_TABLE, USERS } from '../../common/names.ts';
 import { MARKS, SESSION_MARK } from './marks.ts';
 import { qualified, type Routines } from './routine.ts';
 

@@ -1,0 +1,76 @@
+import type { Context } from './act/context.ts';
+import { servingPrimary } from './decide/roles.ts';
+import { killSessionsOf, readLeases, sendsHeartbeats } from './mysql/gateway-leases.ts';
+import { pollMember, type Access } from './mysql/poller.ts';
+import type { Session } from './mysql/session.ts';
+
+const POLL_MS = 1000;
+/** For a member that is unreachable, and an operator that is paused or on standby. */
+const RETAIN_MS = 600_000;
+
+interface Revocation {
+  readonly at: number;
+  /** The members on which its sessions have been killed. */
+  readonly done: Set<string>;
+}
+
+/**
+ * Kills the sessions that outlast the revocation of a gateway's lease (`gateway/lease.ts`): those on
+ * replicas, and those with SYSTEM_USER. MySQL requires that privilege of the killing session itself,
+ * not of a procedure's definer, and the gateway's account lacks it.
+ */
+export class LostGateways {
+  readonly #context: Context;
+  /** By the ID of the gateway process. */
+  readonly #revoked = new Map<string, Revocation>();
+  #leases: ReadonlySet<string> = new Set();
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  /** Polls until the signal is aborted. The control loop reports members that fail. */
+  start(access: Access, signal: AbortSignal): void {
+    for (const member of this.#context.platform.members) {
+      const poll = (session: Session): Promise<number> => this.#poll(member.name, session);
+      void pollMember(access, member, { signal, poll, failed: () => undefined });
+    }
+  }
+
+  async #poll(member: string, session: Session): Promise<number> {
+    const { locks, platform } = this.#context;
+    if (this.#isPrimary(member)) await this.#findRevoked(member, session);
+    if (locks.leads && !platform.paused()) await this.#killSessions(member, session);
+    return POLL_MS;
+  }
+
+  #isPrimary(member: string): boolean {
+    return servingPrimary(this.#context.watch.known())?.name === member;
+  }
+
+  /** Only the primary can tell: a lost session may block the applier of a replica. */
+  async #findRevoked(member: string, session: Session): Promise<void> {
+    const now = this.#context.clock.now();
+    const leases = await readLeases(session);
+    if (!this.#isPrimary(member)) return;
+    for (const [process, { at }] of this.#revoked)
+      if (now - at > RETAIN_MS || (await sendsHeartbeats(session, process)))
+        this.#revoked.delete(process);
+    for (const process of this.#leases.difference(leases))
+      if (!(await sendsHeartbeats(session, process)))
+        this.#revoked.set(process, { at: now, done: new Set() });
+    this.#leases = leases;
+  }
+
+  async #killSessions(member: string, session: Session): Promise<void> {
+    for (const [process, { done }] of this.#revoked) {
+      if (done.has(member)) continue;
+      if ((await killSessionsOf(session, process)) > 0)
+        this.#context.journal.note(
+          'SESSION_KILLED',
+          `Killed the sessions of a lost gateway on ${member}`,
+        );
+      done.add(member);
+    }
+  }
+}

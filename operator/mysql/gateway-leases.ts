@@ -1,0 +1,40 @@
+import { ALIVE_LOCK, LEASE_TABLE, PROCESS_MARK } from '../../common/names.ts';
+import { errnoOf, type Session } from './session.ts';
+
+const QUERY_MS = 5000;
+const ER_NO_SUCH_THREAD = 1094;
+const ER_NO_SUCH_TABLE = 1146;
+
+/** Each index lookup in the Performance Schema visits all threads, so it uses a hash join. */
+const MARKED_SESSIONS = `SELECT processlist_id AS id
+  FROM performance_schema.threads IGNORE INDEX (PRIMARY)
+  JOIN performance_schema.user_variables_by_thread IGNORE INDEX (PRIMARY) USING (thread_id)
+  WHERE variable_name = ?`;
+
+/** The IDs of the gateway processes that have a lease. Empty if no gateway is installed. */
+export async function readLeases(primary: Session): Promise<ReadonlySet<string>> {
+  try {
+    const rows = await primary.query(`SELECT process FROM ${LEASE_TABLE}`, QUERY_MS);
+    return new Set(rows.map(({ process }) => String(process)));
+  } catch (error) {
+    if (errnoOf(error) !== ER_NO_SUCH_TABLE) throw error;
+    return new Set();
+  }
+}
+
+export async function sendsHeartbeats(primary: Session, process: string): Promise<boolean> {
+  const [row] = await primary.query('SELECT IS_FREE_LOCK(?) AS isFree', QUERY_MS, [
+    ALIVE_LOCK + process,
+  ]);
+  return Number(row?.['isFree']) !== 1;
+}
+
+/** @returns how many sessions the gateway process had on this member */
+export async function killSessionsOf(member: Session, process: string): Promise<number> {
+  const rows = await member.query(MARKED_SESSIONS, QUERY_MS, [PROCESS_MARK + process]);
+  for (const { id } of rows)
+    await member.query(`KILL ${Number(id)}`, QUERY_MS).catch((error: unknown) => {
+      if (errnoOf(error) !== ER_NO_SUCH_THREAD) throw error;
+    });
+  return rows.length;
+}
