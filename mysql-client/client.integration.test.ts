@@ -173,6 +173,25 @@ test('inserts of many callers share transactions; each gets its own row', LIMIT,
   assert.equal(await value(primary, all), 350);
 });
 
+test('retried inserts do not fail the transaction of new ones', LIMIT, async () => {
+  const insert = (length: number, isRetry: boolean) =>
+    Promise.all(
+      Array.from({ length }, (_, index) =>
+        db.insert('booking', { guest: 'retried' }, { once: `retried ${index}`, isRetry }),
+      ),
+    );
+  await insert(10, false);
+  sent.length = 0;
+  const written = await insert(60, true);
+  assert.equal(written.filter(({ isReplay }) => isReplay).length, 10);
+  assert.equal(
+    sent.reduce((sum, writes) => sum + writes),
+    60,
+    'each was sent once',
+  );
+  assert.equal(await guests('retried'), 60);
+});
+
 test('one refused row harms none of its neighbours', LIMIT, async () => {
   await db.insert('booking', { guest: 'taken', day: '2029-01-01' });
   const dayOf = (index: number): string | null => (index === 20 ? '2029-01-01' : null);

@@ -81,6 +81,11 @@ export interface InsertOptions extends WriteOptions {
    * MySQL refuses them, so is the insert, unless its idempotency key is already stored.
    */
   readonly guard?: string;
+  /**
+   * An earlier call with this key may have stored the row. The key is then looked up first, so that it
+   * does not fail a transaction that other inserts share. The result is the same either way.
+   */
+  readonly isRetry?: boolean;
 }
 
 /** The number of changed rows, and the first generated AUTO_INCREMENT value. */
@@ -215,6 +220,7 @@ export class Client {
       row: toRow(row),
       returning,
       guard,
+      isRetry: options.isRetry === true,
       claim: claim(once, request, options.alias),
     };
     return this.#confirmed(

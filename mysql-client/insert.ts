@@ -46,6 +46,7 @@ export interface Insert {
 /** As the caller asks for it. By default it returns the row's key. */
 type Requested = Pick<Insert, 'table' | 'row' | 'claim' | 'guard'> & {
   readonly returning: Returning | undefined;
+  readonly isRetry?: boolean;
 };
 
 type Answer = Written<unknown>;
@@ -92,7 +93,11 @@ export class Inserts {
           const write = toKeylessWrite(insert, key.keyless, misses === 0 ? row : {});
           return await this.#writer.execute(write, attempt);
         }
-        return await (isRetry || generated === undefined
+        const isAlone =
+          isRetry ||
+          generated === undefined ||
+          (await this.#isStored(requested, attempt.primary, signal));
+        return await (isAlone
           ? this.#alone(insert, attempt)
           : this.#batchesFor(insert, generated, attempt.primary).add(insert, signal));
       } catch (error) {
@@ -103,6 +108,20 @@ export class Inserts {
         throw error;
       }
     }, signal);
+  }
+
+  /** Whether an earlier call has stored a retried insert. The lock waits for a commit in flight. */
+  async #isStored(
+    { isRetry, claim }: Requested,
+    primary: Primary,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    if (isRetry !== true) return false;
+    const sql = 'SELECT 1 FROM idempotency_key WHERE key_hash IN (?) FOR SHARE';
+    const lookup = this.#writer.onPrimary({ primary }, (session) =>
+      session.send(sql, [keysOf(claim)]),
+    );
+    return (await unlessAborted(lookup, signal)).sets.flat().length > 0;
   }
 
   #keyOf(table: string, primary: Primary): Promise<TableKey> {

@@ -20,6 +20,8 @@ export interface WriteLimits {
   readonly alias?: string;
   /** Only for an insert into a sharded table. */
   readonly guard?: string;
+  /** nginx has sent the request before. */
+  readonly isRetry?: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -48,6 +50,7 @@ export const createWrite =
     const keys = requestKeys(ctx);
     const nginx = readNginx(ctx.headers);
     const leftMs = writeDeadlineMs - (nginx?.waitedMs ?? 0);
+    const isRetry = (nginx?.waitedMs ?? 0) > writeAgainMs / 2 && writeAgainMs > 0;
     const goesBack =
       nginx !== undefined && writeAgainMs > 0 && leftMs > Math.max(LAST_MS, writeAgainMs);
     // When the process stops, writes that it holds for nginx go back at once. One that comes later
@@ -58,7 +61,7 @@ export const createWrite =
     try {
       const check = startupCheck?.();
       if (check !== undefined) await unlessAborted(check, deadline.signal);
-      const { result, position } = await work(db, { ...keys, signal: deadline.signal });
+      const { result, position } = await work(db, { ...keys, isRetry, signal: deadline.signal });
       ctx.set('set-cookie', cookie.write(position, ctx.get('x-forwarded-proto') === 'https'));
       return result;
     } catch (cause) {
