@@ -2,7 +2,7 @@ import { registerHooks } from 'node:module';
 
 /* A mutant of the gateway, which believes that no commit in flight has succeeded. */
 
-const [ORIGINAL, MUTATED] = ['parseCommits(commits) - old.commits.value', '0'];
+const [ORIGINAL, MUTATED] = ['Math.min(final, current) - commits.value', '0'];
 
 registerHooks({
   load(url, context, next) {
@@ -13,4 +13,3 @@ registerHooks({
     return { ...loaded, source: source.replace(ORIGINAL, MUTATED) };
   },
 });
-await import('../main.ts');
