@@ -98,6 +98,8 @@ export const STABLE_STATUS =
   STATUS.inReadOnlyTransaction;
 
 export const ERRNO = {
+  diskFull: 1021,
+  tableFull: 1114,
   tooManyConnections: 1040,
   handshake: 1043,
   accessDenied: 1045,

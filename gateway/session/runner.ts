@@ -17,6 +17,7 @@ import type { Wire } from '../protocol/wire.ts';
 import { resignal, signal, type Command } from './command.ts';
 import { commitsSql, parseCommits } from './commit-count.ts';
 import type { Context } from './context.ts';
+import { awaitFailover, reportsFullDisk } from './full-disk.ts';
 import { Inspector } from './inspector.ts';
 import type { Link } from './link.ts';
 import { NO_STEPS, Prelude, type Course, type Steps } from './prelude.ts';
@@ -165,6 +166,7 @@ export class Runner {
       detail: evaluation === undefined ? state.tracking.detail : 'all',
     });
     const elapsedMs = performance.now() - beganAt;
+    if (this.#maySucceedElsewhere(link, command, response)) await awaitFailover(link.backend);
     const isLent = statement?.readsTracking === true;
     const kept = isLent ? await Warnings.read(link.backend, response) : undefined;
     if (isLent) await state.tracking.takeBack(link.backend);
@@ -218,6 +220,7 @@ export class Runner {
     for (const report of response.reports)
       report.changes = report.changes.filter((change) => !isOfTransaction(change));
     if (response.tracked.gtids.length > 0) throw new SessionEnded('a wrapped statement committed');
+    if (this.#maySucceedElsewhere(link, command, response)) await awaitFailover(link.backend);
     if (this.#mayHaveOvertaken(link, response, performance.now() - beganAt))
       await this.#ruleOutClosing(link);
     const finding = this.#needsInspection(command, response)
@@ -303,6 +306,13 @@ export class Runner {
     if (elapsedMs < WAITED_MS && this.#context.switchover.hold === undefined) return false;
     const isUncommitted = (status & STATUS.inTransaction) !== 0 && tracked.gtids.length === 0;
     return isUncommitted && entry.isWriter && this.inFlight === 'statement';
+  }
+
+  /** Whether a write has found the primary's disk full, in a session that a failover would not close. */
+  #maySucceedElsewhere({ entry }: Link, { statement }: Command, response: Response): boolean {
+    if (!reportsFullDisk(response) || statement?.kind !== 'write') return false;
+    const isPinned = (this.#recorder.state.pin ?? statement.pin) !== undefined;
+    return entry.isWriter && this.inFlight === 'statement' && !isPinned;
   }
 
   async #ruleOutClosing({ primary }: Link): Promise<void> {

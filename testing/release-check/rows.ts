@@ -48,6 +48,7 @@ const TIMED: readonly Row[] = SCENARIOS.filter(
 }));
 
 const IN_PRODUCTION: readonly Row[] = [
+  'disk-full',
   'gateway-fleet',
   'gateway-lost',
   'mysql-primary-freeze',
