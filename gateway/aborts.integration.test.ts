@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { outcomeOf, rows, run } from './testing/queries.ts';
 import { bed, session } from './testing/shared-bed.ts';
@@ -123,4 +124,22 @@ test('an aborted transaction never commits in part', async (t) => {
     for (const { connection } of twice)
       assert.equal(await outcomeOf(connection.query('COMMIT')), 1213);
   });
+});
+
+test('a write that finds a table full continues on the next primary', async () => {
+  const [{ uuid }] = (await bed.asRoot('SELECT @@server_uuid AS uuid')) as [{ uuid: string }];
+  const alone = await session(
+    'CREATE TABLE crate (id INT PRIMARY KEY)',
+    `CREATE TRIGGER no_room BEFORE INSERT ON crate FOR EACH ROW
+      IF NEW.id > 1 AND @@server_uuid = '${uuid}' THEN SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1114; END IF`,
+  );
+  const inTransaction = await session('BEGIN', 'INSERT INTO crate VALUES (1)');
+  const writes = Promise.all([
+    outcomes(alone, ['INSERT INTO crate VALUES (2)']),
+    outcomes(inTransaction, ['INSERT INTO crate VALUES (3)', 'COMMIT']),
+  ]);
+  await sleep(500);
+  await bed.fail('SIGKILL');
+  assert.deepEqual(await writes, [['ok'], ['ok', 'ok']]);
+  assert.equal((await rows(alone, 'TABLE crate')).length, 3);
 });
