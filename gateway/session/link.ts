@@ -66,7 +66,9 @@ export class Link {
   }
 
   abandon(): void {
-    this.isAbandoned ||= !this.backend.isClosed;
+    // The socket of a connection that the member has ended is closed after the failover.
+    if (this.backend.isClosed) return;
+    this.isAbandoned = true;
     this.backend.destroy();
   }
 
