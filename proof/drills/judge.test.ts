@@ -136,3 +136,13 @@ test("the limit on locked rows is a timing limit, but the clients' own checks al
   for (const relaxed of [slackened(bounds, 2), withoutTimeLimits(bounds)])
     assert.deepEqual(judge(relaxed, seen).complaints, ['Counter 1 is wrong.']);
 });
+
+test('more aborted transactions than the limit fail a drill', () => {
+  const complaintsFor = (aborts: number) =>
+    judge(
+      { ...BOUNDS, aborts: 20 },
+      { ...SEEN, findings: [{ aborts, evidence: [], complaints: [] }] },
+    ).complaints;
+  assert.deepEqual(complaintsFor(20), []);
+  assert.deepEqual(complaintsFor(21), ['21 transactions were aborted; the limit is 20.']);
+});

@@ -76,6 +76,11 @@ export function judge(bounds: Bounds, seen: Observation): Verdict {
       ...firstOf(history.wrong.map(({ kind, text }) => `${kind}: ${text}`)),
       ...failuresIn(requests.all.filter((one) => !mayFail(one))),
       ...findings.flatMap(({ complaints }) => complaints),
+      ...findings.flatMap(({ aborts = 0 }) =>
+        aborts > (bounds.aborts ?? Infinity)
+          ? `${aborts} transactions were aborted; the limit is ${bounds.aborts}.`
+          : [],
+      ),
       ...over('The wait for the locked rows', damage.lockedMs ?? 0, bounds.lockedMs ?? null),
       ...over('The longest gap between write acknowledgements', gapMs, bounds.longestWriteGapMs),
       ...over('The maximum request latency', slowestMs, bounds.slowestRequestMs),
@@ -134,6 +139,7 @@ export function slackened(bounds: Bounds, slack: number): Bounds {
     medianWriteGapMs: times(bounds.medianWriteGapMs),
     ...(bounds.medianOutageMs !== undefined && { medianOutageMs: bounds.medianOutageMs * slack }),
     ...(bounds.lockedMs !== undefined && { lockedMs: bounds.lockedMs * slack }),
+    ...(bounds.aborts !== undefined && { aborts: bounds.aborts * slack }),
     slowestRequestMs: times(bounds.slowestRequestMs),
     healMs: times(bounds.healMs),
   };

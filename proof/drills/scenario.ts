@@ -65,6 +65,8 @@ export interface Bounds {
   readonly medianWriteGapMs: number | null;
   /** For the median of {@link Damage.outageMs} in several runs. */
   readonly medianOutageMs?: number;
+  /** For {@link Findings.aborts}. A timing limit, since the gateway aborts replays that take too long. */
+  readonly aborts?: number;
   /** For {@link Damage.lockedMs}. */
   readonly lockedMs?: number;
   readonly slowestRequestMs: number | null;
@@ -86,6 +88,8 @@ export interface Reports {
 
 /** What was seen, and what is wrong, one sentence each. */
 export interface Findings {
+  /** Transactions that got error 1213. */
+  readonly aborts?: number;
   readonly evidence: readonly string[];
   readonly complaints: readonly string[];
 }

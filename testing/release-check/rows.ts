@@ -40,6 +40,7 @@ const TIMED: readonly Row[] = SCENARIOS.filter(
   ({ bounds }) =>
     bounds.medianWriteGapMs !== null ||
     bounds.medianOutageMs !== undefined ||
+    bounds.aborts !== undefined ||
     bounds.lockedMs !== undefined,
 ).map(({ name }) => ({
   name: `local/timed/${name}`,

@@ -42,7 +42,6 @@ export class Fleet implements Clients, AsyncDisposable {
   readonly #loops: Promise<void>[] = [];
   readonly #stopping = new AbortController();
   readonly #startedMs: number;
-  #inTransaction = 0;
   #stopped: Promise<Requests> | undefined;
 
   private constructor(
@@ -110,10 +109,8 @@ export class Fleet implements Clients, AsyncDisposable {
     const { commits, aborts, closed, slowestStatementMs } = this.#tally;
     return {
       rows: await readEntries(this.#stage),
-      complaints: [
-        ...this.#tally.violationsIn(await readCounters(this.#stage)),
-        ...this.#tally.excessAborts(this.#inTransaction),
-      ],
+      aborts,
+      complaints: this.#tally.violationsIn(await readCounters(this.#stage)),
       evidence: [
         `${this.#clients.length} SQL clients: ${acknowledgedWrites} acknowledged writes, ${failed} errors. ` +
           `The slowest statement took ${Math.round(slowestStatementMs)} ms.`,
@@ -149,7 +146,6 @@ export class Fleet implements Clients, AsyncDisposable {
   }
 
   async #startTransactions(count: number): Promise<void> {
-    this.#inTransaction = count;
     await this.#times(count, 'Opening connections with a transaction', async (index) => {
       const [client, counter] = [await this.connect(`transaction-${index}`), index + 1];
       let commit = await client.begin(counter);

@@ -35,12 +35,12 @@ const expectingFailovers = (
 ): Clients => ({
   stop: fleet.stop,
   inspect: async () => {
-    const { rows, evidence, complaints } = await fleet.inspect();
+    const { evidence, complaints, ...rest } = await fleet.inspect();
     const after = await epochOf(stage);
     const seen = `Failovers: ${after - before} (the epoch went from ${before} to ${after}).`;
     return after - before === count
-      ? { rows, evidence: [...evidence, seen], complaints }
-      : { rows, evidence, complaints: [...complaints, `${seen} Expected: ${count}.`] };
+      ? { ...rest, evidence: [...evidence, seen], complaints }
+      : { ...rest, evidence, complaints: [...complaints, `${seen} Expected: ${count}.`] };
   },
 });
 
@@ -55,7 +55,7 @@ const manyConnections = <S extends Ground>(platform: FleetPlatform<S>): Written<
   ...shared(CONNECTIONS),
   name: 'gateway-fleet',
   says: 'kill -9 of the primary while 1,000 SQL clients use the gateway, 200 of them in a transaction',
-  bounds: { healMs: HEAL_MS },
+  bounds: { aborts: IN_TRANSACTION / 10, healMs: HEAL_MS },
   clients: async (stage, reports) => {
     const epoch = await epochOf(stage);
     const fleet = await Fleet.start(stage, reports, {

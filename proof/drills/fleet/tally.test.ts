@@ -18,11 +18,3 @@ test('the shared counter has every acknowledged increment, and may have the unkn
     [1, 0, 0, 1],
   );
 });
-
-test('at most a tenth of the open transactions may be aborted', () => {
-  const tally = new Tally();
-  tally.aborts = 20;
-  assert.deepEqual(tally.excessAborts(200), []);
-  tally.aborts = 21;
-  assert.deepEqual(tally.excessAborts(200), ['21 transactions were aborted. The limit is 20.']);
-});

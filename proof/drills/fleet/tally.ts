@@ -14,14 +14,6 @@ export class Tally {
   /** Of the shared counter. */
   readonly increments = { acknowledged: 0, unknown: 0 };
 
-  /** The fleet's transactions can all be replayed, so only those that miss a deadline may be aborted. */
-  excessAborts(openTransactions: number): readonly string[] {
-    const limit = Math.floor(openTransactions / 10);
-    return openTransactions > 0 && this.aborts > limit
-      ? [`${this.aborts} transactions were aborted. The limit is ${limit}.`]
-      : [];
-  }
-
   /** Finds partial transactions, lost updates and repeated statements. */
   violationsIn(counters: readonly Counter[]): readonly string[] {
     const { acknowledged, unknown } = this.increments;
