@@ -175,6 +175,17 @@ for (const [name, script] of Object.entries({ ...READING, ...WRITING }))
     if (name in READING) assert.deepEqual(await transcript(bed.readPort, script), expected);
   });
 
+test("an empty result ends after a stored program's cursor", { timeout: 20_000 }, async () => {
+  const open = 'DECLARE ids CURSOR FOR SELECT id FROM five; OPEN ids; CLOSE ids';
+  const connection = await session(
+    `CREATE PROCEDURE scans() BEGIN ${open}; SELECT 1 LIMIT 0; SELECT 2 AS n; END`,
+    `CREATE FUNCTION zero() RETURNS INT READS SQL DATA BEGIN ${open}; RETURN 0; END`,
+  );
+  assert.deepEqual((await rows(connection, 'CALL scans()')).slice(0, 2), [[], [[2]]]);
+  assert.deepEqual(await rows(connection, 'SELECT id FROM five WHERE zero()'), []);
+  assert.deepEqual((await connection.execute('SELECT id FROM five WHERE zero()'))[0], []);
+});
+
 test('session tracking can be set after XA END', async () => {
   const connection = await session(
     'TABLE five',

@@ -1,7 +1,7 @@
 import { ProtocolError } from '../errors.ts';
 import { Fields, statusOffset, type Packets } from './packets.ts';
-import { Scanner, type Response } from './scanner.ts';
-import type { Detail, Report } from './trackers.ts';
+import { Scanner, type Request, type Response } from './scanner.ts';
+import type { Report } from './trackers.ts';
 import type { Wire } from './wire.ts';
 
 export { emptyResponse, type Response } from './scanner.ts';
@@ -13,13 +13,7 @@ const BUFFERED_BYTES = 64 * 1024;
 /** Takes the packets of a large response as they arrive. @returns true if their memory may be reused */
 export type Sink = (packets: Packets, reports: readonly Report[]) => Promise<boolean> | void;
 
-export interface Reading {
-  /** The command byte. */
-  readonly type: number;
-  /** The session's status before the command. */
-  readonly status: number;
-  /** For {@link Response.reports}. */
-  readonly detail?: Detail | undefined;
+export interface Reading extends Request {
   readonly sink?: Sink | undefined;
   /** Sends the file that a packet requests. The sink has got all earlier results by then. */
   readonly sendFile?: ((request: Buffer) => Promise<void>) | undefined;
@@ -27,8 +21,8 @@ export interface Reading {
 
 /** @throws ConnectionLost, ProtocolError, or what the sink throws */
 export async function readResponse(wire: Wire, reading: Reading): Promise<Response> {
-  const { type, status, sink, detail } = reading;
-  const scanner = new Scanner(wire.inbox, type, status, detail);
+  const { sink } = reading;
+  const scanner = new Scanner(wire.inbox, reading);
   for (;;) {
     const stop = scanner.scan(sink === undefined ? Infinity : BUFFERED_BYTES);
     if (stop === 'done') break;

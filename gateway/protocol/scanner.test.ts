@@ -16,7 +16,7 @@ const NEXT = frame(payloadsOf('00000002000000'));
 /** @returns the payloads of each flush, and then the rest */
 function scanned(bytes: Buffer, cuts: readonly number[], type: number, limit: number) {
   const inbox = new Inbox();
-  const scanner = new Scanner(inbox, type, 2);
+  const scanner = new Scanner(inbox, { type, status: 2, usesCursor: type !== COM.query });
   const chunks = [0, ...cuts].map((cut, index) => bytes.subarray(cut, cuts[index]));
   const receive = (): void => {
     const chunk = chunks.shift() ?? assert.fail('It has missed the end');
@@ -82,6 +82,21 @@ const CASES = [
     sent: '01 0361 fe000042000100',
     expected: '01 0361 fe01004200',
     facts: { hasCursor: true, status: 2 },
+  },
+  {
+    name: 'an empty result of a procedure with a cursor has two EOF packets',
+    type: COM.execute,
+    sent: '01 0361 fe00004a000000 00000042000000',
+    expected: '01 0361 fe00000a00 fe00004a00 00000042000000',
+    facts: { hasCursor: false },
+  },
+  {
+    name: 'OUT parameters over the limit keep their flag',
+    type: COM.execute,
+    limit: 5,
+    sent: '01 0361 000001 fe00000a000000 01 0361 000002 fe00000a100000 00000002000000',
+    expected:
+      '01 0361 fe00000200 000001 | fe00000a00 01 0361 fe00000a10 000002 fe00000a10 00000002000000',
   },
   {
     name: 'a fetch has only rows',

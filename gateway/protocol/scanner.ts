@@ -11,6 +11,18 @@ import {
   type Tracked,
 } from './trackers.ts';
 
+/** What a scan must know of the command. */
+export interface Request {
+  /** The command byte. */
+  readonly type: number;
+  /** The session's status before the command. */
+  readonly status: number;
+  /** For {@link Response.reports}. */
+  readonly detail?: Detail | undefined;
+  /** It requests a cursor, or fetches from one. */
+  readonly usesCursor?: boolean;
+}
+
 /** The response to one command. The numbers are those of its last result. */
 export interface Response {
   /** For the client. Those that the sink has received are missing. */
@@ -77,6 +89,7 @@ export class Scanner {
   readonly #inbox: Inbox;
   readonly #type: number;
   readonly #detail: Detail | undefined;
+  readonly #usesCursor: boolean;
   #expects: 'result' | 'definitions' | 'rows' | 'nothing';
   /** So many bytes at the start of the inbox are ready for the client. */
   #scanned = 0;
@@ -89,11 +102,8 @@ export class Scanner {
   #earlyWarnings = 0;
   #isRowContinued = false;
 
-  /**
-   * @param type the command byte
-   * @param status the session's, before the command
-   */
-  constructor(inbox: Inbox, type: number, status: number, detail?: Detail) {
+  constructor(inbox: Inbox, { type, status, detail, usesCursor = false }: Request) {
+    this.#usesCursor = usesCursor;
     this.#detail = detail;
     this.response = emptyResponse(status);
     this.#inbox = inbox;
@@ -104,14 +114,15 @@ export class Scanner {
   /** Continues with what has arrived. @throws ProtocolError */
   scan(limitBytes: number): Stop {
     while (this.#expects !== 'nothing') {
-      if (this.#expects === 'rows' && this.#scanned >= limitBytes && !this.#isBeforeRows)
-        return 'full';
+      const isFull = this.#expects === 'rows' && this.#scanned >= limitBytes && !this.#isBeforeRows;
+      if (isFull && !this.#mayBeOutParameters) return 'full';
       const { bytes, start, end } = this.#inbox;
       const at = start + this.#scanned;
       if (at + 4 > end) return 'starved';
       const length = lengthAt(bytes, at);
       if (at + 4 + length > end) return 'starved';
       const first = length === 0 ? -1 : (bytes[at + 4] ?? -1);
+      if (isFull && !this.#endsOutParameters(first, length)) return 'full';
       if (this.#expects === 'rows') this.#row(first, length);
       else if (this.#expects === 'definitions') this.#definition(length);
       else if (first === HEADER.localFile) return 'file';
@@ -132,6 +143,18 @@ export class Scanner {
 
   get #isBeforeRows(): boolean {
     return this.#afterColumns === this.#scanned - 4 - EOF_BYTES;
+  }
+
+  /** Only their end identifies them, and the EOF packet before their row needs that flag. */
+  get #mayBeOutParameters(): boolean {
+    return this.#type === COM.execute && this.#afterColumns !== undefined && !this.#isRowContinued;
+  }
+
+  #endsOutParameters(first: number, length: number): boolean {
+    if (first !== HEADER.eof) return false;
+    const fields = this.#fields(length);
+    fields.skip(EOF_STATUS_OFFSET - 4);
+    return (fields.integer(2) & STATUS.outParameters) !== 0;
   }
 
   #begin(first: number, length: number): void {
@@ -251,7 +274,9 @@ export class Scanner {
 
   #endRows(length: number, status: number): void {
     const { response } = this;
-    response.hasCursor = (status & STATUS.cursorExists) !== 0;
+    // A cursor inside a stored program sets the flag too, on ordinary results.
+    const flags = status & (STATUS.cursorExists | STATUS.moreResults);
+    response.hasCursor = this.#usesCursor && flags === STATUS.cursorExists;
     // A single EOF packet follows the columns of a cursor.
     const surplus = response.hasCursor && this.#isBeforeRows ? 4 + EOF_BYTES : 0;
     this.#scanned -= surplus;

@@ -101,6 +101,7 @@ export class Link {
     const response = await readResponse(backend, {
       type: packet[0] ?? 0,
       status: state.status,
+      usesCursor: command.cursor !== undefined,
       sink,
       detail,
       // The member would read a pipelined command as a part of the file.
