@@ -28,6 +28,7 @@ const SEQUELS: readonly Readonly<Record<string, number | string>>[] = [
   { 'SELECT LAST_INSERT_ID()': 1213, 'TABLE wallet': 1213, COMMIT: 1213 },
   { 'DROP TEMPORARY TABLE IF EXISTS scratch': 1213, 'TABLE wallet': 1213, COMMIT: 1213 },
   { 'SELECT side AS share FROM wallet': 1213, COMMIT: 1213 },
+  { 'SELECT side AS credit FROM wallet': 1213, COMMIT: 1213 },
   { 'TABLE wallet': 1213, 'SET autocommit = 1': 'closed' },
   { 'TABLE wallet': 1213, 'CREATE TABLE copy AS TABLE wallet': 1213 },
   { 'TABLE wallet': 1213, 'CREATE VIEW one AS SELECT 1': 1213 },
@@ -78,6 +79,8 @@ test('an aborted transaction never commits in part', async (t) => {
   const chaining = await start('BEGIN');
   const reading = await session('BEGIN', 'SELECT UUID(), COUNT(*) FROM wallet');
   const calling = await start('BEGIN');
+  const resetting = await bed.connect({ multipleStatements: true });
+  await resetting.query('SET autocommit = 0; INSERT INTO wallet VALUES (0, 1)');
   const twice = [await start('BEGIN'), await start('SET autocommit = 0')] as const;
 
   await bed.fail('SIGKILL');
@@ -116,6 +119,10 @@ test('an aborted transaction never commits in part', async (t) => {
     const { connection, id, sides } = calling;
     const seen = await outcomes(connection, ['TABLE wallet', `SELECT credit(${id})`]);
     assert.deepEqual([seen, await sides()], [[1213, 1213], []]);
+  });
+  await t.test('a ROLLBACK succeeds before other statements in its query', async () => {
+    await outcomes(resetting, ['ROLLBACK; SET autocommit = 1', 'INSERT INTO wallet VALUES (0, 2)']);
+    assert.deepEqual(await rows(observer, 'SELECT side FROM wallet WHERE id = 0'), [[2]]);
   });
   await t.test('after a second failover', async () => {
     await run(twice[0].connection, 'SELECT UUID()');

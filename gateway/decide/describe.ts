@@ -117,8 +117,9 @@ export function* describe(sql: Buffer, dialect: Dialect): Generator<void, Statem
   const tokens = new Tokenizer(sql, dialect);
   const length = lengthWithoutTrailer(sql);
   const first = statementOf(yield* nextOutline(tokens), sql);
-  // The gateway may have the warnings that a first statement lists.
-  let splitAt = first.listing !== undefined || isServedSeparately(first) ? tokens.end : undefined;
+  // The gateway may have the warnings that a first statement lists, or the abort that it ends.
+  const mayNeedGateway = first.listing !== undefined || first.kind === 'rollback';
+  let splitAt = mayNeedGateway || isServedSeparately(first) ? tokens.end : undefined;
   let combination: Combination | undefined;
   while (tokens.end < length) {
     const start = tokens.end;

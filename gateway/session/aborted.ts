@@ -92,7 +92,9 @@ export class AbortedTransaction {
     if (statement.callsRoutine === true && statement.reach !== 'rows')
       await this.#programs.refresh();
     const { catalog } = this.#programs;
-    if (catalog.writesFor(statement, schema)) return 'rows';
+    // Without a call, the name may be a column's, so its first error must not end the abort.
+    if (catalog.writesFor(statement, schema))
+      return statement.callsRoutine === true ? 'rows' : 'commit';
     const named = catalog.namedBy(statement.names, schema.toString());
     return named.some(({ kind }) => kind === 'function') ? 'tables' : 'nothing';
   }
