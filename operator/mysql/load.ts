@@ -9,6 +9,8 @@ export const LOAD_STATEMENT = `SELECT
   COUNT(*) AS sessions,
   COUNT(IF(PROCESSLIST_COMMAND IN ('Query', 'Prepare', 'Execute', 'Fetch', 'Connect')
     AND LEFT(COALESCE(PROCESSLIST_STATE, ''), 4) NOT IN ('Wait', 'User'), 1, NULL)) AS running,
+  (SELECT \`COUNT\` FROM information_schema.INNODB_METRICS
+    WHERE NAME = 'lock_row_lock_current_waits') AS lockWaits,
   COUNT(IF(PROCESSLIST_STATE = 'Waiting for semi-sync ACK from replica', 1, NULL)) AS unacknowledged,
   (SELECT MAX(TIMER_WAIT) DIV 1000000000 FROM performance_schema.events_waits_current
     WHERE END_EVENT_ID IS NULL AND EVENT_NAME LIKE 'wait/io/file/%') AS diskWaitMs,
@@ -20,7 +22,8 @@ export const LOAD_STATEMENT = `SELECT
 export const readLoad = ([row]: readonly Row[]): Load | undefined =>
   row?.['isMeasured'] === 'YES'
     ? {
-        running: Number(row['running']),
+        // A session that waits for a row lock keeps its state.
+        running: Math.max(0, Number(row['running']) - Number(row['lockWaits'] ?? 0)),
         awaitsAcknowledgement: Number(row['unacknowledged']) > 0,
         diskWaitMs: Number(row['diskWaitMs'] ?? 0),
       }

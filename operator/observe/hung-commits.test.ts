@@ -41,6 +41,16 @@ test('a commit does not hang while a replica syncs it to its relay log', () => {
   assert.equal(commits.lastingMs(waiting, at(70_000, syncing(69_000))), 61_000, 'it is stuck');
 });
 
+test('later transactions on their way to a replica do not hide a lost acknowledgment', () => {
+  const commits = new HungCommits();
+  const primary = (waiting: number) =>
+    member(0, { executed: '0:1-10', waiting, awaitsAcknowledgement: true });
+  const receiving = (received: string) => member(1, { received, receiver: { queueingMs: 20 } });
+  assert.equal(commits.lastingMs(primary(5), at(1000, receiving('0:1-11'))), 0);
+  assert.equal(commits.lastingMs(primary(20), at(2000, receiving('0:1-14'))), 0);
+  assert.equal(commits.lastingMs(primary(90), at(5000, receiving('0:1-80'))), 3000);
+});
+
 const writing = (binlogBytes: number, syncs = 0, awaitsAcknowledgement = false) =>
   member(0, { waiting: 1, disk: { binlogBytes, syncs }, awaitsAcknowledgement });
 

@@ -1,4 +1,4 @@
-import { sameGtidSet } from '../../common/gtid.ts';
+import { count, sameGtidSet, subtract } from '../../common/gtid.ts';
 import { isReceiving } from '../decide/backlog.ts';
 import type { MemberObservation, MemberStatus } from '../decide/observation.ts';
 
@@ -6,6 +6,8 @@ import type { MemberObservation, MemberStatus } from '../decide/observation.ts';
 const SLOWEST_SYNC = 10_000;
 /** Bytes written this long before the last commit may belong to the next one, ms. */
 const OVERLAP_MS = 1000;
+/** A transaction that takes so long to receive counts as progress, wherever it is in the queue, ms. */
+const LARGE_MS = 1000;
 
 interface Sample {
   readonly at: number;
@@ -19,6 +21,8 @@ interface Sample {
 export class HungCommits {
   #last: { readonly name: string; readonly status: MemberStatus } | undefined;
   #progressAt = 0;
+  /** At most so many commits are in the group that waits for its acknowledgment. */
+  #groupSize = Infinity;
   /** Oldest first, from shortly before the last progress. */
   #samples: Sample[] = [];
 
@@ -50,9 +54,13 @@ export class HungCommits {
     if (before === undefined) this.#samples = [];
     if (before !== status) this.#samples.push({ at: now, binlogBytes: status.disk.binlogBytes });
     this.#last = { name, status };
-    if (before === undefined || hasAdvanced(before, status) || isInTransit(status, replicas)) {
-      this.#progressAt = now;
-    }
+    const isNewGroup = before === undefined || hasAdvanced(before, status);
+    if (isNewGroup) this.#groupSize = Infinity;
+    if (this.#groupSize === Infinity && status.awaitsAcknowledgement)
+      this.#groupSize = status.waiting;
+    const isAwaited = (replica: MemberStatus): boolean =>
+      isInTransit(status, replica) && !hasWholeGroup(status, replica, this.#groupSize);
+    if (isNewGroup || replicas.some(isAwaited)) this.#progressAt = now;
     while ((this.#samples[1]?.at ?? Infinity) < this.#progressAt - OVERLAP_MS)
       this.#samples.shift();
     // Only the first and the last sample matter during a stall, however long it lasts.
@@ -71,9 +79,14 @@ const hasAdvanced = (before: MemberStatus, now: MemberStatus): boolean =>
  * Whether a transaction is on its way into a relay log. A connection that was cut looks the same
  * until the replica gives it up.
  */
-const isInTransit = (primary: MemberStatus, replicas: readonly MemberStatus[]): boolean =>
-  replicas.some(
-    (replica) =>
-      (primary.sending && replica.receiver.state === 'on') ||
-      (primary.awaitsAcknowledgement && isReceiving(replica)),
-  );
+const isInTransit = (primary: MemberStatus, replica: MemberStatus): boolean =>
+  (primary.sending && replica.receiver.state === 'on') ||
+  (primary.awaitsAcknowledgement && isReceiving(replica));
+
+/**
+ * While one group of commits waits, the primary keeps sending those of other sessions. A replica that
+ * receives these has already sent its acknowledgment.
+ */
+const hasWholeGroup = (primary: MemberStatus, replica: MemberStatus, groupSize: number): boolean =>
+  (replica.receiver.queueingMs ?? 0) < LARGE_MS &&
+  count(subtract(replica.received, primary.executed)) > groupSize;

@@ -49,6 +49,7 @@ const TIMED: readonly Row[] = SCENARIOS.filter(
 }));
 
 const IN_PRODUCTION: readonly Row[] = [
+  'acknowledgements-lost',
   'disk-full',
   'gateway-fleet',
   'gateway-lost',
