@@ -28,6 +28,8 @@ const SEQUELS: readonly Readonly<Record<string, number | string>>[] = [
   { 'SELECT LAST_INSERT_ID()': 1213, 'TABLE wallet': 1213, COMMIT: 1213 },
   { 'DROP TEMPORARY TABLE IF EXISTS scratch': 1213, 'TABLE wallet': 1213, COMMIT: 1213 },
   { 'SELECT side AS share FROM wallet': 1213, COMMIT: 1213 },
+  { 'SELECT tidy(1)': 1213, COMMIT: 1213 },
+  { 'XA RECOVER': 1213, COMMIT: 1213 },
   { 'SELECT side AS credit FROM wallet': 1213, COMMIT: 1213 },
   { 'TABLE wallet': 1213, 'SET autocommit = 1': 'closed' },
   { 'TABLE wallet': 1213, 'CREATE TABLE copy AS TABLE wallet': 1213 },
@@ -48,6 +50,7 @@ test('an aborted transaction never commits in part', async (t) => {
   await bed.startGateway(0);
   const observer = await session(
     'CREATE TABLE wallet (id INT, side INT, PRIMARY KEY (id, side))',
+    "CREATE FUNCTION tidy(s TEXT) RETURNS TEXT RETURN REPLACE(s, ' ', '')",
     'CREATE FUNCTION credit(n INT) RETURNS INT BEGIN INSERT INTO wallet VALUES (n, 2); RETURN 1; END',
   );
   let lastId = 0;

@@ -51,6 +51,12 @@ interface Lookup {
 }
 
 const WRITING_WORDS = new Set(['insert', 'replace', 'update', 'delete']);
+/** `INSERT()` and `REPLACE()` are string functions. */
+const WRITING_STATEMENT = /(?:update|delete)\b|(?:insert|replace)\b(?!\s*\()/i;
+
+const writes = ({ kind, names, body }: AnalyzedProgram): boolean =>
+  kind !== 'view' && !names.isDisjointFrom(WRITING_WORDS) && WRITING_STATEMENT.test(body);
+
 const NO_PROGRAMS: Lookup = { keys: new Set(), programs: [] };
 
 /** The stored programs of a shard. It follows references by name, and in doubt assumes one. */
@@ -116,7 +122,7 @@ export class Catalog {
     // The iteration includes what it adds. A trigger runs only after a write.
     for (const program of reached) {
       if (program.kind === 'trigger') continue;
-      if (program.kind !== 'view' && !program.names.isDisjointFrom(WRITING_WORDS)) return true;
+      if (writes(program)) return true;
       for (const callee of this.namedBy(program.names, program.schema)) reached.add(callee);
     }
     return false;

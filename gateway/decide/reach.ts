@@ -55,6 +55,7 @@ export function reachOf(outline: Outline, form: Form): Reach {
   const { verb, words } = outline;
   if (outline.isUnreadable) return 'commit';
   if (form.isSavepoint === true || verb === 'show') return 'nothing';
+  if (verb === 'xa' && outline.head[1] === 'recover') return 'tables';
   // Clients ignore a failed rollback, and would take the chained transaction for open.
   if (verb === 'rollback' && form.kind === 'other' && words.has('chain')) return 'session';
   if (LOCKING_OR_ENDING.has(verb) || (form.isQuery === true && locksRows(outline))) return 'rows';

@@ -46,8 +46,10 @@ export function riskOfStep(script: Script, step: Step, earlier: readonly Respons
   const texts = textsOf(script, step);
   const status = Number(valueOf(earlier.flat(), 'status') ?? AUTOCOMMIT);
   const isAutocommit = (status & AUTOCOMMIT) !== 0 && texts.length === 1;
-  const risks = new Set(texts.map((sql) => riskOf(script, sql, isAutocommit)));
-  return RISKS.findLast((risk) => risks.has(risk)) ?? 'harmless';
+  const risks = texts.map((sql) => riskOf(script, sql, isAutocommit));
+  // The statements after it belong to another transaction.
+  if (risks[0] === 'rollback') return 'rollback';
+  return RISKS.findLast((risk) => risks.includes(risk)) ?? 'harmless';
 }
 
 interface Outcome {
