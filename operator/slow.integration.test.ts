@@ -75,7 +75,17 @@ test('sessions that pile up do not hide a hung disk', TRACED, async (t) => {
   await connection.query(locking);
   for (let count = 0; count < 40; count += 1)
     (await clientOf(primary)).query(locking).catch(() => undefined);
-  await eventually('the sessions to count', () => (observed(primary).load?.running ?? 0) >= 40);
+  // Unlike those, a session whose client does not read counts as running.
+  for (let count = 0; count < 40; count += 1) {
+    const reader = await clientOf(primary);
+    t.after(() => reader.destroy());
+    reader
+      .query("SELECT REPEAT('x', 1e6) FROM information_schema.collations")
+      .catch(() => undefined);
+    reader.pause();
+  }
+  const running = () => observed(primary).load?.running ?? 0;
+  await eventually('the readers to count', () => running() >= 40 && running() < 60);
   // The sync ends before the operator would give up on a primary that is only busy.
   t.after(await traceSyncs(primary, 'binlog', 15_000));
   await Promise.race([
