@@ -410,7 +410,7 @@ const CHAIN: readonly Fault[] = [
 ];
 /** Few seeds give this order. If `unmarked-errant-wins` survives, find one that catches it. */
 const CHAIN_TIMES: Partial<Schedule> = {
-  seed: 121,
+  seed: 88,
   rewind: 'unsupported',
   operators: 2,
   lease: true,
