@@ -10,10 +10,10 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, test } from 'node:test';
-import { formatGtidSet, parseGtidSet } from '../common/gtid.ts';
-import { temporaryDirectory } from '../testing/directory.ts';
+import { formatGtidSet, parseGtidSet } from '../common/gtid/set.ts';
+import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { Archive } from './archive.ts';
-import { rangesOf } from './catalogue.ts';
+import { rangesOf } from './catalog.ts';
 
 /** Has transactions 19, 38 and 39. */
 const BINLOG = join(import.meta.dirname, 'testing/three-transactions.binlog');

@@ -27,7 +27,7 @@ import {
   parseGtidSet,
   subtract,
   union,
-} from '../common/gtid.ts';
+} from '../common/gtid/set.ts';
 import {
   type BinlogFile,
   type Catalogue,
@@ -37,7 +37,7 @@ import {
   gtidsOf,
   lastCommitOf,
   sectionOf,
-} from './catalogue.ts';
+} from './catalog.ts';
 
 const [CATALOGUE, BINLOGS, EXPIRED] = ['archive.json', 'binlogs', 'expired'];
 

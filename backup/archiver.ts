@@ -1,9 +1,9 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { MemberAddress } from '../common/members.ts';
-import { diskProblem, Problem } from '../common/problem.ts';
-import type { Program } from '../common/run.ts';
+import { diskProblem, Problem } from '../common/errors/problem.ts';
+import type { MemberAddress } from '../common/mysql/members.ts';
+import type { Program } from '../common/system/run.ts';
 import { printable } from '../common/terminal/printable.ts';
 import { Archive } from './archive.ts';
 import {
@@ -14,7 +14,7 @@ import {
   rangesOf,
   sectionOf,
   timeText,
-} from './catalogue.ts';
+} from './catalog.ts';
 import { makeCopy } from './copy.ts';
 import type { BackupEventCode } from './events.ts';
 import { Follower } from './follow.ts';

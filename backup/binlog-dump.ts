@@ -12,7 +12,7 @@ import {
 } from '../common/binlog/dump-packets.ts';
 import { dumpRequest } from '../common/binlog/dump-request.ts';
 import { CHECKSUM, EVENT, HEADER } from '../common/binlog/events.ts';
-import type { GtidSet } from '../common/gtid.ts';
+import type { GtidSet } from '../common/gtid/set.ts';
 import { USERS } from '../common/names.ts';
 import type { Member } from '../mysql-client/connections.ts';
 import { cutOff } from '../mysql-client/cut-off.ts';

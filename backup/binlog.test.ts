@@ -3,8 +3,8 @@ import { appendFileSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, test } from 'node:test';
 import { BinlogReader, gtidOf, GtidTally, holds } from '../common/binlog/reader.ts';
-import { formatGtidSet, parseGtidSet } from '../common/gtid.ts';
-import { temporaryDirectory } from '../testing/directory.ts';
+import { formatGtidSet, parseGtidSet } from '../common/gtid/set.ts';
+import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { cutBinlogs } from './replay.ts';
 
 /** Of a real member: CREATE TABLE migration, and two properties. */

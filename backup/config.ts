@@ -1,4 +1,4 @@
-import { MEMBERS_SETTING } from '../common/members.ts';
+import { MEMBERS_SETTING } from '../common/mysql/members.ts';
 import {
   type Config,
   integer,

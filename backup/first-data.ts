@@ -3,11 +3,11 @@ import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { errorText, print, UsageError } from '../common/command.ts';
-import { MEMBERS_SETTING, type MemberAddress } from '../common/members.ts';
+import { Problem } from '../common/errors/problem.ts';
+import { MEMBERS_SETTING, type MemberAddress } from '../common/mysql/members.ts';
 import { USERS } from '../common/names.ts';
-import { Problem } from '../common/problem.ts';
-import { parseTime } from '../common/time.ts';
+import { errorText, print, UsageError } from '../common/terminal/command.ts';
+import { parseTime } from '../common/values/time.ts';
 import {
   environment,
   readConfig,
@@ -19,7 +19,7 @@ import type { Account, Passwords } from '../servers/mysql/accounts.ts';
 import { memberFolder } from '../servers/mysql/files.ts';
 import { hasLowerCaseNames } from '../servers/mysql/name-case.ts';
 import { backupPrograms } from '../servers/programs/installed.ts';
-import { type Target, stateBefore } from './catalogue.ts';
+import { type Target, stateBefore } from './catalog.ts';
 import { Repository } from './repository.ts';
 import { announcement, carryOut, findRestore, hasBackupBefore } from './restore.ts';
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Transaction } from '../common/binlog/reader.ts';
-import { freeBytes, LEAST_FREE_BYTES } from '../common/folders.ts';
+import { Problem, saysDiskFull } from '../common/errors/problem.ts';
 import {
   type GtidSet,
   abbreviateGtidSet,
@@ -10,10 +10,10 @@ import {
   parseGtidSet,
   subtract,
   union,
-} from '../common/gtid.ts';
-import type { MemberAddress } from '../common/members.ts';
-import { Problem, saysDiskFull } from '../common/problem.ts';
-import type { Program } from '../common/run.ts';
+} from '../common/gtid/set.ts';
+import type { MemberAddress } from '../common/mysql/members.ts';
+import { freeBytes, LEAST_FREE_BYTES } from '../common/system/directories.ts';
+import type { Program } from '../common/system/run.ts';
 import type { Pool } from '../mysql-client/connections.ts';
 import type { Archive } from './archive.ts';
 import type { BackupEventCode } from './events.ts';

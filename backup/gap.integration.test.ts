@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { delimiter, join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { signalGroup } from '../common/processes.ts';
+import { signalGroup } from '../common/system/processes.ts';
 import { requireRunning } from '../platform/local/commands/running.ts';
 import { pathsIn } from '../platform/local/stack/layout.ts';
+import { runCli } from '../proof/harness/cli.ts';
+import { temporaryDirectory } from '../proof/harness/directory.ts';
+import { testPrograms } from '../proof/harness/servers.ts';
 import { memberFolder } from '../servers/mysql/files.ts';
-import { runCli } from '../testing/cli.ts';
-import { temporaryDirectory } from '../testing/directory.ts';
-import { testPrograms } from '../testing/servers.ts';
 import { set, TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { startPrivateMysqld } from './private-mysqld.ts';

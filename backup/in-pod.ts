@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { errorText, EXIT, print, UsageError } from '../common/command.ts';
-import { fetchJson } from '../common/http.ts';
-import { Problem } from '../common/problem.ts';
+import { Problem } from '../common/errors/problem.ts';
+import { fetchJson } from '../common/system/http.ts';
+import { errorText, EXIT, print, UsageError } from '../common/terminal/command.ts';
 import { environment } from '../config/environment.ts';
 import { backupPrograms } from '../servers/programs/installed.ts';
 import { changes } from './commands/changes.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type GtidSet, parseGtidSet } from '../common/gtid.ts';
+import { Problem } from '../common/errors/problem.ts';
+import { type GtidSet, parseGtidSet } from '../common/gtid/set.ts';
 import { USERS } from '../common/names.ts';
-import { Problem } from '../common/problem.ts';
 import { type Member, Pool } from '../mysql-client/connections.ts';
 import {
   type Fingerprints,
@@ -11,7 +11,7 @@ import {
   listed,
   tableFingerprint,
   tablesOf,
-} from './fingerprints.ts';
+} from '../servers/mysql/fingerprints.ts';
 import type { Access } from './members.ts';
 
 /* Reads all databases of a running member. */

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { removeNamespace } from '../charts-ts/testing/namespace.ts';
 import { assignUserIds, ONE_PROJECT, whyNoAssignedIds } from '../charts-ts/testing/user-ids.ts';
-import { makeAuthority } from '../common/certificate.ts';
 import { programPath } from '../common/paths.ts';
+import { makeAuthority } from '../common/security/certificate.ts';
 import { runProgram } from '../proof/drills/kubernetes/kubectl.ts';
 import {
   IMAGE,

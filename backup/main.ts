@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { constants, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { pino } from 'pino';
-import { BACKUP_API, operatorToken } from '../common/operator-api.ts';
+import { BACKUP_API, operatorToken } from '../common/deployment/operator-api.ts';
 import { ConfigError, environment } from '../config/environment.ts';
 import { encryptionBy } from '../mysql-client/encryption.ts';
 import { statusServer } from '../operator/http.ts';

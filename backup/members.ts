@@ -1,5 +1,5 @@
-import { type GtidSet, parseGtidSet } from '../common/gtid.ts';
-import type { MemberAddress } from '../common/members.ts';
+import { type GtidSet, parseGtidSet } from '../common/gtid/set.ts';
+import type { MemberAddress } from '../common/mysql/members.ts';
 import { DATABASE, EPOCH_CHANNEL, EPOCH_TABLE, USERS } from '../common/names.ts';
 import { type Member, Pool } from '../mysql-client/connections.ts';
 import type { Encryption } from '../mysql-client/encryption.ts';

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { memberFolder } from '../servers/mysql/files.ts';
-import { temporaryDirectory } from '../testing/directory.ts';
 import { endLeftMysqld } from './private-mysqld.ts';
 
 test('the MySQL of a killed restore is ended, another program with its number is not', async (t) => {

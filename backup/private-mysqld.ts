@@ -12,10 +12,10 @@ import {
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Pool, type RowDataPacket, createPool } from 'mysql2/promise';
-import { Problem, saysDiskFull } from '../common/problem.ts';
-import { commandLine, signalProcess } from '../common/processes.ts';
-import { type Program, argvOf } from '../common/run.ts';
-import { newSecret } from '../common/secrets.ts';
+import { Problem, saysDiskFull } from '../common/errors/problem.ts';
+import { newSecret } from '../common/security/secrets.ts';
+import { commandLine, signalProcess } from '../common/system/processes.ts';
+import { type Program, argvOf } from '../common/system/run.ts';
 import type { MemberFolder } from '../servers/mysql/files.ts';
 import { LOAD_FOREIGN_KEYS } from '../servers/mysql/foreign-keys.ts';
 import { hasLowerCaseNames, LOWER_CASE_ARGUMENT } from '../servers/mysql/name-case.ts';

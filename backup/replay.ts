@@ -2,6 +2,7 @@ import { readFileSync, renameSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { BinlogReader, GtidTally, SLICE_BYTES, type Transaction } from '../common/binlog/reader.ts';
+import { Problem, saysDiskFull } from '../common/errors/problem.ts';
 import {
   type GtidSet,
   contains,
@@ -10,8 +11,7 @@ import {
   parseGtidSet,
   subtract,
   union,
-} from '../common/gtid.ts';
-import { Problem, saysDiskFull } from '../common/problem.ts';
+} from '../common/gtid/set.ts';
 import type { MemberFolder } from '../servers/mysql/files.ts';
 import { type PrivateMysqld, diskFull } from './private-mysqld.ts';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { CACHE_DIR } from '../common/paths.ts';
 import { findRestic } from '../platform/local/programs/programs.ts';
-import { temporaryDirectory } from '../testing/directory.ts';
+import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { Repository, type Upload } from './repository.ts';
 import { startS3 } from './testing/s3.ts';
 

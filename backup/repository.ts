@@ -1,10 +1,10 @@
 import { existsSync, lstatSync, readFileSync, writeFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Program, type RunOptions, argvOf, run } from '../common/run.ts';
+import { type Program, type RunOptions, argvOf, run } from '../common/system/run.ts';
 import { environment } from '../config/environment.ts';
 import type { Archive } from './archive.ts';
-import type { Catalogue } from './catalogue.ts';
+import type { Catalogue } from './catalog.ts';
 import { DamagedError, explained, LockedError, MissingError, unreadable } from './restic-errors.ts';
 
 /** What {@link Repository} needs. */

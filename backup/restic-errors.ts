@@ -1,6 +1,6 @@
-import type { ErrorCode } from '../common/error-codes.ts';
-import { Problem } from '../common/problem.ts';
-import { RunError } from '../common/run.ts';
+import type { ErrorCode } from '../common/errors/codes.ts';
+import { Problem } from '../common/errors/problem.ts';
+import { RunError } from '../common/system/run.ts';
 
 /* What restic says when it fails, and what a person should know and do. */
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Catalogue, Target } from './catalogue.ts';
+import type { Catalogue, Target } from './catalog.ts';
 import type { Repository } from './repository.ts';
 import { findRestore } from './restore.ts';
 

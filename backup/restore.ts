@@ -1,17 +1,17 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { summaryOf, type Transaction, gtidOf, holds } from '../common/binlog/reader.ts';
-import { UsageError } from '../common/command.ts';
-import { freeBytes } from '../common/folders.ts';
-import { contains, parseGtidSet, union } from '../common/gtid.ts';
+import { Problem } from '../common/errors/problem.ts';
+import { contains, parseGtidSet, union } from '../common/gtid/set.ts';
 import { EPOCH_CHANNEL, EPOCH_TABLE, lastCopyHost, USERS } from '../common/names.ts';
-import { Problem } from '../common/problem.ts';
-import type { Program } from '../common/run.ts';
+import { freeBytes } from '../common/system/directories.ts';
+import type { Program } from '../common/system/run.ts';
+import { UsageError } from '../common/terminal/command.ts';
 import { printable } from '../common/terminal/printable.ts';
 import { promiserOf } from '../operator/mysql/status.ts';
 import type { Passwords } from '../servers/mysql/accounts.ts';
 import type { MemberFolder } from '../servers/mysql/files.ts';
-import { checkVersion } from '../servers/mysql/initialise.ts';
+import { checkVersion } from '../servers/mysql/initialize.ts';
 import { binlogPath } from './archive.ts';
 import {
   type Plan,
@@ -23,7 +23,7 @@ import {
   rangeText,
   rangesOf,
   timeText,
-} from './catalogue.ts';
+} from './catalog.ts';
 import { PRIVATE_FILES, type PrivateMysqld, startPrivateMysqld } from './private-mysqld.ts';
 import { type CutBinlogs, cutBinlogs, replay } from './replay.ts';
 import type { Archived, Repository } from './repository.ts';

@@ -1,5 +1,5 @@
 import { holds, type Transaction } from '../common/binlog/reader.ts';
-import { type GtidSet, contains } from '../common/gtid.ts';
+import { type GtidSet, contains } from '../common/gtid/set.ts';
 import type { OpenMember } from './members.ts';
 
 /** Where an archive ends. */

@@ -4,10 +4,10 @@ import { mkdtempSync, readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { BinlogReader, gtidOf } from '../common/binlog/reader.ts';
-import { parseGtidSet } from '../common/gtid.ts';
-import { temporaryDirectory } from '../testing/directory.ts';
+import { parseGtidSet } from '../common/gtid/set.ts';
+import { temporaryDirectory } from '../proof/harness/directory.ts';
+import { startMembers, testPrograms } from '../proof/harness/servers.ts';
 import { largeGtidSet } from '../testing/gtids.ts';
-import { startMembers, testPrograms } from '../testing/servers.ts';
 import { waitFor } from '../testing/wait.ts';
 import { Stream } from './stream.ts';
 

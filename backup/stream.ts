@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { type GtidSet, formatGtidSet } from '../common/gtid.ts';
+import { type GtidSet, formatGtidSet } from '../common/gtid/set.ts';
 import { USERS } from '../common/names.ts';
-import { type Program, argvOf } from '../common/run.ts';
+import { type Program, argvOf } from '../common/system/run.ts';
 import type { Member } from '../mysql-client/connections.ts';
 import { dumpBinlogs } from './binlog-dump.ts';
 import type { Access } from './members.ts';

@@ -6,9 +6,9 @@ import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { CACHE_DIR } from '../common/paths.ts';
-import { argvOf } from '../common/run.ts';
+import { argvOf } from '../common/system/run.ts';
 import { findRestic } from '../platform/local/programs/programs.ts';
-import { temporaryDirectory } from '../testing/directory.ts';
+import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { waitFor } from '../testing/wait.ts';
 import { Archive } from './archive.ts';

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Archive, UPLOADED } from './archive.ts';
-import type { Catalogue } from './catalogue.ts';
+import type { Catalogue } from './catalog.ts';
 import { type Repository, findRepository } from './repository.ts';
 import { LockedError } from './restic-errors.ts';
 

@@ -1,4 +1,4 @@
-import { lineageOf } from '../common/lineage.ts';
+import { lineageOf } from '../common/mysql/lineage.ts';
 import { FOREIGN_ROWS } from '../operator/decide/unlogged.ts';
 import { readMark } from '../operator/mysql/unlogged-mark.ts';
 

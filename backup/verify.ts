@@ -2,7 +2,9 @@ import { constants } from 'node:fs';
 import { copyFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../common/async/wait.ts';
 import { holds } from '../common/binlog/reader.ts';
+import { Problem } from '../common/errors/problem.ts';
 import {
   type GtidSet,
   count,
@@ -11,11 +13,8 @@ import {
   sameGtidSet,
   subtract,
   union,
-} from '../common/gtid.ts';
-import { Problem } from '../common/problem.ts';
-import { until } from '../common/wait.ts';
+} from '../common/gtid/set.ts';
 import type { MemberFolder } from '../servers/mysql/files.ts';
-import type { Archive } from './archive.ts';
 import {
   catalogFingerprints,
   describe,
@@ -23,7 +22,8 @@ import {
   listed,
   tableFingerprint,
   tablesOf,
-} from './fingerprints.ts';
+} from '../servers/mysql/fingerprints.ts';
+import type { Archive } from './archive.ts';
 import type { Follower } from './follow.ts';
 import { type Snapshot, snapshotOf } from './inspect.ts';
 import type { Access } from './members.ts';

@@ -1,4 +1,4 @@
-import { LABELS } from '../common/kubernetes.ts';
+import { LABELS } from '../common/deployment/kubernetes.ts';
 import type { Settings } from '../config/settings.ts';
 import { connectionsFor, type Connection } from './network.ts';
 import type { Manifest } from './objects.ts';

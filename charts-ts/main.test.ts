@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { Problem } from '../common/problem.ts';
+import { Problem } from '../common/errors/problem.ts';
 import { ConfigError } from '../config/environment.ts';
-import { runCli } from '../testing/cli.ts';
-import { temporaryDirectory } from '../testing/directory.ts';
+import { runCli } from '../proof/harness/cli.ts';
+import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { synth } from './main.ts';
 
 const folder = temporaryDirectory('holdfast-synth-');

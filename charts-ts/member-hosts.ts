@@ -1,6 +1,6 @@
 import type { V1ConfigMap, V1Container, V1PodSpec, V1VolumeMount } from '@kubernetes/client-node';
-import { PORTS, podNames } from '../common/kubernetes.ts';
-import { SHARDS_VARIABLE } from '../common/shards.ts';
+import { PORTS, podNames } from '../common/deployment/kubernetes.ts';
+import { SHARDS_VARIABLE } from '../common/deployment/shards.ts';
 import type { Settings } from '../config/settings.ts';
 import type { Plain } from './components/access.ts';
 import { metaOf, podService, servicePort, type Manifest } from './objects.ts';

@@ -1,5 +1,5 @@
 import type { V1NetworkPolicyPeer, V1NetworkPolicyPort } from '@kubernetes/client-node';
-import { PORTS, WORKLOADS, type Workload } from '../common/kubernetes.ts';
+import { PORTS, WORKLOADS, type Workload } from '../common/deployment/kubernetes.ts';
 import type { Settings } from '../config/settings.ts';
 import { metaOf, selectorOf, type Manifest } from './objects.ts';
 

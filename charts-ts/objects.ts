@@ -15,8 +15,8 @@ import {
   LABELS,
   type ScaledWorkload,
   type Workload,
-} from '../common/kubernetes.ts';
-import { GROW_TO_ANNOTATION } from '../common/volumes.ts';
+} from '../common/deployment/kubernetes.ts';
+import { GROW_TO_ANNOTATION } from '../common/deployment/volumes.ts';
 
 /** An object of Kubernetes. Its chart adds the namespace, and the label that every object has. */
 export type Manifest = ApiObjectProps;

@@ -1,5 +1,5 @@
 import type { V1EnvVar } from '@kubernetes/client-node';
-import { STATE_CONFIG_MAP } from '../common/kubernetes.ts';
+import { STATE_CONFIG_MAP } from '../common/deployment/kubernetes.ts';
 import { ALLOW_PLAINTEXT_SETTING, PLAINTEXT_KEY } from '../config/plaintext.ts';
 import { requirementStatement } from '../servers/mysql/accounts.ts';
 

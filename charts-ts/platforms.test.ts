@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import type { V1PodSpec, V1StatefulSet } from '@kubernetes/client-node';
-import { certifiedNames, CLUSTER_DOMAIN_VARIABLE } from '../common/kubernetes.ts';
+import { certifiedNames, CLUSTER_DOMAIN_VARIABLE } from '../common/deployment/kubernetes.ts';
 import { settingsFrom } from '../config/settings.ts';
 import { connectionsFor } from './network.ts';
 import { listening } from './pods.ts';

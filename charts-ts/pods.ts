@@ -19,8 +19,8 @@ import {
   membersIn,
   type CertifiedServer,
   type Workload,
-} from '../common/kubernetes.ts';
-import { membersText } from '../common/members.ts';
+} from '../common/deployment/kubernetes.ts';
+import { membersText } from '../common/mysql/members.ts';
 import { mebibytes } from '../config/quantity.ts';
 import type { Settings } from '../config/settings.ts';
 import { selectorOf } from './objects.ts';

@@ -5,7 +5,7 @@ import type {
   V1ServiceAccount,
 } from '@kubernetes/client-node';
 import type { ApiObjectMetadata } from 'cdk8s';
-import type { Workload } from '../common/kubernetes.ts';
+import type { Workload } from '../common/deployment/kubernetes.ts';
 import { metaOf, type Manifest } from './objects.ts';
 
 const RBAC = 'rbac.authorization.k8s.io';

@@ -1,8 +1,13 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { CERTIFICATE_SECRET, PORTS, REDIS_CLI, certifiedNames } from '../common/kubernetes.ts';
+import {
+  CERTIFICATE_SECRET,
+  PORTS,
+  REDIS_CLI,
+  certifiedNames,
+} from '../common/deployment/kubernetes.ts';
+import { Kube } from '../common/kubernetes-client/client.ts';
 import { planCertificates } from '../operator/kubernetes/certificate.ts';
-import { Kube } from '../operator/kubernetes/client.ts';
 import { Forwards } from '../platform/kubernetes/forwards.ts';
 import { secretValues } from '../platform/kubernetes/objects.ts';
 import { servedCertificate } from '../platform/kubernetes/testing.ts';

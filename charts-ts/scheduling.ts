@@ -11,7 +11,7 @@ import {
   LABELS,
   ZONE_LABEL,
   type Workload,
-} from '../common/kubernetes.ts';
+} from '../common/deployment/kubernetes.ts';
 import type { Settings } from '../config/settings.ts';
 import { selectorOf } from './objects.ts';
 

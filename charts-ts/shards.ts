@@ -1,13 +1,13 @@
 import type { V1EnvVar } from '@kubernetes/client-node';
-import { CERTIFICATE_SECRET } from '../common/kubernetes.ts';
-import { USERS } from '../common/names.ts';
+import { CERTIFICATE_SECRET } from '../common/deployment/kubernetes.ts';
 import {
   SHARDS_VARIABLE,
   furtherShards,
   shardNamespace,
   shardRepository,
   shardSecret,
-} from '../common/shards.ts';
+} from '../common/deployment/shards.ts';
+import { USERS } from '../common/names.ts';
 import type { Settings } from '../config/settings.ts';
 import { fromSecret, membersVariable, variable } from './pods.ts';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { V1Deployment, V1PodSpec, V1StatefulSet } from '@kubernetes/client-node';
 import { parse, stringify } from 'yaml';
-import { ANNOTATIONS } from '../common/kubernetes.ts';
+import { ANNOTATIONS } from '../common/deployment/kubernetes.ts';
 import { DEFAULTS, settingsFrom, type Settings } from '../config/settings.ts';
 import { forbiddenChanges } from './main.ts';
 import { manifestsOf } from './synth.ts';

@@ -1,9 +1,9 @@
 import { CommanderError } from 'commander';
-import { errorText, EXIT, UsageError } from '../common/command.ts';
-import type { ErrorCode } from '../common/error-codes.ts';
-import { NotRunningError, Problem } from '../common/problem.ts';
-import { reasonOf } from '../common/reports.ts';
-import { TimeoutError } from '../common/wait.ts';
+import { TimeoutError } from '../common/async/wait.ts';
+import type { ErrorCode } from '../common/errors/codes.ts';
+import { NotRunningError, Problem } from '../common/errors/problem.ts';
+import { errorText, EXIT, UsageError } from '../common/terminal/command.ts';
+import { reasonOf } from '../common/terminal/reports.ts';
 import { ConfigError } from '../config/environment.ts';
 
 /** What a failed command writes to standard error, and its exit code. */

@@ -6,8 +6,8 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { asEnvironment, freeConfig } from '../testing/cli.ts';
-import { temporaryDirectory } from '../testing/directory.ts';
+import { asEnvironment, freeConfig } from '../proof/harness/cli.ts';
+import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { TestStack } from '../testing/stack.ts';
 
 const LIMIT = { timeout: 60_000 };

@@ -4,13 +4,13 @@ import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { before, mock, test } from 'node:test';
-import { EXIT } from '../common/command.ts';
-import { identify } from '../common/processes.ts';
-import { backupPassword, openDataFolder } from '../platform/local/stack/data-folder.ts';
+import { identify } from '../common/system/processes.ts';
+import { EXIT } from '../common/terminal/command.ts';
+import { backupPassword, openDataFolder } from '../platform/local/stack/data-directory.ts';
 import { pathsIn } from '../platform/local/stack/layout.ts';
 import { writeRecord } from '../platform/local/supervisor/record.ts';
-import { freeConfig } from '../testing/cli.ts';
-import { temporaryDirectory } from '../testing/directory.ts';
+import { freeConfig } from '../proof/harness/cli.ts';
+import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { run } from './program.ts';
 
 let folder: string;

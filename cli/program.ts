@@ -1,20 +1,20 @@
 import { join } from 'node:path';
 import { Argument, Command, Option } from 'commander';
-import { endWithReader, UsageError, type Where } from '../common/command.ts';
-import { DEFAULT_NAMESPACE, podNames } from '../common/kubernetes.ts';
+import { DEFAULT_NAMESPACE, podNames } from '../common/deployment/kubernetes.ts';
 import { IS_CHECKOUT, WORK_DIR } from '../common/paths.ts';
+import { endWithReader, UsageError, type Where } from '../common/terminal/command.ts';
 import { printableLines } from '../common/terminal/printable.ts';
 import packageJson from '../package.json' with { type: 'json' };
-import { dataPath, does, MAX_SEED, time, whole } from './arguments.ts';
-import { addConfigCommands, withSettings } from './config-commands.ts';
-import { addDatabaseCommands } from './database-commands.ts';
-import { addDoctorCommand } from './doctor-command.ts';
+import { addDatabaseCommands } from './database/commands.ts';
 import { failureOf } from './failure.ts';
 import { addMigrateCommands } from './migrate/commands.ts';
-import { selectShard } from './shard-option.ts';
-import { ON_KUBERNETES } from './target-option.ts';
+import { addDoctorCommand } from './operations/doctor-command.ts';
+import { addUpgradeCommand } from './operations/upgrade-command.ts';
+import { dataPath, does, MAX_SEED, time, whole } from './options/arguments.ts';
+import { selectShard } from './options/shard.ts';
+import { ON_KUBERNETES } from './options/target.ts';
+import { addConfigCommands, withSettings } from './settings/commands.ts';
 import { addTestingCommands } from './testing-commands.ts';
-import { addUpgradeCommand } from './upgrade-command.ts';
 
 /*
  * Every command with its arguments and options. What a command does is imported when it is called,
@@ -26,7 +26,7 @@ function addStack(program: Command): void {
   withSettings(program.command('start'))
     .description('Start MySQL, Redis, the API and nginx locally, until Ctrl-C')
     .option('--links', 'let the dashboard simulate network partitions (Linux only)')
-    .action(does(async () => (await import('./start.ts')).start));
+    .action(does(async () => (await import('./operations/start.ts')).start));
   program
     .command('stop')
     .description('Stop all local processes gracefully and keep the data')
@@ -35,7 +35,7 @@ function addStack(program: Command): void {
     .command('status')
     .description('Show processes, replication state and recent events')
     .option('--json', 'print the result as JSON')
-    .action(does(async () => (await import('./operate.ts')).status));
+    .action(does(async () => (await import('./operations/operate.ts')).status));
   addDoctorCommand(program);
   program
     .command('dashboard')
@@ -43,19 +43,19 @@ function addStack(program: Command): void {
     .description('Open the dashboard to watch the cluster and inject faults')
     .argument('[history]', 'replay a recorded drill from its file, drill-reports/….jsonl')
     .option('--port <n>', 'local port of the dashboard (default: any free port)', whole(0, 65_535))
-    .action(does(async () => (await import('./dashboard.ts')).dashboard));
+    .action(does(async () => (await import('./dashboard/dashboard.ts')).dashboard));
   program
     .command('logs')
     .description("Show the last lines of a process's log")
     .argument('[name]', 'process name, such as web-0; omit it to list the names')
     .option('-f, --follow', 'keep printing new log lines')
-    .action(does(async () => (await import('./operate.ts')).logs));
+    .action(does(async () => (await import('./operations/operate.ts')).logs));
   program
     .command('mysql')
     .description('Open the mysql client on the current primary')
     .argument('[options...]', "options for the mysql client, such as -u root or -e 'SELECT 1'")
     .allowUnknownOption()
-    .action(does(async () => (await import('./operate.ts')).mysql));
+    .action(does(async () => (await import('./operations/operate.ts')).mysql));
   program
     .command('seed')
     .description('Insert sample rows into the demo table of properties')
@@ -79,7 +79,7 @@ function addStack(program: Command): void {
     .description('Manage the MySQL and Redis passwords')
     .command('change')
     .description('Rotate the generated MySQL and Redis passwords without downtime')
-    .action(does(async () => (await import('./passwords.ts')).change));
+    .action(does(async () => (await import('./operations/passwords.ts')).change));
   program
     .command('reset')
     .description('Delete all data of a stopped local installation')
@@ -97,15 +97,15 @@ function addOperator(program: Command): void {
         podNames('mysql'),
       ),
     )
-    .action(does(async () => (await import('./operate.ts')).switchover));
+    .action(does(async () => (await import('./operations/operate.ts')).switchover));
   program
     .command('pause')
     .description('Pause automatic failover and repair, for maintenance')
-    .action(does(async () => (await import('./operate.ts')).pause));
+    .action(does(async () => (await import('./operations/operate.ts')).pause));
   program
     .command('resume')
     .description('Resume automatic failover and repair')
-    .action(does(async () => (await import('./operate.ts')).resume));
+    .action(does(async () => (await import('./operations/operate.ts')).resume));
   program
     .command('failover')
     .description('Force a failover that the operator refused; may lose data')
@@ -114,7 +114,7 @@ function addOperator(program: Command): void {
       'accept that transactions may be lost; they are listed before you confirm',
     )
     .option('-y, --yes', 'do not prompt for confirmation')
-    .action(does(async () => (await import('./operate.ts')).failover));
+    .action(does(async () => (await import('./operations/operate.ts')).failover));
   const data = program
     .command('data')
     .description('Resolve data that was written without binary logging');
@@ -127,7 +127,7 @@ function addOperator(program: Command): void {
       ),
     )
     .option('-y, --yes', 'do not prompt for confirmation')
-    .action(does(async () => (await import('./operate.ts')).keepData));
+    .action(does(async () => (await import('./operations/operate.ts')).keepData));
   data
     .command('discard')
     .description("Discard a member's data and re-seed it from the primary")
@@ -137,7 +137,7 @@ function addOperator(program: Command): void {
       ),
     )
     .option('-y, --yes', 'do not prompt for confirmation')
-    .action(does(async () => (await import('./operate.ts')).discardData));
+    .action(does(async () => (await import('./operations/operate.ts')).discardData));
   program
     .command('kill')
     .description('Kill a MySQL session that status reports as blocking')
@@ -147,7 +147,7 @@ function addOperator(program: Command): void {
       ),
     )
     .argument('<session>', 'connection ID of the session', whole(1, Number.MAX_SAFE_INTEGER))
-    .action(does(async () => (await import('./operate.ts')).kill));
+    .action(does(async () => (await import('./operations/operate.ts')).kill));
 }
 
 function addImport(program: Command): void {
@@ -158,7 +158,7 @@ function addImport(program: Command): void {
     .option('--database <name>', 'import into this database instead of the one that the dump names')
     .option('--replace', 'overwrite tables that have rows, and stored objects of the same name')
     .option('--check', 'validate the file without importing it; needs no running cluster')
-    .action(does(async () => (await import('./import.ts')).importDump));
+    .action(does(async () => (await import('./database/import.ts')).importDump));
 }
 
 const DATA = join(WORK_DIR, '.data');
@@ -168,12 +168,12 @@ function addBackups(program: Command): void {
   const backup = program
     .command('backup')
     .description('Take a full backup now and verify it with a test restore')
-    .action(does(async () => (await import('./backup.ts')).now));
+    .action(does(async () => (await import('./operations/backup.ts')).now));
   backup
     .command('list')
     .description('List full backups and the time ranges that can be restored')
     .option('--json', 'print the result as JSON')
-    .action(does(async () => (await import('./backup.ts')).list));
+    .action(does(async () => (await import('./operations/backup.ts')).list));
   backup
     .command('changes')
     .description('List DDL and bulk updates or deletes, to find a recovery point')
@@ -185,7 +185,7 @@ function addBackups(program: Command): void {
     .addOption(
       new Option('--to <time>', 'end of the period').argParser(time).default(Infinity, 'now'),
     )
-    .action(does(async () => (await import('./backup.ts')).changes));
+    .action(does(async () => (await import('./operations/backup.ts')).changes));
   program
     .command('restore')
     .description('Point-in-time recovery into a new data directory (--data)')
@@ -227,7 +227,7 @@ function addCompletion(program: Command): void {
     .argument('[words...]', 'used by the script: print the completions of the last word')
     .action(
       does(async () => {
-        const { completion } = await import('./completion.ts');
+        const { completion } = await import('./options/completion.ts');
         return (_options: object, shell: string, words: readonly string[]) =>
           completion(program, shell, words);
       }),

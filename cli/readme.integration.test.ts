@@ -5,8 +5,8 @@ import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:f
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
-import { asEnvironment, freeConfig } from '../testing/cli.ts';
-import { temporaryDirectory } from '../testing/directory.ts';
+import { asEnvironment, freeConfig } from '../proof/harness/cli.ts';
+import { temporaryDirectory } from '../proof/harness/directory.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Command } from 'commander';
-import { EXIT } from '../common/command.ts';
-import { ERROR_CODES } from '../common/error-codes.ts';
+import { ERROR_CODES } from '../common/errors/codes.ts';
+import { EXIT } from '../common/terminal/command.ts';
+import { ON_KUBERNETES } from './options/target.ts';
 import { createProgram } from './program.ts';
-import { ON_KUBERNETES } from './target-option.ts';
 
 const pathOf = (name: string): string => join(import.meta.dirname, '../docs/reference', name);
 const AS_TEXT = { serializers: [(text: string): string => text] };

@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander';
-import { DURABILITIES } from '../common/durability.ts';
-import { decimal, does, MAX_SEED, path, paths, whole } from './arguments.ts';
+import { DURABILITIES } from '../common/mysql/durability.ts';
+import { decimal, does, MAX_SEED, path, paths, whole } from './options/arguments.ts';
 
 const MAX_COUNT = 1_000_000_000;
 const EDGES = 'http://127.0.0.1:8000,http://127.0.0.1:8001';

@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import manifest from '../package.json' with { type: 'json' };
-import { temporaryDirectory } from '../testing/directory.ts';
+import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { ROOT } from './paths.ts';
 
 const GUARD = join(import.meta.dirname, 'node-24.cjs');

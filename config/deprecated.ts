@@ -1,4 +1,4 @@
-import { COUNTS } from '../common/kubernetes.ts';
+import { COUNTS } from '../common/deployment/kubernetes.ts';
 
 /** A setting of 0.1.0 that has no effect any more. */
 export interface DeprecatedSetting {

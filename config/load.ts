@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { parse } from 'yaml';
-import { pathFrom } from '../common/command.ts';
 import { WORK_DIR } from '../common/paths.ts';
+import { pathFrom } from '../common/terminal/command.ts';
 import { ConfigError, readDotenv, type Variables } from './environment.ts';
 import { appliesTo, fieldAt, FIELDS } from './fields.ts';
 import type { Platform } from './kinds.ts';

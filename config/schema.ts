@@ -1,7 +1,7 @@
 import { Type, type Static, type TString } from '@sinclair/typebox';
-import { DURABILITIES } from '../common/durability.ts';
-import { DEFAULT_NAMESPACE } from '../common/kubernetes.ts';
-import { parseTime } from '../common/time.ts';
+import { DEFAULT_NAMESPACE } from '../common/deployment/kubernetes.ts';
+import { DURABILITIES } from '../common/mysql/durability.ts';
+import { parseTime } from '../common/values/time.ts';
 import {
   choice,
   flag,

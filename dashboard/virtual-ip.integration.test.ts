@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { stateOf } from '../common/processes.ts';
+import { stateOf } from '../common/system/processes.ts';
 import { TestStack } from '../testing/stack.ts';
 import { findChromium, NO_BROWSER, openBrowser, openPage } from './testing/browser.ts';
 

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { duplexPair } from 'node:stream';
 import { test } from 'node:test';
 import { TLSSocket, connect } from 'node:tls';
-import { makeAuthority, makeCertificate } from '../common/certificate.ts';
+import { makeAuthority, makeCertificate } from '../common/security/certificate.ts';
 import { SILENT } from '../mysql-client/log.ts';
-import { temporaryDirectory } from '../testing/directory.ts';
+import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { ServedCertificate } from './certificate.ts';
 
 async function servedName({ context }: ServedCertificate) {

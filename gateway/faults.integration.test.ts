@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import type { TestContext } from 'node:test';
 import type { Connection } from 'mysql2/promise';
-import { anotherPrimary } from '../operator/testing/cluster.ts';
-import { untilCommitHangs } from '../testing/replication.ts';
+import { anotherPrimary } from '../proof/harness/cluster.ts';
+import { GatewayBed } from '../proof/harness/gateway.ts';
+import { untilCommitHangs } from '../proof/harness/replication.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { waitFor } from '../testing/wait.ts';
-import { GatewayBed } from './testing/bed.ts';
 import { outcomeOf, rows, run } from './testing/queries.ts';
 import { startWriters } from './testing/writers.ts';
 

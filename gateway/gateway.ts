@@ -8,7 +8,7 @@ import { listenTogether } from './listen.ts';
 import { Authenticator } from './login/authenticator.ts';
 import { Wire } from './protocol/wire.ts';
 import { Router } from './router.ts';
-import type { Reception } from './session/reception.ts';
+import type { Reception } from './session/gateway-context.ts';
 import { Session } from './session/session.ts';
 import { Shard, type ShardOptions } from './shard.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
-import { freePorts } from '../testing/ports.ts';
+import { freePorts } from '../proof/harness/ports.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { waitFor } from '../testing/wait.ts';
 import { outcomeOf, rows, run, value } from './testing/queries.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { freePorts } from '../testing/ports.ts';
+import { freePorts } from '../proof/harness/ports.ts';
 import { listenTogether } from './listen.ts';
 
 test('without a shared port, a second gateway takes over when the first stops', async (t) => {

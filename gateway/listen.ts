@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import type { Server } from 'node:net';
-import type { Endpoint } from '../common/members.ts';
+import type { Endpoint } from '../common/mysql/members.ts';
 
 const RETRY_MS = 100;
 /** For a fleet of clients that connect at once. The kernel lowers it to its own limit. */

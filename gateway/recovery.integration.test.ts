@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import type { Connection, ResultSetHeader } from 'mysql2/promise';
 import { EPOCH_TABLE } from '../common/names.ts';
+import { SHOP } from '../proof/harness/gateway.ts';
 import { waitFor } from '../testing/wait.ts';
 import { Backend } from './backend.ts';
 import { TAG_MARK } from './procedures/marks.ts';
 import { ENTER } from './procedures/sessions.ts';
 import { COM, STATUS } from './protocol/constants.ts';
-import { SHOP } from './testing/bed.ts';
 import { outcomeOf, rows, run, untilRunning, value } from './testing/queries.ts';
 import { bed } from './testing/shared-bed.ts';
 

@@ -5,7 +5,7 @@ import {
   parseGtidSet,
   subtract,
   type GtidSet,
-} from '../common/gtid.ts';
+} from '../common/gtid/set.ts';
 import type { Member, MemberPool } from '../mysql-client/connections.ts';
 import type { Primary, Topology } from '../mysql-client/topology.ts';
 import { StandIns } from './stand-ins.ts';

@@ -5,8 +5,8 @@ import {
   readVariables,
   SETTINGS_VARIABLE,
   type GatewayVariables,
-} from '../common/gateway-settings.ts';
-import { SHARDS_VARIABLE } from '../common/shards.ts';
+} from '../common/deployment/gateway-settings.ts';
+import { SHARDS_VARIABLE } from '../common/deployment/shards.ts';
 import type { Variables } from '../config/environment.ts';
 import type { Log } from '../mysql-client/log.ts';
 

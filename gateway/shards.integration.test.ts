@@ -7,7 +7,7 @@ import type { Connection } from 'mysql2/promise';
 import { createOnShard } from '../maintenance/databases/placement.ts';
 import { requireRunning, requireStatus } from '../platform/local/commands/running.ts';
 import { localHomes } from '../platform/local/databases/home.ts';
-import { temporaryDirectory } from '../testing/directory.ts';
+import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { set, TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { waitFor } from '../testing/wait.ts';

@@ -1,6 +1,6 @@
 import { createServer, type Server } from 'node:http';
 import type { Registry } from 'prom-client';
-import { APPLIED_PATH, digestsOf, type Applied } from '../common/gateway-settings.ts';
+import { APPLIED_PATH, digestsOf, type Applied } from '../common/deployment/gateway-settings.ts';
 import { LOOPBACK } from '../common/names.ts';
 import { shardsIn, type LiveSettings } from './settings.ts';
 

@@ -6,8 +6,8 @@ import { type ConnectionOptions, createConnection, type RowDataPacket } from 'my
 import { ensureDatabase } from '../maintenance/databases/create.ts';
 import { onPrimary, type Query } from '../maintenance/databases/primary.ts';
 import { localDatabases } from '../platform/local/databases/home.ts';
-import { temporaryDirectory } from '../testing/directory.ts';
-import { connectSql } from '../testing/sql.ts';
+import { temporaryDirectory } from '../proof/harness/directory.ts';
+import { connectSql } from '../proof/harness/sql.ts';
 import { TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { mysqldump, startSource } from './testing/source.ts';

@@ -1,5 +1,5 @@
-import type { Endpoint } from '../common/members.ts';
-import { RunError } from '../common/run.ts';
+import type { Endpoint } from '../common/mysql/members.ts';
+import { RunError } from '../common/system/run.ts';
 import type { TlsPeer } from '../mysql-client/encryption.ts';
 import { failure, Refusal } from './errors.ts';
 import { literal } from './names.ts';

@@ -1,4 +1,4 @@
-import { Problem } from '../common/problem.ts';
+import { Problem } from '../common/errors/problem.ts';
 import type { Progress } from '../common/terminal/progress.ts';
 import { type Cluster, type Member, type Root, rootOn } from './cluster.ts';
 import type { DumpFile } from './dump/file.ts';

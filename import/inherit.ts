@@ -1,8 +1,8 @@
 import { DATABASE } from '../common/names.ts';
+import { removal } from '../common/sql/dump-tokens.ts';
 import { Cursor } from './dump/cursor.ts';
 import { readObject, tablesWrittenBy, type StoredObject } from './dump/objects.ts';
 import { DEFAULT_SETTINGS } from './dump/settings.ts';
-import { removal } from './dump/tokens.ts';
 import type { Existing } from './existing.ts';
 import type { Loader } from './load.ts';
 import { bytesOf, qualified } from './names.ts';

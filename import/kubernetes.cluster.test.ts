@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { viewerIn } from '../charts-ts/testing/namespace.ts';
 import { Installation, MYSQL_ONLY } from '../proof/drills/kubernetes/testing/installation.ts';
-import { runCli } from '../testing/cli.ts';
-import { temporaryDirectory } from '../testing/directory.ts';
+import { runCli } from '../proof/harness/cli.ts';
+import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { waitFor } from '../testing/wait.ts';
 import { writeLargeDump } from './testing/large-dump.ts';
 

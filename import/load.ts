@@ -1,10 +1,10 @@
+import { type Edit, edited } from '../common/sql/dump-tokens.ts';
 import { Cursor, type Named } from './dump/cursor.ts';
 import type { DumpFile } from './dump/file.ts';
 import { readObject, type StoredObject } from './dump/objects.ts';
 import { DEFAULT_SETTINGS } from './dump/settings.ts';
 import { mayHaveQuery, type Step, StepReader, type TableStep } from './dump/steps.ts';
 import { readAlter, readCreate, type Reference } from './dump/tables.ts';
-import { type Edit, edited } from './dump/tokens.ts';
 import { excerpt, IN_PLACE, Refusal, SqlError } from './errors.ts';
 import { bytesOf, qualified, quoted } from './names.ts';
 import type { DumpSession } from './session.ts';

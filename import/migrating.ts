@@ -1,5 +1,5 @@
+import { Problem } from '../common/errors/problem.ts';
 import { FOLLOW_DATABASE } from '../common/names.ts';
-import { Problem } from '../common/problem.ts';
 import { printable } from '../common/terminal/printable.ts';
 import { literals } from './names.ts';
 

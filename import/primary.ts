@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { NotRunningError, Problem } from '../common/problem.ts';
+import { NotRunningError, Problem } from '../common/errors/problem.ts';
 import type { Cluster, Member } from './cluster.ts';
 import { PrimaryLost } from './errors.ts';
 

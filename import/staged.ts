@@ -1,6 +1,6 @@
+import { type Edit, edited, findWords, type Token } from '../common/sql/dump-tokens.ts';
 import { Cursor } from './dump/cursor.ts';
 import { namesIn, type StoredObject } from './dump/objects.ts';
-import { type Edit, edited, findWords, type Token } from './dump/tokens.ts';
 import { SCRATCH_SERVER } from './errors.ts';
 import { literal } from './names.ts';
 import { databaseOf } from './rehearse.ts';

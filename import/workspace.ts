@@ -1,6 +1,6 @@
 import { hash, randomBytes } from 'node:crypto';
 import { DATABASE, OPERATOR_DATABASE, USERS } from '../common/names.ts';
-import { newSecret } from '../common/secrets.ts';
+import { newSecret } from '../common/security/secrets.ts';
 import type { Root } from './cluster.ts';
 import type { Existing } from './existing.ts';
 import { quoted, STAGING_DATABASE } from './names.ts';

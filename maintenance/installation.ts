@@ -1,5 +1,5 @@
-import type { OperatorAnswer, Order } from '../common/operator-api.ts';
-import type { Store } from '../common/store.ts';
+import type { OperatorAnswer, Order } from '../common/deployment/operator-api.ts';
+import type { Store } from '../common/deployment/store.ts';
 import type { Logins } from '../migrate/state.ts';
 import type { OperatorView } from '../operator/view.ts';
 import type { Databases } from './databases/home.ts';

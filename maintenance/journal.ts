@@ -1,4 +1,4 @@
-import { Mutex } from '../common/mutex.ts';
+import { Mutex } from '../common/async/mutex.ts';
 import { withProgress, type OperationRecord, type RecordStore } from './record.ts';
 
 /** The reconciler's updates of one operation's record, written in order. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Problem } from '../common/problem.ts';
+import { Problem } from '../common/errors/problem.ts';
 import { runInline } from './inline.ts';
 import type { Installation } from './installation.ts';
 import { wait, type Decision } from './operation.ts';

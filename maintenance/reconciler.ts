@@ -1,8 +1,8 @@
 import { AssertionError } from 'node:assert';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import type { ErrorCode } from '../common/error-codes.ts';
-import { Problem } from '../common/problem.ts';
+import type { ErrorCode } from '../common/errors/codes.ts';
+import { Problem } from '../common/errors/problem.ts';
 import type { Installation } from './installation.ts';
 import { Journal } from './journal.ts';
 import { wait, type Action, type Context, type Operation, type Wait } from './operation.ts';

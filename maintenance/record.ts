@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import type { ErrorCode } from '../common/error-codes.ts';
-import type { Store } from '../common/store.ts';
+import type { Store } from '../common/deployment/store.ts';
+import type { ErrorCode } from '../common/errors/codes.ts';
 
 /** What an administrator wants. Each operation adds its own fields, as JSON. */
 export interface Request {

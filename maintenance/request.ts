@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { NotRunningError, Problem } from '../common/problem.ts';
+import { NotRunningError, Problem } from '../common/errors/problem.ts';
 import { printable } from '../common/terminal/printable.ts';
 import { plainProgress } from '../common/terminal/progress.ts';
 import {

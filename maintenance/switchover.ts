@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { OPERATOR_API, type Order } from '../common/operator-api.ts';
-import { Problem } from '../common/problem.ts';
+import { OPERATOR_API, type Order } from '../common/deployment/operator-api.ts';
+import { Problem } from '../common/errors/problem.ts';
 import type { Installation } from './installation.ts';
 import type { Context } from './operation.ts';
 import type { Request } from './record.ts';

@@ -1,4 +1,4 @@
-import { Problem } from '../common/problem.ts';
+import { Problem } from '../common/errors/problem.ts';
 import { printable } from '../common/terminal/printable.ts';
 
 /** A step is not safe now, and has changed nothing. The message may have several lines. */

@@ -1,4 +1,4 @@
-import { contains, parseGtidSet } from '../common/gtid.ts';
+import { contains, parseGtidSet } from '../common/gtid/set.ts';
 import { Broken } from './errors.ts';
 import type { Session } from './session.ts';
 

@@ -6,9 +6,9 @@ import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
+import { openReplication, value } from '../proof/harness/replication.ts';
+import { type TestMember, startMembers } from '../proof/harness/servers.ts';
 import { promote } from '../service/testing/promote.ts';
-import { openReplication, value } from '../testing/replication.ts';
-import { type TestMember, startMembers } from '../testing/servers.ts';
 import { waitFor } from '../testing/wait.ts';
 import {
   type Changed,

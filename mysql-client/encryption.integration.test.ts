@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { makeAuthority } from '../common/certificate.ts';
 import { USERS } from '../common/names.ts';
-import { authority, renew, tls } from '../testing/certificate.ts';
-import { type TestMember, startMembers } from '../testing/servers.ts';
+import { makeAuthority } from '../common/security/certificate.ts';
+import { authority, renew, tls } from '../proof/harness/certificate.ts';
+import { type TestMember, startMembers } from '../proof/harness/servers.ts';
 import { waitFor } from '../testing/wait.ts';
 import { Session } from './connections.ts';
 import { encryptionBy } from './encryption.ts';

@@ -1,5 +1,5 @@
-import { acknowledgements, quorum } from '../common/members.ts';
-import { Mutex } from '../common/mutex.ts';
+import { Mutex } from '../common/async/mutex.ts';
+import { acknowledgements, quorum } from '../common/mysql/members.ts';
 import type { Context } from './act/context.ts';
 import { Journal, type OperatorEvent } from './journal.ts';
 import { ControlLoop } from './loop.ts';

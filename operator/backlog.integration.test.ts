@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { value } from '../testing/replication.ts';
-import type { TestMember } from '../testing/servers.ts';
 import {
   anotherPrimary,
   eventually,
@@ -9,7 +7,9 @@ import {
   takeDown,
   textsOf,
   wellAgain,
-} from './testing/cluster.ts';
+} from '../proof/harness/cluster.ts';
+import { value } from '../proof/harness/replication.ts';
+import type { TestMember } from '../proof/harness/servers.ts';
 import { sameEverywhere, startLoad } from './testing/load.ts';
 import {
   cluster,

@@ -1,4 +1,4 @@
-import { MEMBERS_SETTING } from '../common/members.ts';
+import { MEMBERS_SETTING } from '../common/mysql/members.ts';
 import { oneOf, port, readConfig, text, type Config } from '../config/environment.ts';
 import { ALLOW_PLAINTEXT_SETTING } from '../config/plaintext.ts';
 

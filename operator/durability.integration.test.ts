@@ -3,8 +3,7 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { count, subtract } from '../common/gtid.ts';
-import type { TestMember } from '../testing/servers.ts';
+import { count, subtract } from '../common/gtid/set.ts';
 import {
   anotherPrimary,
   eventually,
@@ -13,7 +12,8 @@ import {
   takeDown,
   textsOf,
   wellAgain,
-} from './testing/cluster.ts';
+} from '../proof/harness/cluster.ts';
+import type { TestMember } from '../proof/harness/servers.ts';
 import { makeTable, sameEverywhere } from './testing/load.ts';
 import { valueOnEach } from './testing/root.ts';
 

@@ -2,8 +2,6 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { TestMember } from '../testing/servers.ts';
-import { slowTest } from '../testing/tiers.ts';
 import {
   anotherPrimary,
   eventually,
@@ -12,7 +10,9 @@ import {
   takeDown,
   textsOf,
   wellAgain,
-} from './testing/cluster.ts';
+} from '../proof/harness/cluster.ts';
+import type { TestMember } from '../proof/harness/servers.ts';
+import { slowTest } from '../testing/tiers.ts';
 import { rowsOn, sameEverywhere } from './testing/load.ts';
 import {
   cluster,

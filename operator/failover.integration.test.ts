@@ -2,8 +2,6 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
-import type { TestMember } from '../testing/servers.ts';
-import { waitFor } from '../testing/wait.ts';
 import {
   anotherPrimary,
   eventually,
@@ -11,7 +9,9 @@ import {
   takeDown,
   textsOf,
   wellAgain,
-} from './testing/cluster.ts';
+} from '../proof/harness/cluster.ts';
+import type { TestMember } from '../proof/harness/servers.ts';
+import { waitFor } from '../testing/wait.ts';
 import { clientOf, rowsOn, write } from './testing/load.ts';
 import {
   cluster,

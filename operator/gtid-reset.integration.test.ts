@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { TestMember } from '../testing/servers.ts';
-import { anotherPrimary, textsOf, wellAgain } from './testing/cluster.ts';
+import { anotherPrimary, textsOf, wellAgain } from '../proof/harness/cluster.ts';
+import type { TestMember } from '../proof/harness/servers.ts';
 import { readKeptBinlogs } from './testing/kept-binlogs.ts';
 import { rowsOn, sameEverywhere, startLoad } from './testing/load.ts';
 import { asRoot, clientAsRoot } from './testing/root.ts';

@@ -3,11 +3,17 @@ import { connect, createServer } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
+import {
+  eventually,
+  startCluster,
+  takeDown,
+  textsOf,
+  wellAgain,
+} from '../proof/harness/cluster.ts';
+import { freePorts } from '../proof/harness/ports.ts';
+import { follow, openReplication, value, untilCommitHangs } from '../proof/harness/replication.ts';
+import type { TestMember } from '../proof/harness/servers.ts';
 import { promote } from '../service/testing/promote.ts';
-import { freePorts } from '../testing/ports.ts';
-import { follow, openReplication, value, untilCommitHangs } from '../testing/replication.ts';
-import type { TestMember } from '../testing/servers.ts';
-import { eventually, startCluster, takeDown, textsOf, wellAgain } from './testing/cluster.ts';
 
 const LIMIT = { timeout: 120_000 };
 const IS_HALF = `SELECT QUEUEING_TRANSACTION <> ''

@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
-import { parseGtidSet, subtract } from '../common/gtid.ts';
+import { parseGtidSet, subtract } from '../common/gtid/set.ts';
 import { FENCED_HOST, promisedEpochHost } from '../common/names.ts';
 import { outcomeOf } from '../gateway/testing/queries.ts';
-import type { TestMember } from '../testing/servers.ts';
 import {
   anotherPrimary,
   epochOf,
@@ -12,7 +11,8 @@ import {
   takeDown,
   wellAgain,
   writeInto,
-} from './testing/cluster.ts';
+} from '../proof/harness/cluster.ts';
+import type { TestMember } from '../proof/harness/servers.ts';
 import { hangCommits } from './testing/hung-commits.ts';
 import { readKeptBinlogs } from './testing/kept-binlogs.ts';
 import { clientOf, rowsOn, sameEverywhere, startLoad, write } from './testing/load.ts';

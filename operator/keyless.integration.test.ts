@@ -3,7 +3,7 @@ import { after, test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
 import { judgeStatus } from '../platform/doctor/check-status.ts';
 import { statusLines } from '../platform/status/status-lines.ts';
-import { wellAgain } from './testing/cluster.ts';
+import { wellAgain } from '../proof/harness/cluster.ts';
 import { asRoot, valueOnEach } from './testing/root.ts';
 import { cluster, operator } from './testing/shared-cluster.ts';
 import { clientOf } from './testing/status.ts';

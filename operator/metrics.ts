@@ -1,5 +1,5 @@
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
-import { count, subtract } from '../common/gtid.ts';
+import { count, subtract } from '../common/gtid/set.ts';
 import { decide } from './decide/decide.ts';
 import type { Situation } from './decide/decision.ts';
 import { highestRow } from './decide/epoch.ts';

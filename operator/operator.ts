@@ -1,8 +1,8 @@
 import type { Server } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
+import { OPERATOR_API, operatorToken } from '../common/deployment/operator-api.ts';
 import { USERS } from '../common/names.ts';
-import { OPERATOR_API, operatorToken } from '../common/operator-api.ts';
 import { encryptionBy } from '../mysql-client/encryption.ts';
 import type { Context } from './act/context.ts';
 import { assemble } from './assemble.ts';

@@ -1,5 +1,5 @@
-import { count, formatGtidSet } from '../common/gtid.ts';
-import { OPERATOR_API } from '../common/operator-api.ts';
+import { OPERATOR_API } from '../common/deployment/operator-api.ts';
+import { count, formatGtidSet } from '../common/gtid/set.ts';
 import type { Context } from './act/context.ts';
 import { RequestError } from './api-error.ts';
 import { checkNotHeld, discard, keep, type DataOrder } from './data-orders.ts';

@@ -1,4 +1,4 @@
-import type { MemberAddress } from '../common/members.ts';
+import type { MemberAddress } from '../common/mysql/members.ts';
 
 /**
  * What the operator needs from the place where it runs. `local/` and `kubernetes/` implement it.

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { USERS } from '../common/names.ts';
 import { Link } from '../platform/local/links/link.ts';
-import { freePorts } from '../testing/ports.ts';
+import { eventually, primaryOf, wellAgain, writeInto } from '../proof/harness/cluster.ts';
+import { freePorts } from '../proof/harness/ports.ts';
 import { controlOf } from './act/context.ts';
 import { clone } from './mysql/clone.ts';
 import { CLOCK } from './operator.ts';
-import { eventually, primaryOf, wellAgain, writeInto } from './testing/cluster.ts';
 import {
   cluster,
   nothingLost,

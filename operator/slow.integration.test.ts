@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { value } from '../testing/replication.ts';
-import { anotherPrimary, eventually, takeDown, wellAgain } from './testing/cluster.ts';
+import { anotherPrimary, eventually, takeDown, wellAgain } from '../proof/harness/cluster.ts';
+import { value } from '../proof/harness/replication.ts';
 import { clientOf, sameEverywhere } from './testing/load.ts';
 import { asRoot } from './testing/root.ts';
 import { cluster, observed, operator, primary, watchEvents } from './testing/shared-cluster.ts';

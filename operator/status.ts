@@ -1,4 +1,4 @@
-import { count, formatGtidSet, subtract } from '../common/gtid.ts';
+import { count, formatGtidSet, subtract } from '../common/gtid/set.ts';
 import type { Context } from './act/context.ts';
 import { highestRow } from './decide/epoch.ts';
 import { keylessTablesOf } from './decide/keyless.ts';

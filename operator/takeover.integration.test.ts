@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { epochOf, eventually, textsOf, wellAgain } from '../proof/harness/cluster.ts';
 import type { MemberControl } from './mysql/control.ts';
-import { epochOf, eventually, textsOf, wellAgain } from './testing/cluster.ts';
 import { checkNothingLost, startLoad, type Load } from './testing/load.ts';
 import { spawnOperator, type OperatorProcess } from './testing/process.ts';
 import { cluster, operator } from './testing/shared-cluster.ts';

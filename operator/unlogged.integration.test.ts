@@ -1,10 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { TestMember } from '../testing/servers.ts';
-import { slowTest } from '../testing/tiers.ts';
-import { waitFor } from '../testing/wait.ts';
-import { lastPrimary } from './decide/roles.ts';
-import { ordersOf } from './orders.ts';
 import {
   eventually,
   primaryOf,
@@ -12,7 +7,12 @@ import {
   takeDown,
   textsOf,
   wellAgain,
-} from './testing/cluster.ts';
+} from '../proof/harness/cluster.ts';
+import type { TestMember } from '../proof/harness/servers.ts';
+import { slowTest } from '../testing/tiers.ts';
+import { waitFor } from '../testing/wait.ts';
+import { lastPrimary } from './decide/roles.ts';
+import { ordersOf } from './orders.ts';
 import { sameEverywhere, startLoad } from './testing/load.ts';
 import { asRoot, clientAsRoot, valueOnEach } from './testing/root.ts';
 import {

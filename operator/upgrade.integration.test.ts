@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
 import { EPOCH_TABLE, OLD_EPOCH_TABLE, USERS } from '../common/names.ts';
-import { epochOf, eventually, primaryOf, wellAgain } from './testing/cluster.ts';
+import { epochOf, eventually, primaryOf, wellAgain } from '../proof/harness/cluster.ts';
 import { startLoad } from './testing/load.ts';
 import { cluster, nothingLost, operator, replaceOperator } from './testing/shared-cluster.ts';
 

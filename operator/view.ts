@@ -1,4 +1,4 @@
-import type { Durability } from '../common/durability.ts';
+import type { Durability } from '../common/mysql/durability.ts';
 import type { KeylessTable } from './decide/inspection.ts';
 import type { Applying } from './diagnose/applying.ts';
 import type { MemberDiagnosis } from './diagnose/diagnosis.ts';

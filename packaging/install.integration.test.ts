@@ -4,7 +4,7 @@ import { cpSync, existsSync, globSync, readdirSync, readFileSync } from 'node:fs
 import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
 import { ROOT } from '../common/paths.ts';
-import { reservePorts } from '../testing/ports.ts';
+import { reservePorts } from '../proof/harness/ports.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { waitFor } from '../testing/wait.ts';
 import { User } from './testing.ts';

@@ -1,5 +1,5 @@
-import type { OperatorAnswer, Order } from '../common/operator-api.ts';
-import type { Store } from '../common/store.ts';
+import type { OperatorAnswer, Order } from '../common/deployment/operator-api.ts';
+import type { Store } from '../common/deployment/store.ts';
 import type { Counts, WantedCounts } from '../config/sections/counts.ts';
 import type { Cluster } from '../import/cluster.ts';
 import type { Logins } from '../migrate/state.ts';

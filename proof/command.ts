@@ -1,5 +1,5 @@
-import { UsageError } from '../common/command.ts';
-import { Problem } from '../common/problem.ts';
+import { Problem } from '../common/errors/problem.ts';
+import { UsageError } from '../common/terminal/command.ts';
 
 /** Something that a person runs by its name: a drill, or a measurement. */
 export interface Named {

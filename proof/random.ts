@@ -1,4 +1,4 @@
-import { randomFrom } from '../common/random.ts';
+import { randomFrom } from '../common/values/random.ts';
 
 /** Draws at random: always the same for the same seed. */
 export class Random {

@@ -3,8 +3,8 @@ import { X509Certificate, createPrivateKey } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { makeAuthority, makeCertificate } from '../common/certificate.ts';
-import { temporaryDirectory } from '../testing/directory.ts';
+import { makeAuthority, makeCertificate } from '../common/security/certificate.ts';
+import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { readCertificate } from './certificate.ts';
 
 const directory = temporaryDirectory('holdfast-certificate-');

@@ -1,6 +1,6 @@
 import { X509Certificate, createPrivateKey, type KeyObject } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import { Problem } from '../common/problem.ts';
+import { Problem } from '../common/errors/problem.ts';
 import { readTextFile } from '../config/text-file.ts';
 
 /** Paths of the user's PEM files. They may be the same. */

@@ -1,4 +1,4 @@
-import { type Endpoint, parseEndpoints, MEMBERS_SETTING } from '../common/members.ts';
+import { type Endpoint, parseEndpoints, MEMBERS_SETTING } from '../common/mysql/members.ts';
 import {
   type Config,
   ConfigError,

@@ -1,7 +1,7 @@
 import './v8-flags.ts';
 import { createServer } from 'node:http';
 import { createLog } from '../common/log.ts';
-import { acknowledgements } from '../common/members.ts';
+import { acknowledgements } from '../common/mysql/members.ts';
 import { environment } from '../config/environment.ts';
 import { type ClientOptions, connect, systemClock } from '../mysql-client/index.ts';
 import { createAccess } from './access/access.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
 import { EPOCH_TABLE, OLD_EPOCH_TABLE } from '../common/names.ts';
-import { value } from '../testing/replication.ts';
+import { value } from '../proof/harness/replication.ts';
 import { waitFor } from '../testing/wait.ts';
 import { type StoredValues, resource } from './property/fields-and-order.ts';
 import { ask, sameAnswer } from './testing/http.ts';

@@ -3,9 +3,9 @@ import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DATABASE, EPOCH_TABLE } from '../common/names.ts';
 import { CACHE_DIR } from '../common/paths.ts';
-import { argvOf, run } from '../common/run.ts';
+import { argvOf, run } from '../common/system/run.ts';
 import { findPrograms } from '../platform/local/programs/programs.ts';
-import { runCli } from './cli.ts';
+import { runCli } from '../proof/harness/cli.ts';
 
 /** What a dump of version 0.1.0 has in it, and a look at the row that counts. */
 const OLD_EPOCH = `

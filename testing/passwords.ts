@@ -3,10 +3,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createConnection } from 'mysql2/promise';
 import { USERS } from '../common/names.ts';
 import { askRedis } from '../platform/local/redis/ask.ts';
-import { readSecrets, type Secrets } from '../platform/local/stack/data-folder.ts';
+import { readSecrets, type Secrets } from '../platform/local/stack/data-directory.ts';
 import { pathsIn, portsFrom } from '../platform/local/stack/layout.ts';
+import { runCli, startCli } from '../proof/harness/cli.ts';
 import { startLoad } from '../service/testing/load.ts';
-import { runCli, startCli } from './cli.ts';
 import { waitFor } from './wait.ts';
 
 /** A running stack. */

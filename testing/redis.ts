@@ -1,11 +1,16 @@
 import { join } from 'node:path';
-import type { Endpoint } from '../common/members.ts';
+import type { Endpoint } from '../common/mysql/members.ts';
 import { askRedis, currentMaster } from '../platform/local/redis/ask.ts';
 import { prepareRedis, prepareSentinel } from '../platform/local/redis/start.ts';
+import { freePorts } from '../proof/harness/ports.ts';
+import {
+  ServerProcess,
+  startGuardian,
+  type Guardian,
+  type TestSignal,
+} from '../proof/harness/process.ts';
+import { testPrograms } from '../proof/harness/servers.ts';
 import type { RedisPasswords } from '../servers/redis/settings.ts';
-import { freePorts } from './ports.ts';
-import { ServerProcess, startGuardian, type Guardian, type TestSignal } from './process.ts';
-import { testPrograms } from './servers.ts';
 import { waitFor } from './wait.ts';
 
 /** One real Redis server or Sentinel. */

@@ -1,16 +1,15 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { ConnectionOptions } from 'mysql2/promise';
-import { isAlive, signalGroup } from '../common/processes.ts';
+import { isAlive, signalGroup } from '../common/system/processes.ts';
 import { requireRunning, requireStatus } from '../platform/local/commands/running.ts';
 import { shardDirectory } from '../platform/local/shards/paths.ts';
 import type { LocalConfig } from '../platform/local/stack/config.ts';
-import { readSecrets } from '../platform/local/stack/data-folder.ts';
+import { readSecrets } from '../platform/local/stack/data-directory.ts';
 import { pathsIn, portsFrom } from '../platform/local/stack/layout.ts';
 import { readRecord, runningRecord } from '../platform/local/supervisor/record.ts';
 import type { ProcessView } from '../platform/status/process.ts';
 import type { StackStatus } from '../platform/status/view.ts';
-import { memberFolder } from '../servers/mysql/files.ts';
 import {
   asEnvironment,
   type Ended,
@@ -18,9 +17,10 @@ import {
   type RunningCli,
   startCli,
   stdoutOf,
-} from './cli.ts';
-import { temporaryDirectory } from './directory.ts';
-import { connectSql, type SqlSession } from './sql.ts';
+} from '../proof/harness/cli.ts';
+import { temporaryDirectory } from '../proof/harness/directory.ts';
+import { connectSql, type SqlSession } from '../proof/harness/sql.ts';
+import { memberFolder } from '../servers/mysql/files.ts';
 import { waitFor } from './wait.ts';
 
 const WAIT_MS = 180_000;

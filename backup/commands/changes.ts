@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { BinlogReader, summaryOf, type Transaction, gtidOf } from '../../common/binlog/reader.ts';
-import { EXIT, print, UsageError } from '../../common/command.ts';
+import { EXIT, print, UsageError } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
 import { Archive, binlogPath } from '../archive.ts';
-import { type BinlogFile, type Catalogue, timeText } from '../catalogue.ts';
+import { type BinlogFile, type Catalogue, timeText } from '../catalog.ts';
 import { changedRows } from '../changed-rows.ts';
 import type { Repository } from '../repository.ts';
 

@@ -1,5 +1,5 @@
-import { EXIT, print } from '../../common/command.ts';
-import { type Catalogue, gapText, gapsOf, rangeText, rangesOf, timeText } from '../catalogue.ts';
+import { EXIT, print } from '../../common/terminal/command.ts';
+import { type Catalogue, gapText, gapsOf, rangeText, rangesOf, timeText } from '../catalog.ts';
 import type { Repository } from '../repository.ts';
 
 const row = (copy: string, size: string, verified: string): string =>

@@ -1,7 +1,7 @@
-import { EXIT } from '../../common/command.ts';
-import { ask, fetchJson } from '../../common/http.ts';
-import { BACKUP_API, operatorToken } from '../../common/operator-api.ts';
-import { Problem } from '../../common/problem.ts';
+import { BACKUP_API, operatorToken } from '../../common/deployment/operator-api.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { ask, fetchJson } from '../../common/system/http.ts';
+import { EXIT } from '../../common/terminal/command.ts';
 import { progressDisplay } from '../../common/terminal/display.ts';
 import type { BackupView } from '../status.ts';
 

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { kubectl } from '../../charts-ts/testing/namespace.ts';
-import { makeCertificate, type Certified } from '../../common/certificate.ts';
-import { BACKUP_SECRET } from '../../common/kubernetes.ts';
+import { BACKUP_SECRET } from '../../common/deployment/kubernetes.ts';
+import { makeCertificate, type Certified } from '../../common/security/certificate.ts';
 
 const PORT = 9000;
 

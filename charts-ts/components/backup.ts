@@ -12,7 +12,7 @@ import {
   PASSWORDS_PATH,
   PORTS,
   STATE_CONFIG_MAP,
-} from '../../common/kubernetes.ts';
+} from '../../common/deployment/kubernetes.ts';
 import { USERS } from '../../common/names.ts';
 import type { Settings } from '../../config/settings.ts';
 import { withMemberHosts } from '../member-hosts.ts';

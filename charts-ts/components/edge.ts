@@ -5,7 +5,7 @@ import {
   WEB_READY_SERVICE,
   WORKLOADS,
   serviceHost,
-} from '../../common/kubernetes.ts';
+} from '../../common/deployment/kubernetes.ts';
 import type { Settings } from '../../config/settings.ts';
 import { LEAVING, nginxConf } from '../../servers/nginx/conf.ts';
 import {

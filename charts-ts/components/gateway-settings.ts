@@ -1,9 +1,14 @@
 import type { V1Volume, V1VolumeProjection } from '@kubernetes/client-node';
-import { passwordVariable } from '../../common/gateway-settings.ts';
-import { CERTIFICATE_SECRET, SECRET, WORKLOADS, membersIn } from '../../common/kubernetes.ts';
-import { membersText } from '../../common/members.ts';
+import { passwordVariable } from '../../common/deployment/gateway-settings.ts';
+import {
+  CERTIFICATE_SECRET,
+  SECRET,
+  WORKLOADS,
+  membersIn,
+} from '../../common/deployment/kubernetes.ts';
+import { furtherShards, shardNamespace, shardSecret } from '../../common/deployment/shards.ts';
+import { membersText } from '../../common/mysql/members.ts';
 import { USERS } from '../../common/names.ts';
-import { furtherShards, shardNamespace, shardSecret } from '../../common/shards.ts';
 import { liveVariables } from '../../config/sections/gateway.ts';
 import { MAX_SHARDS } from '../../config/sections/shards.ts';
 import type { Settings } from '../../config/settings.ts';

@@ -5,8 +5,8 @@ import type {
   V1StatefulSet,
   V1Volume,
 } from '@kubernetes/client-node';
-import { SETTINGS_VARIABLE } from '../../common/gateway-settings.ts';
-import { PORTS, TLS_FILES } from '../../common/kubernetes.ts';
+import { SETTINGS_VARIABLE } from '../../common/deployment/gateway-settings.ts';
+import { PORTS, TLS_FILES } from '../../common/deployment/kubernetes.ts';
 import { USERS } from '../../common/names.ts';
 import type { Settings } from '../../config/settings.ts';
 import { watchingHosts, withMemberHosts } from '../member-hosts.ts';

@@ -1,5 +1,5 @@
 import type { V1Container, V1PodSpec, V1ServicePort } from '@kubernetes/client-node';
-import { PORTS } from '../../common/kubernetes.ts';
+import { PORTS } from '../../common/deployment/kubernetes.ts';
 import type { Settings } from '../../config/settings.ts';
 import type { TlsSettings } from '../../servers/nginx/tls.ts';
 import { containerBasics, scratch } from '../pods.ts';

@@ -1,5 +1,4 @@
 import type { V1Deployment, V1EnvVar, V1PodSpec, V1PolicyRule } from '@kubernetes/client-node';
-import { accountKey, secretNameOf } from '../../common/database-names.ts';
 import {
   BACKUP_SECRET,
   CERTIFICATE_SECRET,
@@ -12,8 +11,9 @@ import {
   SECRET,
   STATE_CONFIG_MAP,
   WORKLOADS,
-} from '../../common/kubernetes.ts';
-import { SHARDS_VARIABLE } from '../../common/shards.ts';
+} from '../../common/deployment/kubernetes.ts';
+import { SHARDS_VARIABLE } from '../../common/deployment/shards.ts';
+import { accountKey, secretNameOf } from '../../common/mysql/database-names.ts';
 import type { Settings } from '../../config/settings.ts';
 import { withMemberHosts } from '../member-hosts.ts';
 import { metaOf, selectorOf, type Manifest } from '../objects.ts';

@@ -1,4 +1,4 @@
-import { APP, LABELS } from '../../common/kubernetes.ts';
+import { APP, LABELS } from '../../common/deployment/kubernetes.ts';
 import type { Settings } from '../../config/settings.ts';
 import { connectionsInUse } from '../database-only.ts';
 import { grafanaDashboard } from '../monitoring/grafana.ts';

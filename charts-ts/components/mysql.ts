@@ -18,7 +18,7 @@ import {
   WORKLOADS,
   podNames,
   serviceHost,
-} from '../../common/kubernetes.ts';
+} from '../../common/deployment/kubernetes.ts';
 import { USERS } from '../../common/names.ts';
 import { ROOT } from '../../common/paths.ts';
 import { mebibytes } from '../../config/quantity.ts';

@@ -12,9 +12,9 @@ import {
   SECRET,
   STATE_CONFIG_MAP,
   WORKLOADS,
-} from '../../common/kubernetes.ts';
+} from '../../common/deployment/kubernetes.ts';
+import { EXPANDABLE_CLAIMS } from '../../common/deployment/volumes.ts';
 import { USERS } from '../../common/names.ts';
-import { EXPANDABLE_CLAIMS } from '../../common/volumes.ts';
 import type { Settings } from '../../config/settings.ts';
 import { withMemberHosts } from '../member-hosts.ts';
 import {

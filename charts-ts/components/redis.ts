@@ -13,7 +13,7 @@ import {
   SECRET,
   TLS_FILES,
   podNames,
-} from '../../common/kubernetes.ts';
+} from '../../common/deployment/kubernetes.ts';
 import { REDIS_MASTER, USERS } from '../../common/names.ts';
 import { countsOf } from '../../config/sections/counts.ts';
 import type { Settings } from '../../config/settings.ts';

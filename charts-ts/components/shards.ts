@@ -1,5 +1,11 @@
-import { APP, LABELS, PORTS, WORKLOADS, type Workload } from '../../common/kubernetes.ts';
-import { SHARDS_CONFIG_MAP, shardNamespace, shardSecret } from '../../common/shards.ts';
+import {
+  APP,
+  LABELS,
+  PORTS,
+  WORKLOADS,
+  type Workload,
+} from '../../common/deployment/kubernetes.ts';
+import { SHARDS_CONFIG_MAP, shardNamespace, shardSecret } from '../../common/deployment/shards.ts';
 import type { Settings } from '../../config/settings.ts';
 import type { Manifest } from '../objects.ts';
 import { boundRole, onSecrets, rule } from '../rbac.ts';

@@ -1,5 +1,5 @@
 import type { V1Container, V1DaemonSet, V1Namespace, V1PodSpec } from '@kubernetes/client-node';
-import { APP, LABELS, PORTS } from '../../common/kubernetes.ts';
+import { APP, LABELS, PORTS } from '../../common/deployment/kubernetes.ts';
 import {
   ADDRESS_ANNOTATION,
   KEEPALIVED,
@@ -7,7 +7,7 @@ import {
   PRIORITIES_ANNOTATION,
   VIRTUAL_PORTS,
   virtualIpNamespace,
-} from '../../common/virtual-ip-pods.ts';
+} from '../../common/deployment/virtual-ip-pods.ts';
 import type { Settings } from '../../config/settings.ts';
 import type { AgentSettings } from '../../operator/virtual-ip/config.ts';
 import type { Manifest } from '../objects.ts';

@@ -8,7 +8,7 @@ import {
   STATE_KEYS,
   WEB_READY_SERVICE,
   redisAddresses,
-} from '../../common/kubernetes.ts';
+} from '../../common/deployment/kubernetes.ts';
 import { API_PATH, CACHE_LAYERS, USERS } from '../../common/names.ts';
 import type { Settings } from '../../config/settings.ts';
 import { withMemberHosts } from '../member-hosts.ts';

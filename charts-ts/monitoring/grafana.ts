@@ -1,4 +1,4 @@
-import { APP } from '../../common/kubernetes.ts';
+import { APP } from '../../common/deployment/kubernetes.ts';
 import { ROWS, SHARDS, type Panel } from './panels.ts';
 import { jobOf } from './targets.ts';
 

@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { stringify } from 'yaml';
 import { CACHE_DIR } from '../../common/paths.ts';
-import { argvOf, run, RunError } from '../../common/run.ts';
+import { argvOf, run, RunError } from '../../common/system/run.ts';
 import { settingsFrom, type Settings } from '../../config/settings.ts';
 import { findPrometheus } from '../../platform/local/programs/programs.ts';
 import { localScrapeConfig } from '../../platform/local/scrape.ts';
-import { temporaryDirectory } from '../../testing/directory.ts';
+import { temporaryDirectory } from '../../proof/harness/directory.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { ruleFile } from './rules.ts';
 import { dashboardQueries } from './testing/dashboard.ts';
-import { HEALTHY, STORIES, type Story } from './testing/stories.ts';
+import { HEALTHY, STORIES, type Story } from './testing/scenarios.ts';
 
 /* The rules with their real durations, in promtool. */
 

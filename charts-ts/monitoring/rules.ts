@@ -1,4 +1,4 @@
-import { APP } from '../../common/kubernetes.ts';
+import { APP } from '../../common/deployment/kubernetes.ts';
 import type { Settings } from '../../config/settings.ts';
 import { alertsFor } from './alerts.ts';
 import { componentsOf, isPerShard, shardsOf, type Component } from './targets.ts';

@@ -1,4 +1,4 @@
-import { APP, LABELS } from '../../common/kubernetes.ts';
+import { APP, LABELS } from '../../common/deployment/kubernetes.ts';
 import type { Settings } from '../../config/settings.ts';
 import { componentsOf, jobOf, PORT_NAMES, SCRAPE_SECONDS, shardsOf } from './targets.ts';
 

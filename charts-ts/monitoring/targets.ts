@@ -1,5 +1,5 @@
-import { APP } from '../../common/kubernetes.ts';
-import { shardNamespace } from '../../common/shards.ts';
+import { APP } from '../../common/deployment/kubernetes.ts';
+import { shardNamespace } from '../../common/deployment/shards.ts';
 import type { Settings } from '../../config/settings.ts';
 
 /*

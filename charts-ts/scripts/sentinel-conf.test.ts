@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { suite, test } from 'node:test';
-import { MAX_REDIS_PODS } from '../../common/kubernetes.ts';
+import { MAX_REDIS_PODS } from '../../common/deployment/kubernetes.ts';
 import { MAX_COUNTS } from '../../config/sections/counts.ts';
 import { DEFAULTS } from '../../config/settings.ts';
 import { sentinelId } from '../../servers/redis/settings.ts';

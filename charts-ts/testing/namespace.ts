@@ -3,11 +3,11 @@ import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CERTIFICATE_SECRET, SECRET, certifiedNames } from '../../common/kubernetes.ts';
-import { newSecret, SECRET_KEYS } from '../../common/secrets.ts';
+import { CERTIFICATE_SECRET, SECRET, certifiedNames } from '../../common/deployment/kubernetes.ts';
+import { newSecret, SECRET_KEYS } from '../../common/security/secrets.ts';
 import { settingsFrom } from '../../config/settings.ts';
 import { planCertificates } from '../../operator/kubernetes/certificate.ts';
-import { temporaryDirectory } from '../../testing/directory.ts';
+import { temporaryDirectory } from '../../proof/harness/directory.ts';
 import { waitFor } from '../../testing/wait.ts';
 import { manifestsOf } from '../synth.ts';
 

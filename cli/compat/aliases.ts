@@ -1,4 +1,4 @@
-import { UsageError } from '../../common/command.ts';
+import { UsageError } from '../../common/terminal/command.ts';
 import { createProgram } from '../program.ts';
 import { wordsOf, type Word } from './command-line.ts';
 

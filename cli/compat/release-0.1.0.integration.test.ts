@@ -3,8 +3,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ROOT } from '../../common/paths.ts';
-import { run } from '../../common/run.ts';
-import { temporaryDirectory } from '../../testing/directory.ts';
+import { run } from '../../common/system/run.ts';
+import { temporaryDirectory } from '../../proof/harness/directory.ts';
 import {
   checkOut,
   manifestsIn,

@@ -3,8 +3,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
 import { programPath } from '../../common/paths.ts';
-import { run } from '../../common/run.ts';
-import { value } from '../../testing/replication.ts';
+import { run } from '../../common/system/run.ts';
+import { value } from '../../proof/harness/replication.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import {
   archived,

@@ -1,7 +1,7 @@
 import { accessSync, constants, existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { pathFrom, UsageError } from '../../common/command.ts';
-import { stampNow } from '../../common/reports.ts';
+import { pathFrom, UsageError } from '../../common/terminal/command.ts';
+import { stampNow } from '../../common/terminal/reports.ts';
 import { reportFilters } from '../../proof/report.ts';
 import { failureOf } from '../failure.ts';
 import { run } from '../program.ts';

@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander';
-import { does, path } from '../arguments.ts';
+import { does, path } from '../options/arguments.ts';
 
 const YES = ['-y, --yes', 'do not prompt for confirmation'] as const;
 

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { getSystemErrorMessage } from 'node:util';
-import { UsageError } from '../../common/command.ts';
+import { UsageError } from '../../common/terminal/command.ts';
 import { readTextFile } from '../../config/text-file.ts';
 
 /** Does not name the path, in case the password itself was given in its place. */

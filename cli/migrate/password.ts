@@ -1,5 +1,5 @@
 import { createInterface } from 'node:readline';
-import { UsageError } from '../../common/command.ts';
+import { UsageError } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
 import { readPasswordFile } from './files.ts';
 

@@ -1,5 +1,5 @@
 import { isIPv6 } from 'node:net';
-import { UsageError } from '../../common/command.ts';
+import { UsageError } from '../../common/terminal/command.ts';
 import { passwordInArguments } from './password.ts';
 
 export interface Source {

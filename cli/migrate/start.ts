@@ -1,4 +1,4 @@
-import { EXIT, UsageError, type Where } from '../../common/command.ts';
+import { EXIT, UsageError, type Where } from '../../common/terminal/command.ts';
 import { requestStart } from '../../maintenance/migrate/request.ts';
 import { readCaFile } from './files.ts';
 import { passwordInArguments, passwordOf } from './password.ts';

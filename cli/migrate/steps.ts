@@ -1,10 +1,10 @@
-import { EXIT, print, type Where } from '../../common/command.ts';
+import { EXIT, print, type Where } from '../../common/terminal/command.ts';
 import { isConfirmed } from '../../common/terminal/confirm.ts';
 import { serverOf } from '../../maintenance/databases/home.ts';
 import { homeAt } from '../../maintenance/databases/placement.ts';
 import { sourceName } from '../../maintenance/migrate/logins.ts';
 import { requestStep } from '../../maintenance/migrate/request.ts';
-import { homesOf } from '../database-homes.ts';
+import { homesOf } from '../database/adapters.ts';
 import { parseReplica, splitNames } from './source.ts';
 import { detachOnInterrupt, targetAt, type Target } from './target.ts';
 import { statusText } from './watch.ts';

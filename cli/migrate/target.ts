@@ -1,7 +1,7 @@
-import { EXIT, print, type Where } from '../../common/command.ts';
-import { withTarget } from '../../common/hints.ts';
+import { withTarget } from '../../common/errors/hints.ts';
+import { EXIT, print, type Where } from '../../common/terminal/command.ts';
 import { printableLines } from '../../common/terminal/printable.ts';
-import { platformAt, stackAt } from '../running-stack.ts';
+import { platformAt, stackAt } from '../operations/running-stack.ts';
 
 /** What a command needs of an installation. Shard 0 has it, whichever shard receives the data. */
 export async function targetAt(where: Where) {

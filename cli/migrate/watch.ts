@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { NotRunningError, Problem } from '../../common/problem.ts';
+import { NotRunningError, Problem } from '../../common/errors/problem.ts';
 import { plainProgress } from '../../common/terminal/progress.ts';
 import { describeMigration } from '../../migrate/describe.ts';
 import { Broken } from '../../migrate/errors.ts';

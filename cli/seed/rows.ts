@@ -1,4 +1,4 @@
-import { randomFrom } from '../../common/random.ts';
+import { randomFrom } from '../../common/values/random.ts';
 import type { StoredValues } from '../../service/property/fields-and-order.ts';
 
 /** Suburbs with what a house costs there, in thousands. */

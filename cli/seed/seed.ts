@@ -1,12 +1,12 @@
-import { EXIT, print } from '../../common/command.ts';
-import { needsApi } from '../../common/database-only.ts';
-import { MEMBERS_SETTING, type MemberAddress } from '../../common/members.ts';
+import { needsApi } from '../../common/deployment/database-only.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { MEMBERS_SETTING, type MemberAddress } from '../../common/mysql/members.ts';
 import { DATABASE, USERS } from '../../common/names.ts';
-import { Problem } from '../../common/problem.ts';
+import { EXIT, print } from '../../common/terminal/command.ts';
 import { readConfig } from '../../config/environment.ts';
 import { connect } from '../../mysql-client/index.ts';
 import { requireStatus } from '../../platform/local/commands/running.ts';
-import { readSecrets } from '../../platform/local/stack/data-folder.ts';
+import { readSecrets } from '../../platform/local/stack/data-directory.ts';
 import { membersFrom, pathsIn } from '../../platform/local/stack/layout.ts';
 import { seedRow } from './rows.ts';
 

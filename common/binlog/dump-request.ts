@@ -1,4 +1,4 @@
-import type { GtidSet, Interval } from '../gtid.ts';
+import type { GtidSet, Interval } from '../gtid/set.ts';
 
 /* Encodes the commands with which a replica requests the transactions that it lacks. */
 

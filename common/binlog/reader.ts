@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync } from 'node:fs';
-import { type GtidSet, union } from '../gtid.ts';
+import { type GtidSet, union } from '../gtid/set.ts';
 import {
   EVENT,
   type Event,

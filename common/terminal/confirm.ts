@@ -1,5 +1,5 @@
 import { createInterface } from 'node:readline/promises';
-import { Problem } from '../problem.ts';
+import { Problem } from '../errors/problem.ts';
 
 /**
  * Prompts for a confirmation on the terminal.

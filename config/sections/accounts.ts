@@ -5,7 +5,7 @@ import {
   secretNameOf,
   userReason,
   type Role,
-} from '../../common/database-names.ts';
+} from '../../common/mysql/database-names.ts';
 import { isTree } from '../tree.ts';
 import { databaseList, placementOf, requirementOf } from './databases.ts';
 

@@ -1,5 +1,5 @@
 import { Type, type TUnsafe } from '@sinclair/typebox';
-import { CLUSTER_DOMAIN } from '../../common/kubernetes.ts';
+import { CLUSTER_DOMAIN } from '../../common/deployment/kubernetes.ts';
 import { flag, section, text } from '../kinds.ts';
 import { DNS_SUBDOMAIN, listOf } from '../kubernetes-kinds.ts';
 

@@ -1,5 +1,5 @@
-import { UsageError } from '../../common/command.ts';
 import { CACHE_LAYERS } from '../../common/names.ts';
+import { UsageError } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
 import { integer, type Platform, type Violation } from '../kinds.ts';
 import { nearest } from '../suggest.ts';

@@ -1,5 +1,5 @@
 import { Type } from '@sinclair/typebox';
-import { databaseReason, secretNameOf, userReason } from '../../common/database-names.ts';
+import { databaseReason, secretNameOf, userReason } from '../../common/mysql/database-names.ts';
 import { isTree } from '../tree.ts';
 
 /** A database, and the account that has all privileges on it. */

@@ -1,4 +1,4 @@
-import { durationText } from '../../common/reports.ts';
+import { durationText } from '../../common/terminal/reports.ts';
 import type { Fault, Part, Said, Step, VirtualIp } from '../protocol.ts';
 import { FAULTS } from '../world/faults.ts';
 import type { FailoverStep } from './steps.ts';

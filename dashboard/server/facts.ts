@@ -1,4 +1,4 @@
-import { abbreviateGtidSet, parseGtidSet } from '../../common/gtid.ts';
+import { abbreviateGtidSet, parseGtidSet } from '../../common/gtid/set.ts';
 import type { OperatorView } from '../../operator/view.ts';
 
 /** A name and a value, as an engineer reads them. */

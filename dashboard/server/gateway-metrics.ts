@@ -1,4 +1,4 @@
-import { ask } from '../../common/http.ts';
+import { ask } from '../../common/system/http.ts';
 import type { GatewayCounts } from '../protocol.ts';
 
 const TIMEOUT_MS = 1500;

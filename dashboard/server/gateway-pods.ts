@@ -1,4 +1,4 @@
-import { PORTS, WORKLOADS } from '../../common/kubernetes.ts';
+import { PORTS, WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import type { InstalledStack } from '../../platform/kubernetes/installed-stack.ts';
 import type { Pod } from '../../platform/kubernetes/objects.ts';
 import { metricsAt } from './gateway-metrics.ts';

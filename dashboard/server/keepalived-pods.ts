@@ -1,4 +1,4 @@
-import type { Kube } from '../../operator/kubernetes/client.ts';
+import type { Kube } from '../../common/kubernetes-client/client.ts';
 import type { Pod } from '../../platform/kubernetes/objects.ts';
 import {
   keepalivedOn,

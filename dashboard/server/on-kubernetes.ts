@@ -1,6 +1,6 @@
 import type { BackupView } from '../../backup/status.ts';
-import { fetchJson } from '../../common/http.ts';
-import { PORTS, SECRET, WORKLOADS } from '../../common/kubernetes.ts';
+import { PORTS, SECRET, WORKLOADS } from '../../common/deployment/kubernetes.ts';
+import { fetchJson } from '../../common/system/http.ts';
 import type { Report } from '../../migrate/process/keeper.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import type { Cuts } from '../../platform/kubernetes/cuts.ts';

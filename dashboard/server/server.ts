@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { Problem } from '../../common/problem.ts';
+import { Problem } from '../../common/errors/problem.ts';
 import type { Details, News, Order } from '../protocol.ts';
 import { servedFiles, type ServedFile } from './files.ts';
 import { refusal } from './guard.ts';

@@ -2,8 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isOfShard, type Details, type News, type Order, type Said } from '../protocol.ts';
 import type { Platform } from './platform.ts';
 import type { ShardAccess } from './proof.ts';
+import { actionsOf } from './scenarios.ts';
 import { WatchedStack } from './stack.ts';
-import { actionsOf } from './stories.ts';
 
 const POLL_MS = 3000;
 

@@ -1,5 +1,5 @@
 import type { V1ContainerStatus } from '@kubernetes/client-node';
-import { COUNTS, WORKLOADS } from '../../common/kubernetes.ts';
+import { COUNTS, WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import {
   componentOf,
   isEnding,

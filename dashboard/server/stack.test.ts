@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, before, test } from 'node:test';
-import { signalGroup, stateOf } from '../../common/processes.ts';
+import { signalGroup, stateOf } from '../../common/system/processes.ts';
 import { waitFor } from '../../testing/wait.ts';
 import type { News, Part } from '../protocol.ts';
 import { WatchedStack } from './stack.ts';

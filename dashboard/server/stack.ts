@@ -10,8 +10,8 @@ import { entryOfEpisode, GatewayWatch } from './gateway-watch.ts';
 import { partOf } from './parts.ts';
 import type { Platform } from './platform.ts';
 import { Roster } from './roster.ts';
+import { actionsOf, type Action } from './scenarios.ts';
 import { stepOf, type FailoverStep } from './steps.ts';
-import { actionsOf, type Action } from './stories.ts';
 
 /**
  * Pauses between two polls of the platform, the operator and the gateway, in milliseconds: while

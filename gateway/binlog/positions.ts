@@ -1,6 +1,6 @@
 import { MAGIC } from '../../common/binlog/events.ts';
 import { GtidTally } from '../../common/binlog/reader.ts';
-import type { GtidSet } from '../../common/gtid.ts';
+import type { GtidSet } from '../../common/gtid/set.ts';
 import type { Wire } from '../protocol/wire.ts';
 import { bodyOf, endOf, gtidIn, TYPE, typeOf, type Position } from './events.ts';
 import { valuesIn } from './preferences.ts';

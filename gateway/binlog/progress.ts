@@ -1,7 +1,7 @@
 import { createHash, type Hash } from 'node:crypto';
 import { HEADER } from '../../common/binlog/events.ts';
 import { gtidOf, GtidTally } from '../../common/binlog/reader.ts';
-import type { GtidSet } from '../../common/gtid.ts';
+import type { GtidSet } from '../../common/gtid/set.ts';
 import type { Part } from './assembler.ts';
 import { bodyOf, endOf, seal, statementIn, TYPE, typeOf } from './events.ts';
 import { refusal } from './refusal.ts';

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { contains } from '../../common/gtid.ts';
+import { contains } from '../../common/gtid/set.ts';
 import { ConnectionLost, ServerError } from '../errors.ts';
 import { ERRNO } from '../protocol/constants.ts';
 import { errorPacket } from '../protocol/packets.ts';
-import { isTransient, type Connector } from '../session/connector.ts';
+import { isTransient, type Connector } from '../session/connection/connector.ts';
 import { Assembler } from './assembler.ts';
 import type { Consumer } from './consumer.ts';
 import { Progress } from './progress.ts';

@@ -2,7 +2,7 @@ import { ProtocolError, ServerError } from '../errors.ts';
 import { STATUS } from '../protocol/constants.ts';
 import { eofPacket, Packets, queryPacket } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
-import type { Recoverer } from '../session/recoverer.ts';
+import type { Recoverer } from '../session/recovery/coordinator.ts';
 import { Consumer } from './consumer.ts';
 import { reportedIn, withOrigin, type Reported } from './positions.ts';
 import { preferencesIn, READ_PREFERENCES } from './preferences.ts';

@@ -1,4 +1,4 @@
-import { EMPTY_GTID_SET, union, type GtidSet, type Interval } from '../../common/gtid.ts';
+import { EMPTY_GTID_SET, union, type GtidSet, type Interval } from '../../common/gtid/set.ts';
 import { ProtocolError } from '../errors.ts';
 import { Fields } from '../protocol/packets.ts';
 import { uuidOf, type Position } from './events.ts';

@@ -1,4 +1,4 @@
-import { count, intersection, subtract, union, type GtidSet } from '../../common/gtid.ts';
+import { count, intersection, subtract, union, type GtidSet } from '../../common/gtid/set.ts';
 import { gtidsBefore, originOf } from './positions.ts';
 import type { Request } from './request.ts';
 import { dumpFile, type Upstream } from './upstream.ts';

@@ -1,7 +1,7 @@
 import { dumpRequest } from '../../common/binlog/dump-request.ts';
 import { MAGIC } from '../../common/binlog/events.ts';
 import { GtidTally } from '../../common/binlog/reader.ts';
-import { formatGtidSet, parseGtidSet, type GtidSet } from '../../common/gtid.ts';
+import { formatGtidSet, parseGtidSet, type GtidSet } from '../../common/gtid/set.ts';
 import type { Member } from '../../mysql-client/connections.ts';
 import type { Primary } from '../../mysql-client/topology.ts';
 import { Backend } from '../backend.ts';
@@ -11,7 +11,7 @@ import { SESSION_MARK } from '../procedures/marks.ts';
 import { DEFAULT_COLLATION } from '../protocol/handshake.ts';
 import { integer, join } from '../protocol/packets.ts';
 import { firstRow } from '../protocol/response.ts';
-import type { Connector } from '../session/connector.ts';
+import type { Connector } from '../session/connection/connector.ts';
 import type { Gtid } from './events.ts';
 import { NON_BLOCKING, REPLICATION } from './request.ts';
 

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { describe, test, type TestContext } from 'node:test';
 import { connect as connectTls, createSecureContext, TLSSocket } from 'node:tls';
-import { makeAuthority, makeCertificate } from '../../common/certificate.ts';
+import { makeAuthority, makeCertificate } from '../../common/security/certificate.ts';
 import { waitFor } from '../../testing/wait.ts';
 import { ConnectionLost, ProtocolError } from '../errors.ts';
 import { CAPABILITY, COM, MAX_PAYLOAD } from './constants.ts';

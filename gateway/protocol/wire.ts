@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { Endpoint } from '../../common/members.ts';
+import type { Endpoint } from '../../common/mysql/members.ts';
 import { between } from '../../mysql-client/async.ts';
 import { ConnectionLost, ProtocolError } from '../errors.ts';
 import { algorithmOf, Compression, FRAME_BYTES } from './compression.ts';

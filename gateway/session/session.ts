@@ -6,13 +6,13 @@ import { errorPacket, okPacket } from '../protocol/packets.ts';
 import { changeOf, TRACKER } from '../protocol/trackers.ts';
 import type { Wire } from '../protocol/wire.ts';
 import type { Shard } from '../shard.ts';
-import { Commands } from './commands.ts';
-import { Connector } from './connector.ts';
-import type { Identity } from './entry.ts';
-import type { Link } from './link.ts';
-import type { Reception } from './reception.ts';
-import { Recoverer } from './recoverer.ts';
-import { SessionState } from './state.ts';
+import { Commands } from './commands/dispatch.ts';
+import { Connector } from './connection/connector.ts';
+import type { Link } from './connection/link.ts';
+import type { Identity } from './connection/setup.ts';
+import type { Reception } from './gateway-context.ts';
+import { Recoverer } from './recovery/coordinator.ts';
+import { SessionState } from './state/state.ts';
 
 /** For the client's part of a login. */
 const LOGIN_MS = 10_000;

@@ -1,4 +1,4 @@
-import { parseGtidSet, type GtidSet } from '../../common/gtid.ts';
+import { parseGtidSet, type GtidSet } from '../../common/gtid/set.ts';
 import type { Primary, Topology } from '../../mysql-client/topology.ts';
 import type { Source } from '../decide/commits.ts';
 import { ConnectionLost } from '../errors.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { crc32 } from 'node:zlib';
 import { dumpRequest } from '../../common/binlog/dump-request.ts';
-import { parseGtidSet } from '../../common/gtid.ts';
+import { parseGtidSet } from '../../common/gtid/set.ts';
 import { Backend } from '../backend.ts';
 import { bodyOf, endOf, lengthOf, TYPE, typeOf, type Position } from '../binlog/events.ts';
 import { valuesIn } from '../binlog/preferences.ts';

@@ -1,9 +1,9 @@
+import { SHOP } from '../../proof/harness/gateway.ts';
 import { ConnectionLost } from '../errors.ts';
 import { BASE_CAPABILITIES, CAPABILITY, COM, HEADER, STATUS } from '../protocol/constants.ts';
 import { AUTH_PLUGIN, DEFAULT_COLLATION, parseGreeting, scramble } from '../protocol/handshake.ts';
 import { integer, join, statusOffset } from '../protocol/packets.ts';
 import { Wire } from '../protocol/wire.ts';
-import { SHOP } from './bed.ts';
 
 const CAPABILITIES =
   BASE_CAPABILITIES |

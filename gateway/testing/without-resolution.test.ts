@@ -3,5 +3,5 @@ import { test } from 'node:test';
 
 test('the mutation of the release check still applies to the gateway', async () => {
   await import('./without-resolution.ts');
-  await assert.doesNotReject(import('../session/mover.ts'));
+  await assert.doesNotReject(import('../session/recovery/transfer.ts'));
 });

@@ -7,7 +7,7 @@ const [ORIGINAL, MUTATED] = ['Math.min(final, current) - commits.value', '0'];
 registerHooks({
   load(url, context, next) {
     const loaded = next(url, context);
-    if (!url.endsWith('/session/mover.ts')) return loaded;
+    if (!url.endsWith('/session/recovery/transfer.ts')) return loaded;
     const source = Buffer.from(loaded.source as Buffer).toString();
     if (!source.includes(ORIGINAL)) throw new Error('The mutation no longer applies');
     return { ...loaded, source: source.replace(ORIGINAL, MUTATED) };

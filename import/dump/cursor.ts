@@ -1,8 +1,14 @@
+import {
+  type Edit,
+  removal,
+  type Token,
+  tokenize,
+  unquoted,
+} from '../../common/sql/dump-tokens.ts';
 import { excerpt, Refusal } from '../errors.ts';
 import { storedName, textOf } from '../names.ts';
 import { quotingOf, type Settings } from './settings.ts';
 import type { Statement } from './split.ts';
-import { type Edit, removal, type Token, tokenize, unquoted } from './tokens.ts';
 
 /** A table or a stored object, by its names in the dump. */
 export interface Named {

@@ -1,8 +1,8 @@
+import { edited, findWords, removal, type Token } from '../../common/sql/dump-tokens.ts';
 import { bytesOf, quoted } from '../names.ts';
 import { Cursor, type Named } from './cursor.ts';
 import type { Settings } from './settings.ts';
 import type { ObjectStep, ObjectType } from './steps.ts';
-import { edited, findWords, removal, type Token } from './tokens.ts';
 
 /** A view, routine, trigger or event. These are published after the tables. */
 export interface StoredObject extends Named {

@@ -1,11 +1,11 @@
 import { DATABASE } from '../../common/names.ts';
+import { removal, unquoted } from '../../common/sql/dump-tokens.ts';
 import { CLIENT_COMMAND, Refusal, SCRATCH_SERVER } from '../errors.ts';
 import { isProtected, storedName, textOf } from '../names.ts';
 import { Cursor, type Named } from './cursor.ts';
 import type { DumpFile } from './file.ts';
 import { quotingOf, SettingsTracker } from './settings.ts';
 import { Splitter } from './split.ts';
-import { removal, unquoted } from './tokens.ts';
 import { TransactionTracker } from './transaction.ts';
 
 const OBJECT_TYPES = ['FUNCTION', 'PROCEDURE', 'VIEW', 'TRIGGER', 'EVENT'] as const;

@@ -1,8 +1,14 @@
+import {
+  type Edit,
+  findWords,
+  removal,
+  splitList,
+  type Token,
+} from '../../common/sql/dump-tokens.ts';
 import { SCRATCH_SERVER } from '../errors.ts';
 import type { Notes } from '../notes.ts';
 import type { Named } from './cursor.ts';
 import type { TableStep } from './steps.ts';
-import { type Edit, findWords, removal, splitList, type Token } from './tokens.ts';
 
 /* Reads CREATE TABLE and ALTER TABLE, and converts what cannot be replicated or cloned. */
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { print } from '../../common/command.ts';
-import { startCli } from '../../testing/cli.ts';
-import { temporaryDirectory } from '../../testing/directory.ts';
+import { print } from '../../common/terminal/command.ts';
+import { startCli } from '../../proof/harness/cli.ts';
+import { temporaryDirectory } from '../../proof/harness/directory.ts';
 import { TestStack } from '../../testing/stack.ts';
 import { waitFor } from '../../testing/wait.ts';
 import { writeLargeDump } from './large-dump.ts';

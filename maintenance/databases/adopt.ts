@@ -1,4 +1,4 @@
-import { Problem } from '../../common/problem.ts';
+import { Problem } from '../../common/errors/problem.ts';
 import { qualifiersIn } from '../../common/sql/qualifiers.ts';
 import { printable } from '../../common/terminal/printable.ts';
 import {

@@ -1,5 +1,5 @@
-import { Problem } from '../../common/problem.ts';
-import { newSecret } from '../../common/secrets.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { newSecret } from '../../common/security/secrets.ts';
 import { refuseCopies } from '../../import/migrating.ts';
 import { adopt, finishAdoption } from './adopt.ts';
 import { accessChange, changeAccess, grantInitial, type AccessChange } from './grants.ts';

@@ -1,4 +1,4 @@
-import { accountKey } from '../../common/database-names.ts';
+import { accountKey } from '../../common/mysql/database-names.ts';
 import type { AccountDeclaration } from '../../config/sections/accounts.ts';
 import type { Declaration } from '../../config/sections/databases.ts';
 import type { Wanted } from './home.ts';

@@ -1,4 +1,4 @@
-import { UsageError } from '../../common/command.ts';
+import { UsageError } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
 import { serverOf, urlOf, type Address } from './home.ts';
 
@@ -7,7 +7,7 @@ import { serverOf, urlOf, type Address } from './home.ts';
  * use TLS then needs the server's RSA key, and some request it only when they are allowed to.
  */
 
-/** Names must have passed common/database-names.ts. `database` is empty if there is none. */
+/** Names must have passed common/mysql/database-names.ts. `database` is empty if there is none. */
 export interface Target extends Address {
   readonly user: string;
   readonly password: string;

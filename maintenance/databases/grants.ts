@@ -1,4 +1,4 @@
-import type { Role } from '../../common/database-names.ts';
+import type { Role } from '../../common/mysql/database-names.ts';
 import { FOLLOW_DATABASE, OPERATOR_DATABASE } from '../../common/names.ts';
 import type { Wanted } from './home.ts';
 import type { Account } from './observe.ts';

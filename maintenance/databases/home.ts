@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'mysql2/promise';
-import { ownerOf, type Role } from '../../common/database-names.ts';
+import { ownerOf, type Role } from '../../common/mysql/database-names.ts';
 
 /** Where an application connects. */
 export interface Address {
@@ -27,7 +27,7 @@ export const keyOf = ({ key, database }: Pick<Credentials, 'key' | 'database'>):
 /** Such as `database shop` or `account reports`. */
 export const subjectOf = (key: string): string => ownerOf(key).join(' ');
 
-/** An account to create. The names must have passed common/database-names.ts. */
+/** An account to create. The names must have passed common/mysql/database-names.ts. */
 export interface Wanted extends Omit<Credentials, 'password'> {
   /** Absent: it owns `database`, which is created with it. */
   readonly role?: Role;
@@ -66,7 +66,7 @@ export interface Databases {
 export const serverOf = ({ host, port }: Address): string =>
   `${host.includes(':') ? `[${host}]` : host}:${port}`;
 
-/** A connection URL. User and database names must have passed common/database-names.ts. */
+/** A connection URL. User and database names must have passed common/mysql/database-names.ts. */
 export function urlOf(
   address: Address,
   user: string,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { accountKey } from '../../common/database-names.ts';
+import { accountKey } from '../../common/mysql/database-names.ts';
 import { requestFor } from './declared.ts';
 import { next, type Results } from './next.ts';
 

@@ -1,4 +1,4 @@
-import type { ErrorCode } from '../../common/error-codes.ts';
+import type { ErrorCode } from '../../common/errors/codes.ts';
 import type { Decision } from '../operation.ts';
 import { keyOf, subjectOf, type Wanted } from './home.ts';
 

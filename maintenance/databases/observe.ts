@@ -1,4 +1,4 @@
-import { isReservedDatabase } from '../../common/database-names.ts';
+import { isReservedDatabase } from '../../common/mysql/database-names.ts';
 import type { Query } from './primary.ts';
 
 /** One row of `mysql.user`. */

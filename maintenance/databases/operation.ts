@@ -1,4 +1,4 @@
-import { Problem } from '../../common/problem.ts';
+import { Problem } from '../../common/errors/problem.ts';
 import type { Operation } from '../operation.ts';
 import { changeText } from './create.ts';
 import { keyOf, subjectOf, type Databases } from './home.ts';

@@ -1,5 +1,5 @@
-import { accountKey } from '../../common/database-names.ts';
-import { Problem } from '../../common/problem.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { accountKey } from '../../common/mysql/database-names.ts';
 import type { Credentials } from './home.ts';
 import { fingerprintOf, marked } from './marks.ts';
 import { accountsOf, type Account } from './observe.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Problem } from '../../common/problem.ts';
-import { newSecret } from '../../common/secrets.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { newSecret } from '../../common/security/secrets.ts';
 import { anotherName, createDatabase, ensureDatabase, type Created } from './create.ts';
 import { accessChange } from './grants.ts';
 import { keyOf, subjectOf, type Databases, type Wanted } from './home.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
-import { Problem } from '../../common/problem.ts';
+import { Problem } from '../../common/errors/problem.ts';
 import { NO_TLS } from '../../mysql-client/encryption.ts';
 import type { DriverError } from '../../mysql-client/errors.ts';
 import type { Credentials, Address, Databases } from './home.ts';

@@ -1,5 +1,4 @@
 import type { V1ObjectMeta, V1Secret } from '@kubernetes/client-node';
-import { ownerOf, secretNameOf } from '../../common/database-names.ts';
 import {
   APP,
   LABELS,
@@ -7,9 +6,10 @@ import {
   ROLE_SERVICES,
   serviceHost,
   WORKLOADS,
-} from '../../common/kubernetes.ts';
-import { Problem } from '../../common/problem.ts';
-import { shardNamespace } from '../../common/shards.ts';
+} from '../../common/deployment/kubernetes.ts';
+import { shardNamespace } from '../../common/deployment/shards.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { ownerOf, secretNameOf } from '../../common/mysql/database-names.ts';
 import { keyOf, urlOf, type Address, type Credentials } from './home.ts';
 
 /* The Secret of a database or an account on Kubernetes. */

@@ -1,4 +1,4 @@
-import type { Store } from '../../common/store.ts';
+import type { Store } from '../../common/deployment/store.ts';
 import { isUndecided } from '../../migrate/cutover/attempt.ts';
 import type { Logins } from '../../migrate/state.ts';
 import type { Installation } from '../installation.ts';

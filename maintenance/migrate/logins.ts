@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Store } from '../../common/store.ts';
+import type { Store } from '../../common/deployment/store.ts';
 import type { SourceLogin } from '../../migrate/server.ts';
 import type { Logins } from '../../migrate/state.ts';
 import { serverOf } from '../databases/home.ts';

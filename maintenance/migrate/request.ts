@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import type { Store } from '../../common/store.ts';
+import type { Store } from '../../common/deployment/store.ts';
 import type { SourceLogin } from '../../migrate/server.ts';
 import type { Logins, Selection } from '../../migrate/state.ts';
 import type { OperationRecord, RecordStore } from '../record.ts';

@@ -1,4 +1,4 @@
-import type { Versioned } from '../../common/store.ts';
+import type { Versioned } from '../../common/deployment/store.ts';
 import type { Installation, Secrets } from '../installation.ts';
 import type { Context } from '../operation.ts';
 import type { Request } from '../record.ts';

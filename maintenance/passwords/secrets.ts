@@ -1,4 +1,4 @@
-import { newSecret, SECRET_KEYS } from '../../common/secrets.ts';
+import { newSecret, SECRET_KEYS } from '../../common/security/secrets.ts';
 import type { Secrets } from '../installation.ts';
 
 /* From the first step of a rotation to the last, each new password is also stored as `next.KEY`. */

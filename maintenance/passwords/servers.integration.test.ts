@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { USERS } from '../../common/names.ts';
-import { openReplication, value } from '../../testing/replication.ts';
-import { startMembers, TEST_PASSWORDS } from '../../testing/servers.ts';
-import { connectSql } from '../../testing/sql.ts';
+import { openReplication, value } from '../../proof/harness/replication.ts';
+import { startMembers, TEST_PASSWORDS } from '../../proof/harness/servers.ts';
+import { connectSql } from '../../proof/harness/sql.ts';
 import { addToMysql } from './servers.ts';
 
 const secrets = (prefix: string) =>

@@ -1,4 +1,4 @@
-import { EDGE_NODE_LABEL } from '../../common/kubernetes.ts';
+import { EDGE_NODE_LABEL } from '../../common/deployment/kubernetes.ts';
 import type { Tier } from '../../config/sections/counts.ts';
 import { quorumOf } from '../../servers/redis/sentinel-group.ts';
 import type { ObservedTier, Replica } from './tiers.ts';

@@ -1,4 +1,4 @@
-import type { ErrorCode } from '../../common/error-codes.ts';
+import type { ErrorCode } from '../../common/errors/codes.ts';
 import type { Counts, Tier } from '../../config/sections/counts.ts';
 
 /** Why a tier does not get its count. */

@@ -1,4 +1,4 @@
-import { Problem } from '../../common/problem.ts';
+import { Problem } from '../../common/errors/problem.ts';
 import type { Observation, Unit } from '../installation.ts';
 import { wait, type Decision } from '../operation.ts';
 import { nextRestart } from '../rolling-restart.ts';

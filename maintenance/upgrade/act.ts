@@ -1,5 +1,5 @@
-import { seriesOf } from '../../common/mysql-series.ts';
-import { Problem } from '../../common/problem.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { seriesOf } from '../../common/mysql/series.ts';
 import { findIncompatible } from '../../common/sql/incompatible.ts';
 import { primaryIn } from '../health.ts';
 import type { Installation } from '../installation.ts';

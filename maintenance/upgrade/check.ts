@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { compareSeries, seriesOf } from '../../common/mysql-series.ts';
-import { Problem } from '../../common/problem.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { compareSeries, seriesOf } from '../../common/mysql/series.ts';
 import type { Progress } from '../../common/terminal/progress.ts';
 import { primaryIn, whyNotHealthy } from '../health.ts';
 import type { Observation, Release } from '../installation.ts';

@@ -1,5 +1,5 @@
-import { contains, parseGtidSet } from '../../common/gtid.ts';
-import { seriesOf } from '../../common/mysql-series.ts';
+import { contains, parseGtidSet } from '../../common/gtid/set.ts';
+import { seriesOf } from '../../common/mysql/series.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import { primaryIn, whyNotHealthy } from '../health.ts';
 import type { Observation, Upgrade } from '../installation.ts';

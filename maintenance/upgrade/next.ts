@@ -1,4 +1,4 @@
-import { compareSeries, seriesOf } from '../../common/mysql-series.ts';
+import { compareSeries, seriesOf } from '../../common/mysql/series.ts';
 import type { MemberView } from '../../operator/view.ts';
 import { primaryIn, whyNotHealthy, whyNotReady } from '../health.ts';
 import type { Observation, Release, Upgrade } from '../installation.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { startPlainServer } from '../../proof/harness/stock-server.ts';
 import { Session } from '../session.ts';
-import { startPlainServer } from '../testing/plain-server.ts';
 import { testRoundTrip } from './testing/round-trip.ts';
 
 test('accounts and events move there and back', async (t) => {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import { startPlainServer } from '../../proof/harness/stock-server.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { waitFor } from '../../testing/wait.ts';
 import { APPLY_LOCK, CURSOR, VERIFY_LOCK } from '../cursor.ts';
-import { startPlainServer } from '../testing/plain-server.ts';
 import { untilApplied } from './reach.ts';
 import { link } from './testing/link.ts';
 import { numbers, rowCases } from './testing/row-cases.ts';

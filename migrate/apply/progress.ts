@@ -1,6 +1,6 @@
 import type { GtidEvent } from '../../common/binlog/gtid-event.ts';
 import { gtidOf, GtidTally, holds } from '../../common/binlog/reader.ts';
-import { formatGtidSet, parseGtidSet } from '../../common/gtid.ts';
+import { formatGtidSet, parseGtidSet } from '../../common/gtid/set.ts';
 import { Unavailable } from '../errors.ts';
 import { hasReached, type Position } from '../position.ts';
 import type { StreamedPart } from '../stream/stream.ts';

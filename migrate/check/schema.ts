@@ -1,4 +1,4 @@
-import { isReservedDatabase } from '../../common/database-names.ts';
+import { isReservedDatabase } from '../../common/mysql/database-names.ts';
 import { isProtected, literals, qualified, quoted } from '../../import/names.ts';
 import { Session } from '../session.ts';
 import { blocker, found, warning, type Finding } from './finding.ts';

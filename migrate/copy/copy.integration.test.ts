@@ -1,12 +1,16 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, test } from 'node:test';
+import {
+  type PlainServer,
+  skipWithout,
+  startPlainServer,
+} from '../../proof/harness/stock-server.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { waitFor } from '../../testing/wait.ts';
 import { CURSOR } from '../cursor.ts';
 import { Session } from '../session.ts';
 import { MIGRATION } from '../state.ts';
-import { type PlainServer, skipWithout, startPlainServer } from '../testing/plain-server.ts';
 import { dropCopiedDatabases } from './databases.ts';
 import { migration } from './testing/pair.ts';
 import { Writer } from './writer.ts';

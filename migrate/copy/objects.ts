@@ -1,4 +1,4 @@
-import { edited, removal, tokenize } from '../../import/dump/tokens.ts';
+import { edited, removal, tokenize } from '../../common/sql/dump-tokens.ts';
 import { bytesOf, literal, literals, qualified, quoted } from '../../import/names.ts';
 import { disabledEvent } from '../ddl/scheduled-event.ts';
 import { Broken } from '../errors.ts';

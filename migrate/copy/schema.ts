@@ -1,5 +1,5 @@
-import { listed } from '../../backup/fingerprints.ts';
 import { literals } from '../../import/names.ts';
+import { listed } from '../../servers/mysql/fingerprints.ts';
 import { Broken, Rejected } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { compareDefinitions } from '../snapshot/compare.ts';

@@ -1,4 +1,4 @@
-import type { Store } from '../../common/store.ts';
+import type { Store } from '../../common/deployment/store.ts';
 import { Unavailable } from '../errors.ts';
 import type { Server } from '../server.ts';
 import type { Session } from '../session.ts';

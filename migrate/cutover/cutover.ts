@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { aborted } from 'node:util';
-import type { Store } from '../../common/store.ts';
+import type { Store } from '../../common/deployment/store.ts';
 import { confirmHandover, prepareHandover } from '../access/access.ts';
 import { untilApplied } from '../apply/reach.ts';
 import { refuse } from '../check/finding.ts';

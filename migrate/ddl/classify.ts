@@ -1,5 +1,5 @@
+import { findWords, splitList, type Token, unquoted } from '../../common/sql/dump-tokens.ts';
 import type { Named } from '../../import/dump/cursor.ts';
-import { findWords, splitList, type Token, unquoted } from '../../import/dump/tokens.ts';
 import { quoted } from '../../import/names.ts';
 import type { QueryEvent } from './query-event.ts';
 import { type Scope, Statement, wordsOf } from './statement.ts';

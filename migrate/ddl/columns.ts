@@ -1,4 +1,4 @@
-import { splitList, type Token } from '../../import/dump/tokens.ts';
+import { splitList, type Token } from '../../common/sql/dump-tokens.ts';
 import type { Ddl } from './classify.ts';
 
 /** A column that a CREATE TABLE or ALTER TABLE defines. */

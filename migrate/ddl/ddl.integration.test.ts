@@ -2,6 +2,11 @@ import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
 import { CHECKSUM } from '../../common/binlog/events.ts';
 import { TYPE, typeOf } from '../../gateway/binlog/events.ts';
+import {
+  type PlainServer,
+  skipWithout,
+  startPlainServer,
+} from '../../proof/harness/stock-server.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { waitFor } from '../../testing/wait.ts';
 import { CURSOR } from '../cursor.ts';
@@ -9,7 +14,6 @@ import { currentPosition } from '../position.ts';
 import type { Direction } from '../server.ts';
 import { Session } from '../session.ts';
 import { loggedSince } from '../stream/logged.ts';
-import { type PlainServer, skipWithout, startPlainServer } from '../testing/plain-server.ts';
 import { applyDdl } from './apply.ts';
 import { classify } from './classify.ts';
 import { parseQueryEvent } from './query-event.ts';

@@ -1,4 +1,4 @@
-import { findWords } from '../../import/dump/tokens.ts';
+import { findWords } from '../../common/sql/dump-tokens.ts';
 import { literal } from '../../import/names.ts';
 import { definersIn, parseName } from '../access/accounts.ts';
 import { INTERNAL } from '../access/applications.ts';

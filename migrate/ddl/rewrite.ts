@@ -1,5 +1,3 @@
-import { RESERVED } from '../../common/sql/incompatible.ts';
-import { quotingOf } from '../../import/dump/settings.ts';
 import {
   type Edit,
   edited,
@@ -8,7 +6,9 @@ import {
   splitList,
   type Token,
   tokenize,
-} from '../../import/dump/tokens.ts';
+} from '../../common/sql/dump-tokens.ts';
+import { RESERVED } from '../../common/sql/incompatible.ts';
+import { quotingOf } from '../../import/dump/settings.ts';
 import { bytesOf, quoted } from '../../import/names.ts';
 import type { Ddl } from './classify.ts';
 import { columnsOf } from './columns.ts';

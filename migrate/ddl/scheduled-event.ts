@@ -1,5 +1,5 @@
+import { edited, findWords, removal, tokenize } from '../../common/sql/dump-tokens.ts';
 import type { Quoting } from '../../common/sql/spans.ts';
-import { edited, findWords, removal, tokenize } from '../../import/dump/tokens.ts';
 
 /**
  * Rewrites a CREATE EVENT or ALTER EVENT so that it disables the event. On a destination, an event

@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer';
 import mysql from 'mysql2';
+import { type Token, unquoted } from '../../common/sql/dump-tokens.ts';
 import { Tokenizer } from '../../common/sql/tokenizer.ts';
 import { Cursor, type Named } from '../../import/dump/cursor.ts';
 import { DEFAULT_SETTINGS, quotingOf, type Settings } from '../../import/dump/settings.ts';
-import { type Token, unquoted } from '../../import/dump/tokens.ts';
 import { excerpt } from '../../import/errors.ts';
 import { storedName } from '../../import/names.ts';
 import { Broken } from '../errors.ts';

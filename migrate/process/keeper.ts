@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { fetchJson } from '../../common/http.ts';
-import type { Store } from '../../common/store.ts';
+import type { Store } from '../../common/deployment/store.ts';
+import { fetchJson } from '../../common/system/http.ts';
 import type { Assignment, Logins, MigrationStatus } from '../state.ts';
 
 const POLL_MS = 500;

@@ -1,4 +1,4 @@
-import { Problem } from '../../common/problem.ts';
+import { Problem } from '../../common/errors/problem.ts';
 import type { Logins } from '../state.ts';
 
 /** @param place where the platform stores them */

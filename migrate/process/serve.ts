@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { print } from '../../common/command.ts';
 import { LOOPBACK } from '../../common/names.ts';
+import { print } from '../../common/terminal/command.ts';
 import { runFollower } from '../follower.ts';
 import { clusterServer, type Server } from '../server.ts';
 import type { Assignment, MigrationStatus } from '../state.ts';

@@ -1,6 +1,6 @@
-import { differences } from '../../backup/fingerprints.ts';
 import { FOLLOW_DATABASE } from '../../common/names.ts';
 import { literal, literals, qualified } from '../../import/names.ts';
+import { differences } from '../../servers/mysql/fingerprints.ts';
 import { Rejected } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { definitionsOf } from './definitions.ts';

@@ -1,5 +1,5 @@
-import { type Fingerprints, OBJECTS } from '../../backup/fingerprints.ts';
 import { literal, literals, qualified, quoted } from '../../import/names.ts';
+import { type Fingerprints, OBJECTS } from '../../servers/mysql/fingerprints.ts';
 import type { Session } from '../session.ts';
 
 /** A hash of a group's values that ignores their order. Unlike with XOR, duplicates do not cancel. */

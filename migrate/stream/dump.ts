@@ -10,7 +10,7 @@ import {
 } from '../../common/binlog/dump-packets.ts';
 import { dumpRequest, fileDumpRequest } from '../../common/binlog/dump-request.ts';
 import { CHECKSUM } from '../../common/binlog/events.ts';
-import { parseGtidSet } from '../../common/gtid.ts';
+import { parseGtidSet } from '../../common/gtid/set.ts';
 import { decompressed } from '../../gateway/binlog/decompress.ts';
 import { bodyOf, endOf, seal, TYPE, typeOf } from '../../gateway/binlog/events.ts';
 import { Broken, Unavailable } from '../errors.ts';

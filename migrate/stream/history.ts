@@ -1,6 +1,6 @@
 import { decodeGtidEvent } from '../../common/binlog/gtid-event.ts';
 import { gtidOf } from '../../common/binlog/reader.ts';
-import { abbreviateGtidSet, formatGtidSet, parseGtidSet, subtract } from '../../common/gtid.ts';
+import { abbreviateGtidSet, formatGtidSet, parseGtidSet, subtract } from '../../common/gtid/set.ts';
 import { bodyOf, gtidIn, typeOf } from '../../gateway/binlog/events.ts';
 import { literal } from '../../import/names.ts';
 import { Broken, Unavailable } from '../errors.ts';

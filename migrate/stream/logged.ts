@@ -1,5 +1,5 @@
 import { GtidTally } from '../../common/binlog/reader.ts';
-import { contains, parseGtidSet } from '../../common/gtid.ts';
+import { contains, parseGtidSet } from '../../common/gtid/set.ts';
 import { gtidIn } from '../../gateway/binlog/events.ts';
 import { currentPosition, hasReached, type Position } from '../position.ts';
 import type { Server } from '../server.ts';

@@ -1,6 +1,6 @@
 import type { GtidEvent } from '../../common/binlog/gtid-event.ts';
 import { gtidOf, holds } from '../../common/binlog/reader.ts';
-import { EMPTY_GTID_SET, type GtidSet, parseGtidSet } from '../../common/gtid.ts';
+import { EMPTY_GTID_SET, type GtidSet, parseGtidSet } from '../../common/gtid/set.ts';
 import { TYPE, typeOf } from '../../gateway/binlog/events.ts';
 import { literal } from '../../import/names.ts';
 import { Unavailable } from '../errors.ts';

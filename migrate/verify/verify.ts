@@ -1,4 +1,4 @@
-import { listed } from '../../backup/fingerprints.ts';
+import { listed } from '../../servers/mysql/fingerprints.ts';
 import { Refused } from '../errors.ts';
 import type { Direction } from '../server.ts';
 import { Snapshot } from '../snapshot/snapshot.ts';

@@ -1,4 +1,4 @@
-import type { Mutex } from '../../common/mutex.ts';
+import type { Mutex } from '../../common/async/mutex.ts';
 import type { Failover } from '../decide/decision.ts';
 import type { Journal } from '../journal.ts';
 import type { MemberControl } from '../mysql/control.ts';

@@ -1,5 +1,5 @@
+import { FINISH_MS, releaseMs } from '../../common/mysql/switchover.ts';
 import { gatewayLock, MAX_GATEWAYS, SWITCHOVER_LOCK } from '../../common/names.ts';
-import { FINISH_MS, releaseMs } from '../../common/switchover.ts';
 import { countThreads } from '../mysql/process-list.ts';
 import { controlOf, type Context } from './context.ts';
 

@@ -1,4 +1,4 @@
-import { contains, type GtidSet } from '../../common/gtid.ts';
+import { contains, type GtidSet } from '../../common/gtid/set.ts';
 import type { Failover } from '../decide/decision.ts';
 import { everything } from '../decide/observation.ts';
 import { mayFence } from '../decide/quorum.ts';

@@ -1,4 +1,4 @@
-import type { GtidSet } from '../../common/gtid.ts';
+import type { GtidSet } from '../../common/gtid/set.ts';
 import type { MemberStatus } from '../decide/observation.ts';
 import { isInItsMode, mayHaveForgotten } from '../decide/witness.ts';
 import { resumeSyncs, skipSyncs } from '../mysql/durability.ts';

@@ -1,4 +1,4 @@
-import { contains } from '../../common/gtid.ts';
+import { contains } from '../../common/gtid/set.ts';
 import type { Failover } from '../decide/decision.ts';
 import { epochAfterLoss, nextEpoch } from '../decide/epoch.ts';
 import { everything, type AnsweringMember } from '../decide/observation.ts';

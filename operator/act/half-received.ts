@@ -1,4 +1,4 @@
-import { contains } from '../../common/gtid.ts';
+import { contains } from '../../common/gtid/set.ts';
 import { everything, hasAppliedAll } from '../decide/observation.ts';
 import { needsDemotion } from '../decide/roles.ts';
 import { controlOf, type Context } from './context.ts';

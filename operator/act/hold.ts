@@ -1,4 +1,4 @@
-import { abbreviateGtidSet, formatGtidSet, intersection } from '../../common/gtid.ts';
+import { abbreviateGtidSet, formatGtidSet, intersection } from '../../common/gtid/set.ts';
 import { compare } from '../decide/compare.ts';
 import { remedyFor } from '../decide/findings.ts';
 import type { UnloggedMark } from '../decide/inspection.ts';

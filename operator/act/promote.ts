@@ -1,4 +1,4 @@
-import { ofServer, subtract, union } from '../../common/gtid.ts';
+import { ofServer, subtract, union } from '../../common/gtid/set.ts';
 import { backlogOf, SMALL_BACKLOG } from '../decide/backlog.ts';
 import { compare } from '../decide/compare.ts';
 import { keepsRelayLog } from '../decide/followers.ts';

@@ -1,4 +1,4 @@
-import { count } from '../../common/gtid.ts';
+import { count } from '../../common/gtid/set.ts';
 import { isReceiving } from '../decide/backlog.ts';
 import { hasHungCommits } from '../decide/compare.ts';
 import { answering, type MemberStatus } from '../decide/observation.ts';

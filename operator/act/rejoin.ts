@@ -5,8 +5,8 @@ import {
   abbreviateGtidSet,
   subtract,
   type GtidSet,
-} from '../../common/gtid.ts';
-import type { Endpoint } from '../../common/members.ts';
+} from '../../common/gtid/set.ts';
+import type { Endpoint } from '../../common/mysql/members.ts';
 import { isApplying } from '../decide/backlog.ts';
 import { compare } from '../decide/compare.ts';
 import { answering, hasAppliedAll, type MemberStatus } from '../decide/observation.ts';

@@ -1,4 +1,10 @@
-import { contains, count, abbreviateGtidSet, subtract, type GtidSet } from '../../common/gtid.ts';
+import {
+  contains,
+  count,
+  abbreviateGtidSet,
+  subtract,
+  type GtidSet,
+} from '../../common/gtid/set.ts';
 import { compare } from '../decide/compare.ts';
 import { pickDonors } from '../decide/donor.ts';
 import type { Inspection } from '../decide/inspection.ts';

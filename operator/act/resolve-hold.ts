@@ -1,4 +1,10 @@
-import { formatGtidSet, parseGtidSet, subtract, union, type GtidSet } from '../../common/gtid.ts';
+import {
+  formatGtidSet,
+  parseGtidSet,
+  subtract,
+  union,
+  type GtidSet,
+} from '../../common/gtid/set.ts';
 import { RequestError } from '../api-error.ts';
 import { epochAfterLoss } from '../decide/epoch.ts';
 import { everything } from '../decide/observation.ts';

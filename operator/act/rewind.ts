@@ -1,4 +1,4 @@
-import { abbreviateGtidSet, count } from '../../common/gtid.ts';
+import { abbreviateGtidSet, count } from '../../common/gtid/set.ts';
 import { answering, type MemberObservation } from '../decide/observation.ts';
 import { planRewind, successorOf, type RewindOrder } from '../decide/rewind.ts';
 import { servingPrimary } from '../decide/roles.ts';

@@ -1,4 +1,4 @@
-import { count, subtract } from '../../common/gtid.ts';
+import { count, subtract } from '../../common/gtid/set.ts';
 import { everything, type MemberStatus } from './observation.ts';
 
 /** A replica receives a backlog of this many transactions in a moment, even if it syncs each. */

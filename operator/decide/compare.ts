@@ -1,4 +1,4 @@
-import { ofServer, subtract, type GtidSet } from '../../common/gtid.ts';
+import { ofServer, subtract, type GtidSet } from '../../common/gtid/set.ts';
 import { everything, type MemberStatus } from './observation.ts';
 
 /** A member's data compared with the primary's. */

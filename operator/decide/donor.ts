@@ -1,4 +1,4 @@
-import { contains, count, subtract } from '../../common/gtid.ts';
+import { contains, count, subtract } from '../../common/gtid/set.ts';
 import { highestPromise } from './epoch.ts';
 import {
   answering,

@@ -7,7 +7,7 @@ import {
   subtract,
   union,
   type GtidSet,
-} from '../../common/gtid.ts';
+} from '../../common/gtid/set.ts';
 import { isApplying } from './backlog.ts';
 import { ACCEPT_LOSS } from './decision.ts';
 import { everything, type AnsweringMember } from './observation.ts';

@@ -1,4 +1,4 @@
-import { parseGtidSet } from '../../common/gtid.ts';
+import { parseGtidSet } from '../../common/gtid/set.ts';
 import { FENCED_HOST } from '../../common/names.ts';
 import type {
   AnsweringMember,

@@ -1,5 +1,5 @@
-import { contains } from '../../common/gtid.ts';
-import type { Endpoint } from '../../common/members.ts';
+import { contains } from '../../common/gtid/set.ts';
+import type { Endpoint } from '../../common/mysql/members.ts';
 import { FENCED_HOST } from '../../common/names.ts';
 import {
   everything,

@@ -5,7 +5,7 @@ import {
   subtract,
   union,
   type GtidSet,
-} from '../../common/gtid.ts';
+} from '../../common/gtid/set.ts';
 import type { Failover } from './decision.ts';
 import { epochAfterLoss } from './epoch.ts';
 import {

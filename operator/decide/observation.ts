@@ -1,6 +1,6 @@
-import type { Durability } from '../../common/durability.ts';
-import { contains, EMPTY_GTID_SET, union, type GtidSet } from '../../common/gtid.ts';
-import type { Endpoint } from '../../common/members.ts';
+import { contains, EMPTY_GTID_SET, union, type GtidSet } from '../../common/gtid/set.ts';
+import type { Durability } from '../../common/mysql/durability.ts';
+import type { Endpoint } from '../../common/mysql/members.ts';
 import type { Inspection, UnloggedMark } from './inspection.ts';
 
 /**

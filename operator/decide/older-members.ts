@@ -1,4 +1,4 @@
-import { acknowledgements } from '../../common/members.ts';
+import { acknowledgements } from '../../common/mysql/members.ts';
 import type { Decision, Repair } from './decision.ts';
 import {
   answering,

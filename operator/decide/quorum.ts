@@ -1,5 +1,5 @@
-import { contains } from '../../common/gtid.ts';
-import { acknowledgements, quorum } from '../../common/members.ts';
+import { contains } from '../../common/gtid/set.ts';
+import { acknowledgements, quorum } from '../../common/mysql/members.ts';
 import { ACCEPT_LOSS } from './decision.ts';
 import { highestRow } from './epoch.ts';
 import {

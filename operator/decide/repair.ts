@@ -1,4 +1,4 @@
-import { acknowledgements } from '../../common/members.ts';
+import { acknowledgements } from '../../common/mysql/members.ts';
 import { backlogOf } from './backlog.ts';
 import { hasHungCommits } from './compare.ts';
 import type { Repair } from './decision.ts';

@@ -1,7 +1,7 @@
 import type { TransactionHead } from '../../common/binlog/transaction-head.ts';
-import { contains, parseGtidSet, type GtidSet } from '../../common/gtid.ts';
-import { isSameLineage } from '../../common/lineage.ts';
-import { quorum } from '../../common/members.ts';
+import { contains, parseGtidSet, type GtidSet } from '../../common/gtid/set.ts';
+import { isSameLineage } from '../../common/mysql/lineage.ts';
+import { quorum } from '../../common/mysql/members.ts';
 import { answering, type AnsweringMember, type MemberObservation } from './observation.ts';
 import { counts } from './quorum.ts';
 import { isHalfDone, servingPrimary } from './roles.ts';

@@ -1,4 +1,4 @@
-import { count, subtract } from '../../common/gtid.ts';
+import { count, subtract } from '../../common/gtid/set.ts';
 import { answering, type MemberObservation, type MemberStatus } from './observation.ts';
 import { whyRejoin } from './repair.ts';
 

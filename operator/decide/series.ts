@@ -1,6 +1,6 @@
-import { contains } from '../../common/gtid.ts';
-import { acknowledgements } from '../../common/members.ts';
-import { compareSeries, seriesOf } from '../../common/mysql-series.ts';
+import { contains } from '../../common/gtid/set.ts';
+import { acknowledgements } from '../../common/mysql/members.ts';
+import { compareSeries, seriesOf } from '../../common/mysql/series.ts';
 import {
   answering,
   everything,

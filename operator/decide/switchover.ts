@@ -1,4 +1,4 @@
-import { count, subtract } from '../../common/gtid.ts';
+import { count, subtract } from '../../common/gtid/set.ts';
 import { backlogOf, SMALL_BACKLOG } from './backlog.ts';
 import type { Decision } from './decision.ts';
 import { answering, type AnsweringMember, type ClusterObservation } from './observation.ts';

@@ -1,4 +1,4 @@
-import { EMPTY_GTID_SET, ofServer, subtract, type GtidSet } from '../../common/gtid.ts';
+import { EMPTY_GTID_SET, ofServer, subtract, type GtidSet } from '../../common/gtid/set.ts';
 import type { UnloggedMark, Inspection } from './inspection.ts';
 import { everything, type MemberStatus } from './observation.ts';
 

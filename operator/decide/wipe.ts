@@ -1,5 +1,5 @@
-import { contains, type GtidSet } from '../../common/gtid.ts';
-import { acknowledgements } from '../../common/members.ts';
+import { contains, type GtidSet } from '../../common/gtid/set.ts';
+import { acknowledgements } from '../../common/mysql/members.ts';
 import { hasHungCommits } from './compare.ts';
 import { highestRow } from './epoch.ts';
 import {

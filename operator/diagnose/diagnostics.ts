@@ -1,4 +1,4 @@
-import { contains } from '../../common/gtid.ts';
+import { contains } from '../../common/gtid/set.ts';
 import type { Context } from '../act/context.ts';
 import type { MemberObservation } from '../decide/observation.ts';
 import { lastPrimary, servingPrimary } from '../decide/roles.ts';

@@ -1,4 +1,4 @@
-import { quorum } from '../../common/members.ts';
+import { quorum } from '../../common/mysql/members.ts';
 import { answering, type MemberObservation } from '../decide/observation.ts';
 import { counts } from '../decide/quorum.ts';
 import { servingPrimary } from '../decide/roles.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseGtidSet } from '../../common/gtid.ts';
-import { run } from '../../common/run.ts';
+import { parseGtidSet } from '../../common/gtid/set.ts';
+import { run } from '../../common/system/run.ts';
 import { largeGtidSet } from '../../testing/gtids.ts';
 import { PrimaryHistory, type Position } from './lag.ts';
 
@@ -43,7 +43,7 @@ test("follows a set of 25,000 tags under the operator's heap limit", async () =>
     for (let at = 2; at <= 200; at += 1) history.record('mysql-0', { executed: upTo(at), at });
     console.log(String(history.lagMs({ executed: upTo(49), at: 200 })));`;
   const node = [process.execPath, '--max-old-space-size=64', '--input-type=module', '-e', script];
-  const modules = ['../../common/gtid.ts', './lag.ts'].map((path) => import.meta.resolve(path));
+  const modules = ['../../common/gtid/set.ts', './lag.ts'].map((path) => import.meta.resolve(path));
   const input = largeGtidSet('3e11fa47-71ca-11e1-9e33-c80aa9429562');
   assert.equal((await run([...node, ...modules], { input })).stdout, '150\n');
 });

@@ -1,4 +1,4 @@
-import { contains, count, EMPTY_GTID_SET, subtract, type GtidSet } from '../../common/gtid.ts';
+import { contains, count, EMPTY_GTID_SET, subtract, type GtidSet } from '../../common/gtid/set.ts';
 
 /** Above this length, the history keeps every second entry. */
 const MOST_ENTRIES = 1000;

@@ -1,4 +1,4 @@
-import { count, subtract } from '../../common/gtid.ts';
+import { count, subtract } from '../../common/gtid/set.ts';
 import type { Decision, Situation } from '../decide/decision.ts';
 import type { MemberObservation } from '../decide/observation.ts';
 import { lastPrimary } from '../decide/roles.ts';

@@ -1,12 +1,12 @@
 import { X509Certificate } from 'node:crypto';
-import { makeAuthority, makeCertificate } from '../../common/certificate.ts';
 import {
   CERTIFICATE_SECRET,
   CERTIFIED,
   certifiedNames,
   type CertifiedServer,
-} from '../../common/kubernetes.ts';
-import type { Api, Paths } from './api.ts';
+} from '../../common/deployment/kubernetes.ts';
+import type { Api, Paths } from '../../common/kubernetes-client/api.ts';
+import { makeAuthority, makeCertificate } from '../../common/security/certificate.ts';
 import { readSecret, writeSecret, type Values } from './secret.ts';
 
 /**

@@ -1,6 +1,6 @@
-import { ANNOTATIONS, SCALED, type ScaledWorkload } from '../../common/kubernetes.ts';
-import { type Api, type Meta, type Paths } from './api.ts';
-import { ignoreMissing } from './client.ts';
+import { ANNOTATIONS, SCALED, type ScaledWorkload } from '../../common/deployment/kubernetes.ts';
+import { type Api, type Meta, type Paths } from '../../common/kubernetes-client/api.ts';
+import { ignoreMissing } from '../../common/kubernetes-client/client.ts';
 import type { Entries, State } from './state.ts';
 
 /* Gives new workloads the counts of their settings, which the manifests carry as annotations. */

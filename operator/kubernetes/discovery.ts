@@ -1,5 +1,5 @@
-import { MAX_REDIS_PODS, STATE_KEYS, redisAddresses } from '../../common/kubernetes.ts';
-import type { Api, Paths } from './api.ts';
+import { MAX_REDIS_PODS, STATE_KEYS, redisAddresses } from '../../common/deployment/kubernetes.ts';
+import type { Api, Paths } from '../../common/kubernetes-client/api.ts';
 import { replicasOf, type RedisSets } from './counts.ts';
 import type { Pods } from './pods.ts';
 import type { Entries, State } from './state.ts';

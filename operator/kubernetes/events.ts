@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
+import type { Api, Body } from '../../common/kubernetes-client/api.ts';
 import type { OperatorEvent } from '../journal.ts';
-import type { Api, Body } from './api.ts';
 
 /** Kubernetes accepts no longer message. */
 const LONGEST = 1024;

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import { APP, LABELS, LEASE } from '../../common/kubernetes.ts';
+import { APP, LABELS, LEASE } from '../../common/deployment/kubernetes.ts';
+import { Api, defaultKubeConfig, pathsOf, type Paths } from '../../common/kubernetes-client/api.ts';
 import { USERS } from '../../common/names.ts';
 import type { KubernetesConfig } from '../config.ts';
 import type { OperatorEvent } from '../journal.ts';
 import { CLOCK as clock, type Host, type Operator } from '../operator.ts';
 import { NO_NOTICE, type MemberNotice, type Platform } from '../ports.ts';
-import { Api, defaultKubeConfig, pathsOf, type Paths } from './api.ts';
 import { CertificateKeeper } from './certificate.ts';
 import { sendEvent, type Subject } from './events.ts';
 import { LeaseKeeper } from './lease-keeper.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Pod } from '../../common/kubernetes-client/api.ts';
 import { closed, cluster, gone, member, primary } from '../decide/fixtures.ts';
-import type { Pod } from './api.ts';
 import { difference, layerLabels, memberLabels, withdrawnPods, type ProbedPod } from './labels.ts';
 
 const [ROLE, SERVICE] = ['holdfast/role', 'holdfast/in-service'];

@@ -1,8 +1,8 @@
-import { LABELS } from '../../common/kubernetes.ts';
+import { LABELS } from '../../common/deployment/kubernetes.ts';
+import type { Pod } from '../../common/kubernetes-client/api.ts';
 import type { ClusterObservation } from '../decide/observation.ts';
 import { whyRejoin } from '../decide/repair.ts';
 import { servingPrimary } from '../decide/roles.ts';
-import type { Pod } from './api.ts';
 
 /**
  * A pod that has not answered for so long is silent, ms. So it is out of its

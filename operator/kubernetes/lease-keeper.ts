@@ -1,7 +1,7 @@
-import { ANNOTATIONS } from '../../common/kubernetes.ts';
+import { ANNOTATIONS } from '../../common/deployment/kubernetes.ts';
+import { hasStatus, type Api, type Body, type Meta } from '../../common/kubernetes-client/api.ts';
+import { ignoreMissing } from '../../common/kubernetes-client/client.ts';
 import type { Clock } from '../ports.ts';
-import { hasStatus, type Api, type Body, type Meta } from './api.ts';
-import { ignoreMissing } from './client.ts';
 import {
   acting,
   givenBack,

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import type { Api } from '../../common/kubernetes-client/api.ts';
+import { eventually } from '../../proof/harness/cluster.ts';
 import { CLOCK } from '../operator.ts';
-import { eventually } from '../testing/cluster.ts';
-import type { Api } from './api.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import { cuttableApi, makeNamespace, type TestNamespace } from './testing/cluster.ts';
 

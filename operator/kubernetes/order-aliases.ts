@@ -1,4 +1,4 @@
-import { OPERATOR_API } from '../../common/operator-api.ts';
+import { OPERATOR_API } from '../../common/deployment/operator-api.ts';
 
 /*
  * The syntax that release 0.1.0 documented for order.ts. It is defined here rather than in

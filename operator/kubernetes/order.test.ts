@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { operatorToken } from '../../common/operator-api.ts';
-import { startCli } from '../../testing/cli.ts';
+import { operatorToken } from '../../common/deployment/operator-api.ts';
+import { startCli } from '../../proof/harness/cli.ts';
 import { requestFor } from './order-aliases.ts';
 
 const LIMIT = { timeout: 30_000 };

@@ -1,8 +1,8 @@
-import { EXIT } from '../../common/command.ts';
-import { PORTS, SECRET } from '../../common/kubernetes.ts';
+import { PORTS, SECRET } from '../../common/deployment/kubernetes.ts';
+import { operatorToken } from '../../common/deployment/operator-api.ts';
+import { Api, defaultKubeConfig, pathsOf } from '../../common/kubernetes-client/api.ts';
 import { USERS } from '../../common/names.ts';
-import { operatorToken } from '../../common/operator-api.ts';
-import { Api, defaultKubeConfig, pathsOf } from './api.ts';
+import { EXIT } from '../../common/terminal/command.ts';
 import { formatResponse, requestFor, USAGE } from './order-aliases.ts';
 import { readSecret } from './secret.ts';
 

@@ -1,5 +1,5 @@
-import { CERTIFICATE_SECRET, LAST_APPLIED, SECRET } from '../../common/kubernetes.ts';
-import type { Api, Body, Paths } from './api.ts';
+import { CERTIFICATE_SECRET, LAST_APPLIED, SECRET } from '../../common/deployment/kubernetes.ts';
+import type { Api, Body, Paths } from '../../common/kubernetes-client/api.ts';
 import { readSecret, type FoundSecret } from './secret.ts';
 
 /*

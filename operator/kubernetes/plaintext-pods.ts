@@ -1,5 +1,5 @@
 import type { V1Pod } from '@kubernetes/client-node';
-import { COUNTS, LABELS, WORKLOADS } from '../../common/kubernetes.ts';
+import { COUNTS, LABELS, WORKLOADS } from '../../common/deployment/kubernetes.ts';
 
 const ofWorkloads = (pods: readonly V1Pod[], ...names: readonly string[]): readonly V1Pod[] =>
   pods.filter(({ metadata }) => names.includes(metadata?.labels?.[LABELS.component] ?? ''));

@@ -1,10 +1,10 @@
 import type { V1Pod } from '@kubernetes/client-node';
-import { APP, LABELS } from '../../common/kubernetes.ts';
+import { APP, LABELS } from '../../common/deployment/kubernetes.ts';
+import type { Api, List, Paths } from '../../common/kubernetes-client/api.ts';
 import { PLAINTEXT_KEY } from '../../config/plaintext.ts';
 import { servingPrimary } from '../decide/roles.ts';
 import { requireTls } from '../mysql/require-tls.ts';
 import type { Operator } from '../operator.ts';
-import type { Api, List, Paths } from './api.ts';
 import { allUseTls, hasPlaintextMember } from './plaintext-pods.ts';
 import type { State } from './state.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { V1ContainerStatus } from '@kubernetes/client-node';
-import type { Pod } from './api.ts';
+import type { Pod } from '../../common/kubernetes-client/api.ts';
 import { Pods } from './pods.ts';
 
 interface Sketch {

@@ -1,6 +1,6 @@
-import { LABELS, WORKLOADS, type Workload } from '../../common/kubernetes.ts';
+import { LABELS, WORKLOADS, type Workload } from '../../common/deployment/kubernetes.ts';
+import type { Pod } from '../../common/kubernetes-client/api.ts';
 import type { MemberNotice } from '../ports.ts';
-import type { Pod } from './api.ts';
 
 /** The kinds of change in a watch. */
 export type ChangeType = 'ADDED' | 'MODIFIED' | 'DELETED';

@@ -1,7 +1,7 @@
 import { Agent, get } from 'node:http';
-import { LABELS, PORTS } from '../../common/kubernetes.ts';
+import { LABELS, PORTS } from '../../common/deployment/kubernetes.ts';
+import type { Pod } from '../../common/kubernetes-client/api.ts';
 import type { Clock } from '../ports.ts';
-import type { Pod } from './api.ts';
 import type { ProbedPod } from './labels.ts';
 import { componentOf, type Pods } from './pods.ts';
 

@@ -1,9 +1,9 @@
 import type { V1StatefulSet } from '@kubernetes/client-node';
 import type { Logger } from 'pino';
-import { WORKLOADS } from '../../common/kubernetes.ts';
+import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
+import { type Api, type Paths, type Pod } from '../../common/kubernetes-client/api.ts';
 import type { Operator } from '../operator.ts';
 import type { Clock } from '../ports.ts';
-import { type Api, type Paths, type Pod } from './api.ts';
 import type { CertificateKeeper } from './certificate.ts';
 import { applyCounts } from './counts.ts';
 import { publishRedis } from './discovery.ts';

@@ -1,10 +1,10 @@
-import { ANNOTATIONS } from '../../common/kubernetes.ts';
-import { quorum } from '../../common/members.ts';
+import { ANNOTATIONS } from '../../common/deployment/kubernetes.ts';
+import { type Api, type Paths, type Pod } from '../../common/kubernetes-client/api.ts';
+import { ignoreMissing } from '../../common/kubernetes-client/client.ts';
+import { quorum } from '../../common/mysql/members.ts';
 import { answering, type ClusterObservation } from '../decide/observation.ts';
 import { counts } from '../decide/quorum.ts';
 import { lastPrimary, servingPrimary } from '../decide/roles.ts';
-import { type Api, type Paths, type Pod } from './api.ts';
-import { ignoreMissing } from './client.ts';
 
 /** Whether a person has annotated the pod: its node never comes back. */
 export const hasLostNode = ({ metadata }: Pod): boolean =>

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SECRET_KEYS } from '../../common/secrets.ts';
+import { SECRET_KEYS } from '../../common/security/secrets.ts';
 import { planSecret, type Passwords } from './secret.ts';
 
 const whole = (value: string): Passwords =>

@@ -1,6 +1,6 @@
-import { APP, LABELS, SECRET } from '../../common/kubernetes.ts';
-import { ADDED_LATER, newSecret, SECRET_KEYS } from '../../common/secrets.ts';
-import { hasStatus, type Api, type Meta } from './api.ts';
+import { APP, LABELS, SECRET } from '../../common/deployment/kubernetes.ts';
+import { hasStatus, type Api, type Meta } from '../../common/kubernetes-client/api.ts';
+import { ADDED_LATER, newSecret, SECRET_KEYS } from '../../common/security/secrets.ts';
 
 const [NOT_FOUND, CONFLICT] = [404, 409];
 

@@ -9,9 +9,9 @@ import {
   podNames,
   redisEndpoints,
   serviceHost,
-} from '../../common/kubernetes.ts';
+} from '../../common/deployment/kubernetes.ts';
+import type { Api, Paths } from '../../common/kubernetes-client/api.ts';
 import { reconcileSentinels } from '../../servers/redis/sentinel-group.ts';
-import type { Api, Paths } from './api.ts';
 import { replicasOf, type RedisSets, type Scalable } from './counts.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
 import type { Pods } from './pods.ts';

@@ -1,8 +1,14 @@
 import type { V1ConfigMap } from '@kubernetes/client-node';
-import { ANNOTATIONS, APP, LABELS, STATE_CONFIG_MAP, WORKLOADS } from '../../common/kubernetes.ts';
-import { hasStatus, type Api, type List, type Paths } from './api.ts';
-import { ignoreMissing } from './client.ts';
-import type { Claim } from './resources.ts';
+import {
+  ANNOTATIONS,
+  APP,
+  LABELS,
+  STATE_CONFIG_MAP,
+  WORKLOADS,
+} from '../../common/deployment/kubernetes.ts';
+import { hasStatus, type Api, type List, type Paths } from '../../common/kubernetes-client/api.ts';
+import { ignoreMissing } from '../../common/kubernetes-client/client.ts';
+import type { Claim } from '../../common/kubernetes-client/resources.ts';
 
 const NOT_FOUND = 404;
 const YES = 'yes';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { kubectl, until } from '../../charts-ts/testing/namespace.ts';
+import type { Api } from '../../common/kubernetes-client/api.ts';
 import { Journal } from '../journal.ts';
-import type { Api } from './api.ts';
 import { makeNamespace, accountApi, type TestNamespace } from './testing/cluster.ts';
 import { VolumeExpander } from './volumes.ts';
 

@@ -1,10 +1,17 @@
-import { APP, LABELS } from '../../common/kubernetes.ts';
-import { EXPANDABLE_CLAIMS, GROW_TO_ANNOTATION } from '../../common/volumes.ts';
+import { APP, LABELS } from '../../common/deployment/kubernetes.ts';
+import { EXPANDABLE_CLAIMS, GROW_TO_ANNOTATION } from '../../common/deployment/volumes.ts';
+import {
+  hasStatus,
+  type Api,
+  type ApiError,
+  type List,
+  type Meta,
+  type Paths,
+} from '../../common/kubernetes-client/api.ts';
+import { ignoreMissing } from '../../common/kubernetes-client/client.ts';
+import type { Claim } from '../../common/kubernetes-client/resources.ts';
 import { mebibytes } from '../../config/quantity.ts';
 import type { Journal } from '../journal.ts';
-import { hasStatus, type Api, type ApiError, type List, type Meta, type Paths } from './api.ts';
-import { ignoreMissing } from './client.ts';
-import type { Claim } from './resources.ts';
 
 /* Applies `storage.growTo`, which the manifests carry as an annotation of the StatefulSet. */
 

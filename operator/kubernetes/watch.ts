@@ -1,5 +1,5 @@
+import { ApiError, type Api, type List, type Pod } from '../../common/kubernetes-client/api.ts';
 import type { Clock } from '../ports.ts';
-import { ApiError, type Api, type List, type Pod } from './api.ts';
 import type { ChangeType, Pods } from './pods.ts';
 
 /** If nothing comes for so long, the watch is begun anew, ms: its connection may be dead. */

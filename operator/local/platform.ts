@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { open, readFile, rename, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { runnableThreads } from '../../common/processes.ts';
+import { runnableThreads } from '../../common/system/processes.ts';
 import type { LocalConfig } from '../config.ts';
 import type { Host } from '../operator.ts';
 import type { Platform } from '../ports.ts';

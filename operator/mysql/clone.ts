@@ -1,4 +1,4 @@
-import type { Endpoint, MemberAddress } from '../../common/members.ts';
+import type { Endpoint, MemberAddress } from '../../common/mysql/members.ts';
 import { USERS } from '../../common/names.ts';
 import type { Clock } from '../ports.ts';
 import { dropNamesWithBackticks, rollBackPrepared } from './before-clone.ts';

@@ -1,5 +1,5 @@
-import { contains } from '../../common/gtid.ts';
-import type { MemberAddress } from '../../common/members.ts';
+import { contains } from '../../common/gtid/set.ts';
+import type { MemberAddress } from '../../common/mysql/members.ts';
 import {
   EPOCH_CHANNEL,
   FENCED_HOST,

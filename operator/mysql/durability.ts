@@ -1,4 +1,4 @@
-import { RECEIVED_SYNC_PERIOD, RECEIVED_TRACE_LEVEL } from '../../common/durability.ts';
+import { RECEIVED_SYNC_PERIOD, RECEIVED_TRACE_LEVEL } from '../../common/mysql/durability.ts';
 import type { MemberStatus } from '../decide/observation.ts';
 import type { RawStatus } from './raw-status.ts';
 

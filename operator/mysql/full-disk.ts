@@ -1,4 +1,4 @@
-import { sameGtidSet } from '../../common/gtid.ts';
+import { sameGtidSet } from '../../common/gtid/set.ts';
 import type { MemberStatus } from '../decide/observation.ts';
 import { errnoOf, type Row } from './session.ts';
 

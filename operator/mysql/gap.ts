@@ -1,4 +1,4 @@
-import { contains, type GtidSet, ofServer } from '../../common/gtid.ts';
+import { contains, type GtidSet, ofServer } from '../../common/gtid/set.ts';
 import type { MemberStatus } from '../decide/observation.ts';
 import type { RawStatus } from './raw-status.ts';
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, test } from 'node:test';
 import { MEMBER_LOCK, USERS } from '../../common/names.ts';
-import { value } from '../../testing/replication.ts';
-import { startMembers } from '../../testing/servers.ts';
+import { eventually } from '../../proof/harness/cluster.ts';
+import { value } from '../../proof/harness/replication.ts';
+import { startMembers } from '../../proof/harness/servers.ts';
 import { forTask, type Context } from '../act/context.ts';
 import { CLOCK } from '../operator.ts';
-import { eventually } from '../testing/cluster.ts';
 import { MemberControl } from './control.ts';
 import { Locks } from './locks.ts';
 import { NotLeadingError, type LockAccess } from './member-lock.ts';

@@ -1,4 +1,4 @@
-import { quorum, type MemberAddress } from '../../common/members.ts';
+import { quorum, type MemberAddress } from '../../common/mysql/members.ts';
 import { MemberLock, NotLeadingError, type LockAccess } from './member-lock.ts';
 
 /** How long the others get once the outcome is certain, ms: a dead member must hold up nothing. */

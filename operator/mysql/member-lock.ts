@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import type { MemberAddress } from '../../common/members.ts';
+import type { MemberAddress } from '../../common/mysql/members.ts';
 import { MEMBER_LOCK } from '../../common/names.ts';
 import type { Clock, Platform } from '../ports.ts';
 import type { Login, OpenSession, Row, Session } from './session.ts';

@@ -1,4 +1,4 @@
-import type { MemberAddress } from '../../common/members.ts';
+import type { MemberAddress } from '../../common/mysql/members.ts';
 import type { Clock } from '../ports.ts';
 import type { Login, OpenSession, Session } from './session.ts';
 

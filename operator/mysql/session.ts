@@ -1,6 +1,6 @@
 import { createConnection, type Connection, type QueryError } from 'mysql2';
-import { TLS_FILES } from '../../common/kubernetes.ts';
-import type { Endpoint, MemberAddress } from '../../common/members.ts';
+import { TLS_FILES } from '../../common/deployment/kubernetes.ts';
+import type { Endpoint, MemberAddress } from '../../common/mysql/members.ts';
 import { cutOff, wasGreeted } from '../../mysql-client/cut-off.ts';
 import {
   driverOptions,

@@ -1,4 +1,4 @@
-import { acknowledgements } from '../../common/members.ts';
+import { acknowledgements } from '../../common/mysql/members.ts';
 
 /**
  * With a shorter timeout MySQL could go on without acknowledgements before a person is there, ms:

@@ -1,5 +1,5 @@
-import { parseGtidSet } from '../../common/gtid.ts';
-import { isSameLineage, lineageOf } from '../../common/lineage.ts';
+import { parseGtidSet } from '../../common/gtid/set.ts';
+import { isSameLineage, lineageOf } from '../../common/mysql/lineage.ts';
 import { EPOCH_CHANNEL, EPOCH_TABLE, OLD_EPOCH_TABLE, USERS } from '../../common/names.ts';
 import type { EpochPromise, MemberStatus } from '../decide/observation.ts';
 import { readDurability } from './durability.ts';

@@ -1,4 +1,4 @@
-import { isSameLineage } from '../../common/lineage.ts';
+import { isSameLineage } from '../../common/mysql/lineage.ts';
 import type { UnloggedMark } from '../decide/inspection.ts';
 import { FOREIGN_ROWS, NO_MARK } from '../decide/unlogged.ts';
 

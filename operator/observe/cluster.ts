@@ -1,4 +1,4 @@
-import { quorum } from '../../common/members.ts';
+import { quorum } from '../../common/mysql/members.ts';
 import { SILENCE_MS } from '../decide/decide.ts';
 import { highestRow } from '../decide/epoch.ts';
 import type { Inspection } from '../decide/inspection.ts';

@@ -1,4 +1,4 @@
-import { intersection, subtract, type GtidSet } from '../../common/gtid.ts';
+import { intersection, subtract, type GtidSet } from '../../common/gtid/set.ts';
 
 /** The answers of a member and of the primary. Times are on the operator's monotonic clock, ms. */
 export interface Answers {

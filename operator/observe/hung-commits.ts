@@ -1,4 +1,4 @@
-import { count, sameGtidSet, subtract } from '../../common/gtid.ts';
+import { count, sameGtidSet, subtract } from '../../common/gtid/set.ts';
 import { isReceiving } from '../decide/backlog.ts';
 import type { MemberObservation, MemberStatus } from '../decide/observation.ts';
 

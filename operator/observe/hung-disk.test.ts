@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseGtidSet } from '../../common/gtid.ts';
+import { parseGtidSet } from '../../common/gtid/set.ts';
 import { HungDisk, type PrimaryView } from './hung-disk.ts';
 
 const UUID = '3e11fa47-71ca-11e1-9e33-c80aa9429562';

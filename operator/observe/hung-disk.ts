@@ -1,4 +1,4 @@
-import { EMPTY_GTID_SET, sameGtidSet, type GtidSet } from '../../common/gtid.ts';
+import { EMPTY_GTID_SET, sameGtidSet, type GtidSet } from '../../common/gtid/set.ts';
 
 /**
  * An older login says nothing about now, ms. After each question without an

@@ -1,4 +1,4 @@
-import type { MemberAddress } from '../../common/members.ts';
+import type { MemberAddress } from '../../common/mysql/members.ts';
 import type { Load } from '../decide/observation.ts';
 import { isBusy } from '../decide/overload.ts';
 import { VOLUME_STATEMENT } from '../mysql/disk-space.ts';

@@ -1,4 +1,4 @@
-import type { MemberAddress } from '../../common/members.ts';
+import type { MemberAddress } from '../../common/mysql/members.ts';
 import { Latency } from '../../mysql-client/latency.ts';
 import type { Contact, MemberStatus } from '../decide/observation.ts';
 import { isDiskFull, syncsWithoutCommits } from '../mysql/full-disk.ts';

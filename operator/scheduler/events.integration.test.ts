@@ -9,7 +9,7 @@ import {
   takeDown,
   textsOf,
   wellAgain,
-} from '../testing/cluster.ts';
+} from '../../proof/harness/cluster.ts';
 import { cluster, operator, within } from '../testing/shared-cluster.ts';
 import { clientOf } from '../testing/status.ts';
 

@@ -1,7 +1,7 @@
 import type { RowDataPacket } from 'mysql2';
 import { outcomeOf } from '../../gateway/testing/queries.ts';
-import type { TestMember } from '../../testing/servers.ts';
-import { eventually } from './cluster.ts';
+import { eventually } from '../../proof/harness/cluster.ts';
+import type { TestMember } from '../../proof/harness/servers.ts';
 
 /**
  * Stops the replicas' receivers, and runs each script on the primary until its commit is in the binary

@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { argvOf } from '../../common/run.ts';
-import { testPrograms, type TestMember } from '../../testing/servers.ts';
+import { argvOf } from '../../common/system/run.ts';
+import { testPrograms, type TestMember } from '../../proof/harness/servers.ts';
 
 /** What `mysqlbinlog` prints for the binary logs in a member's `binlogs-kept`, with their rows. */
 export async function readKeptBinlogs({ folder }: TestMember): Promise<string> {

@@ -3,10 +3,15 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { DATABASE, EPOCH_TABLE, USERS } from '../../common/names.ts';
-import { TEST_PASSWORDS, type TestMember } from '../../testing/servers.ts';
-import { connectSql, type SqlSession } from '../../testing/sql.ts';
+import {
+  eventually,
+  wellAgain,
+  type Patience,
+  type TestCluster,
+} from '../../proof/harness/cluster.ts';
+import { TEST_PASSWORDS, type TestMember } from '../../proof/harness/servers.ts';
+import { connectSql, type SqlSession } from '../../proof/harness/sql.ts';
 import type { Operator } from '../operator.ts';
-import { eventually, wellAgain, type Patience, type TestCluster } from './cluster.ts';
 import { valueOnEach } from './root.ts';
 
 /** Table of the tests' rows: each value is written by one client once. */

@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { membersText } from '../../common/members.ts';
-import { freePorts } from '../../testing/ports.ts';
+import { membersText } from '../../common/mysql/members.ts';
+import { type TestCluster, eventually } from '../../proof/harness/cluster.ts';
+import { freePorts } from '../../proof/harness/ports.ts';
 import type { OperatorView } from '../view.ts';
-import { type TestCluster, eventually } from './cluster.ts';
 
 /** An operator as a process of its own, for killing and stopping. */
 export interface OperatorProcess {

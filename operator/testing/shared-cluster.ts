@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import { after } from 'node:test';
-import type { TestMember } from '../../testing/servers.ts';
-import { eventually, primaryOf, startCluster, stateOf, wellAgain } from './cluster.ts';
+import {
+  eventually,
+  primaryOf,
+  startCluster,
+  stateOf,
+  wellAgain,
+} from '../../proof/harness/cluster.ts';
+import type { TestMember } from '../../proof/harness/servers.ts';
 import { checkNothingLost, clientOf, type Load, makeTable, startLoad, write } from './load.ts';
 
 /* One healthy cluster, with an operator and the table of load.ts, for all tests of a file. */

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
-import { operatorToken } from '../../common/operator-api.ts';
-import { TEST_PASSWORDS } from '../../testing/servers.ts';
+import { operatorToken } from '../../common/deployment/operator-api.ts';
+import { eventually } from '../../proof/harness/cluster.ts';
+import { TEST_PASSWORDS } from '../../proof/harness/servers.ts';
 import type { Operator } from '../operator.ts';
 import type { OperatorView } from '../view.ts';
-import { eventually } from './cluster.ts';
 
 /** An operator's HTTP interface, as the CLI and Prometheus use it. */
 export interface OperatorClient {

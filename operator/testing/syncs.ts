@@ -2,8 +2,8 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import type { TestMember } from '../../testing/servers.ts';
-import { eventually } from './cluster.ts';
+import { eventually } from '../../proof/harness/cluster.ts';
+import type { TestMember } from '../../proof/harness/servers.ts';
 
 /** The `skip` option of a test that traces mysqld. */
 export const NEEDS_STRACE: string | false =

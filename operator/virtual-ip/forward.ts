@@ -1,5 +1,5 @@
-import { Problem } from '../../common/problem.ts';
-import { run } from '../../common/run.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { run } from '../../common/system/run.ts';
 import type { AgentSettings } from './config.ts';
 
 type Forwarding = Pick<AgentSettings, 'routerId' | 'address' | 'ports'>;

@@ -1,5 +1,5 @@
-import { PORTS } from '../../common/kubernetes.ts';
-import type { Pod } from '../kubernetes/api.ts';
+import { PORTS } from '../../common/deployment/kubernetes.ts';
+import type { Pod } from '../../common/kubernetes-client/api.ts';
 
 /** An edge pod of this node. */
 export interface Edge {

@@ -1,10 +1,10 @@
 import { networkInterfaces } from 'node:os';
-import { Problem } from '../../common/problem.ts';
-import type { Program } from '../../common/run.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { ApiError } from '../../common/kubernetes-client/api.ts';
+import type { Program } from '../../common/system/run.ts';
 import { ConfigError } from '../../config/environment.ts';
 import { runAgent } from '../../servers/keepalived/agent.ts';
 import type { NodeSettings } from '../../servers/keepalived/node.ts';
-import { ApiError } from '../kubernetes/api.ts';
 import { agentConfig, type AgentConfig } from './config.ts';
 import { Discovery } from './discovery.ts';
 import { Forwarder } from './forward.ts';

@@ -1,7 +1,7 @@
 import { BlockList, isIPv4 } from 'node:net';
 import type { NetworkInterfaceInfo } from 'node:os';
-import { EDGE_NODE_LABEL } from '../../common/kubernetes.ts';
-import { PRIORITY_LABEL } from '../../common/virtual-ip-pods.ts';
+import { EDGE_NODE_LABEL } from '../../common/deployment/kubernetes.ts';
+import { PRIORITY_LABEL } from '../../common/deployment/virtual-ip-pods.ts';
 import { ConfigError } from '../../config/environment.ts';
 import { priorityOf, type VirtualIpSettings } from '../../config/sections/virtual-ip.ts';
 

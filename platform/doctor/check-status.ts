@@ -1,4 +1,4 @@
-import { seriesOf } from '../../common/mysql-series.ts';
+import { seriesOf } from '../../common/mysql/series.ts';
 import { describeMigration } from '../../migrate/describe.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import { keylessWarnings } from '../status/keyless-warnings.ts';

@@ -2,13 +2,13 @@ import { isDeepStrictEqual } from 'node:util';
 import type { V1Container, V1Deployment } from '@kubernetes/client-node';
 import { SETTINGS_CONFIG_MAP, type RecordedSettings } from '../../charts-ts/recorded-settings.ts';
 import { manifestsOf } from '../../charts-ts/synth.ts';
-import { WORKLOADS } from '../../common/kubernetes.ts';
-import { Problem } from '../../common/problem.ts';
-import { run, type RunError } from '../../common/run.ts';
-import { SHARD_OF_LABEL, furtherShards, shardNamespace } from '../../common/shards.ts';
+import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
+import { SHARD_OF_LABEL, furtherShards, shardNamespace } from '../../common/deployment/shards.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import type { Kube } from '../../common/kubernetes-client/client.ts';
+import { run, type RunError } from '../../common/system/run.ts';
 import { settingsFrom, type Settings } from '../../config/settings.ts';
 import { checkGrowth } from '../../maintenance/shards/next.ts';
-import type { Kube } from '../../operator/kubernetes/client.ts';
 import packageJson from '../../package.json' with { type: 'json' };
 import { installedShards } from './shards.ts';
 

@@ -1,9 +1,9 @@
-import { EXIT, print, type Where } from '../../common/command.ts';
-import { onEachShard } from '../../common/each-shard.ts';
-import { Problem } from '../../common/problem.ts';
-import { attached } from '../../common/run.ts';
-import { shardNamespace } from '../../common/shards.ts';
-import { Kube } from '../../operator/kubernetes/client.ts';
+import { onEachShard } from '../../common/deployment/each-shard.ts';
+import { shardNamespace } from '../../common/deployment/shards.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { Kube } from '../../common/kubernetes-client/client.ts';
+import { attached } from '../../common/system/run.ts';
+import { EXIT, print, type Where } from '../../common/terminal/command.ts';
 import { BACKUP_CONTAINER, backupArgv, hasBackups, podsIn } from './in-pods.ts';
 import { shardsIn } from './shards.ts';
 

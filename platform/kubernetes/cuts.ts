@@ -1,6 +1,6 @@
 import type { V1Pod } from '@kubernetes/client-node';
-import { until } from '../../common/wait.ts';
-import type { Kube } from '../../operator/kubernetes/client.ts';
+import { until } from '../../common/async/wait.ts';
+import type { Kube } from '../../common/kubernetes-client/client.ts';
 import type { Pod } from './objects.ts';
 
 /** Where the pods that cut others off run: most clusters allow privileged ones there. */

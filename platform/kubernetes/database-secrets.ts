@@ -1,6 +1,8 @@
-import { secretNameOf } from '../../common/database-names.ts';
-import { LAST_APPLIED } from '../../common/kubernetes.ts';
-import { Problem } from '../../common/problem.ts';
+import { LAST_APPLIED } from '../../common/deployment/kubernetes.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { hasStatus } from '../../common/kubernetes-client/api.ts';
+import { Kube } from '../../common/kubernetes-client/client.ts';
+import { secretNameOf } from '../../common/mysql/database-names.ts';
 import { keyOf, type CredentialStore } from '../../maintenance/databases/home.ts';
 import {
   checkShard,
@@ -9,8 +11,6 @@ import {
   updatedSecret,
   type Secret,
 } from '../../maintenance/databases/secret.ts';
-import { hasStatus } from '../../operator/kubernetes/api.ts';
-import { Kube } from '../../operator/kubernetes/client.ts';
 
 /** On a Secret: the namespaces that have a copy, separated by commas. */
 const COPIES = 'holdfast/copies';

@@ -1,13 +1,19 @@
 import { connect } from 'node:net';
-import { ANNOTATIONS, LABELS, PORTS, SECRET, WORKLOADS } from '../../common/kubernetes.ts';
+import {
+  ANNOTATIONS,
+  LABELS,
+  PORTS,
+  SECRET,
+  WORKLOADS,
+} from '../../common/deployment/kubernetes.ts';
+import { shardNamespace } from '../../common/deployment/shards.ts';
+import { NotRunningError, Problem } from '../../common/errors/problem.ts';
+import { hasStatus } from '../../common/kubernetes-client/api.ts';
+import type { Kube } from '../../common/kubernetes-client/client.ts';
 import { LOOPBACK, USERS } from '../../common/names.ts';
-import { NotRunningError, Problem } from '../../common/problem.ts';
-import { shardNamespace } from '../../common/shards.ts';
 import type { Databases } from '../../maintenance/databases/home.ts';
 import { serviceAddress } from '../../maintenance/databases/secret.ts';
 import { streamOptions } from '../../mysql-client/encryption.ts';
-import { hasStatus } from '../../operator/kubernetes/api.ts';
-import type { Kube } from '../../operator/kubernetes/client.ts';
 import { secretStore } from './database-secrets.ts';
 import { Forwards } from './forwards.ts';
 import { memberTls } from './member-tls.ts';

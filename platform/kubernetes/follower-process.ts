@@ -1,9 +1,9 @@
 import { json } from 'node:stream/consumers';
-import { PORTS } from '../../common/kubernetes.ts';
+import { PORTS } from '../../common/deployment/kubernetes.ts';
+import { Kube } from '../../common/kubernetes-client/client.ts';
+import { library } from '../../common/kubernetes-client/kubeconfig.ts';
 import { serveFollower } from '../../migrate/process/serve.ts';
 import type { Assignment } from '../../migrate/state.ts';
-import { Kube } from '../../operator/kubernetes/client.ts';
-import { library } from '../../operator/kubernetes/kubeconfig.ts';
 import { inClusterDatabases } from './installation/databases.ts';
 
 /* A child of the active reconciler. It reads the cluster's password for each connection. */

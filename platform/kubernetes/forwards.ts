@@ -1,9 +1,9 @@
 import { once, setMaxListeners } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { addAbortSignal } from 'node:stream';
-import { hasStatus } from '../../operator/kubernetes/api.ts';
-import type { Kube } from '../../operator/kubernetes/client.ts';
-import { forward } from '../../operator/kubernetes/streams.ts';
+import { hasStatus } from '../../common/kubernetes-client/api.ts';
+import type { Kube } from '../../common/kubernetes-client/client.ts';
+import { forward } from '../../common/kubernetes-client/streams.ts';
 
 interface Named {
   readonly metadata: { readonly name: string };

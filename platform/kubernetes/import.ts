@@ -1,6 +1,6 @@
-import { PASSWORDS_PATH, PORTS, SECRET, WORKLOADS } from '../../common/kubernetes.ts';
+import { PASSWORDS_PATH, PORTS, SECRET, WORKLOADS } from '../../common/deployment/kubernetes.ts';
+import type { Kube } from '../../common/kubernetes-client/client.ts';
 import { CLIENT_OPTIONS, type Cluster } from '../../import/cluster.ts';
-import type { Kube } from '../../operator/kubernetes/client.ts';
 import { Forwards } from './forwards.ts';
 import { primaryIn } from './in-pods.ts';
 import { memberTls } from './member-tls.ts';

@@ -1,8 +1,8 @@
-import { APP, LABELS, LEASE, WORKLOADS } from '../../common/kubernetes.ts';
-import type { OperatorAnswer, Order } from '../../common/operator-api.ts';
-import { NotRunningError, Problem } from '../../common/problem.ts';
-import { ApiError } from '../../operator/kubernetes/api.ts';
-import type { Kube } from '../../operator/kubernetes/client.ts';
+import { APP, LABELS, LEASE, WORKLOADS } from '../../common/deployment/kubernetes.ts';
+import type { OperatorAnswer, Order } from '../../common/deployment/operator-api.ts';
+import { NotRunningError, Problem } from '../../common/errors/problem.ts';
+import { ApiError } from '../../common/kubernetes-client/api.ts';
+import type { Kube } from '../../common/kubernetes-client/client.ts';
 import { componentOf, isOver, type Pod } from './objects.ts';
 
 /* Finds an installation's pods, and sends commands to the programs in them. */

@@ -1,7 +1,14 @@
-import { APP, EDGE_NODE_LABEL, LABELS, PORTS, SECRET, WORKLOADS } from '../../common/kubernetes.ts';
-import { NotRunningError, Problem } from '../../common/problem.ts';
-import { withTimeout } from '../../operator/kubernetes/api.ts';
-import type { Kube } from '../../operator/kubernetes/client.ts';
+import {
+  APP,
+  EDGE_NODE_LABEL,
+  LABELS,
+  PORTS,
+  SECRET,
+  WORKLOADS,
+} from '../../common/deployment/kubernetes.ts';
+import { NotRunningError, Problem } from '../../common/errors/problem.ts';
+import { withTimeout } from '../../common/kubernetes-client/api.ts';
+import type { Kube } from '../../common/kubernetes-client/client.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import { Forwards } from './forwards.ts';
 import {

@@ -1,12 +1,12 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import { print } from '../../common/command.ts';
-import { PORTS } from '../../common/kubernetes.ts';
+import { PORTS } from '../../common/deployment/kubernetes.ts';
+import { Kube } from '../../common/kubernetes-client/client.ts';
+import { print } from '../../common/terminal/command.ts';
 import { readConfig, text } from '../../config/environment.ts';
 import { OPERATIONS } from '../../maintenance/operations.ts';
 import { Reconciler } from '../../maintenance/reconciler.ts';
 import { FollowerKeeper } from '../../migrate/process/keeper.ts';
 import { sendMetrics } from '../../migrate/process/metrics.ts';
-import { Kube } from '../../operator/kubernetes/client.ts';
 import { startFollower } from './installation/follower.ts';
 import { IMAGE_GUARD, imageGuard } from './installation/image-guard.ts';
 import { kubernetesInstallation } from './installation/index.ts';

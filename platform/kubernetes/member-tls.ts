@@ -1,7 +1,11 @@
-import { CERTIFICATE_SECRET, ROLE_SERVICES, WORKLOADS } from '../../common/kubernetes.ts';
-import { Problem } from '../../common/problem.ts';
+import {
+  CERTIFICATE_SECRET,
+  ROLE_SERVICES,
+  WORKLOADS,
+} from '../../common/deployment/kubernetes.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import type { Kube } from '../../common/kubernetes-client/client.ts';
 import type { TlsPeer } from '../../mysql-client/encryption.ts';
-import type { Kube } from '../../operator/kubernetes/client.ts';
 import { secretValues } from './objects.ts';
 
 /**

@@ -1,7 +1,13 @@
-import { APP, LABELS, MIGRATION_SECRET, PORTS, WORKLOADS } from '../../common/kubernetes.ts';
-import type { Store } from '../../common/store.ts';
+import {
+  APP,
+  LABELS,
+  MIGRATION_SECRET,
+  PORTS,
+  WORKLOADS,
+} from '../../common/deployment/kubernetes.ts';
+import type { Store } from '../../common/deployment/store.ts';
+import { Kube } from '../../common/kubernetes-client/client.ts';
 import type { Logins } from '../../migrate/state.ts';
-import { Kube } from '../../operator/kubernetes/client.ts';
 import { loginStore } from './installation/stores.ts';
 
 /* A command's side of a migration, with the permissions of its user. */

@@ -1,8 +1,8 @@
 import type { V1StatefulSet } from '@kubernetes/client-node';
-import { WORKLOADS } from '../../common/kubernetes.ts';
-import { Problem } from '../../common/problem.ts';
-import { until } from '../../common/wait.ts';
-import type { Kube } from '../../operator/kubernetes/client.ts';
+import { until } from '../../common/async/wait.ts';
+import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import type { Kube } from '../../common/kubernetes-client/client.ts';
 import { optionProblems, VALIDATION } from '../../servers/mysql/options.ts';
 import { versionOf } from '../../servers/programs/version.ts';
 

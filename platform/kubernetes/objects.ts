@@ -1,6 +1,6 @@
 import type { V1Deployment, V1Node, V1PodSpec, V1StatefulSet } from '@kubernetes/client-node';
-import { LABELS } from '../../common/kubernetes.ts';
-import type { Pod, Stored } from '../../operator/kubernetes/resources.ts';
+import { LABELS } from '../../common/deployment/kubernetes.ts';
+import type { Pod, Stored } from '../../common/kubernetes-client/resources.ts';
 
 export type { Pod };
 export type Node = Stored<V1Node>;

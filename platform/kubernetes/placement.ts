@@ -1,5 +1,5 @@
 import type { V1Taint, V1Toleration } from '@kubernetes/client-node';
-import { WORKLOADS } from '../../common/kubernetes.ts';
+import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import type { PlacementWarning } from '../status/view.ts';
 import { has, podsOf, type Node, type NodeChoice, type Pod } from './objects.ts';
 

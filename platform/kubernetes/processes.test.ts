@@ -3,7 +3,7 @@ import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { commandLine } from '../../common/processes.ts';
+import { commandLine } from '../../common/system/processes.ts';
 import { waitFor } from '../../testing/wait.ts';
 import { delayedKillScript, findScript, killScript } from './processes.ts';
 

@@ -1,4 +1,4 @@
-import type { Kube } from '../../operator/kubernetes/client.ts';
+import type { Kube } from '../../common/kubernetes-client/client.ts';
 
 /** A server in a pod. */
 export interface Server {

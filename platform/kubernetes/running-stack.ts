@@ -1,5 +1,4 @@
 import type { BackupView } from '../../backup/status.ts';
-import { UsageError } from '../../common/command.ts';
 import {
   LABELS,
   PASSWORDS_PATH,
@@ -7,13 +6,14 @@ import {
   SECRET,
   WORKLOADS,
   ZONE_LABEL,
-} from '../../common/kubernetes.ts';
+} from '../../common/deployment/kubernetes.ts';
+import { furtherShards, shardNamespace } from '../../common/deployment/shards.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { Kube } from '../../common/kubernetes-client/client.ts';
 import { DATABASE, USERS } from '../../common/names.ts';
-import { Problem } from '../../common/problem.ts';
-import { attached } from '../../common/run.ts';
-import { furtherShards, shardNamespace } from '../../common/shards.ts';
+import { attached } from '../../common/system/run.ts';
+import { UsageError } from '../../common/terminal/command.ts';
 import { operationStatus } from '../../maintenance/record.ts';
-import { Kube } from '../../operator/kubernetes/client.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import type { RunningStack } from '../running-stack.ts';
 import type { TableRow } from '../status/process.ts';

@@ -1,11 +1,11 @@
-import { needsApi } from '../../common/database-only.ts';
-import { EDGE_NODE_LABEL, WORKLOADS } from '../../common/kubernetes.ts';
-import { NotRunningError, Problem } from '../../common/problem.ts';
+import { needsApi } from '../../common/deployment/database-only.ts';
+import { EDGE_NODE_LABEL, WORKLOADS } from '../../common/deployment/kubernetes.ts';
+import { NotRunningError, Problem } from '../../common/errors/problem.ts';
+import type { Kube } from '../../common/kubernetes-client/client.ts';
 import { TIERS, type Counts, type WantedCounts } from '../../config/sections/counts.ts';
 import { refusal } from '../../maintenance/request.ts';
 import { whyNotEdges, whyNotSentinels } from '../../maintenance/scale/placement.ts';
 import { requestCounts } from '../../maintenance/scale/request.ts';
-import type { Kube } from '../../operator/kubernetes/client.ts';
 import { replicasOf } from '../../operator/kubernetes/counts.ts';
 import { kubernetesTiers, resourceOf } from './installation/scale.ts';
 import { kubernetesRecord } from './maintenance.ts';

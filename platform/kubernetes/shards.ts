@@ -1,5 +1,4 @@
-import { APP, LABELS, WORKLOADS } from '../../common/kubernetes.ts';
-import { NotRunningError } from '../../common/problem.ts';
+import { APP, LABELS, WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import {
   SHARDS_CONFIG_MAP,
   SHARD_OF_LABEL,
@@ -8,8 +7,9 @@ import {
   pendingKey,
   shardNamespace,
   shardsKnownTo,
-} from '../../common/shards.ts';
-import type { Kube } from '../../operator/kubernetes/client.ts';
+} from '../../common/deployment/shards.ts';
+import { NotRunningError } from '../../common/errors/problem.ts';
+import type { Kube } from '../../common/kubernetes-client/client.ts';
 import { shardHealth } from '../status/shard-health.ts';
 import type { ShardView, StatusView } from '../status/view.ts';
 import type { Pod } from './objects.ts';

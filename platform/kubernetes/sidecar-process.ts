@@ -1,7 +1,7 @@
-import { print } from '../../common/command.ts';
+import { Kube } from '../../common/kubernetes-client/client.ts';
+import { print } from '../../common/terminal/command.ts';
 import { runInline } from '../../maintenance/inline.ts';
 import { addShards } from '../../maintenance/shards/operation.ts';
-import { Kube } from '../../operator/kubernetes/client.ts';
 import { DECLARED } from './installation/declared.ts';
 import { kubernetesInstallation } from './installation/index.ts';
 import { keepDatabases, keepShards, repeat } from './installation/keep.ts';

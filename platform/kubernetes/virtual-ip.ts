@@ -1,13 +1,13 @@
-import { APP, LABELS, WORKLOADS } from '../../common/kubernetes.ts';
+import { APP, LABELS, WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import {
   ADDRESS_ANNOTATION,
   KEEPALIVED,
   KEEPALIVED_DIRECTORY,
   PRIORITIES_ANNOTATION,
   virtualIpNamespace,
-} from '../../common/virtual-ip-pods.ts';
-import type { Kube } from '../../operator/kubernetes/client.ts';
-import type { List } from '../../operator/kubernetes/resources.ts';
+} from '../../common/deployment/virtual-ip-pods.ts';
+import type { Kube } from '../../common/kubernetes-client/client.ts';
+import type { List } from '../../common/kubernetes-client/resources.ts';
 import { EDGE_NODES_PATH, membersOf, type EdgeNode } from '../../operator/virtual-ip/members.ts';
 import {
   virtualIpView,

@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { CACHE_DIR } from '../../common/paths.ts';
-import { temporaryDirectory } from '../../testing/directory.ts';
+import { temporaryDirectory } from '../../proof/harness/directory.ts';
 import { set, TestStack } from '../../testing/stack.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { pathsIn } from './stack/layout.ts';

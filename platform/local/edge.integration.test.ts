@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { Certified } from '../../common/certificate.ts';
+import type { Certified } from '../../common/security/certificate.ts';
+import { temporaryDirectory } from '../../proof/harness/directory.ts';
 import { issue } from '../../service/access/testing/https.ts';
 import {
   FIRST_TOKENS,
@@ -11,7 +12,6 @@ import {
   replaceCertificateUnderLoad,
 } from '../../service/access/testing/scenarios.ts';
 import { ask } from '../../service/testing/http.ts';
-import { temporaryDirectory } from '../../testing/directory.ts';
 import { set, TestStack } from '../../testing/stack.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { waitFor } from '../../testing/wait.ts';

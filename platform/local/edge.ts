@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { pathFrom } from '../../common/command.ts';
-import { Problem } from '../../common/problem.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { pathFrom } from '../../common/terminal/command.ts';
 import { ConfigError } from '../../config/environment.ts';
 import type { Settings } from '../../config/settings.ts';
 import { readTextFile } from '../../config/text-file.ts';

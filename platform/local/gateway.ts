@@ -1,5 +1,5 @@
 import { LOOPBACK } from '../../common/names.ts';
-import { signalProcess } from '../../common/processes.ts';
+import { signalProcess } from '../../common/system/processes.ts';
 import { gatewayPort } from '../../config/sections/gateway.ts';
 import type { Settings } from '../../config/settings.ts';
 import { readCertificate } from '../../servers/certificate.ts';

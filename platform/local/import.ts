@@ -1,9 +1,9 @@
 import { CACHE_DIR } from '../../common/paths.ts';
-import { argvOf, run } from '../../common/run.ts';
+import { argvOf, run } from '../../common/system/run.ts';
 import { CLIENT_OPTIONS, type Cluster } from '../../import/cluster.ts';
 import { requireStatus } from './commands/running.ts';
 import { findMysql } from './programs/programs.ts';
-import { readSecrets } from './stack/data-folder.ts';
+import { readSecrets } from './stack/data-directory.ts';
 import { membersFrom, pathsIn } from './stack/layout.ts';
 
 /** The members of the stack that runs on a data directory. */

@@ -4,11 +4,11 @@ import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { DATABASE } from '../../common/names.ts';
+import { startCli, stdoutOf } from '../../proof/harness/cli.ts';
+import { temporaryDirectory } from '../../proof/harness/directory.ts';
+import { value } from '../../proof/harness/replication.ts';
 import { startLoad } from '../../service/testing/load.ts';
-import { startCli, stdoutOf } from '../../testing/cli.ts';
-import { temporaryDirectory } from '../../testing/directory.ts';
 import { MANY_TAGS } from '../../testing/gtids.ts';
-import { value } from '../../testing/replication.ts';
 import { connectAsRoot, TestStack } from '../../testing/stack.ts';
 import { slowTest } from '../../testing/tiers.ts';
 

@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { diskProblem } from '../../common/problem.ts';
-import { signalProcess } from '../../common/processes.ts';
-import { argvOf, type Program } from '../../common/run.ts';
+import { diskProblem } from '../../common/errors/problem.ts';
+import { signalProcess } from '../../common/system/processes.ts';
+import { argvOf, type Program } from '../../common/system/run.ts';
 import { nginxConf } from '../../servers/nginx/conf.ts';
 import type { NginxSettings } from '../../servers/nginx/settings.ts';
 

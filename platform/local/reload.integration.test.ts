@@ -3,8 +3,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { whyNotHealthy } from '../../maintenance/health.ts';
+import { temporaryDirectory } from '../../proof/harness/directory.ts';
 import { startLoad } from '../../service/testing/load.ts';
-import { temporaryDirectory } from '../../testing/directory.ts';
 import { TestStack } from '../../testing/stack.ts';
 import { portsFrom } from './stack/layout.ts';
 

@@ -1,4 +1,4 @@
-import { needsApi } from '../../common/database-only.ts';
+import { needsApi } from '../../common/deployment/database-only.ts';
 import { requestCounts } from '../../maintenance/scale/request.ts';
 import { checkGrowth } from '../../maintenance/shards/next.ts';
 import type { RunningStack } from '../running-stack.ts';

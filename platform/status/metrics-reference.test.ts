@@ -5,7 +5,7 @@ import type { Registry } from 'prom-client';
 import { backupMetrics } from '../../backup/metrics.ts';
 import { grafanaDashboard } from '../../charts-ts/monitoring/grafana.ts';
 import { ruleFile } from '../../charts-ts/monitoring/rules.ts';
-import { PORTS } from '../../common/kubernetes.ts';
+import { PORTS } from '../../common/deployment/kubernetes.ts';
 import { settingsFrom } from '../../config/settings.ts';
 import { createMetrics as gatewayMetrics } from '../../gateway/metrics.ts';
 import { migrationMetrics } from '../../migrate/process/metrics.ts';

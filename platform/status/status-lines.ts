@@ -6,7 +6,7 @@ import {
   subtract,
   union,
   type GtidSet,
-} from '../../common/gtid.ts';
+} from '../../common/gtid/set.ts';
 import { printableLines } from '../../common/terminal/printable.ts';
 import { describeOperation } from '../../maintenance/record.ts';
 import { describeMigration } from '../../migrate/describe.ts';

@@ -1,5 +1,5 @@
 import { styleText } from 'node:util';
-import { count, parseGtidSet } from '../../common/gtid.ts';
+import { count, parseGtidSet } from '../../common/gtid/set.ts';
 import type { MemberView, OperatorView } from '../../operator/view.ts';
 import type { TableRow } from './process.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { startCli } from '../../testing/cli.ts';
-import { temporaryDirectory } from '../../testing/directory.ts';
+import { startCli } from '../harness/cli.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
 
 /** Processes whose command line names a directory; unknown where there is no /proc. */
 function processesIn(directory: string): readonly string[] {

@@ -1,5 +1,5 @@
-import { EXIT, UsageError } from '../../common/command.ts';
-import { reasonOf } from '../../common/reports.ts';
+import { EXIT, UsageError } from '../../common/terminal/command.ts';
+import { reasonOf } from '../../common/terminal/reports.ts';
 import { chosen, inColumns, list, say, untilInterrupted } from '../command.ts';
 import { checkPrerequisites, CONDITIONS } from '../drills/production/conditions.ts';
 import { circumstancesNow, hardware, readFigures, type Circumstances } from '../figures/record.ts';

@@ -1,4 +1,4 @@
-import { median, medianRatio } from '../../common/median.ts';
+import { median, medianRatio } from '../../common/values/median.ts';
 
 export type Unit =
   | 'requests/s'

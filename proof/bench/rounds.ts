@@ -1,4 +1,4 @@
-import { median } from '../../common/median.ts';
+import { median } from '../../common/values/median.ts';
 import type { LoadResult } from './load/result.ts';
 import type { Traffic } from './load/traffic.ts';
 import { wrk } from './load/wrk.ts';

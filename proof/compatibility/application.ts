@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline';
 import { programPath } from '../../common/paths.ts';
-import { run } from '../../common/run.ts';
+import { run } from '../../common/system/run.ts';
 import { Child, type Launch } from '../drills/gateway/child.ts';
 import { REQUEST_MS } from '../drills/gateway/journal.ts';
 import type { Context } from './row.ts';

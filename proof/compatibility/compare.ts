@@ -1,7 +1,7 @@
 import type { RowDataPacket } from 'mysql2/promise';
 import { OPERATOR_DATABASE } from '../../common/names.ts';
-import { reasonOf } from '../../common/reports.ts';
-import { RunError } from '../../common/run.ts';
+import { RunError } from '../../common/system/run.ts';
+import { reasonOf } from '../../common/terminal/reports.ts';
 import type { Stock } from '../oracle/servers/stock.ts';
 import type { Database } from './row.ts';
 

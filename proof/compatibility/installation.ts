@@ -1,7 +1,7 @@
 import { cpSync, existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { programPath } from '../../common/paths.ts';
-import { signalGroup } from '../../common/processes.ts';
+import { signalGroup } from '../../common/system/processes.ts';
 import { pathsIn } from '../../platform/local/stack/layout.ts';
 import { onPrimary, type Account } from '../drills/gateway/database.ts';
 import { describeRecoveries } from '../drills/gateway/recoveries.ts';

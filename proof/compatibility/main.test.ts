@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { programPath } from '../../common/paths.ts';
-import { run } from '../../common/run.ts';
+import { run } from '../../common/system/run.ts';
 
 const MAIN = [process.execPath, programPath('proof/compatibility/main.ts')];
 

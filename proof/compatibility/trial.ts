@@ -1,5 +1,5 @@
-import { reasonOf } from '../../common/reports.ts';
-import { until } from '../../common/wait.ts';
+import { until } from '../../common/async/wait.ts';
+import { reasonOf } from '../../common/terminal/reports.ts';
 import type { Stock } from '../oracle/servers/stock.ts';
 import { compare, mirror, type Comparison } from './compare.ts';
 import type { Installation } from './installation.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { reasonOf } from '../../common/reports.ts';
+import { reasonOf } from '../../common/terminal/reports.ts';
 import type { Launch } from '../drills/gateway/child.ts';
 import { Journal } from '../drills/gateway/journal.ts';
 import type { Shown } from '../history/entry.ts';

@@ -1,10 +1,10 @@
-import { quorum } from '../../common/members.ts';
+import { quorum } from '../../common/mysql/members.ts';
 import { controlOf } from '../../operator/act/context.ts';
 import { demote } from '../../operator/act/demote.ts';
 import { firstStart } from '../../operator/act/first-start.ts';
 import { clone } from '../../operator/mysql/clone.ts';
 import { DeadlineError, SessionError } from '../../operator/mysql/session.ts';
-import { N } from '../simulation/network.ts';
+import { N } from '../simulation/environment/network.ts';
 import type { Stage } from './stage.ts';
 
 /** What is done to the members, one after the other. */

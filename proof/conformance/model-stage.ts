@@ -2,14 +2,14 @@ import { USERS } from '../../common/names.ts';
 import { assemble } from '../../operator/assemble.ts';
 import type { Session } from '../../operator/mysql/session.ts';
 import { SafetyChecks } from '../simulation/checks.ts';
-import { emptyDisk } from '../simulation/disk.ts';
+import { HOST } from '../simulation/environment/network.ts';
+import { clockOf, NO_TALLY } from '../simulation/environment/operators.ts';
+import { newProcess } from '../simulation/environment/timeline.ts';
+import { newWorld } from '../simulation/environment/world.ts';
 import type { Member, World, Mysqld } from '../simulation/model.ts';
-import { HOST } from '../simulation/network.ts';
-import { clockOf, NO_TALLY } from '../simulation/operators.ts';
-import { simulatedSessions } from '../simulation/session.ts';
-import { statusOf } from '../simulation/status-row.ts';
-import { newProcess } from '../simulation/timeline.ts';
-import { newWorld } from '../simulation/world.ts';
+import { emptyDisk } from '../simulation/mysql/disk.ts';
+import { simulatedSessions } from '../simulation/mysql/session.ts';
+import { statusOf } from '../simulation/mysql/status-row.ts';
 import { platformOf, type Stage } from './stage.ts';
 
 /** Random commands break every rule of the operator's. */

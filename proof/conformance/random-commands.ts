@@ -1,5 +1,5 @@
 import { weighted, type Random } from '../random.ts';
-import { N } from '../simulation/network.ts';
+import { N } from '../simulation/environment/network.ts';
 import { keyOf, type Command } from './commands.ts';
 import type { View } from './view.ts';
 

@@ -6,14 +6,9 @@ import type { RawStatus } from '../../operator/mysql/raw-status.ts';
 import { openSession, type Login, type Session } from '../../operator/mysql/session.ts';
 import { STATUS_STATEMENT, STATUS_STATEMENT_WITHOUT_ROW } from '../../operator/mysql/status.ts';
 import { CLOCK } from '../../operator/operator.ts';
-import {
-  purgeBinlogs,
-  startCluster,
-  type TestCluster,
-  writeInto,
-} from '../../operator/testing/cluster.ts';
-import type { TestMember } from '../../testing/servers.ts';
-import { NO_TALLY } from '../simulation/operators.ts';
+import { purgeBinlogs, startCluster, type TestCluster, writeInto } from '../harness/cluster.ts';
+import type { TestMember } from '../harness/servers.ts';
+import { NO_TALLY } from '../simulation/environment/operators.ts';
 import { platformOf, type Stage } from './stage.ts';
 
 const STATUS_MS = 1000;

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Mutex } from '../../common/mutex.ts';
+import { Mutex } from '../../common/async/mutex.ts';
 import { Random } from '../random.ts';
 import { outside } from '../simulation/run.ts';
 import { begin, describeCommand, perform, type Command } from './commands.ts';

@@ -1,4 +1,4 @@
-import type { MemberAddress } from '../../common/members.ts';
+import type { MemberAddress } from '../../common/mysql/members.ts';
 import type { Context } from '../../operator/act/context.ts';
 import type { RawStatus } from '../../operator/mysql/raw-status.ts';
 import type { Login, OpenSession, Session } from '../../operator/mysql/session.ts';

@@ -5,7 +5,7 @@ import {
   subtract,
   union,
   type GtidSet,
-} from '../../common/gtid.ts';
+} from '../../common/gtid/set.ts';
 import type { RawStatus } from '../../operator/mysql/raw-status.ts';
 import type { Stage } from './stage.ts';
 

@@ -4,7 +4,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { after } from 'node:test';
 import { ROOT } from '../../common/paths.ts';
-import { reasonOf } from '../../common/reports.ts';
+import { reasonOf } from '../../common/terminal/reports.ts';
 import { sharedNow } from '../../dashboard/server/clock.ts';
 import { Recording } from '../../dashboard/server/recording.ts';
 import { slowTest } from '../../testing/tiers.ts';

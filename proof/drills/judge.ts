@@ -1,4 +1,4 @@
-import { median } from '../../common/median.ts';
+import { median } from '../../common/values/median.ts';
 import { sizeOf, type HistoryVerdict } from '../history/check.ts';
 import { countsOf, type Counts } from '../history/wrong.ts';
 import {

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { isAlive } from '../../common/processes.ts';
+import { isAlive } from '../../common/system/processes.ts';
 import { readRecording } from '../../dashboard/server/recording.ts';
 import { Visitor } from '../../dashboard/visitor.ts';
 import { readRecord } from '../../platform/local/supervisor/record.ts';
-import { startCli } from '../../testing/cli.ts';
-import { temporaryDirectory } from '../../testing/directory.ts';
 import { waitFor } from '../../testing/wait.ts';
+import { startCli } from '../harness/cli.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
 import { checkHistory } from '../history/check.ts';
 import type { Outcome } from './results.ts';
 

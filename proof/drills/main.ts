@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import { EXIT, UsageError } from '../../common/command.ts';
-import { makeOutDir } from '../../common/folders.ts';
-import { Problem } from '../../common/problem.ts';
-import { stampNow } from '../../common/reports.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { makeOutDir } from '../../common/system/directories.ts';
+import { EXIT, UsageError } from '../../common/terminal/command.ts';
+import { stampNow } from '../../common/terminal/reports.ts';
 import { sharedNow } from '../../dashboard/server/clock.ts';
 import { Recording } from '../../dashboard/server/recording.ts';
 import { serveDashboard } from '../../dashboard/server/server.ts';

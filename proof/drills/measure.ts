@@ -1,4 +1,4 @@
-import { EXIT } from '../../common/command.ts';
+import { EXIT } from '../../common/terminal/command.ts';
 import { measureFootprint } from '../../platform/local/commands/footprint.ts';
 import { say, untilInterrupted } from '../command.ts';
 import {

@@ -1,5 +1,5 @@
-import { type Where, UsageError } from '../../common/command.ts';
-import type { Durability } from '../../common/durability.ts';
+import type { Durability } from '../../common/mysql/durability.ts';
+import { type Where, UsageError } from '../../common/terminal/command.ts';
 import type { ClusterOptions } from './kubernetes/cluster.ts';
 import { COMMANDS, type CommandName } from './kubernetes/commands.ts';
 

@@ -5,13 +5,13 @@ import type { TestContext } from 'node:test';
 import { checkOut, requiring } from '../../cli/compat/testing/release.ts';
 import type { Checkpoint } from '../../maintenance/passwords/next.ts';
 import { requireRunning, requireStatus } from '../../platform/local/commands/running.ts';
-import { readSecrets, storedSecrets } from '../../platform/local/stack/data-folder.ts';
+import { readSecrets, storedSecrets } from '../../platform/local/stack/data-directory.ts';
 import { recordFile, writeJson } from '../../platform/local/stack/file-store.ts';
 import { pathsIn } from '../../platform/local/stack/layout.ts';
-import { runCli, startCli } from '../../testing/cli.ts';
 import { assertRotated } from '../../testing/passwords.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { waitFor } from '../../testing/wait.ts';
+import { runCli, startCli } from '../harness/cli.ts';
 import { OwnStack } from './stack/own.ts';
 import { underLoad } from './testing/under-load.ts';
 

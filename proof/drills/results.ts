@@ -1,5 +1,5 @@
-import { median } from '../../common/median.ts';
-import { durationText } from '../../common/reports.ts';
+import { durationText } from '../../common/terminal/reports.ts';
+import { median } from '../../common/values/median.ts';
 import { inColumns } from '../command.ts';
 import type { Verdict } from './judge.ts';
 

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { reasonOf } from '../../common/reports.ts';
+import { reasonOf } from '../../common/terminal/reports.ts';
 import { checkHistory } from '../history/check.ts';
 import { textOf, type Entry } from '../history/entry.ts';
 import { shownIn, takeNotes, type StoredProperty } from '../history/notes.ts';

@@ -1,4 +1,4 @@
-import type { Durability } from '../../common/durability.ts';
+import type { Durability } from '../../common/mysql/durability.ts';
 import type { CacheLayer } from '../../common/names.ts';
 import type { EdgeFault } from '../../dashboard/server/proof.ts';
 import type { Recording } from '../../dashboard/server/recording.ts';

@@ -1,5 +1,5 @@
-import { needsApi } from '../../common/database-only.ts';
-import { Problem } from '../../common/problem.ts';
+import { needsApi } from '../../common/deployment/database-only.ts';
+import { Problem } from '../../common/errors/problem.ts';
 import { applyConditions } from './production/conditions.ts';
 import type { Ground, Scenario, Stage } from './scenario.ts';
 import { OwnStack } from './stack/own.ts';

@@ -1,4 +1,4 @@
-import { until } from '../../common/wait.ts';
+import { until } from '../../common/async/wait.ts';
 
 /** Detects a hang. How long a step may take is up to the drill's bounds. */
 const TIMEOUT_MS = 120_000;

@@ -1,4 +1,4 @@
-import { durationText } from '../../common/reports.ts';
+import { durationText } from '../../common/terminal/reports.ts';
 import { cellsOf, HEADS, type DrillFigures } from '../drills/results.ts';
 import { markdown, withBlocks } from './markdown.ts';
 import type { AllFigures, Circumstances } from './record.ts';

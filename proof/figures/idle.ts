@@ -1,6 +1,6 @@
 import { cpus } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Problem } from '../../common/problem.ts';
+import { Problem } from '../../common/errors/problem.ts';
 
 const MAX_BUSY_CORES = 0.2;
 const WAIT_SECONDS = 60;

@@ -1,8 +1,8 @@
 import { Argument, Command } from 'commander';
-import { EXIT } from '../../common/command.ts';
 import { programPath } from '../../common/paths.ts';
-import { reasonOf } from '../../common/reports.ts';
-import { attached } from '../../common/run.ts';
+import { attached } from '../../common/system/run.ts';
+import { EXIT } from '../../common/terminal/command.ts';
+import { reasonOf } from '../../common/terminal/reports.ts';
 import { say, untilInterrupted } from '../command.ts';
 import { untilIdle } from './idle.ts';
 import { onlyPlanned, STEPS } from './plan.ts';

@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { UsageError } from '../../common/command.ts';
 import { ROOT } from '../../common/paths.ts';
+import { UsageError } from '../../common/terminal/command.ts';
 import type { CaseResult } from '../bench/results.ts';
 import type { DrillFigures } from '../drills/results.ts';
 

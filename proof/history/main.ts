@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { EXIT } from '../../common/command.ts';
+import { EXIT } from '../../common/terminal/command.ts';
 import { checkHistory, sizeOf } from './check.ts';
 
 /** `holdfast history`: checks histories that drills have written. */

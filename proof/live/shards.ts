@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
-import { fetchJson } from '../../common/http.ts';
 import { DATABASE } from '../../common/names.ts';
+import { fetchJson } from '../../common/system/http.ts';
 import type { ShardAccess } from '../../dashboard/server/proof.ts';
 import type { DriverError } from '../../mysql-client/index.ts';
 import { shardOfId } from '../../service/shards/map.ts';

@@ -5,17 +5,13 @@ import { createServer, type AddressInfo } from 'node:net';
 import { machine, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { makeAuthority, makeCertificate } from '../../common/certificate.ts';
+import { makeAuthority, makeCertificate } from '../../common/security/certificate.ts';
 import { check } from '../../migrate/check/check.ts';
 import { sourceServer, type SourceLogin } from '../../migrate/server.ts';
-import {
-  skipWithout,
-  startPlainServer,
-  type PlainServer,
-} from '../../migrate/testing/plain-server.ts';
-import { freePorts } from '../../testing/ports.ts';
-import { ServerProcess, startGuardian } from '../../testing/process.ts';
 import { waitFor } from '../../testing/wait.ts';
+import { freePorts } from '../harness/ports.ts';
+import { ServerProcess, startGuardian } from '../harness/process.ts';
+import { skipWithout, startPlainServer, type PlainServer } from '../harness/stock-server.ts';
 
 let cluster: PlainServer;
 before(async () => {

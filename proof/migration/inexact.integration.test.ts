@@ -7,11 +7,7 @@ import { check } from '../../migrate/check/check.ts';
 import { migration } from '../../migrate/copy/testing/pair.ts';
 import { contentOf } from '../../migrate/ddl/testing/content.ts';
 import { catchUp, followFromNow } from '../../migrate/ddl/testing/following.ts';
-import {
-  type PlainServer,
-  skipWithout,
-  startPlainServer,
-} from '../../migrate/testing/plain-server.ts';
+import { type PlainServer, skipWithout, startPlainServer } from '../harness/stock-server.ts';
 
 /* Cases in which both sides would compare as equal, but behave differently. */
 

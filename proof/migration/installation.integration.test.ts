@@ -10,8 +10,8 @@ import {
 } from '../../dashboard/testing/browser.ts';
 import { applierOn } from '../../migrate/access/applier.ts';
 import { clusterServer } from '../../migrate/server.ts';
-import { startPlainServer } from '../../migrate/testing/plain-server.ts';
 import { localDatabases } from '../../platform/local/databases/home.ts';
+import { startPlainServer } from '../harness/stock-server.ts';
 import { STACK_OPTIONS, startStack, TestBed } from './testing/test-bed.ts';
 
 /* The follower as a part of a local installation. The tests share one migration, in this order. */

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { startPlainServer } from '../../migrate/testing/plain-server.ts';
 import { pathsIn } from '../../platform/local/stack/layout.ts';
-import { startCli, stdoutOf } from '../../testing/cli.ts';
-import { temporaryDirectory } from '../../testing/directory.ts';
 import { TestStack } from '../../testing/stack.ts';
+import { startCli, stdoutOf } from '../harness/cli.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
+import { startPlainServer } from '../harness/stock-server.ts';
 import { STACK_OPTIONS, TestBed } from './testing/test-bed.ts';
 
 const BACKUPS = { BACKUP_REPOSITORY: join(temporaryDirectory('holdfast-'), 'backups') };

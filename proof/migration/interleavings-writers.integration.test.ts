@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { NO_TLS, Rig, startServers } from '../../migrate/cutover/testing/rig.ts';
-import { startPlainServer } from '../../migrate/testing/plain-server.ts';
-import { connectSql } from '../../testing/sql.ts';
 import { waitFor } from '../../testing/wait.ts';
+import { connectSql } from '../harness/sql.ts';
+import { startPlainServer } from '../harness/stock-server.ts';
 
 /* Writers that the source's own fence, or a locked account, does not stop. */
 

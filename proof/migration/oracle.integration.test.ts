@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { after, test } from 'node:test';
 import { USERS } from '../../common/names.ts';
-import { GatewayBed } from '../../gateway/testing/bed.ts';
 import { applierOn } from '../../migrate/access/applier.ts';
 import { copy } from '../../migrate/copy/copy.ts';
 import { CURSOR } from '../../migrate/cursor.ts';
@@ -11,16 +10,13 @@ import { catchUp, followFromNow } from '../../migrate/ddl/testing/following.ts';
 import { clusterServer } from '../../migrate/server.ts';
 import { Session } from '../../migrate/session.ts';
 import { MIGRATION } from '../../migrate/state.ts';
-import {
-  type PlainServer,
-  skipWithout,
-  startPlainServer,
-} from '../../migrate/testing/plain-server.ts';
 import { verify } from '../../migrate/verify/verify.ts';
 import { driverOptions } from '../../mysql-client/encryption.ts';
-import { primaryOf } from '../../operator/testing/cluster.ts';
-import { connectSql } from '../../testing/sql.ts';
 import { waitFor } from '../../testing/wait.ts';
+import { primaryOf } from '../harness/cluster.ts';
+import { GatewayBed } from '../harness/gateway.ts';
+import { connectSql } from '../harness/sql.ts';
+import { type PlainServer, skipWithout, startPlainServer } from '../harness/stock-server.ts';
 import { Client } from '../oracle/client/client.ts';
 import { PASSWORD } from '../oracle/client/login.ts';
 import { generateSchema } from '../oracle/generate/schema.ts';

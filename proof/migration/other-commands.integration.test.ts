@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { startPlainServer } from '../../migrate/testing/plain-server.ts';
-import { startCli, stdoutOf } from '../../testing/cli.ts';
-import { connectSql } from '../../testing/sql.ts';
+import { startCli, stdoutOf } from '../harness/cli.ts';
+import { connectSql } from '../harness/sql.ts';
+import { startPlainServer } from '../harness/stock-server.ts';
 import { startStack, TestBed } from './testing/test-bed.ts';
 
 const stack = await startStack();

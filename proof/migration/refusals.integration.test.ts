@@ -3,13 +3,13 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { after, test } from 'node:test';
-import { makeAuthority } from '../../common/certificate.ts';
 import { programPath } from '../../common/paths.ts';
-import { startPlainServer } from '../../migrate/testing/plain-server.ts';
-import { renew, tls } from '../../testing/certificate.ts';
-import { freePorts } from '../../testing/ports.ts';
+import { makeAuthority } from '../../common/security/certificate.ts';
 import { waitFor } from '../../testing/wait.ts';
 import { Child } from '../drills/gateway/child.ts';
+import { renew, tls } from '../harness/certificate.ts';
+import { freePorts } from '../harness/ports.ts';
+import { startPlainServer } from '../harness/stock-server.ts';
 import { startStack, TestBed } from './testing/test-bed.ts';
 
 renew('localhost');

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CACHE_DIR } from '../../common/paths.ts';
-import { argvOf, run } from '../../common/run.ts';
-import { skipWithout, startPlainServer } from '../../migrate/testing/plain-server.ts';
+import { argvOf, run } from '../../common/system/run.ts';
 import { findSysbench } from '../../platform/local/programs/programs.ts';
-import { connectSql } from '../../testing/sql.ts';
 import { Child } from '../drills/gateway/child.ts';
+import { connectSql } from '../harness/sql.ts';
+import { skipWithout, startPlainServer } from '../harness/stock-server.ts';
 import { startStack, TestBed } from './testing/test-bed.ts';
 
 const DDL = [

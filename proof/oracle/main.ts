@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, delimiter, join, resolve } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
-import { testPrograms } from '../../testing/servers.ts';
+import { testPrograms } from '../harness/servers.ts';
 import type { Verdict } from './judge/verdict.ts';
 import { Oracle, type Round } from './oracle.ts';
 import { planRound } from './plan.ts';

@@ -1,9 +1,9 @@
-import { acknowledgements, quorum } from '../../common/members.ts';
+import { acknowledgements, quorum } from '../../common/mysql/members.ts';
 import { FENCED_HOST } from '../../common/names.ts';
-import { lateWrite, promisedBy } from './disk.ts';
+import { N } from './environment/network.ts';
 import type { Member, World, HungCommit, Checks } from './model.ts';
-import { N } from './network.ts';
-import { type Row, type Transaction, copies, countOf, describe } from './transaction.ts';
+import { lateWrite, promisedBy } from './mysql/disk.ts';
+import { type Row, type Transaction, copies, countOf, describe } from './mysql/transaction.ts';
 import { Violation, type Rule } from './violation.ts';
 
 /** Members that must have a transaction which is acknowledged. */

@@ -1,4 +1,4 @@
-import { bar } from '../../common/reports.ts';
+import { bar } from '../../common/terminal/reports.ts';
 import { linkOf } from '../site/start.ts';
 import { runAll, type Report } from './pool.ts';
 import { reportOf, shrink } from './report.ts';

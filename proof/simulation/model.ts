@@ -1,14 +1,14 @@
-import type { Durability } from '../../common/durability.ts';
-import type { MemberAddress } from '../../common/members.ts';
+import type { Durability } from '../../common/mysql/durability.ts';
+import type { MemberAddress } from '../../common/mysql/members.ts';
 import type { OperatorEvent } from '../../operator/journal.ts';
 import type { Random } from '../random.ts';
-import type { Disk } from './disk.ts';
-import type { Gtids } from './gtids.ts';
-import type { Lease } from './lease.ts';
-import type { Way, Network } from './network.ts';
-import type { Done, ServerSession, Sent, Statement } from './protocol.ts';
-import type { Process, Timeline } from './timeline.ts';
-import type { Row, Transaction } from './transaction.ts';
+import type { Lease } from './environment/lease.ts';
+import type { Way, Network } from './environment/network.ts';
+import type { Process, Timeline } from './environment/timeline.ts';
+import type { Disk } from './mysql/disk.ts';
+import type { Gtids } from './mysql/gtids.ts';
+import type { Done, ServerSession, Sent, Statement } from './mysql/protocol.ts';
+import type { Row, Transaction } from './mysql/transaction.ts';
 
 /* The parts of the simulated world. They refer to each other, and only through these interfaces. */
 

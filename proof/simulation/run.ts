@@ -1,18 +1,18 @@
-import { isSameLineage } from '../../common/lineage.ts';
-import { quorum } from '../../common/members.ts';
+import { isSameLineage } from '../../common/mysql/lineage.ts';
+import { quorum } from '../../common/mysql/members.ts';
 import { errantPromiserOf } from '../../operator/mysql/status.ts';
 import { Random } from '../random.ts';
-import { isRejected } from './applier.ts';
-import { Clients } from './clients.ts';
-import { type Disk, lateWrite } from './disk.ts';
-import { Faults } from './faults.ts';
+import { Clients } from './environment/clients.ts';
+import { Faults } from './environment/faults.ts';
+import { N } from './environment/network.ts';
+import { OperatorHost } from './environment/operators.ts';
+import { newWorld, type Tell } from './environment/world.ts';
 import type { Member, World } from './model.ts';
-import { N } from './network.ts';
-import { OperatorHost } from './operators.ts';
+import { isRejected } from './mysql/applier.ts';
+import { type Disk, lateWrite } from './mysql/disk.ts';
+import { describe, type Transaction } from './mysql/transaction.ts';
 import { type Schedule, HEALED_MS } from './schedule.ts';
-import { describe, type Transaction } from './transaction.ts';
 import { Violation, type Rule } from './violation.ts';
-import { newWorld, type Tell } from './world.ts';
 
 /** Without faults, writes must come back and members be equal within these times, ms. */
 const [RESUME_MS, EQUAL_MS] = [40_000, 150_000];

@@ -1,4 +1,4 @@
-import type { Load } from './clients.ts';
+import type { Load } from './environment/clients.ts';
 
 /** Every kind of fault. */
 export type FaultKind =

@@ -1,6 +1,7 @@
 import { Random, weighted } from '../random.ts';
-import { DURABILITY } from './durability-stories.ts';
-import { RESEEDS } from './reseed-stories.ts';
+import { DURABILITY } from './scenarios/durability.ts';
+import { RESEEDS } from './scenarios/reseed.ts';
+import { BYPASSES, STORIES } from './scenarios/scenarios.ts';
 import {
   HEALED_MS,
   type Fault,
@@ -9,7 +10,6 @@ import {
   type Target,
   type Trigger,
 } from './schedule.ts';
-import { BYPASSES, STORIES } from './stories.ts';
 
 /** When the first fault may come, and the last, ms. */
 const [FIRST_MS, LAST_MS] = [2500, 20_000];

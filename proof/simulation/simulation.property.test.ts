@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runAll } from './pool.ts';
+import { at, fault, scheduleOf } from './scenarios/scenario.ts';
 import type { Fault } from './schedule.ts';
 import { seededSchedules } from './seeds.ts';
-import { at, fault, scheduleOf } from './story.ts';
 
 /**
  * The same in each run, so that a red one says something of the change; `npx holdfast simulate` is

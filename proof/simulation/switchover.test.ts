@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { OPERATOR_API } from '../../common/operator-api.ts';
+import { OPERATOR_API } from '../../common/deployment/operator-api.ts';
 import { ordersOf } from '../../operator/orders.ts';
 import { outside, Simulation } from './run.ts';
+import { at, fault, scheduleOf } from './scenarios/scenario.ts';
 import type { Fault } from './schedule.ts';
-import { at, fault, scheduleOf } from './story.ts';
 
 const REQUEST_AT = 15_000;
 

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runAll } from './pool.ts';
 import { outside, run } from './run.ts';
+import { scheduleOf } from './scenarios/scenario.ts';
 import type { Fault } from './schedule.ts';
 import { seededSchedules } from './seeds.ts';
-import { scheduleOf } from './story.ts';
 
 const COUNT = Number(process.env['SIMULATION_SEEDS'] ?? 200);
 

@@ -1,5 +1,5 @@
 import { parentPort, workerData } from 'node:worker_threads';
-import { plantMutant, type Edit } from './mutate.ts';
+import { plantMutant, type Edit } from './mutants/mutate.ts';
 import type { Schedule } from './schedule.ts';
 
 // Stack traces of the thousands of errors that faults cause cost more than all else.

@@ -1,6 +1,6 @@
-import { HOST } from '../simulation/network.ts';
+import { HOST } from '../simulation/environment/network.ts';
+import type { Process } from '../simulation/environment/timeline.ts';
 import type { Simulation } from '../simulation/run.ts';
-import type { Process } from '../simulation/timeline.ts';
 import type { Action } from './start.ts';
 
 /** Names of the operators on the page, by their number. */

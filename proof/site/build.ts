@@ -2,8 +2,8 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build, type Plugin } from 'esbuild';
-import { diskProblem } from '../../common/problem.ts';
-import { edited, type Edit } from '../simulation/mutate.ts';
+import { diskProblem } from '../../common/errors/problem.ts';
+import { edited, type Edit } from '../simulation/mutants/mutate.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const IN_BROWSER = './proof/site/browser/node.ts';

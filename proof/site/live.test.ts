@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { World } from '../../dashboard/world/world.ts';
 import { Live } from './live.ts';
+import { TOLD_STORIES } from './scenarios.ts';
 import { CALM, linkOf, startOf, type Start } from './start.ts';
-import { TOLD_STORIES } from './stories.ts';
 
 Error.stackTraceLimit = 5;
 

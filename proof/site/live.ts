@@ -1,11 +1,11 @@
 import type { Details, Fault, News, Order, Part } from '../../dashboard/protocol.ts';
-import { actionsOf } from '../../dashboard/server/stories.ts';
+import { actionsOf } from '../../dashboard/server/scenarios.ts';
 import { Simulation } from '../simulation/run.ts';
 import { carryOut } from './actions.ts';
 import { partsOf } from './parts.ts';
 import { isWrite, Reporter, type Line } from './reporter.ts';
+import { TOLD_STORIES, type Sentence } from './scenarios.ts';
 import type { Action, Start } from './start.ts';
-import { TOLD_STORIES, type Sentence } from './stories.ts';
 
 /** What can be done to simulated parts. */
 const FAULTS: readonly Fault[] = ['kill', 'freeze', 'cut'];

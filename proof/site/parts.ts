@@ -7,10 +7,10 @@ import type { Diagnosis } from '../../operator/diagnose/diagnosis.ts';
 import { PrimaryHistory } from '../../operator/diagnose/lag.ts';
 import { statusOf } from '../../operator/status.ts';
 import type { OperatorView } from '../../operator/view.ts';
+import { HOST } from '../simulation/environment/network.ts';
+import type { Process } from '../simulation/environment/timeline.ts';
 import type { Member } from '../simulation/model.ts';
-import { HOST } from '../simulation/network.ts';
 import type { Simulation } from '../simulation/run.ts';
-import type { Process } from '../simulation/timeline.ts';
 import { OPERATORS } from './actions.ts';
 
 const UNKNOWN = { role: '', lagSeconds: null, missing: null, clients: null } as const;

@@ -14,11 +14,11 @@ import {
   openBrowser,
   SCREENS,
 } from '../../dashboard/testing/browser.ts';
-import { temporaryDirectory } from '../../testing/directory.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
 import { outside, run } from '../simulation/run.ts';
 import { seededSchedule } from '../simulation/seeds.ts';
 import { buildSite, bundle } from './build.ts';
-import { TOLD_STORIES } from './stories.ts';
+import { TOLD_STORIES } from './scenarios.ts';
 
 const OPTIONS = { timeout: 170_000, skip: findChromium() === undefined ? NO_BROWSER : false };
 const TYPES: Readonly<Record<string, string>> = {

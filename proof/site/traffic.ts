@@ -1,8 +1,8 @@
 import { MOMENT_MS, type Moment, type Verdict } from '../../dashboard/protocol.ts';
-import type { Doing } from '../simulation/clients.ts';
-import { HOST } from '../simulation/network.ts';
+import type { Doing } from '../simulation/environment/clients.ts';
+import { HOST } from '../simulation/environment/network.ts';
+import type { Transaction } from '../simulation/mysql/transaction.ts';
 import type { Simulation } from '../simulation/run.ts';
-import type { Transaction } from '../simulation/transaction.ts';
 import { Violation, type Rule } from '../simulation/violation.ts';
 import { MIDNIGHT } from './start.ts';
 

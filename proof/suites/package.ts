@@ -9,7 +9,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { CACHE_DIR } from '../../common/paths.ts';
-import { run } from '../../common/run.ts';
+import { run } from '../../common/system/run.ts';
 import {
   Apt,
   newestSources,

@@ -1,7 +1,7 @@
-import { run, RunError, type RunOptions } from '../../common/run.ts';
-import { GatewayBed, SHOP } from '../../gateway/testing/bed.ts';
-import { renew, tls } from '../../testing/certificate.ts';
-import { connectSql } from '../../testing/sql.ts';
+import { run, RunError, type RunOptions } from '../../common/system/run.ts';
+import { renew, tls } from '../harness/certificate.ts';
+import { GatewayBed, SHOP } from '../harness/gateway.ts';
+import { connectSql } from '../harness/sql.ts';
 import { Stock } from '../oracle/servers/stock.ts';
 
 /** The members' settings that change results, so that each difference is the gateway's. */

@@ -4,7 +4,7 @@ import { USERS } from '../../common/names.ts';
 import { asRoot } from '../../operator/testing/root.ts';
 import { operator, primary, watchEvents, within } from '../../operator/testing/shared-cluster.ts';
 import { clientOf } from '../../operator/testing/status.ts';
-import { startMembers, type TestMember } from '../../testing/servers.ts';
+import { startMembers, type TestMember } from '../harness/servers.ts';
 
 const LIMIT = { timeout: 170_000 };
 const client = await clientOf(operator);

@@ -6,7 +6,6 @@ import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { controlOf } from '../../operator/act/context.ts';
 import { closeClients } from '../../operator/act/demote.ts';
-import { stateOf, wellAgain, writeInto } from '../../operator/testing/cluster.ts';
 import { sameEverywhere } from '../../operator/testing/load.ts';
 import { valueOnEach } from '../../operator/testing/root.ts';
 import {
@@ -21,9 +20,10 @@ import {
   within,
 } from '../../operator/testing/shared-cluster.ts';
 import { clientOf } from '../../operator/testing/status.ts';
-import { value } from '../../testing/replication.ts';
-import type { TestMember } from '../../testing/servers.ts';
 import { Disks } from '../drills/stack/disks.ts';
+import { stateOf, wellAgain, writeInto } from '../harness/cluster.ts';
+import { value } from '../harness/replication.ts';
+import type { TestMember } from '../harness/servers.ts';
 
 const SLEEPING = `SELECT COUNT(*) FROM performance_schema.processlist
   WHERE INFO LIKE 'SELECT SLEEP(60)%'`;

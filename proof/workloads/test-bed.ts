@@ -2,10 +2,18 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { after, test } from 'node:test';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
-import { OPERATOR_API } from '../../common/operator-api.ts';
+import { OPERATOR_API } from '../../common/deployment/operator-api.ts';
 import { highestRow } from '../../operator/decide/epoch.ts';
 import type { Operator } from '../../operator/operator.ts';
 import { ordersOf } from '../../operator/orders.ts';
+import {
+  checkNothingLost,
+  makeTable,
+  sameEverywhere,
+  startLoad,
+  type Load,
+} from '../../operator/testing/load.ts';
+import { waitFor } from '../../testing/wait.ts';
 import {
   anotherPrimary,
   eventually,
@@ -15,16 +23,8 @@ import {
   takeDown,
   type TestCluster,
   wellAgain,
-} from '../../operator/testing/cluster.ts';
-import {
-  checkNothingLost,
-  makeTable,
-  sameEverywhere,
-  startLoad,
-  type Load,
-} from '../../operator/testing/load.ts';
-import type { TestMember } from '../../testing/servers.ts';
-import { waitFor } from '../../testing/wait.ts';
+} from '../harness/cluster.ts';
+import type { TestMember } from '../harness/servers.ts';
 
 const TIMEOUT = { timeout: 170_000 };
 const RECOVERY_MS = 60_000;

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { eventually, purgeBinlogs, takeDown, textsOf } from '../../operator/testing/cluster.ts';
+import { eventually, purgeBinlogs, takeDown, textsOf } from '../harness/cluster.ts';
 import { sharedCluster } from './test-bed.ts';
 
 const test = sharedCluster();

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Problem } from '../../common/problem.ts';
+import { Problem } from '../../common/errors/problem.ts';
 import { serveStatus } from './http.ts';
 import { Keepalived } from './keepalived.ts';
 import { interfaceWith, KernelState, type VrrpPrograms } from './kernel.ts';

@@ -1,8 +1,8 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Problem } from '../../common/problem.ts';
-import { argvOf, type Program } from '../../common/run.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { argvOf, type Program } from '../../common/system/run.ts';
 import { isUsableDirectory, keepalivedConf, TRACK_FILES } from './conf.ts';
 import type { NodeSettings } from './node.ts';
 

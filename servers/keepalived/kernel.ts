@@ -1,6 +1,6 @@
 import { networkInterfaces } from 'node:os';
-import { Problem } from '../../common/problem.ts';
-import { argvOf, run, type Program } from '../../common/run.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { argvOf, run, type Program } from '../../common/system/run.ts';
 import type { NodeSettings } from './node.ts';
 import { nodeRules, relayRules, removal } from './rules.ts';
 

@@ -1,5 +1,5 @@
 import { LOOPBACK, USERS } from '../../common/names.ts';
-import { argvOf, type Program } from '../../common/run.ts';
+import { argvOf, type Program } from '../../common/system/run.ts';
 
 /* For the shell scripts that the local stack shares with the pods. */
 

@@ -8,11 +8,11 @@ import { mysqlFiles } from '../../charts-ts/components/mysql.ts';
 import { USERS } from '../../common/names.ts';
 import { ROOT } from '../../common/paths.ts';
 import { settingsFrom } from '../../config/settings.ts';
-import { GatewayBed } from '../../gateway/testing/bed.ts';
-import { epochOf } from '../../operator/testing/cluster.ts';
 import { valueOnEach } from '../../operator/testing/root.ts';
+import { epochOf } from '../../proof/harness/cluster.ts';
+import { GatewayBed } from '../../proof/harness/gateway.ts';
+import { value } from '../../proof/harness/replication.ts';
 import { Stock } from '../../proof/oracle/servers/stock.ts';
-import { value } from '../../testing/replication.ts';
 import { waitFor } from '../../testing/wait.ts';
 
 /* What applications and tools that were written for a stock server find on a cluster. */

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { Problem } from '../../common/problem.ts';
-import { run, RunError, type RunOptions } from '../../common/run.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { run, RunError, type RunOptions } from '../../common/system/run.ts';
 
 /** The folder of a member. */
 export interface MemberFolder {

@@ -5,13 +5,13 @@ import { after, beforeEach, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RowDataPacket } from 'mysql2/promise';
 import { USERS } from '../../common/names.ts';
-import { run } from '../../common/run.ts';
-import { temporaryDirectory } from '../../testing/directory.ts';
-import { openReplication, value, untilCommitHangs } from '../../testing/replication.ts';
-import { type TestMember, startMembers, testPrograms } from '../../testing/servers.ts';
+import { run } from '../../common/system/run.ts';
+import { temporaryDirectory } from '../../proof/harness/directory.ts';
+import { openReplication, value, untilCommitHangs } from '../../proof/harness/replication.ts';
+import { type TestMember, startMembers, testPrograms } from '../../proof/harness/servers.ts';
 import { waitFor } from '../../testing/wait.ts';
 import { supervisorClient } from './client.ts';
-import { makeData } from './initialise.ts';
+import { makeData } from './initialize.ts';
 
 const LIMIT = { timeout: 120_000 };
 const cluster = await startMembers({ count: 2, settings: { members: 3 } });

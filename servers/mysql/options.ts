@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { argvOf, run, RunError, type Program } from '../../common/run.ts';
+import { argvOf, run, RunError, type Program } from '../../common/system/run.ts';
 import { ConfigError } from '../../config/environment.ts';
 import type { Settings } from '../../config/schema.ts';
 

@@ -144,7 +144,7 @@ save_tail() {
     sync "$saved" "${saved%/*}" "$kept" "$volume"
 }
 
-# The dropped GTIDs must never be used again. Only seven digits change: see common/lineage.ts.
+# The dropped GTIDs must never be used again. Only seven digits change: see common/mysql/lineage.ts.
 next_uuid() {
   printf '%s' "${old_uuid%%-*}-$(new_uuid | cut -c 20-27)$(echo "$old_uuid" | cut -c 18-)"
 }

@@ -1,6 +1,6 @@
-import type { CertificateFiles } from '../../common/certificate.ts';
-import { RECEIVED_TRACE_LEVEL, type Durability } from '../../common/durability.ts';
-import { acknowledgements } from '../../common/members.ts';
+import { RECEIVED_TRACE_LEVEL, type Durability } from '../../common/mysql/durability.ts';
+import { acknowledgements } from '../../common/mysql/members.ts';
+import type { CertificateFiles } from '../../common/security/certificate.ts';
 import { renderOptions, type UserOptions } from './options.ts';
 import { performanceSchemaOptions } from './performance-schema.ts';
 import { sizeOptions, type Resources } from './sizes.ts';

@@ -1,9 +1,9 @@
 import { rmSync, writeFileSync } from 'node:fs';
-import { diskProblem } from '../../common/problem.ts';
-import { argvOf } from '../../common/run.ts';
+import { diskProblem } from '../../common/errors/problem.ts';
+import { argvOf } from '../../common/system/run.ts';
 import { accountStatements, type Passwords } from './accounts.ts';
 import { runOnFiles } from './files.ts';
-import { initialiseMember, type Initialisation } from './initialise.ts';
+import { initialiseMember, type Initialisation } from './initialize.ts';
 import { wantsLowerCaseNames } from './name-case.ts';
 import { type Peers, rewindMember } from './rewind.ts';
 import { renderSettings, type MemberSettings } from './settings.ts';

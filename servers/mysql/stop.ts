@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { USERS } from '../../common/names.ts';
-import { signalProcess } from '../../common/processes.ts';
-import { run, type Program } from '../../common/run.ts';
+import { signalProcess } from '../../common/system/processes.ts';
+import { run, type Program } from '../../common/system/run.ts';
 import { supervisorClient } from './client.ts';
 
 /** How the supervisor's account reaches a member on this machine. */

@@ -1,4 +1,4 @@
-import { MEMBERS_SETTING } from '../../common/members.ts';
+import { MEMBERS_SETTING } from '../../common/mysql/members.ts';
 import { USERS } from '../../common/names.ts';
 import { readConfig, MYSQL_CA_SETTING, passwordSetting } from '../../config/environment.ts';
 import { encryptionBy } from '../../mysql-client/encryption.ts';

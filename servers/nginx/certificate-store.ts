@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { diskProblem } from '../../common/problem.ts';
+import { diskProblem } from '../../common/errors/problem.ts';
 import { type Certificate, type PemFiles, readCertificate } from '../certificate.ts';
 
 const LINK = 'current.pem';

@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Certified } from '../../common/certificate.ts';
+import type { Certified } from '../../common/security/certificate.ts';
+import { temporaryDirectory } from '../../proof/harness/directory.ts';
+import { freePorts } from '../../proof/harness/ports.ts';
+import { testPrograms } from '../../proof/harness/servers.ts';
 import {
   issue,
   openHttp2,
@@ -10,9 +13,6 @@ import {
   serialOf,
   startHttpsLoad,
 } from '../../service/access/testing/https.ts';
-import { temporaryDirectory } from '../../testing/directory.ts';
-import { freePorts } from '../../testing/ports.ts';
-import { testPrograms } from '../../testing/servers.ts';
 import { CertificateStore } from './certificate-store.ts';
 import { ask, isProblem, startNginx, startUpstream } from './testing.ts';
 

@@ -8,10 +8,10 @@ import { text } from 'node:stream/consumers';
 import { API_PATH } from '../../common/names.ts';
 import { prepareNginx, reloadNginx, workerUser } from '../../platform/local/nginx.ts';
 import { answers } from '../../platform/local/supervisor/watch.ts';
+import { freePorts } from '../../proof/harness/ports.ts';
+import { ServerProcess, startGuardian } from '../../proof/harness/process.ts';
+import { testPrograms } from '../../proof/harness/servers.ts';
 import { type Answer, type Ask, ask as send } from '../../service/testing/http.ts';
-import { freePorts } from '../../testing/ports.ts';
-import { ServerProcess, startGuardian } from '../../testing/process.ts';
-import { testPrograms } from '../../testing/servers.ts';
 import { waitFor } from '../../testing/wait.ts';
 import type { NginxSettings } from './settings.ts';
 

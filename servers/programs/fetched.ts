@@ -1,6 +1,6 @@
 import { existsSync, lstatSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Program } from '../../common/run.ts';
+import type { Program } from '../../common/system/run.ts';
 import { isNewEnough, type Product } from './version.ts';
 
 /** Programs of a product, such as `mysqld`. */

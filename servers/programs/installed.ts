@@ -1,8 +1,8 @@
 import { accessSync, constants, existsSync, realpathSync, statSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { Problem } from '../../common/errors/problem.ts';
 import { CACHE_DIR } from '../../common/paths.ts';
-import { Problem } from '../../common/problem.ts';
-import type { Program } from '../../common/run.ts';
+import type { Program } from '../../common/system/run.ts';
 import { fetchedProduct, type ProgramsByName } from './fetched.ts';
 import { askVersion, isNewEnough, MINIMUM, type Product, TITLE } from './version.ts';
 

@@ -1,4 +1,4 @@
-import { run, RunError, type Program } from '../../common/run.ts';
+import { run, RunError, type Program } from '../../common/system/run.ts';
 
 /**
  * A project whose programs are needed. restic is for backups; wrk and sysbench generate load;

@@ -1,7 +1,7 @@
-import type { Endpoint } from '../../common/members.ts';
+import { TimeoutError, until } from '../../common/async/wait.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import type { Endpoint } from '../../common/mysql/members.ts';
 import { REDIS_MASTER } from '../../common/names.ts';
-import { Problem } from '../../common/problem.ts';
-import { TimeoutError, until } from '../../common/wait.ts';
 
 /* Brings running Sentinels in line with the number of servers and Sentinels, on either platform. */
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
-import type { CertificateFiles } from '../../common/certificate.ts';
-import type { Endpoint } from '../../common/members.ts';
+import type { Endpoint } from '../../common/mysql/members.ts';
 import { REDIS_KEYS, REDIS_MASTER, USERS } from '../../common/names.ts';
+import type { CertificateFiles } from '../../common/security/certificate.ts';
 
 /** The passwords of Redis. */
 export interface RedisPasswords {

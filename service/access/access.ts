@@ -1,6 +1,6 @@
 import type { Middleware } from 'koa';
 import type { Logger } from 'pino';
-import { builtInToken } from '../../common/api-token.ts';
+import { builtInToken } from '../../common/security/api-token.ts';
 import { type Config, oneOf, textSetting } from '../../config/environment.ts';
 import { AUTH_MODES, type AuthMode, parseOrigins } from '../../config/sections/api.ts';
 import { authenticate } from './authenticate.ts';

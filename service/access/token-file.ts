@@ -1,4 +1,4 @@
-import { BUILT_IN_CLIENT } from '../../common/api-token.ts';
+import { BUILT_IN_CLIENT } from '../../common/security/api-token.ts';
 
 /** What a token file contains. */
 export interface TokenFile {

@@ -1,7 +1,7 @@
 import { hash, timingSafeEqual } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import { BUILT_IN_CLIENT } from '../../common/api-token.ts';
+import { BUILT_IN_CLIENT } from '../../common/security/api-token.ts';
 import { readTextFile } from '../../config/text-file.ts';
 import { parseTokenFile } from './token-file.ts';
 

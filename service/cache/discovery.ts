@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import type { Logger } from 'pino';
-import { type Endpoint, parseEndpoints } from '../../common/members.ts';
+import { type Endpoint, parseEndpoints } from '../../common/mysql/members.ts';
 
 const POLL_MS = 1000;
 

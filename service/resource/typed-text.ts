@@ -1,4 +1,4 @@
-import { parseTime } from '../../common/time.ts';
+import { parseTime } from '../../common/values/time.ts';
 
 /* Reads numbers and times as people type them. Text with two readings is never guessed. */
 

@@ -1,4 +1,4 @@
-import { MEMBERS_SETTING } from '../../common/members.ts';
+import { MEMBERS_SETTING } from '../../common/mysql/members.ts';
 import { DATABASE, USERS } from '../../common/names.ts';
 import { type Variables, integer, readConfig, text } from '../../config/environment.ts';
 import type { Member } from '../../mysql-client/connections.ts';

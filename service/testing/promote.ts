@@ -1,5 +1,5 @@
-import { contains } from '../../common/gtid.ts';
-import type { MemberAddress } from '../../common/members.ts';
+import { contains } from '../../common/gtid/set.ts';
+import type { MemberAddress } from '../../common/mysql/members.ts';
 import { USERS } from '../../common/names.ts';
 import { controlOf } from '../../operator/act/context.ts';
 import { promote as makePrimary } from '../../operator/act/promote.ts';
@@ -8,8 +8,8 @@ import { hasAppliedAll } from '../../operator/decide/observation.ts';
 import { openSession } from '../../operator/mysql/session.ts';
 import { CLOCK } from '../../operator/operator.ts';
 import { platformOf } from '../../proof/conformance/stage.ts';
-import { NO_TALLY } from '../../proof/simulation/operators.ts';
-import { TEST_PASSWORDS } from '../../testing/servers.ts';
+import { TEST_PASSWORDS } from '../../proof/harness/servers.ts';
+import { NO_TALLY } from '../../proof/simulation/environment/operators.ts';
 import { waitFor } from '../../testing/wait.ts';
 
 /**

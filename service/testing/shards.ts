@@ -1,10 +1,10 @@
 import { after, type TestContext } from 'node:test';
-import { membersText } from '../../common/members.ts';
+import { membersText } from '../../common/mysql/members.ts';
 import { DATABASE } from '../../common/names.ts';
 import { type Client, connect } from '../../mysql-client/index.ts';
-import { openReplication } from '../../testing/replication.ts';
-import { type TestMember, startMembers } from '../../testing/servers.ts';
-import type { SqlSession } from '../../testing/sql.ts';
+import { openReplication } from '../../proof/harness/replication.ts';
+import { type TestMember, startMembers } from '../../proof/harness/servers.ts';
+import type { SqlSession } from '../../proof/harness/sql.ts';
 import { readShards } from '../shards/config.ts';
 import { startStack } from './stack.ts';
 

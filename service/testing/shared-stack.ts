@@ -1,6 +1,6 @@
 import { after, type TestContext } from 'node:test';
 import { API_PATH } from '../../common/names.ts';
-import { value } from '../../testing/replication.ts';
+import { value } from '../../proof/harness/replication.ts';
 import { type Answer, type Ask, ask } from './http.ts';
 import { startStack } from './stack.ts';
 

@@ -3,19 +3,19 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { membersText } from '../../common/members.ts';
+import { membersText } from '../../common/mysql/members.ts';
 import { DATABASE } from '../../common/names.ts';
-import { startNginx } from '../../servers/nginx/testing.ts';
-import { freePorts } from '../../testing/ports.ts';
+import { freePorts } from '../../proof/harness/ports.ts';
 import {
   type Guardian,
   ServerProcess,
   startGuardian,
   type TestSignal,
-} from '../../testing/process.ts';
+} from '../../proof/harness/process.ts';
+import { openReplication } from '../../proof/harness/replication.ts';
+import { startMembers } from '../../proof/harness/servers.ts';
+import { startNginx } from '../../servers/nginx/testing.ts';
 import { startRedis } from '../../testing/redis.ts';
-import { openReplication } from '../../testing/replication.ts';
-import { startMembers } from '../../testing/servers.ts';
 import { waitFor } from '../../testing/wait.ts';
 import { ask } from './http.ts';
 

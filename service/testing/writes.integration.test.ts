@@ -1,4 +1,4 @@
-import './stories/batches.ts';
-import './stories/hung.ts';
-import './stories/tuning.ts';
-import './stories/exactly-once.ts';
+import './scenarios/batches.ts';
+import './scenarios/hung.ts';
+import './scenarios/tuning.ts';
+import './scenarios/exactly-once.ts';

@@ -5,11 +5,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
+import { until } from '../../../common/async/wait.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
-import { argvOf } from '../../../common/run.ts';
-import { until } from '../../../common/wait.ts';
+import { argvOf } from '../../../common/system/run.ts';
 import { findPrometheus } from '../../../platform/local/programs/programs.ts';
-import { freePorts } from '../../../testing/ports.ts';
+import { freePorts } from '../../../proof/harness/ports.ts';
 import type { RuleFile } from '../rules.ts';
 
 /** One series of an instant query. */

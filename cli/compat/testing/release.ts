@@ -13,9 +13,9 @@ import {
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { CACHE_DIR, ROOT } from '../../../common/paths.ts';
-import { run } from '../../../common/run.ts';
-import { asEnvironment, freeConfig, startCli } from '../../../testing/cli.ts';
-import { temporaryDirectory } from '../../../testing/directory.ts';
+import { run } from '../../../common/system/run.ts';
+import { asEnvironment, freeConfig, startCli } from '../../../proof/harness/cli.ts';
+import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 import { waitFor } from '../../../testing/wait.ts';
 
 const START_MS = 120_000;

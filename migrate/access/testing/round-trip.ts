@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { connectSql } from '../../../testing/sql.ts';
+import { connectSql } from '../../../proof/harness/sql.ts';
+import type { PlainServer } from '../../../proof/harness/stock-server.ts';
 import { waitFor } from '../../../testing/wait.ts';
 import { check } from '../../check/check.ts';
 import type { Server } from '../../server.ts';
 import { Session } from '../../session.ts';
-import type { PlainServer } from '../../testing/plain-server.ts';
 import {
   beginAccess,
   closeSide,

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
+import type { PlainServer } from '../../../proof/harness/stock-server.ts';
 import { CURSOR } from '../../cursor.ts';
 import { currentPosition } from '../../position.ts';
 import type { Direction } from '../../server.ts';
 import { Session } from '../../session.ts';
-import type { PlainServer } from '../../testing/plain-server.ts';
 import { follow } from '../follow.ts';
 import { untilApplied } from '../reach.ts';
 

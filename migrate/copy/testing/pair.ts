@@ -1,8 +1,8 @@
+import type { PlainServer } from '../../../proof/harness/stock-server.ts';
 import { waitFor } from '../../../testing/wait.ts';
 import { follow } from '../../apply/follow.ts';
 import { Session } from '../../session.ts';
 import { MIGRATION } from '../../state.ts';
-import type { PlainServer } from '../../testing/plain-server.ts';
 import { verify } from '../../verify/verify.ts';
 import { copy } from '../copy.ts';
 

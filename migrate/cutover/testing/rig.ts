@@ -13,13 +13,13 @@ import {
 import { Reconciler } from '../../../maintenance/reconciler.ts';
 import { driverOptions } from '../../../mysql-client/encryption.ts';
 import { loginFile, recordFile } from '../../../platform/local/stack/file-store.ts';
-import { temporaryDirectory } from '../../../testing/directory.ts';
-import { connectSql, type SqlSession } from '../../../testing/sql.ts';
+import { temporaryDirectory } from '../../../proof/harness/directory.ts';
+import { connectSql, type SqlSession } from '../../../proof/harness/sql.ts';
+import { startPlainServer, type PlainServer } from '../../../proof/harness/stock-server.ts';
 import { waitFor } from '../../../testing/wait.ts';
 import { runFollower } from '../../follower.ts';
 import { clusterServer, type Server, type SourceLogin } from '../../server.ts';
 import type { MigrationStatus } from '../../state.ts';
-import { startPlainServer, type PlainServer } from '../../testing/plain-server.ts';
 import type { Sides } from '../control.ts';
 import { Link } from './link.ts';
 

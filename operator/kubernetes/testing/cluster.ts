@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { KubeConfig } from '@kubernetes/client-node';
 import { OPERATOR_RULES } from '../../../charts-ts/components/operator.ts';
-import { Api, defaultKubeConfig } from '../api.ts';
-import { Kube } from '../client.ts';
+import { Api, defaultKubeConfig } from '../../../common/kubernetes-client/api.ts';
+import { Kube } from '../../../common/kubernetes-client/client.ts';
 
 /** A test's own namespace on the cluster of the current kubeconfig. */
 export class TestNamespace extends Kube {

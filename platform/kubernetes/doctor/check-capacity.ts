@@ -1,5 +1,5 @@
 import type { V1Node } from '@kubernetes/client-node';
-import { WORKLOADS } from '../../../common/kubernetes.ts';
+import { WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import { amountOf } from '../../../config/quantity.ts';
 import { error, orOk, warning, type Finding } from '../../doctor/finding.ts';
 import { nodesFor } from './check-nodes.ts';

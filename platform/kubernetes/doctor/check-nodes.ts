@@ -1,5 +1,10 @@
 import type { V1Node, V1PodSpec } from '@kubernetes/client-node';
-import { COUNTS, EDGE_NODE_LABEL, WORKLOADS, ZONE_LABEL } from '../../../common/kubernetes.ts';
+import {
+  COUNTS,
+  EDGE_NODE_LABEL,
+  WORKLOADS,
+  ZONE_LABEL,
+} from '../../../common/deployment/kubernetes.ts';
 import { error, ok, orOk, warning, type Finding } from '../../doctor/finding.ts';
 import { blockingTaint } from '../placement.ts';
 import { listed, nameOf, replicasOf, type Workload } from './objects.ts';

@@ -1,5 +1,5 @@
 import type { V1EndpointSlice } from '@kubernetes/client-node';
-import { WORKLOADS } from '../../../common/kubernetes.ts';
+import { WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import { error, ok, orOk, unknown, warning, type Finding } from '../../doctor/finding.ts';
 import { listed, nameOf, ofKind, type KubernetesObject, type Workload } from './objects.ts';
 

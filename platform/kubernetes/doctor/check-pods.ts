@@ -1,5 +1,5 @@
 import type { CoreV1Event, V1ContainerStatus, V1Pod } from '@kubernetes/client-node';
-import { LABELS, WORKLOADS } from '../../../common/kubernetes.ts';
+import { LABELS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import { error, orOk, sentence, warning, type Finding } from '../../doctor/finding.ts';
 import { resourcesSetting } from './check-capacity.ts';
 import { lastEvent, listed, nameOf } from './objects.ts';

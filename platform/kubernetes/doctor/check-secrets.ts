@@ -4,7 +4,7 @@ import {
   BACKUP_SECRET,
   CERTIFICATE_SECRET,
   SECRET,
-} from '../../../common/kubernetes.ts';
+} from '../../../common/deployment/kubernetes.ts';
 import { error, orOk, warning, type Finding } from '../../doctor/finding.ts';
 import { listed, nameOf, type Workload } from './objects.ts';
 

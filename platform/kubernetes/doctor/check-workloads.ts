@@ -1,5 +1,5 @@
 import type { CoreV1Event } from '@kubernetes/client-node';
-import { WORKLOADS } from '../../../common/kubernetes.ts';
+import { WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import { error, orOk, sentence, type Finding } from '../../doctor/finding.ts';
 import { lastEvent, nameOf, replicasOf, type Workload } from './objects.ts';
 

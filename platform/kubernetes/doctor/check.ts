@@ -1,5 +1,5 @@
-import { WORKLOADS } from '../../../common/kubernetes.ts';
-import { SHARD_OF_LABEL } from '../../../common/shards.ts';
+import { WORKLOADS } from '../../../common/deployment/kubernetes.ts';
+import { SHARD_OF_LABEL } from '../../../common/deployment/shards.ts';
 import { judgeStatus } from '../../doctor/check-status.ts';
 import {
   both,

@@ -4,7 +4,7 @@ import { after, test } from 'node:test';
 import { manifestsOf } from '../../../charts-ts/synth.ts';
 import { removeNamespace, until, viewerIn, kubectl } from '../../../charts-ts/testing/namespace.ts';
 import { settingsFrom } from '../../../config/settings.ts';
-import { runCli } from '../../../testing/cli.ts';
+import { runCli } from '../../../proof/harness/cli.ts';
 import { waitFor } from '../../../testing/wait.ts';
 import type { Finding } from '../../doctor/finding.ts';
 

@@ -7,7 +7,7 @@ import type {
   V1Role,
   V1Service,
 } from '@kubernetes/client-node';
-import { ANNOTATIONS } from '../../../common/kubernetes.ts';
+import { ANNOTATIONS } from '../../../common/deployment/kubernetes.ts';
 
 /* The objects that the checks read. They come from the manifests or from the cluster alike. */
 

@@ -3,12 +3,12 @@ import {
   hasApplied,
   passwordVariable,
   type Applied,
-} from '../../../common/gateway-settings.ts';
-import { PASSWORDS_PATH, PORTS, SECRET } from '../../../common/kubernetes.ts';
+} from '../../../common/deployment/gateway-settings.ts';
+import { PASSWORDS_PATH, PORTS, SECRET } from '../../../common/deployment/kubernetes.ts';
+import { shardNamespace, shardSecret } from '../../../common/deployment/shards.ts';
+import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import { LOOPBACK, USERS } from '../../../common/names.ts';
-import { shardNamespace, shardSecret } from '../../../common/shards.ts';
 import type { Installation, Unit } from '../../../maintenance/installation.ts';
-import type { Kube } from '../../../operator/kubernetes/client.ts';
 import { refreshPods, retryLater, rollOut } from './rollout.ts';
 import { secretStore } from './stores.ts';
 

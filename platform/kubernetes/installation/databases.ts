@@ -4,13 +4,13 @@ import {
   PORTS,
   ROLE_SERVICES,
   serviceHost,
-} from '../../../common/kubernetes.ts';
+} from '../../../common/deployment/kubernetes.ts';
+import { shardNamespace } from '../../../common/deployment/shards.ts';
+import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import { USERS } from '../../../common/names.ts';
-import { shardNamespace } from '../../../common/shards.ts';
 import type { Databases } from '../../../maintenance/databases/home.ts';
 import { serviceAddress } from '../../../maintenance/databases/secret.ts';
 import { driverOptions, encryptionBy } from '../../../mysql-client/encryption.ts';
-import type { Kube } from '../../../operator/kubernetes/client.ts';
 import { secretStore } from '../database-secrets.ts';
 import { DECLARED } from './declared.ts';
 import { readCredentials } from './shard-secrets.ts';

@@ -2,10 +2,10 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { print } from '../../../common/command.ts';
-import { fetchJson } from '../../../common/http.ts';
-import { PORTS } from '../../../common/kubernetes.ts';
+import { PORTS } from '../../../common/deployment/kubernetes.ts';
 import { programPath } from '../../../common/paths.ts';
+import { fetchJson } from '../../../common/system/http.ts';
+import { print } from '../../../common/terminal/command.ts';
 import type { Assignment } from '../../../migrate/state.ts';
 import { DECLARED } from './declared.ts';
 

@@ -1,7 +1,7 @@
-import { COUNTS, WORKLOADS } from '../../../common/kubernetes.ts';
-import { shardNamespace } from '../../../common/shards.ts';
+import { COUNTS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
+import { shardNamespace } from '../../../common/deployment/shards.ts';
+import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import type { Operation } from '../../../maintenance/operation.ts';
-import type { Kube } from '../../../operator/kubernetes/client.ts';
 import { has } from '../objects.ts';
 import { listPods } from './observe.ts';
 import {

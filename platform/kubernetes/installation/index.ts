@@ -5,11 +5,11 @@ import {
   REDIS_CLI,
   SECRET,
   WORKLOADS,
-} from '../../../common/kubernetes.ts';
-import { Problem } from '../../../common/problem.ts';
-import { shardNamespace, shardsKnownTo } from '../../../common/shards.ts';
+} from '../../../common/deployment/kubernetes.ts';
+import { shardNamespace, shardsKnownTo } from '../../../common/deployment/shards.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import type { Installation } from '../../../maintenance/installation.ts';
-import type { Kube } from '../../../operator/kubernetes/client.ts';
 import { BACKUP_CONTAINER, backupArgv, tellOperator } from '../in-pods.ts';
 import { passwordClients } from './clients.ts';
 import { inClusterDatabases } from './databases.ts';

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { print } from '../../../common/command.ts';
-import { secretNameOf } from '../../../common/database-names.ts';
+import type { Kube } from '../../../common/kubernetes-client/client.ts';
+import { secretNameOf } from '../../../common/mysql/database-names.ts';
+import { print } from '../../../common/terminal/command.ts';
 import { requestFor } from '../../../maintenance/databases/declared.ts';
 import { keyOf } from '../../../maintenance/databases/home.ts';
 import { databases } from '../../../maintenance/databases/operation.ts';
 import { runInline } from '../../../maintenance/inline.ts';
 import type { Installation } from '../../../maintenance/installation.ts';
-import type { Kube } from '../../../operator/kubernetes/client.ts';
 import { DECLARED } from './declared.ts';
 import type { KubernetesShards } from './shards.ts';
 

@@ -1,8 +1,8 @@
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MAINTENANCE_LEASE } from '../../../common/kubernetes.ts';
-import { Api } from '../../../operator/kubernetes/api.ts';
-import { Kube } from '../../../operator/kubernetes/client.ts';
+import { MAINTENANCE_LEASE } from '../../../common/deployment/kubernetes.ts';
+import { Api } from '../../../common/kubernetes-client/api.ts';
+import { Kube } from '../../../common/kubernetes-client/client.ts';
 
 /*
  * One reconciler acts at a time, although a rollout or a partitioned node can leave two pods.

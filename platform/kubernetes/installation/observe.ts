@@ -1,8 +1,14 @@
 import { isIPv6 } from 'node:net';
-import { APP, LABELS, PORTS, WORKLOADS, type Workload } from '../../../common/kubernetes.ts';
+import {
+  APP,
+  LABELS,
+  PORTS,
+  WORKLOADS,
+  type Workload,
+} from '../../../common/deployment/kubernetes.ts';
+import type { Kube } from '../../../common/kubernetes-client/client.ts';
+import type { Pod } from '../../../common/kubernetes-client/resources.ts';
 import type { Observation, ObservedProcess } from '../../../maintenance/installation.ts';
-import type { Kube } from '../../../operator/kubernetes/client.ts';
-import type { Pod } from '../../../operator/kubernetes/resources.ts';
 import type { OperatorView } from '../../../operator/view.ts';
 import { componentOf, isOver, stateOf } from '../objects.ts';
 

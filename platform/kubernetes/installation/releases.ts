@@ -1,8 +1,10 @@
 import type { V1PodSpec, V1StatefulSet } from '@kubernetes/client-node';
-import { COUNTS, podNames, WORKLOADS } from '../../../common/kubernetes.ts';
-import { seriesOf } from '../../../common/mysql-series.ts';
-import { Problem } from '../../../common/problem.ts';
-import { until } from '../../../common/wait.ts';
+import { until } from '../../../common/async/wait.ts';
+import { COUNTS, podNames, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import type { Kube } from '../../../common/kubernetes-client/client.ts';
+import type { Stored } from '../../../common/kubernetes-client/resources.ts';
+import { seriesOf } from '../../../common/mysql/series.ts';
 import {
   PERMIT_FILE,
   SET_ASIDE_FILE,
@@ -10,8 +12,6 @@ import {
   type Releases,
   type Upgrade,
 } from '../../../maintenance/installation.ts';
-import type { Kube } from '../../../operator/kubernetes/client.ts';
-import type { Stored } from '../../../operator/kubernetes/resources.ts';
 import { listPods } from './observe.ts';
 import { rollOut } from './rollout.ts';
 

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { REFRESH_ANNOTATION } from '../../../common/gateway-settings.ts';
-import type { Workload } from '../../../common/kubernetes.ts';
-import { Problem } from '../../../common/problem.ts';
-import type { Kube } from '../../../operator/kubernetes/client.ts';
+import { REFRESH_ANNOTATION } from '../../../common/deployment/gateway-settings.ts';
+import type { Workload } from '../../../common/deployment/kubernetes.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import { isEnding } from '../objects.ts';
 import { isOverdue, listPods } from './observe.ts';
 

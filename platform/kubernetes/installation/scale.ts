@@ -1,17 +1,17 @@
-import { needsApi } from '../../../common/database-only.ts';
+import { needsApi } from '../../../common/deployment/database-only.ts';
 import {
   ANNOTATIONS,
   SCALED,
   STATE_CONFIG_MAP,
   STATE_KEYS,
   generationsOf,
-} from '../../../common/kubernetes.ts';
-import { Problem } from '../../../common/problem.ts';
+} from '../../../common/deployment/kubernetes.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import type { Kube } from '../../../common/kubernetes-client/client.ts';
+import type { Pod } from '../../../common/kubernetes-client/resources.ts';
 import { TIERS, type Counts, type Tier } from '../../../config/sections/counts.ts';
 import type { ObservedTier, Replica, Tiers } from '../../../maintenance/scale/tiers.ts';
-import type { Kube } from '../../../operator/kubernetes/client.ts';
 import { changedSetting, replicasOf, settingKey } from '../../../operator/kubernetes/counts.ts';
-import type { Pod } from '../../../operator/kubernetes/resources.ts';
 import { has, isEnding } from '../objects.ts';
 import { listPods } from './observe.ts';
 

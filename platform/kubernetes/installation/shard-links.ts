@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { CERTIFICATE_SECRET, membersIn } from '../../../common/kubernetes.ts';
+import { CERTIFICATE_SECRET, membersIn } from '../../../common/deployment/kubernetes.ts';
+import { shardNamespace, shardSecret } from '../../../common/deployment/shards.ts';
+import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import { DATABASE, USERS } from '../../../common/names.ts';
-import { shardNamespace, shardSecret } from '../../../common/shards.ts';
 import { connect, type Client } from '../../../mysql-client/index.ts';
-import type { Kube } from '../../../operator/kubernetes/client.ts';
 import { readSecret, writeSecret, type Values } from '../../../operator/kubernetes/secret.ts';
 import { hasLostRows } from '../../../service/shards/grow.ts';
 import { readRouting, type RoutingRow } from '../../../service/shards/routing-row.ts';

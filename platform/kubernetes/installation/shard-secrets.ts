@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import { APP, CERTIFICATE_SECRET, LABELS, SECRET } from '../../../common/kubernetes.ts';
+import { APP, CERTIFICATE_SECRET, LABELS, SECRET } from '../../../common/deployment/kubernetes.ts';
+import { SHARD_OF_LABEL, shardNamespace } from '../../../common/deployment/shards.ts';
+import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import { USERS } from '../../../common/names.ts';
-import { SHARD_OF_LABEL, shardNamespace } from '../../../common/shards.ts';
-import type { Kube } from '../../../operator/kubernetes/client.ts';
 import type { Values } from '../../../operator/kubernetes/secret.ts';
 import { secretValues } from '../objects.ts';
 import { DECLARED } from './declared.ts';

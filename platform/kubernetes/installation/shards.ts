@@ -1,14 +1,20 @@
-import { APP, LABELS, PORTS, WORKLOADS, serviceHost } from '../../../common/kubernetes.ts';
+import {
+  APP,
+  LABELS,
+  PORTS,
+  WORKLOADS,
+  serviceHost,
+} from '../../../common/deployment/kubernetes.ts';
 import {
   SHARDS_CONFIG_MAP,
   furtherShards,
   joinedKey,
   pendingKey,
   shardNamespace,
-} from '../../../common/shards.ts';
+} from '../../../common/deployment/shards.ts';
+import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import { next } from '../../../maintenance/shards/next.ts';
 import type { ObservedShard, ObservedShards, Shards } from '../../../maintenance/shards/shards.ts';
-import type { Kube } from '../../../operator/kubernetes/client.ts';
 import { grow } from '../../../service/shards/grow.ts';
 import { generationOf } from '../../../service/shards/map.ts';
 import { gatewaysWithout } from './clients.ts';

@@ -4,14 +4,14 @@ import {
   MAINTENANCE_CONFIG_MAP,
   MIGRATION_SECRET,
   SECRET,
-} from '../../../common/kubernetes.ts';
-import type { Store } from '../../../common/store.ts';
+} from '../../../common/deployment/kubernetes.ts';
+import type { Store } from '../../../common/deployment/store.ts';
+import { hasStatus } from '../../../common/kubernetes-client/api.ts';
+import { ignoreMissing, type Kube } from '../../../common/kubernetes-client/client.ts';
 import type { Secrets } from '../../../maintenance/installation.ts';
 import type { OperationRecord, RecordStore } from '../../../maintenance/record.ts';
 import { parseLogins } from '../../../migrate/process/parse-logins.ts';
 import type { Logins } from '../../../migrate/state.ts';
-import { hasStatus } from '../../../operator/kubernetes/api.ts';
-import { ignoreMissing, type Kube } from '../../../operator/kubernetes/client.ts';
 import { secretValues } from '../objects.ts';
 
 /* Compare-and-swap: the API server refuses a write whose resourceVersion is stale. */

@@ -1,6 +1,6 @@
-import { shardsKnownTo, type WithEnvironment } from '../../../common/shards.ts';
-import type { Kube } from '../../../operator/kubernetes/client.ts';
-import type { Meta } from '../../../operator/kubernetes/resources.ts';
+import { shardsKnownTo, type WithEnvironment } from '../../../common/deployment/shards.ts';
+import type { Kube } from '../../../common/kubernetes-client/client.ts';
+import type { Meta } from '../../../common/kubernetes-client/resources.ts';
 import { listPods } from './observe.ts';
 
 export interface WebDeployment {

@@ -2,12 +2,12 @@ import { changes as changesIn } from '../../../backup/commands/changes.ts';
 import { list as listIn, listEntry } from '../../../backup/commands/list.ts';
 import { copyNow } from '../../../backup/commands/now.ts';
 import type { Repository } from '../../../backup/repository.ts';
-import { EXIT, print } from '../../../common/command.ts';
-import { onEachShard } from '../../../common/each-shard.ts';
-import { Problem } from '../../../common/problem.ts';
+import { onEachShard } from '../../../common/deployment/each-shard.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import { EXIT, print } from '../../../common/terminal/command.ts';
 import { requireStatus } from '../commands/running.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
-import { isDataFolder, readSecrets } from '../stack/data-folder.ts';
+import { isDataFolder, readSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { openRepository } from './repository.ts';
 

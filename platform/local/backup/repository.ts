@@ -1,12 +1,12 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { NOTED, Repository } from '../../../backup/repository.ts';
-import { UsageError } from '../../../common/command.ts';
+import { shardRepository } from '../../../common/deployment/shards.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
-import { shardRepository } from '../../../common/shards.ts';
+import { UsageError } from '../../../common/terminal/command.ts';
 import { findRestic } from '../programs/programs.ts';
 import { localConfig } from '../stack/config.ts';
-import { isDataFolder } from '../stack/data-folder.ts';
+import { isDataFolder } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 
 const textOf = (path: string): string | undefined =>

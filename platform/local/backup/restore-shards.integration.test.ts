@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Repository } from '../../../backup/repository.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
-import { temporaryDirectory } from '../../../testing/directory.ts';
+import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 import { findRestic } from '../programs/programs.ts';
 import { isUnannounced } from './restore-shards.ts';
 

@@ -1,11 +1,11 @@
-import type { Target } from '../../../backup/catalogue.ts';
+import type { Target } from '../../../backup/catalog.ts';
 import type { PrivateMysqld } from '../../../backup/private-mysqld.ts';
 import type { Repository } from '../../../backup/repository.ts';
 import { MissingError } from '../../../backup/restic-errors.ts';
 import { type PlannedRestore, findRestore, hasBackupBefore } from '../../../backup/restore.ts';
-import { UsageError } from '../../../common/command.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import { DATABASE } from '../../../common/names.ts';
-import { Problem } from '../../../common/problem.ts';
+import { UsageError } from '../../../common/terminal/command.ts';
 import type { Repositories } from './repository.ts';
 
 /*

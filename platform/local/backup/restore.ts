@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
-import { type Target, stateBefore } from '../../../backup/catalogue.ts';
+import { type Target, stateBefore } from '../../../backup/catalog.ts';
 import { endLeftMysqld } from '../../../backup/private-mysqld.ts';
 import {
   type PlannedRestore,
@@ -7,14 +7,14 @@ import {
   carryOut,
   findRestore,
 } from '../../../backup/restore.ts';
-import { EXIT, print, UsageError } from '../../../common/command.ts';
+import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
-import { diskProblem, Problem } from '../../../common/problem.ts';
+import { EXIT, print, UsageError } from '../../../common/terminal/command.ts';
 import { progressDisplay } from '../../../common/terminal/display.ts';
 import { type MemberFolder, memberFolder } from '../../../servers/mysql/files.ts';
 import { findMysql } from '../programs/programs.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
-import { backupPassword, openDataFolder, readSecrets } from '../stack/data-folder.ts';
+import { backupPassword, openDataFolder, readSecrets } from '../stack/data-directory.ts';
 import { numbered, pathsIn } from '../stack/layout.ts';
 import { openRepository } from './repository.ts';
 import {

@@ -4,16 +4,22 @@ import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Range } from '../../../backup/catalogue.ts';
+import type { Range } from '../../../backup/catalog.ts';
 import { API_PATH } from '../../../common/names.ts';
+import {
+  asEnvironment,
+  runCli,
+  startCli,
+  stdoutOf,
+  freeConfig,
+} from '../../../proof/harness/cli.ts';
+import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 import { ask } from '../../../service/testing/http.ts';
-import { asEnvironment, runCli, startCli, stdoutOf, freeConfig } from '../../../testing/cli.ts';
-import { temporaryDirectory } from '../../../testing/directory.ts';
 import { startUntilReady } from '../../../testing/stack.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { waitFor } from '../../../testing/wait.ts';
 import { storedShards } from '../shards/paths.ts';
-import { storedSecrets } from '../stack/data-folder.ts';
+import { storedSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 
 type Environment = Readonly<Record<string, string>>;

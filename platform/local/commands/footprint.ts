@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { EXIT, print } from '../../../common/command.ts';
-import { Problem } from '../../../common/problem.ts';
-import { cpuMsOf, groupMembers } from '../../../common/processes.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import { cpuMsOf, groupMembers } from '../../../common/system/processes.ts';
+import { EXIT, print } from '../../../common/terminal/command.ts';
 import { requireRunning, requireStatus } from './running.ts';
 
 interface Options {

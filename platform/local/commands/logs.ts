@@ -9,8 +9,8 @@ import {
 } from 'node:fs';
 import { StringDecoder } from 'node:string_decoder';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { EXIT, UsageError } from '../../../common/command.ts';
-import { diskProblem, Problem } from '../../../common/problem.ts';
+import { diskProblem, Problem } from '../../../common/errors/problem.ts';
+import { EXIT, UsageError } from '../../../common/terminal/command.ts';
 import { printableLines } from '../../../common/terminal/printable.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { olderPart } from '../supervisor/log-file.ts';

@@ -1,12 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import { DATABASE, USERS } from '../../../common/names.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
-import { diskProblem, Problem } from '../../../common/problem.ts';
-import { argvOf, attached } from '../../../common/run.ts';
+import { argvOf, attached } from '../../../common/system/run.ts';
 import { memberFolder } from '../../../servers/mysql/files.ts';
 import { findMysql } from '../programs/programs.ts';
-import { readSecrets } from '../stack/data-folder.ts';
+import { readSecrets } from '../stack/data-directory.ts';
 import { membersFrom, pathsIn } from '../stack/layout.ts';
 import { requireStatus } from './running.ts';
 

@@ -1,4 +1,4 @@
-import { EXIT, print } from '../../../common/command.ts';
+import { EXIT, print } from '../../../common/terminal/command.ts';
 import { isSettingVariable } from '../../../config/variables.ts';
 import { prepareOlderGateways } from '../gateway/older-release.ts';
 import type { ReloadRequest } from '../stack/reload.ts';

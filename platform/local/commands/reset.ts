@@ -1,10 +1,10 @@
 import { existsSync, readdirSync, rmSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { EXIT, print } from '../../../common/command.ts';
-import { diskProblem, Problem } from '../../../common/problem.ts';
+import { diskProblem, Problem } from '../../../common/errors/problem.ts';
+import { EXIT, print } from '../../../common/terminal/command.ts';
 import { isConfirmed } from '../../../common/terminal/confirm.ts';
 import { refuseSecond } from '../stack/bring-up.ts';
-import { isDataFolder, storedSecrets } from '../stack/data-folder.ts';
+import { isDataFolder, storedSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { leftoversOn } from './running.ts';
 

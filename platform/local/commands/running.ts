@@ -1,10 +1,14 @@
-import { ask, fetchJson, type HttpAnswer } from '../../../common/http.ts';
-import { operatorToken, type OperatorAnswer, type Order } from '../../../common/operator-api.ts';
-import { NotRunningError, Problem } from '../../../common/problem.ts';
-import { isAlive } from '../../../common/processes.ts';
+import {
+  operatorToken,
+  type OperatorAnswer,
+  type Order,
+} from '../../../common/deployment/operator-api.ts';
+import { NotRunningError, Problem } from '../../../common/errors/problem.ts';
+import { ask, fetchJson, type HttpAnswer } from '../../../common/system/http.ts';
+import { isAlive } from '../../../common/system/processes.ts';
 import type { StackStatus } from '../../status/view.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
-import { readSecrets } from '../stack/data-folder.ts';
+import { readSecrets } from '../stack/data-directory.ts';
 import { baseOf, pathsIn, portsFrom } from '../stack/layout.ts';
 import { readRecord, runningRecord, type SupervisorRecord } from '../supervisor/record.ts';
 

@@ -1,17 +1,17 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { builtInToken } from '../../../common/api-token.ts';
-import { EXIT } from '../../../common/command.ts';
-import { ask } from '../../../common/http.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import { API_PATH } from '../../../common/names.ts';
-import { Problem } from '../../../common/problem.ts';
+import { builtInToken } from '../../../common/security/api-token.ts';
+import { ask } from '../../../common/system/http.ts';
 import {
   commandLine,
   identify,
   isAlive,
   parentOf,
   type Identity,
-} from '../../../common/processes.ts';
+} from '../../../common/system/processes.ts';
+import { EXIT } from '../../../common/terminal/command.ts';
 import type { Sources } from '../../../config/load.ts';
 import type { Settings } from '../../../config/settings.ts';
 import { createAtStart } from '../databases/declared.ts';
@@ -22,7 +22,7 @@ import { Links } from '../links/links.ts';
 import { storedShards } from '../shards/paths.ts';
 import { bringUp, refuseSecond } from '../stack/bring-up.ts';
 import { localConfig } from '../stack/config.ts';
-import { readSecrets } from '../stack/data-folder.ts';
+import { readSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { withScaledCounts } from '../stack/scaled-counts.ts';
 import type { Stack } from '../stack/stack.ts';

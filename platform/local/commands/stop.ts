@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { EXIT, print } from '../../../common/command.ts';
-import { Problem } from '../../../common/problem.ts';
-import { isAlive, signalProcess } from '../../../common/processes.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import { isAlive, signalProcess } from '../../../common/system/processes.ts';
+import { EXIT, print } from '../../../common/terminal/command.ts';
 import { plainProgress } from '../../../common/terminal/progress.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
 import { endLeft } from '../stack/bring-up.ts';

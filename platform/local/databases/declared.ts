@@ -1,4 +1,4 @@
-import { Problem } from '../../../common/problem.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import { requestFor } from '../../../maintenance/databases/declared.ts';
 import { databases as operation } from '../../../maintenance/databases/operation.ts';
 import { runInline } from '../../../maintenance/inline.ts';

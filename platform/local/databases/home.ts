@@ -4,7 +4,7 @@ import type { Databases } from '../../../maintenance/databases/home.ts';
 import { memberFolder } from '../../../servers/mysql/files.ts';
 import { requireStatus } from '../commands/running.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
-import { readSecrets } from '../stack/data-folder.ts';
+import { readSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { addressOf } from './address.ts';
 import { fileStore } from './store.ts';

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { diskProblem, Problem } from '../../../common/problem.ts';
+import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import {
   keyOf,
   type Credentials,

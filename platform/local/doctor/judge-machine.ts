@@ -1,4 +1,4 @@
-import { LEAST_FREE_BYTES } from '../../../common/folders.ts';
+import { LEAST_FREE_BYTES } from '../../../common/system/directories.ts';
 import { OPEN_FILES } from '../../../servers/nginx/conf.ts';
 import { MINIMUM, TITLE } from '../../../servers/programs/version.ts';
 import { judgeProcesses, judgeStatus } from '../../doctor/check-status.ts';

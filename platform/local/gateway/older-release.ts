@@ -1,6 +1,6 @@
-import { APPLIED_PATH } from '../../../common/gateway-settings.ts';
-import { ask } from '../../../common/http.ts';
-import { Problem } from '../../../common/problem.ts';
+import { APPLIED_PATH } from '../../../common/deployment/gateway-settings.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import { ask } from '../../../common/system/http.ts';
 import { requireStatus } from '../commands/running.ts';
 import { storedShards } from '../shards/paths.ts';
 import { pathsIn } from '../stack/layout.ts';

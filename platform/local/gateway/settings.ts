@@ -1,15 +1,15 @@
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { until } from '../../../common/async/wait.ts';
 import {
   APPLIED_PATH,
   hasApplied,
   readVariables,
   type Applied,
   type GatewayVariables,
-} from '../../../common/gateway-settings.ts';
-import { fetchJson } from '../../../common/http.ts';
-import { diskProblem, Problem } from '../../../common/problem.ts';
-import { until } from '../../../common/wait.ts';
+} from '../../../common/deployment/gateway-settings.ts';
+import { diskProblem, Problem } from '../../../common/errors/problem.ts';
+import { fetchJson } from '../../../common/system/http.ts';
 
 const [RESPONSE_MS, APPLIED_MS] = [5000, 60_000];
 

@@ -4,7 +4,7 @@ import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { settingsFrom } from '../../../config/settings.ts';
-import { temporaryDirectory } from '../../../testing/directory.ts';
+import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 import { prepareGatewayTls } from './tls.ts';
 
 test('the generated certificate is kept, unless it is damaged or its CA is missing', () => {

@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { makeAuthority, makeCertificate } from '../../../common/certificate.ts';
-import { pathFrom } from '../../../common/command.ts';
+import { diskProblem } from '../../../common/errors/problem.ts';
 import { LOOPBACK } from '../../../common/names.ts';
-import { diskProblem } from '../../../common/problem.ts';
+import { makeAuthority, makeCertificate } from '../../../common/security/certificate.ts';
+import { pathFrom } from '../../../common/terminal/command.ts';
 import type { Settings } from '../../../config/settings.ts';
 import { readCertificate, type PemFiles } from '../../../servers/certificate.ts';
 

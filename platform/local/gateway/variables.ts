@@ -1,7 +1,7 @@
-import type { GatewayVariables } from '../../../common/gateway-settings.ts';
+import type { GatewayVariables } from '../../../common/deployment/gateway-settings.ts';
 import { liveVariables } from '../../../config/sections/gateway.ts';
 import { shardVariables } from '../shards/config.ts';
-import { readSecrets } from '../stack/data-folder.ts';
+import { readSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 import type { StackParts } from '../stack/specs/parts.ts';
 import { gatewayCertificate } from './tls.ts';

@@ -1,4 +1,4 @@
-import type { MemberAddress } from '../../../common/members.ts';
+import type { MemberAddress } from '../../../common/mysql/members.ts';
 import { LOOPBACK } from '../../../common/names.ts';
 import { MAX_COUNTS, MIN_COUNTS, type Counts } from '../../../config/sections/counts.ts';
 import type { Topology } from '../stack/config.ts';

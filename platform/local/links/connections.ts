@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
-import { groupMembers } from '../../../common/processes.ts';
+import { groupMembers } from '../../../common/system/processes.ts';
 
 /** An established connection, as one of its ends sees it. */
 export interface TcpEntry {

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts } from '../../../testing/ports.ts';
+import { freePorts } from '../../../proof/harness/ports.ts';
 import { waitFor } from '../../../testing/wait.ts';
 import { Link } from './link.ts';
 

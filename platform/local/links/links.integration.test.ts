@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { reservePorts } from '../../../testing/ports.ts';
+import { reservePorts } from '../../../proof/harness/ports.ts';
 import { waitFor } from '../../../testing/wait.ts';
 import { portsFrom } from '../stack/layout.ts';
 import { Links } from './links.ts';

@@ -3,14 +3,14 @@ import { appendFileSync, existsSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { CACHE_DIR } from '../../../common/paths.ts';
-import { RunError, run } from '../../../common/run.ts';
+import { RunError, run } from '../../../common/system/run.ts';
+import { temporaryDirectory } from '../../../proof/harness/directory.ts';
+import { freePorts } from '../../../proof/harness/ports.ts';
+import { openReplication } from '../../../proof/harness/replication.ts';
+import { TEST_PASSWORDS, startMembers, testPrograms } from '../../../proof/harness/servers.ts';
 import { type MemberFolder, memberFolder } from '../../../servers/mysql/files.ts';
 import { prepareMember } from '../../../servers/mysql/start.ts';
-import { temporaryDirectory } from '../../../testing/directory.ts';
 import { largeGtidSet } from '../../../testing/gtids.ts';
-import { freePorts } from '../../../testing/ports.ts';
-import { openReplication } from '../../../testing/replication.ts';
-import { TEST_PASSWORDS, startMembers, testPrograms } from '../../../testing/servers.ts';
 import { MemberRepair } from './repair.ts';
 
 /* The diagnosis of a real mysqld that does not start. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { temporaryDirectory } from '../../../testing/directory.ts';
+import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 import { TestStack } from '../../../testing/stack.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 

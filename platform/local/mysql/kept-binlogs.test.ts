@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 import { memberFolder, runOnFiles } from '../../../servers/mysql/files.ts';
-import { temporaryDirectory } from '../../../testing/directory.ts';
 import { waitFor } from '../../../testing/wait.ts';
 import { dropOldBinlogs } from './kept-binlogs.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { temporaryDirectory } from '../../../testing/directory.ts';
-import { value } from '../../../testing/replication.ts';
+import { temporaryDirectory } from '../../../proof/harness/directory.ts';
+import { value } from '../../../proof/harness/replication.ts';
 import { TestStack } from '../../../testing/stack.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 

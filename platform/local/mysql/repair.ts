@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { quoted, shellCommand, supervisorClient } from '../../../servers/mysql/client.ts';
 import { type MemberFolder, runOnFiles } from '../../../servers/mysql/files.ts';
-import { emptyDataIn } from '../../../servers/mysql/initialise.ts';
+import { emptyDataIn } from '../../../servers/mysql/initialize.ts';
 import type { Programs } from '../programs/programs.ts';
 import { olderPart } from '../supervisor/log-file.ts';
 import type { Ending, Recovery } from '../supervisor/spec.ts';

@@ -1,6 +1,6 @@
 import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { run, RunError } from '../../../common/run.ts';
+import { run, RunError } from '../../../common/system/run.ts';
 import { upstreamVersion } from '../../../servers/programs/version.ts';
 
 /** A package to fetch. */

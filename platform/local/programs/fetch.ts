@@ -11,8 +11,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { diskProblem, Problem, saysDiskFull } from '../../../common/problem.ts';
-import { run, RunError } from '../../../common/run.ts';
+import { diskProblem, Problem, saysDiskFull } from '../../../common/errors/problem.ts';
+import { run, RunError } from '../../../common/system/run.ts';
 import {
   DESCRIPTION,
   fetchedProduct,

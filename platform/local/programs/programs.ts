@@ -1,5 +1,5 @@
-import { Problem } from '../../../common/problem.ts';
-import type { Program } from '../../../common/run.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import type { Program } from '../../../common/system/run.ts';
 import type { VrrpPrograms } from '../../../servers/keepalived/kernel.ts';
 import type { ProgramsByName } from '../../../servers/programs/fetched.ts';
 import { findInstalled, type MysqlPrograms, NAMES } from '../../../servers/programs/installed.ts';

@@ -1,5 +1,5 @@
 import { renameSync, writeFileSync } from 'node:fs';
-import { diskProblem } from '../../../common/problem.ts';
+import { diskProblem } from '../../../common/errors/problem.ts';
 import { redisAddresses } from '../links/addresses.ts';
 import type { LocalConfig } from '../stack/config.ts';
 import { pathsIn } from '../stack/layout.ts';

@@ -1,5 +1,5 @@
 import { Redis } from 'ioredis';
-import type { Endpoint } from '../../../common/members.ts';
+import type { Endpoint } from '../../../common/mysql/members.ts';
 import { REDIS_MASTER } from '../../../common/names.ts';
 
 /** What a Redis server or a Sentinel is asked. */

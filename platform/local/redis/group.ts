@@ -1,5 +1,5 @@
 import type { SentinelGroup } from '../../../servers/redis/sentinel-group.ts';
-import { readSecrets } from '../stack/data-folder.ts';
+import { readSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 import type { StackParts } from '../stack/specs/parts.ts';
 import { endpointsOf } from '../stack/specs/redis.ts';

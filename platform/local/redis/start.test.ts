@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../../../testing/directory.ts';
+import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 
 test('a full disk leaves no half of the settings of a Sentinel', () => {
   const folder = temporaryDirectory('holdfast-sentinel-');

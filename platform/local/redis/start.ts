@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Endpoint } from '../../../common/members.ts';
-import { diskProblem } from '../../../common/problem.ts';
-import { argvOf, type Program } from '../../../common/run.ts';
+import { diskProblem } from '../../../common/errors/problem.ts';
+import type { Endpoint } from '../../../common/mysql/members.ts';
+import { argvOf, type Program } from '../../../common/system/run.ts';
 import {
   renderRedis,
   renderSentinel,

@@ -1,10 +1,10 @@
-import { membersText } from '../../../common/members.ts';
-import { Problem } from '../../../common/problem.ts';
-import { furtherShards, shardRepository } from '../../../common/shards.ts';
+import { furtherShards, shardRepository } from '../../../common/deployment/shards.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import { membersText } from '../../../common/mysql/members.ts';
 import { shardBasePort, shardConflict } from '../../../config/sections/shards.ts';
 import { setAt } from '../../../config/tree.ts';
 import { NO_API, type LocalConfig } from '../stack/config.ts';
-import { checkPath, readSecrets } from '../stack/data-folder.ts';
+import { checkPath, readSecrets } from '../stack/data-directory.ts';
 import { membersFrom, pathsIn } from '../stack/layout.ts';
 import type { StackParts } from '../stack/specs/parts.ts';
 import { shardDirectory, storedShards } from './paths.ts';

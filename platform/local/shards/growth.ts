@@ -1,4 +1,4 @@
-import { furtherShards } from '../../../common/shards.ts';
+import { furtherShards } from '../../../common/deployment/shards.ts';
 import { whyNotHealthy } from '../../../maintenance/health.ts';
 import { checkGrowth } from '../../../maintenance/shards/next.ts';
 import type { ObservedShard, ObservedShards, Shards } from '../../../maintenance/shards/shards.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { isDataFolder } from '../stack/data-folder.ts';
+import { isDataFolder } from '../stack/data-directory.ts';
 
 /** A shard's own data directory. That of shard 0 is the installation's. */
 export const shardDirectory = (dataDir: string, shard: number): string =>

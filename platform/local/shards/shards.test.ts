@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { withShard } from '../../../common/hints.ts';
+import { withShard } from '../../../common/errors/hints.ts';
 import { parseCounts } from '../../../config/sections/counts.ts';
 import { MAX_SHARDS, shardBasePort } from '../../../config/sections/shards.ts';
-import { runCli } from '../../../testing/cli.ts';
-import { temporaryDirectory } from '../../../testing/directory.ts';
+import { runCli } from '../../../proof/harness/cli.ts';
+import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 import { linkPortFrom } from '../links/cuts.ts';
 import { loadLocalConfig } from '../stack/config.ts';
 import { pathsIn } from '../stack/layout.ts';

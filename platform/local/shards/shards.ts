@@ -1,6 +1,6 @@
-import { withShard } from '../../../common/hints.ts';
-import { Problem } from '../../../common/problem.ts';
-import { furtherShards } from '../../../common/shards.ts';
+import { furtherShards } from '../../../common/deployment/shards.ts';
+import { withShard } from '../../../common/errors/hints.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import { plainProgress, type Progress } from '../../../common/terminal/progress.ts';
 import type { StackStatus, ShardView } from '../../status/view.ts';
 import { usesLowerCaseNames } from '../mysql/name-case.ts';

@@ -1,5 +1,5 @@
 import { existsSync, writeFileSync } from 'node:fs';
-import { diskProblem } from '../../../common/problem.ts';
+import { diskProblem } from '../../../common/errors/problem.ts';
 import { shardHealth } from '../../status/shard-health.ts';
 import type { StackStatus, ShardView } from '../../status/view.ts';
 

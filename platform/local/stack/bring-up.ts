@@ -1,9 +1,9 @@
+import { furtherShards } from '../../../common/deployment/shards.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
-import { Problem } from '../../../common/problem.ts';
-import { furtherShards } from '../../../common/shards.ts';
 import type { Progress } from '../../../common/terminal/progress.ts';
 import { memberFolder } from '../../../servers/mysql/files.ts';
-import { initialiseMembers } from '../../../servers/mysql/initialise.ts';
+import { initialiseMembers } from '../../../servers/mysql/initialize.ts';
 import { findInstalled } from '../../../servers/programs/installed.ts';
 import { prepareEdge } from '../edge.ts';
 import { checkGateway, interruptGateway } from '../gateway.ts';
@@ -23,7 +23,7 @@ import {
 } from '../supervisor/record.ts';
 import { mysqlOf, upgradeAtStart, writeUpgrade } from '../upgrade/record.ts';
 import { openVirtualNetwork } from '../virtual-ip/network.ts';
-import { openDataFolder, readSecrets } from './data-folder.ts';
+import { openDataFolder, readSecrets } from './data-directory.ts';
 import { claimPorts } from './free-ports.ts';
 import { baseOf, numbered, pathsIn, portsFrom } from './layout.ts';
 import { prepareBackups, validateForMembers } from './reload.ts';

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
-import { pathFrom } from '../../../common/command.ts';
 import type { CacheLayer } from '../../../common/names.ts';
+import { pathFrom } from '../../../common/terminal/command.ts';
 import { ConfigError } from '../../../config/environment.ts';
 import { loadSettings, printWarnings, type Loaded, type Sources } from '../../../config/load.ts';
 import { countsOf, type Counts } from '../../../config/sections/counts.ts';

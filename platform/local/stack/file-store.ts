@@ -9,8 +9,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
-import { diskProblem, Problem } from '../../../common/problem.ts';
-import type { Store } from '../../../common/store.ts';
+import type { Store } from '../../../common/deployment/store.ts';
+import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import type { OperationRecord, RecordStore } from '../../../maintenance/record.ts';
 import { parseLogins } from '../../../migrate/process/parse-logins.ts';
 import type { Logins } from '../../../migrate/state.ts';

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
+import { Problem } from '../../../common/errors/problem.ts';
 import { LOOPBACK } from '../../../common/names.ts';
-import { Problem } from '../../../common/problem.ts';
 import type { LocalConfig } from './config.ts';
 import { allPorts } from './layout.ts';
 

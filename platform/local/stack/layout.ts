@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { MemberAddress } from '../../../common/members.ts';
+import type { MemberAddress } from '../../../common/mysql/members.ts';
 import { LOOPBACK } from '../../../common/names.ts';
 import type { Counts } from '../../../config/sections/counts.ts';
 

@@ -1,5 +1,5 @@
-import { Mutex } from '../../../common/mutex.ts';
-import { Problem } from '../../../common/problem.ts';
+import { Mutex } from '../../../common/async/mutex.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import { OPERATIONS } from '../../../maintenance/operations.ts';
 import { Reconciler, type ReconcilerOptions } from '../../../maintenance/reconciler.ts';
 import { isStalled, operationStatus, type RecordStore } from '../../../maintenance/record.ts';

@@ -9,7 +9,7 @@ import { checkNameCase } from '../mysql/name-case.ts';
 import { findRestic } from '../programs/programs.ts';
 import { mysqlOf } from '../upgrade/record.ts';
 import { loadLocalConfig, type LocalConfig } from './config.ts';
-import { backupPassword } from './data-folder.ts';
+import { backupPassword } from './data-directory.ts';
 import { pathsIn } from './layout.ts';
 import { withScaledCounts } from './scaled-counts.ts';
 import type { StackParts } from './specs/parts.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Problem } from '../../../common/problem.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import { whyNotHealthy, whyNotRunning } from '../../../maintenance/health.ts';
 import { nextRestart } from '../../../maintenance/rolling-restart.ts';
 import type { ProcessKind } from '../../status/process.ts';

@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { needsApi } from '../../../common/database-only.ts';
-import { Problem } from '../../../common/problem.ts';
+import { needsApi } from '../../../common/deployment/database-only.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import type { Counts, Tier } from '../../../config/sections/counts.ts';
 import type { Replica, Tiers } from '../../../maintenance/scale/tiers.ts';
 import { handOver, reconcileSentinels } from '../../../servers/redis/sentinel-group.ts';
@@ -11,7 +11,7 @@ import { currentMaster } from '../redis/ask.ts';
 import { localSentinels } from '../redis/group.ts';
 import { forgetMaster } from '../redis/start.ts';
 import { STOP_ORDER, type ProcessSpec } from '../supervisor/spec.ts';
-import { readSecrets } from './data-folder.ts';
+import { readSecrets } from './data-directory.ts';
 import { requireFree } from './free-ports.ts';
 import type { Host } from './host.ts';
 import { allPorts, pathsIn } from './layout.ts';

@@ -1,5 +1,5 @@
 import { readFileSync, rmSync } from 'node:fs';
-import { diskProblem, Problem } from '../../../common/problem.ts';
+import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import { ConfigError } from '../../../config/environment.ts';
 import { violations } from '../../../config/rules.ts';
 import { COUNT_PATHS, TIERS, type Counts, type Tier } from '../../../config/sections/counts.ts';

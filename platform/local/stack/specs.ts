@@ -1,7 +1,7 @@
 import { gatewayIndexes } from '../gateway.ts';
 import type { ProcessSpec } from '../supervisor/spec.ts';
 import { virtualIpSpecs } from '../virtual-ip/specs.ts';
-import { readSecrets } from './data-folder.ts';
+import { readSecrets } from './data-directory.ts';
 import { numbered, pathsIn } from './layout.ts';
 import { mysqlSpec } from './specs/mysql.ts';
 import { nginxSpec } from './specs/nginx.ts';

@@ -1,6 +1,6 @@
 import type { BackupView } from '../../../backup/status.ts';
-import { ask, fetchJson } from '../../../common/http.ts';
 import { LOOPBACK } from '../../../common/names.ts';
+import { ask, fetchJson } from '../../../common/system/http.ts';
 import type { VirtualIpSettings } from '../../../config/sections/virtual-ip.ts';
 import type { MemberView, OperatorView, EventView } from '../../../operator/view.ts';
 import type { VirtualIpView } from '../../../servers/keepalived/status.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { closeSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../../../testing/directory.ts';
+import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 import { olderPart, openLog, rotateLog } from './log-file.ts';
 
 test('a log that is too large is moved aside, and its process writes on', (t) => {

@@ -1,6 +1,6 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { diskProblem } from '../../../common/problem.ts';
+import { diskProblem } from '../../../common/errors/problem.ts';
 import {
   endGroup,
   groupMembers,
@@ -8,7 +8,7 @@ import {
   sendSigterm,
   signalGroup,
   type Identity,
-} from '../../../common/processes.ts';
+} from '../../../common/system/processes.ts';
 import type { ProcessKind } from '../../status/process.ts';
 import { STOP_ORDER, type ProcessSpec } from './spec.ts';
 

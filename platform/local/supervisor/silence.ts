@@ -1,4 +1,4 @@
-import type { CpuUse } from '../../../common/processes.ts';
+import type { CpuUse } from '../../../common/system/processes.ts';
 
 /** An observer that needs longer between two looks delays its own probes. The excess does not count. */
 const LATE_MS = 300;

@@ -9,7 +9,7 @@ import {
   sendSigterm,
   signalGroup,
   type Identity,
-} from '../../../common/processes.ts';
+} from '../../../common/system/processes.ts';
 import type { State } from '../../status/process.ts';
 import type { SupervisorEventCode } from './events.ts';
 import { openLog } from './log-file.ts';

@@ -4,9 +4,9 @@ import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { groupMembers, identify } from '../../../common/processes.ts';
-import { temporaryDirectory } from '../../../testing/directory.ts';
-import { freePorts } from '../../../testing/ports.ts';
+import { groupMembers, identify } from '../../../common/system/processes.ts';
+import { temporaryDirectory } from '../../../proof/harness/directory.ts';
+import { freePorts } from '../../../proof/harness/ports.ts';
 import { waitFor } from '../../../testing/wait.ts';
 import type { ProcessKind } from '../../status/process.ts';
 import {

@@ -1,4 +1,4 @@
-import type { Identity } from '../../../common/processes.ts';
+import type { Identity } from '../../../common/system/processes.ts';
 import type { ProcessKind, ProcessStatus } from '../../status/process.ts';
 import type { SupervisorEventCode } from './events.ts';
 import { appendLine, rotateLog } from './log-file.ts';

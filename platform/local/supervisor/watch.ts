@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LOOPBACK } from '../../../common/names.ts';
-import type { CpuUse } from '../../../common/processes.ts';
+import type { CpuUse } from '../../../common/system/processes.ts';
 import { OBSERVED_MS, Silence } from './silence.ts';
 import type { Patience, Probe } from './spec.ts';
 

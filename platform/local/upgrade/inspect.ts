@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
-import { compareSeries } from '../../../common/mysql-series.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import { compareSeries } from '../../../common/mysql/series.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
-import { Problem } from '../../../common/problem.ts';
 import type { Progress } from '../../../common/terminal/progress.ts';
 import { ConfigError } from '../../../config/environment.ts';
 import { primaryIn } from '../../../maintenance/health.ts';

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
-import { compareSeries, seriesOf } from '../../../common/mysql-series.ts';
-import { diskProblem, Problem } from '../../../common/problem.ts';
+import { diskProblem, Problem } from '../../../common/errors/problem.ts';
+import { compareSeries, seriesOf } from '../../../common/mysql/series.ts';
 import type { Release, Upgrade } from '../../../maintenance/installation.ts';
 import type { MysqlPrograms } from '../../../servers/programs/installed.ts';
 import { askVersion } from '../../../servers/programs/version.ts';

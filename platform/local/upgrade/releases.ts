@@ -1,7 +1,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { seriesOf } from '../../../common/mysql-series.ts';
-import { diskProblem, Problem } from '../../../common/problem.ts';
+import { diskProblem, Problem } from '../../../common/errors/problem.ts';
+import { seriesOf } from '../../../common/mysql/series.ts';
 import { PERMIT_FILE, SET_ASIDE_FILE, type Releases } from '../../../maintenance/installation.ts';
 import { validateOptions } from '../../../servers/mysql/options.ts';
 import type { MysqlPrograms } from '../../../servers/programs/installed.ts';

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { argvOf, run } from '../../../common/run.ts';
+import { argvOf, run } from '../../../common/system/run.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { FRONT } from './addresses.ts';
 import type { RelayFile } from './forward.ts';

@@ -1,6 +1,6 @@
 import type { Server } from 'node:net';
-import { EXIT } from '../../../common/command.ts';
 import { LOOPBACK } from '../../../common/names.ts';
+import { EXIT } from '../../../common/terminal/command.ts';
 import { forward, listenFor, type RelayMessage } from './forward.ts';
 
 /* The half of the relay that runs in the hub namespace. See relay-process.ts. */

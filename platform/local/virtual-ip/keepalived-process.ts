@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { errorText, EXIT, print } from '../../../common/command.ts';
-import { Problem } from '../../../common/problem.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import { errorText, EXIT, print } from '../../../common/terminal/command.ts';
 import { runAgent, type AgentOptions } from '../../../servers/keepalived/agent.ts';
 import type { NodeSettings } from '../../../servers/keepalived/node.ts';
 import { agentFilesIn } from './node.ts';

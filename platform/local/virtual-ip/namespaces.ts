@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { openSync } from 'node:fs';
-import { RunError, type Program } from '../../../common/run.ts';
+import { RunError, type Program } from '../../../common/system/run.ts';
 
 /**
  * Lets nginx listen on any port, and the relay reuse its source ports. Neither is essential, and

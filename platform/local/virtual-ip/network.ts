@@ -1,4 +1,4 @@
-import { argvOf, run } from '../../../common/run.ts';
+import { argvOf, run } from '../../../common/system/run.ts';
 import { localAddressOf } from '../../../config/sections/virtual-ip.ts';
 import { KernelState, type VrrpPrograms } from '../../../servers/keepalived/kernel.ts';
 import { LAST_TTL } from '../../../servers/keepalived/rules.ts';

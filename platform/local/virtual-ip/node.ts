@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { stateOf } from '../../../common/processes.ts';
+import { stateOf } from '../../../common/system/processes.ts';
 import { localAddressOf, priorityOf } from '../../../config/sections/virtual-ip.ts';
 import type { NodeSettings } from '../../../servers/keepalived/node.ts';
 import type { LocalConfig } from '../stack/config.ts';

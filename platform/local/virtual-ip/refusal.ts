@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { Problem } from '../../../common/problem.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 
 /** What decides whether this user may create and configure namespaces. */
 export interface SystemFacts {

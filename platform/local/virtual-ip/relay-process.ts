@@ -1,9 +1,9 @@
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import type { Server, Socket } from 'node:net';
-import { EXIT } from '../../../common/command.ts';
 import { LOOPBACK } from '../../../common/names.ts';
 import { programPath } from '../../../common/paths.ts';
+import { EXIT } from '../../../common/terminal/command.ts';
 import { forward, listenFor, type RelayFile, type RelayMessage } from './forward.ts';
 
 /*

@@ -1,9 +1,9 @@
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { diskProblem } from '../../../common/errors/problem.ts';
 import { CACHE_DIR, programPath } from '../../../common/paths.ts';
-import { diskProblem } from '../../../common/problem.ts';
-import { signalGroup, signalProcess } from '../../../common/processes.ts';
+import { signalGroup, signalProcess } from '../../../common/system/processes.ts';
 import { MAX_COUNTS } from '../../../config/sections/counts.ts';
 import { localAddressOf } from '../../../config/sections/virtual-ip.ts';
 import { portsOfWeb } from '../links/addresses.ts';

@@ -1,5 +1,5 @@
-import { fetchJson } from '../../../common/http.ts';
-import { stateOf } from '../../../common/processes.ts';
+import { fetchJson } from '../../../common/system/http.ts';
+import { stateOf } from '../../../common/system/processes.ts';
 import {
   localAddressOf,
   priorityOf,

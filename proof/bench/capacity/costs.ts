@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { median } from '../../../common/median.ts';
+import { median } from '../../../common/values/median.ts';
 import type { LoadResult } from '../load/result.ts';
 import { rowOf, type Row } from '../results.ts';
 import { alternate, loadRow, type BenchContext } from '../rounds.ts';

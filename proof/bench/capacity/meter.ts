@@ -1,5 +1,5 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
-import { cpuMsOf } from '../../../common/processes.ts';
+import { cpuMsOf } from '../../../common/system/processes.ts';
 import type { ProcessView } from '../../../platform/status/process.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { replicated } from '../large/fill.ts';

@@ -1,9 +1,9 @@
 import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { percentile } from '../../../common/median.ts';
 import { DATABASE, USERS } from '../../../common/names.ts';
 import { programPath } from '../../../common/paths.ts';
-import { run } from '../../../common/run.ts';
+import { run } from '../../../common/system/run.ts';
+import { percentile } from '../../../common/values/median.ts';
 import { newMarker } from '../../drills/run.ts';
 import type { OwnStack } from '../../drills/stack/own.ts';
 import type { Stack } from '../../drills/stack/stack.ts';

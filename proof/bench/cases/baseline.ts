@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { UsageError } from '../../../common/command.ts';
+import { UsageError } from '../../../common/terminal/command.ts';
 import { DRILL_LOAD } from '../../load/load.ts';
 import type { Figures } from '../../load/requests.ts';
 import { type Asked, get } from '../load/traffic.ts';

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto';
-import { percentile } from '../../../common/median.ts';
 import { API_PATH, DATABASE, LOOPBACK, TABLES } from '../../../common/names.ts';
+import { percentile } from '../../../common/values/median.ts';
 import { portsFrom } from '../../../platform/local/stack/layout.ts';
 import { Cursors } from '../../../service/resource/parameters.ts';
 import type { Stack } from '../../drills/stack/stack.ts';

@@ -1,5 +1,5 @@
+import { Problem } from '../../../common/errors/problem.ts';
 import { USERS } from '../../../common/names.ts';
-import { Problem } from '../../../common/problem.ts';
 import type { EventCode } from '../../../operator/event-codes.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { primaryOf } from '../../drills/stack/table.ts';

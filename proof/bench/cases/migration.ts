@@ -1,12 +1,12 @@
 import { addAbortListener } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../../common/wait.ts';
-import { type PlainServer, startPlainServer } from '../../../migrate/testing/plain-server.ts';
-import { startCli, stdoutOf } from '../../../testing/cli.ts';
-import type { SqlSession } from '../../../testing/sql.ts';
+import { until } from '../../../common/async/wait.ts';
 import { OwnStack } from '../../drills/stack/own.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { primaryOf } from '../../drills/stack/table.ts';
+import { startCli, stdoutOf } from '../../harness/cli.ts';
+import type { SqlSession } from '../../harness/sql.ts';
+import { type PlainServer, startPlainServer } from '../../harness/stock-server.ts';
 import { insertBulk, replicated, requireSpace } from '../large/fill.ts';
 import { peakRss } from '../large/usage.ts';
 import { type Row, rowOf } from '../results.ts';

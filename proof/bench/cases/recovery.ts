@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { signalProcess } from '../../../common/processes.ts';
-import { until } from '../../../common/wait.ts';
+import { until } from '../../../common/async/wait.ts';
+import { signalProcess } from '../../../common/system/processes.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { primaryOf } from '../../drills/stack/table.ts';
 import { fill, requireSpace } from '../large/fill.ts';

@@ -1,8 +1,8 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { percentile } from '../../../common/median.ts';
 import { API_PATH } from '../../../common/names.ts';
-import { cpuMsOf, signalGroup } from '../../../common/processes.ts';
+import { cpuMsOf, signalGroup } from '../../../common/system/processes.ts';
+import { percentile } from '../../../common/values/median.ts';
 import { pathsIn } from '../../../platform/local/stack/layout.ts';
 import { runningRecord } from '../../../platform/local/supervisor/record.ts';
 import { shardOfId } from '../../../service/shards/map.ts';

@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
-import { freeBytes } from '../../../common/folders.ts';
-import { Problem } from '../../../common/problem.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import { freeBytes } from '../../../common/system/directories.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { primaryOf } from '../../drills/stack/table.ts';
 

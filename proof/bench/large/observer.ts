@@ -1,8 +1,8 @@
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BackupView } from '../../../backup/status.ts';
-import { fetchJson } from '../../../common/http.ts';
-import { median } from '../../../common/median.ts';
+import { fetchJson } from '../../../common/system/http.ts';
+import { median } from '../../../common/values/median.ts';
 import { portsFrom } from '../../../platform/local/stack/layout.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { cpuSeconds, noteTransientPeaks } from './usage.ts';

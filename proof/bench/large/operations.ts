@@ -2,13 +2,13 @@ import { renameSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { RowDataPacket } from 'mysql2/promise';
-import { signalProcess } from '../../../common/processes.ts';
-import { until } from '../../../common/wait.ts';
+import { until } from '../../../common/async/wait.ts';
+import { signalProcess } from '../../../common/system/processes.ts';
 import { memberFolder } from '../../../servers/mysql/files.ts';
-import { startCli } from '../../../testing/cli.ts';
 import type { OwnStack } from '../../drills/stack/own.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { primaryOf, withSql } from '../../drills/stack/table.ts';
+import { startCli } from '../../harness/cli.ts';
 import { backupStatus } from './observer.ts';
 
 /* What the benchmark `large-database` times. */

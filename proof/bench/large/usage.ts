@@ -1,5 +1,5 @@
 import { readFileSync, readdirSync } from 'node:fs';
-import { commandLine } from '../../../common/processes.ts';
+import { commandLine } from '../../../common/system/processes.ts';
 
 /* The memory and CPU time of all that the benchmark has started. Linux only. */
 

@@ -1,8 +1,8 @@
 /** A program: reads a {@link StatementOrder} as JSON, and prints a {@link LoadResult}. */
 import { json } from 'node:stream/consumers';
 import { createConnection } from 'mysql2/promise';
-import { percentile } from '../../../common/median.ts';
 import { DATABASE } from '../../../common/names.ts';
+import { percentile } from '../../../common/values/median.ts';
 import type { LoadResult } from './result.ts';
 import type { StatementOrder } from './statements.ts';
 

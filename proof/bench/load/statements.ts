@@ -1,6 +1,6 @@
 import { USERS } from '../../../common/names.ts';
 import { programPath } from '../../../common/paths.ts';
-import { run } from '../../../common/run.ts';
+import { run } from '../../../common/system/run.ts';
 import { membersFrom } from '../../../platform/local/stack/layout.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { primaryOf } from '../../drills/stack/table.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { LOOPBACK } from '../../../common/names.ts';
-import { argvOf, run } from '../../../common/run.ts';
+import { argvOf, run } from '../../../common/system/run.ts';
 import { findSysbench } from '../../../platform/local/programs/programs.ts';
 import { APPLICATION, type Login } from '../servers/application.ts';
 import type { TestBed } from '../servers/test-bed.ts';

@@ -1,4 +1,4 @@
-import { randomFrom } from '../../../common/random.ts';
+import { randomFrom } from '../../../common/values/random.ts';
 
 /** One request of a load. */
 export interface Asked {

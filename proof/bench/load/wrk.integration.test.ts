@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { findWrk } from '../../../platform/local/programs/programs.ts';
-import { temporaryDirectory } from '../../../testing/directory.ts';
+import { temporaryDirectory } from '../../harness/directory.ts';
 import { trafficOf } from './traffic.ts';
 import { wrk } from './wrk.ts';
 

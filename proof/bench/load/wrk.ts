@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { argvOf, run } from '../../../common/run.ts';
+import { argvOf, run } from '../../../common/system/run.ts';
 import type { TestBed } from '../servers/test-bed.ts';
 import type { LoadResult } from './result.ts';
 import type { Asked, Traffic } from './traffic.ts';

@@ -1,4 +1,4 @@
-import type { SqlSession } from '../../../testing/sql.ts';
+import type { SqlSession } from '../../harness/sql.ts';
 
 /** What clients connect to. */
 export interface Endpoint {

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import type { RowDataPacket } from 'mysql2/promise';
+import { until } from '../../../common/async/wait.ts';
 import { LOOPBACK } from '../../../common/names.ts';
-import { programOf } from '../../../common/processes.ts';
-import { until } from '../../../common/wait.ts';
-import { freePorts } from '../../../testing/ports.ts';
+import { programOf } from '../../../common/system/processes.ts';
+import { freePorts } from '../../harness/ports.ts';
 import { createApplication } from '../servers/application.ts';
 import type { TestBed } from '../servers/test-bed.ts';
 import type { Cluster, Member, Topology } from './cluster.ts';

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import type { Durability } from '../../../common/durability.ts';
+import { until } from '../../../common/async/wait.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import type { Durability } from '../../../common/mysql/durability.ts';
 import { ROOT } from '../../../common/paths.ts';
-import { Problem } from '../../../common/problem.ts';
-import { until } from '../../../common/wait.ts';
 import { portsFrom } from '../../../platform/local/stack/layout.ts';
 import { memberFolder } from '../../../servers/mysql/files.ts';
 import type { Stack } from '../../drills/stack/stack.ts';

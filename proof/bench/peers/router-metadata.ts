@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { LOOPBACK } from '../../../common/names.ts';
-import { argvOf, run } from '../../../common/run.ts';
+import { argvOf, run } from '../../../common/system/run.ts';
 import { findRouter } from '../../../platform/local/programs/programs.ts';
-import type { SqlSession } from '../../../testing/sql.ts';
+import type { SqlSession } from '../../harness/sql.ts';
 import type { TestBed } from '../servers/test-bed.ts';
 import type { Route } from './router.ts';
 import { ADMIN } from './stock.ts';

@@ -1,9 +1,9 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { LOOPBACK } from '../../../common/names.ts';
-import { argvOf } from '../../../common/run.ts';
+import { argvOf } from '../../../common/system/run.ts';
 import { findRouter } from '../../../platform/local/programs/programs.ts';
-import { freePorts } from '../../../testing/ports.ts';
+import { freePorts } from '../../harness/ports.ts';
 import { logIn } from '../servers/application.ts';
 import type { TestBed } from '../servers/test-bed.ts';
 import type { Endpoint } from './cluster.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { signalGroup } from '../../../common/processes.ts';
+import { signalGroup } from '../../../common/system/processes.ts';
 
 /** Time for the resumed processes to poll the members again. */
 const RESUME_MS = 500;

@@ -1,5 +1,5 @@
-import { median } from '../../../common/median.ts';
-import { cpuMsOf } from '../../../common/processes.ts';
+import { cpuMsOf } from '../../../common/system/processes.ts';
+import { median } from '../../../common/values/median.ts';
 import { replicated } from '../large/fill.ts';
 import { resetTable, runWorkload, type SysbenchResult, type Workload } from '../load/sysbench.ts';
 import { type RatioGoal, type Row, rowOf } from '../results.ts';

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { programPath } from '../../../common/paths.ts';
-import { argvOf } from '../../../common/run.ts';
+import { argvOf } from '../../../common/system/run.ts';
 import { prepareNginx, workerUser } from '../../../platform/local/nginx.ts';
 import { COUNTS } from '../../../platform/local/stack/layout.ts';
 import {
@@ -10,7 +10,7 @@ import {
   OPEN_FILES,
   temporaryPaths,
 } from '../../../servers/nginx/conf.ts';
-import { freePorts } from '../../../testing/ports.ts';
+import { freePorts } from '../../harness/ports.ts';
 import type { TestBed } from './test-bed.ts';
 
 /** Starts nginx as in the stack, but without a cache, before Koa processes. @returns its URL */

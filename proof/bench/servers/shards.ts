@@ -1,4 +1,4 @@
-import { until } from '../../../common/wait.ts';
+import { until } from '../../../common/async/wait.ts';
 import { shardDirectory } from '../../../platform/local/shards/paths.ts';
 import { OwnStack } from '../../drills/stack/own.ts';
 import { Stack } from '../../drills/stack/stack.ts';

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
-import { membersText } from '../../../common/members.ts';
+import { membersText } from '../../../common/mysql/members.ts';
 import { API_PATH, USERS } from '../../../common/names.ts';
 import { ROOT, programPath } from '../../../common/paths.ts';
-import { run } from '../../../common/run.ts';
+import { run } from '../../../common/system/run.ts';
 import { membersFrom, numbered, portsFrom } from '../../../platform/local/stack/layout.ts';
-import { freePorts } from '../../../testing/ports.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
+import { freePorts } from '../../harness/ports.ts';
 import { startUncachedNginx } from './nginx.ts';
 import { startStack } from './own-stack.ts';
 import type { TestBed } from './test-bed.ts';

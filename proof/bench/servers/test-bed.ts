@@ -1,12 +1,12 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { until } from '../../../common/async/wait.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
-import { Problem } from '../../../common/problem.ts';
-import type { Program } from '../../../common/run.ts';
-import { until } from '../../../common/wait.ts';
+import type { Program } from '../../../common/system/run.ts';
 import type { FetchOptions } from '../../../platform/local/programs/fetch.ts';
 import { findPrograms, findWrk } from '../../../platform/local/programs/programs.ts';
-import { type Guardian, ServerProcess, startGuardian } from '../../../testing/process.ts';
+import { type Guardian, ServerProcess, startGuardian } from '../../harness/process.ts';
 
 const START_MS = 30_000;
 

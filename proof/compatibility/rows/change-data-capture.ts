@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createPool } from 'mysql2/promise';
 import { programPath } from '../../../common/paths.ts';
-import { run } from '../../../common/run.ts';
+import { run } from '../../../common/system/run.ts';
 import { Child, type Launch } from '../../drills/gateway/child.ts';
 import { variablesOf, type Account } from '../../drills/gateway/database.ts';
 import { installed, JDK, MAVEN, PYTHON, pythonPackages } from '../../drills/gateway/toolchains.ts';

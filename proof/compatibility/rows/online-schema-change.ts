@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { reasonOf } from '../../../common/reports.ts';
-import { until } from '../../../common/wait.ts';
+import { until } from '../../../common/async/wait.ts';
+import { reasonOf } from '../../../common/terminal/reports.ts';
 import { outputOf } from '../application.ts';
 import type { Database, FaultKind, Row, Totals, Workload } from '../row.ts';
 import { connect, schemaOf } from '../schema.ts';

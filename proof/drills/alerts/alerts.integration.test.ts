@@ -9,11 +9,11 @@ import {
   startPrometheus,
   type Prometheus,
 } from '../../../charts-ts/monitoring/testing/prometheus.ts';
-import { until } from '../../../common/wait.ts';
+import { until } from '../../../common/async/wait.ts';
 import { resolveSettings } from '../../../config/settings.ts';
 import { localScrapeConfig } from '../../../platform/local/scrape.ts';
-import { temporaryDirectory } from '../../../testing/directory.ts';
 import { slowTest } from '../../../testing/tiers.ts';
+import { temporaryDirectory } from '../../harness/directory.ts';
 import { DRILL_LOAD, slowed } from '../../load/load.ts';
 import type { Figures } from '../../load/requests.ts';
 import { OwnStack } from '../stack/own.ts';

@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
-import { signalGroup } from '../../../common/processes.ts';
+import { signalGroup } from '../../../common/system/processes.ts';
 import type { Stage } from '../scenario.ts';
 import { limitCpu } from '../stack/cpu-quota.ts';
 import type { CpuShortage } from './cpu-shortage.ts';

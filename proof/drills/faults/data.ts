@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RowDataPacket } from 'mysql2/promise';
-import { count, parseGtidSet } from '../../../common/gtid.ts';
+import { count, parseGtidSet } from '../../../common/gtid/set.ts';
 import { DATABASE, TABLES } from '../../../common/names.ts';
 import { memberFolder } from '../../../servers/mysql/files.ts';
 import type { Fault, Ground, Stage } from '../scenario.ts';

@@ -9,10 +9,10 @@ import {
   parseGtidSet,
   subtract,
   type GtidSet,
-} from '../../../common/gtid.ts';
-import { isSameLineage } from '../../../common/lineage.ts';
+} from '../../../common/gtid/set.ts';
+import { isSameLineage } from '../../../common/mysql/lineage.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
-import { argvOf, run } from '../../../common/run.ts';
+import { argvOf, run } from '../../../common/system/run.ts';
 import { findMysql } from '../../../platform/local/programs/programs.ts';
 import { memberFolder } from '../../../servers/mysql/files.ts';
 import type { Fault, Stage } from '../scenario.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { OPERATOR_API } from '../../../common/operator-api.ts';
-import { signalGroup } from '../../../common/processes.ts';
+import { OPERATOR_API } from '../../../common/deployment/operator-api.ts';
+import { signalGroup } from '../../../common/system/processes.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { withSql } from '../stack/table.ts';
 import { backlogOf } from './failovers.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isAlive } from '../../../common/processes.ts';
+import { isAlive } from '../../../common/system/processes.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import type { Clocks } from '../stack/clocks.ts';
 import type { Disks } from '../stack/disks.ts';

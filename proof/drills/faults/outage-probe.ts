@@ -1,7 +1,7 @@
 import { get } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../../../common/async/wait.ts';
 import { API_PATH } from '../../../common/names.ts';
-import { until } from '../../../common/wait.ts';
 
 /** The resolution of the measurement. */
 const EVERY_MS = 25;

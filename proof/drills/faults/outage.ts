@@ -1,6 +1,6 @@
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { identify, signalGroup, signalProcess } from '../../../common/processes.ts';
+import { identify, signalGroup, signalProcess } from '../../../common/system/processes.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { primaryMovedFrom, primaryOf } from '../stack/table.ts';
 import { waitUntil } from '../wait.ts';

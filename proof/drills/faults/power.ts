@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
-import { count, parseGtidSet, subtract, union, type GtidSet } from '../../../common/gtid.ts';
+import { count, parseGtidSet, subtract, union, type GtidSet } from '../../../common/gtid/set.ts';
 import { DATABASE } from '../../../common/names.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { withSql } from '../stack/table.ts';

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { identify, isAlive, stateOf } from '../../../common/processes.ts';
+import { identify, isAlive, stateOf } from '../../../common/system/processes.ts';
 import { Recording } from '../../../dashboard/server/recording.ts';
 import type { Stage } from '../scenario.ts';
 import type { Stack } from '../stack/stack.ts';

@@ -5,8 +5,8 @@ import {
   signalGroup,
   stateOf,
   signalProcess,
-} from '../../../common/processes.ts';
-import { run } from '../../../common/run.ts';
+} from '../../../common/system/processes.ts';
+import { run } from '../../../common/system/run.ts';
 import { clientPortsOf } from '../../../platform/local/links/connections.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { waitUntil } from '../wait.ts';

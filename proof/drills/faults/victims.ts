@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { identify, type Identity } from '../../../common/processes.ts';
+import { identify, type Identity } from '../../../common/system/processes.ts';
 import type { Stage } from '../scenario.ts';
 import { primaryMovedFrom, primaryOf } from '../stack/table.ts';
 import { waitUntil } from '../wait.ts';

@@ -5,16 +5,16 @@ import { chownSync, mkdirSync, readFileSync, statSync, cpSync, existsSync } from
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../../../common/async/wait.ts';
 import { CACHE_DIR, programPath } from '../../../common/paths.ts';
-import { signalGroup, stateOf } from '../../../common/processes.ts';
-import { argvOf } from '../../../common/run.ts';
-import { until } from '../../../common/wait.ts';
+import { signalGroup, stateOf } from '../../../common/system/processes.ts';
+import { argvOf } from '../../../common/system/run.ts';
 import { findPrograms, findVrrpPrograms } from '../../../platform/local/programs/programs.ts';
 import { portsFrom } from '../../../platform/local/stack/layout.ts';
 import { relayFileIn } from '../../../platform/local/virtual-ip/specs.ts';
-import { asEnvironment, freeConfig, startCli, stdoutOf } from '../../../testing/cli.ts';
-import { temporaryDirectory } from '../../../testing/directory.ts';
 import { slowTest } from '../../../testing/tiers.ts';
+import { asEnvironment, freeConfig, startCli, stdoutOf } from '../../harness/cli.ts';
+import { temporaryDirectory } from '../../harness/directory.ts';
 import { Stack } from '../stack/stack.ts';
 import { Visitors } from './visitors.ts';
 

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { signalGroup, signalProcess } from '../../../common/processes.ts';
+import { signalGroup, signalProcess } from '../../../common/system/processes.ts';
 import { portsFrom } from '../../../platform/local/stack/layout.ts';
 import { setCut } from '../../../platform/local/virtual-ip/cut.ts';
 import { agentStatus } from '../../../platform/local/virtual-ip/status.ts';

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { ConnectionOptions, RowDataPacket } from 'mysql2/promise';
-import { Problem } from '../../../common/problem.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import type { Shown } from '../../history/entry.ts';
 import { LARGE_SCHEMA, triggerOn } from '../production/schema.ts';
 import type { Ground } from '../scenario.ts';

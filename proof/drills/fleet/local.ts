@@ -1,5 +1,5 @@
+import { Problem } from '../../../common/errors/problem.ts';
 import { programPath } from '../../../common/paths.ts';
-import { Problem } from '../../../common/problem.ts';
 import type { Stack } from '../stack/stack.ts';
 import type { Host } from './connections.ts';
 

@@ -1,5 +1,5 @@
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
-import { signalGroup } from '../../../common/processes.ts';
+import { signalGroup } from '../../../common/system/processes.ts';
 
 /** How to start a client or a web server. */
 export interface Launch {

@@ -1,7 +1,7 @@
 import type { RowDataPacket } from 'mysql2/promise';
+import { Problem } from '../../../common/errors/problem.ts';
 import { programPath } from '../../../common/paths.ts';
-import { Problem } from '../../../common/problem.ts';
-import { run } from '../../../common/run.ts';
+import { run } from '../../../common/system/run.ts';
 import type { Stage } from '../scenario.ts';
 import { GATEWAY_DATABASE, primaryOf } from '../stack/table.ts';
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
-import { signalGroup } from '../../../common/processes.ts';
+import { signalGroup } from '../../../common/system/processes.ts';
 import type { Side } from '../../../platform/local/links/link.ts';
 import type { Traveller } from '../../../platform/local/links/links.ts';
 import { commitsBlocked } from '../faults/errant.ts';

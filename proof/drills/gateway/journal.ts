@@ -1,4 +1,4 @@
-import { reasonOf } from '../../../common/reports.ts';
+import { reasonOf } from '../../../common/terminal/reports.ts';
 import { checkHistory } from '../../history/check.ts';
 import { textOf, type End, type Entry, type Invocation, type Shown } from '../../history/entry.ts';
 import { countsOf, type Counts } from '../../history/wrong.ts';

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { Problem } from '../../../common/errors/problem.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
-import { Problem } from '../../../common/problem.ts';
-import { reasonOf } from '../../../common/reports.ts';
-import { run } from '../../../common/run.ts';
+import { run } from '../../../common/system/run.ts';
+import { reasonOf } from '../../../common/terminal/reports.ts';
 import type { Stage } from '../scenario.ts';
 
 /** What a drill requires, and a command that succeeds if it is installed. */

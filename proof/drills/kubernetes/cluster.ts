@@ -1,12 +1,12 @@
 import type { Connection } from 'mysql2/promise';
-import { needsApi } from '../../../common/database-only.ts';
-import { podNames, PORTS, WORKLOADS } from '../../../common/kubernetes.ts';
+import { needsApi } from '../../../common/deployment/database-only.ts';
+import { podNames, PORTS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
+import { Kube } from '../../../common/kubernetes-client/client.ts';
 import { USERS } from '../../../common/names.ts';
 import { OnKubernetes } from '../../../dashboard/server/on-kubernetes.ts';
 import type { Platform } from '../../../dashboard/server/platform.ts';
 import type { EdgeFault } from '../../../dashboard/server/proof.ts';
 import type { TlsPeer } from '../../../mysql-client/encryption.ts';
-import { Kube } from '../../../operator/kubernetes/client.ts';
 import type { OperatorView } from '../../../operator/view.ts';
 import { Cuts } from '../../../platform/kubernetes/cuts.ts';
 import {

@@ -1,4 +1,4 @@
-import { Problem } from '../../../common/problem.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import { runProgram } from './kubectl.ts';
 
 /** What kubectl cannot do to a machine: the user names a command for it in the environment. */

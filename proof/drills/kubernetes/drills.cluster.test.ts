@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { CERTIFICATE_SECRET, CERTIFIED, PORTS, podNames } from '../../../common/kubernetes.ts';
+import {
+  CERTIFICATE_SECRET,
+  CERTIFIED,
+  PORTS,
+  podNames,
+} from '../../../common/deployment/kubernetes.ts';
 import type { News, Part } from '../../../dashboard/protocol.ts';
 import { Visitor } from '../../../dashboard/visitor.ts';
 import type { OperatorView } from '../../../operator/view.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import type { Certified } from '../../../common/certificate.ts';
-import { APP, LABELS } from '../../../common/kubernetes.ts';
+import { APP, LABELS } from '../../../common/deployment/kubernetes.ts';
+import type { Certified } from '../../../common/security/certificate.ts';
 import { listPods } from '../../../platform/kubernetes/installation/observe.ts';
 import { issue, overHttp1 } from '../../../service/access/testing/https.ts';
 import {

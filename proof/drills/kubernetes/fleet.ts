@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { PORTS, WORKLOADS } from '../../../common/kubernetes.ts';
-import { Problem } from '../../../common/problem.ts';
+import { PORTS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import { podsOf, type Pod } from '../../../platform/kubernetes/objects.ts';
 import type { Host } from '../fleet/connections.ts';
 import { CLIENT_PROGRAM } from '../fleet/local.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { podNames } from '../../../common/kubernetes.ts';
+import { podNames } from '../../../common/deployment/kubernetes.ts';
+import { OPERATOR_API } from '../../../common/deployment/operator-api.ts';
 import { EPOCH_TABLE } from '../../../common/names.ts';
-import { OPERATOR_API } from '../../../common/operator-api.ts';
 import { kubernetesStack } from '../../../platform/kubernetes/running-stack.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { waitFor } from '../../../testing/wait.ts';

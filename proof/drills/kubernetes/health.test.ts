@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { COUNTS, LABELS, WORKLOADS } from '../../../common/kubernetes.ts';
+import { COUNTS, LABELS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import type { OperatorView } from '../../../operator/view.ts';
 import type { Node, Pod, Snapshot, WorkloadObject } from '../../../platform/kubernetes/objects.ts';
 import { problemsOfCluster } from './health.ts';

@@ -1,4 +1,4 @@
-import { LABELS, WORKLOADS } from '../../../common/kubernetes.ts';
+import { LABELS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import type { OperatorView } from '../../../operator/view.ts';
 import {
   has,

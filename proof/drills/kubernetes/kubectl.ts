@@ -1,7 +1,7 @@
-import { Problem } from '../../../common/problem.ts';
-import { run, type RunError } from '../../../common/run.ts';
-import { withTimeout } from '../../../operator/kubernetes/api.ts';
-import { Kube } from '../../../operator/kubernetes/client.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import { withTimeout } from '../../../common/kubernetes-client/api.ts';
+import { Kube } from '../../../common/kubernetes-client/client.ts';
+import { run, type RunError } from '../../../common/system/run.ts';
 
 interface RunOptions {
   readonly signal?: AbortSignal;

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { WORKLOADS } from '../../../common/kubernetes.ts';
+import { WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import { isOver, podsOf, type Pod } from '../../../platform/kubernetes/objects.ts';
 import { inSteps } from '../faults/steps.ts';
 import { primaryOf } from '../stack/table.ts';

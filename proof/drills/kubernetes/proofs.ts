@@ -1,4 +1,4 @@
-import { until } from '../../../common/wait.ts';
+import { until } from '../../../common/async/wait.ts';
 import {
   componentOf,
   has,

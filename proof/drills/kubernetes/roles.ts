@@ -1,5 +1,5 @@
-import { REDIS_CLI, SECRET, WORKLOADS } from '../../../common/kubernetes.ts';
-import { until } from '../../../common/wait.ts';
+import { until } from '../../../common/async/wait.ts';
+import { REDIS_CLI, SECRET, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import { podsOf, type Pod } from '../../../platform/kubernetes/objects.ts';
 import { findScript, SERVERS, type Server } from '../../../platform/kubernetes/processes.ts';
 import { primaryOf } from '../stack/table.ts';

@@ -1,6 +1,6 @@
-import { PORTS, podNames } from '../../../common/kubernetes.ts';
+import { until } from '../../../common/async/wait.ts';
+import { PORTS, podNames } from '../../../common/deployment/kubernetes.ts';
 import { REDIS_MASTER } from '../../../common/names.ts';
-import { until } from '../../../common/wait.ts';
 import { TIERS, type Tier } from '../../../config/sections/counts.ts';
 import { componentOf, startsOf } from '../../../platform/kubernetes/objects.ts';
 import { SERVERS, signalServer } from '../../../platform/kubernetes/processes.ts';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { podNames } from '../../../common/kubernetes.ts';
+import { podNames } from '../../../common/deployment/kubernetes.ts';
 import { startLoad } from '../../../service/testing/load.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { Installation, URLS } from './testing/installation.ts';

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { podNames } from '../../../common/kubernetes.ts';
-import { signalGroup } from '../../../common/processes.ts';
+import { podNames } from '../../../common/deployment/kubernetes.ts';
+import { signalGroup } from '../../../common/system/processes.ts';
 import type { Secrets } from '../../../maintenance/installation.ts';
 import { withoutNext, withPublished } from '../../../maintenance/passwords/secrets.ts';
 import { secretStore } from '../../../platform/kubernetes/installation/stores.ts';
 import { startLoad } from '../../../service/testing/load.ts';
-import { startCli } from '../../../testing/cli.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { waitFor } from '../../../testing/wait.ts';
+import { startCli } from '../../harness/cli.ts';
 import { Application } from './testing/application.ts';
 import { Installation, URLS } from './testing/installation.ts';
 import { asRoot, assertOnlyTls } from './testing/tls.ts';

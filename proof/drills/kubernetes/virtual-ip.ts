@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { WORKLOADS } from '../../../common/kubernetes.ts';
-import { Problem } from '../../../common/problem.ts';
-import { KEEPALIVED, virtualIpNamespace } from '../../../common/virtual-ip-pods.ts';
-import { until } from '../../../common/wait.ts';
+import { until } from '../../../common/async/wait.ts';
+import { WORKLOADS } from '../../../common/deployment/kubernetes.ts';
+import { KEEPALIVED, virtualIpNamespace } from '../../../common/deployment/virtual-ip-pods.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import type { EdgeFault } from '../../../dashboard/server/proof.ts';
 import { signalServer, SERVERS } from '../../../platform/kubernetes/processes.ts';
 import {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { APP, LABELS, WORKLOADS } from '../../../common/kubernetes.ts';
-import { OPERATOR_API } from '../../../common/operator-api.ts';
-import { until } from '../../../common/wait.ts';
+import { until } from '../../../common/async/wait.ts';
+import { APP, LABELS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
+import { OPERATOR_API } from '../../../common/deployment/operator-api.ts';
 import { has, isOver, podsOf, startsOf } from '../../../platform/kubernetes/objects.ts';
 import { delayedKillScript, killScript } from '../../../platform/kubernetes/processes.ts';
 import { kubernetesStack } from '../../../platform/kubernetes/running-stack.ts';

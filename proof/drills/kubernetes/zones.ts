@@ -1,5 +1,5 @@
-import { WORKLOADS, ZONE_LABEL } from '../../../common/kubernetes.ts';
-import { Problem } from '../../../common/problem.ts';
+import { WORKLOADS, ZONE_LABEL } from '../../../common/deployment/kubernetes.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import { podsOf, type Node, type Pod } from '../../../platform/kubernetes/objects.ts';
 import type { ClusterFault, ClusterStage } from './cluster.ts';
 import { demand } from './commands.ts';

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { Problem } from '../../../common/problem.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import { gatewayOf } from '../fleet/local.ts';
 import type { Stage } from '../scenario.ts';
 import { primaryOf, withSql } from '../stack/table.ts';

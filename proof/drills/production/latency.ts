@@ -1,8 +1,8 @@
 import { readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Problem } from '../../../common/problem.ts';
-import { reasonOf } from '../../../common/reports.ts';
-import { run } from '../../../common/run.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import { run } from '../../../common/system/run.ts';
+import { reasonOf } from '../../../common/terminal/reports.ts';
 
 /** Slower syncs and round trips, through a library that the stack preloads. Initially off. */
 export class Latency {

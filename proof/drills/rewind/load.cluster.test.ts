@@ -1,8 +1,8 @@
 import { test } from 'node:test';
 import { backupSecret, startS3Pod } from '../../../backup/testing/s3-pod.ts';
 import { removeNamespace } from '../../../charts-ts/testing/namespace.ts';
-import { makeAuthority } from '../../../common/certificate.ts';
-import { PORTS } from '../../../common/kubernetes.ts';
+import { PORTS } from '../../../common/deployment/kubernetes.ts';
+import { makeAuthority } from '../../../common/security/certificate.ts';
 import { findStack, InstalledStack } from '../../../platform/kubernetes/installed-stack.ts';
 import { SERVERS, signalServer } from '../../../platform/kubernetes/processes.ts';
 import { COMMANDS, runCommand } from '../kubernetes/commands.ts';

@@ -3,10 +3,10 @@ import { delimiter, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { Links } from '../../../platform/local/links/links.ts';
 import { LINK_SETTING } from '../../../platform/local/stack/config.ts';
-import { startCli, stdoutOf } from '../../../testing/cli.ts';
-import { temporaryDirectory } from '../../../testing/directory.ts';
-import { reservePorts } from '../../../testing/ports.ts';
 import { TestStack } from '../../../testing/stack.ts';
+import { startCli, stdoutOf } from '../../harness/cli.ts';
+import { temporaryDirectory } from '../../harness/directory.ts';
+import { reservePorts } from '../../harness/ports.ts';
 import { faultsUnderLoad, type Target } from './testing/faults-under-load.ts';
 
 const LIMIT = { timeout: 1_800_000 };

@@ -2,14 +2,8 @@ import assert from 'node:assert/strict';
 import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after, beforeEach, test } from 'node:test';
-import { isSameLineage } from '../../../common/lineage.ts';
-import { run } from '../../../common/run.ts';
-import {
-  anotherPrimary,
-  primaryOf,
-  takeDown,
-  wellAgain,
-} from '../../../operator/testing/cluster.ts';
+import { isSameLineage } from '../../../common/mysql/lineage.ts';
+import { run } from '../../../common/system/run.ts';
 import { hangCommits } from '../../../operator/testing/hung-commits.ts';
 import { readKeptBinlogs } from '../../../operator/testing/kept-binlogs.ts';
 import { rowsOn, sameEverywhere } from '../../../operator/testing/load.ts';
@@ -24,8 +18,9 @@ import {
 } from '../../../operator/testing/shared-cluster.ts';
 import { runOnFiles } from '../../../servers/mysql/files.ts';
 import { rewindDefinitions } from '../../../servers/mysql/rewind.ts';
-import { REWINDS } from '../../simulation/rewind-stories.ts';
+import { anotherPrimary, primaryOf, takeDown, wellAgain } from '../../harness/cluster.ts';
 import { outside, run as simulate } from '../../simulation/run.ts';
+import { REWINDS } from '../../simulation/scenarios/rewind.ts';
 import { Disks } from '../stack/disks.ts';
 
 /* Rewinds that are interrupted or wrong. Put MySQL 8.4 first on the PATH to test that series. */

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { until } from '../../../common/wait.ts';
+import { until } from '../../../common/async/wait.ts';
 import { RepeatingClients, type StoredRow } from './clients.ts';
 
 test('the verdict names a lost row, and a duplicate behind a failed request', async (t) => {

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { signalProcess } from '../../../common/processes.ts';
+import { signalProcess } from '../../../common/system/processes.ts';
 import { leftoversOn, requireStatus } from '../../../platform/local/commands/running.ts';
 import { shardDirectory } from '../../../platform/local/shards/paths.ts';
-import { storedSecrets } from '../../../platform/local/stack/data-folder.ts';
+import { storedSecrets } from '../../../platform/local/stack/data-directory.ts';
 import { pathsIn } from '../../../platform/local/stack/layout.ts';
-import { temporaryDirectory } from '../../../testing/directory.ts';
 import { slowTest } from '../../../testing/tiers.ts';
+import { temporaryDirectory } from '../../harness/directory.ts';
 import { RepeatingClients } from './clients.ts';
 import { eventually, installation, untilPrinted } from './testing/on-this-machine.ts';
 

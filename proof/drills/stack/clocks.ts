@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { closeSync, constants, mkdirSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { Problem } from '../../../common/problem.ts';
-import { run } from '../../../common/run.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import { run } from '../../../common/system/run.ts';
 
 /**
  * A wall clock for each member, which a drill can set while the member runs. The members preload a

@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Problem } from '../../../common/problem.ts';
-import { groupMembers } from '../../../common/processes.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import { groupMembers } from '../../../common/system/processes.ts';
 import { pathsIn } from '../../../platform/local/stack/layout.ts';
 import { runningRecord } from '../../../platform/local/supervisor/record.ts';
 

@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { Problem } from '../../../common/problem.ts';
-import { run as runProgram } from '../../../common/run.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import { run as runProgram } from '../../../common/system/run.ts';
 
 const COMMAND_MS = 20_000;
 /** A disk grows as it is written to. A member needs some 300 MB. */

@@ -1,6 +1,6 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
+import { until } from '../../../common/async/wait.ts';
 import { DATABASE, OPERATOR_DATABASE } from '../../../common/names.ts';
-import { until } from '../../../common/wait.ts';
 import type { Ground } from '../scenario.ts';
 import { waitUntil } from '../wait.ts';
 import type { StackUnderTest } from './under-test.ts';

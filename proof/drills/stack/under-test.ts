@@ -1,5 +1,5 @@
 import type { Connection } from 'mysql2/promise';
-import { until } from '../../../common/wait.ts';
+import { until } from '../../../common/async/wait.ts';
 import type { Platform } from '../../../dashboard/server/platform.ts';
 import type { EdgeFault } from '../../../dashboard/server/proof.ts';
 import type { OperatorView } from '../../../operator/view.ts';

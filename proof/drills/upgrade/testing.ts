@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { platformAt } from '../../../cli/running-stack.ts';
-import { seriesOf } from '../../../common/mysql-series.ts';
-import { signalGroup } from '../../../common/processes.ts';
-import { until } from '../../../common/wait.ts';
+import { platformAt } from '../../../cli/operations/running-stack.ts';
+import { until } from '../../../common/async/wait.ts';
+import { seriesOf } from '../../../common/mysql/series.ts';
+import { signalGroup } from '../../../common/system/processes.ts';
 import type { MemberView } from '../../../operator/view.ts';
-import { runCli, startCli, type Ended } from '../../../testing/cli.ts';
 import { waitFor } from '../../../testing/wait.ts';
+import { runCli, startCli, type Ended } from '../../harness/cli.ts';
 import { CLUSTER_LOAD, slowed } from '../../load/load.ts';
 import type { AllowedFailures } from '../scenario.ts';
 import { primaryOf, valueOn } from '../stack/table.ts';

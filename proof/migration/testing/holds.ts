@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { APPLY_LOCK } from '../../../migrate/cursor.ts';
-import type { RunningCli } from '../../../testing/cli.ts';
-import type { SqlSession } from '../../../testing/sql.ts';
+import type { RunningCli } from '../../harness/cli.ts';
+import type { SqlSession } from '../../harness/sql.ts';
 import type { TestBed } from './test-bed.ts';
 import type { Side } from './writers.ts';
 

@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import type { TestContext } from 'node:test';
 import { kubectl, removeNamespace } from '../../../charts-ts/testing/namespace.ts';
-import { makeCertificate } from '../../../common/certificate.ts';
-import { serviceHost } from '../../../common/kubernetes.ts';
+import { serviceHost } from '../../../common/deployment/kubernetes.ts';
+import { Kube } from '../../../common/kubernetes-client/client.ts';
+import { makeCertificate } from '../../../common/security/certificate.ts';
 import { DEFAULTS } from '../../../config/settings.ts';
-import { Kube } from '../../../operator/kubernetes/client.ts';
-import { authority } from '../../../testing/certificate.ts';
 import { waitFor } from '../../../testing/wait.ts';
+import { authority } from '../../harness/certificate.ts';
 
 const name = 'source';
 /** No policy in the manifests allows it. */

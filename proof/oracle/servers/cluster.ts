@@ -1,9 +1,9 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Connection } from 'mysql2/promise';
-import type { GatewayBed } from '../../../gateway/testing/bed.ts';
-import { primaryOf } from '../../../operator/testing/cluster.ts';
-import type { TestMember } from '../../../testing/servers.ts';
+import { primaryOf } from '../../harness/cluster.ts';
+import type { GatewayBed } from '../../harness/gateway.ts';
+import type { TestMember } from '../../harness/servers.ts';
 import { select } from './databases.ts';
 
 /** Room for hundreds of sessions and their tables. None of these changes a result. */
@@ -14,7 +14,7 @@ const ROOT_CONNECTIONS = 8;
 
 /** Starts the members, the operator and two gateways from the code in `checkout`. */
 export async function startBed(checkout: string): Promise<GatewayBed> {
-  const url = pathToFileURL(resolve(checkout, 'gateway/testing/bed.ts'));
+  const url = pathToFileURL(resolve(checkout, 'proof/harness/gateway.ts'));
   const module = (await import(url.href)) as { readonly GatewayBed: typeof GatewayBed };
   const bed = await module.GatewayBed.start();
   await Promise.all([bed.startGateway(0), bed.startGateway(1), settle(bed)]);

@@ -1,6 +1,6 @@
 import { Live } from '../live.ts';
+import { TOLD_STORIES } from '../scenarios.ts';
 import { CALM, type Start } from '../start.ts';
-import { TOLD_STORIES } from '../stories.ts';
 import type { Answer, Question } from './messages.ts';
 import { turn } from './turn.ts';
 

@@ -4,7 +4,11 @@ import { type ClientHttp2Session, connect } from 'node:http2';
 import { Agent, request } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TLSSocket } from 'node:tls';
-import { type Certified, makeAuthority, makeCertificate } from '../../../common/certificate.ts';
+import {
+  type Certified,
+  makeAuthority,
+  makeCertificate,
+} from '../../../common/security/certificate.ts';
 
 const AUTHORITY = makeAuthority();
 const TRUST = { ca: AUTHORITY.certificate, servername: 'localhost' };

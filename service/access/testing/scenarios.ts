@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomBytes, randomUUID } from 'node:crypto';
-import type { Certified } from '../../../common/certificate.ts';
+import type { Certified } from '../../../common/security/certificate.ts';
 import { waitFor } from '../../../testing/wait.ts';
 import { type Answer, type Ask, ask, sameAnswer } from '../../testing/http.ts';
 import { issue, overHttp1, serialOf, startHttpsLoad } from './https.ts';

@@ -1,4 +1,4 @@
-import { randomFrom } from '../../../common/random.ts';
+import { randomFrom } from '../../../common/values/random.ts';
 import type { Clock } from '../../../mysql-client/index.ts';
 
 interface Event {

@@ -1,6 +1,6 @@
 import { LOOPBACK } from '../../../../common/names.ts';
 import { CACHE_DIR } from '../../../../common/paths.ts';
-import type { Program } from '../../../../common/run.ts';
+import type { Program } from '../../../../common/system/run.ts';
 import { memberFolder } from '../../../../servers/mysql/files.ts';
 import type { UserOptions } from '../../../../servers/mysql/options.ts';
 import { killOnRequest } from '../../../../servers/mysql/rewind.ts';
@@ -12,7 +12,7 @@ import { usesLowerCaseNames } from '../../mysql/name-case.ts';
 import { MemberRepair } from '../../mysql/repair.ts';
 import type { Launch, ProcessSpec } from '../../supervisor/spec.ts';
 import { mysqlOf } from '../../upgrade/record.ts';
-import { readSecrets, type Secrets } from '../data-folder.ts';
+import { readSecrets, type Secrets } from '../data-directory.ts';
 import { COUNTS, inherited, membersFrom, pathsIn, portsFrom } from '../layout.ts';
 import { type StackParts } from './parts.ts';
 

@@ -1,4 +1,4 @@
-import { signalProcess } from '../../../../common/processes.ts';
+import { signalProcess } from '../../../../common/system/processes.ts';
 import type { NginxSettings } from '../../../../servers/nginx/settings.ts';
 import { certificateDirectory } from '../../edge.ts';
 import { portsOfWeb } from '../../links/addresses.ts';

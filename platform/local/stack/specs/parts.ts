@@ -4,7 +4,7 @@ import type { Patience } from '../../supervisor/spec.ts';
 import type { UpgradeRecord } from '../../upgrade/record.ts';
 import type { VirtualNetwork } from '../../virtual-ip/network.ts';
 import type { LocalConfig } from '../config.ts';
-import { type Secrets } from '../data-folder.ts';
+import { type Secrets } from '../data-directory.ts';
 
 /** When a process that serves HTTP counts as hung. */
 export const PATIENCE: Patience = { silentMs: 2000, busyMs: 10_000 };

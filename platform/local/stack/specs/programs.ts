@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { SETTINGS_VARIABLE } from '../../../../common/gateway-settings.ts';
-import { membersText } from '../../../../common/members.ts';
+import { SETTINGS_VARIABLE } from '../../../../common/deployment/gateway-settings.ts';
+import { Problem } from '../../../../common/errors/problem.ts';
+import { membersText } from '../../../../common/mysql/members.ts';
 import { LOOPBACK } from '../../../../common/names.ts';
 import { CACHE_DIR, programPath, WORK_DIR } from '../../../../common/paths.ts';
-import { Problem } from '../../../../common/problem.ts';
 import { gatewayPort } from '../../../../config/sections/gateway.ts';
 import { shardBasePort } from '../../../../config/sections/shards.ts';
 import { MYSQL_PROGRAMS } from '../../../../servers/programs/installed.ts';
@@ -17,7 +17,7 @@ import { shardVariables } from '../../shards/config.ts';
 import { shardDirectory } from '../../shards/paths.ts';
 import type { Launch, Patience, ProcessSpec } from '../../supervisor/spec.ts';
 import { mysqlOf, outdatedMembers } from '../../upgrade/record.ts';
-import { readSecrets } from '../data-folder.ts';
+import { readSecrets } from '../data-directory.ts';
 import { inherited, membersFrom, pathsIn, portsFrom } from '../layout.ts';
 import { PATIENCE, type StackParts } from './parts.ts';
 

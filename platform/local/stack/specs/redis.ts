@@ -1,4 +1,4 @@
-import { type Endpoint } from '../../../../common/members.ts';
+import { type Endpoint } from '../../../../common/mysql/members.ts';
 import { LOOPBACK } from '../../../../common/names.ts';
 import { currentMaster } from '../../redis/ask.ts';
 import { prepareRedis, prepareSentinel } from '../../redis/start.ts';

@@ -1,5 +1,5 @@
-import { type PlainServer, startPlainServer } from '../../../../migrate/testing/plain-server.ts';
-import { type RunningCli, startCli, stdoutOf } from '../../../../testing/cli.ts';
+import { type RunningCli, startCli, stdoutOf } from '../../../harness/cli.ts';
+import { type PlainServer, startPlainServer } from '../../../harness/stock-server.ts';
 import { holdCopy } from '../../../migration/testing/holds.ts';
 import { inSteps } from '../../faults/steps.ts';
 import { primary } from '../../faults/victims.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../../../common/wait.ts';
+import { until } from '../../../../common/async/wait.ts';
 import type { Stage } from '../../scenario.ts';
 import type { Child } from '../child.ts';
 import { REQUEST_MS, type Client } from '../journal.ts';

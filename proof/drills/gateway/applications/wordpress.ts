@@ -3,9 +3,9 @@ import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { realpath } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Problem } from '../../../../common/errors/problem.ts';
 import { LOOPBACK } from '../../../../common/names.ts';
-import { Problem } from '../../../../common/problem.ts';
-import { freePorts } from '../../../../testing/ports.ts';
+import { freePorts } from '../../../harness/ports.ts';
 import type { Clients, Reports, Stage } from '../../scenario.ts';
 import { Child } from '../child.ts';
 import { createDatabase, variablesOf, type Account } from '../database.ts';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CACHE_DIR, programPath } from '../../../../common/paths.ts';
-import { argvOf } from '../../../../common/run.ts';
+import { argvOf } from '../../../../common/system/run.ts';
 import { findMysql } from '../../../../platform/local/programs/programs.ts';
 import type { Stage } from '../../scenario.ts';
 import { variablesOf, type Account } from '../database.ts';

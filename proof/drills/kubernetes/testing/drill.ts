@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { startCli } from '../../../../testing/cli.ts';
+import { startCli } from '../../../harness/cli.ts';
 import { COMMANDS, type CommandName } from '../commands.ts';
 import { URLS } from './installation.ts';
 

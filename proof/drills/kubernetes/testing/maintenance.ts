@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { until } from '../../../../common/wait.ts';
+import { until } from '../../../../common/async/wait.ts';
+import type { Kube } from '../../../../common/kubernetes-client/client.ts';
 import type { OperationRecord } from '../../../../maintenance/record.ts';
-import type { Kube } from '../../../../operator/kubernetes/client.ts';
 import { recordStore } from '../../../../platform/kubernetes/installation/stores.ts';
 import { signalServer } from '../../../../platform/kubernetes/processes.ts';
 import type { Installation } from './installation.ts';

@@ -1,4 +1,4 @@
-import { Problem } from '../../../../common/problem.ts';
+import { Problem } from '../../../../common/errors/problem.ts';
 import { runProgram } from '../kubectl.ts';
 
 /** Says what a person lacks to run the tests on a cluster, before any of them runs. */

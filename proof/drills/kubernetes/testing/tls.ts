@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { podNames } from '../../../../common/kubernetes.ts';
+import { podNames } from '../../../../common/deployment/kubernetes.ts';
 import { USERS } from '../../../../common/names.ts';
 import type { Kubectl } from '../kubectl.ts';
 

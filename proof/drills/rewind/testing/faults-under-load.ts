@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isSameLineage } from '../../../../common/lineage.ts';
+import { isSameLineage } from '../../../../common/mysql/lineage.ts';
 import type { StatusView } from '../../../../platform/status/view.ts';
-import { connectSql } from '../../../../testing/sql.ts';
 import { waitFor } from '../../../../testing/wait.ts';
+import { connectSql } from '../../../harness/sql.ts';
 import { TABLES, Writers } from './writers.ts';
 
 /** Runs a statement as root on a member. @returns a line for each row */

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { SqlSession } from '../../../../testing/sql.ts';
+import type { SqlSession } from '../../../harness/sql.ts';
 
 const WRITERS = 16;
 const [DDL_PAUSE_MS, RECONNECT_MS, STATEMENT_MS] = [100, 200, 60_000];

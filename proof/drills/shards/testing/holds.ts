@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import type { RowDataPacket } from 'mysql2/promise';
 import { DATABASE } from '../../../../common/names.ts';
-import { commandLine, parentOf, signalProcess } from '../../../../common/processes.ts';
+import { commandLine, parentOf, signalProcess } from '../../../../common/system/processes.ts';
 import type { Stack } from '../../stack/stack.ts';
 import { primaryOf } from '../../stack/table.ts';
 

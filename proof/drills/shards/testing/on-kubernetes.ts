@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { backupSecret } from '../../../../backup/testing/s3-pod.ts';
+import { shardNamespace } from '../../../../common/deployment/shards.ts';
 import { API_PATH } from '../../../../common/names.ts';
-import { shardNamespace } from '../../../../common/shards.ts';
 import { signalServer, SERVERS } from '../../../../platform/kubernetes/processes.ts';
 import { shardOfId } from '../../../../service/shards/map.ts';
 import { Installation, URLS } from '../../kubernetes/testing/installation.ts';

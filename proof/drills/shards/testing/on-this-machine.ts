@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import type { TestContext } from 'node:test';
-import { until } from '../../../../common/wait.ts';
+import { until } from '../../../../common/async/wait.ts';
 import {
   asEnvironment,
   type Ended,
@@ -9,8 +9,8 @@ import {
   type RunningCli,
   startCli,
   stdoutOf,
-} from '../../../../testing/cli.ts';
-import { temporaryDirectory } from '../../../../testing/directory.ts';
+} from '../../../harness/cli.ts';
+import { temporaryDirectory } from '../../../harness/directory.ts';
 import { RepeatingClients } from '../clients.ts';
 
 export const eventually = (what: string, holds: () => Promise<boolean> | boolean): Promise<true> =>

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import type { RowDataPacket } from 'mysql2/promise';
+import { until } from '../../../../common/async/wait.ts';
 import { DATABASE } from '../../../../common/names.ts';
-import { until } from '../../../../common/wait.ts';
 import type { OperationRecord } from '../../../../maintenance/record.ts';
 import { shardDirectory } from '../../../../platform/local/shards/paths.ts';
 import { pathsIn } from '../../../../platform/local/stack/layout.ts';

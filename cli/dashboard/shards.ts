@@ -1,0 +1,100 @@
+import { podNames, PORTS } from '../../common/deployment/kubernetes.ts';
+import { shardNamespace } from '../../common/deployment/shards.ts';
+import { USERS } from '../../common/names.ts';
+import type { Fault, Hello } from '../../dashboard/protocol.ts';
+import { OnKubernetes } from '../../dashboard/server/on-kubernetes.ts';
+import type { ShardAccess } from '../../dashboard/server/proof.ts';
+import type { ShardSource } from '../../dashboard/server/shards.ts';
+import type { Cuts } from '../../platform/kubernetes/cuts.ts';
+import { findStack, InstalledStack } from '../../platform/kubernetes/installed-stack.ts';
+import { memberTls } from '../../platform/kubernetes/member-tls.ts';
+import { shardsIn } from '../../platform/kubernetes/shards.ts';
+
+const TIMEOUT_MS = 3000;
+
+/** The shards from 1 on Kubernetes. Each has its own namespace, with its own RBAC permissions. */
+export class ShardsOnKubernetes implements ShardSource {
+  readonly #first: InstalledStack;
+  readonly #cuts: Cuts;
+  readonly #stacks: InstalledStack[] = [];
+  readonly #closing = new AbortController();
+
+  constructor(first: InstalledStack, cuts: Cuts) {
+    [this.#first, this.#cuts] = [first, cuts];
+  }
+
+  readonly count = async (): Promise<number> =>
+    shardsIn(await this.#first.pods(AbortSignal.timeout(TIMEOUT_MS)));
+
+  readonly open: ShardSource['open'] = async (shard) => {
+    const kube = this.#first.kube.in(shardNamespace(this.#first.kube.namespace, shard));
+    const stack = new InstalledStack(await findStack(kube, this.#closing.signal));
+    try {
+      let platform: OnKubernetes | undefined = undefined;
+      const access = await accessTo(stack, () => platform);
+      platform = new OnKubernetes({
+        stack,
+        cuts: this.#cuts,
+        ...(await rightsOf(stack, this.#cuts)),
+        // It has no nginx.
+        addressOf: () => '',
+        edgeBroken: () => undefined,
+      });
+      this.#closing.signal.throwIfAborted();
+      this.#stacks.push(stack);
+      return { platform, access };
+    } catch (error) {
+      stack.forwards.close();
+      throw error;
+    }
+  };
+
+  close(): void {
+    this.#closing.abort();
+    for (const stack of this.#stacks) stack.forwards.close();
+  }
+}
+
+/** Local ports that lead to a shard's members and to its acting operator, whichever pods they are. */
+export async function accessTo(
+  stack: InstalledStack,
+  platform: () => OnKubernetes | undefined,
+): Promise<ShardAccess> {
+  const { forwards } = stack;
+  const [sqlPassword, sqlTls] = [stack.password(USERS.operator), await memberTls(stack.kube)];
+  const members = podNames('mysql').map(async (name) => [
+    name,
+    await forwards.relay(() => platform()?.podOf(name), PORTS.mysql),
+  ]);
+  return {
+    sqlPorts: Object.fromEntries(await Promise.all(members)),
+    operatorPort: await forwards.relay(() => platform()?.leader, PORTS.operator),
+    sqlPassword,
+    sqlTls,
+  };
+}
+
+/** What this person may do to pods. */
+export async function rightsOf(
+  { kube }: InstalledStack,
+  cuts: Cuts,
+): Promise<Pick<Hello, 'faults' | 'hint'>> {
+  const may = (verb: string, subresource = ''): Promise<boolean> =>
+    kube.may({ verb, resource: 'pods', subresource, namespace: kube.namespace }).catch(() => false);
+  const [exec, remove, cut] = await Promise.all([
+    may('get', 'exec').then((mayGet) => mayGet && may('create', 'exec')),
+    may('delete'),
+    cuts.isAllowed(),
+  ]);
+  const faults: readonly Fault[] = [
+    ...(exec ? (['kill', 'freeze'] as const) : []),
+    ...(cut ? (['cut'] as const) : []),
+    ...(remove ? (['delete'] as const) : []),
+  ];
+  const missing = [
+    ...(exec ? [] : ['Kill and freeze need the RBAC permission to get and create pods/exec.']),
+    ...(remove ? [] : ['Delete needs the RBAC permission to delete pods.']),
+    ...(cut ? [] : ['Network partitions need the permission to run privileged pods.']),
+  ];
+  return { faults, hint: missing.join(' ') };
+}

@@ -1,0 +1,159 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { temporaryDirectory } from '../../proof/harness/directory.ts';
+import { connectSql } from '../../proof/harness/sql.ts';
+import { TestStack } from '../../testing/stack.ts';
+
+const LIMIT = { timeout: 300_000 };
+const directory = temporaryDirectory('holdfast-account-');
+const SETTINGS = join(directory, 'holdfast.yaml');
+let stack: TestStack;
+let [shop, ops] = ['', ''];
+
+const declare = (also: string, readable: string): void =>
+  writeFileSync(
+    SETTINGS,
+    `databaseOnly: true
+databases: {shop: {also: [${also}]}, blog: }
+accounts: {ops: {role: admin}, reports: {role: read-only, databases: [${readable}]}}`,
+  );
+
+const holdfast = (line: string): Promise<string> => stack.output(...line.split(' '));
+
+/** Runs statements in one session. @returns the rows of the last */
+async function run(uri: string, ...statements: readonly string[]): Promise<unknown> {
+  using connection = await connectSql({ uri, rowsAsArray: true });
+  let rows: unknown;
+  for (const sql of statements) [rows] = await connection.query(sql);
+  return rows;
+}
+
+async function assertDenied(uri: string, errors: Readonly<Record<string, number>>): Promise<void> {
+  for (const [sql, errno] of Object.entries(errors))
+    await assert.rejects(run(uri, 'SET ROLE ALL', sql), { errno }, sql);
+}
+
+before(async () => {
+  declare('test_shop, test_shop_1..2', 'shop');
+  stack = await TestStack.start('--settings', SETTINGS);
+  shop = await holdfast('database url shop --for mysql2');
+  ops = await holdfast('account url ops --for mysql2');
+  await run(
+    shop,
+    'CREATE TABLE item (id INT PRIMARY KEY)',
+    'INSERT INTO item VALUES (7)',
+    'CREATE PROCEDURE wipe() DELETE FROM item',
+  );
+}, LIMIT);
+
+after(() => stack.kill());
+
+test('an application creates and drops its test databases, and no others', LIMIT, async () => {
+  assert.equal(await holdfast('database create shop --also shop_test --for mysql2'), shop);
+  for (const name of ['test_shop', 'test_shop', 'test_shop_2', 'shop_test'])
+    await run(
+      shop,
+      `CREATE DATABASE ${name}`,
+      `CREATE TABLE ${name}.t LIKE item`,
+      `DROP DATABASE ${name}`,
+    );
+  await assertDenied(shop, {
+    'CREATE DATABASE test_shop_3': 1044,
+    'CREATE DATABASE testxshop': 1044,
+  });
+});
+
+test('a read-only account reads its databases, and changes nothing', LIMIT, async () => {
+  const reports = await holdfast('account url reports --for mysql2');
+  assert.deepEqual(await run(reports, 'SELECT id FROM item'), [[7]]);
+  await assertDenied(reports, {
+    'DELETE FROM item': 1142,
+    'CALL wipe()': 1370,
+    'LOCK TABLES item WRITE': 1044,
+    'USE blog': 1044,
+    'SELECT * FROM mysql.user': 1142,
+  });
+});
+
+test('a cdc account takes a snapshot and reads the binary log', LIMIT, async () => {
+  const feed = await holdfast('account create feed --role cdc --databases shop --for mysql2');
+  const snapshot = ['FLUSH TABLES WITH READ LOCK', 'SHOW BINARY LOG STATUS', 'UNLOCK TABLES'];
+  assert.deepEqual(
+    await run(feed, ...snapshot, 'SHOW BINLOG EVENTS LIMIT 1', 'SELECT id FROM item'),
+    [[7]],
+  );
+  await assertDenied(feed, { 'DELETE FROM item': 1142, 'FLUSH LOGS': 1227 });
+});
+
+test('an administrator manages schemas and accounts, but not replication', LIMIT, async () => {
+  await run(
+    ops,
+    'CREATE DATABASE wiki',
+    'CREATE USER ann',
+    'GRANT ALL ON wiki.* TO ann',
+    'GRANT SELECT, INSERT ON *.* TO ann',
+    'FLUSH PRIVILEGES',
+    'CREATE DEFINER = gone VIEW wiki.v AS SELECT 1',
+    'SELECT * FROM mysql.user',
+    'SHOW REPLICAS',
+    'SHOW ENGINE INNODB STATUS',
+    'LOCK INSTANCE FOR BACKUP',
+  );
+  await assertDenied(ops, {
+    'SET sql_log_bin = 0': 1227,
+    'SET GLOBAL super_read_only = OFF': 1227,
+    'FLUSH LOGS': 1227,
+    'STOP REPLICA': 1227,
+    'GRANT holdfast_unsafe TO ops': 1227,
+    'DROP USER holdfast_operator': 1227,
+    'DELETE FROM holdfast_operator.epoch': 1142,
+    'DELETE FROM mysql.db': 1142,
+  });
+  for (const sql of ['SHOW GRANTS FOR ops', 'SHOW GRANTS FOR ann'])
+    await stack.assertEverywhere(sql, await stack.query(sql));
+});
+
+test('an administrator cannot write on a replica or pass offline_mode', LIMIT, async () => {
+  const index = (await stack.primary()) === 'mysql-2' ? 1 : 2;
+  const at = (offset: number): string => ops.replace(/:\d+\//, `:${offset}/`);
+  const direct = at(stack.config.basePort + index);
+  await assertDenied(direct, { 'DELETE FROM shop.item': 1290, 'CREATE USER bob': 1290 });
+  // FLUSH would be logged in spite of super_read_only.
+  await assert.rejects(run(at(Number(new URL(ops).port) + 1), 'FLUSH TABLES'), { errno: 1290 });
+  const session = await stack.logIn({ uri: direct });
+  const root = await stack.connect(`mysql-${index}`);
+  await root.query('SET GLOBAL offline_mode = ON');
+  await root.query('SET GLOBAL offline_mode = OFF');
+  root.destroy();
+  await assert.rejects(session.query('DO 1'));
+});
+
+test('refuses another role, a taken name and a missing database', LIMIT, async () => {
+  for (const [line, message] of [
+    ['account create reports --role admin', /exists with the role read-only/],
+    ['account create shop --role admin', /exists without the role admin/],
+    ['account create typo --role cdc --databases shpo', /shpo: it does not exist/],
+  ] as const)
+    assert.match((await stack.run(...line.split(' '))).stderr, message);
+});
+
+test('a changed declaration revokes access, and a rotation is stored', LIMIT, async () => {
+  declare('test_shop', 'blog');
+  await stack.primary();
+  await holdfast('reload');
+  const rotated = await holdfast('account rotate reports');
+  assert.match(rotated, /\/blog$/);
+  assert.equal(await holdfast('account url reports'), rotated);
+  await assertDenied(`${rotated}?allowPublicKeyRetrieval=true`, { 'USE shop': 1044 });
+  assert.deepEqual((await holdfast('account list')).replaceAll(/  +/g, '|').split('\n'), [
+    'ACCOUNT|ROLE|DATABASES',
+    'ann@%|-|wiki',
+    'blog@%|owner|blog',
+    'feed@%|cdc|shop',
+    'ops@%|admin|*',
+    'reports@% (old password still valid)|read-only|blog',
+    'shop@%|owner|shop, test_shop',
+  ]);
+});

@@ -1,0 +1,88 @@
+import { accountKey, checkUserName, type Role } from '../../common/mysql/database-names.ts';
+import { EXIT, print, UsageError } from '../../common/terminal/command.ts';
+import { printable } from '../../common/terminal/printable.ts';
+import { scopeReason } from '../../config/sections/accounts.ts';
+import { wantedAccount } from '../../maintenance/databases/declared.ts';
+import { listAccounts } from '../../maintenance/databases/observe.ts';
+import { credentialsOfUser } from '../../maintenance/databases/passwords.ts';
+import {
+  hasAccount,
+  homeAt,
+  shardForAccount,
+  shardOf,
+} from '../../maintenance/databases/placement.ts';
+import { onPrimary } from '../../maintenance/databases/primary.ts';
+import { homesOf, installationOf, listAll } from './adapters.ts';
+import { createAccount } from './create.ts';
+import { checkCopy, databasesIn, type Options } from './options.ts';
+import { command, explain, hint, printTable, urlPrinter, whereStored } from './output.ts';
+
+interface CreateOptions extends Options {
+  readonly role: Role;
+  readonly databases?: readonly string[];
+}
+
+/** `holdfast account create`. */
+export async function create(given: CreateOptions, name: string): Promise<number> {
+  checkUserName(name, 'Choose another name.');
+  const databases = databasesIn('--databases', given.databases);
+  const reason = scopeReason(given.role, databases, '--databases');
+  if (reason !== undefined) throw new UsageError(`Cannot create the account ${name}: ${reason}.`);
+  const printUrl = urlPrinter(given);
+  const options = installationOf(given);
+  await checkCopy(options, accountKey(name), false);
+  using homes = await homesOf(options, options.copyTo);
+  const wanted = wantedAccount({ name, role: given.role, databases }, false);
+  const shard = options.shard ?? (await shardForAccount(homes, wanted));
+  const created = await createAccount(options, homes, { ...wanted, shard });
+  printUrl({ database: created.database, user: name, password: created.password }, created.address);
+  hint(created.change ?? `The account ${name} exists.`);
+  hint(whereStored(options, accountKey(name)));
+  explain(created.address);
+  return EXIT.ok;
+}
+
+/** `holdfast account url`. */
+export async function url(given: Options, user: string): Promise<number> {
+  checkUserName(user, 'npx holdfast account list shows the accounts.');
+  const printUrl = urlPrinter(given);
+  const options = installationOf(given);
+  using homes = await homesOf(options);
+  const shard =
+    options.shard ??
+    (await shardOf(homes, `the account ${user}`, (query) => hasAccount(query, user)));
+  const { login, address } = await onPrimary(
+    homeAt(homes, shard),
+    `Reading the URL of ${user}`,
+    async (primary) => ({
+      login: await credentialsOfUser(primary, user),
+      address: primary.address,
+    }),
+  );
+  printUrl(login, address);
+  explain(address);
+  return EXIT.ok;
+}
+
+/** `holdfast account list`. */
+export async function list(given: Options): Promise<number> {
+  const options = installationOf(given);
+  using homes = await homesOf(options);
+  const accounts = await listAll(homes, 'accounts', listAccounts, options.shard);
+  if (options.json === true) {
+    print(printable(JSON.stringify(accounts)));
+  } else if (accounts.length === 0) {
+    hint(
+      `There are no accounts. Create one with ${command(options, 'account')} create NAME --role ROLE.`,
+    );
+  } else {
+    const rows = accounts.map(({ user, host, shard, role, databases, hasOldPassword }) => [
+      `${user}@${host}${hasOldPassword ? ' (old password still valid)' : ''}`,
+      String(shard),
+      role ?? '-',
+      role === 'admin' ? '*' : databases.join(', ') || '-',
+    ]);
+    printTable([['ACCOUNT', 'SHARD', 'ROLE', 'DATABASES'], ...rows], homes.length);
+  }
+  return EXIT.ok;
+}

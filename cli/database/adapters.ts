@@ -1,0 +1,97 @@
+import { dirname } from 'node:path';
+import { shardNamespace } from '../../common/deployment/shards.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { Kube } from '../../common/kubernetes-client/client.ts';
+import { DATABASE } from '../../common/names.ts';
+import type { Where } from '../../common/terminal/command.ts';
+import { printable } from '../../common/terminal/printable.ts';
+import type { Databases } from '../../maintenance/databases/home.ts';
+import { hasDatabase } from '../../maintenance/databases/observe.ts';
+import { homeAt, shardsWith } from '../../maintenance/databases/placement.ts';
+import { onPrimary, type Query } from '../../maintenance/databases/primary.ts';
+import { kubernetesDatabases } from '../../platform/kubernetes/databases.ts';
+import { installedShards } from '../../platform/kubernetes/shards.ts';
+import { localHomes } from '../../platform/local/databases/home.ts';
+import { whereOf } from '../options/shard.ts';
+
+/** By shard. */
+export type Homes = readonly Databases[];
+
+/** Undoes what `--shard` has done to the data directory or the namespace. */
+export function installationOf<T extends Where>(where: T): T {
+  const { target, data, namespace, shard = 0 } = where;
+  if (shard === 0) return where;
+  return target === 'local'
+    ? { ...where, data: dirname(data) }
+    : { ...where, namespace: namespace.slice(0, -shardNamespace('', shard).length) };
+}
+
+/**
+ * @param where from {@link installationOf}
+ * @param copyTo a namespace that gets a copy of each Secret that is written
+ */
+export async function homesOf(where: Where, copyTo?: string): Promise<Homes & Disposable> {
+  const open = new DisposableStack();
+  const closing = { [Symbol.dispose]: () => open.dispose() };
+  if (where.target === 'local') return Object.assign(localHomes(where.data), closing);
+  const kube = new Kube(where.namespace);
+  const homes = Array.from({ length: await installedShards(kube) }, (_, shard) =>
+    open.use(kubernetesDatabases(kube, copyTo, shard)),
+  );
+  return Object.assign(homes, closing);
+}
+
+/** Lists something on every shard, or on one. With several shards, each entry names its own. */
+export async function listAll<T extends object>(
+  homes: Homes,
+  noun: string,
+  list: (query: Query) => Promise<readonly T[]>,
+  only?: number,
+): Promise<readonly (T & { readonly shard?: number })[]> {
+  const all: T[] = [];
+  for (const shard of only === undefined ? homes.keys() : [only]) {
+    const place = homes.length === 1 ? undefined : { shard };
+    const operation = `Listing the ${noun}${place === undefined ? '' : ` of shard ${shard}`}`;
+    const own = await onPrimary(homeAt(homes, shard), operation, ({ query }) => list(query));
+    for (const entry of own) all.push({ ...entry, ...place });
+  }
+  return all;
+}
+
+/** @returns the shards that have the database; only `wanted` if that one has it */
+export async function holdersOf(
+  homes: Homes,
+  name: string,
+  wanted?: number,
+): Promise<readonly number[]> {
+  // Every shard can have the service's database.
+  if (name === DATABASE) return [wanted ?? 0];
+  const operation = `Finding the database ${printable(name)}`;
+  if (wanted !== undefined) {
+    const home = homeAt(homes, wanted);
+    if (await onPrimary(home, operation, ({ query }) => hasDatabase(query, name))) return [wanted];
+  }
+  return shardsWith(homes, operation, (query) => hasDatabase(query, name));
+}
+
+/**
+ * The shard into which databases are imported: that of `--shard`, or else the one that has them, or
+ * else shard 0.
+ * @throws Problem when a database would then exist on two shards
+ */
+export async function importTarget(given: Where, databases: readonly string[]): Promise<Where> {
+  const where = installationOf(given);
+  using homes = await homesOf(where);
+  if (homes.length === 1) return given;
+  const places: (readonly [string, number])[] = [];
+  for (const name of databases)
+    for (const shard of await holdersOf(homes, name, given.shard)) places.push([name, shard]);
+  const shard = given.shard ?? places[0]?.[1] ?? 0;
+  if (places.every(([, holder]) => holder === shard)) return { ...whereOf(where, shard), shard };
+  const facts = places.map(([name, holder]) => `${printable(name)} is on shard ${holder}`);
+  throw new Problem(
+    `Cannot import into shard ${shard}: ${facts.join(', ')}, and data never moves between shards. ` +
+      'Import the databases of each shard from a dump of their own, with that shard in --shard.\nNothing was imported.',
+    { code: 'IMPORT_REFUSED' },
+  );
+}

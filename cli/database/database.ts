@@ -1,0 +1,131 @@
+import { checkDatabaseName, checkUserName } from '../../common/mysql/database-names.ts';
+import { newSecret } from '../../common/security/secrets.ts';
+import { EXIT, print, UsageError } from '../../common/terminal/command.ts';
+import { printable } from '../../common/terminal/printable.ts';
+import { urlOf } from '../../maintenance/databases/home.ts';
+import { hasDatabase, listDatabases } from '../../maintenance/databases/observe.ts';
+import {
+  currentCredentials,
+  discardOldPassword,
+  rotatePassword,
+} from '../../maintenance/databases/passwords.ts';
+import { hasAccount, homeAt, shardOf } from '../../maintenance/databases/placement.ts';
+import { onPrimary } from '../../maintenance/databases/primary.ts';
+import { holdersOf, homesOf, installationOf, listAll, type Homes } from './adapters.ts';
+import { createAccount } from './create.ts';
+import { checkCopy, databasesIn, type Options } from './options.ts';
+import { command, explain, hint, printTable, urlPrinter, whereStored } from './output.ts';
+
+const SHOWN_ONCE = 'Save the password now: it is stored nowhere and cannot be shown again.';
+
+const shardFor = async ({ shard }: Options, homes: Homes, database: string): Promise<number> =>
+  shard ??
+  (await shardOf(homes, `the database ${database}`, (query) => hasDatabase(query, database)));
+
+/** @throws UsageError when `--shard` names another shard than the one that has the database */
+async function holderOf(options: Options, homes: Homes, database: string): Promise<number> {
+  const { shard } = options;
+  if (shard === undefined) return shardFor(options, homes, database);
+  const [holder = shard] = await holdersOf(homes, database, shard);
+  if (holder === shard) return shard;
+  throw new UsageError(`The database ${database} is on shard ${holder}. Omit --shard.`);
+}
+
+/** `holdfast database create`. */
+export async function create(given: Options, database: string): Promise<number> {
+  checkDatabaseName(database);
+  const printUrl = urlPrinter(given);
+  const options = installationOf(given);
+  const access = databasesIn('--also', options.also);
+  using homes = await homesOf(options, options.copyTo);
+  const shard = await shardFor(options, homes, database);
+  const stored = await homeAt(homes, shard).store.read(database);
+  const user = options.user ?? stored?.user ?? database;
+  checkUserName(user, 'Choose another name with --user.');
+  await checkCopy(options, database, stored !== undefined && stored.user !== user);
+  const wanted = { database, user, access, isDeclared: false, shard };
+  const created = await createAccount(options, homes, wanted);
+  const { password, isStored, address } = created;
+  printUrl({ database, user, password }, address);
+  hint(created.change ?? `The database ${database} and its account ${user} exist.`);
+  if (isStored) hint(whereStored(options, database));
+  else if (password !== null) hint(SHOWN_ONCE);
+  else hint(`Its password is not stored. For a new one, run ${command(options)} rotate ${user}.`);
+  explain(address);
+  return EXIT.ok;
+}
+
+/** `holdfast database url`. */
+export async function url(given: Options, database: string): Promise<number> {
+  checkDatabaseName(database);
+  const printUrl = urlPrinter(given);
+  const options = installationOf(given);
+  using homes = await homesOf(options);
+  const { login, address } = await onPrimary(
+    homeAt(homes, await holderOf(options, homes, database)),
+    `Reading the URL of ${database}`,
+    async (primary) => ({
+      login: await currentCredentials(primary, database),
+      address: primary.address,
+    }),
+  );
+  printUrl(login, address);
+  explain(address);
+  return EXIT.ok;
+}
+
+/** `holdfast database list`. */
+export async function list(given: Options): Promise<number> {
+  const options = installationOf(given);
+  using homes = await homesOf(options);
+  const databases = await listAll(homes, 'databases', listDatabases, options.shard);
+  if (options.json === true) {
+    // Escapes the control characters that JSON allows in strings.
+    print(printable(JSON.stringify(databases)));
+  } else if (databases.length === 0) {
+    hint(`There are no application databases. Create one with ${command(options)} create NAME.`);
+  } else {
+    const rows = databases.map(({ name, shard, accounts }): readonly [string, string, string] => {
+      const users = accounts.map(
+        ({ user, host, hasOldPassword }) =>
+          `${user}@${host}${hasOldPassword ? ' (old password still valid)' : ''}`,
+      );
+      return [name, String(shard), users.join(', ') || '-'];
+    });
+    printTable([['DATABASE', 'SHARD', 'ACCOUNTS'], ...rows], homes.length);
+  }
+  return EXIT.ok;
+}
+
+/** `holdfast database rotate` and `holdfast account rotate`. */
+export async function rotate(given: Options, user: string): Promise<number> {
+  checkUserName(
+    user,
+    "Name an application's account. npx holdfast passwords change rotates holdfast's own.",
+  );
+  const options = installationOf(given);
+  using homes = await homesOf(options);
+  const shard =
+    options.shard ??
+    (await shardOf(homes, `the account ${user}`, (query) => hasAccount(query, user)));
+  const home = homeAt(homes, shard);
+  const operation = `Rotating the password of ${user}`;
+  if (options.discardOld === true) {
+    await onPrimary(home, operation, (primary) => discardOldPassword(primary, user));
+    hint(`Only the newest password of ${user} is valid now. Open connections are not affected.`);
+    return EXIT.ok;
+  }
+  const password = newSecret();
+  const { database, key, address } = await onPrimary(home, operation, async (primary) => ({
+    ...(await rotatePassword(primary, { user, password }, options.replaceNew === true)),
+    address: primary.address,
+  }));
+  print(urlOf(address, user, password, database));
+  hint(key === null ? SHOWN_ONCE : whereStored(options, key));
+  hint(
+    'The old password remains valid. When all clients use the new one, run ' +
+      `${command(options)} rotate ${user} --discard-old.`,
+  );
+  explain(address);
+  return EXIT.ok;
+}

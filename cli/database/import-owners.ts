@@ -1,0 +1,49 @@
+import { Problem } from '../../common/errors/problem.ts';
+import { isReservedDatabase } from '../../common/mysql/database-names.ts';
+import { print, type Where } from '../../common/terminal/command.ts';
+import { printable } from '../../common/terminal/printable.ts';
+import type { Plan } from '../../import/plan.ts';
+import { adopt } from '../../maintenance/databases/adopt.ts';
+import { ownersOf } from '../../maintenance/databases/observe.ts';
+import { homeAt } from '../../maintenance/databases/placement.ts';
+import { onPrimary } from '../../maintenance/databases/primary.ts';
+import { homesOf, installationOf } from './adapters.ts';
+
+/**
+ * Transfers the imported views, routines, triggers and events to the accounts of their databases.
+ * @throws Problem when a transfer was interrupted
+ */
+export async function transferToOwners(where: Where, plan: Plan): Promise<void> {
+  for (const { target: database, objects } of plan.databases.values()) {
+    if (objects.size === 0 || isReservedDatabase(database)) continue;
+    const later = printable(
+      `npx holdfast database create ${database} makes its account the owner of the imported objects.`,
+    );
+    const transfer = { hasBegun: false };
+    try {
+      using homes = await homesOf(installationOf(where));
+      const operation = `Transferring the objects of ${printable(database)}`;
+      const lines = await onPrimary(
+        homeAt(homes, where.shard ?? 0),
+        operation,
+        async ({ query, read }) => {
+          const owners = await ownersOf(query, database);
+          const user = owners.length > 1 ? (await read(database))?.user : owners[0];
+          if (user === undefined || !owners.includes(user)) return [later];
+          transfer.hasBegun = true;
+          return adopt(query, { user, database });
+        },
+      );
+      for (const line of lines) print(line);
+    } catch (cause) {
+      const { message } = cause as Error;
+      if (transfer.hasBegun)
+        throw new Problem(
+          `${message}\nThe rows are imported, but a routine or a trigger may be missing until ${later}`,
+          { code: 'IMPORT_FAILED', cause },
+        );
+      // The import itself needs fewer RBAC permissions, and is complete.
+      print(`Warning: ${message} ${later}`);
+    }
+  }
+}

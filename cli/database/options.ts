@@ -1,0 +1,49 @@
+import { secretNameOf } from '../../common/mysql/database-names.ts';
+import { UsageError, type Where } from '../../common/terminal/command.ts';
+import { printable } from '../../common/terminal/printable.ts';
+import { databaseList } from '../../config/sections/databases.ts';
+import { checkCopyTarget } from '../../platform/kubernetes/database-secrets.ts';
+
+/** Of `holdfast database` and `holdfast account`. */
+export interface Options extends Where {
+  readonly json?: boolean;
+  readonly for?: string;
+  readonly also?: readonly string[];
+  readonly user?: string;
+  readonly copyTo?: string;
+  readonly discardOld?: boolean;
+  readonly replaceNew?: boolean;
+}
+
+/** The database names of an option. @throws UsageError */
+export function databasesIn(
+  option: string,
+  values: readonly string[] | undefined,
+): readonly string[] {
+  try {
+    return databaseList(values);
+  } catch (error) {
+    throw new UsageError(printable(`Invalid ${option}: ${(error as Error).message}.`));
+  }
+}
+
+/** @param isOtherAccount whether the stored login is that of another account */
+export async function checkCopy(
+  options: Options,
+  key: string,
+  isOtherAccount: boolean,
+): Promise<void> {
+  const { target, namespace, copyTo } = options;
+  if (copyTo === undefined) return;
+  if (target !== 'kubernetes')
+    throw new UsageError('--copy-to copies a Secret. Add --target kubernetes.');
+  if (copyTo === namespace || !/^[a-z\d](?:[-a-z\d]{0,61}[a-z\d])?$/.test(copyTo))
+    throw new UsageError(
+      `Cannot copy the Secret to "${printable(copyTo)}". Name the namespace of your application.`,
+    );
+  if (isOtherAccount)
+    throw new UsageError(
+      `The Secret ${secretNameOf(key)} belongs to another account. Omit --user or --copy-to.`,
+    );
+  await checkCopyTarget(copyTo, key);
+}

@@ -1,0 +1,71 @@
+import { ownerOf, secretNameOf } from '../../common/mysql/database-names.ts';
+import { print } from '../../common/terminal/command.ts';
+import { printable } from '../../common/terminal/printable.ts';
+import { formFor } from '../../maintenance/databases/drivers.ts';
+import { urlOf, type Address } from '../../maintenance/databases/home.ts';
+import type { Options } from './options.ts';
+
+interface Login {
+  readonly database: string;
+  readonly user: string;
+  readonly password: string | null;
+}
+
+/** The beginning of a command for the same installation. */
+export const command = ({ target, namespace }: Options, group = 'database'): string =>
+  `npx holdfast ${target === 'kubernetes' ? `--target kubernetes -n ${namespace} ` : ''}${group}`;
+
+/** Standard output has only the result, so that a script can capture it. */
+export const hint = (line: string): void => {
+  process.stderr.write(`${line}\n`);
+};
+
+/** @throws UsageError for an unknown driver, so call it before anything is changed */
+export function urlPrinter(options: Options): (login: Login, address: Address) => void {
+  const form = options.for === undefined ? undefined : formFor(options.for);
+  return ({ database, user, password }, address) => {
+    const url =
+      form?.({ ...address, database, user, password: password ?? '' }) ??
+      urlOf(address, user, password, database);
+    const all = { url, database, user, password, ...address };
+    print(options.json === true ? JSON.stringify(all, null, 2) : url);
+    if (form === undefined && process.stdout.isTTY)
+      hint(
+        'Some drivers need an option or another syntax: add --for DRIVER, such as --for mysql2.',
+      );
+  };
+}
+
+/** Prints aligned columns. The second one is the shard, and is left out if there is only one. */
+export function printTable(table: readonly (readonly string[])[], shards: number): void {
+  const rows = table.map((row) =>
+    row.toSpliced(1, shards === 1 ? 1 : 0).map((cell) => printable(cell)),
+  );
+  const widths = rows[0]?.map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0)));
+  for (const row of rows)
+    print(
+      row
+        .map((cell, at) => cell.padEnd(widths?.[at] ?? 0))
+        .join('  ')
+        .trimEnd(),
+    );
+}
+
+/** Says where a stored login can be read again. */
+export function whereStored(options: Options, key: string): string {
+  const { target, namespace, copyTo } = options;
+  const [kind, name] = ownerOf(key);
+  if (target === 'local') return `${command(options, kind)} url ${name} prints this URL again.`;
+  const namespaces =
+    copyTo === undefined ? `namespace ${namespace}` : `namespaces ${namespace} and ${copyTo}`;
+  return `The Secret ${secretNameOf(key)} in the ${namespaces} has this login, as do any other copies.`;
+}
+
+/** Warns of an address that does not follow failovers. */
+export function explain({ followsFailovers }: Address): void {
+  if (followsFailovers) return;
+  hint(
+    'This is the address of the current primary, and it does not follow failovers. The setting ' +
+      'gateway.replicas=2 enables an address that does.',
+  );
+}

@@ -1,0 +1,20 @@
+import { EXIT, print, UsageError, type Where } from '../../common/terminal/command.ts';
+import { requestOperation } from '../../maintenance/request.ts';
+import { platformAt } from './running-stack.ts';
+
+/** `holdfast passwords change`. */
+export async function change(where: Where): Promise<number> {
+  const { root, shard } = await platformAt(where).locate();
+  if (shard > 0)
+    throw new UsageError(
+      `${where.namespace} is a shard, and the pods in ${root.namespace} use its passwords. Use --namespace ${root.namespace}.`,
+    );
+  print(
+    await requestOperation(
+      await platformAt(root).record(),
+      { kind: 'passwords' },
+      { report: print },
+    ),
+  );
+  return EXIT.ok;
+}

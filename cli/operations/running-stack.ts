@@ -1,0 +1,56 @@
+import { dirname } from 'node:path';
+import { Kube } from '../../common/kubernetes-client/client.ts';
+import type { Where } from '../../common/terminal/command.ts';
+import type { Progress } from '../../common/terminal/progress.ts';
+import type * as Backups from '../../platform/kubernetes/backups.ts';
+import { installedShards, parentOf } from '../../platform/kubernetes/shards.ts';
+import { storedShards } from '../../platform/local/shards/paths.ts';
+import type { RunningStack } from '../../platform/running-stack.ts';
+
+/* The place where `--target` selects a platform. A command loads only the modules that it uses. */
+
+function local(where: Where) {
+  const { data, shard = 0 } = where;
+  return {
+    stack: async () => (await import('../../platform/local/running-stack.ts')).localStack(data),
+    backups: (): Promise<typeof Backups> => import('../../platform/local/backup/commands.ts'),
+    shards: () => Promise.resolve(storedShards(data)),
+    /** Which shard the command is pointed at, and where shard 0 of its installation is. */
+    locate: () =>
+      Promise.resolve({ root: { ...where, data: shard === 0 ? data : dirname(data) }, shard }),
+    /** The operation record, which is in shard 0. */
+    record: async () =>
+      (await import('../../platform/local/commands/control.ts')).localRecord(data),
+    inspectRelease: async (to: string | undefined, progress: Progress) =>
+      (await import('../../platform/local/upgrade/inspect.ts')).inspectPrograms(data, to, progress),
+    async pendingUpgrade() {
+      const { pendingIn, readUpgrade } = await import('../../platform/local/upgrade/record.ts');
+      return pendingIn(readUpgrade(data));
+    },
+  };
+}
+
+type Platform = ReturnType<typeof local>;
+
+function kubernetes(where: Where): Platform {
+  const { namespace } = where;
+  const maintenance = () => import('../../platform/kubernetes/maintenance.ts');
+  return {
+    stack: async () =>
+      (await import('../../platform/kubernetes/running-stack.ts')).kubernetesStack(namespace),
+    backups: () => import('../../platform/kubernetes/backups.ts'),
+    shards: () => installedShards(new Kube(namespace)),
+    async locate() {
+      const parent = await parentOf(new Kube(namespace));
+      if (!parent) return { root: where, shard: 0 };
+      return { root: { ...where, namespace: parent }, shard: Number(namespace.split('-').at(-1)) };
+    },
+    record: async () => (await maintenance()).kubernetesRecord(namespace),
+    inspectRelease: async (to) => (await maintenance()).inspectRelease(namespace, to),
+    pendingUpgrade: async () => (await maintenance()).pendingUpgrade(namespace),
+  };
+}
+
+export const platformAt = (where: Where): Platform => ({ local, kubernetes })[where.target](where);
+
+export const stackAt = (where: Where): Promise<RunningStack> => platformAt(where).stack();

@@ -1,0 +1,163 @@
+import { Problem } from '../../common/errors/problem.ts';
+import { compareSeries, seriesOf } from '../../common/mysql/series.ts';
+import { findIncompatible } from '../../common/sql/incompatible.ts';
+import { EXIT, print, UsageError, type Where } from '../../common/terminal/command.ts';
+import { isConfirmed } from '../../common/terminal/confirm.ts';
+import { plainProgress } from '../../common/terminal/progress.ts';
+import { rootOn } from '../../import/cluster.ts';
+import type { Upgrade } from '../../maintenance/installation.ts';
+import type { OperationRecord, RecordStore } from '../../maintenance/record.ts';
+import { refusal, requestOperation } from '../../maintenance/request.ts';
+import {
+  check,
+  QUERIES_MS,
+  refuse,
+  type Checked,
+  type Checking,
+} from '../../maintenance/upgrade/check.ts';
+import {
+  NOTHING_TO_UNDO,
+  whyIrreversible,
+  type RollbackRequest,
+} from '../../maintenance/upgrade/next-rollback.ts';
+import { RESUME, type UpgradeRequest } from '../../maintenance/upgrade/next.ts';
+import { platformAt, stackAt } from './running-stack.ts';
+
+interface Options extends Where {
+  readonly to?: string;
+  readonly check?: boolean;
+  readonly replicasOnly?: boolean;
+  readonly rollback?: boolean;
+  readonly yes?: boolean;
+}
+
+/** The shard that the command acts on. */
+interface Upgrading extends Checking {
+  readonly shard: number;
+  readonly store: RecordStore;
+}
+
+/** `holdfast upgrade-mysql`. */
+export async function upgradeMysql(options: Options): Promise<number> {
+  if (options.to?.trim() === '') throw new UsageError('--to needs a directory or an image.');
+  const upgrading = await upgradingAt(options);
+  const pending = await pendingAt(upgrading, options);
+  if (options.rollback === true) return await undo(upgrading, pending, options);
+  if (pending !== undefined) return await resume(upgrading, pending, options);
+  const checked = await check(upgrading);
+  if (checked === undefined)
+    print('The members already run that MySQL series. Nothing was changed.');
+  if (checked === undefined || options.check === true) return EXIT.ok;
+  print(announcement(checked));
+  if (!(await confirmed(options, 'This restarts every member.'))) return EXIT.failed;
+  return await upgrade(upgrading, checked, options);
+}
+
+async function upgradingAt(options: Options): Promise<Upgrading> {
+  const progress = plainProgress(print);
+  const stack = await stackAt(options);
+  const { root, shard } = await platformAt(options).locate();
+  return {
+    progress,
+    shard,
+    store: await platformAt(root).record(),
+    observe: stack.status,
+    inspect: () => platformAt(options).inspectRelease(options.to, progress),
+    async incompatible() {
+      const cluster = await stack.cluster();
+      try {
+        const primary = await cluster.primary();
+        if (primary === undefined) return ['There is no primary. Check npx holdfast status.'];
+        return await findIncompatible(rootOn(primary, AbortSignal.timeout(QUERIES_MS)));
+      } finally {
+        cluster.close();
+      }
+    },
+  };
+}
+
+const concerns = ({ request }: OperationRecord, shard: number): boolean =>
+  ['upgrade', 'rollback'].includes(request.kind) && (request as UpgradeRequest).shard === shard;
+
+/** @throws Problem when another operation is in progress, before any check or prompt */
+async function pendingAt(
+  { store, shard }: Upgrading,
+  options: Options,
+): Promise<Upgrade | undefined> {
+  const { value: record } = await store.read();
+  const pending = await platformAt(options).pendingUpgrade();
+  if (record?.outcome !== null || options.check === true) return pending;
+  if (!concerns(record, shard)) throw refusal(record);
+  // During its backups, only the request shows the upgrade.
+  const request = record.request as UpgradeRequest | RollbackRequest;
+  return pending ?? (request.kind === 'upgrade' ? { ...request, assigned: [] } : undefined);
+}
+
+/** A later request for the same shard takes over, which is how an upgrade is stopped or undone. */
+async function submit(
+  { store }: Upgrading,
+  request: UpgradeRequest | RollbackRequest,
+): Promise<number> {
+  const replaces = (running: OperationRecord): boolean => concerns(running, request.shard);
+  print(await requestOperation(store, request, { report: print, replaces }));
+  return EXIT.ok;
+}
+
+function upgrade(
+  upgrading: Upgrading,
+  { from, to }: Checked | Upgrade,
+  { replicasOnly }: Options,
+): Promise<number> {
+  const until = replicasOnly === true ? 'switchover' : 'end';
+  return submit(upgrading, { kind: 'upgrade', shard: upgrading.shard, from, to, until });
+}
+
+const announcement = ({ from, to, hasBackups }: Checked): string =>
+  [
+    hasBackups
+      ? 'A verified backup is taken first.'
+      : 'BACKUPS ARE OFF, so none is taken. Make sure that you have a dump.',
+    'The replicas are upgraded one at a time, then one of them is promoted.',
+    `That switchover is the point of no return: until then, --rollback returns to MySQL ${seriesOf(from)}.`,
+    'The upgrade continues if you interrupt this command.',
+    `Your applications' own queries are not checked against MySQL ${seriesOf(to.version)}.`,
+  ].join('\n');
+
+async function confirmed({ yes }: Options, consequence: string): Promise<boolean> {
+  if (yes === true || (await isConfirmed(consequence))) return true;
+  print('Canceled. Nothing was changed.');
+  return false;
+}
+
+async function resume(upgrading: Upgrading, pending: Upgrade, options: Options): Promise<number> {
+  const { from, to } = pending;
+  const what = `An upgrade from MySQL ${from} to ${to.version} (${to.name}) is in progress`;
+  const other = options.to === undefined ? to : await upgrading.inspect();
+  if (other.name !== to.name) {
+    const code =
+      compareSeries(other.version, to.version) < 0 ? 'UNSUPPORTED_VERSION' : 'UPGRADE_BLOCKED';
+    throw new Problem(`${what}. Omit --to to continue it, or undo it with --rollback.`, { code });
+  }
+  if (options.check === true) {
+    refuse(await upgrading.incompatible());
+    print(`${what}. ${RESUME}.`);
+    return EXIT.ok;
+  }
+  print(`${what}.`);
+  const replicasOnly = options.replicasOnly === true;
+  if (!replicasOnly && !(await confirmed(options, 'Its switchover cannot be undone.')))
+    return EXIT.failed;
+  return await upgrade(upgrading, pending, options);
+}
+
+async function undo(
+  upgrading: Upgrading,
+  pending: Upgrade | undefined,
+  options: Options,
+): Promise<number> {
+  if (pending === undefined) throw new Problem(NOTHING_TO_UNDO, { code: 'OPERATION_REFUSED' });
+  const irreversible = whyIrreversible((await upgrading.observe()).operator, pending);
+  if (irreversible !== undefined) throw new Problem(irreversible, { code: 'UNSUPPORTED_VERSION' });
+  if (!(await confirmed(options, 'This re-seeds every upgraded replica.'))) return EXIT.failed;
+  return await submit(upgrading, { kind: 'rollback', shard: upgrading.shard, from: pending.from });
+}

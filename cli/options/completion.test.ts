@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { temporaryDirectory } from '../../proof/harness/directory.ts';
+import { createProgram } from '../program.ts';
+import { candidates } from './completion.ts';
+
+const complete = (...words: readonly string[]): Promise<readonly string[]> =>
+  candidates(createProgram(), words);
+
+test('the first word is a command', async () => {
+  const commands = 'start stop status seed scale synth switchover simulate site'.split(' ');
+  assert.deepEqual(await complete('s'), commands);
+  assert.deepEqual(await complete('--target', 'kubernetes', 'sta'), ['start', 'status']);
+});
+
+test("then come the command's own arguments, options and their values", async () => {
+  assert.deepEqual(await complete('switchover', ''), ['mysql-0', 'mysql-1', 'mysql-2']);
+  assert.deepEqual(await complete('drill', 'mysql-primary-k'), ['mysql-primary-kill']);
+  assert.deepEqual(await complete('status', '--j'), ['--json']);
+  assert.deepEqual(await complete('status', '--target', ''), ['local', 'kubernetes']);
+  assert.deepEqual(await complete('backup', ''), ['list', 'changes']);
+  assert.deepEqual(await complete('backup', 'changes', '--f'), ['--from']);
+  assert.deepEqual(await complete('measure', 'st'), ['stack']);
+});
+
+test('completes the logs of the given data directory', async () => {
+  const data = temporaryDirectory('holdfast-completion-');
+  mkdirSync(join(data, 'logs'));
+  writeFileSync(join(data, 'logs/web-7.log'), '');
+  assert.deepEqual(await complete('--data', data, 'logs', ''), ['web-7']);
+});

@@ -1,0 +1,77 @@
+import type { Command } from 'commander';
+import { EXIT, print } from '../../common/terminal/command.ts';
+
+/** What each shell needs to ask `holdfast completion SHELL -- WORDS…` for what may come next. */
+const SCRIPTS: Readonly<Record<string, string>> = {
+  bash: `_holdfast() {
+  mapfile -t COMPREPLY < <(holdfast completion bash -- "\${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null)
+}
+complete -o default -F _holdfast holdfast`,
+  zsh: `_holdfast() {
+  compadd -- \${(f)"$(holdfast completion zsh -- "\${(@)words[2,CURRENT]}" 2>/dev/null)"} || _files
+}
+compdef _holdfast holdfast`,
+  fish: `complete -c holdfast -f -a '(holdfast completion fish -- (commandline -opc)[2..] (commandline -ct) 2>/dev/null)'`,
+};
+
+const drills = async (): Promise<readonly string[]> => [
+  'all',
+  ...(await import('../../proof/drills/scenarios.ts')).SCENARIOS.map(({ name }) => name),
+];
+
+/** Arguments that only the command's own code knows. */
+const NAMES: Readonly<Record<string, (dataDir: string) => Promise<readonly string[]>>> = {
+  drill: drills,
+  measure: async () => ['stack', ...(await drills())],
+  bench: async () => [
+    'all',
+    'peers',
+    ...(await import('../../proof/bench/main.ts')).CASES.map(({ name }) => name),
+  ],
+  logs: async (dataDir) => (await import('../../platform/local/commands/logs.ts')).logsOf(dataDir),
+};
+
+/**
+ * `holdfast completion SHELL` prints the script for the Tab key. That script calls it again with
+ * the words typed so far, and is told what the last one may become.
+ */
+export async function completion(
+  program: Command,
+  shell: string,
+  words: readonly string[],
+): Promise<number> {
+  const found = words.length === 0 ? [SCRIPTS[shell] ?? ''] : await candidates(program, words);
+  print(found.join('\n'));
+  return EXIT.ok;
+}
+
+/** What may stand for the last word, which may be empty or half written. */
+export async function candidates(
+  program: Command,
+  words: readonly string[],
+): Promise<readonly string[]> {
+  const [last = '', before = ''] = words.toReversed();
+  const command = words
+    .slice(0, -1)
+    .reduce(
+      (found, word) =>
+        found.commands.find((one) => [one.name(), ...one.aliases()].includes(word)) ?? found,
+      program,
+    );
+  const options = [...new Set([...program.options, ...command.options])];
+  const valued = options.find(
+    (option) => option.required && [option.long, option.short].includes(before),
+  );
+  const all = async (): Promise<readonly string[]> => {
+    if (valued !== undefined) return valued.argChoices ?? [];
+    if (last.startsWith('-')) return [...options.flatMap(({ long }) => long ?? []), '--help'];
+    if (command.commands.length > 0) return command.commands.map((one) => one.name());
+    // Another data folder has other logs.
+    program.parseOptions(words.slice(0, -1));
+    const { data } = program.opts<{ data: string }>();
+    return (
+      command.registeredArguments[0]?.argChoices ?? (await NAMES[command.name()]?.(data)) ?? []
+    );
+  };
+  return (await all()).filter((word) => word.startsWith(last));
+}

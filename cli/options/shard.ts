@@ -1,0 +1,63 @@
+import { shardNamespace } from '../../common/deployment/shards.ts';
+import { UsageError, type Where } from '../../common/terminal/command.ts';
+import { shardDirectory } from '../../platform/local/shards/paths.ts';
+import { platformAt } from '../operations/running-stack.ts';
+
+/** Commands that act on one MySQL cluster, and so accept `--shard`. */
+const FOR_ONE_SHARD = new Set([
+  'status',
+  'logs',
+  'mysql',
+  'import',
+  'migrate check',
+  'migrate start',
+  'database create',
+  'database url',
+  'database list',
+  'database rotate',
+  'account create',
+  'account url',
+  'account list',
+  'account rotate',
+  'switchover',
+  'pause',
+  'resume',
+  'failover',
+  'data keep',
+  'data discard',
+  'kill',
+  'backup',
+  'backup list',
+  'backup changes',
+  'upgrade-mysql',
+]);
+
+/** The data directory and the namespace of one of its shards. */
+export const whereOf = <T extends Where>(where: T, shard: number): T => ({
+  ...where,
+  data: shardDirectory(where.data, shard),
+  namespace: shardNamespace(where.namespace, shard),
+});
+
+/**
+ * Where a command acts, given `--shard`.
+ * @param name of the command, such as `backup list`
+ * @throws UsageError when `--shard` is wrong for the command, or is missing
+ */
+export async function selectShard(name: string, where: Where): Promise<Where> {
+  const { data, namespace, target, shard } = where;
+  if (shard === undefined) {
+    const count = name === 'upgrade-mysql' ? await platformAt(where).shards() : 1;
+    if (count === 1) return where;
+    throw new UsageError(
+      `This installation has ${count} shards, and each needs its own run. Run the command with --shard 0, and so on up to --shard ${count - 1}.`,
+    );
+  }
+  if (!FOR_ONE_SHARD.has(name))
+    throw new UsageError(`holdfast ${name} cannot be pointed at one shard. Omit --shard.`);
+  const count = await platformAt(where).shards();
+  if (shard < count) return whereOf(where, shard);
+  const known = count === 1 ? 'only shard 0' : `the shards 0 to ${count - 1}`;
+  const place = target === 'local' ? data : `the namespace ${namespace}`;
+  throw new UsageError(`There is no shard ${shard}: ${place} has ${known}.`);
+}

@@ -1,8 +1,0 @@
-import { start as startStack } from '../platform/local/commands/start.ts';
-import { DASHBOARD_WORKER } from './workers.ts';
-
-/** `holdfast start`: the local stack, with its dashboard. */
-export const start = (options: {
-  readonly data: string;
-  readonly links?: boolean;
-}): Promise<number> => startStack({ ...options, dashboard: DASHBOARD_WORKER });

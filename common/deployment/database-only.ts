@@ -1,0 +1,12 @@
+import { Problem } from '../errors/problem.ts';
+
+/**
+ * The refusal of a command that needs the API.
+ * @param what such as `holdfast seed`
+ */
+export const needsApi = (what: string): Problem =>
+  new Problem(
+    `${what} needs the API (Koa, Redis and nginx), which this installation does not run. ` +
+      'To add it, set databaseOnly to false: see docs/guides/configuration.md.',
+    { code: 'OPERATION_REFUSED' },
+  );

@@ -1,0 +1,229 @@
+import { memoize } from '../async/memoize.ts';
+import { type GtidSet, type Interval, difference, merge, readSet, sumOf, writeSet } from './map.ts';
+
+/*
+ * MySQL never forgets a GTID tag, so a set can have tens of thousands of keys, of which few change
+ * between two polls. As a map it would take ten times the memory of its text. It is therefore kept
+ * as text, in blocks. A hash of the tag decides where a block starts (content-defined chunking), so
+ * similar sets share most blocks, and an operation parses only those that differ.
+ */
+
+/** Consecutive keys of one server, each with all of its intervals. */
+interface Block {
+  readonly id: number;
+  /** A GTID set in its own right. */
+  readonly text: string;
+  readonly isCanonical: boolean;
+  readonly firstKey: string;
+  readonly lastKey: string;
+  /** The number of its keys, and of its transactions. */
+  readonly size: number;
+  readonly count: number;
+}
+
+type Entry = [key: string, intervals: readonly Interval[]];
+
+const UUID_LENGTH = 36;
+const COLON = ':'.codePointAt(0) ?? 0;
+/** A block has 2 to this power keys on average. */
+const BLOCK_BITS = 6;
+
+const entriesOf = memoize(600_000, readSet);
+
+let lastId = 0;
+
+const blockOf = memoize(3_000_000, (text): Block => {
+  const set = entriesOf(text);
+  const keys = [...set.keys()];
+  lastId += 1;
+  return {
+    id: lastId,
+    text,
+    isCanonical: writeSet(set) === text,
+    firstKey: keys[0] ?? '',
+    lastKey: keys.at(-1) ?? '',
+    size: set.size,
+    count: sumOf(set),
+  };
+});
+
+/** By first key, the block that the next poll most likely has too. */
+const latest = new Map<string, Block>();
+/** What is left of a block without some others, by their IDs. Polls repeat these comparisons. */
+const differences = new Map<string, readonly Block[]>();
+const MOST_REMEMBERED = 5000;
+
+function remember<T>(cache: Map<string, T>, key: string, value: T): T {
+  if (cache.size >= MOST_REMEMBERED) cache.clear();
+  cache.set(key, value);
+  return value;
+}
+
+/** The offset of the first colon from `from` on with which a block starts, or the text's length. */
+function nextBoundary(text: string, from: number): number {
+  let colon = text.indexOf(':', from);
+  if (colon < 0) return text.length;
+  let hash = 0;
+  for (let at = colon + 1; at < text.length; at += 1) {
+    const code = text.charCodeAt(at);
+    hash = Math.imul(hash ^ code, 0x9e_37_79_b1);
+    if (code !== COLON) continue;
+    // In ASCII, digits precede the colon, and the first character of a tag follows it.
+    if (hash >>> (32 - BLOCK_BITS) === 0 && text.charCodeAt(colon + 1) > COLON) return colon;
+    colon = at;
+    hash = 0;
+  }
+  return text.length;
+}
+
+function blockAt(text: string, from: number): Block {
+  const uuid = text.slice(0, UUID_LENGTH);
+  // Comparing a text is much faster than scanning it.
+  const guess = latest.get(uuid + text.slice(from, text.indexOf(':', from + 1)));
+  if (guess !== undefined) {
+    const end = from + guess.text.length - UUID_LENGTH;
+    if (uuid + text.slice(from, end) === guess.text && nextBoundary(text, end) === end)
+      return guess;
+  }
+  const block = blockOf(uuid + text.slice(from, nextBoundary(text, from + 1)));
+  return remember(latest, block.firstKey, block);
+}
+
+/** @param text the part of a set that belongs to one server */
+function splitServer(text: string): readonly Block[] {
+  const blocks: Block[] = [];
+  let from = UUID_LENGTH;
+  do {
+    const block = blockAt(text, from);
+    blocks.push(block);
+    from += block.text.length - UUID_LENGTH;
+  } while (from < text.length);
+  return blocks;
+}
+
+const split = (text: string): readonly Block[] =>
+  text
+    .split(',')
+    .map((part) => part.trim())
+    .flatMap((part) => (part === '' ? [] : splitServer(part)));
+
+/** A large GTID set. Its blocks are sorted, and no key is in two of them. Immutable. */
+export class BlockSet implements GtidSet {
+  readonly size: number;
+  readonly #blocks: readonly Block[];
+
+  private constructor(blocks: readonly Block[]) {
+    this.#blocks = blocks;
+    this.size = blocks.reduce((sum, { size }) => sum + size, 0);
+  }
+
+  /** @throws Error that names the part that is wrong */
+  static parse(text: string): BlockSet {
+    const blocks = split(text);
+    const isCanonical = blocks.every(
+      (block, index) => block.isCanonical && (blocks[index - 1]?.lastKey ?? '') < block.firstKey,
+    );
+    return new BlockSet(isCanonical ? blocks : split(writeSet(readSet(text))));
+  }
+
+  /** The canonical text. */
+  get text(): string {
+    const pieces = this.#blocks.map(({ text }, index) => {
+      const previous = this.#blocks[index - 1]?.text;
+      if (previous === undefined) return text;
+      return previous.startsWith(text.slice(0, UUID_LENGTH)) ? text.slice(UUID_LENGTH) : `,${text}`;
+    });
+    return pieces.join('');
+  }
+
+  /** The number of transactions. */
+  get count(): number {
+    return this.#blocks.reduce((sum, { count }) => sum + count, 0);
+  }
+
+  /** @param uuid in lower case */
+  ofServer(uuid: string): BlockSet {
+    return new BlockSet(this.#blocks.filter(({ text }) => text.startsWith(`${uuid}:`)));
+  }
+
+  static from(set: GtidSet): BlockSet {
+    return set instanceof BlockSet ? set : BlockSet.parse(writeSet(set));
+  }
+
+  /** Every transaction that is not in the other set. */
+  subtract(other: BlockSet): BlockSet {
+    return new BlockSet(this.#blocks.flatMap((block) => other.#missingOf(block)));
+  }
+
+  isWithin(other: BlockSet): boolean {
+    return this.#blocks.every((block) => other.#missingOf(block).length === 0);
+  }
+
+  /** The transactions of a block that this set lacks. */
+  #missingOf(block: Block): readonly Block[] {
+    const start = this.#indexOf(block.firstKey);
+    if (this.#blocks[start]?.text === block.text) return [];
+    const overlapping = this.#blocks
+      .slice(start, this.#indexOf(block.lastKey) + 1)
+      .filter(({ firstKey, lastKey }) => firstKey <= block.lastKey && block.firstKey <= lastKey);
+    if (overlapping.length === 0) return [block];
+    const key = [block, ...overlapping].map(({ id }) => id).join();
+    const known = differences.get(key);
+    if (known !== undefined) return known;
+    const missing = difference(entriesOf(block.text), new BlockSet(overlapping));
+    return remember(differences, key, split(writeSet(missing)));
+  }
+
+  /** Merges each key of another set into the block where it belongs. */
+  add(other: GtidSet): BlockSet {
+    if (other.size === 0) return this;
+    if (this.size === 0) return BlockSet.from(other);
+    const byBlock = Map.groupBy(other, ([key]) => this.#blocks[this.#indexOf(key)]);
+    return new BlockSet(
+      this.#blocks.flatMap((block) => {
+        const added = byBlock.get(block);
+        if (added === undefined) return block;
+        return split(writeSet(merge(entriesOf(block.text), new Map(added))));
+      }),
+    );
+  }
+
+  /** The last block that starts at or before a key, or else the first one. */
+  #indexOf(key: string): number {
+    let [low, high] = [0, this.#blocks.length - 1];
+    while (low < high) {
+      const middle = Math.ceil((low + high) / 2);
+      if ((this.#blocks[middle]?.firstKey ?? '') <= key) low = middle;
+      else high = middle - 1;
+    }
+    return low;
+  }
+
+  get(key: string): readonly Interval[] | undefined {
+    return entriesOf(this.#blocks[this.#indexOf(key)]?.text ?? '').get(key);
+  }
+
+  has(key: string): boolean {
+    return this.get(key) !== undefined;
+  }
+
+  *entries(): MapIterator<Entry> {
+    for (const { text } of this.#blocks) yield* entriesOf(text);
+  }
+
+  keys(): MapIterator<string> {
+    return this.entries().map(([key]) => key);
+  }
+
+  values(): MapIterator<readonly Interval[]> {
+    return this.entries().map(([, intervals]) => intervals);
+  }
+
+  forEach(visit: (intervals: readonly Interval[], key: string, set: GtidSet) => void): void {
+    for (const [key, intervals] of this) visit(intervals, key, this);
+  }
+
+  [Symbol.iterator](): MapIterator<Entry> {
+    return this.entries();
+  }
+}

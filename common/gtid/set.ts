@@ -1,0 +1,109 @@
+import { memoize } from '../async/memoize.ts';
+import { BlockSet } from './blocks.ts';
+import { type GtidSet, type Interval, difference, merge, readSet, sumOf, writeSet } from './map.ts';
+
+export type { GtidSet, Interval };
+
+/** The set without a transaction. */
+export const EMPTY_GTID_SET: GtidSet = new Map();
+
+/** A set with more characters, or more keys, is stored as a {@link BlockSet}. */
+const SMALL = { characters: 2048, keys: 128 };
+
+/** The members report the same texts again and again. */
+const parseSmall = memoize(32_000, readSet);
+
+/**
+ * Reads MySQL's text form, such as `UUID:1-5:7:tag:1-3,UUID:…`, as `@@gtid_executed` shows it;
+ * line breaks are allowed.
+ * @throws Error that names the part that is wrong
+ */
+export const parseGtidSet = (text: string): GtidSet =>
+  text.length > SMALL.characters ? BlockSet.parse(text) : parseSmall(text);
+
+/**
+ * MySQL's text form: `UUID:1-5:7:tag:1-3,UUID:…`, without line breaks, sorted. The empty set is
+ * ''.
+ */
+export const formatGtidSet = (set: GtidSet): string =>
+  set instanceof BlockSet ? set.text : writeSet(set);
+
+/** The most characters of a set in a message. */
+const SHOWN = 500;
+
+/** The text form for messages: a long set is cut off after a whole interval. */
+export function abbreviateGtidSet(set: GtidSet): string {
+  const text = formatGtidSet(set);
+  if (text.length <= SHOWN) return text;
+  const [shown = ''] = /^.*:[\d-]+(?=[:,])/.exec(text.slice(0, SHOWN)) ?? [];
+  const rest = count(set) - count(parseGtidSet(shown));
+  // Unlike concatenation, join copies, so the message does not keep the whole text alive.
+  return [shown, 'and', rest, 'more'].join(' ');
+}
+
+/** A text that identifies a set and fits in a command-line argument: a long set is hashed. */
+export function identifyGtidSet(set: GtidSet): string {
+  const text = formatGtidSet(set);
+  if (text.length <= SHOWN) return text;
+  // FNV-1a, since the simulation also runs this module in a browser, without node:crypto.
+  let hash = 0x81_1c_9d_c5;
+  for (let at = 0; at < text.length; at += 1)
+    hash = Math.imul(hash ^ text.charCodeAt(at), 0x1_00_01_93);
+  return `${count(set)}-${(hash >>> 0).toString(16)}`;
+}
+
+/** Every transaction that is in one of the sets. */
+export function union(...sets: readonly GtidSet[]): GtidSet {
+  const large = sets.filter((set) => set instanceof BlockSet).sort((a, b) => b.count - a.count);
+  const rest = merge(...sets.filter((set) => !(set instanceof BlockSet)));
+  const [largest, ...others] = large;
+  if (largest === undefined) return rest.size > SMALL.keys ? BlockSet.from(rest) : rest;
+  let all = largest;
+  for (const set of [...others, rest]) all = all.add(subtract(set, all));
+  return all;
+}
+
+/** Every transaction of `from` that is not in `what`. */
+export function subtract(from: GtidSet, what: GtidSet): GtidSet {
+  if (from === what) return EMPTY_GTID_SET;
+  if (!(from instanceof BlockSet)) return difference(from, what);
+  const left = from.subtract(BlockSet.from(what));
+  return left.size > SMALL.keys ? left : new Map(left);
+}
+
+/** Every transaction that is in both. */
+export const intersection = (a: GtidSet, b: GtidSet): GtidSet => subtract(a, subtract(a, b));
+
+/**
+ * The transactions that one server made, also tagged ones.
+ * @param uuid its `server_uuid`
+ */
+export const ofServer = (set: GtidSet, uuid: string): GtidSet =>
+  set instanceof BlockSet
+    ? set.ofServer(uuid.toLowerCase())
+    : new Map([...set].filter(([key]) => key.split(':')[0] === uuid.toLowerCase()));
+
+/** Whether every transaction of `inner` is in `outer`. */
+export function contains(outer: GtidSet, inner: GtidSet): boolean {
+  if (inner === outer) return true;
+  if (inner instanceof BlockSet) return inner.isWithin(BlockSet.from(outer));
+  return inner.entries().every(([key, intervals]) => {
+    const holders = outer.get(key) ?? [];
+    return intervals.every(({ first, last }) =>
+      holders.some((holder) => holder.first <= first && last <= holder.last),
+    );
+  });
+}
+
+/** Whether both hold the same transactions. */
+export const sameGtidSet = (a: GtidSet, b: GtidSet): boolean => contains(a, b) && contains(b, a);
+
+/** How many transactions the set holds. */
+export const count = (set: GtidSet): number => (set instanceof BlockSet ? set.count : sumOf(set));
+
+/**
+ * The highest untagged transaction number of one server, 0 when it has none here.
+ * @param uuid its `server_uuid`
+ */
+export const highest = (set: GtidSet, uuid: string): number =>
+  set.get(uuid.toLowerCase())?.at(-1)?.last ?? 0;

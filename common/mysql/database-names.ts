@@ -1,0 +1,65 @@
+import { UsageError } from '../terminal/command.ts';
+import { printable } from '../terminal/printable.ts';
+
+/** These characters need no escaping in SQL strings, quoted identifiers or URLs. */
+const VALID = /^\w[\w-]*$/;
+const SYSTEM_SCHEMA = /^(?:mysql|sys|information_schema|performance_schema)$/i;
+const OWN_SCHEMA = /^holdfast(?:_|$)/i;
+
+/** Whether a database belongs to MySQL or to holdfast. */
+export const isReservedDatabase = (name: string): boolean =>
+  SYSTEM_SCHEMA.test(name) || OWN_SCHEMA.test(name);
+
+function syntaxReason(name: string, maxLength: number): string | undefined {
+  if (!VALID.test(name))
+    return 'a name consists of ASCII letters, digits, _ and -, and does not start with -';
+  return name.length > maxLength ? `MySQL allows at most ${maxLength} characters` : undefined;
+}
+
+/** Why an application cannot have a database of this name; undefined when it can. */
+export function databaseReason(name: string): string | undefined {
+  if (SYSTEM_SCHEMA.test(name)) return 'it is a MySQL system schema';
+  if (OWN_SCHEMA.test(name)) return "holdfast and holdfast_* are reserved for holdfast's schemas";
+  return syntaxReason(name, 64);
+}
+
+/** Why an application cannot have an account of this name; undefined when it can. */
+export function userReason(name: string): string | undefined {
+  if (/^root$/i.test(name)) return 'it is the administrative account';
+  if (/^mysql\./i.test(name)) return 'mysql.* is reserved for MySQL system accounts';
+  if (/^holdfast_/i.test(name)) return "holdfast_* is reserved for holdfast's accounts";
+  return syntaxReason(name, 32);
+}
+
+/** @throws UsageError unless an application may have a database of this name */
+export function checkDatabaseName(name: string): void {
+  const reason = databaseReason(name);
+  if (reason === undefined) return;
+  throw new UsageError(
+    `Cannot use "${printable(name)}" as a database name: ${reason}. Choose another name.`,
+  );
+}
+
+/** @throws UsageError unless an application may have an account of this name */
+export function checkUserName(name: string, remedy: string): void {
+  const reason = userReason(name);
+  if (reason === undefined) return;
+  throw new UsageError(`Cannot use "${printable(name)}" as a user name: ${reason}. ${remedy}`);
+}
+
+/** The kinds of accounts that own no database. */
+export const ROLES = ['read-only', 'admin', 'cdc'] as const;
+export type Role = (typeof ROLES)[number];
+
+const ACCOUNT_KEY = 'account/';
+
+/** A login is stored under a key: the name of its database, or this for an account with a role. */
+export const accountKey = (user: string): string => `${ACCOUNT_KEY}${user}`;
+
+/** What the key of a stored login stands for. */
+export const ownerOf = (key: string): readonly [kind: 'account' | 'database', name: string] =>
+  key.startsWith(ACCOUNT_KEY) ? ['account', key.slice(ACCOUNT_KEY.length)] : ['database', key];
+
+/** The Kubernetes Secret of a login. Its name has no capitals and no `_`, and does not end in `-`. */
+export const secretNameOf = (key: string): string =>
+  ownerOf(key).join('-').toLowerCase().replaceAll('_', '-').replace(/-+$/, '');

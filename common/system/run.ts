@@ -1,0 +1,119 @@
+import { spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { Problem } from '../errors/problem.ts';
+import { printableLines } from '../terminal/printable.ts';
+
+/** How to start a program. */
+export interface Program {
+  /** Such as `9.7.4`. */
+  readonly version: string;
+  /** The program, or the loader that runs it with its arguments. */
+  readonly command: readonly string[];
+  /** Arguments for the end: some programs take `--defaults-file` only as the first. */
+  readonly extraArgs: readonly string[];
+  /** Variables to add to the environment. */
+  readonly env: Readonly<Record<string, string>>;
+}
+
+/** Program and arguments. */
+export const argvOf = (program: Program, args: readonly string[]): readonly string[] => [
+  ...program.command,
+  ...args,
+  ...program.extraArgs,
+];
+
+/** What a program wrote. */
+export interface Output {
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+export interface RunOptions {
+  readonly cwd?: string;
+  /** Added to this process's environment. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** Ends the program with SIGTERM. */
+  readonly signal?: AbortSignal;
+  /** Text for the standard input, which is empty otherwise. */
+  readonly input?: string;
+  /** Called with each line of the standard output, of which only the end is then kept. */
+  readonly onLine?: (line: string) => void;
+}
+
+/** A program could not be started, or did not exit with 0. */
+export class RunError extends Error {
+  override name = 'RunError';
+  /** Its standard error, then its standard output. */
+  readonly output: string;
+  constructor(message: string, output: string, options?: ErrorOptions) {
+    super(message, options);
+    this.output = output;
+  }
+}
+
+/** Characters that are kept of an output that is read line by line: it may go on for hours. */
+const TAIL = 65_536;
+
+/**
+ * Runs a program to its end.
+ * @param argv program and arguments
+ * @throws RunError
+ */
+export function run(argv: readonly string[], options: RunOptions = {}): Promise<Output> {
+  const [program = '', ...args] = argv;
+  const { input = '', env, onLine, ...others } = options;
+  return new Promise((resolve, reject) => {
+    const all = { ...process.env, LC_ALL: 'C', ...env };
+    const child = spawn(program, args, { stdio: 'pipe', env: all, ...others });
+    const output = { stdout: '', stderr: '' };
+    child.stdout.setEncoding('utf8').on('data', (text: string) => {
+      output.stdout += text;
+      if (onLine !== undefined) output.stdout = output.stdout.slice(-TAIL);
+    });
+    child.stderr.setEncoding('utf8').on('data', (text: string) => (output.stderr += text));
+    if (onLine !== undefined) createInterface(child.stdout).on('line', onLine);
+    child.on('error', (cause) => {
+      reject(new RunError(`Running ${program} failed: ${cause.message}`, '', { cause }));
+    });
+    child.on('close', (code, signal) => {
+      if (code === 0) return resolve(output);
+      const last = output.stderr.trim().split('\n').slice(-3).join(' / ');
+      const text = `${argv.join(' ')} exited with ${signal ?? code}: ${last}`;
+      reject(new RunError(text, output.stderr + output.stdout));
+    });
+    child.stdin.on('error', () => undefined).end(input);
+  });
+}
+
+/**
+ * Runs a program on this terminal. Ctrl-C is for the program.
+ * @param output whether control characters in its standard output are escaped
+ * @returns its exit code
+ * @throws Problem when it cannot be started
+ */
+export function attached(
+  [program = '', ...args]: readonly string[],
+  env: Readonly<Record<string, string>> = {},
+  output: 'raw' | 'escaped' = 'raw',
+): Promise<number> {
+  process.on('SIGINT', () => undefined);
+  return new Promise((resolve, reject) => {
+    const stdout = output === 'raw' ? 'inherit' : 'pipe';
+    const child = spawn(program, args, {
+      stdio: ['inherit', stdout, 'inherit'],
+      env: { ...process.env, ...env },
+    });
+    child.stdout
+      ?.setEncoding('utf8')
+      .on('data', (text: string) => process.stdout.write(printableLines(text)));
+    child.once('error', (cause) => {
+      reject(
+        new Problem(`Starting ${program} failed: ${cause.message}.`, {
+          code: 'PROGRAM_MISSING',
+          cause,
+        }),
+      );
+    });
+    child.once('close', (code) => resolve(code ?? 1));
+  });
+}

@@ -1,0 +1,82 @@
+import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { resolve } from 'node:path';
+import type { CodedErrorOptions, ErrorCode } from '../errors/codes.ts';
+import { printable, printableLines } from './printable.ts';
+
+/** How a command ended, for the shell. */
+export const EXIT = {
+  ok: 0,
+  /** It failed. */
+  failed: 1,
+  /** Wrong arguments or settings. */
+  usage: 2,
+  /** No stack runs. Init scripts use the same code. */
+  notRunning: 3,
+} as const;
+
+/** Wrong arguments. The message is whole sentences. */
+export class UsageError extends Error {
+  override name = 'UsageError';
+  readonly code: ErrorCode;
+  constructor(message: string, options: CodedErrorOptions = {}) {
+    super(message, options);
+    this.code = options.code ?? 'INVALID_ARGUMENT';
+  }
+}
+
+/** Writes a line for the user. */
+export const print = (line: string): void => {
+  process.stdout.write(`${line}\n`);
+};
+
+/** When the reader of the output ends, as `head` does, the command ends quietly. */
+export function endWithReader(): void {
+  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EPIPE') throw error;
+    process.exit(EXIT.ok);
+  });
+}
+
+const reportedPaths = new Set<string>();
+
+/**
+ * Resolves a path that a user typed. Expands `~` and removes surrounding quotes, which a shell
+ * leaves in `--data=~/x` and in settings. npm changes directory, so its `INIT_CWD` is the base.
+ *
+ * Releases before 0.3.0 took the text literally. If that literal path exists, a warning names it.
+ * @param preferExisting use the literal path if it exists and the expanded one does not
+ */
+export function pathFrom(text: string, { preferExisting = false } = {}): string {
+  const base = process.env['INIT_CWD'] ?? '.';
+  const unquoted = text.replace(/[\r\n]+$/, '').replace(/^\s*(["'])(.*)\1\s*$/s, '$2');
+  const path = resolve(
+    base,
+    unquoted.replace(/^~(?=\/|$)/, () => homedir()),
+  );
+  const literal = resolve(base, text);
+  if (literal === path || !existsSync(literal)) return path;
+  const used = preferExisting && !existsSync(path) ? literal : path;
+  if (!reportedPaths.has(literal)) {
+    const warning =
+      `Warning: ${text} means ${path}, but ${literal} exists, probably created by an ` +
+      `earlier release. Using ${used}. Stop holdfast and move its contents to ${path}.`;
+    process.stderr.write(`${printable(warning)}\n`);
+  }
+  reportedPaths.add(literal);
+  return used;
+}
+
+/** The fixed form in which every command reports an error on standard error. */
+export const errorText = (message: string, code: ErrorCode): string =>
+  `${message === '' ? '' : `${printableLines(message)}\n`}Error code: ${code}\n`;
+
+/** Which stack is meant: options of every command. */
+export interface Where {
+  /** Absolute path of the data directory. */
+  readonly data: string;
+  readonly target: 'local' | 'kubernetes';
+  readonly namespace: string;
+  /** With `--shard`. `data` and `namespace` are then those of that shard. */
+  readonly shard?: number;
+}

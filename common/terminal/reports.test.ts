@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { makeOutDir } from '../system/directories.ts';
+import { bar, durationText, reasonOf, stampNow } from './reports.ts';
+
+test('an error is shown with its causes', () => {
+  assert.equal(
+    reasonOf(new Error('no answer', { cause: new Error('closed', { cause: 'by a person' }) })),
+    'no answer ← closed ← by a person',
+  );
+});
+
+test('a bar is never more than full', () => {
+  assert.deepEqual(
+    [-1, 0, 0.5, 1, 2].map((share) => bar(share, 4)),
+    ['[----]', '[----]', '[##--]', '[####]', '[####]'],
+  );
+});
+
+test('a duration has milliseconds below a second, else seconds', () => {
+  assert.deepEqual([0.4, 999.4, 999.5, 61_234].map(durationText), [
+    '0 ms',
+    '999 ms',
+    '1.00 s',
+    '61.23 s',
+  ]);
+});
+
+test("the time in a file's name has only digits", () => {
+  assert.match(stampNow(), /^\d{8}-\d{6}$/);
+});
+
+test('an error names the folder that cannot be made', () => {
+  class Refusal extends Error {}
+  const make = (): void => makeOutDir(`${process.execPath}/reports`, Refusal);
+  assert.throws(make, Refusal);
+  assert.throws(
+    make,
+    /: Cannot create the --out directory .*\/reports: ENOTDIR: .*\. Choose another/,
+  );
+});

@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Part, Story } from '../protocol.ts';
+import { part } from '../testing/part.ts';
+import { actionsOf } from './scenarios.ts';
+
+const PARTS = [
+  part('nginx-0'),
+  part('nginx-1'),
+  part('web-0'),
+  part('web-1'),
+  part('redis-0', 'replica'),
+  part('redis-1', 'master'),
+  part('mysql-0', 'replica'),
+  part('mysql-2', 'primary'),
+];
+const told = (story: Story, parts: readonly Part[] = PARTS, random = 0): unknown =>
+  actionsOf(story, parts, { faults: ['kill', 'freeze'], random: () => random });
+
+test('a story finds its victims by their roles', () => {
+  assert.deepEqual(told('primary-kill'), [{ part: 'mysql-2', fault: 'kill' }]);
+  assert.deepEqual(told('primary-freeze'), [{ part: 'mysql-2', fault: 'freeze' }]);
+  assert.deepEqual(told('master-kill'), [{ part: 'redis-1', fault: 'kill' }]);
+  const all = ['nginx-1', 'web-1', 'redis-1', 'mysql-2'];
+  assert.deepEqual(
+    told('one-of-everything'),
+    all.map((name) => ({ part: name, fault: 'kill' })),
+  );
+});
+
+test('a surprise breaks only what is up, in a way that is possible', () => {
+  const frozen = [{ part: 'redis-0', fault: 'freeze' }];
+  assert.deepEqual(told('surprise', [part('web-0', '', 'dead'), part('redis-0')], 0.99), frozen);
+  const last = { faults: ['kill', 'freeze', 'cut'], random: () => 0.99 } as const;
+  assert.deepEqual(actionsOf('surprise', [part('redis-0')], last), frozen);
+  assert.deepEqual(actionsOf('surprise', [part('web-0')], last), [{ part: 'web-0', fault: 'cut' }]);
+});
+
+test('without a victim there is a sentence instead', () => {
+  const without = PARTS.filter(({ role }) => role !== 'primary');
+  assert.equal(
+    told('primary-kill', without),
+    'There is no primary now. Wait until one has taken over.',
+  );
+  assert.equal(
+    told('one-of-everything', without),
+    'A component is still down. Wait until all have recovered.',
+  );
+  assert.equal(told('surprise', []), 'No component is running, so no fault can be injected.');
+});
+
+test('the master nginx is paused only if another one can take the virtual IP', () => {
+  const pause = (holder: string | null, parts = PARTS): unknown =>
+    actionsOf('edge-pause', parts, {
+      faults: ['freeze'],
+      random: () => 0,
+      virtualIp: { address: '198.51.100.200', holder, nodes: [] },
+    });
+  assert.deepEqual(pause('nginx-1'), [{ part: 'nginx-1', fault: 'pause' }]);
+  assert.match(String(pause(null)), /^No nginx holds/);
+  const alone = [part('nginx-0', '', 'frozen'), part('nginx-1')];
+  assert.match(String(pause('nginx-1', alone)), /Resume the paused one first/);
+  assert.match(String(told('edge-pause')), /^There is no virtual IP/);
+});

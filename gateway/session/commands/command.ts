@@ -1,0 +1,41 @@
+import type { Backend } from '../../backend.ts';
+import { plainStatement, type Statement } from '../../decide/statement.ts';
+import type { ServerError } from '../../errors.ts';
+import { queryPacket } from '../../protocol/packets.ts';
+import type { Cursor } from './cursor.ts';
+import type { Prepared } from './prepared.ts';
+
+/** A client's command, in a form that can be sent to any member, any number of times. */
+export interface Command {
+  readonly packet: Buffer;
+  /** Absent for a command that runs no SQL, such as COM_PING. */
+  readonly statement?: Statement;
+  /** For COM_STMT_PREPARE. */
+  readonly preparing?: Statement;
+  /** It names a thread of this connection's member, and would hit another one elsewhere. */
+  readonly onlyOn?: Backend;
+  /** For COM_STMT_EXECUTE, COM_STMT_FETCH and COM_STMT_RESET. */
+  readonly prepared?: Prepared;
+  /** The one that it asks for, or fetches from. */
+  readonly cursor?: Cursor | undefined;
+  readonly longData?: readonly Buffer[];
+}
+
+/**
+ * An error of the gateway. The member raises it, so that `SHOW WARNINGS` and `ROW_COUNT()` agree.
+ * @param message at most 128 characters
+ */
+export const signal = (errno: number, sqlState: string, message: string): Command => ({
+  packet: queryPacket(
+    `SIGNAL SQLSTATE '${sqlState}' SET MYSQL_ERRNO = ${errno}, MESSAGE_TEXT = '${message.replaceAll("'", "''")}'`,
+  ),
+  statement: plainStatement('read'),
+});
+
+/** An error that a part of the client's statement has caused. */
+export const resignal = ({ errno, packet, message }: ServerError): Command =>
+  signal(
+    errno,
+    packet.toString('latin1', 4, 9),
+    message.replaceAll(/[^ -[\]-~]/g, '?').slice(0, 128),
+  );

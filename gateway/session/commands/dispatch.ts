@@ -1,0 +1,264 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Dialect } from '../../../common/sql/tokenizer.ts';
+import { asksForPosition } from '../../binlog/positions.ts';
+import { Replication } from '../../binlog/replication.ts';
+import { REPLICATION } from '../../binlog/request.ts';
+import { FIRST_CONNECTION_ID } from '../../connection-id.ts';
+import { describe } from '../../decide/describe.ts';
+import { Shapes, SHORT_BYTES } from '../../decide/shapes.ts';
+import { plainStatement, type Statement } from '../../decide/statement.ts';
+import { CAPABILITY, COM, ERRNO, HEADER, STATUS } from '../../protocol/constants.ts';
+import {
+  addStatus,
+  errorPacket,
+  Fields,
+  join,
+  Packets,
+  queryPacket,
+} from '../../protocol/packets.ts';
+import {
+  executionWithoutAttributes,
+  queryWithoutAttributes,
+} from '../../protocol/query-attributes.ts';
+import type { Wire } from '../../protocol/wire.ts';
+import { withPlaceholderEngine } from '../../view-placeholder.ts';
+import type { Recoverer } from '../recovery/coordinator.ts';
+import { MemoryTables } from '../state/memory-tables.ts';
+import { withoutTracking } from '../state/tracking-variables.ts';
+import { refusalToNumber } from '../transaction/row-order.ts';
+import { signal, type Command } from './command.ts';
+import { killSession, killThread } from './kill.ts';
+import { Prepared } from './prepared.ts';
+
+/** Each part of a split query is classified again. */
+const SPLIT_BYTES = 4096;
+
+const USE = plainStatement('set');
+const PING = Buffer.of(COM.ping);
+
+const UNKNOWN_COMMAND = [errorPacket(ERRNO.unknownCommand, '08S01', 'Unknown command')];
+const UNKNOWN_STATEMENT = [
+  errorPacket(ERRNO.unknownStatement, 'HY000', 'Unknown prepared statement handler'),
+];
+const TOO_FEW_VALUES = signal(
+  ERRNO.wrongArguments,
+  'HY000',
+  'Incorrect arguments to COM_STMT_EXECUTE',
+);
+const READ_PORT = signal(
+  ERRNO.readOnly,
+  'HY000',
+  "The gateway's read port accepts only statements that read. Use its write port",
+);
+
+type Reply = Packets | Promise<Packets>;
+
+const shapes = new Shapes();
+
+/** Lets other sessions run meanwhile. */
+async function describeInTurns(sql: Buffer, dialect: Dialect): Promise<Statement> {
+  const slices = describe(sql, dialect);
+  for (let slice = slices.next(); ; slice = slices.next()) {
+    if (slice.done === true) return slice.value;
+    await nextTurn();
+  }
+}
+
+/** Translates a client's commands. It lasts until the connection is reset. */
+export class Commands {
+  readonly recoverer: Recoverer;
+  readonly replication: Replication;
+  /** The client has sent `COMMIT RELEASE` or `ROLLBACK RELEASE`, or requested the binary log. */
+  isReleased = false;
+  readonly #client: Wire;
+  readonly #prepared = new Map<number, Prepared>();
+  readonly #memoryTables: MemoryTables;
+  readonly #hasAttributes: boolean;
+  #lastId = 0;
+
+  constructor(recoverer: Recoverer, client: Wire, capabilities: number) {
+    this.#hasAttributes = (capabilities & CAPABILITY.queryAttributes) !== 0;
+    [this.recoverer, this.#client] = [recoverer, client];
+    this.#memoryTables = new MemoryTables(recoverer);
+    this.replication = new Replication(recoverer, client, (packet) => this.#query(packet));
+  }
+
+  /** @returns the rest of the response, which may be empty. @throws SessionEnded, ProtocolError */
+  serve(packet: Buffer): Reply {
+    // Its meaning can depend on the member's version.
+    if (this.recoverer.isDetached) return this.recoverer.attach().then(() => this.serve(packet));
+    switch (packet[0] ?? 0) {
+      case COM.query: {
+        const query = this.#hasAttributes ? queryWithoutAttributes(packet) : packet;
+        return asksForPosition(query) ? this.replication.showPosition(query) : this.#query(query);
+      }
+      case COM.prepare:
+        return this.#prepare(packet);
+      case COM.execute:
+      case COM.fetch:
+      case COM.sendLongData:
+      case COM.closeStatement:
+      case COM.resetStatement:
+        return this.#onPrepared(packet);
+      case COM.initDb:
+        return this.recoverer.serve({ packet, statement: USE });
+      case COM.setOption:
+        return this.#setOption(packet);
+      case COM.ping:
+      case COM.fieldList:
+      case COM.statistics:
+        return this.recoverer.serve({ packet });
+      case REPLICATION.registerReplica:
+        // The operator would count a registered client as a replica.
+        return this.recoverer.serve({ packet: PING });
+      case REPLICATION.dump:
+      case REPLICATION.dumpGtid:
+        this.isReleased = true;
+        return this.replication.dump(packet);
+      default:
+        return Packets.of(UNKNOWN_COMMAND);
+    }
+  }
+
+  get #dialect(): Dialect {
+    const { link, recorder } = this.recoverer;
+    return recorder.state.dialectOn(link.backend.version);
+  }
+
+  #describe(packet: Buffer): Statement | Promise<Statement> {
+    const sql = packet.subarray(1);
+    return sql.length > SHORT_BYTES
+      ? describeInTurns(sql, this.#dialect)
+      : shapes.describe(sql, this.#dialect);
+  }
+
+  /** The command as the member gets it. */
+  #forMember(packet: Buffer, statement: Statement): Buffer {
+    const sent = withPlaceholderEngine(withoutTracking(packet, statement), statement);
+    return this.#memoryTables.substitute(sent, statement, this.#dialect);
+  }
+
+  #isRefused({ isReadOnly }: Statement): boolean {
+    return this.recoverer.connector.identity.isReadOnly && isReadOnly !== true;
+  }
+
+  #query(packet: Buffer): Promise<Packets> {
+    const described = this.#describe(packet);
+    return described instanceof Promise
+      ? described.then((statement) => this.#dispatch(packet, statement))
+      : this.#dispatch(packet, described);
+  }
+
+  #dispatch(packet: Buffer, statement: Statement): Promise<Packets> {
+    const { recoverer } = this;
+    const { kill, splitAt } = statement;
+    if (
+      splitAt !== undefined &&
+      recoverer.connector.choices & CAPABILITY.multiStatements &&
+      packet.length < SPLIT_BYTES
+    )
+      return this.#inTwoParts(packet, 1 + splitAt);
+    if (kill?.id !== undefined && kill.id >= FIRST_CONNECTION_ID)
+      return killSession(recoverer, statement, kill);
+    if (this.#isRefused(statement)) return this.recoverer.serve(READ_PORT);
+    if (kill?.id !== undefined) return killThread(recoverer, { packet, statement }, kill.id);
+    if (statement.releases === true) return this.#release(statement);
+    return this.#run({ packet: this.#forMember(packet, statement), statement });
+  }
+
+  /** The member would close the connection before it could confirm the commit. */
+  async #release(statement: Statement): Promise<Packets> {
+    const packets = await this.recoverer.serve({ packet: queryPacket(statement.kind), statement });
+    this.isReleased = packets.firstByte === HEADER.ok;
+    return packets;
+  }
+
+  #run(command: Command): Promise<Packets> {
+    const tables = command.statement?.numberedTables;
+    return tables === undefined ? this.#memoryTables.serve(command) : this.#number(command, tables);
+  }
+
+  async #number(command: Command, tables: readonly Buffer[]): Promise<Packets> {
+    let refusal;
+    for (const table of tables) refusal ??= await refusalToNumber(this.recoverer, table);
+    return this.#memoryTables.serve(refusal ?? command);
+  }
+
+  /** Like MySQL, it stops at the first error. */
+  async #inTwoParts(packet: Buffer, offset: number): Promise<Packets> {
+    const first = await this.#query(packet.subarray(0, offset));
+    const end = first.payloads().at(-1);
+    if (end === undefined || end[0] === HEADER.error || this.isReleased) return first;
+    addStatus(end, STATUS.moreResults);
+    this.#client.forward(first);
+    return this.#query(join([COM.query], packet.subarray(offset)));
+  }
+
+  async #prepare(sent: Buffer): Promise<Packets> {
+    const statement = await this.#describe(sent);
+    if (this.#isRefused(statement)) return this.recoverer.serve(READ_PORT);
+    const packet = this.#forMember(sent, statement);
+    const parsing = this.recoverer.recorder.state.parsingOf(statement);
+    const packets = await this.recoverer.serve({ packet, preparing: statement });
+    const [header] = packets.payloads();
+    if (header?.[0] !== HEADER.ok) return packets;
+    const { link } = this.recoverer;
+    this.#lastId += 1;
+    this.#prepared.set(
+      this.#lastId,
+      new Prepared({ packet, statement, parsing, backend: link.backend, header }),
+    );
+    header.writeUInt32LE(this.#lastId, 1);
+    return packets;
+  }
+
+  #onPrepared(packet: Buffer): Reply {
+    const { link } = this.recoverer;
+    const id = new Fields(packet, 1).integer(4);
+    const prepared = this.#prepared.get(id);
+    if (packet[0] === COM.sendLongData) {
+      prepared?.addLongData(packet, 2 * link.entry.maxPacketBytes);
+      return Packets.NONE;
+    }
+    if (packet[0] === COM.fetch && prepared !== undefined) return this.#fetch(packet, prepared, id);
+    const hadCursor = prepared?.cursor?.close(link) === true;
+    if (packet[0] === COM.closeStatement) {
+      prepared?.close();
+      this.#prepared.delete(id);
+      return Packets.NONE;
+    }
+    if (prepared === undefined) return Packets.of(UNKNOWN_STATEMENT);
+    if (packet[0] === COM.execute) return this.#execute(packet, prepared);
+    prepared.takeLongData();
+    // Without a cursor, a ping has the same response and effect on the session.
+    return this.recoverer.serve(hadCursor ? { packet, prepared } : { packet: PING });
+  }
+
+  #execute(sent: Buffer, prepared: Prepared): Promise<Packets> {
+    const packet = this.#hasAttributes
+      ? executionWithoutAttributes(sent, prepared.parameters)
+      : sent;
+    return this.#run(packet === undefined ? TOO_FEW_VALUES : prepared.execution(packet));
+  }
+
+  #fetch(packet: Buffer, prepared: Prepared, id: number): Promise<Packets> {
+    const { recoverer } = this;
+    const { cursor } = prepared;
+    if (cursor?.isOpen !== true)
+      return recoverer.serve(
+        signal(ERRNO.noOpenCursor, 'HY000', `The statement (${id}) has no open cursor.`),
+      );
+    const statement = cursor.statementIn(recoverer.recorder.log);
+    return recoverer.serve({ packet, prepared, cursor, ...(statement && { statement }) });
+  }
+
+  async #setOption(packet: Buffer): Promise<Packets> {
+    const { connector } = this.recoverer;
+    const isOn = new Fields(packet, 1).integer(2) === 0;
+    const packets = await this.recoverer.serve({ packet });
+    if (packets.firstByte === HEADER.error) return packets;
+    connector.choices &= ~CAPABILITY.multiStatements;
+    if (isOn) connector.choices |= CAPABILITY.multiStatements;
+    return packets;
+  }
+}

@@ -1,0 +1,47 @@
+import type { Wire } from '../../protocol/wire.ts';
+
+/** A client that stays silent for so long is closed, once the member has given up on it. */
+const STALL_MS = 30_000;
+const END_OF_FILE = Buffer.alloc(0);
+
+/** A file ends with an empty payload. */
+async function* piecesOfFile(client: Wire): AsyncGenerator<Buffer> {
+  for (let isEmpty = false; !isEmpty;) {
+    isEmpty = true;
+    for await (const piece of client.streamPayload()) {
+      isEmpty = false;
+      yield piece;
+    }
+  }
+}
+
+/**
+ * Streams a client's file to the member that has requested it for `LOAD DATA LOCAL`. The member gets
+ * the end of the file only from the client, and rolls the statement back without it.
+ *
+ * After the loss of the member, the rest is discarded: a client reads no response before it has sent all.
+ * @param request the member's packet with the name of the file
+ * @returns whether the member may have got the end of the file
+ * @throws ConnectionLost or ProtocolError, for the client
+ */
+export async function relayFile(request: Buffer, client: Wire, backend: Wire): Promise<boolean> {
+  const stall = setInterval(() => {
+    if (backend.isClosed) client.destroy();
+  }, STALL_MS);
+  try {
+    client.reply([request]);
+    for await (const piece of piecesOfFile(client)) {
+      stall.refresh();
+      if (!backend.isClosed) backend.reply([piece]);
+      await backend.drained();
+    }
+  } catch (error) {
+    backend.destroy();
+    throw error;
+  } finally {
+    clearInterval(stall);
+  }
+  if (backend.isClosed) return false;
+  backend.reply([END_OF_FILE]);
+  return true;
+}

@@ -1,0 +1,129 @@
+import type { Catalog } from '../../decide/programs.ts';
+import { onlyReads } from '../../decide/replay.ts';
+import { runsHiddenSql, type Statement, type Use } from '../../decide/statement.ts';
+import { SessionEnded } from '../../errors.ts';
+import type { StoredPrograms } from '../../programs.ts';
+import { COM } from '../../protocol/constants.ts';
+import type { Link } from '../connection/link.ts';
+import { repeat } from '../recovery/replay.ts';
+import { mayCallUnlisted, readsWarnings, usesOf, type Plan } from '../state/previous-results.ts';
+import type { Recorder } from '../transaction/recorder.ts';
+import type { Command } from './command.ts';
+import type { Assignment, Step } from './step.ts';
+
+/** The gateway's statements before a command. */
+export interface Steps {
+  /** These set the clock. */
+  readonly clock: readonly Assignment[];
+  /** These restore the previous statement's results, so they come last. */
+  readonly setup: readonly Step[];
+}
+
+export const NO_STEPS: Steps = { clock: [], setup: [] };
+
+export type Course =
+  | (Steps & { readonly wraps: boolean })
+  | Exclude<Plan, { setup: unknown } | { lost: unknown }>;
+
+interface Needs extends Pick<Steps, 'clock'> {
+  readonly uses: readonly Use[];
+  /** See {@link mayCallUnlisted}. */
+  readonly isUnlisted: boolean;
+}
+
+/** Finds what must precede a statement, so that it sees the time and the results that it expects. */
+export class Prelude {
+  readonly #programs: StoredPrograms;
+  readonly #recorder: Recorder;
+
+  constructor(programs: StoredPrograms, recorder: Recorder) {
+    [this.#programs, this.#recorder] = [programs, recorder];
+  }
+
+  /**
+   * @param statement that the command runs or prepares
+   * @returns a promise only if it may read earlier results
+   * @throws ConnectionLost, SessionEnded, ServerError
+   */
+  plan(link: Link, command: Command, statement: Statement): Course | Promise<Course> {
+    if (statement.callsRoutine === true && this.#recorder.previous.isCostlyToRestore)
+      return this.#programs.refresh().then(() => this.#planWithCatalog(link, command, statement));
+    return this.#planWithCatalog(link, command, statement);
+  }
+
+  #planWithCatalog(link: Link, command: Command, statement: Statement): Course | Promise<Course> {
+    const { state, foundRowsQuery } = this.#recorder;
+    const { catalog } = this.#programs;
+    let uses = usesOf(statement, catalog, state.schema);
+    // Dynamic SQL does not show what it reads.
+    if (foundRowsQuery !== undefined && runsHiddenSql(statement)) uses = [...uses, 'foundRows'];
+    const runsSql = command.packet[0] === COM.query || command.packet[0] === COM.execute;
+    const clock = runsSql ? this.#clockSteps(statement, uses, catalog) : NO_STEPS.clock;
+    const needs = { uses, clock, isUnlisted: mayCallUnlisted(statement, catalog, state.schema) };
+    if (uses.length === 0) return this.#course(link, command, statement, needs);
+    return this.#fetchResults(link, needs).then(() =>
+      this.#course(link, command, statement, needs),
+    );
+  }
+
+  /** Those that a failover has lost, or that setting the clock would clear. */
+  async #fetchResults(link: Link, { uses, clock }: Needs): Promise<void> {
+    const { state, previous } = this.#recorder;
+    if (state.isLastInsertIdLost && uses.includes('lastInsertId'))
+      await previous.checkLastInsertId(link.backend, state);
+    if (previous.isFoundRowsLost && uses.includes('foundRows'))
+      await this.#recalculateFoundRows(link);
+    if (clock.length > 0 && readsWarnings(uses)) await previous.keep(link.backend);
+  }
+
+  #course(link: Link, command: Command, statement: Statement, needs: Needs): Course {
+    const { state, previous } = this.#recorder;
+    const { uses, clock, isUnlisted } = needs;
+    const wraps =
+      command.statement?.kind === 'write' &&
+      state.isPlainAutocommit &&
+      (state.pin ?? statement.pin) === undefined &&
+      // BEGIN would clear them.
+      !readsWarnings(uses);
+    if (clock.length > 0 || wraps) previous.overwritten();
+    const plan = previous.plan(statement, uses, state, isUnlisted);
+    if ('lost' in plan)
+      throw new SessionEnded(`${plan.lost} was lost in a failover`, 'result_lost');
+    if (uses.includes('connectionId'))
+      state.readConnectionId(
+        link.backend.connectionId,
+        statement.kind !== 'read' || statement.leavesState === true,
+      );
+    return 'setup' in plan ? { setup: plan.setup, clock, wraps } : plan;
+  }
+
+  #clockSteps(statement: Statement, uses: readonly Use[], catalog: Catalog): readonly Assignment[] {
+    const { state, clock, log } = this.#recorder;
+    const mayBeReplayed =
+      !state.isPlainAutocommit &&
+      log.state !== 'unreplayable' &&
+      (state.pin ?? statement.pin) === undefined;
+    if (statement.isDiagnostic === true || (!mayBeReplayed && clock.stoppedAt === undefined))
+      return [];
+    let { time } = statement;
+    const isBatch = statement.kind === 'batch';
+    // A view can read it too.
+    if (
+      (isBatch || time === undefined) &&
+      catalog.may('time', { kind: 'read', names: statement.names }, state.schema)
+    )
+      time = isBatch ? 'running' : 'once';
+    if (time === 'once' && mayBeReplayed) return clock.stop();
+    const readsResults = uses.includes('rowCount') || readsWarnings(uses);
+    return time === undefined && readsResults ? [] : clock.resume();
+  }
+
+  async #recalculateFoundRows(link: Link): Promise<void> {
+    const { state, previous, foundRowsQuery: query } = this.#recorder;
+    const statement = query?.command.statement;
+    if (query === undefined || statement === undefined || !state.isPlainAutocommit) return;
+    const programs = this.#programs.catalog.namedBy(statement.names, state.schema.toString());
+    if (!onlyReads(statement, programs) || statement.uses.length > 0) return;
+    if ((await repeat(link, state, query)).isSame) previous.isFoundRowsLost = false;
+  }
+}

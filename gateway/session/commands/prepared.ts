@@ -1,0 +1,125 @@
+import type { Backend } from '../../backend.ts';
+import type { Statement } from '../../decide/statement.ts';
+import { ProtocolError, SessionEnded } from '../../errors.ts';
+import { COM } from '../../protocol/constants.ts';
+import { insertInto } from '../../protocol/large-command.ts';
+import { Fields, integer, join } from '../../protocol/packets.ts';
+import { FLAGS_OFFSET, PARAMETERS_OFFSET } from '../../protocol/query-attributes.ts';
+import { readResponse } from '../../protocol/response.ts';
+import type { SessionState } from '../state/state.ts';
+import { Cursor } from './cursor.ts';
+
+const CURSOR_FLAG = 1;
+
+/** What COM_STMT_PREPARE was sent, and where. */
+export interface Preparation {
+  readonly packet: Buffer;
+  readonly statement: Statement;
+  /** The session settings on which its meaning depends. */
+  readonly parsing: string;
+  readonly backend: Backend;
+  /** The first packet of the response. */
+  readonly header: Buffer;
+}
+
+interface ExecuteCommand {
+  readonly packet: Buffer;
+  readonly statement: Statement;
+  readonly prepared: Prepared;
+  readonly cursor: Cursor | undefined;
+  readonly longData: readonly Buffer[];
+}
+
+/** A prepared statement. Its ID changes with the member; the client's does not. */
+export class Prepared {
+  isClosed = false;
+  /** That of its last execution. */
+  cursor: Cursor | undefined;
+  readonly parameters: number;
+  readonly #packet: Buffer;
+  readonly #statement: Statement;
+  readonly #parsing: string;
+  #backend: Backend | undefined;
+  #id: number;
+  #types: Buffer | undefined;
+  #longData: Buffer[] = [];
+  #longDataBytes = 0;
+
+  constructor({ packet, statement, parsing, backend, header }: Preparation) {
+    [this.#packet, this.#statement, this.#parsing] = [packet, statement, parsing];
+    this.#backend = backend;
+    this.#id = header.readUInt32LE(1);
+    this.parameters = header.readUInt16LE(7);
+  }
+
+  get bytes(): number {
+    return this.#packet.length;
+  }
+
+  /** Keeps it for the next execution. @throws ProtocolError beyond the limit */
+  addLongData(packet: Buffer, limit: number): void {
+    this.#longDataBytes += packet.length;
+    if (this.#longDataBytes > limit) throw new ProtocolError('Parameters exceed their size limit');
+    this.#longData.push(packet);
+  }
+
+  takeLongData(): readonly Buffer[] {
+    this.#longDataBytes = 0;
+    return this.#longData.splice(0);
+  }
+
+  /** @param sent COM_STMT_EXECUTE. @throws ProtocolError */
+  execution(sent: Buffer): ExecuteCommand {
+    const fields = new Fields(sent);
+    fields.skip(PARAMETERS_OFFSET);
+    const cursor = sent.readUInt8(FLAGS_OFFSET) & CURSOR_FLAG ? new Cursor() : undefined;
+    this.cursor = cursor;
+    let packet = sent;
+    if (this.parameters > 0) {
+      // Clients send the types only when they change, and a new member has never seen them.
+      fields.skip(Math.ceil(this.parameters / 8));
+      const { offset } = fields;
+      if (fields.integer(1) === 1) this.#types = Buffer.from(fields.bytes(2 * this.parameters));
+      else if (this.#types !== undefined) {
+        sent[offset] = 1;
+        packet = insertInto(sent, offset + 1, this.#types);
+      }
+    }
+    return {
+      packet,
+      statement: this.#statement,
+      prepared: this,
+      cursor,
+      longData: this.takeLongData(),
+    };
+  }
+
+  /** Its ID on a member, if it is prepared there. */
+  knownIdOn(backend: Backend): number | undefined {
+    return backend === this.#backend ? this.#id : undefined;
+  }
+
+  /** Its ID on a member, where it is prepared first if necessary. @throws SessionEnded */
+  async idOn(backend: Backend, state: SessionState): Promise<number> {
+    if (backend === this.#backend) return this.#id;
+    if (state.parsingOf(this.#statement) !== this.#parsing)
+      throw new SessionEnded(
+        'a statement was prepared with another schema, sql_mode, character set or type of a user variable',
+      );
+    if (this.#statement.bindsResults === true)
+      throw new SessionEnded('a statement was prepared with an earlier result', 'result_lost');
+    backend.send([this.#packet]);
+    const { error, packets } = await readResponse(backend, { type: COM.prepare, status: 0 });
+    if (error !== undefined) throw new SessionEnded('a statement cannot be prepared again');
+    const [header = Buffer.of()] = packets.payloads();
+    [this.#backend, this.#id] = [backend, new Fields(header, 1).integer(4)];
+    return this.#id;
+  }
+
+  /** Frees it on its member. A replay can still prepare it again. */
+  close(): void {
+    this.isClosed = true;
+    this.#backend?.send([join([COM.closeStatement], integer(this.#id, 4))]);
+    this.#backend = undefined;
+  }
+}

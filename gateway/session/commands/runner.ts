@@ -1,0 +1,365 @@
+import { performance } from 'node:perf_hooks';
+import type { Situation } from '../../decide/recovery.ts';
+import { OWN_TRACKING, type Statement } from '../../decide/statement.ts';
+import { ConnectionLost, SessionEnded } from '../../errors.ts';
+import { isClosing, runOn } from '../../primary.ts';
+import { ERRNO, SESSION_STATUS, STATUS } from '../../protocol/constants.ts';
+import { queryPacket, statusOffset, type Packets } from '../../protocol/packets.ts';
+import {
+  emptyResponse,
+  setStatus,
+  withAdvisoryFlags,
+  type Response,
+  type Sink,
+} from '../../protocol/response.ts';
+import { isOfTransaction } from '../../protocol/trackers.ts';
+import type { Wire } from '../../protocol/wire.ts';
+import type { Link } from '../connection/link.ts';
+import type { Context } from '../context.ts';
+import { awaitFailover, reportsFullDisk } from '../recovery/full-disk.ts';
+import { Inspector } from '../state/inspector.ts';
+import {
+  readsWarnings,
+  REPORT_LAST_INSERT_ID,
+  reportedInsertId,
+} from '../state/previous-results.ts';
+import type { Evaluation } from '../state/tracking.ts';
+import { dropScratchWarnings, hasWarnings, Warnings } from '../state/warnings.ts';
+import { commitsSql, parseCommits } from '../transaction/commit-count.ts';
+import { Digest } from '../transaction/log.ts';
+import type { Recorder } from '../transaction/recorder.ts';
+import { resignal, signal, type Command } from './command.ts';
+import { NO_STEPS, Prelude, type Course, type Steps } from './prelude.ts';
+import type { Step } from './step.ts';
+import { WriteMeter } from './write-meter.ts';
+
+const BEGIN: Step = { packet: queryPacket('BEGIN') };
+const COMMIT: Command = { packet: queryPacket('COMMIT') };
+const ROLLBACK: Command = { packet: queryPacket('ROLLBACK') };
+const MIXED_TRACKING = signal(
+  ERRNO.notSupported,
+  '42000',
+  'The gateway cannot combine session_track variables with ROW_COUNT() or warning counts. Use two statements',
+);
+/** A statement that took so long may have waited for a row lock. */
+const WAITED_MS = 50;
+
+/** Whether it can commit without reporting a GTID, as DDL does that fails after its implicit commit. */
+function mayHideCommit({ kind }: Statement, { error, tracked }: Response): boolean {
+  if (error !== undefined) return kind !== 'read' && kind !== 'write';
+  return (kind === 'ddl' || kind === 'other') && tracked.gtids.length === 0;
+}
+
+const concernsTracking = ({ setsTracking, readsTracking, pin, ifSingle }: Statement): boolean =>
+  (setsTracking ?? readsTracking) !== undefined || (pin === OWN_TRACKING && ifSingle === undefined);
+
+/** That of the next commit. */
+const nextGtid = ({ entry, commits }: Link): string =>
+  `${entry.serverUuid}:${entry.tag}:${commits.value + 1}`;
+
+/**
+ * Runs a session's commands on its current member. A response is recorded in one synchronous step,
+ * after which nothing may throw ConnectionLost: the command would run again.
+ */
+export class Runner {
+  inFlight: Situation['inFlight'] = 'nothing';
+  /** With a commit in flight: records its success, and returns the client's response. */
+  ifCommitted: (() => readonly Buffer[]) | undefined;
+  /** An autocommit write is in flight. As on a direct connection, it finishes without its client. */
+  isWrapping = false;
+  readonly meter: WriteMeter;
+  readonly #context: Context;
+  readonly #client: Wire;
+  readonly #recorder: Recorder;
+  readonly #prelude: Prelude;
+  readonly #inspector: Inspector;
+
+  constructor(context: Context, client: Wire, recorder: Recorder) {
+    [this.#context, this.#client, this.#recorder] = [context, client, recorder];
+    this.meter = new WriteMeter((cost) => context.flow.record(cost));
+    this.#prelude = new Prelude(context.programs, recorder);
+    this.#inspector = new Inspector(recorder.state, recorder.log);
+  }
+
+  /** @returns the rest of the client's response. @throws ConnectionLost, SessionEnded, ServerError */
+  run(link: Link, command: Command): Promise<Packets> {
+    const { preparing, cursor } = command;
+    if (cursor?.isOpen === true && !link.cursors.has(cursor))
+      throw new SessionEnded('its cursor was on the previous member', 'partial_result');
+    const statement = preparing?.bindsResults === true ? preparing : command.statement;
+    this.inFlight = this.#isRepeatable(link, statement) ? 'statement' : 'unrepeatable';
+    if (statement === undefined) return this.#plain(link, command, NO_STEPS);
+    const plan = this.#prelude.plan(link, command, statement);
+    return plan instanceof Promise
+      ? plan.then((course) => this.#follow(link, command, course))
+      : this.#follow(link, command, plan);
+  }
+
+  #follow(link: Link, command: Command, plan: Course): Promise<Packets> {
+    if ('instead' in plan) return this.#plain(link, plan.instead, NO_STEPS);
+    if ('respond' in plan) {
+      this.settle();
+      return Promise.resolve(plan.respond);
+    }
+    const { statement } = command;
+    if (statement !== undefined && concernsTracking(statement))
+      return this.#withTracking(link, command, statement, plan);
+    this.isWrapping = plan.wraps;
+    return plan.wraps ? this.#wrapped(link, command, plan) : this.#plain(link, command, plan);
+  }
+
+  /** Nothing is in flight. */
+  settle(): void {
+    this.inFlight = 'nothing';
+    this.ifCommitted = undefined;
+    this.isWrapping = false;
+  }
+
+  /** The read port counts no commits, and on the primary only its session settings prevent them. */
+  #isRepeatable(link: Link, statement: Statement | undefined): boolean {
+    if (statement?.kill !== undefined) return false;
+    if (link.entry.isWriter || !link.isOnPrimary) return true;
+    return !this.#recorder.state.hasRequestedReadWrite && statement?.kind !== 'other';
+  }
+
+  /** For a statement that reads or sets the client's values of `session_track_*`. */
+  async #withTracking(
+    link: Link,
+    command: Command,
+    statement: Statement,
+    steps: Steps,
+  ): Promise<Packets> {
+    const { state } = this.#recorder;
+    const { tracking } = state;
+    const { setsTracking, readsTracking, pin, uses } = statement;
+    // The gateway's statements would overwrite them.
+    if (uses.includes('rowCount') || readsWarnings(uses))
+      return this.#plain(link, MIXED_TRACKING, NO_STEPS);
+    const evaluation = setsTracking && (await tracking.evaluate(link.backend, setsTracking));
+    const error = evaluation?.response.error;
+    if (error !== undefined) return this.#plain(link, resignal(error), NO_STEPS);
+    let setup = readsTracking === true ? tracking.lend() : [];
+    if (pin === OWN_TRACKING || evaluation?.variables.wantAllGtids === true) {
+      state.pinTo(OWN_TRACKING);
+      setup = tracking.handOver(evaluation?.variables);
+    }
+    return this.#plain(link, command, { ...steps, setup: [...setup, ...steps.setup] }, evaluation);
+  }
+
+  async #plain(
+    link: Link,
+    command: Command,
+    steps: Steps,
+    evaluation?: Evaluation,
+  ): Promise<Packets> {
+    const recorder = this.#recorder;
+    const { state } = recorder;
+    const { statement } = command;
+    const kind = statement?.kind;
+    const commitsOnce = state.isInTransaction ? kind === 'commit' : kind === 'ddl';
+    if (commitsOnce && statement?.pin === undefined) this.#expectOk(link, command);
+    const ends = kind === 'commit' || kind === 'rollback';
+    const digest = new Digest();
+    const mayBeRepeated = !state.isPlainAutocommit || statement?.calculatesFoundRows === true;
+    const beganAt = performance.now();
+    const response = await link.exchange(command, state, {
+      before: ends ? recorder.beforeEnd(steps.clock) : steps.clock,
+      setup: steps.setup,
+      confirm: this.#confirmationOf(statement),
+      sink: this.#sink(mayBeRepeated ? digest : undefined),
+      detail: evaluation === undefined ? state.tracking.detail : 'all',
+    });
+    const elapsedMs = performance.now() - beganAt;
+    if (this.#maySucceedElsewhere(link, command, response)) await awaitFailover(link.backend);
+    const isLent = statement?.readsTracking === true;
+    const kept = isLent ? await Warnings.read(link.backend, response) : undefined;
+    if (isLent) await state.tracking.takeBack(link.backend);
+    if (this.#mayHaveOvertaken(link, response, elapsedMs)) await this.#ruleOutClosing(link);
+    if (response.warnings > 0 && recorder.isWarnedOfScratch(statement))
+      await dropScratchWarnings(link.backend, response);
+    const finding = this.#needsInspection(command, response)
+      ? await this.#inspector.after(link, command, response)
+      : undefined;
+
+    this.#count(link, response);
+    this.meter.observe(command, response, elapsedMs);
+    recorder.record(command, response, { digest, elapsedMs, finding });
+    recorder.previous.repeatWarningCount(command, response);
+    command.cursor?.observe(command, response, link, recorder.log);
+    if (isLent) recorder.previous.overwritten(kept);
+    if (evaluation !== undefined) this.#adopt(evaluation, response);
+    this.settle();
+
+    if (statement?.changesCatalog === true) await this.#context.programs.refresh();
+    if (statement !== undefined && !state.isPinnedForGood) {
+      if (mayHideCommit(statement, response) && link.entry.tag !== '') await this.#recount(link);
+      const isUnread = state.lastInsertId === undefined && !state.isLastInsertIdLost;
+      if (isUnread && state.isPlainAutocommit && state.pin === undefined)
+        await this.#readLastInsertId(link);
+    }
+    return state.tracking.report(withAdvisoryFlags(response), response.reports);
+  }
+
+  #adopt(evaluation: Evaluation, response: Response): void {
+    const { state, previous } = this.#recorder;
+    const { warnings } = evaluation;
+    if (response.error !== undefined) return;
+    state.tracking.adopt(evaluation, response);
+    if (warnings === undefined || response.warnings > 0) return;
+    previous.overwritten(warnings);
+    const [ok] = response.packets.payloads();
+    ok?.writeUInt16LE(evaluation.response.warnings, statusOffset(ok) + 2);
+  }
+
+  /** An autocommit write gets a transaction, so that its response is known before it commits. */
+  async #wrapped(link: Link, command: Command, steps: Steps): Promise<Packets> {
+    const recorder = this.#recorder;
+    const { state } = recorder;
+    const beganAt = performance.now();
+    const response = await link.exchange(command, state, {
+      before: [...steps.clock, BEGIN],
+      setup: steps.setup,
+      detail: state.tracking.detail,
+    });
+    for (const report of response.reports)
+      report.changes = report.changes.filter((change) => !isOfTransaction(change));
+    if (response.tracked.gtids.length > 0) throw new SessionEnded('a wrapped statement committed');
+    if (this.#maySucceedElsewhere(link, command, response)) await awaitFailover(link.backend);
+    if (this.#mayHaveOvertaken(link, response, performance.now() - beganAt))
+      await this.#ruleOutClosing(link);
+    const finding = this.#needsInspection(command, response)
+      ? await this.#inspector.after(link, command, response)
+      : undefined;
+    const { warnings } = finding?.overwritten ?? {
+      warnings: hasWarnings(response) ? await Warnings.read(link.backend, response) : undefined,
+    };
+    const recordChanges = recorder.recordUncommitted(command, response, finding);
+    const finish = (outcome: Response, kept?: Warnings): Packets => {
+      recordChanges();
+      recorder.recordEnd(command, outcome, kept);
+      return state.tracking.report(withAdvisoryFlags(outcome), outcome.reports);
+    };
+
+    this.meter.observe(command, response);
+    const commits = response.error === undefined;
+    if (commits) {
+      setStatus(response, state.status);
+      this.inFlight = 'commit';
+      this.ifCommitted = () => {
+        state.tracking.committed(nextGtid(link));
+        return finish(response, warnings).payloads();
+      };
+    }
+    const end = await link.exchange(commits ? COMMIT : ROLLBACK, state, {
+      before: recorder.beforeEnd(),
+      confirm: commits ? 'pipelined' : undefined,
+    });
+    if (end.status & STATUS.inTransaction)
+      throw new SessionEnded('a wrapped statement did not end');
+    this.#count(link, end);
+    for (const gtid of end.tracked.gtids) state.tracking.committed(gtid);
+    this.meter.observe(commits ? COMMIT : ROLLBACK, end);
+    this.settle();
+    if (end.error === undefined) return finish(response, warnings);
+    link.commits.isExact = false;
+    return finish(end);
+  }
+
+  #needsInspection(command: Command, response: Response): boolean {
+    return this.#inspector.isNeededAfter(command, response, this.#context.programs.catalog);
+  }
+
+  #expectOk(link: Link, command: Command): void {
+    const recorder = this.#recorder;
+    if (this.inFlight !== 'statement') return;
+    this.inFlight = 'commit';
+    this.ifCommitted = () => {
+      const status = recorder.state.status & SESSION_STATUS;
+      recorder.recordEnd(command, { ...emptyResponse(status), affectedRows: 0n });
+      if (command.statement?.kind === 'ddl') recorder.previous.forget();
+      const { tracking } = recorder.state;
+      tracking.committed(nextGtid(link));
+      tracking.endTransaction();
+      return tracking.ok(status);
+    };
+  }
+
+  #confirmationOf(statement: Statement | undefined): 'pipelined' | 'after' | undefined {
+    const { state, log } = this.#recorder;
+    if (statement === undefined) return undefined;
+    const { kind, pin, callsRoutine } = statement;
+    if (kind === 'commit') {
+      // If a view has written after all, the reported GTID causes a confirmation.
+      const isEmpty = log.showsOnlyReads && state.pin === undefined;
+      return state.isInTransaction && !isEmpty ? 'pipelined' : undefined;
+    }
+    if (kind === 'ddl' || kind === 'other') return 'after';
+    if ((state.pin ?? pin) === undefined) return undefined;
+    // The client of a pinned session may have turned off the tracking of commits.
+    const mayCommit = state.isInTransaction
+      ? kind === 'begin' || kind === 'set'
+      : kind !== 'read' || callsRoutine === true;
+    return mayCommit ? 'after' : undefined;
+  }
+
+  /**
+   * A primary closes its connections one after the other. A statement that gets a lock from a closed
+   * one must run again after that transaction's replay.
+   */
+  #mayHaveOvertaken({ entry }: Link, { status, tracked }: Response, elapsedMs: number): boolean {
+    if (elapsedMs < WAITED_MS && this.#context.switchover.hold === undefined) return false;
+    const isUncommitted = (status & STATUS.inTransaction) !== 0 && tracked.gtids.length === 0;
+    return isUncommitted && entry.isWriter && this.inFlight === 'statement';
+  }
+
+  /** Whether a write has found the primary's disk full, in a session that a failover would not close. */
+  #maySucceedElsewhere({ entry }: Link, { statement }: Command, response: Response): boolean {
+    if (!reportsFullDisk(response) || statement?.kind !== 'write') return false;
+    const isPinned = (this.#recorder.state.pin ?? statement.pin) !== undefined;
+    return entry.isWriter && this.inFlight === 'statement' && !isPinned;
+  }
+
+  async #ruleOutClosing({ primary }: Link): Promise<void> {
+    if (await isClosing(this.#context.topology, primary)) throw new ConnectionLost();
+  }
+
+  #count({ commits }: Link, { tracked }: Response): void {
+    if (!tracked.gtids.every((gtids) => commits.add(gtids)))
+      this.#recorder.state.pinTo('commits that the gateway cannot count');
+  }
+
+  /** An uncounted commit would be mistaken for a later one in flight. */
+  async #recount({ commits, entry, primary }: Link): Promise<void> {
+    commits.isExact = false;
+    const sql = `SELECT ${commitsSql(entry)} AS commits FROM DUAL WHERE @@server_uuid = '${entry.serverUuid}'`;
+    try {
+      const { sets } = await runOn(this.#context.topology, primary, sql);
+      const count = parseCommits(sets[0]?.[0]?.['commits']);
+      if (count >= commits.value) [commits.value, commits.isExact] = [count, true];
+    } catch {
+      // The next reported commit makes the count exact again.
+    }
+  }
+
+  async #readLastInsertId({ backend }: Link): Promise<void> {
+    const { state, previous } = this.#recorder;
+    try {
+      state.setLastInsertId(
+        reportedInsertId(await previous.interpose(backend, REPORT_LAST_INSERT_ID)),
+      );
+    } catch {
+      previous.forget();
+    }
+  }
+
+  #sink(digest?: Digest): Sink {
+    return async (packets, reports) => {
+      this.inFlight = 'streaming';
+      digest?.add(packets);
+      this.#client.forward(this.#recorder.state.tracking.report(packets, reports));
+      if (this.#client.isCongested) await this.#client.drained();
+      if (this.#client.isClosed) throw new ConnectionLost();
+      return this.#client.isFlushed;
+    };
+  }
+}

@@ -1,0 +1,51 @@
+import type { Backend } from '../../backend.ts';
+import { ServerError } from '../../errors.ts';
+import { CLEAR_INSERT_ID, CREATE_SCRATCH } from '../../procedures/results.ts';
+import { COM, ERRNO } from '../../protocol/constants.ts';
+import type { LoggedCommand } from '../transaction/log.ts';
+
+/*
+ * A replay needs the gateway's temporary table to restore `ROW_COUNT()`, and to clear a forced ID that
+ * its statement has not used. MySQL creates a tablespace for each such session, one at a time and with
+ * syncs. Inside the transaction, creating the table also causes a warning that the gateway must hide.
+ */
+
+const readsRowCount = ({ statement: { uses, isReadOnly } }: LoggedCommand): boolean =>
+  isReadOnly !== true && uses.includes('rowCount');
+
+const reportsId = ({ statement, insertId }: LoggedCommand): boolean =>
+  statement.insertion !== undefined && insertId !== 0n;
+
+/** Whether the client seems to have supplied the ID, as text or as a parameter. */
+function hasExplicitId({ command: { packet }, statement, insertId }: LoggedCommand): boolean {
+  if (statement.insertion?.hasQuery === true || packet.includes(String(insertId))) return true;
+  const id = Number(insertId);
+  const encodings = [Uint32Array.of(id), Float64Array.of(id)];
+  return (
+    packet[0] === COM.execute &&
+    encodings.some(({ buffer }) => packet.includes(Buffer.from(buffer)))
+  );
+}
+
+export const mayNeedScratch = (entry: LoggedCommand): boolean =>
+  readsRowCount(entry) || reportsId(entry);
+
+const isLikelyToNeedScratch = (entry: LoggedCommand): boolean =>
+  readsRowCount(entry) || (reportsId(entry) && hasExplicitId(entry));
+
+/** Whether to create it before the transaction. The warning would change a `ROLLBACK TO`'s checksum. */
+export function needsScratchFirst(entries: readonly LoggedCommand[]): boolean {
+  const rollsBack = entries.some(({ statement }) => statement.names.has('rollback'));
+  return entries.some(rollsBack ? mayNeedScratch : isLikelyToNeedScratch);
+}
+
+/** @throws ServerError, ConnectionLost */
+export async function clearInsertId(backend: Backend): Promise<void> {
+  const clear = `CALL ${CLEAR_INSERT_ID}()`;
+  try {
+    await backend.query(clear);
+  } catch (error) {
+    if (!(error instanceof ServerError) || error.errno !== ERRNO.noSuchTable) throw error;
+    await backend.queries([CREATE_SCRATCH, clear]);
+  }
+}

@@ -1,0 +1,62 @@
+import type { Backend } from '../../backend.ts';
+import { SessionEnded } from '../../errors.ts';
+import { ERRNO, HEADER } from '../../protocol/constants.ts';
+import { errorPacket } from '../../protocol/packets.ts';
+import type { Wire } from '../../protocol/wire.ts';
+
+const MAX_TIMER_MS = 2 ** 31 - 1;
+const TIMED_OUT = errorPacket(
+  ERRNO.idleTimeout,
+  'HY000',
+  'The client was disconnected by the server because of inactivity: see wait_timeout',
+);
+
+const ended = (): SessionEnded =>
+  new SessionEnded('it was idle for longer than wait_timeout', 'member_closed');
+
+/** A session's `wait_timeout`. Its member enforces it, but the next one would count from the move. */
+export class IdleTimeout {
+  readonly #client: Wire;
+  #idleSince = performance.now();
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(client: Wire) {
+    this.#client = client;
+  }
+
+  /** A command has ended. */
+  restart(): void {
+    this.#idleSince = performance.now();
+  }
+
+  /** Enforces it in the gateway, until {@link cancel}. */
+  takeOver(seconds: number, onEnd: (error: SessionEnded) => void): void {
+    const remainingMs = this.#idleSince + seconds * 1000 - performance.now();
+    if (remainingMs > MAX_TIMER_MS) return;
+    const expire = (): void => {
+      if (this.#client.hasUnread) return;
+      this.#client.startSequence(0);
+      this.#client.reply([TIMED_OUT]);
+      onEnd(ended());
+    };
+    this.#timer ??= setTimeout(expire, Math.max(0, remainingMs));
+  }
+
+  cancel(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+  }
+
+  /**
+   * Forwards the error packet with which a member announces the timeout.
+   * @param isBusy the client waits for a response
+   * @throws SessionEnded if there is one
+   */
+  passOn(backend: Backend, isBusy: boolean): void {
+    const packet = backend.take();
+    if (packet?.[0] !== HEADER.error || packet.readUInt16LE(1) !== ERRNO.idleTimeout) return;
+    if (!isBusy) this.#client.startSequence(backend.sequence);
+    this.#client.reply([packet]);
+    throw ended();
+  }
+}

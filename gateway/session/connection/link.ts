@@ -1,0 +1,146 @@
+import type { Primary } from '../../../mysql-client/topology.ts';
+import type { Backend } from '../../backend.ts';
+import { ConnectionLost, SessionEnded } from '../../errors.ts';
+import { COM, ERRNO } from '../../protocol/constants.ts';
+import { readResponse, type Reading, type Response, type Sink } from '../../protocol/response.ts';
+import { addTracked } from '../../protocol/trackers.ts';
+import { isStandIn } from '../../stand-ins.ts';
+import type { Command } from '../commands/command.ts';
+import type { Cursor } from '../commands/cursor.ts';
+import type { Step } from '../commands/step.ts';
+import type { SessionState } from '../state/state.ts';
+import { CommitCount } from '../transaction/commit-count.ts';
+import type { Entry } from './setup.ts';
+
+const PING = Buffer.of(COM.ping);
+/** Unlike a ping, it leaves `ROW_COUNT()` unchanged, but it has no status flags. */
+const STATISTICS = Buffer.of(COM.statistics);
+const OF_STEP: Reading = { type: COM.query, status: 0 };
+const NONE: readonly never[] = [];
+
+export interface Exchange {
+  /** Sent in the same write as the command, unless there is a setup. */
+  readonly before?: readonly Step[];
+  /** These follow, and must succeed before the command is sent. */
+  readonly setup?: readonly Step[];
+  /**
+   * Confirms the response even if it reports no commit. `pipelined` saves a round trip, but the member
+   * cannot notice a closed connection while it has unread data.
+   */
+  readonly confirm?: 'pipelined' | 'after' | undefined;
+  readonly sink?: Sink;
+  readonly detail?: Reading['detail'];
+}
+
+/** A session's connection to one member. */
+export class Link {
+  readonly backend: Backend;
+  readonly entry: Entry;
+  /** The primary when the connection was made. For a reader, it may be a stand-in. */
+  readonly primary: Primary;
+  readonly commits: CommitCount;
+  /** Those that are open here, at the row that the client expects. */
+  readonly cursors = new Set<Cursor>();
+  /** The gateway, not the member, has closed the connection. */
+  isAbandoned = false;
+  /** When it did so with nothing in flight, on a member to which the session may return. */
+  releasedAt: number | undefined;
+  /** The client's most recent statement, unless it is known that the member cannot finish it. */
+  started: Command['statement'];
+  /** For `LOAD DATA LOCAL`. Undefined during a replay. */
+  sendFile: Reading['sendFile'];
+
+  constructor(backend: Backend, entry: Entry, primary: Primary) {
+    [this.backend, this.entry, this.primary] = [backend, entry, primary];
+    this.commits = new CommitCount(entry, entry.commits);
+  }
+
+  get isOnPrimary(): boolean {
+    return !isStandIn(this.primary) && this.backend.member.name === this.primary.pool.member.name;
+  }
+
+  release(): void {
+    this.releasedAt = performance.now();
+    this.backend.send([Buffer.of(COM.quit)]);
+    this.abandon();
+  }
+
+  abandon(): void {
+    // The socket of a connection that the member has ended is closed after the failover.
+    if (this.backend.isClosed) return;
+    this.isAbandoned = true;
+    this.backend.destroy();
+  }
+
+  /**
+   * Sends a command and reads its response.
+   *
+   * A member that is shutting down responds with OK to a commit that no replica has, but to nothing
+   * after it. So a commit counts only when another response has confirmed it. A ping follows every
+   * error, which has no status flags.
+   * @throws ConnectionLost, SessionEnded
+   */
+  async exchange(command: Command, state: SessionState, options: Exchange = {}): Promise<Response> {
+    const { backend } = this;
+    const { packet, prepared, longData = NONE } = command;
+    const { setup = NONE, before = NONE, confirm, sink, detail } = options;
+    if (prepared !== undefined) {
+      const id = prepared.knownIdOn(backend) ?? (await prepared.idOn(backend, state));
+      packet.writeUInt32LE(id, 1);
+      for (const one of longData) one.writeUInt32LE(id, 1);
+    }
+    if (setup.length > 0) await this.#runSteps([...before, ...setup]);
+    const steps = setup.length > 0 ? NONE : before;
+    const packets: Buffer[] = [];
+    for (const step of steps) packets.push(step.packet);
+    for (const one of longData) packets.push(one);
+    packets.push(packet);
+    if (confirm === 'pipelined') packets.push(PING);
+    backend.send(packets);
+    for (const step of steps) this.#check(step, await readResponse(backend, OF_STEP));
+    const response = await readResponse(backend, {
+      type: packet[0] ?? 0,
+      status: state.status,
+      usesCursor: command.cursor !== undefined,
+      sink,
+      detail,
+      // The member would read a pipelined command as a part of the file.
+      sendFile: confirm === 'pipelined' ? undefined : this.sendFile,
+    });
+    if (response.error?.errno === ERRNO.serverShutdown) this.#fail();
+    const { error, tracked, affectedRows, status } = response;
+    if (confirm === undefined && error === undefined && tracked.gtids.length === 0) return response;
+    const isPing = confirm === 'pipelined' || error !== undefined || affectedRows === 0n;
+    if (confirm !== 'pipelined') backend.send([isPing ? PING : STATISTICS]);
+    const type = isPing ? COM.ping : COM.statistics;
+    return this.#confirmed(response, await readResponse(backend, { type, status, detail }));
+  }
+
+  async #runSteps(steps: readonly Step[]): Promise<void> {
+    this.backend.send(steps.map((step) => step.packet));
+    for (const step of steps) this.#check(step, await readResponse(this.backend, OF_STEP));
+  }
+
+  #check({ accepts }: Step, response: Response): void {
+    const errno = response.error?.errno;
+    if (errno === ERRNO.serverShutdown) this.#fail();
+    if (response.tracked.gtids.length === 0 && (accepts?.(response) ?? errno === undefined)) return;
+    // `offline_mode` interrupts a statement, and closes the connection before the next.
+    if (errno === ERRNO.interrupted) this.#fail();
+    this.backend.destroy();
+    throw new SessionEnded(`a statement of the gateway ended with ${errno ?? 'an unexpected OK'}`);
+  }
+
+  #confirmed(response: Response, { status, tracked, reports, error }: Response): Response {
+    if (error !== undefined && error.errno !== ERRNO.mustChangePassword) this.#fail();
+    response.status = status;
+    addTracked(response.tracked, tracked);
+    for (const { changes } of reports) response.reports.push({ okAt: undefined, changes });
+    return response;
+  }
+
+  #fail(): never {
+    this.backend.destroy();
+    throw new ConnectionLost();
+  }
+}

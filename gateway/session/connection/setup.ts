@@ -1,0 +1,201 @@
+import { PROCESS_MARK, USERS } from '../../../common/names.ts';
+import type { Primary } from '../../../mysql-client/topology.ts';
+import type { Account, Backend } from '../../backend.ts';
+import type { Source } from '../../decide/commits.ts';
+import { ConnectionLost, ProtocolError, ServerError } from '../../errors.ts';
+import { accessDenied } from '../../login/authenticator.ts';
+import { SESSION_MARK, TAG_MARK } from '../../procedures/marks.ts';
+import { CHECK_ACCOUNT, ENTER, REFUSED } from '../../procedures/sessions.ts';
+import { ERRNO, STATUS } from '../../protocol/constants.ts';
+import { firstRow } from '../../protocol/response.ts';
+import { NO_TAG, type Tag, type TagPool } from '../../tags/pool.ts';
+import type { Context } from '../context.ts';
+import { TRACK_ALL, TRACKING_SQL, TrackingVariables } from '../state/tracking-variables.ts';
+
+const TRACK = `${TRACK_ALL}, completion_type = NO_CHAIN`;
+const FACTS = `CURRENT_USER(), @@server_uuid, @@max_allowed_packet, @@autocommit, @@sql_mode,
+  @@transaction_isolation, @@wait_timeout, ${TRACKING_SQL}`;
+/** A new session has the status flag of autocommit whatever the global value, until it changes its own. */
+const CLEAR_AUTOCOMMIT_FLAG = 'SET autocommit = ON, autocommit = OFF';
+
+const INTERNAL_ACCOUNTS = new Set(Object.values(USERS).map((user) => `${user}@%`));
+const HAS_HOSTS = "it is internal, or restricted by host: members see only the gateway's address";
+const NEEDS_TLS = 'it requires TLS';
+const NO_LEASE =
+  'Admitted a session without a lease or a GTID tag, so a failover during a commit will close it. ' +
+  'Check the primary for a global read lock or for commits that hang';
+
+/** Who a session is. */
+export interface Identity {
+  readonly id: number;
+  readonly isReadOnly: boolean;
+  readonly account: Account;
+}
+
+/** What a member reports of a connection that is new or was reset. */
+export interface Entry extends Source {
+  readonly epoch: number;
+  /** It may commit. Its tag is empty if the gateway uses none. */
+  readonly isWriter: boolean;
+  /** Where a writer's tag is from. */
+  readonly tagPool: TagPool | undefined;
+  readonly commits: number;
+  readonly waitTimeoutSeconds: number;
+  readonly status: number;
+  readonly maxPacketBytes: number;
+  readonly sqlMode: string;
+  readonly isolation: string;
+  /** The values that the gateway has replaced with its own. */
+  readonly tracking?: TrackingVariables;
+  /** Such a session is not tagged. */
+  readonly isPasswordExpired: boolean;
+}
+
+/** An argument with this value, which marks the session before the procedure runs. */
+const marking = (mark: string, value: string): string =>
+  value === '' ? "''" : `@${mark}${value} := '${value}'`;
+
+function integerOf(value: unknown): number {
+  if (!/^\d{1,15}$/.test(String(value))) throw new ProtocolError('A member reported no number');
+  return Number(value);
+}
+
+/** Prepares the connections of one session for tracking, and holds their tags. */
+export class Entrance {
+  readonly #context: Context;
+  readonly #identity: Identity;
+  /** The last is in use. No other session may commit under an earlier one until it is counted. */
+  readonly #held: { readonly pool: TagPool; readonly tag: Tag }[] = [];
+
+  constructor(context: Context, identity: Identity) {
+    [this.#context, this.#identity] = [context, identity];
+  }
+
+  /** @throws ServerError, ConnectionLost, ProtocolError, SessionEnded */
+  async enter(backend: Backend, primary: Primary): Promise<Entry> {
+    const { tags, usesTags } = this.#context;
+    const { isReadOnly } = this.#identity;
+    const pool = isReadOnly ? undefined : await tags.poolFor(primary);
+    const tag = pool !== undefined && usesTags() ? await pool.take() : NO_TAG;
+    try {
+      const entry = await this.#call(backend, primary, pool, tag);
+      if (pool !== undefined) this.#held.push({ pool, tag });
+      if (pool !== undefined && pool.survey.lease === undefined)
+        this.#context.log.warn({ connection: this.#identity.id }, NO_LEASE);
+      return entry;
+    } catch (error) {
+      pool?.release(tag.name, tag.commits);
+      if (!(error instanceof ServerError)) throw error;
+      if (error.errno === ERRNO.mustChangePassword && !isReadOnly)
+        return this.#enterExpired(primary);
+      if (error.errno !== REFUSED) throw error;
+      return this.#onRefusal(error.message, primary, pool);
+    }
+  }
+
+  /** Releases the tags of earlier connections, whose commits have been counted. */
+  releaseEarlier(): void {
+    for (const { pool, tag } of this.#held.splice(0, this.#held.length - 1))
+      pool.release(tag.name, undefined);
+  }
+
+  /** Releases all tags. @param commits of the last, as for {@link TagPool.release} */
+  release(commits?: number): void {
+    this.releaseEarlier();
+    const last = this.#held.pop();
+    last?.pool.release(last.tag.name, commits);
+  }
+
+  /** @throws ServerError */
+  refuse(reason: string): never {
+    const { user } = this.#identity.account;
+    this.#context.log.warn({ user: user.toString() }, `Refused a user because ${reason}`);
+    throw accessDenied(user);
+  }
+
+  /** One round trip. */
+  async #call(
+    backend: Backend,
+    primary: Primary,
+    tagPool: TagPool | undefined,
+    { name: tag, commits }: Tag,
+  ): Promise<Entry> {
+    const { tickets, lease, ca } = this.#context;
+    const { id, isReadOnly, account } = this.#identity;
+    const { epoch } = primary;
+    const ticket = tag === '' ? '' : (await tickets.signerFor(primary))(tag, backend.connectionId);
+    const owner = `${marking(PROCESS_MARK, lease.process)}, '${tagPool?.survey.lease?.id ?? ''}'`;
+    // Otherwise the member has checked whether the account requires TLS, or the client has it.
+    const addsTls = ca !== '' && !account.isEncrypted;
+    const responses = await backend.queries([
+      `CALL ${ENTER}(${epoch}, ${!isReadOnly}, ${addsTls}, ${marking(TAG_MARK, tag)}, '${ticket}', ${owner})`,
+      `SELECT ${FACTS} LIMIT 1`,
+      // These reset `FOUND_ROWS()` and `ROW_COUNT()`.
+      'SELECT 1 LIMIT 0',
+      `SET ${TRACK}, @${SESSION_MARK}${id} = 1${isReadOnly ? ', SESSION transaction_read_only = ON' : ''}`,
+    ]);
+    const [
+      user = '',
+      serverUuid = '',
+      maxPacket,
+      autocommit,
+      sqlMode = '',
+      isolation = '',
+      waitTimeout,
+      tracking = '',
+    ] = responses.slice(1, 2).flatMap(firstRow);
+    if (INTERNAL_ACCOUNTS.has(user)) this.refuse(HAS_HOSTS);
+    const last = autocommit === '0' ? await backend.query(CLEAR_AUTOCOMMIT_FLAG) : responses.at(-1);
+    return {
+      tag,
+      serverUuid,
+      epoch,
+      isWriter: !isReadOnly,
+      tagPool,
+      commits,
+      waitTimeoutSeconds: integerOf(waitTimeout),
+      status: integerOf(last?.status),
+      maxPacketBytes: integerOf(maxPacket),
+      sqlMode,
+      isolation,
+      tracking: TrackingVariables.parse(tracking),
+      isPasswordExpired: false,
+    };
+  }
+
+  #onRefusal(refusal: string, primary: Primary, pool: TagPool | undefined): never {
+    if (refusal === 'hosts') this.refuse(HAS_HOSTS);
+    if (refusal === 'tls') this.refuse(NEEDS_TLS);
+    if (refusal === 'ticket') this.#context.tickets.forgetKey(primary);
+    if (refusal === 'lease' && pool !== undefined) this.#context.tags.wasRevoked(pool);
+    throw new ConnectionLost();
+  }
+
+  /** MySQL lets the session do nothing but change its password. */
+  async #enterExpired({ pool, epoch, serverUuid }: Primary): Promise<Entry> {
+    const user = this.#identity.account.user.toString();
+    const { sets } = await pool
+      .run(`CALL ${CHECK_ACCOUNT}(?)`, [user], { deadlineMs: 5000 })
+      .catch((cause: unknown) => {
+        throw new ConnectionLost('Checking an account failed', { cause });
+      });
+    const row = sets[0]?.[0];
+    if (String(row?.['hasHosts']) !== '0') this.refuse(HAS_HOSTS);
+    if (String(row?.['needsTls']) !== '0' && !this.#identity.account.isEncrypted)
+      this.refuse(NEEDS_TLS);
+    return {
+      tag: '',
+      serverUuid,
+      epoch,
+      isWriter: false,
+      tagPool: undefined,
+      commits: 0,
+      waitTimeoutSeconds: Infinity,
+      status: STATUS.autocommit,
+      maxPacketBytes: integerOf(row?.['maxPacketBytes']),
+      sqlMode: '',
+      isolation: '',
+      isPasswordExpired: true,
+    };
+  }
+}

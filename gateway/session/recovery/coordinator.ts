@@ -1,0 +1,327 @@
+import type { Detached } from '../../detached.ts';
+import { SessionEnded } from '../../errors.ts';
+import { PRIORITY } from '../../login/queue.ts';
+import { Packets } from '../../protocol/packets.ts';
+import type { Wire } from '../../protocol/wire.ts';
+import type { Command } from '../commands/command.ts';
+import { relayFile } from '../commands/file-relay.ts';
+import { Runner } from '../commands/runner.ts';
+import type { Connector } from '../connection/connector.ts';
+import { IdleTimeout } from '../connection/idle-timeout.ts';
+import type { Link } from '../connection/link.ts';
+import type { Context } from '../context.ts';
+import type { SessionState } from '../state/state.ts';
+import { Recorder } from '../transaction/recorder.ts';
+import { changeMember } from './read-member.ts';
+import { isLoss, Mover } from './transfer.ts';
+
+/** Keeps a session on a live member: it decides when a command may run, and when the session moves. */
+export class Recoverer {
+  readonly recorder: Recorder;
+  readonly connector: Connector;
+  /** Called when the session has ended while no command was running. */
+  onEnd: (error: unknown) => void = () => undefined;
+  readonly #context: Context;
+  readonly #client: Wire;
+  readonly #runner: Runner;
+  readonly #mover: Mover;
+  readonly #idleTimeout: IdleTimeout;
+  #detached: Detached | undefined;
+  #recovery: Promise<void> | undefined;
+  #isBusy = false;
+  /** A command that has not begun waits for the recovery. */
+  #isAwaited = false;
+  #isStopped = false;
+  /** The command in flight has asked the client for a file, which the client does not send twice. */
+  #hasRequestedFile = false;
+
+  constructor(connector: Connector, client: Wire, state: SessionState, link: Link) {
+    [this.#context, this.connector, this.#client] = [connector.context, connector, client];
+    this.recorder = new Recorder(state, this.#context);
+    this.#runner = new Runner(this.#context, client, this.recorder);
+    this.#mover = new Mover(connector, this.#runner, this.recorder, link);
+    this.#idleTimeout = new IdleTimeout(client);
+    this.#watch();
+    // The member then stops waiting for a lock, and frees the session's own.
+    client.onClose = () => {
+      if (this.#isBusy && !this.#runner.isWrapping) this.link.backend.end();
+    };
+  }
+
+  get link(): Link {
+    return this.#mover.link;
+  }
+
+  /** It has lost its member while it was idle, and has no other yet. */
+  get isDetached(): boolean {
+    return this.#detached !== undefined;
+  }
+
+  /** Whether the client believes that it has no open transaction. */
+  get isBetweenTransactions(): boolean {
+    return (
+      !this.recorder.state.isInTransaction && !this.#mover.aborted.hasStandIn && !this.#recovery
+    );
+  }
+
+  get isQuiet(): boolean {
+    const { isInTransaction, pin, isPinnedForGood } = this.recorder.state;
+    const isOpen =
+      (isInTransaction && !this.#mover.aborted.hasStandIn) || this.link.cursors.size > 0;
+    // A single read can run again.
+    if (this.connector.identity.isReadOnly) return !isOpen;
+    // Like a transaction, a named lock or a temporary table often ends soon.
+    const mayRelease = pin !== undefined && !isPinnedForGood;
+    return this.#runner.inFlight === 'nothing' && !isOpen && !mayRelease;
+  }
+
+  mustReplayIn(epoch: number): boolean {
+    const isReplayable =
+      this.recorder.log.state === 'replayable' && this.#runner.inFlight !== 'streaming';
+    return isReplayable && !this.#hasRequestedFile && this.#mover.heldEpoch < epoch;
+  }
+
+  /** @returns the rest of the client's response. @throws SessionEnded, ServerError */
+  async serve(command: Command): Promise<Packets> {
+    this.#isBusy = true;
+    this.#idleTimeout.cancel();
+    try {
+      return await (this.connector.identity.isReadOnly
+        ? this.#read(command)
+        : this.#runToEnd(command));
+    } catch (error) {
+      this.#isStopped = true;
+      throw error;
+    } finally {
+      this.#isBusy = false;
+      this.#idleTimeout.restart();
+      if (this.link.backend.isClosed) this.#recoverWhileIdle();
+    }
+  }
+
+  /**
+   * Sends the rest of a response, after the delay that flow control gives to its commit.
+   * @returns undefined if it was sent at once
+   */
+  respond(packets: Packets, isDraining: () => boolean): Promise<void> | undefined {
+    const { meter } = this.#runner;
+    const { due } = meter;
+    const { state } = this.recorder;
+    // A prepared XA transaction keeps its locks outside of the session.
+    if (due !== undefined && !state.handles.hasLockedTables && !state.hasUsedXa) {
+      const delay = this.#context.flow.delay(due, () => isDraining() || this.#mustRespond());
+      if (delay !== undefined) return this.#respondAfter(delay, packets);
+      meter.paid();
+    }
+    this.#client.forward(packets);
+    return undefined;
+  }
+
+  /** Moves a detached session for its next command. @throws as {@link settled} */
+  attach(): Promise<void> {
+    this.#context.metrics.heldStatements.inc();
+    return this.settled();
+  }
+
+  /** During a command: resolves when the session is on a member. @throws SessionEnded, ServerError */
+  async settled(): Promise<void> {
+    while (this.#recovery !== undefined || this.isDetached) {
+      this.#idleTimeout.cancel();
+      this.#isAwaited = true;
+      await this.#recover();
+    }
+    this.#isAwaited = false;
+  }
+
+  /** A frozen or isolated primary closes no connection. */
+  leaveBefore(epoch: number): void {
+    if (this.link.entry.epoch < epoch) this.link.abandon();
+  }
+
+  /** Detaches an idle session from a primary that still serves. */
+  release(): void {
+    const { link } = this;
+    if (this.#finalCommits() === undefined || link.backend.hasUnread) return;
+    if (this.recorder.log.state !== 'none' || link.cursors.size > 0) return;
+    link.release();
+    this.#recoverWhileIdle();
+  }
+
+  /** Ends the session, and hands over its connection. */
+  async stop(): Promise<Link> {
+    [this.#isStopped, this.#isAwaited] = [true, true];
+    this.#idleTimeout.cancel();
+    await this.#recovery?.catch(() => undefined);
+    this.#endDetachment();
+    this.connector.release(this.#finalCommits());
+    this.link.backend.onClose = undefined;
+    this.recorder.log.clear();
+    return this.link;
+  }
+
+  /** The count of the session's tag, if session tracking has reported each commit that it can have. */
+  #finalCommits(): number | undefined {
+    const { commits, backend } = this.link;
+    const { state, usedNames } = this.recorder;
+    const isIdle = this.#runner.inFlight === 'nothing' && !backend.isClosed && !this.#recovery;
+    const isTracked = (state.pin ?? usedNames.statefulProgram()) === undefined;
+    return isIdle && isTracked && commits.isExact ? commits.value : undefined;
+  }
+
+  #mustRespond(): boolean {
+    const isLost = this.#recovery !== undefined || this.link.backend.isClosed;
+    return isLost || this.#client.isClosed || this.#context.switchover.hold !== undefined;
+  }
+
+  /** The client learns of its commit before a recovery can close the connection. */
+  async #respondAfter(delay: Promise<void>, packets: Packets): Promise<void> {
+    this.#isBusy = true;
+    await delay;
+    this.#runner.meter.paid();
+    this.#client.forward(packets);
+    this.#isBusy = false;
+    if (this.link.backend.isClosed && !this.#client.isClosed) this.#recoverWhileIdle();
+  }
+
+  async #read(command: Command): Promise<Packets> {
+    const { replicas } = this.#context;
+    await replicas.use();
+    using _ = replicas.watch(
+      () => this.link.backend.member,
+      () => this.link.abandon(),
+    );
+    return await this.#runToEnd(command);
+  }
+
+  async #runToEnd(command: Command): Promise<Packets> {
+    let wasHeld = false;
+    for (;;) {
+      // It may have given up while it was held, and sent the statement again elsewhere.
+      if (this.#client.isClosed) throw new SessionEnded('the client has left');
+      const { committed, aborted } = this.#mover;
+      this.#mover.committed = undefined;
+      if (committed !== undefined) return Packets.of(committed);
+      const hold = this.#holdFor(command);
+      if (hold !== undefined && !wasHeld) this.#context.metrics.heldStatements.inc();
+      wasHeld ||= hold !== undefined;
+      const wait = hold ?? this.#barrierFor(command);
+      if (wait !== undefined) {
+        await wait;
+        continue;
+      }
+      if (command.onlyOn !== undefined && command.onlyOn !== this.link.backend)
+        throw new SessionEnded('the thread that it kills was on the previous member');
+      try {
+        if (aborted.exists) return await aborted.run(this.link, command);
+        this.link.started = command.statement;
+        return await this.#runner.run(this.link, command);
+      } catch (error) {
+        if (!isLoss(error)) throw error;
+        this.link.backend.destroy();
+        // Unless it has committed, the client gets error 1213, also in autocommit mode.
+        if (this.#hasRequestedFile) this.recorder.log.abandon();
+      } finally {
+        this.#hasRequestedFile = false;
+      }
+    }
+  }
+
+  /** A recovery, the drain of a switchover, or replication lag. */
+  #holdFor(command: Command): Promise<void> | undefined {
+    const { link } = this;
+    // A member speaks unasked only to announce that it closes the connection.
+    if (this.#recovery !== undefined || link.backend.isClosed || link.backend.hasUnread)
+      return this.#recover();
+    const { hold } = this.#context.switchover;
+    const isHeld = hold !== undefined && this.#isNewWork(command) && this.isQuiet;
+    if (!this.connector.identity.isReadOnly) return isHeld ? hold : undefined;
+    const mayBegin = command.statement?.kind !== 'read' || !this.recorder.state.isPlainAutocommit;
+    if (isHeld && mayBegin) return hold;
+    if (!this.isBetweenTransactions || command.onlyOn !== undefined) return undefined;
+    return changeMember(this.#context, link, this.recorder, command);
+  }
+
+  #barrierFor(command: Command): Promise<void> | undefined {
+    const { barrier } = this.#context;
+    const { primary } = this.link;
+    if (barrier.isOpen(primary.epoch) || this.connector.identity.isReadOnly) return undefined;
+    return this.#isNewWork(command) ? barrier.wait(primary) : undefined;
+  }
+
+  /** A `KILL` or a ping may be what an open transaction waits for. */
+  #isNewWork({ statement, onlyOn }: Command): boolean {
+    return statement !== undefined && onlyOn === undefined;
+  }
+
+  #watch(): void {
+    const { link } = this;
+    link.backend.onClose = () => this.#recoverWhileIdle();
+    link.sendFile = async (request) => {
+      this.#hasRequestedFile = true;
+      if (!(await relayFile(request, this.#client, link.backend))) link.started = undefined;
+    };
+  }
+
+  /**
+   * An open transaction must be replayed before others take its rows, and a client must learn that it has
+   * lost a lock. Any other session can wait.
+   */
+  #recoverWhileIdle(): void {
+    if (this.#isBusy || this.#isStopped || this.isDetached) return;
+    const { state, log } = this.recorder;
+    this.#idleTimeout.takeOver(state.waitTimeoutSeconds, (error) => this.onEnd(error));
+    const canWait = log.state === 'none' && state.pin === undefined;
+    if (!canWait || this.link.backend.hasUnread) void this.#recoverOrEnd();
+    else this.#detach();
+  }
+
+  #detach(): void {
+    const { link, connector } = this;
+    const { topology, detached } = this.#context;
+    const session: Detached = {
+      isMemberServing: () => connector.isServing(link.backend.member),
+      memberHasFailed: () => void (link.isAbandoned = true),
+      move: async () => {
+        if (this.#detached === session) await this.#recoverOrEnd();
+      },
+    };
+    this.#detached = session;
+    detached.add(session, link.isAbandoned ? undefined : link.backend.member);
+    if (link.entry.isWriter) topology.suspect(link.primary, 'slow');
+  }
+
+  #endDetachment(): void {
+    if (this.#detached !== undefined) this.#context.detached.delete(this.#detached);
+    this.#detached = undefined;
+  }
+
+  async #recoverOrEnd(): Promise<void> {
+    if (this.#recovery !== undefined || this.#isStopped) return;
+    await this.#recover().catch((error) => this.onEnd(error));
+  }
+
+  /** After a failure the promise is kept, so that no later command runs. */
+  #recover(): Promise<void> {
+    return (this.#recovery ??= this.#move());
+  }
+
+  async #move(): Promise<void> {
+    const priority = (): number =>
+      this.#isBusy || this.#isAwaited ? PRIORITY.session : PRIORITY.idle;
+    const { recoveries } = this.#context.metrics;
+    try {
+      if (this.#runner.inFlight === 'nothing')
+        this.#idleTimeout.passOn(this.link.backend, this.#isBusy);
+      recoveries.inc({ outcome: await this.#mover.move(priority) });
+    } catch (error) {
+      recoveries.inc({ outcome: 'close' });
+      this.recorder.log.clear();
+      throw error;
+    } finally {
+      this.#endDetachment();
+    }
+    this.#recovery = undefined;
+    this.#watch();
+    if (this.link.backend.isClosed) this.#recoverWhileIdle();
+  }
+}

@@ -1,0 +1,42 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Command } from '../commands/command.ts';
+import type { Link } from '../connection/link.ts';
+import type { Context } from '../context.ts';
+import type { Recorder } from '../transaction/recorder.ts';
+
+/** A reader that cannot move waits so long for its replica. */
+const CATCH_UP_MS = 10_000;
+const POLL_MS = 20;
+
+async function waitForReplica({ replicas, holdMs }: Context, link: Link): Promise<void> {
+  const endsAt = performance.now() + Math.min(holdMs, CATCH_UP_MS);
+  while (!link.backend.isClosed && !replicas.has(link.backend.member)) {
+    if (performance.now() > endsAt) link.abandon();
+    await Promise.all([replicas.use(), sleep(POLL_MS)]);
+  }
+}
+
+/**
+ * For a session of the read port, between two transactions. It prefers a fresh replica to the primary,
+ * and the primary to a stale one.
+ * @returns undefined if the command can run now; otherwise resolves when it can, or the link is abandoned
+ */
+export function changeMember(
+  context: Context,
+  link: Link,
+  { state, usedNames }: Recorder,
+  { statement, cursor }: Command,
+): Promise<void> | undefined {
+  const { replicas } = context;
+  // The rows of an open cursor do not become stale.
+  if (cursor?.isOpen === true) return undefined;
+  const isUsable = link.isOnPrimary || replicas.has(link.backend.member);
+  const hasBetter = link.isOnPrimary ? replicas.exist : replicas.isLeaving(link.backend.member);
+  if (isUsable && !hasBetter) return undefined;
+  const isPinned = (state.pin ?? usedNames.statefulProgram()) !== undefined;
+  // A move could lose the results that the statement reads.
+  if (isPinned || link.cursors.size > 0 || (statement?.uses.length ?? 0) > 0)
+    return isUsable ? undefined : waitForReplica(context, link);
+  link.abandon();
+  return Promise.resolve();
+}

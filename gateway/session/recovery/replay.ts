@@ -1,0 +1,201 @@
+import type { Catalog } from '../../decide/programs.ts';
+import { mayForceId, onlyReads } from '../../decide/replay.ts';
+import { SessionEnded } from '../../errors.ts';
+import type { AbortReason } from '../../metrics.ts';
+import type { Response } from '../../protocol/response.ts';
+import type { Place } from '../../replay-order.ts';
+import { clearInsertId } from '../commands/scratch.ts';
+import type { Step } from '../commands/step.ts';
+import type { Link } from '../connection/link.ts';
+import type { Clock } from '../state/clock.ts';
+import { inspect } from '../state/inspection.ts';
+import { isExplained } from '../state/inspector.ts';
+import { haveSameVariables } from '../state/inventory.ts';
+import { PreviousResults, readsWarnings, usesOf } from '../state/previous-results.ts';
+import type { SessionState } from '../state/state.ts';
+import { changesIn, Digest, type LoggedCommand } from '../transaction/log.ts';
+
+/** Other sessions do not wait for reads that took longer than this, after the last lock. */
+const SLOW_MS = 500;
+
+/**
+ * Runs a command again.
+ * @returns the response, and whether the client would have received the same bytes
+ * @throws ServerError, ConnectionLost, SessionEnded
+ */
+export async function repeat(
+  link: Link,
+  state: SessionState,
+  { command, digest: expected }: Pick<LoggedCommand, 'command' | 'digest'>,
+  setup: readonly Step[] = [],
+): Promise<{ readonly response: Response; readonly isSame: boolean; readonly digest: string }> {
+  // This replaces the cursor that an earlier attempt may have restored.
+  if (command.prepared?.cursor !== undefined) link.cursors.delete(command.prepared.cursor);
+  const digest = new Digest();
+  const response = await link.exchange(command, state, {
+    setup,
+    sink: (packets) => void digest.add(packets),
+  });
+  if (response.tracked.gtids.length > 0) throw new SessionEnded('a replayed statement committed');
+  state.status = response.status;
+  const isSame = digest.add(response.packets).value() === expected;
+  const hasMoreFetches = isSame && command.cursor?.replayed(command, link) === true;
+  if (command.prepared?.isClosed === true && !hasMoreFetches) command.prepared.close();
+  return { response, isSame, digest: digest.value() };
+}
+
+/** Whether a statement takes its turn in the replay order. */
+export const isOrdered = ({ statement }: LoggedCommand, state: SessionState): boolean =>
+  statement.kind !== 'begin' &&
+  (statement.reach === 'rows' ||
+    statement.callsRoutine === true ||
+    (statement.reach !== 'nothing' && state.mayBeSerializable));
+
+const seesLocks = ({ statement: { names, hasLockingClause } }: LoggedCommand): boolean =>
+  hasLockingClause === true && (names.has('locked') || names.has('nowait'));
+
+export interface ReplayOptions {
+  /** Undefined for a reader. */
+  readonly place: Place | undefined;
+  readonly link: Link;
+  readonly state: SessionState;
+  readonly clock: Clock;
+  /** Listed on the new primary. */
+  readonly catalog: Catalog;
+  readonly onProgress: () => void;
+  /**
+   * Called once, when the rest of the replay needs no precedence over other sessions.
+   * @returns false if one of them may have had the transaction's locks in between
+   */
+  readonly yieldPrecedence: (hasLocks: boolean) => Promise<boolean>;
+}
+
+/** Runs an open transaction again on a restored session. */
+export class Replay {
+  /** What it leaves on the member. */
+  readonly previous = new PreviousResults();
+  /** It may have changed what only an inspection shows. */
+  mayHaveLeftState = false;
+  /** It has no write, no locking read, and no call that could be one. */
+  onlyReads = false;
+  /** The checksum of a result that has differed, and that depends on other transactions' locks. */
+  contested: string | undefined;
+  readonly #options: ReplayOptions;
+
+  constructor(options: ReplayOptions) {
+    this.#options = options;
+    this.previous.moved();
+    this.previous.forget();
+  }
+
+  /** @returns why the caller must roll it back, or undefined. @throws as {@link repeat} */
+  async run(entries: readonly LoggedCommand[]): Promise<AbortReason | undefined> {
+    const { state } = this.#options;
+    const { snapshot } = state;
+    this.mayHaveLeftState = entries[0]?.before.inventory !== snapshot.inventory;
+    const failure = await this.#runInTwoParts(entries).finally(() => {
+      state.snapshot = snapshot;
+    });
+    return failure ?? (this.mayHaveLeftState ? this.#adoptVariables() : undefined);
+  }
+
+  /** Like any value that the client has not seen, that of a user variable may differ this time. */
+  async #adoptVariables(): Promise<AbortReason | undefined> {
+    const { link, state } = this.#options;
+    await this.previous.keep(link.backend);
+    const inspection = await inspect(link.backend, state.status, false);
+    if (inspection === undefined || inspection.inventory.held !== undefined)
+      return 'replay_differed';
+    if (!haveSameVariables(inspection.inventory, state.inventory, 'type')) return 'replay_differed';
+    state.adopt({ inspection });
+    return undefined;
+  }
+
+  async #runInTwoParts(entries: readonly LoggedCommand[]): Promise<AbortReason | undefined> {
+    const { state, yieldPrecedence } = this.#options;
+    const lastLock = entries.findLastIndex(
+      (entry) => state.mayBeSerializable || !onlyReads(entry.statement, this.#programsOf(entry)),
+    );
+    this.onlyReads =
+      lastLock < 0 && entries.every(({ statement }) => statement.callsRoutine !== true);
+    let readingMs = 0;
+    const firstSlow = entries.findIndex(
+      ({ elapsedMs }, index) => index > lastLock && (readingMs += elapsedMs) > SLOW_MS,
+    );
+    const urgent = firstSlow < 0 ? entries.length : firstSlow;
+    return (
+      (await this.#runAll(entries.slice(0, urgent))) ??
+      ((await yieldPrecedence(lastLock >= 0)) ? this.#runAll(entries.slice(urgent)) : 'replay_late')
+    );
+  }
+
+  #programsOf({ statement }: LoggedCommand): ReturnType<Catalog['namedBy']> {
+    const { catalog, state } = this.#options;
+    return catalog.namedBy(statement.names, state.schema.toString());
+  }
+
+  async #runAll(entries: readonly LoggedCommand[]): Promise<AbortReason | undefined> {
+    for (const entry of entries) {
+      const failure = await this.#runOne(entry);
+      if (failure !== undefined) return failure;
+      this.#options.onProgress();
+    }
+    return undefined;
+  }
+
+  /** Whether the order is likely to matter. One row is usually found by its key, without a gap lock. */
+  #isSensitive(entry: LoggedCommand): boolean {
+    const { statement, insertId, hasOneRow } = entry;
+    if (statement.insertion?.hasQuery !== false) return seesLocks(entry) || !hasOneRow;
+    return insertId !== 0n && !mayForceId(statement, entry, this.#programsOf(entry));
+  }
+
+  /** After a different result it keeps its turn, since it may hold another transaction's rows. */
+  async #inTurn(entry: LoggedCommand, setup: readonly Step[]): ReturnType<typeof repeat> {
+    const { link, state } = this.#options;
+    const place = isOrdered(entry, state) ? this.#options.place : undefined;
+    await place?.turn(link.primary, this.#isSensitive(entry));
+    const repeated = await repeat(link, state, entry, setup);
+    entry.statementId = repeated.response.tracked.statementId;
+    if (repeated.isSame) place?.advance();
+    else if (seesLocks(entry)) this.contested = repeated.digest;
+    return repeated;
+  }
+
+  async #runOne(entry: LoggedCommand): Promise<AbortReason | undefined> {
+    const { link, state, catalog, clock } = this.#options;
+    const { previous } = this;
+    const { command, statement } = entry;
+    state.snapshot = entry.before;
+    const uses = usesOf(statement, catalog, state.schema);
+    if (state.isLastInsertIdLost && uses.includes('lastInsertId'))
+      await previous.checkLastInsertId(link.backend, state);
+    const isForced = mayForceId(statement, entry, this.#programsOf(entry));
+    if (isForced) await previous.interpose(link.backend, `SET insert_id = ${entry.insertId}`);
+    const clockSteps = clock.repeat(entry.time);
+    if (clockSteps.length > 0 && readsWarnings(uses)) await previous.keep(link.backend);
+    if (clockSteps.length > 0) previous.overwritten();
+    previous.rowCount = entry.rowCountBefore;
+    const plan = previous.plan(statement, uses, state);
+
+    let failure: AbortReason | undefined;
+    if ('lost' in plan || 'instead' in plan) failure = 'not_replayable';
+    else if ('respond' in plan) {
+      if (new Digest().add(plan.respond).value() !== entry.digest) failure = 'replay_differed';
+    } else {
+      const { response, isSame } = await this.#inTurn(entry, [...clockSteps, ...plan.setup]);
+      // A trigger can take another branch this time.
+      if (changesIn(response) !== entry.changes)
+        throw new SessionEnded('a replayed statement has set other variables', 'session_state');
+      this.mayHaveLeftState ||= !isExplained(statement, response);
+      if (isSame) previous.observe(command, response);
+      else failure = 'replay_differed';
+    }
+    // The forced ID is still pending if the statement had an explicit one, or failed.
+    if (isForced) {
+      await previous.keep(link.backend);
+      await clearInsertId(link.backend);
+    }
+    return failure;
+  }
+}

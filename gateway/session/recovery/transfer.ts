@@ -1,0 +1,250 @@
+import { decideRecovery, type Recovery } from '../../decide/recovery.ts';
+import { ConnectionLost, ServerError, SessionEnded } from '../../errors.ts';
+import type { Priority } from '../../login/queue.ts';
+import type { AbortReason } from '../../metrics.ts';
+import { CREATE_SCRATCH } from '../../procedures/results.ts';
+import { ERRNO, SESSION_STATUS } from '../../protocol/constants.ts';
+import type { Place } from '../../replay-order.ts';
+import { commitsIn } from '../../tags/survey.ts';
+import type { Runner } from '../commands/runner.ts';
+import { mayNeedScratch, needsScratchFirst } from '../commands/scratch.ts';
+import type { Connector } from '../connection/connector.ts';
+import type { Link } from '../connection/link.ts';
+import { inspect } from '../state/inspection.ts';
+import { haveSameVariables } from '../state/inventory.ts';
+import { AbortedTransaction } from '../transaction/aborted.ts';
+import type { Recorder } from '../transaction/recorder.ts';
+import { isOrdered, Replay } from './replay.ts';
+import { checkUntagged } from './untagged.ts';
+
+const ABORTS: Readonly<Record<AbortReason, string>> = {
+  replay_differed: 'a statement had another result in the replay',
+  not_replayable: 'it is too large, or has a statement that cannot be replayed',
+  replay_late: 'other sessions were admitted before its replay had regained its locks',
+};
+
+/** Whether a statement of the gateway's own has failed because the connection is being closed. */
+export const isLoss = (error: unknown): boolean =>
+  error instanceof ConnectionLost ||
+  (error instanceof ServerError &&
+    (error.errno === ERRNO.serverShutdown || error.errno === ERRNO.interrupted));
+
+/** Moves a session to another member: it settles what was in flight, and restores the rest. */
+export class Mover {
+  link: Link;
+  /** The response to the commit that was in flight, until the client gets it. */
+  committed: readonly Buffer[] | undefined;
+  readonly aborted: AbortedTransaction;
+  /** The last epoch in which the open transaction had its locks. */
+  heldEpoch: number;
+  readonly #connector: Connector;
+  readonly #runner: Runner;
+  readonly #recorder: Recorder;
+
+  constructor(connector: Connector, runner: Runner, recorder: Recorder, link: Link) {
+    [this.#connector, this.#runner, this.#recorder] = [connector, runner, recorder];
+    [this.link, this.heldEpoch] = [link, link.entry.epoch];
+    this.aborted = new AbortedTransaction(connector.context, runner, recorder);
+  }
+
+  /** @param priority of its login. @throws SessionEnded, ServerError */
+  async move(priority: Priority): Promise<Recovery['kind']> {
+    const { status } = this.#recorder.state;
+    for (;;) {
+      using place = this.#takePlace();
+      try {
+        const recovery = await this.#enter(place?.position ?? priority);
+        if (recovery === 'replay') await this.#replay(place);
+        if (this.aborted.hasStandIn) await this.aborted.openStandIn(this.link, status);
+        this.heldEpoch = this.link.entry.epoch;
+        return recovery === 'replay' && this.aborted.hasStandIn ? 'abort' : recovery;
+      } catch (error) {
+        if (!isLoss(error)) throw error;
+      }
+    }
+  }
+
+  #takePlace(): Place | undefined {
+    const { state, log } = this.#recorder;
+    if (log.state !== 'replayable' || !this.link.entry.isWriter) return undefined;
+    const ordered = log.entries.filter((entry) => isOrdered(entry, state));
+    return this.#connector.context.replayOrder.join(ordered.map(({ statementId }) => statementId));
+  }
+
+  async #enter(priority: Priority): Promise<Recovery['kind']> {
+    using _ = this.#connector.context.detached.reconnecting();
+    const recovery = await this.#reconnect(priority);
+    await this.#restore();
+    return recovery;
+  }
+
+  async #reconnect(priority: Priority): Promise<Recovery['kind']> {
+    const [connector, runner, old] = [this.#connector, this.#runner, this.link];
+    const { topology, programs, barrier } = connector.context;
+    const { state, previous, usedNames, clock } = this.#recorder;
+    old.backend.onClose = undefined;
+    old.backend.destroy();
+    // Fails at once where the commits do not matter.
+    this.#decide(old, 0);
+    if (!connector.identity.isReadOnly) topology.suspect(old.primary, 'slow');
+    // Continuing would undo a KILL or `wait_timeout`.
+    else if (!old.isAbandoned && (await connector.isServing(old.backend.member)))
+      throw new SessionEnded('its member has closed the connection', 'member_closed');
+
+    const recovery = await connector.open(
+      state.schema,
+      async (link) => {
+        this.#checkSuccessor(old, link);
+        const kind = this.#decide(old, this.#extraCommits(old, link));
+        if (kind === 'replay') barrier.advanced();
+        await (old.releasedAt === undefined
+          ? programs.listAfter(old.entry.epoch, link.primary)
+          : programs.listSince(old.releasedAt));
+        const program = usedNames.statefulProgram();
+        if (program !== undefined)
+          throw new SessionEnded(`${program} may have left state in the session`, 'session_state');
+        checkUntagged(old, link, {
+          runner,
+          recorder: this.#recorder,
+          catalog: programs.catalog,
+        });
+        this.link = link;
+        return kind;
+      },
+      priority,
+    );
+    if (recovery === 'abort') this.#abort('not_replayable');
+    if (recovery === 'committed') this.committed = runner.ifCommitted?.();
+    runner.settle();
+    previous.moved();
+    clock.stoppedAt = undefined;
+    // The write that has committed may have taken a named lock.
+    if (recovery === 'committed') this.#decide(old, 0);
+    return recovery;
+  }
+
+  /** @throws SessionEnded */
+  #checkSuccessor(
+    { entry: old, backend, releasedAt }: Link,
+    { entry, backend: { version } }: Link,
+  ): void {
+    if (entry.isPasswordExpired) throw new SessionEnded('its password has expired');
+    if (this.#recorder.state.dependsOnVersion && version !== backend.version)
+      throw new SessionEnded('the session depends on the MySQL version', 'session_state');
+    if (
+      entry.sqlMode !== old.sqlMode ||
+      entry.isolation !== old.isolation ||
+      entry.status !== old.status
+    )
+      this.#recorder.state.keepDefaults(old);
+    if (this.#connector.identity.isReadOnly) return;
+    // Continuing would undo a KILL, and the statement in flight could still commit.
+    if (entry.epoch <= old.epoch && releasedAt === undefined)
+      throw new SessionEnded('the primary has closed the connection', 'member_closed');
+  }
+
+  /** The session's commits that the new primary has, minus the confirmed ones. @throws SessionEnded */
+  #extraCommits({ entry: old, commits }: Link, { entry }: Link): number {
+    // Only a released session returns in its epoch.
+    if (old.tagPool === undefined || entry.epoch === old.epoch) return 0;
+    const { survey, successor } = old.tagPool;
+    if (successor === undefined || entry.tagPool === undefined)
+      throw new SessionEnded('its commits cannot be counted', 'response_lost');
+    // Others may have had its locks, and a replacement of this gateway its tag.
+    if (survey.lease !== undefined && survey.lease.id !== successor.lease?.id)
+      [commits.isExact, this.heldEpoch] = [false, -1];
+    if (old.tag === '') return 0;
+    // The same member was elected again, and the session's previous thread still has the tag.
+    const isAlive = successor.serverUuid === old.serverUuid && successor.marked.has(old.tag);
+    if (isAlive && this.#runner.inFlight !== 'nothing')
+      throw new SessionEnded('its statement may still be running', 'response_lost');
+    const [final, current] = [commitsIn(successor, old), commitsIn(entry.tagPool.survey, old)];
+    if (final === undefined || current === undefined)
+      throw new SessionEnded('its GTIDs are not consecutive');
+    // A forced failover since may have lost some.
+    return Math.min(final, current) - commits.value;
+  }
+
+  /** @throws SessionEnded */
+  #decide({ commits }: Link, extraCommits: number): Recovery['kind'] {
+    const { state, log } = this.#recorder;
+    const recovery = decideRecovery({
+      pin: state.pin,
+      extraCommits,
+      isCountExact: commits.isExact,
+      inFlight: this.#runner.inFlight,
+      transaction: log.state,
+    });
+    if (recovery.kind === 'close') throw new SessionEnded(recovery.reason, recovery.label);
+    return recovery.kind;
+  }
+
+  /**
+   * Restores the session as it was before its open transaction.
+   * @param mayHaveMore a failed replay may have left state
+   */
+  async #restore(mayHaveMore = false): Promise<void> {
+    const { state, log, previous } = this.#recorder;
+    const { backend } = this.link;
+    const snapshot = log.entries[0]?.before ?? state.snapshot;
+    state.moved();
+    const restored = await backend.queries(state.restoration(snapshot));
+    state.status = (restored.at(-1)?.status ?? 0) & SESSION_STATUS;
+    if (mayHaveMore || snapshot.inventory.variables.size > 0) {
+      const { inventory } = (await inspect(backend, state.status, true)) ?? {};
+      const isSame = inventory && haveSameVariables(inventory, snapshot.inventory, 'assignment');
+      if (isSame !== true || inventory?.held !== undefined)
+        throw new SessionEnded('its restored state differs', 'session_state');
+    }
+    const needsScratch = needsScratchFirst(log.entries);
+    previous.hasUsedScratch ||= log.entries.some(mayNeedScratch);
+    const rest = [...(needsScratch ? [CREATE_SCRATCH, 'COMMIT'] : []), ...state.nextTransaction()];
+    if (rest.length > 0) await backend.queries(rest);
+  }
+
+  async #replay(place: Place | undefined): Promise<void> {
+    const { link } = this;
+    const { state, log, previous, clock } = this.#recorder;
+    const { barrier, programs } = this.#connector.context;
+    const isWriter = !this.#connector.identity.isReadOnly;
+    const replay = new Replay({
+      place,
+      link,
+      state,
+      clock,
+      catalog: programs.catalog,
+      onProgress: () => barrier.advanced(),
+      yieldPrecedence: async (hasLocks) => {
+        if (hasLocks && isWriter && !(await barrier.isClosedSince(this.heldEpoch, link.primary)))
+          return false;
+        this.heldEpoch = link.entry.epoch;
+        return true;
+      },
+    });
+    const failure = await replay.run(log.entries);
+    if (failure === undefined) {
+      this.#recorder.replayed();
+      return previous.adopt(replay.previous);
+    }
+    await link.backend.query('ROLLBACK');
+    // Statements that overlapped may have got their locks in another order than they began.
+    const isUnchanged = !replay.mayHaveLeftState && log.entries[0]?.before === state.snapshot;
+    if (replay.contested !== undefined && isUnchanged && place?.retry(replay.contested) === true) {
+      await this.#restore();
+      return this.#replay(place);
+    }
+    this.#abort(failure, replay.onlyReads);
+    // A rollback does not undo the transaction's changes to the session.
+    return this.#restore(replay.mayHaveLeftState);
+  }
+
+  #abort(reason: AbortReason, hadOnlyRead = false): void {
+    const { identity, context } = this.#connector;
+    context.log.warn(
+      { connection: identity.id, user: identity.account.user.toString() },
+      `Rolled back a transaction: ${ABORTS[reason]}`,
+    );
+    context.metrics.abortedTransactions.inc({ reason });
+    this.aborted.begin(hadOnlyRead);
+  }
+}

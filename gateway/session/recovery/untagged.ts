@@ -1,0 +1,61 @@
+import { contains, EMPTY_GTID_SET, parseGtidSet } from '../../../common/gtid/set.ts';
+import type { Catalog } from '../../decide/programs.ts';
+import type { Statement } from '../../decide/statement.ts';
+import { SessionEnded } from '../../errors.ts';
+import { STATUS } from '../../protocol/constants.ts';
+import type { Runner } from '../commands/runner.ts';
+import type { Link } from '../connection/link.ts';
+import type { Recorder } from '../transaction/recorder.ts';
+
+/* Without a tag, no member can tell whether a session's last command has committed. */
+
+/** A session at the loss of its member. */
+interface Interrupted {
+  readonly runner: Pick<Runner, 'inFlight' | 'isWrapping'>;
+  readonly recorder: Pick<Recorder, 'state' | 'log'>;
+  /** Listed after the loss. */
+  readonly catalog: Catalog;
+}
+
+const mayWrite = (statement: Statement, { catalog, recorder }: Interrupted): boolean =>
+  statement.isReadOnly !== true || catalog.writesFor(statement, recorder.state.schema);
+
+/** Whether the open transaction may have anything to commit. */
+function hasChanges(session: Interrupted): boolean {
+  const { state, log } = session.recorder;
+  if (!state.isInTransaction) return false;
+  if (log.state !== 'replayable') return true;
+  return log.entries.some(({ statement }) => mayWrite(statement, session));
+}
+
+function mayHaveCommitted(statement: Statement | undefined, session: Interrupted): boolean {
+  const { inFlight, isWrapping } = session.runner;
+  if (isWrapping) return inFlight !== 'statement';
+  if (inFlight === 'nothing' || statement === undefined) return false;
+  const { kind, names } = statement;
+  if (kind === 'rollback') return false;
+  if (kind === 'commit' || kind === 'begin') return hasChanges(session);
+  if ((kind === 'set' || kind === 'batch') && names.has('autocommit'))
+    return hasChanges(session) || mayWrite(statement, session);
+  if (kind !== 'read' && kind !== 'write' && kind !== 'batch' && kind !== 'set') return true;
+  const { status, isInTransaction } = session.recorder.state;
+  return !isInTransaction && (status & STATUS.autocommit) !== 0 && mayWrite(statement, session);
+}
+
+/**
+ * Lets a writer without a tag continue only if its command in flight cannot have committed, and the
+ * new primary has its last commit.
+ * @throws SessionEnded
+ */
+export function checkUntagged(old: Link, next: Link, session: Interrupted): void {
+  if (!old.entry.isWriter || old.entry.tag !== '' || old.entry.epoch === next.entry.epoch) return;
+  if (mayHaveCommitted(old.started, session))
+    throw new SessionEnded(
+      'a statement may have committed, which cannot be checked with mysql.binlogCompatibility',
+      'response_lost',
+    );
+  const { lastUntagged } = old.commits;
+  if (lastUntagged === undefined) return;
+  if (!contains(next.entry.tagPool?.survey.executed ?? EMPTY_GTID_SET, parseGtidSet(lastUntagged)))
+    throw new SessionEnded('a forced failover has lost commits of the session');
+}

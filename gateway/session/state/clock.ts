@@ -1,0 +1,52 @@
+import { queryPacket } from '../../protocol/packets.ts';
+import type { Response } from '../../protocol/response.ts';
+import type { Assignment } from '../commands/step.ts';
+
+const RESUME = queryPacket('SET timestamp = DEFAULT');
+const STOP = queryPacket('SET timestamp = @@timestamp');
+
+const reportedTime = ({ tracked }: Response): string | undefined =>
+  tracked.variables.find(([name]) => name === 'timestamp')?.[1].toString();
+
+/**
+ * A session's `timestamp` variable. MySQL does not report the time that a statement has used, so the
+ * gateway stops the clock just before it, and a replay stops it at the same time.
+ */
+export class Clock {
+  /** In seconds since the epoch. Undefined: it runs, or the client has set it. */
+  stoppedAt: string | undefined;
+
+  /** The steps after which it runs. */
+  resume(): readonly Assignment[] {
+    if (this.stoppedAt === undefined) return [];
+    const accepts = ({ error }: Response): boolean => {
+      this.stoppedAt = undefined;
+      return error === undefined;
+    };
+    return [{ packet: RESUME, accepts }];
+  }
+
+  /** The steps that stop it at the member's current time. */
+  stop(): readonly Assignment[] {
+    return [...this.resume(), this.#stopping(STOP)];
+  }
+
+  /** The steps that give it an earlier value of {@link stoppedAt}. */
+  repeat(time: string | undefined): readonly Assignment[] {
+    if (time === undefined) return this.resume();
+    return time === this.stoppedAt ? [] : [this.#stopping(queryPacket(`SET timestamp = ${time}`))];
+  }
+
+  /** Takes the response to a client's command, which may have set the variable itself. */
+  observe(response: Response): void {
+    if (reportedTime(response) !== undefined) this.stoppedAt = undefined;
+  }
+
+  #stopping(packet: Buffer): Assignment {
+    const accepts = (response: Response): boolean => {
+      this.stoppedAt = reportedTime(response);
+      return /^\d+\.\d{6}$/.test(this.stoppedAt ?? '');
+    };
+    return { packet, accepts };
+  }
+}

@@ -1,0 +1,38 @@
+import type { Statement } from '../../decide/statement.ts';
+import type { Response } from '../../protocol/response.ts';
+
+/** What a session has opened, as far as only the text of its statements shows it. */
+export interface Handles {
+  readonly hasLockedTables: boolean;
+  /** The names given to `PREPARE`. */
+  readonly prepared: ReadonlySet<string>;
+}
+
+export const NO_HANDLES: Handles = { hasLockedTables: false, prepared: new Set() };
+
+export function heldBy({ hasLockedTables, prepared }: Handles): string | undefined {
+  if (hasLockedTables) return 'LOCK TABLES';
+  return prepared.size > 0 ? 'a statement from PREPARE' : undefined;
+}
+
+/** A query that fails after its first statement may have opened all that it names, and closed nothing. */
+export function handlesAfter(
+  before: Handles,
+  { locksTables, preparations, names }: Statement,
+  { error, results }: Response,
+): Handles {
+  const hasFailed = error !== undefined;
+  if ((locksTables ?? preparations) === undefined || (hasFailed && results === 0)) return before;
+  const prepared = new Set(before.prepared);
+  for (const [name, isOpen] of preparations ?? [])
+    if (isOpen || hasFailed) prepared.add(name);
+    else prepared.delete(name);
+  const mayHaveLocked = locksTables !== undefined && (names.has('lock') || names.has('export'));
+  const { hasLockedTables } = before;
+  return {
+    hasLockedTables: hasFailed
+      ? hasLockedTables || mayHaveLocked
+      : (locksTables ?? hasLockedTables),
+    prepared,
+  };
+}

@@ -1,0 +1,169 @@
+import type { Backend } from '../../backend.ts';
+import { ConnectionLost } from '../../errors.ts';
+import { INSPECT } from '../../procedures/inspection.ts';
+import { COM, ERRNO, STATUS } from '../../protocol/constants.ts';
+import { Fields, queryPacket } from '../../protocol/packets.ts';
+import { readResponse, type Response } from '../../protocol/response.ts';
+import {
+  EMPTY_INVENTORY,
+  TEMPORARY_TABLE,
+  userVariable,
+  type Inventory,
+  type UserVariable,
+} from './inventory.ts';
+
+/** For the user variables of one session. */
+const MAX_VARIABLES = 256;
+const MAX_BYTES = 256 * 1024;
+/** These mean the same in every character set of a client. */
+const PLAIN_NAME = /^[ -_a-~]+$/;
+const PLAIN_ROLE = /^[ -~]+$/;
+
+const NULL_VALUE = 0xfb;
+const UNSIGNED_FLAG = 32;
+
+/** What a member reports of a session, between two of its client's commands. */
+export interface Inspection {
+  readonly inventory: Inventory;
+  /** Session tracking is as the gateway has set it. */
+  readonly isTracked: boolean;
+  readonly lastInsertId: string;
+  readonly foundRows: string;
+  readonly collation: string;
+}
+
+/** The result of {@link INSPECT}. */
+interface Report {
+  readonly hasTemporaryTables: number;
+  readonly hasLocks: number | null;
+  readonly variables: readonly (readonly [name: string, bytes: number])[] | null;
+  readonly isTracked: number;
+}
+
+interface Row {
+  readonly definitions: readonly Buffer[];
+  /** Empty if a statement failed. Undefined is NULL. */
+  readonly values: readonly (Buffer | undefined)[];
+  readonly status: number;
+}
+
+/** It avoids the conversion to `character_set_results`. */
+const asBytes = (expression: string): string => `CAST(${expression} AS BINARY)`;
+
+/** The query fails after its first row, because one that ends would change `FOUND_ROWS()`. */
+function select(backend: Backend, columns: readonly string[], first?: string): Promise<Row> {
+  return readRow(backend, columns, [
+    ...(first === undefined ? [] : [first]),
+    `SELECT /*+ SET_VAR(sql_buffer_result = OFF) */ ${columns.join(', ')}
+      FROM (VALUES ROW(0), ROW(1000)) AS holdfast (n) WHERE EXP(n) LIMIT 2`,
+  ]);
+}
+
+/** The same without a derived table, which MySQL refuses after `XA END`. A union changes data types. */
+export async function selectBytes(backend: Backend, column: string): Promise<Buffer | undefined> {
+  const sql = `SELECT /*+ SET_VAR(sql_buffer_result = OFF) */ ${column}
+    UNION ALL SELECT EXP(1000 + CONNECTION_ID()) LIMIT 2`;
+  return (await readRow(backend, [column], [sql])).values[0];
+}
+
+/** @param queries the last one returns the row, and then fails */
+async function readRow(
+  backend: Backend,
+  columns: readonly string[],
+  queries: readonly string[],
+): Promise<Row> {
+  const statements = [...queries, 'SET @holdfast.report = NULL'];
+  backend.send(statements.map(queryPacket));
+  const responses: Response[] = [];
+  for (const _ of statements)
+    responses.push(await readResponse(backend, { type: COM.query, status: 0 }));
+  if (responses.some(({ error }) => error?.errno === ERRNO.serverShutdown))
+    throw new ConnectionLost();
+  const packets = responses.splice(-2, 1)[0]?.packets.payloads() ?? [];
+  const [row, end] = packets.slice(columns.length + 2);
+  const status = responses.at(-1)?.status ?? 0;
+  if (row === undefined || end === undefined || responses.some(({ error }) => error))
+    return { definitions: [], values: [], status };
+  const fields = new Fields(row);
+  const values = columns.map(() => {
+    if (row[fields.offset] !== NULL_VALUE) return fields.string();
+    fields.skip(1);
+    return undefined;
+  });
+  return { definitions: packets.slice(1), values, status };
+}
+
+async function readVariables(
+  backend: Backend,
+  names: readonly string[],
+): Promise<Inventory['variables'] | undefined> {
+  const variables = new Map<string, UserVariable>();
+  if (names.length === 0) return variables;
+  const columns = names
+    .map((name) => `@\`${name}\``)
+    .map((it) => [it, ...[it, `COLLATION(${it})`, `JSON_ARRAY(${it} * 1e0)`].map(asBytes)]);
+  const { definitions, values } = await select(backend, columns.flat());
+  for (const [index, name] of names.entries()) {
+    const definition = definitions[4 * index];
+    if (definition === undefined) return undefined;
+    const [, bytes, collation, json] = values.slice(4 * index, 4 * index + 4);
+    const variable = userVariable(name, {
+      column: definition.readUInt8(definition.length - 6),
+      isUnsigned: (definition.readUInt16LE(definition.length - 5) & UNSIGNED_FLAG) !== 0,
+      bytes,
+      collation: String(collation),
+      double: String(json).slice(1, -1),
+    });
+    if (variable === undefined) return undefined;
+    variables.set(name.toLowerCase(), variable);
+  }
+  return variables;
+}
+
+async function readInventory(backend: Backend, report: Report, role: string): Promise<Inventory> {
+  const holding = (held: string): Inventory => ({ ...EMPTY_INVENTORY, held });
+  // Each session has variables of the gateway.
+  if (report.hasLocks === null || report.variables === null)
+    return holding('state that the Performance Schema does not show');
+  if (report.hasTemporaryTables !== 0) return holding(TEMPORARY_TABLE);
+  if (report.hasLocks !== 0) return holding('a named lock or a lock on the instance');
+  if (!PLAIN_ROLE.test(role)) return holding('a role whose name is not ASCII');
+  const own = report.variables.filter(([name]) => !name.startsWith('holdfast.'));
+  if (own.length > MAX_VARIABLES || own.reduce((sum, [, bytes]) => sum + bytes, 0) > MAX_BYTES)
+    return holding(`over ${MAX_VARIABLES} user variables, or over ${MAX_BYTES / 1024} KiB in them`);
+  const names = own.map(([name]) => name);
+  if (!names.every((name) => PLAIN_NAME.test(name)))
+    return holding('a user variable whose name is not ASCII');
+  const variables = await readVariables(backend, names);
+  return variables === undefined ? holding('an unreadable user variable') : { variables, role };
+}
+
+/**
+ * Reads what a session holds. It clears the warnings, and sets `ROW_COUNT()` to 0.
+ * @param status the session's status flags
+ * @param mayCommit false if it has savepoints or characteristics for a transaction that has not begun
+ * @returns undefined if the member refuses. @throws ConnectionLost, ServerError
+ */
+export async function inspect(
+  backend: Backend,
+  status: number,
+  mayCommit: boolean,
+): Promise<Inspection | undefined> {
+  const isOpen = (status & STATUS.inTransaction) !== 0;
+  const facts =
+    'CONVERT(CURRENT_ROLE() USING utf8mb4), @@collation_connection, CONVERT(LAST_INSERT_ID() USING ascii), FOUND_ROWS()';
+  const row = await select(
+    backend,
+    ['@holdfast.report', `JSON_ARRAY(${facts})`].map(asBytes),
+    `SET @holdfast.report = ${INSPECT}(${isOpen || mayCommit})`,
+  );
+  // Without autocommit, dropping the gateway's temporary table begins a transaction.
+  if (!isOpen && row.status & STATUS.inTransaction) await backend.query('COMMIT');
+  const [report, others] = row.values.map((value): unknown => value && JSON.parse(String(value)));
+  if (report === undefined || !Array.isArray(others)) return undefined;
+  const [role = '', collation = '', lastInsertId = '', foundRows = ''] = others.map(String);
+  if (!/^\d+$/.test(lastInsertId)) return undefined;
+  const inventory = await readInventory(backend, report as Report, role);
+  const isTracked = (report as Report).isTracked === 1;
+  return { inventory, isTracked, lastInsertId, foundRows, collation };
+}

@@ -1,0 +1,76 @@
+import type { Catalog } from '../../decide/programs.ts';
+import { executedForm, type Statement } from '../../decide/statement.ts';
+import { COM } from '../../protocol/constants.ts';
+import type { Response } from '../../protocol/response.ts';
+import type { Command } from '../commands/command.ts';
+import type { Link } from '../connection/link.ts';
+import type { TransactionLog } from '../transaction/log.ts';
+import type { Finding } from './finding.ts';
+import { handlesAfter, heldBy } from './handles.ts';
+import { inspect } from './inspection.ts';
+import { UNINSPECTED } from './inventory.ts';
+import type { SessionState } from './state.ts';
+import { Warnings } from './warnings.ts';
+
+/** Of the warning count in the response to COM_STMT_PREPARE. */
+const PREPARE_WARNINGS_OFFSET = 10;
+
+/** Whether the state change that a response reports is one of those that it describes. */
+export const isExplained = ({ kind }: Statement, { tracked }: Response): boolean =>
+  !tracked.hasChanged || kind === 'set' || kind === 'begin';
+
+/** Decides after which commands a session is inspected. */
+export class Inspector {
+  readonly #state: SessionState;
+  readonly #log: TransactionLog;
+
+  constructor(state: SessionState, log: TransactionLog) {
+    [this.#state, this.#log] = [state, log];
+  }
+
+  isNeededAfter(command: Command, response: Response, catalog: Catalog): boolean {
+    const { isPinnedForGood, inventory, schema } = this.#state;
+    if (isPinnedForGood) return false;
+    // Preparing an assignment creates its variable, whose type then affects other statements.
+    if (command.statement === undefined) return command.preparing?.assignsVariable === true;
+    // It runs no SQL, and keeps the previous statement's warnings.
+    if (command.packet[0] === COM.initDb) return false;
+    const statement = executedForm(command.statement, response);
+    const { kind, leavesState, variables } = statement;
+    if (leavesState === true || !isExplained(statement, response)) return true;
+    if (inventory === UNINSPECTED) return true;
+    if (inventory.held !== undefined)
+      return kind !== 'read' && kind !== 'write'
+        ? true
+        : catalog.may('leavesState', statement, schema);
+    // A write creates the variables that it reads.
+    const createsVariable =
+      (kind !== 'read' || statement.callsRoutine === true) &&
+      variables?.isSubsetOf(inventory.variables) === false;
+    return createsVariable || catalog.may('leavesState', statement, schema);
+  }
+
+  /** Call it before the response is recorded. @throws ConnectionLost, ServerError */
+  async after({ backend }: Link, command: Command, response: Response): Promise<Finding> {
+    const { handles, hasNextTransaction } = this.#state;
+    const statement = command.statement && executedForm(command.statement, response);
+    const open = statement === undefined ? handles : handlesAfter(handles, statement, response);
+    // The next statement may read more of the same diagnostics area.
+    if ((statement?.pin ?? heldBy(open)) !== undefined || statement?.isDiagnostic === true)
+      return {};
+    const header =
+      statement === undefined && !response.error ? response.packets.payloads()[0] : undefined;
+    const warnings = await Warnings.read(
+      backend,
+      header === undefined ? response : { warnings: header.readUInt16LE(PREPARE_WARNINGS_OFFSET) },
+    );
+    const hasEnded = statement?.kind === 'commit' || statement?.kind === 'rollback';
+    const isPending =
+      hasNextTransaction ||
+      Boolean(response.tracked.characteristics) ||
+      this.#log.state !== 'none' ||
+      statement?.isSavepoint === true;
+    const inspection = await inspect(backend, response.status, hasEnded || !isPending);
+    return { inspection, overwritten: { warnings } };
+  }
+}

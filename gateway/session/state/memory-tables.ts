@@ -1,0 +1,116 @@
+import type { Dialect } from '../../../common/sql/tokenizer.ts';
+import type { AnalyzedProgram } from '../../decide/programs.ts';
+import type { Statement } from '../../decide/statement.ts';
+import { COM, ERRNO, HEADER } from '../../protocol/constants.ts';
+import type { Packets } from '../../protocol/packets.ts';
+import { substitutedIn, withTemporaryEngine } from '../../temporary-engine.ts';
+import { signal, type Command } from '../commands/command.ts';
+import type { Recoverer } from '../recovery/coordinator.ts';
+
+const MAX_TABLES = 1000;
+const ROLLED_BACK = signal(
+  ERRNO.notSupported,
+  '42000',
+  'This temporary MEMORY table is InnoDB here, so errors and rollbacks undo changes. Drop or truncate it, or declare it as InnoDB',
+);
+
+/** `written`: by the open transaction. `undone`: it may lack changes that a MEMORY table would have. */
+type Condition = 'committed' | 'written' | 'undone';
+
+/**
+ * The temporary tables of a session that have InnoDB instead of MEMORY. Applications rely on a
+ * rollback sparing those, so one that a rollback may have changed cannot be used.
+ */
+export class MemoryTables {
+  readonly #recoverer: Recoverer;
+  readonly #tables = new Map<string, Condition>();
+  readonly #createdBy = new WeakMap<Statement, readonly string[]>();
+
+  constructor(recoverer: Recoverer) {
+    this.#recoverer = recoverer;
+  }
+
+  /** The query, or the statement to prepare, as the member gets it. */
+  substitute(sent: Buffer, statement: Statement, dialect: Dialect): Buffer {
+    if (this.#tables.size >= MAX_TABLES) return sent;
+    const { packet, tables } = withTemporaryEngine(sent, statement, dialect);
+    if (tables.length > 0 && (statement.ifSingle ?? statement).defines === undefined)
+      this.#createdBy.set(statement, tables);
+    return packet;
+  }
+
+  /** As {@link Recoverer.serve}. */
+  serve(command: Command): Promise<Packets> {
+    const { statement } = command;
+    const { connector, recorder } = this.#recoverer;
+    const isTracked =
+      statement !== undefined &&
+      (this.#tables.size > 0 ||
+        this.#createdBy.has(statement) ||
+        connector.context.programs.catalog.may('temporary', statement, recorder.state.schema));
+    return isTracked ? this.#tracked(command, statement) : this.#recoverer.serve(command);
+  }
+
+  async #tracked(command: Command, statement: Statement): Promise<Packets> {
+    const tables = this.#tables;
+    const { kind } = statement;
+    const programs = this.#programsOf(statement);
+    const mentions = (name: string): boolean =>
+      [statement, ...programs].some(({ names }) => names.has(name));
+    this.#addTables(statement, programs);
+    const used = [...tables.keys()].filter((name) => mentions(name) || mentions('execute'));
+    const verb = emptyingVerb(command.packet, statement);
+    const isUndone = (name: string): boolean =>
+      tables.get(name) === 'undone' || mentions('rollback') || mentions('rename');
+    if (verb === undefined && kind !== 'rollback' && used.some(isUndone))
+      return this.#recoverer.serve(ROLLED_BACK);
+
+    const packets = await this.#recoverer.serve(command);
+    const last = packets.payloads().at(-1);
+    const errno = last?.[0] === HEADER.error ? last.readUInt16LE(1) : undefined;
+    for (const name of kind === 'read' && programs.length === 0 ? [] : used) {
+      // A MEMORY table keeps the rows that a statement has written before its error.
+      if (verb === undefined) tables.set(name, errno === undefined ? 'written' : 'undone');
+      else if (errno !== undefined) break;
+      else if (verb === 'drop') tables.delete(name);
+      else tables.set(name, 'committed');
+    }
+    this.#settle(mentions('rollback'), errno);
+    return packets;
+  }
+
+  #programsOf({ kind, names }: Statement): readonly AnalyzedProgram[] {
+    const { connector, recorder } = this.#recoverer;
+    const { catalog } = connector.context.programs;
+    return kind === 'ddl' ? [] : catalog.reachedBy(names, recorder.state.schema.toString());
+  }
+
+  #addTables(statement: Statement, programs: readonly AnalyzedProgram[]): void {
+    const tables = this.#tables;
+    for (const name of this.#createdBy.get(statement) ?? [])
+      tables.set(name, tables.get(name) ?? 'committed');
+    for (const program of programs) {
+      const startsAfresh = program.names.has('drop') || program.names.has('truncate');
+      for (const name of substitutedIn(program))
+        if (startsAfresh || !tables.has(name)) tables.set(name, 'committed');
+    }
+  }
+
+  /** Records the end of a transaction, or a rollback to a savepoint. */
+  #settle(hasRollback: boolean, errno: number | undefined): void {
+    const { isInTransaction, pin } = this.#recoverer.recorder.state;
+    // It has no temporary table.
+    if (pin === undefined) this.#tables.clear();
+    const isRolledBack = hasRollback || (errno !== undefined && !isInTransaction);
+    if (!isRolledBack && isInTransaction) return;
+    for (const [name, condition] of this.#tables)
+      if (condition === 'written') this.#tables.set(name, isRolledBack ? 'undone' : 'committed');
+  }
+}
+
+/** For a single `DROP TABLE` or `TRUNCATE`, after which both engines agree. */
+function emptyingVerb(packet: Buffer, { names }: Statement): 'drop' | 'truncate' | undefined {
+  const [verb] = names;
+  if (verb !== 'truncate' && !(verb === 'drop' && names.has('table'))) return undefined;
+  return packet[0] === COM.query && /;\s*[^\s;]/.test(packet.toString('latin1')) ? undefined : verb;
+}

@@ -1,0 +1,253 @@
+import type { Backend } from '../../backend.ts';
+import type { Catalog } from '../../decide/programs.ts';
+import { runsHiddenSql, type Statement, type Use } from '../../decide/statement.ts';
+import { RESTORE_COUNTS } from '../../procedures/results.ts';
+import { COM, ERRNO, HEADER, STATUS } from '../../protocol/constants.ts';
+import { queryPacket, type Packets } from '../../protocol/packets.ts';
+import type { Response } from '../../protocol/response.ts';
+import { signal, type Command } from '../commands/command.ts';
+import type { Step } from '../commands/step.ts';
+import type { SessionState } from './state.ts';
+import { hasWarnings, Warnings } from './warnings.ts';
+
+/** Both set `ROW_COUNT()`, to -1 and to 0, and keep the warnings. */
+const WITH_ROWS: Step = { packet: queryPacket('SHOW WARNINGS LIMIT 0') };
+const WITHOUT_ROWS: Step = { packet: Buffer.of(COM.ping) };
+
+/** It sets `FOUND_ROWS()` to 1 as well, but needs no table, so it works in a read-only transaction. */
+const WITH_ONE_ROW: Step = { packet: queryPacket('SELECT 1 LIMIT 1 INTO @holdfast.report') };
+
+/** Session tracking reports the value. An OK packet cannot tell an explicit ID from a generated one. */
+export const REPORT_LAST_INSERT_ID = 'SET last_insert_id = LAST_INSERT_ID()';
+export const reportedInsertId = ({ tracked }: Response): string | undefined =>
+  tracked.variables.find(([name]) => name === 'last_insert_id')?.[1].toString();
+
+/** How to serve a statement. */
+export type Plan =
+  | { readonly setup: readonly Step[] }
+  | { readonly respond: Packets }
+  | { readonly instead: Command }
+  /** It reads this result, which a failover has lost. */
+  | { readonly lost: string };
+
+const NO_SETUP: Plan = { setup: [] };
+
+const UNSUPPORTED: Plan = {
+  instead: signal(
+    ERRNO.notSupported,
+    '42000',
+    "The gateway cannot restore the previous statement's conditions. Use SHOW WARNINGS",
+  ),
+};
+
+const NO_ROW_COUNT: Plan = {
+  instead: signal(
+    ERRNO.notSupported,
+    '42000',
+    "The gateway cannot restore this ROW_COUNT() in a read-only transaction. Use the response's affected rows",
+  ),
+};
+
+/** Restoring `ROW_COUNT()` takes time for each row. Beyond this, only a known reader is worth it. */
+const MAX_PRECAUTIONARY_ROWS = 1000n;
+
+export const readsWarnings = (uses: readonly Use[]): boolean =>
+  uses.includes('warningCount') || uses.includes('conditions');
+
+/** What a statement reads of earlier ones, directly or in a stored program. */
+export function usesOf(statement: Statement, catalog: Catalog, schema: Buffer): readonly Use[] {
+  const hidden = catalog.results.filter((use) => catalog.may(use, statement, schema));
+  return hidden.length === 0 ? statement.uses : [...statement.uses, ...hidden];
+}
+
+/**
+ * Whether a statement may run a routine that the gateway has not listed yet. A write does not count:
+ * the procedure that restores `ROW_COUNT()` keeps metadata locks until the end of the transaction,
+ * and these turn off MySQL's retry after a deadlock.
+ */
+export const mayCallUnlisted = (statement: Statement, catalog: Catalog, schema: Buffer): boolean =>
+  statement.callsRoutine === true &&
+  statement.kind !== 'write' &&
+  !catalog
+    .namedBy(statement.names, schema.toString())
+    .some(({ kind }) => kind === 'function' || kind === 'procedure');
+
+/**
+ * What MySQL remembers of the client's previous statement. The gateway's own statements overwrite it,
+ * and a failover loses it. It is restored on the member for a statement that may read it.
+ */
+export class PreviousResults {
+  /** Undefined: unknown. */
+  rowCount: bigint | undefined = 0n;
+  isFoundRowsLost = false;
+  /** Setting `FOUND_ROWS()` to 1 would go unnoticed. */
+  mayFindOneRow = false;
+  /** The gateway may have created its temporary table. */
+  hasUsedScratch = false;
+  /** The member's, or undefined. */
+  #actualRowCount: bigint | undefined = 0n;
+  /** The command that last cleared the warnings, and what it reported. */
+  #source: Command | undefined;
+  #reported: Pick<Response, 'warnings' | 'error'> = { warnings: 0 };
+  #warnings: Warnings | 'onMember' | 'lost' = 'onMember';
+  /** The warning count of the last statement, which MySQL repeats in the OK of a ping. */
+  #lastCount = 0;
+
+  get isCostlyToRestore(): boolean {
+    return this.rowCount !== this.#actualRowCount && (this.rowCount ?? 0n) > MAX_PRECAUTIONARY_ROWS;
+  }
+
+  /** Corrects the OK of a command that runs no SQL. */
+  repeatWarningCount({ packet }: Command, { packets, error }: Response): void {
+    const type = packet[0];
+    if (
+      (type === COM.ping || type === COM.initDb) &&
+      error === undefined &&
+      this.#warnings !== 'onMember'
+    )
+      packets.payloads()[0]?.writeUInt16LE(Math.min(this.#lastCount, 0xff_ff), 5);
+  }
+
+  /** Records the response to a client's command. */
+  observe(command: Command, { affectedRows, warnings, error, packets }: Response): void {
+    const { packet, statement } = command;
+    if (statement !== undefined) this.mayFindOneRow = false;
+    const isPrepare = packet[0] === COM.prepare;
+    const hasSql = isPrepare || packet[0] === COM.query || packet[0] === COM.execute;
+    if (error !== undefined || hasSql) this.#lastCount = error === undefined ? warnings : 1;
+    // A `GET DIAGNOSTICS CONDITION` that fails adds its error to the conditions, and responds with OK.
+    const hasAdded =
+      warnings > 0 && statement?.leavesState === true && statement.uses.includes('conditions');
+    if (error !== undefined || hasAdded || (hasSql && statement?.isDiagnostic !== true)) {
+      this.#source = command;
+      this.#warnings = 'onMember';
+      this.#reported = error === undefined ? { warnings } : { warnings, error };
+    }
+    if (error === undefined && (isPrepare || packet[0] === COM.statistics)) return;
+    this.rowCount = affectedRows;
+    // A ping follows each error.
+    this.#actualRowCount = error === undefined ? affectedRows : 0n;
+    if (statement === undefined || error !== undefined) return;
+    const hasCalledQuery = runsHiddenSql(statement) && packets.firstByte !== HEADER.ok;
+    if (statement.isQuery === true || hasCalledQuery) this.isFoundRowsLost = false;
+  }
+
+  /** A statement of the gateway that affects no rows follows the client's. */
+  overwritten(kept?: Warnings): void {
+    this.#actualRowCount = 0n;
+    if (kept !== undefined) [this.#warnings, this.#lastCount] = [kept, kept.count];
+  }
+
+  /** Reads the warnings before such a statement. @throws ServerError, ConnectionLost */
+  async keep(backend: Backend): Promise<void> {
+    const isOnMember = this.#warnings === 'onMember';
+    this.overwritten(isOnMember ? await Warnings.read(backend, this.#reported) : undefined);
+  }
+
+  /** Runs such a statement. @throws ServerError, ConnectionLost */
+  async interpose(backend: Backend, sql: string): Promise<Response> {
+    await this.keep(backend);
+    return backend.query(sql);
+  }
+
+  /** The session is on another member. */
+  moved(): void {
+    [this.#actualRowCount, this.isFoundRowsLost] = [undefined, true];
+    if (this.#warnings === 'onMember' && hasWarnings(this.#reported)) this.#warnings = 'lost';
+  }
+
+  /** The response of the previous statement is unknown. */
+  forget(): void {
+    [this.rowCount, this.#warnings] = [undefined, 'lost'];
+  }
+
+  /** Continues with what a replay has left on the member. */
+  adopt(replayed: PreviousResults): void {
+    this.#actualRowCount = replayed.#actualRowCount;
+    this.hasUsedScratch ||= replayed.hasUsedScratch;
+    this.isFoundRowsLost = replayed.isFoundRowsLost;
+    if (this.#source === replayed.#source) this.#warnings = replayed.#warnings;
+    else if (hasWarnings(replayed.#reported)) this.#warnings = 'lost';
+  }
+
+  /** A lost `LAST_INSERT_ID()` is 0 on the member until a statement sets it. */
+  async checkLastInsertId(backend: Backend, state: SessionState): Promise<void> {
+    const value = reportedInsertId(await this.interpose(backend, REPORT_LAST_INSERT_ID));
+    if (value !== undefined && value !== '0') state.isLastInsertIdLost = false;
+  }
+
+  /**
+   * @param uses from {@link usesOf}
+   * @param isUnlisted from {@link mayCallUnlisted}
+   */
+  plan(statement: Statement, uses: readonly Use[], state: SessionState, isUnlisted = false): Plan {
+    const mayRead = isUnlisted && !this.isCostlyToRestore;
+    if (uses.length === 0 && !mayRead) return NO_SETUP;
+    // A query replaces FOUND_ROWS() anyway.
+    this.mayFindOneRow ||= statement.isQuery === true && !uses.includes('foundRows');
+    if (
+      state.status & STATUS.inReadOnlyTransaction &&
+      this.#needsScratch() &&
+      uses.includes('rowCount')
+    )
+      return NO_ROW_COUNT;
+    const lost = this.#lostAmong(uses, state);
+    if (lost !== undefined) return { lost };
+    const kept =
+      readsWarnings(uses) && typeof this.#warnings === 'object' ? this.#warnings : undefined;
+    const needsRowCount = uses.includes('rowCount') || mayRead;
+    const rowCount = needsRowCount ? this.#restorableRowCount(state) : undefined;
+    if (kept === undefined)
+      return rowCount === this.#actualRowCount
+        ? NO_SETUP
+        : { setup: this.#settingRowCount(rowCount, 0) };
+
+    if (statement.listing !== undefined) {
+      [this.rowCount, this.#lastCount] = [-1n, 0];
+      return { respond: kept.list(statement.listing, state.status) };
+    }
+    if (uses.includes('conditionDetails')) return UNSUPPORTED;
+    const needsConditions = uses.includes('conditions');
+    if (rowCount !== undefined && rowCount > 0n && !needsConditions)
+      return kept.areListedWarnings
+        ? { setup: this.#settingRowCount(rowCount, kept.count) }
+        : UNSUPPORTED;
+    if (needsConditions && uses.includes('rowCount') && rowCount !== -1n) return UNSUPPORTED;
+    const step = needsConditions
+      ? kept.withSameConditions(uses.includes('sqlState'))
+      : kept.withSameCounts();
+    if (step === undefined) return UNSUPPORTED;
+    return { setup: [step, rowCount === -1n ? WITH_ROWS : WITHOUT_ROWS] };
+  }
+
+  #needsScratch(): boolean {
+    const { rowCount = 0n } = this;
+    return rowCount > (this.mayFindOneRow ? 1n : 0n) && rowCount !== this.#actualRowCount;
+  }
+
+  /** The write to the temporary table must not begin the client's transaction. */
+  #restorableRowCount({ status }: SessionState): bigint | undefined {
+    const canWrite =
+      (status & (STATUS.autocommit | STATUS.inTransaction)) !== 0 &&
+      (status & STATUS.inReadOnlyTransaction) === 0;
+    return canWrite || !this.#needsScratch() ? this.rowCount : undefined;
+  }
+
+  #lostAmong(uses: readonly Use[], state: SessionState): string | undefined {
+    if (uses.includes('lastInsertId') && state.isLastInsertIdLost) return 'LAST_INSERT_ID()';
+    if (uses.includes('connectionId') && state.connectionId === 'lost') return 'CONNECTION_ID()';
+    if (uses.includes('foundRows') && this.isFoundRowsLost) return 'FOUND_ROWS()';
+    if (readsWarnings(uses) && this.#warnings === 'lost') return 'the list of warnings';
+    const isUnknown = uses.includes('rowCount') && this.#restorableRowCount(state) === undefined;
+    return isUnknown ? 'ROW_COUNT()' : undefined;
+  }
+
+  #settingRowCount(rowCount: bigint | undefined, warningCount: number): readonly Step[] {
+    if (rowCount === undefined) return [];
+    if (rowCount <= 0n) return [rowCount === 0n ? WITHOUT_ROWS : WITH_ROWS];
+    if (rowCount === 1n && warningCount === 0 && this.mayFindOneRow) return [WITH_ONE_ROW];
+    this.hasUsedScratch = true;
+    const packet = queryPacket(`CALL ${RESTORE_COUNTS}(${rowCount}, ${warningCount})`);
+    return [{ packet, accepts: ({ affectedRows }) => affectedRows === rowCount }];
+  }
+}

@@ -1,0 +1,66 @@
+import { SCHEMA_COLLATION } from '../../decide/statement.ts';
+import type { Tracked } from '../../protocol/response.ts';
+
+/** The key of `SET NAMES … COLLATE` among the variables. */
+const NAMES = 'names';
+const CONNECTION = ['character_set_connection', 'collation_connection'];
+const PARSING = [
+  'sql_mode',
+  'div_precision_increment',
+  NAMES,
+  'character_set_client',
+  ...CONNECTION,
+];
+
+function literalOf(name: string, value: Buffer): string {
+  const text = value.toString('latin1');
+  if (/^-?\d+(?:\.\d+)?$/.test(text)) return text;
+  if (text === '' && name === 'character_set_results') return 'NULL';
+  return `_utf8mb4 X'${value.toString('hex')}'`;
+}
+
+const isCollation = (name: string): number => Number(name.startsWith('collation_'));
+
+/** The system variables that a session has set. It is immutable. */
+export class Settings {
+  /** Those on which the meaning of a statement's text depends. */
+  readonly parsing: string;
+  /** By name, in the order of their last change: one can reset another. */
+  readonly #assignments: ReadonlyMap<string, string>;
+
+  constructor(assignments: ReadonlyMap<string, string> = new Map()) {
+    this.#assignments = assignments;
+    this.parsing = PARSING.map((name) => assignments.get(name)).join();
+  }
+
+  get hasSchemaCollation(): boolean {
+    return this.#assignments.get('collation_connection') === SCHEMA_COLLATION;
+  }
+
+  /** @param collation an assignment that session tracking does not report */
+  with(variables: Tracked['variables'], collation?: string): Settings {
+    const assignments = new Map(this.#assignments);
+    const append = (name: string, assignment: string): void => {
+      assignments.delete(name);
+      assignments.set(name, assignment);
+    };
+    // The values are the final ones, in no order, and a character set resets its collation.
+    for (const [name, value] of variables.toSorted(([a], [b]) => isCollation(a) - isCollation(b))) {
+      // USE reports these two, and they follow from the schema.
+      if (name === 'character_set_database' || name === 'collation_database') continue;
+      if (name === 'character_set_connection') assignments.delete('collation_connection');
+      append(name, `SESSION ${name} = ${literalOf(name, value)}`);
+    }
+    if (collation === SCHEMA_COLLATION) append('collation_connection', collation);
+    else if (collation !== undefined) {
+      for (const name of CONNECTION) assignments.delete(name);
+      append(NAMES, collation);
+    }
+    return new Settings(assignments);
+  }
+
+  /** The statements that restore them. */
+  restoration(): readonly string[] {
+    return [...this.#assignments.values()].map((assignment) => `SET ${assignment}`);
+  }
+}

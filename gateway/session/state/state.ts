@@ -1,0 +1,239 @@
+import type { Dialect } from '../../../common/sql/tokenizer.ts';
+import { OWN_TRACKING, UNKNOWN_STATEMENT, type Statement } from '../../decide/statement.ts';
+import { SESSION_MARK } from '../../procedures/marks.ts';
+import { CAPABILITY, ERRNO, STATUS } from '../../protocol/constants.ts';
+import type { Response, Tracked } from '../../protocol/response.ts';
+import type { Entry } from '../connection/setup.ts';
+import type { Finding } from './finding.ts';
+import { handlesAfter, heldBy, NO_HANDLES } from './handles.ts';
+import { EMPTY_INVENTORY, restorationOf, UNINSPECTED, type Inventory } from './inventory.ts';
+import { Settings } from './settings.ts';
+import { Tracking } from './tracking.ts';
+
+/** Variables that apply once, that record the gateway's own statements, or on which those depend. */
+const UNRESTORABLE =
+  /^(?:session_track_|gtid_|pseudo_|rand_seed|rbr_)|^(?:timestamp|insert_id|identity|last_insert_id|sql_log_bin|completion_type|resultset_metadata|sql_auto_is_null|optimizer_trace|profiling)$/;
+
+/** Drivers set these to their defaults. */
+const HARMLESS =
+  /^(?:(?:sql_auto_is_null|profiling)=OFF|completion_type=NO_CHAIN|resultset_metadata=FULL)$/;
+
+/** A byte of their characters can look like a backslash, so statements cannot be classified. */
+const UNSAFE_CHARACTER_SET = /^(?:big5|cp932|gb18030|gbk|sjis)$/;
+const UNSAFE_COLLATIONS = new Set([1, 13, 28, 84, 87, 88, 95, 96, 248, 249, 250]);
+
+/** What a transaction can change in its session, and a rollback does not undo. */
+export interface Snapshot {
+  readonly settings: Settings;
+  readonly inventory: Inventory;
+}
+
+/** The part of a session that outlasts its transactions. */
+export class SessionState {
+  /** The server status flags. */
+  status: number;
+  schema: Buffer;
+  waitTimeoutSeconds: number;
+  /** Undefined: a statement may have changed it since the gateway last read it. */
+  lastInsertId: string | undefined = '0';
+  /** A failover has replaced it with 0, and the session is not known to have changed it since. */
+  isLastInsertIdLost = false;
+  snapshot: Snapshot = { settings: new Settings(), inventory: EMPTY_INVENTORY };
+  readonly tracking: Tracking;
+  handles = NO_HANDLES;
+  /** `stored`: a statement may have written `CONNECTION_ID()`. `lost`: it has changed since. */
+  connectionId: 'unused' | 'stored' | 'lost' = 'unused';
+  /** Each of these stays true for the rest of the session. */
+  mayBeSerializable = false;
+  mayLackGapLocks = false;
+  hasRequestedReadWrite = false;
+  hasUsedXa = false;
+  dependsOnVersion = false;
+  /** The values of `CONNECTION_ID()` that the client may know. */
+  readonly #threadIds = new Set<number>();
+  #sqlMode: string;
+  #pin: string | undefined;
+  /** Global values of an earlier member. */
+  #defaults: Settings | undefined;
+  #nextTransaction = '';
+
+  /** @param choices the client's capabilities */
+  constructor(schema: Buffer, collation: number, entry: Entry, choices: number) {
+    this.tracking = new Tracking(this, (choices & CAPABILITY.sessionTrack) !== 0, entry.tracking);
+    this.status = entry.status;
+    this.waitTimeoutSeconds = entry.waitTimeoutSeconds;
+    this.#sqlMode = entry.sqlMode;
+    this.#noteIsolation(entry.isolation);
+    if (entry.isPasswordExpired) this.pinTo('a password that had expired');
+    this.schema = schema;
+    if (UNSAFE_COLLATIONS.has(collation)) this.pinTo('its character set');
+  }
+
+  get isInTransaction(): boolean {
+    return (this.status & STATUS.inTransaction) !== 0;
+  }
+
+  /** Each statement is a transaction of its own, with the session's characteristics. */
+  get isPlainAutocommit(): boolean {
+    const isOn = (this.status & STATUS.autocommit) !== 0;
+    return isOn && !this.isInTransaction && this.#nextTransaction === '';
+  }
+
+  /** Whether `SET TRANSACTION` has given characteristics to the next or the open transaction. */
+  get hasNextTransaction(): boolean {
+    return this.#nextTransaction !== '';
+  }
+
+  get inventory(): Inventory {
+    return this.snapshot.inventory;
+  }
+
+  /** What keeps the session from moving to another member now. */
+  get pin(): string | undefined {
+    return this.#pin ?? heldBy(this.handles) ?? this.inventory.held;
+  }
+
+  /** Only a reset can let it move again. */
+  get isPinnedForGood(): boolean {
+    return this.#pin !== undefined;
+  }
+
+  /** The state on which the meaning of a prepared statement depends. */
+  parsingOf({ variables = new Set() }: Statement): string {
+    const { settings, inventory } = this.snapshot;
+    const types = variables
+      .values()
+      .map((name) => inventory.held ?? inventory.variables.get(name)?.type);
+    return [this.schema.toString('hex'), settings.parsing, ...types].join();
+  }
+
+  dialectOn(version: number): Dialect {
+    const hasEscapes = !(this.status & STATUS.noBackslashEscapes);
+    return { hasEscapes, hasAnsiQuotes: this.#sqlMode.includes('ANSI_QUOTES'), version };
+  }
+
+  pinTo(reason: string): void {
+    this.#pin ??= reason;
+  }
+
+  /** Records the effects of a command. */
+  observe(statement: Statement | undefined, response: Response, finding?: Finding): void {
+    const { status, tracked, error } = response;
+    const { characteristics } = tracked;
+    const earlier = this.isInTransaction ? '' : this.#nextTransaction;
+    this.status = status;
+    if (!this.isInTransaction) this.#nextTransaction = characteristics ?? earlier;
+    if (characteristics !== undefined) this.#noteIsolation(characteristics);
+    this.hasRequestedReadWrite ||= characteristics?.includes('READ WRITE') === true;
+    if (statement !== undefined) this.#observeText(statement, response);
+    this.hasUsedXa ||= characteristics?.includes('XA START') === true;
+    if (this.hasUsedXa) this.pinTo('XA');
+    if (tracked.variables.length > 0 || tracked.schema !== undefined)
+      this.#observeSettings(
+        tracked,
+        error === undefined ? statement?.collation : undefined,
+        finding,
+      );
+    this.tracking.observe(response);
+    if (finding !== undefined) this.adopt(finding);
+  }
+
+  adopt({ inspection }: Finding): void {
+    if (inspection?.isTracked === false) this.pinTo(OWN_TRACKING);
+    this.snapshot = { ...this.snapshot, inventory: inspection?.inventory ?? UNINSPECTED };
+  }
+
+  /** The characteristics of `SET TRANSACTION` end with their transaction. */
+  endTransaction(status: number): void {
+    this.status = status;
+    this.#nextTransaction = '';
+  }
+
+  /** @param value undefined: it may have changed, and the member has not reported it */
+  setLastInsertId(value: string | undefined): void {
+    if (value !== undefined && value !== '0') this.isLastInsertIdLost = false;
+    this.lastInsertId = this.isLastInsertIdLost ? undefined : value;
+  }
+
+  readConnectionId(threadId: number, isStored: boolean): void {
+    this.#threadIds.add(threadId);
+    if (isStored) this.connectionId = 'stored';
+  }
+
+  /** A session keeps the global values with which it began, even if its next member has others. */
+  keepDefaults({ sqlMode, isolation, status }: Entry): void {
+    this.#defaults ??= new Settings().with([
+      ['sql_mode', Buffer.from(sqlMode)],
+      ['transaction_isolation', Buffer.from(isolation)],
+      ['autocommit', Buffer.from(status & STATUS.autocommit ? '1' : '0')],
+    ]);
+  }
+
+  /** The session is on another member. */
+  moved(): void {
+    this.isLastInsertIdLost = this.lastInsertId === undefined;
+    if (this.connectionId === 'stored') this.connectionId = 'lost';
+  }
+
+  /** The statements that restore it on a new connection, which has the schema already. */
+  restoration({ settings, inventory }: Snapshot = this.snapshot): readonly string[] {
+    return [
+      ...(this.#defaults?.restoration() ?? []),
+      ...settings.restoration(),
+      ...restorationOf(inventory),
+      ...this.#threadIds.values().map((id) => `SET @${SESSION_MARK}${id} = 1`),
+      `SET last_insert_id = ${this.lastInsertId ?? 0}`,
+    ];
+  }
+
+  /** The statements that restore the effect of `SET TRANSACTION`. */
+  nextTransaction(): readonly string[] {
+    return this.#nextTransaction.split(';').filter((sql) => sql.trim() !== '');
+  }
+
+  #observeText(statement: Statement, response: Response): void {
+    const { pin, collation, dependsOnVersion } = statement;
+    const { error, results } = response;
+    const isTypo = pin === UNKNOWN_STATEMENT && error?.errno === ERRNO.syntax && results === 0;
+    if (pin !== undefined && !isTypo) this.pinTo(pin);
+    if (collation !== undefined && error !== undefined && results > 0) this.pinTo('its collation');
+    this.handles = handlesAfter(this.handles, statement, response);
+    this.dependsOnVersion ||= dependsOnVersion === true;
+  }
+
+  #noteIsolation(text: string): void {
+    this.mayBeSerializable ||= text.includes('SERIALIZABLE');
+    this.mayLackGapLocks ||= text.includes('COMMITTED');
+  }
+
+  #observeSettings({ variables, schema }: Tracked, collation?: string, finding?: Finding): void {
+    let { settings } = this.snapshot;
+    const isNewSchema = schema?.equals(this.schema) === false;
+    if (settings.hasSchemaCollation && isNewSchema) this.pinTo('its collation');
+    if (schema === undefined && variables.some(([name]) => name.endsWith('_database')))
+      this.pinTo('its collation');
+    if (isNewSchema) this.schema = schema;
+    for (const [name, value] of variables) this.#noteVariable(name, value);
+    settings = settings.with(variables, collation);
+    // A procedure or an EXECUTE can set the collation with the character set.
+    const setsCharacterSet = variables.some(([name]) => name === 'character_set_connection');
+    if (finding !== undefined && setsCharacterSet && collation === undefined) {
+      const actual = finding.inspection?.collation;
+      if (actual === undefined) this.pinTo('its collation');
+      else settings = settings.with([['collation_connection', Buffer.from(actual)]]);
+    }
+    this.snapshot = { ...this.snapshot, settings };
+  }
+
+  #noteVariable(name: string, value: Buffer): void {
+    const text = value.toString('latin1');
+    if (name === 'wait_timeout') this.waitTimeoutSeconds = Number(text);
+    if (name === 'sql_mode') this.#sqlMode = text;
+    if (name === 'transaction_isolation') this.#noteIsolation(text);
+    this.hasRequestedReadWrite ||= name === 'transaction_read_only' && text !== 'ON';
+    if (UNRESTORABLE.test(name) && !HARMLESS.test(`${name}=${text}`))
+      this.pinTo(`the variable ${name}`);
+    if (name === 'character_set_client' && UNSAFE_CHARACTER_SET.test(text))
+      this.pinTo('its character set');
+  }
+}

@@ -1,0 +1,112 @@
+import type { Backend } from '../../backend.ts';
+import type { Statement } from '../../decide/statement.ts';
+import { SessionEnded } from '../../errors.ts';
+import { join, queryPacket } from '../../protocol/packets.ts';
+import { TRACKER, type Change } from '../../protocol/trackers.ts';
+import { selectBytes } from './inspection.ts';
+
+/** MySQL refuses to set `session_track_gtids` inside a transaction. */
+export const TRACK_IN_TRANSACTION = `session_track_system_variables = '*', session_track_schema = ON,
+  session_track_state_change = ON, session_track_transaction_info = CHARACTERISTICS`;
+
+/** The gateway's values, which report all that a client can ask for except `ALL_GTIDS`. */
+export const TRACK_ALL = `${TRACK_IN_TRANSACTION}, session_track_gtids = OWN_GTID`;
+
+const NAMES = ['schema', 'state_change', 'gtids', 'transaction_info', 'system_variables'].map(
+  (name) => `session_track_${name}`,
+);
+
+const GTIDS = 2;
+const VARIABLES = 4;
+
+/** An expression for {@link TrackingVariables.parse}. */
+export const TRACKING_SQL = `CAST(CONCAT_WS(';', @@${NAMES.join(', @@')}) AS BINARY)`;
+
+const NO_ASSIGNMENT = ' @holdfast.report = NULL ';
+
+/** The query, or the statement to prepare, without its assignments to these variables. */
+export const withoutTracking = (packet: Buffer, { setsTracking }: Statement): Buffer =>
+  setsTracking?.ranges.reduceRight(
+    (rest, [start, end]) =>
+      join(rest.subarray(0, 1 + start), NO_ASSIGNMENT, rest.subarray(1 + end)),
+    packet,
+  ) ?? packet;
+
+const isOn = (value: string | undefined): boolean => value !== '0' && value !== 'OFF';
+
+/** A client's values of `session_track_*`. It is immutable. */
+export class TrackingVariables {
+  /** Nearly all sessions share one. */
+  static #last: TrackingVariables | undefined;
+  /** They ask for more than the schema and the variables that a statement sets. */
+  readonly areDetailed: boolean;
+  /** In the order of {@link NAMES}. */
+  readonly #values: readonly string[];
+  readonly #tracked: ReadonlySet<string>;
+
+  private constructor(values: readonly string[]) {
+    this.#values = values;
+    this.#tracked = new Set(values[VARIABLES]?.toLowerCase().split(/[\s,]+/));
+    this.areDetailed = values.slice(1, VARIABLES).some(isOn) || this.#tracks('statement_id');
+  }
+
+  static parse(text: string): TrackingVariables {
+    const last = this.#last;
+    if (last !== undefined && last.#values.join(';') === text) return last;
+    const values = text.split(';');
+    return (this.#last = new TrackingVariables([...values.splice(0, VARIABLES), values.join(';')]));
+  }
+
+  /** @throws ConnectionLost, SessionEnded */
+  static async read(backend: Backend): Promise<TrackingVariables> {
+    const text = await selectBytes(backend, TRACKING_SQL);
+    if (text === undefined) throw new SessionEnded('reading its session_track variables failed');
+    return this.parse(text.toString());
+  }
+
+  get wantAllGtids(): boolean {
+    return this.#values[GTIDS] === 'ALL_GTIDS';
+  }
+
+  /** The command that sets them. */
+  packet(isInTransaction: boolean): Buffer {
+    const assignments = this.#values.map(
+      (value, index) =>
+        `${NAMES[index]} = ${index < VARIABLES ? value : `_utf8mb4 X'${Buffer.from(value).toString('hex')}'`}`,
+    );
+    if (isInTransaction) assignments.splice(GTIDS, 1);
+    return queryPacket(`SET ${assignments.join()}`);
+  }
+
+  /** After a member has reported an assignment to any variable. */
+  with(name: string, value: Buffer): TrackingVariables {
+    const index = NAMES.indexOf(name);
+    return index < 0 ? this : new TrackingVariables(this.#values.with(index, value.toString()));
+  }
+
+  withGtidsOf(other: TrackingVariables): TrackingVariables {
+    return new TrackingVariables(this.#values.with(GTIDS, other.#values[GTIDS] ?? ''));
+  }
+
+  want({ type, name }: Change): boolean {
+    const [schema, stateChange, gtids, transaction] = this.#values;
+    switch (type) {
+      case TRACKER.variable:
+        return this.#tracks(name);
+      case TRACKER.schema:
+        return isOn(schema);
+      case TRACKER.change:
+        return isOn(stateChange);
+      case TRACKER.gtids:
+        return isOn(gtids);
+      case TRACKER.characteristics:
+        return transaction === 'CHARACTERISTICS';
+      default:
+        return isOn(transaction);
+    }
+  }
+
+  #tracks(name: string): boolean {
+    return this.#values[VARIABLES] === '*' || this.#tracked.has(name);
+  }
+}

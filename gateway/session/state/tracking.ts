@@ -1,0 +1,156 @@
+import type { Backend } from '../../backend.ts';
+import type { TrackingAssignments } from '../../decide/statement.ts';
+import { COM } from '../../protocol/constants.ts';
+import { join, okPacket, Packets } from '../../protocol/packets.ts';
+import { readResponse, type Response } from '../../protocol/response.ts';
+import {
+  changeOf,
+  TRACKER,
+  withChanges,
+  type Change,
+  type Detail,
+  type Report,
+} from '../../protocol/trackers.ts';
+import type { Step } from '../commands/step.ts';
+import { TRACK_ALL, TRACK_IN_TRANSACTION, TrackingVariables } from './tracking-variables.ts';
+import { Warnings } from './warnings.ts';
+
+const NO_TRANSACTION = changeOf(TRACKER.transaction, '________');
+const NO_CHARACTERISTICS = changeOf(TRACKER.characteristics, '');
+
+/** It sorts as MySQL does, which sends the characteristics last. */
+const keyOf = ({ type, name }: Change): string =>
+  type === TRACKER.characteristics ? 'last' : `${type}${name}`;
+
+interface Session {
+  /** Before the command in flight. */
+  readonly isInTransaction: boolean;
+}
+
+/** What a client's assignments to `session_track_*` would do. */
+export interface Evaluation {
+  readonly response: Response;
+  readonly warnings: Warnings | undefined;
+  readonly variables: TrackingVariables;
+  readonly isLast: boolean;
+}
+
+/**
+ * Session tracking as the client has configured it. The member reports everything to the gateway, and
+ * the client gets the part that it has asked for, of its own commands.
+ */
+export class Tracking {
+  readonly #session: Session;
+  /** Whether the client has CLIENT_SESSION_TRACK. */
+  readonly #isCapable: boolean;
+  /** Undefined: the member has the client's values. */
+  #variables: TrackingVariables | undefined;
+  /** Only an OK packet can carry a change, so those of a result set or an error wait for the next. */
+  #pending: Map<string, Change> | undefined;
+  #transaction = NO_TRANSACTION;
+  #characteristics = NO_CHARACTERISTICS;
+
+  constructor(session: Session, isCapable: boolean, variables: TrackingVariables | undefined) {
+    [this.#session, this.#isCapable, this.#variables] = [session, isCapable, variables];
+  }
+
+  /** What it needs of a response. */
+  get detail(): Detail | undefined {
+    if (!this.#isCapable) return undefined;
+    return this.#variables?.areDetailed === false ? 'settings' : 'all';
+  }
+
+  /** Adds the changes to the OK packets. Take their checksum before. */
+  report(packets: Packets, reports: readonly Report[]): Packets {
+    let additions: Map<number, readonly Change[]> | undefined;
+    for (const { okAt, changes } of reports) {
+      for (const change of changes) this.#add(change);
+      if (okAt === undefined || this.#pending === undefined) continue;
+      const sorted = [...this.#pending].sort(([a], [b]) => (a < b ? -1 : 1));
+      (additions ??= new Map()).set(
+        okAt,
+        sorted.map(([, change]) => change),
+      );
+      this.#pending = undefined;
+    }
+    return additions === undefined ? packets : withChanges(packets, additions);
+  }
+
+  /** An OK of the gateway's own. */
+  ok(status: number, changes: readonly Change[] = []): Buffer[] {
+    return this.report(Packets.of([okPacket(status)]), [{ okAt: 0, changes }]).payloads();
+  }
+
+  /** The client's command has committed, and its own response does not say so. */
+  committed(gtid: string): void {
+    if (this.detail === 'all') this.#add(changeOf(TRACKER.gtids, gtid));
+  }
+
+  /** The same for the end of its transaction. */
+  endTransaction(): void {
+    if (this.detail !== 'all') return;
+    if (!this.#transaction.data.equals(NO_TRANSACTION.data)) this.#add(NO_TRANSACTION);
+    if (!this.#characteristics.data.equals(NO_CHARACTERISTICS.data)) this.#add(NO_CHARACTERISTICS);
+  }
+
+  /** A stored program may have set the variables. */
+  observe({ tracked }: Response): void {
+    for (const [name, value] of tracked.variables)
+      this.#variables = this.#variables?.with(name, value);
+  }
+
+  /** The steps that give the member the client's values, until {@link takeBack}. */
+  lend(variables = this.#variables): readonly Step[] {
+    const packet = variables?.packet(this.#session.isInTransaction);
+    return packet === undefined ? [] : [{ packet }];
+  }
+
+  /** @throws ServerError, ConnectionLost */
+  async takeBack(backend: Backend): Promise<void> {
+    if (this.#variables === undefined) return;
+    await backend.query(`SET ${this.#session.isInTransaction ? TRACK_IN_TRANSACTION : TRACK_ALL}`);
+  }
+
+  /** As {@link lend}, for the rest of a session that is pinned. */
+  handOver(variables = this.#variables): readonly Step[] {
+    this.#variables = undefined;
+    return this.lend(variables);
+  }
+
+  /**
+   * Lets the member check and evaluate the assignments, and undoes them.
+   * @throws ServerError, ConnectionLost, SessionEnded
+   */
+  async evaluate(backend: Backend, { sql, isLast }: TrackingAssignments): Promise<Evaluation> {
+    const lent = this.lend();
+    backend.send([...lent.map(({ packet }) => packet), join([COM.query], sql)]);
+    for (const _ of lent) await backend.succeeded();
+    const response = await readResponse(backend, { type: COM.query, status: 0, detail: 'all' });
+    const warnings = await Warnings.read(backend, response);
+    let variables = await TrackingVariables.read(backend);
+    if (this.#session.isInTransaction)
+      variables = variables.withGtidsOf(this.#variables ?? variables);
+    await this.takeBack(backend);
+    return { response, warnings, variables, isLast };
+  }
+
+  /** @param rest the successful response to the other assignments of the same statement */
+  adopt({ response, variables, isLast }: Evaluation, rest: Response): void {
+    this.#variables &&= variables;
+    for (const change of response.reports[0]?.changes ?? []) this.#keep(change);
+    // The last assignment decides whether MySQL reports a change of state.
+    for (const report of isLast ? rest.reports : [])
+      report.changes = report.changes.filter(({ type }) => type !== TRACKER.change);
+  }
+
+  #add(change: Change): void {
+    if (this.#variables?.want(change) !== false) this.#keep(change);
+  }
+
+  #keep(change: Change): void {
+    if (!this.#isCapable) return;
+    if (change.type === TRACKER.transaction) this.#transaction = change;
+    if (change.type === TRACKER.characteristics) this.#characteristics = change;
+    (this.#pending ??= new Map()).set(keyOf(change), change);
+  }
+}

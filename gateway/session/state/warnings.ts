@@ -1,0 +1,119 @@
+import type { Backend } from '../../backend.ts';
+import type { Listing } from '../../decide/statement.ts';
+import type { ServerError } from '../../errors.ts';
+import { raisingWarnings } from '../../procedures/results.ts';
+import { eofPacket, Fields, Packets, queryPacket } from '../../protocol/packets.ts';
+import { firstRow, type Response } from '../../protocol/response.ts';
+import type { Step } from '../commands/step.ts';
+
+/** The column count, three definitions and an EOF. */
+const HEADER_PACKETS = 5;
+/** The most that an OK packet can report. */
+const MAX_REPORTED = 0xff_ff;
+/** The most that SIGNAL accepts. */
+const MAX_MESSAGE_LENGTH = 128;
+
+interface Condition {
+  readonly level: string;
+  readonly code: number;
+  readonly message: Buffer;
+}
+
+function conditionOf(row: Buffer): Condition {
+  const fields = new Fields(row);
+  const [level, code] = [fields.string().toString(), fields.string().toString()];
+  return { level, code: Number(code), message: fields.string() };
+}
+
+type Reported = Pick<Response, 'warnings' | 'error'>;
+
+export const hasWarnings = ({ warnings, error }: Reported): boolean =>
+  warnings > 0 || error !== undefined;
+
+const isError = (row: Buffer): boolean => conditionOf(row).level === 'Error';
+
+/** A rollback warns that it cannot undo the creation or the drop of a temporary table. */
+const TEMPORARY_TABLE_WARNINGS = new Set([1751, 1752]);
+
+/** Removes those warnings from a response and from the member. @throws ServerError, ConnectionLost */
+export async function dropScratchWarnings(backend: Backend, response: Response): Promise<void> {
+  if (response.results !== 1 || response.error !== undefined) return;
+  const rows = (await backend.query('SHOW WARNINGS')).packets.payloads().slice(HEADER_PACKETS, -1);
+  if (!rows.every((row) => TEMPORARY_TABLE_WARNINGS.has(conditionOf(row).code))) return;
+  await backend.query('SET @holdfast.report = NULL');
+  response.warnings = 0;
+  response.packets.payloads()[0]?.writeUInt16LE(0, 5);
+}
+
+/** The conditions of a client's statement, read before a statement of the gateway clears them. */
+export class Warnings {
+  /** `@@warning_count`, which can exceed the number of listed conditions. */
+  readonly count: number;
+  readonly #header: readonly Buffer[];
+  readonly #rows: readonly Buffer[];
+  readonly #error: ServerError | undefined;
+
+  private constructor(list: Response, count: number, error: ServerError | undefined) {
+    const packets = list.packets.payloads();
+    this.#header = packets.slice(0, HEADER_PACKETS - 1);
+    this.#rows = packets.slice(HEADER_PACKETS, -1);
+    [this.count, this.#error] = [Math.max(count, this.#rows.length), error];
+  }
+
+  /** @returns undefined if the response has none. @throws ServerError, ConnectionLost */
+  static async read(backend: Backend, reported: Reported): Promise<Warnings | undefined> {
+    if (!hasWarnings(reported)) return undefined;
+    const { warnings, error } = reported;
+    const list = await backend.query('SHOW WARNINGS');
+    if (error !== undefined) return new Warnings(list, 1, error);
+    if (warnings < MAX_REPORTED) return new Warnings(list, warnings, error);
+    const [count] = firstRow(await backend.query('SHOW COUNT(*) WARNINGS'));
+    return new Warnings(list, Number(count), error);
+  }
+
+  /** A stored procedure can pass on no other conditions. */
+  get areListedWarnings(): boolean {
+    return this.count === this.#rows.length && !this.#rows.some(isError);
+  }
+
+  /** The response to `SHOW WARNINGS` or `SHOW ERRORS`. */
+  list({ hasOnlyErrors, offset, limit }: Listing, status: number): Packets {
+    const rows = hasOnlyErrors ? this.#rows.filter(isError) : this.#rows;
+    const end = eofPacket(status);
+    return Packets.of([...this.#header, end, ...rows.slice(offset, offset + limit), end]);
+  }
+
+  /** A statement with as many warnings and errors, if there is one. */
+  withSameCounts(): Step | undefined {
+    const errors = Math.max(this.#rows.filter(isError).length, this.#error === undefined ? 0 : 1);
+    if (errors > 1) return undefined;
+    const overflow = errors === 0 ? '' : ' + EXP(1000 + RAND())';
+    return {
+      packet: queryPacket(
+        `SET @holdfast.report = ${raisingWarnings(this.count - errors)}${overflow}`,
+      ),
+      accepts: ({ error }) => (error === undefined) === (errors === 0),
+    };
+  }
+
+  /**
+   * A statement with the same condition, if there is one. SIGNAL raises only one, and no note.
+   * @param needsSqlState only an error packet has it
+   */
+  withSameConditions(needsSqlState: boolean): Step | undefined {
+    const [row] = this.#rows;
+    if (row === undefined || this.count !== 1) return undefined;
+    const { level, code, message } = conditionOf(row);
+    if (message.length > MAX_MESSAGE_LENGTH || message.some((byte) => byte > 0x7f))
+      return undefined;
+    const ofWarning = level === 'Warning' && !needsSqlState ? '01000' : undefined;
+    const sqlState = this.#error?.packet.toString('latin1', 4, 9) ?? ofWarning;
+    if (sqlState === undefined || sqlState.startsWith('01') !== (level === 'Warning'))
+      return undefined;
+    return {
+      packet: queryPacket(`SIGNAL SQLSTATE '${sqlState}' SET MYSQL_ERRNO = ${code},
+        MESSAGE_TEXT = _ascii X'${message.toString('hex')}'`),
+      accepts: ({ error }) => error?.errno === this.#error?.errno,
+    };
+  }
+}

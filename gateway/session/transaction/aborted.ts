@@ -1,0 +1,109 @@
+import { stepAfterAbort, type Abort } from '../../decide/abort.ts';
+import type { Reach, Statement } from '../../decide/statement.ts';
+import { SessionEnded } from '../../errors.ts';
+import { ERRNO, HEADER, STATUS } from '../../protocol/constants.ts';
+import type { Packets } from '../../protocol/packets.ts';
+import { signal, type Command } from '../commands/command.ts';
+import type { Runner } from '../commands/runner.ts';
+import type { Link } from '../connection/link.ts';
+import type { Context } from '../context.ts';
+import type { Recorder } from './recorder.ts';
+
+const ROLLED_BACK = signal(
+  ERRNO.deadlock,
+  '40001',
+  'The transaction was rolled back by a failover; try restarting transaction',
+);
+
+/** Serves a client whose transaction a failover has rolled back, until it must know. */
+export class AbortedTransaction {
+  readonly #programs: Context['programs'];
+  readonly #runner: Runner;
+  readonly #recorder: Recorder;
+  #abort: Abort | undefined;
+
+  constructor({ programs }: Context, runner: Runner, recorder: Recorder) {
+    [this.#programs, this.#runner, this.#recorder] = [programs, runner, recorder];
+  }
+
+  get exists(): boolean {
+    return this.#abort !== undefined;
+  }
+
+  get hasStandIn(): boolean {
+    return this.#abort?.hasStandIn === true;
+  }
+
+  begin(hadOnlyRead: boolean): void {
+    this.#abort = {
+      hasStandIn: true,
+      isReported: this.#abort?.isReported === true,
+      hadOnlyRead: hadOnlyRead && this.#abort === undefined,
+    };
+    this.#recorder.endTransaction();
+  }
+
+  /**
+   * Some drivers send no COMMIT if the last status flags, such as a ping's, show no transaction.
+   * @param status the session's on its previous member
+   */
+  async openStandIn({ backend }: Link, status: number): Promise<void> {
+    const mode = status & STATUS.inReadOnlyTransaction ? ' READ ONLY' : '';
+    if (status & STATUS.inTransaction)
+      this.#recorder.state.status = (await backend.query(`START TRANSACTION${mode}`)).status;
+  }
+
+  /** As {@link Runner.run}. The abort changes only with a response, so a lost command can run again. */
+  async run(link: Link, command: Command): Promise<Packets> {
+    const [abort, recorder] = [this.#abort, this.#recorder];
+    const { statement } = command;
+    if (abort === undefined || statement === undefined) return this.#send(link, command);
+    const step = stepAfterAbort(abort, statement, {
+      programs: await this.#reachOfPrograms(statement),
+      isAutocommit: (recorder.state.status & STATUS.autocommit) !== 0,
+    });
+    if (step === 'close')
+      throw new SessionEnded('it set autocommit after error 1213, without a ROLLBACK');
+    if (step === 'run' || step === 'try') {
+      const packets = await this.#send(link, command);
+      if (step === 'run' || packets.firstByte !== HEADER.error) return packets;
+    }
+    if (step === 'try' || step === 'refuse') {
+      const packets = await this.#send(link, ROLLED_BACK);
+      this.#abort = { ...abort, isReported: true };
+      return packets;
+    }
+    // The client may have set completion_type since the failover.
+    await link.backend.query('ROLLBACK AND NO CHAIN NO RELEASE');
+    recorder.endTransaction();
+    recorder.state.tracking.endTransaction();
+    // A rollback would have warned of the temporary tables.
+    const succeeds = step === 'end' && !recorder.hasTemporaryTables;
+    const packets = await this.#send(link, succeeds ? command : ROLLED_BACK);
+    const lasts = step === 'report' && link.entry.isWriter;
+    this.#abort = lasts ? { ...abort, hasStandIn: false, isReported: true } : undefined;
+    return packets;
+  }
+
+  async #reachOfPrograms(statement: Statement): Promise<Reach> {
+    const { schema } = this.#recorder.state;
+    // SHOW CREATE FUNCTION only names one, and so may an alias.
+    if (statement.callsRoutine !== true && statement.reach !== 'tables') return 'nothing';
+    if (statement.callsRoutine === true && statement.reach !== 'rows')
+      await this.#programs.refresh();
+    const { catalog } = this.#programs;
+    // Without a call, the name may be a column's, so its first error must not end the abort.
+    if (catalog.writesFor(statement, schema))
+      return statement.callsRoutine === true ? 'rows' : 'commit';
+    const named = catalog.namedBy(statement.names, schema.toString());
+    return named.some(({ kind }) => kind === 'function') ? 'tables' : 'nothing';
+  }
+
+  async #send(link: Link, command: Command): Promise<Packets> {
+    link.started = command.statement;
+    const packets = await this.#runner.run(link, command);
+    // Another failover opens a new stand-in.
+    if (this.hasStandIn) this.#recorder.log.clear();
+    return packets;
+  }
+}

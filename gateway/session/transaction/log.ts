@@ -1,0 +1,170 @@
+import { hash } from 'node:crypto';
+import type { Situation } from '../../decide/recovery.ts';
+import type { Outcome } from '../../decide/replay.ts';
+import type { Statement, StatementKind } from '../../decide/statement.ts';
+import type { LogMemory } from '../../log-memory.ts';
+import { ERRNO } from '../../protocol/constants.ts';
+import { KEEPABLE_BYTES } from '../../protocol/large-command.ts';
+import type { Packets } from '../../protocol/packets.ts';
+import type { Response } from '../../protocol/response.ts';
+import type { Command } from '../commands/command.ts';
+import { restorationOf } from '../state/inventory.ts';
+import type { Snapshot } from '../state/state.ts';
+
+/** For the statements of one transaction. */
+const LOG_BYTES = KEEPABLE_BYTES;
+/** What an entry costs in addition to its packets. */
+const ENTRY_BYTES = 512;
+const NAME_BYTES = 32;
+/** A shorter response is its own checksum: calling the hash function costs more than keeping it. */
+const VERBATIM_BYTES = 256;
+
+/** A replay would wait again, and get another result. */
+const TIMEOUTS = new Set<number>([
+  ERRNO.lockWaitTimeout,
+  ERRNO.interrupted,
+  ERRNO.executionTimeout,
+]);
+
+/** None of these can commit inside a transaction, unless it sets `autocommit`. */
+const REPLAYABLE = new Set<StatementKind>(['begin', 'read', 'write', 'batch', 'set']);
+
+const checksumOf = (bytes: Buffer): string =>
+  bytes.length <= VERBATIM_BYTES ? bytes.toString('latin1') : hash('sha256', bytes, 'base64');
+
+/** A checksum of all that a client has received for a command. */
+export class Digest {
+  #value = '';
+
+  /** Call it before they are sent: it overwrites their sequence IDs. */
+  add(packets: Packets): this {
+    packets.numberAfter(0);
+    const own = checksumOf(packets.bytes);
+    this.#value = this.#value === '' ? own : hash('sha256', this.#value + own, 'base64');
+    return this;
+  }
+
+  value(): string {
+    return this.#value;
+  }
+}
+
+/** The first execution of a statement. */
+export interface Execution {
+  readonly command: Command;
+  readonly statement: Statement;
+  /** `ROW_COUNT()` when it began; undefined: unknown. */
+  readonly rowCountBefore: bigint | undefined;
+  readonly elapsedMs: number;
+  /** The session when it began. */
+  readonly before: Snapshot;
+  /** The value of the stopped clock, or undefined. */
+  readonly time: string | undefined;
+}
+
+export interface LoggedCommand extends Execution, Outcome {
+  readonly digest: string;
+  /** See {@link changesIn}. */
+  readonly changes: string;
+  /** It has changed one row, or returned one with a locking clause. */
+  readonly hasOneRow: boolean;
+  /** On the member that ran it last. */
+  statementId: number;
+}
+
+/** The system variables that a command has set, with their values. */
+export const changesIn = ({ tracked }: Response): string =>
+  tracked.variables.length === 0
+    ? ''
+    : tracked.variables
+        .map(([name, value]) => `${name}=${value.toString('hex')}`)
+        .toSorted()
+        .join();
+
+/** A result has its column count, the definitions, and an EOF packet before and after the rows. */
+const isOneRow = (packets: Packets): boolean =>
+  packets.payloads().length === (packets.firstByte ?? 0) + 4;
+
+const sizeOf = ({ settings, inventory }: Snapshot): number =>
+  [...settings.restoration(), ...restorationOf(inventory)].reduce(
+    (sum, { length }) => sum + length,
+    0,
+  );
+
+const bytesOf = ({ command: { packet, prepared, longData = [] }, statement }: Execution): number =>
+  longData.reduce(
+    (sum, { length }) => sum + length,
+    ENTRY_BYTES + packet.length + (prepared?.bytes ?? NAME_BYTES * statement.names.size),
+  );
+
+/** The commands of the open transaction. */
+export class TransactionLog {
+  readonly #memory: LogMemory;
+  #entries: LoggedCommand[] = [];
+  #bytes = 0;
+  #state: Situation['transaction'] = 'none';
+
+  constructor(memory: LogMemory) {
+    this.#memory = memory;
+  }
+
+  get state(): Situation['transaction'] {
+    return this.#state;
+  }
+
+  get entries(): readonly LoggedCommand[] {
+    return this.#entries;
+  }
+
+  /** Whether it has the whole transaction, with neither a write nor a call in its text. */
+  get showsOnlyReads(): boolean {
+    const reads = ({ statement: { kind, callsRoutine } }: Execution): boolean =>
+      (kind === 'read' || kind === 'begin') && callsRoutine !== true;
+    return this.#state === 'replayable' && this.#entries.every(reads);
+  }
+
+  /** @param digest has the packets that were sent before the rest of the response */
+  add(execution: Execution, response: Response, digest: Digest): void {
+    if (this.#state === 'unreplayable') return;
+    const { command, statement, rowCountBefore, elapsedMs, before, time } = execution;
+    const isShared = before === (this.#entries.at(-1) ?? execution).before;
+    const bytes = bytesOf(execution) + (isShared ? 0 : sizeOf(before));
+    const { error, packets, insertId, affectedRows, warnings, info } = response;
+    const isSafe = REPLAYABLE.has(statement.kind) && !TIMEOUTS.has(error?.errno ?? 0);
+    if (!isSafe || this.#bytes + bytes > LOG_BYTES || !this.#memory.reserve(bytes)) {
+      this.abandon();
+      return;
+    }
+    this.#bytes += bytes;
+    this.#state = 'replayable';
+    // Spreading the two objects would cost more than the checksum.
+    this.#entries.push({
+      command,
+      statement,
+      rowCountBefore,
+      elapsedMs,
+      before,
+      time,
+      insertId,
+      affectedRows,
+      warnings,
+      info,
+      hasOneRow: affectedRows === 1n || (statement.hasLockingClause === true && isOneRow(packets)),
+      statementId: response.tracked.statementId,
+      changes: changesIn(response),
+      digest: digest.add(packets).value(),
+    });
+  }
+
+  /** The open transaction will not be replayed. */
+  abandon(): void {
+    this.clear();
+    this.#state = 'unreplayable';
+  }
+
+  clear(): void {
+    if (this.#state === 'none') return;
+    this.#memory.release(this.#bytes);
+    [this.#entries, this.#bytes, this.#state] = [[], 0, 'none'];
+  }
+}

@@ -1,0 +1,134 @@
+import { createHash } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Member } from '../../../mysql-client/connections.ts';
+import type { Backend } from '../../backend.ts';
+import { ConnectionLost, ServerError } from '../../errors.ts';
+import { COM, ERRNO, HEADER } from '../../protocol/constants.ts';
+import { frame, join } from '../../protocol/packets.ts';
+import { firstRow, readResponse } from '../../protocol/response.ts';
+import { signal, type Command } from '../commands/command.ts';
+import { isTransient } from '../connection/connector.ts';
+import type { Recoverer } from '../recovery/coordinator.ts';
+
+/*
+ * When ALTER TABLE adds an AUTO_INCREMENT column, each member numbers the rows in the order in which it
+ * stores them. Without a primary key, concurrent inserts make that order differ, and a failover
+ * would then change every row's ID.
+ */
+
+const SCAN_MS = 600_000;
+const WAIT_S = 10;
+const RETRY_MS = 250;
+/** A cluster has three members. */
+const REPLICAS = 2;
+/** The ALTER gets the same error, or finds a temporary table. */
+const NO_TABLE = new Set<number>([
+  ERRNO.noDatabase,
+  ERRNO.unknownDatabase,
+  ERRNO.syntax,
+  ERRNO.noSuchTable,
+]);
+
+const REMEDY = 'See "Add a key" in replication-limits.md';
+const DIFFERENT = signal(
+  ERRNO.notSupported,
+  '42000',
+  `The replicas would number these rows differently. Sort them with ORDER BY. ${REMEDY}`,
+);
+const UNKNOWN = signal(
+  ERRNO.notSupported,
+  '42000',
+  `Cannot read this keyless table on all members to compare its row order. ${REMEDY}`,
+);
+
+/** @throws ServerError, ConnectionLost */
+async function scan(
+  backend: Backend,
+  ...sql: readonly (Buffer | string)[]
+): Promise<{ rows: number; digest: string }> {
+  const hash = createHash('sha256');
+  let rows: number | undefined;
+  const add = (packets: readonly Buffer[]): void => {
+    // The first have the column count, the definitions and an EOF.
+    const own = packets.slice(
+      rows === undefined ? packets.findIndex(([first]) => first === HEADER.eof) + 1 : 0,
+    );
+    rows = (rows ?? 0) + own.length;
+    hash.update(frame(own));
+  };
+  backend.send([join([COM.query], ...sql)]);
+  const { packets, error } = await readResponse(backend, {
+    type: COM.query,
+    status: 0,
+    sink: (part) => add(part.payloads()),
+  });
+  if (error !== undefined) throw error;
+  add(packets.payloads().slice(0, -1));
+  return { rows: rows ?? 0, digest: hash.digest('hex') };
+}
+
+/** Uses another connection, on which the table's name means the same. */
+function inspect<T>(
+  { connector, recorder: { state } }: Recoverer,
+  member: Member,
+  work: (backend: Backend) => Promise<T>,
+): Promise<T> {
+  const prepared = async (backend: Backend): Promise<T> => {
+    await backend.queries([
+      ...state.restoration(),
+      `SET autocommit = 1, lock_wait_timeout = ${WAIT_S}, sql_select_limit = DEFAULT, character_set_results = NULL`,
+    ]);
+    return work(backend);
+  };
+  return connector.visit(member, prepared, { timeoutMs: SCAN_MS, schema: state.schema });
+}
+
+/** @throws ServerError; ConnectionLost while a member is missing or lags */
+async function hasOneOrder(recoverer: Recoverer, table: Buffer): Promise<boolean> {
+  const rowsOf = (backend: Backend): ReturnType<typeof scan> =>
+    scan(backend, 'SELECT * FROM ', table, ' USE INDEX ()');
+  const expected = await inspect(recoverer, recoverer.link.backend.member, async (backend) => {
+    const keys = await scan(backend, 'SHOW COLUMNS FROM ', table, " WHERE `Key` = 'PRI'");
+    if (keys.rows > 0) return undefined;
+    const scanned = await rowsOf(backend);
+    return { ...scanned, executed: firstRow(await backend.query('SELECT @@gtid_executed'))[0] };
+  });
+  if (expected === undefined || expected.rows < 2) return true;
+  const replicas = recoverer.connector.context.topology.replicas();
+  if (replicas.length < REPLICAS) throw new ConnectionLost();
+  const isSame = async (backend: Backend): Promise<boolean> => {
+    const wait = `SELECT WAIT_FOR_EXECUTED_GTID_SET('${expected.executed}', ${WAIT_S})`;
+    if (firstRow(await backend.query(wait))[0] !== '0') throw new ConnectionLost();
+    return (await rowsOf(backend)).digest === expected.digest;
+  };
+  const verdicts = replicas.map(({ member }) =>
+    // A replica that lags may not have the account or the schema yet.
+    inspect(recoverer, member, isSame).catch((cause: unknown) => {
+      throw new ConnectionLost(`Reading from ${member.name} failed`, { cause });
+    }),
+  );
+  return (await Promise.all(verdicts)).every(Boolean);
+}
+
+/**
+ * @param table as in the statement
+ * @returns the error that replaces the statement, unless all members would number the rows alike
+ * @throws as {@link Recoverer.settled}
+ */
+export async function refusalToNumber(
+  recoverer: Recoverer,
+  table: Buffer,
+): Promise<Command | undefined> {
+  const endsAt = performance.now() + recoverer.connector.context.holdMs;
+  while (performance.now() < endsAt) {
+    await recoverer.settled();
+    try {
+      return (await hasOneOrder(recoverer, table)) ? undefined : DIFFERENT;
+    } catch (error) {
+      if (error instanceof ServerError && NO_TABLE.has(error.errno)) return undefined;
+      if (!isTransient(error)) break;
+    }
+    await sleep(RETRY_MS);
+  }
+  return UNKNOWN;
+}

@@ -1,0 +1,156 @@
+import assert from 'node:assert/strict';
+import {
+  chmodSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, test } from 'node:test';
+import { Problem } from '../../../common/errors/problem.ts';
+import { temporaryDirectory } from '../../../proof/harness/directory.ts';
+import {
+  backupPassword,
+  checkPath,
+  checkSpace,
+  isDataFolder,
+  openDataFolder,
+  readSecrets,
+} from './data-directory.ts';
+
+let folder: string;
+/** Of its passwords. */
+let path: string;
+beforeEach(() => {
+  folder = temporaryDirectory('holdfast-folder-');
+  path = join(folder, 'secrets.json');
+});
+
+function assertRefused(action: () => unknown, message: RegExp): void {
+  assert.throws(action, (error) => error instanceof Problem && message.test(error.message));
+}
+
+test('the first start makes the folder, with passwords that only its owner can read', () => {
+  const dataDir = join(folder, 'deep', 'data');
+  openDataFolder(dataDir);
+  assert.deepEqual(readdirSync(dataDir).sort(), ['holdfast.json', 'logs', 'secrets.json']);
+  assert.equal(statSync(join(dataDir, 'secrets.json')).mode & 0o777, 0o600);
+  assert.equal(statSync(dataDir).mode & 0o777, 0o700);
+  const { mysql, redis, cookie } = readSecrets(join(dataDir, 'secrets.json'));
+  const secrets = [...Object.values(mysql), ...Object.values(redis), cookie];
+  assert.equal(new Set(secrets).size, 9);
+  assert.ok(secrets.every((secret) => /^[\w-]{32}$/.test(secret)));
+});
+
+test('a folder of an older version gets the passwords that it lacks', () => {
+  openDataFolder(folder);
+  const { redis_service: _, ...old } = JSON.parse(readFileSync(path, 'utf8')) as Partial<
+    Record<string, string>
+  >;
+  writeFileSync(path, JSON.stringify(old));
+  openDataFolder(folder);
+  assert.match(readSecrets(path).redis.servicePassword, /^[\w-]{32}$/);
+  assert.equal(readSecrets(path).redis.password, old['redis']);
+});
+
+test('a later start keeps the passwords', () => {
+  openDataFolder(folder);
+  const before = readFileSync(path, 'utf8');
+  openDataFolder(folder);
+  assert.equal(readFileSync(path, 'utf8'), before);
+});
+
+test('a first start that was interrupted after the passwords is continued', () => {
+  openDataFolder(folder);
+  for (const name of ['holdfast.json', 'logs']) rmSync(join(folder, name), { recursive: true });
+  const before = readFileSync(path, 'utf8');
+  openDataFolder(folder);
+  assert.equal(isDataFolder(folder), true);
+  assert.equal(readFileSync(path, 'utf8'), before);
+});
+
+test('a folder of another format is refused, and one that does not say it', () => {
+  openDataFolder(folder);
+  for (const text of ['{"format":2}', '{"format":10}', 'half of i']) {
+    writeFileSync(join(folder, 'holdfast.json'), text);
+    assertRefused(
+      () => openDataFolder(folder),
+      /holdfast\.json does not declare "format": 1, the data format of this holdfast/,
+    );
+  }
+  writeFileSync(join(folder, 'holdfast.json'), '{"format":1}');
+  openDataFolder(folder);
+});
+
+test('a folder with other files is refused', () => {
+  mkdirSync(join(folder, 'photos'));
+  assertRefused(
+    () => openDataFolder(folder),
+    /is not empty and is not a holdfast data directory\. Choose another/,
+  );
+  assert.equal(isDataFolder(folder), false);
+});
+
+test('missing passwords are not replaced: the data was made with the old ones', () => {
+  openDataFolder(folder);
+  for (const text of ['{"redis":"x"}', 'null']) {
+    writeFileSync(path, text);
+    assertRefused(
+      () => readSecrets(path),
+      /has no password for holdfast_operator\. Restore the complete file/,
+    );
+  }
+  rmSync(path);
+  assertRefused(() => readSecrets(path), /contains the passwords of this installation/);
+});
+
+test('the password of the backups is made once, and stays when another one is given', () => {
+  openDataFolder(folder);
+  const before = readSecrets(path);
+  const { password, isNew } = backupPassword(path);
+  assert.deepEqual([isNew, password.length], [true, 32]);
+  assert.deepEqual(backupPassword(path), { password, isNew: false });
+  assert.deepEqual(backupPassword(path, 'given'), { password: 'given', isNew: false });
+  assert.deepEqual(backupPassword(path), { password: 'given', isNew: false });
+  assert.match(readFileSync(path, 'utf8'), new RegExp(`"backup until \\S+": "${password}"`));
+  assert.deepEqual(readSecrets(path), before);
+  assert.equal(statSync(path).mode & 0o777, 0o600);
+});
+
+test('a folder that cannot be written is refused', () => {
+  const file = join(folder, 'file');
+  writeFileSync(file, '');
+  assertRefused(
+    () => openDataFolder(join(file, 'data')),
+    /^Opening the data directory in .* failed: .*(Check the path|choose another directory)/,
+  );
+  assertRefused(() => openDataFolder(file), /failed: a file exists where a directory is expected/);
+});
+
+test(
+  'a folder of another user is refused',
+  { skip: process.getuid?.() === 0 ? 'root may write everywhere' : false },
+  () => {
+    chmodSync(folder, 0o500);
+    assertRefused(() => openDataFolder(join(folder, 'data')), /permission denied/);
+  },
+);
+
+test('a full disk is refused, with the space that is needed', () => {
+  assertRefused(
+    () => checkSpace('/data', 120_000_000, 300_000_000),
+    /^Not enough disk space for \/data: 120 MB free, 300 MB required\. .* --data\.$/,
+  );
+  checkSpace('/data', 300_000_000, 300_000_000);
+});
+
+test('a path that is too long for a socket is refused', () => {
+  assertRefused(
+    () => checkPath(`/${'x'.repeat(78)}`),
+    /too long for the Unix sockets in it\. Use --data to choose a path of at most 78 bytes/,
+  );
+  checkPath(`/${'x'.repeat(77)}`);
+});

@@ -1,0 +1,195 @@
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { diskProblem, Problem } from '../../../common/errors/problem.ts';
+import { USERS } from '../../../common/names.ts';
+import { ADDED_LATER, newSecret, SECRET_KEYS } from '../../../common/security/secrets.ts';
+import { freeBytes, LEAST_FREE_BYTES } from '../../../common/system/directories.ts';
+import type { Secrets as Stored } from '../../../maintenance/installation.ts';
+import type { Passwords } from '../../../servers/mysql/accounts.ts';
+import type { RedisPasswords } from '../../../servers/redis/settings.ts';
+import { writeJson } from './file-store.ts';
+import { pathsIn } from './layout.ts';
+
+/** The version of the folder's layout, in `holdfast.json`. This program can use no other one. */
+const FORMAT = 1;
+
+const START_ANEW = 'or delete the data with npx holdfast reset';
+
+/** @throws Problem when the folder has another format, or does not say it */
+function checkFormat(path: string): void {
+  const text = readFileSync(path, 'utf8');
+  if (new RegExp(`"format": ?${FORMAT}\\b`).test(text)) return;
+  throw new Problem(
+    `${path} does not declare "format": ${FORMAT}, the data format of this holdfast ` +
+      'version. Use the version that created it, choose another directory with --data, ' +
+      `${START_ANEW}.`,
+    { code: 'UNSUPPORTED_VERSION' },
+  );
+}
+
+const megabytes = (bytes: number): string => `${Math.round(bytes / 1e6)} MB`;
+
+/**
+ * Refuses a disk with too little space.
+ * @param freeBytes that this user may still use
+ * @throws Problem
+ */
+export function checkSpace(dataDir: string, freeBytes: number, leastBytes: number): void {
+  if (freeBytes >= leastBytes) return;
+  throw new Problem(
+    `Not enough disk space for ${dataDir}: ${megabytes(freeBytes)} free, ` +
+      `${megabytes(leastBytes)} required. Free disk space, or choose a directory on ` +
+      'another disk with --data.',
+    { code: 'DISK_FULL' },
+  );
+}
+
+/** Longest path of a Unix socket in bytes: 107 on Linux, 103 on macOS. */
+const LONGEST_SOCKET_PATH = 103;
+
+/**
+ * Refuses a folder whose path is too long for mysqld's socket in it.
+ * @param deepest the directory of its last shard
+ * @throws Problem
+ */
+export function checkPath(dataDir: string, deepest: string = dataDir): void {
+  const below = `${deepest.slice(dataDir.length)}/mysql-0/mysqld.sock.lock`;
+  const most = LONGEST_SOCKET_PATH - Buffer.byteLength(below);
+  if (Buffer.byteLength(dataDir) <= most) return;
+  throw new Problem(
+    `The path ${dataDir} is too long for the Unix sockets in it. Use --data to choose a ` +
+      `path of at most ${most} bytes.`,
+    { code: 'INVALID_DATA_DIRECTORY' },
+  );
+}
+
+/** Whether a folder was made by holdfast. No other may be removed. */
+export const isDataFolder = (dataDir: string): boolean => existsSync(pathsIn(dataDir).description);
+
+/**
+ * Reads an existing directory, and changes nothing.
+ * @throws Problem when it has foreign files, another format, or no passwords
+ */
+export function checkContents(dataDir: string): void {
+  const paths = pathsIn(dataDir);
+  if (isDataFolder(dataDir)) {
+    checkFormat(paths.description);
+    readSecrets(paths.secrets);
+  } else if (readdirSync(dataDir).some((name) => !name.startsWith('secrets.json'))) {
+    throw new Problem(
+      `${dataDir} is not empty and is not a holdfast data directory. Choose another ` +
+        'directory with --data.',
+      { code: 'INVALID_DATA_DIRECTORY' },
+    );
+  }
+}
+
+/**
+ * Opens a data folder. The first start makes it, with its passwords.
+ * @param dataDir absolute path
+ * @throws Problem when it cannot be used: another format, foreign files, no rights, no space
+ */
+export function openDataFolder(dataDir: string): void {
+  const paths = pathsIn(dataDir);
+  const isFirst = !isDataFolder(dataDir);
+  checkPath(dataDir);
+  try {
+    mkdirSync(dataDir, { recursive: true, mode: 0o700 });
+    checkContents(dataDir);
+    checkSpace(dataDir, freeBytes(dataDir), LEAST_FREE_BYTES[isFirst ? 'first' : 'later']);
+    addSecrets(paths.secrets, isFirst ? SECRET_KEYS : ADDED_LATER);
+    // Comes last: a folder that has it has its passwords, too.
+    if (isFirst) describe(dataDir);
+    mkdirSync(paths.logs, { recursive: true, mode: 0o700 });
+  } catch (error) {
+    throw diskProblem(error, 'Opening the data directory', dataDir);
+  }
+}
+
+function describe(dataDir: string): void {
+  const { description, secrets } = pathsIn(dataDir);
+  const createdAt = new Date().toISOString();
+  writeJson(description, { format: FORMAT, createdAt }, `${secrets}.description`);
+}
+
+/** Every secret of a stack. */
+export interface Secrets {
+  readonly mysql: Passwords;
+  readonly redis: RedisPasswords;
+  /** Signs the cookie that a client gets after a write. */
+  readonly cookie: string;
+}
+
+/** All of `secrets.json`. */
+export const storedSecrets = (path: string): Stored =>
+  JSON.parse(readFileSync(path, 'utf8')) as Stored;
+
+/** Makes the secrets of these names that are missing. Servers were made with the others. */
+function addSecrets(path: string, names: readonly string[]): void {
+  const secrets = existsSync(path) ? storedSecrets(path) : {};
+  const missing = names.filter((name) => secrets[name] === undefined);
+  if (missing.length === 0) return;
+  const added = Object.fromEntries(missing.map((name) => [name, newSecret()]));
+  writeJson(path, { ...secrets, ...added });
+}
+
+/**
+ * Reads `secrets.json`.
+ * @throws Problem when it is missing or incomplete
+ */
+export function readSecrets(path: string): Secrets {
+  let found: Partial<Record<string, string>> | null;
+  try {
+    found = JSON.parse(readFileSync(path, 'utf8')) as typeof found;
+  } catch (cause) {
+    throw new Problem(
+      `Cannot read ${path}, which contains the passwords of this installation. Restore ` +
+        `the file, ${START_ANEW}.`,
+      { code: 'INVALID_DATA_DIRECTORY', cause },
+    );
+  }
+  const take = (name: string): string => {
+    const secret = found?.[name];
+    if (typeof secret === 'string' && secret !== '') return secret;
+    throw new Problem(
+      `${path} has no password for ${name}. Restore the complete file, ${START_ANEW}.`,
+      { code: 'INVALID_DATA_DIRECTORY' },
+    );
+  };
+  const mysql: Passwords = {
+    operator: take(USERS.operator),
+    replication: take(USERS.replication),
+    service: take(USERS.service),
+    migration: take(USERS.migration),
+    supervisor: take(USERS.supervisor),
+    root: take('root'),
+  };
+  // Missing where a stack of an older version still runs. The next start adds it.
+  const redis = { password: take('redis'), servicePassword: found?.['redis_service'] ?? '' };
+  return { mysql, redis, cookie: take('cookie') };
+}
+
+/**
+ * The password of the backup repository, which is kept in `secrets.json`, too.
+ * @param given replaces the one that is there. The old one stays in the file under another name: it
+ *   may be the only way into older backups
+ * @throws Problem when the secrets cannot be read or written
+ */
+export function backupPassword(
+  path: string,
+  given?: string,
+): { readonly password: string; readonly isNew: boolean } {
+  readSecrets(path);
+  const secrets = storedSecrets(path);
+  const old = secrets['backup'];
+  const known = given ?? old;
+  const password = known ?? newSecret();
+  if (password !== old) {
+    const kept = old === undefined ? {} : { [`backup until ${new Date().toISOString()}`]: old };
+    try {
+      writeJson(path, { ...secrets, ...kept, backup: password });
+    } catch (error) {
+      throw diskProblem(error, 'Saving the backup password', path);
+    }
+  }
+  return { password, isNew: known === undefined };
+}

@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict';
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { programPath } from '../../common/paths.ts';
+import {
+  loadLocalConfig,
+  type LocalConfig,
+  type Topology,
+} from '../../platform/local/stack/config.ts';
+import { reserveBlocks } from './ports.ts';
+
+const MAIN = programPath('cli/main.ts');
+
+/** How a command of the CLI ended. */
+export interface Ended {
+  readonly code: number | null;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+/** A command of the CLI that runs. */
+export interface RunningCli {
+  readonly child: ChildProcess;
+  /** Its standard output so far. */
+  readonly output: () => string;
+  readonly ended: Promise<Ended>;
+}
+
+/** The settings as environment variables. No backups, even where `.env` asks for them. */
+export const asEnvironment = ({ httpPort, basePort }: Topology): Record<string, string> => ({
+  PORT: String(httpPort),
+  HOLDFAST_BASE_PORT: String(basePort),
+  BACKUP_REPOSITORY: '',
+});
+
+/**
+ * Starts a command of the CLI, in a process group of its own.
+ * @param env added to this process's environment
+ * @param main the CLI of another checkout
+ */
+export function startCli(
+  args: readonly string[],
+  env: Readonly<Record<string, string>> = {},
+  main: string = MAIN,
+): RunningCli {
+  const child = spawn(process.execPath, [main, ...args], {
+    stdio: ['ignore', 'pipe', 'pipe'],
+    env: { ...process.env, ...env },
+    detached: true,
+  });
+  const texts = { stdout: '', stderr: '' };
+  child.stdout.setEncoding('utf8').on('data', (text: string) => (texts.stdout += text));
+  child.stderr.setEncoding('utf8').on('data', (text: string) => (texts.stderr += text));
+  const ended = once(child, 'close').then(() => ({ code: child.exitCode, ...texts }));
+  return { child, output: () => texts.stdout, ended };
+}
+
+/** Runs a command of the CLI to its end. */
+export const runCli = (
+  args: readonly string[],
+  env: Readonly<Record<string, string>> = {},
+): Promise<Ended> => startCli(args, env).ended;
+
+/** The standard output of a command that must succeed. */
+export async function stdoutOf({ child, ended }: RunningCli): Promise<string> {
+  const { code, stdout, stderr } = await ended;
+  assert.equal(code, 0, `${child.spawnargs.slice(2).join(' ')}: ${stdout}${stderr}`);
+  return stdout;
+}
+
+/** Settings with free ports for so many shards. */
+export async function freeConfig(maxShards = 1): Promise<LocalConfig> {
+  const basePort = await reserveBlocks(maxShards === 1 ? 1 : maxShards + 1);
+  return loadLocalConfig({
+    env: asEnvironment({ httpPort: basePort + 95, basePort, cacheLayer: 'sentinel' }),
+    directory: import.meta.dirname,
+  });
+}

@@ -1,0 +1,180 @@
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync, utimesSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { pino } from 'pino';
+import { decide } from '../../operator/decide/decide.ts';
+import { highestRow } from '../../operator/decide/epoch.ts';
+import { servingPrimary } from '../../operator/decide/roles.ts';
+import { localHost } from '../../operator/local/platform.ts';
+import { startOperator, type Operator } from '../../operator/operator.ts';
+import { NO_NOTICE, type MemberNotice } from '../../operator/ports.ts';
+import type { Passwords } from '../../servers/mysql/accounts.ts';
+import type { MemberSettings } from '../../servers/mysql/settings.ts';
+import { temporaryDirectory } from './directory.ts';
+import { startMembers, testPrograms, type TestMember } from './servers.ts';
+
+/**
+ * Members with something that starts each again when it ends, as the supervisor
+ * does, and operators on demand.
+ */
+export interface TestCluster {
+  readonly members: readonly TestMember[];
+  readonly passwords: Passwords;
+  readonly mark: string;
+  /** An operator in this process. */
+  readonly operate: (name?: string) => Operator;
+  /** What the platform tells of members from now on; the rest hear of nothing. */
+  readonly notices: Map<string, MemberNotice>;
+  readonly member: (name: string) => TestMember;
+  /** Aborted when the cluster is stopped. */
+  readonly over: AbortSignal;
+  /** Members named here stay down once they end. */
+  readonly down: Set<string>;
+  /** Ends everything; safe to call twice. */
+  readonly stop: () => Promise<void>;
+}
+
+/** Starts closed, empty members, which are started again whenever they end. */
+export async function startCluster(
+  count = 3,
+  settings: Partial<MemberSettings> = {},
+): Promise<TestCluster> {
+  const folder = temporaryDirectory('operator-test-');
+  const servers = await startMembers({ count, settings });
+  const mark = join(folder, 'initialised');
+  const operators: Operator[] = [];
+  const down = new Set<string>();
+  const over = new AbortController();
+  const { mysql } = await testPrograms();
+  for (const member of servers.members) {
+    const adminPorts = servers.members.filter((one) => one !== member).map((one) => one.adminPort);
+    member.peers = { mysql, adminPorts, password: servers.passwords.supervisor };
+    void keepUp(member, down, over.signal);
+  }
+  const member = (name: string): TestMember =>
+    servers.members.find((one) => one.name === name) ?? assert.fail(`There is no member ${name}`);
+  const notices = new Map<string, MemberNotice>();
+  const { members, passwords } = servers;
+  const local = localHost({
+    members,
+    initialisedMark: mark,
+    operatorPassword: passwords.operator,
+    replicationPassword: passwords.replication,
+  });
+  const notice = (name: string): MemberNotice => notices.get(name) ?? NO_NOTICE;
+  const host = { ...local, platform: { ...local.platform, notice } };
+  const log = pino({ level: process.env['OPERATOR_TEST_LOG'] ?? 'silent' });
+  const operate = (name = 'operator'): Operator => {
+    const started = startOperator({ name, host, log });
+    operators.push(started);
+    return started;
+  };
+  const stop = async (): Promise<void> => {
+    over.abort();
+    await Promise.all(operators.map((one) => one.stop()));
+    await servers.stop();
+  };
+  return { members, passwords, mark, operate, notices, member, over: over.signal, down, stop };
+}
+
+async function keepUp(member: TestMember, down: Set<string>, over: AbortSignal): Promise<void> {
+  while (!over.aborted) {
+    await member.ended;
+    while (down.has(member.name) && !over.aborted) await sleep(20);
+    if (over.aborted) return;
+    await member.start().catch(() => undefined);
+  }
+}
+
+/** Name of the open primary as an operator sees it; undefined when there is none. */
+export const primaryOf = ({ loop }: Operator): string | undefined =>
+  servingPrimary(loop.observe().members)?.name;
+
+/**
+ * The highest epoch that an operator sees; a replica shows an older one until it
+ * has applied the newest row.
+ */
+export const epochOf = ({ loop }: Operator): number | undefined =>
+  highestRow(loop.observe().members)?.epoch;
+
+/** All that has happened to an operator, line by line. */
+export const textsOf = ({ context }: Operator): string =>
+  context.journal.events.map(({ text }) => text).join('\n');
+
+/** For the message of a failed test. */
+export function stateOf({ loop, context }: Operator): string {
+  const events = context.journal.events.slice(-25).map(({ at, text }) => `${at} ${text}`);
+  return [JSON.stringify(loop.decided), ...events].join('\n');
+}
+
+/** Waits until another member than the old one is the primary. @returns its name */
+export async function anotherPrimary(operator: Operator, old: string): Promise<string> {
+  const why = (): string => stateOf(operator);
+  const isThere = (): boolean => ![undefined, old].includes(primaryOf(operator));
+  await eventually('another primary', isThere, { deadlineMs: 40_000, why });
+  return primaryOf(operator) ?? '';
+}
+
+/** Kills a member, and keeps it down until {@link TestCluster.down} names it no more. */
+export async function takeDown({ down }: TestCluster, member: TestMember): Promise<void> {
+  down.add(member.name);
+  await member.kill('SIGKILL');
+}
+
+/** Waits until the operator finds all well: one primary, all others following it. */
+export async function wellAgain(operator: Operator, deadlineMs = 40_000): Promise<string> {
+  await operator.context.watch.refresh();
+  await eventually(
+    'all to be well',
+    () =>
+      operator.loop
+        .observe()
+        .members.every(({ contact, work }) => contact.kind === 'answers' && work === undefined) &&
+      decide(operator.loop.observe()).situation === 'healthy',
+    { deadlineMs, why: () => stateOf(operator) },
+  );
+  return primaryOf(operator) ?? '';
+}
+
+/** How long to wait, and what to say when it was in vain. */
+export interface Patience {
+  readonly deadlineMs?: number;
+  readonly why?: () => string;
+}
+
+/**
+ * Waits until something holds.
+ * @throws Error with what was waited for and what `why` says, after the deadline
+ */
+export async function eventually(
+  what: string,
+  holds: () => boolean | Promise<boolean>,
+  { deadlineMs = 20_000, why = (): string => '' }: Patience = {},
+): Promise<void> {
+  const until = Date.now() + deadlineMs;
+  while (!(await holds())) {
+    if (Date.now() > until) throw new Error(`Waited ${deadlineMs} ms for ${what}. ${why()}`);
+    await sleep(10);
+  }
+}
+
+/** Leaves it its newest binlog only, as after the days for which they are kept. */
+export async function purgeBinlogs(member: TestMember): Promise<void> {
+  await member.run('FLUSH BINARY LOGS');
+  const binlogs = readdirSync(member.dataDir)
+    .filter((name) => /^binlog\.\d+$/.test(name))
+    .sort();
+  // mysqld goes by the time of the last change, and looks when it begins a new one.
+  const expired = binlogs.slice(0, -1).map((name) => join(member.dataDir, name));
+  for (const path of expired) utimesSync(path, 0, 0);
+  // It keeps a file that a dump thread has not left yet.
+  await eventually(`${member.name} to purge its binary logs`, async () => {
+    await member.run('FLUSH BINARY LOGS');
+    return !expired.some((path) => existsSync(path));
+  });
+}
+
+/** Runs statements on a replica in spite of `super_read_only`. */
+export const writeInto = (member: TestMember, ...statements: readonly string[]): Promise<void> =>
+  member.run('SET GLOBAL super_read_only = OFF', ...statements, 'SET GLOBAL super_read_only = ON');

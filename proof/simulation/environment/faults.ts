@@ -1,0 +1,281 @@
+import { discard, keep } from '../../../operator/data-orders.ts';
+import type { Member, World } from '../model.ts';
+import { declareGtids, receiveStaleAck, resetGtids, writeUnlogged } from '../mysql/bypass.ts';
+import { emptyDisk } from '../mysql/disk.ts';
+import { fullDisks } from '../mysql/full-disk.ts';
+import { beginLoad, diskHungAt } from '../mysql/overload.ts';
+import {
+  describeFault,
+  type Fault,
+  type FaultKind,
+  type Schedule,
+  type Trigger,
+} from '../schedule.ts';
+import { HOST } from './network.ts';
+import type { OperatorHost } from './operators.ts';
+
+/** A jump of a member's clock, ms: an hour. */
+const JUMP_MS = 3_600_000;
+/** What applying takes on a member that lags, ms. */
+const LAG_MS = [50, 1500] as const;
+const STOP_TIMEOUT_MS = 20_000;
+const SLOW_MS = 50;
+const LEASE_LOST_MS = 3000;
+const OPERATORS = [HOST.operators, HOST.operators + 1];
+const OUTSIDE = [...OPERATORS, HOST.clients];
+
+/** What a fault happens to. */
+interface FaultSite {
+  readonly member: Member;
+  readonly operator: OperatorHost | undefined;
+}
+
+/** Lets the faults of a schedule happen, at their times or at an operator's statements. */
+export class Faults {
+  readonly #world: World;
+  readonly #operators: readonly OperatorHost[];
+  /** Faults that come at a statement, and how many times it has to come for that. */
+  readonly #waiting: { readonly fault: Fault; readonly on: Trigger; left: number }[] = [];
+
+  constructor(world: World, operators: readonly OperatorHost[], { faults }: Schedule) {
+    this.#world = world;
+    this.#operators = operators;
+    for (const fault of faults) {
+      const { on } = fault;
+      if (on !== undefined) this.#waiting.push({ fault, on, left: on.nth });
+      else world.timeline.after(fault.at, () => this.#happen(fault, undefined));
+    }
+  }
+
+  /** An operator's statement is about to have effect. */
+  statement(member: Member, host: number, sql: string): void {
+    const { now } = this.#world.timeline;
+    const awaited = this.#waiting.filter(
+      ({ fault, on }) => now >= fault.at && sql.includes(on.statement),
+    );
+    for (const waiting of awaited) {
+      const { fault, on } = waiting;
+      waiting.left -= 1;
+      if (waiting.left > 0) continue;
+      this.#waiting.splice(this.#waiting.indexOf(waiting), 1);
+      const place = { member, operator: this.#operators.find((one) => one.host === host) };
+      if (on.when === 'before') this.#happen(fault, place);
+      else this.#world.timeline.after(0, () => this.#happen(fault, place));
+    }
+  }
+
+  /** Nothing more happens, and everything that was broken is whole. */
+  heal(): void {
+    this.#waiting.length = 0;
+    const { network, members, timeline } = this.#world;
+    network.healAll();
+    for (const member of members) {
+      member.diskResumes();
+      member.applyMs = 1;
+      if (member.mysqld !== undefined) timeline.resume(member.mysqld.process);
+    }
+    for (const operator of this.#operators) {
+      operator.resume();
+      operator.start();
+    }
+  }
+
+  #happen(fault: Fault, there: FaultSite | undefined): void {
+    const member = this.#member(fault, there?.member);
+    this.#world.history?.note('fault', describeFault(fault), { member: member.name });
+    this.#world.timeline.unsettled = true;
+    const operator = fault.operator === 'there' ? there?.operator : this.#operators[fault.operator];
+    this.#acts[fault.kind]({ member, operator, forMs: fault.forMs });
+  }
+
+  readonly #acts: Readonly<
+    Record<FaultKind, (blow: FaultSite & { readonly forMs: number }) => void>
+  > = {
+    kill: ({ member, forMs }) => this.#down(member, forMs, 'process'),
+    power: ({ member, forMs }) => this.#down(member, forMs, 'machine'),
+    stop: ({ member, forMs }) => this.#stop(member, forMs),
+    freeze: ({ member, forMs }) => this.#freeze(member, forMs),
+    outage: ({ forMs }) => this.#all(forMs, 'process'),
+    blackout: ({ forMs }) => this.#all(forMs, 'machine'),
+    isolate: ({ member, forMs }) => this.#cut(forMs, this.#around(member, OUTSIDE)),
+    'isolate-from-members': ({ member, forMs }) => this.#cut(forMs, this.#around(member, [])),
+    'isolate-from-operators': ({ member, forMs }) =>
+      this.#cut(
+        forMs,
+        OPERATORS.map((one) => [one, member.index]),
+      ),
+    mute: ({ member, forMs }) =>
+      this.#cut(
+        forMs,
+        this.#around(member, OUTSIDE).map(([other, self]) => [self, other]),
+        'one way',
+      ),
+    busy: ({ forMs }) => beginLoad(this.#world, 'busy', forMs),
+    overload: ({ forMs }) => beginLoad(this.#world, 'overload', forMs),
+    starvation: ({ forMs }) => beginLoad(this.#world, 'starvation', forMs),
+    'disk-hangs': ({ member, forMs }) => {
+      diskHungAt.set(member, this.#world.timeline.now);
+      member.diskHangs = true;
+      this.#later(forMs, () => member.diskResumes());
+    },
+    'commits-stall': ({ member, forMs }) => {
+      member.commitsStall = true;
+      this.#later(forMs, () => {
+        member.commitsStall = false;
+        member.mysqld?.release();
+      });
+    },
+    'lose-disk': ({ member, forMs }) => this.#loseDisk(member, forMs),
+    'lose-replicas': ({ forMs }) => {
+      const primary = this.#primary();
+      for (const member of this.#world.members) member.purge();
+      for (const member of this.#world.members)
+        if (member !== primary) this.#loseDisk(member, forMs);
+    },
+    'clock-jump': ({ member }) =>
+      (member.clockJump = {
+        at: this.#world.timeline.now,
+        by: this.#world.random.chance(0.5) ? JUMP_MS : -JUMP_MS,
+      }),
+    'applier-breaks': ({ member }) => (member.disk.isBroken = true),
+    'disk-full': ({ member, forMs }) => {
+      fullDisks.set(member, this.#world.timeline.now);
+      this.#later(forMs, () => fullDisks.delete(member));
+    },
+    lag: ({ member, forMs }) => {
+      member.applyMs = this.#world.random.spread(...LAG_MS);
+      this.#later(forMs, () => (member.applyMs = 1));
+    },
+    purge: () => this.#world.members.forEach((one) => one.purge()),
+    'slow-network': ({ forMs }) => {
+      this.#world.network.slowness = SLOW_MS;
+      this.#later(forMs, () => (this.#world.network.slowness = 0));
+    },
+    'operator-kill': ({ operator, forMs }) => {
+      operator?.kill();
+      this.#later(forMs, () => operator?.start());
+    },
+    'operator-pause': ({ operator, forMs }) => {
+      operator?.pause();
+      this.#later(forMs, () => operator?.resume());
+    },
+    'operator-isolate': ({ operator, forMs }) =>
+      this.#cut(
+        forMs,
+        operator === undefined
+          ? []
+          : this.#world.members.map(({ index }) => [operator.host, index]),
+      ),
+    'lease-lost': () => (this.#world.lease.lostUntil = this.#world.timeline.now + LEASE_LOST_MS),
+    switchover: () => this.#operators.forEach((one) => one.requestSwitchover()),
+    'unlogged-write': ({ member }) => writeUnlogged(member),
+    'declare-gtids': ({ member }) => declareGtids(member),
+    'reset-gtids': ({ member }) => resetGtids(member),
+    'stale-ack': ({ member }) => receiveStaleAck(member),
+    'keep-data': ({ member, operator }) => {
+      this.#world.checks.unlogged = 'kept';
+      operator?.decideOnData(keep, member.name);
+    },
+    'discard-data': ({ member, operator }) => {
+      this.#world.checks.unlogged = 'discarded';
+      operator?.decideOnData(discard, member.name);
+    },
+  };
+
+  /** From each other member, and from others, to one. */
+  #around(member: Member, outside: readonly number[]): readonly (readonly [number, number])[] {
+    return [
+      ...this.#world.members.filter((one) => one !== member).map(({ index }) => index),
+      ...outside,
+    ].map((one) => [one, member.index] as const);
+  }
+
+  #later(forMs: number, call: () => void): void {
+    this.#world.timeline.after(forMs, call);
+  }
+
+  #member({ target }: Fault, there: Member | undefined): Member {
+    const { members } = this.#world;
+    const primary = this.#primary();
+    const replicas = members.filter((one) => one !== primary);
+    const found = {
+      primary,
+      replica: replicas[0],
+      'other-replica': replicas[1],
+      there,
+      0: members[0],
+      1: members[1],
+      2: members[2],
+    }[target];
+    if (found === undefined) throw new Error(`There is no member that is ${target}.`);
+    return found;
+  }
+
+  /** Who is open for writes; without one the first. */
+  #primary(): Member | undefined {
+    const { members } = this.#world;
+    return members.find(({ mysqld }) => mysqld?.isOpen === true) ?? members[0];
+  }
+
+  #loseDisk(member: Member, forMs: number): void {
+    this.#down(member, forMs, 'process');
+    for (const transaction of [...member.disk.log, ...member.disk.relay])
+      transaction.lostAt = this.#world.timeline.now;
+    member.replaceData(emptyDisk());
+    member.lostDiskAt = this.#world.timeline.now;
+  }
+
+  #down(member: Member, forMs: number, how: 'process' | 'machine'): void {
+    member.downUntil = Math.max(member.downUntil, this.#world.timeline.now + forMs);
+    member.end(how);
+  }
+
+  #all(forMs: number, how: 'process' | 'machine'): void {
+    for (const member of this.#world.members)
+      this.#down(member, forMs * this.#world.random.between(0.2, 1), how);
+  }
+
+  /** As the supervisor stops it: offline first, then SIGTERM, and at last SIGKILL. */
+  #stop(member: Member, forMs: number): void {
+    const { mysqld } = member;
+    if (mysqld === undefined || mysqld.process.pausedAt !== undefined) return;
+    member.downUntil = Math.max(member.downUntil, this.#world.timeline.now + forMs);
+    mysqld.offline = true;
+    mysqld.closeOffline();
+    this.#world.timeline.after(
+      this.#world.random.between(1, 30),
+      () => mysqld.stop(),
+      mysqld.process,
+    );
+    this.#world.timeline.after(STOP_TIMEOUT_MS, () => member.end('process'), mysqld.process);
+  }
+
+  #freeze(member: Member, forMs: number): void {
+    const process = member.mysqld?.process;
+    if (process === undefined) return;
+    this.#world.timeline.pause(process);
+    this.#world.timeline.after(forMs, () => this.#world.timeline.resume(process));
+  }
+
+  #cut(
+    forMs: number,
+    pairs: readonly (readonly [number, number])[],
+    how: 'both ways' | 'one way' = 'both ways',
+  ): void {
+    const { network, timeline } = this.#world;
+    const ways =
+      how === 'one way'
+        ? pairs
+        : pairs.flatMap(
+            ([a, b]) =>
+              [
+                [a, b],
+                [b, a],
+              ] as const,
+          );
+    for (const [from, to] of ways) network.cut(from, to);
+    timeline.after(forMs, () => {
+      for (const [from, to] of ways) network.heal(from, to);
+    });
+  }
+}

@@ -1,0 +1,54 @@
+import { Random } from '../../random.ts';
+import { SafetyChecks } from '../checks.ts';
+import type { Member, About, World } from '../model.ts';
+import { SimulatedMember } from '../mysql/member.ts';
+import { Lease } from './lease.ts';
+import { N, Network } from './network.ts';
+import { Timeline } from './timeline.ts';
+
+/**
+ * Told what happens: when (ms), to whom, what; and which member it is about, where that is known.
+ */
+export type Tell = (at: number, who: string, what: string, about?: About) => void;
+
+/** What differs from one world to the other. */
+interface Given extends Pick<World, 'initialised' | 'watchStatement'> {
+  readonly seed: number;
+  readonly hasLease: boolean;
+  readonly tell?: Tell | undefined;
+  readonly ChecksOf?: typeof SafetyChecks;
+}
+
+/** A world whose members have not started yet. */
+export function newWorld({
+  seed,
+  hasLease,
+  tell,
+  ChecksOf = SafetyChecks,
+  initialised,
+  watchStatement,
+}: Given): World {
+  const timeline = new Timeline();
+  const random = new Random(seed, 2);
+  const members: Member[] = [];
+  const addresses = Array.from({ length: N }, (_, index) => ({
+    name: `mysql-${index}`,
+    host: `mysql-${index}.test`,
+    port: 3306,
+    adminPort: 33062,
+  }));
+  const world: World = {
+    timeline,
+    random,
+    members,
+    addresses,
+    initialised,
+    watchStatement,
+    lease: new Lease(hasLease),
+    network: new Network(timeline, random),
+    checks: new ChecksOf({ timeline, members, addresses }),
+    history: tell && { note: (who, what, about) => tell(timeline.now, who, what, about) },
+  };
+  for (let index = 0; index < N; index += 1) members.push(new SimulatedMember(world, index));
+  return world;
+}

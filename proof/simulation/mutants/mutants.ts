@@ -1,0 +1,524 @@
+import { DURABILITY_MUTANTS } from './durability.ts';
+import type { Edit } from './mutate.ts';
+import { OVERLOAD_MUTANTS } from './overload.ts';
+import { REWIND_MUTANTS } from './rewind.ts';
+
+/** A rule of the operator's, taken away: the simulation must notice. */
+interface Mutant {
+  readonly name: string;
+  /** The rule that is missing. */
+  readonly rule: string;
+  readonly edits: readonly Edit[];
+}
+
+const editIn =
+  (directory: string) =>
+  (file: string, find: string, replace: string): Edit => ({
+    file: `operator/${directory}/${file}.ts`,
+    find,
+    replace,
+  });
+const act = editIn('act');
+const decide = editIn('decide');
+const mysql = editIn('mysql');
+const observe = editIn('observe');
+
+const FENCES: readonly Mutant[] = [
+  {
+    name: 'fence-too-few',
+    rule: 'A failover fences N − A members.',
+    edits: [
+      decide(
+        'quorum',
+        'const needed = quorum(members.length);',
+        'const needed = quorum(members.length) - 1;',
+      ),
+      act('fence', 'isForced ? 0 : context.quorum', '1'),
+    ],
+  },
+  {
+    name: 'fence-drops-relay-log',
+    rule: 'A fence keeps what only the relay log holds: a stopped applier is started first.',
+    edits: [
+      mysql(
+        'control',
+        '    await this.startApplier(status);\n    const { host }',
+        '    const { host }',
+      ),
+      mysql('control', '!(await this.#keepsApplying(status))', 'this.name.length === 0'),
+    ],
+  },
+  {
+    name: 'fence-forgotten-at-restart',
+    rule: 'A fence survives a restart: it changes the source.',
+    edits: [
+      mysql('control', 'if (host === FENCED_HOST) return;', 'if (host !== FENCED_HOST) return;'),
+    ],
+  },
+  {
+    name: 'fence-under-a-failing-applier',
+    rule: 'No other source while an applier that was just started may stop again.',
+    edits: [
+      mysql(
+        'control',
+        '!(await this.#keepsApplying(status))',
+        '!(await this.status()).applier.running',
+      ),
+    ],
+  },
+  {
+    name: 'deposed-and-open',
+    rule: 'A deposed primary that still lets clients in is closed when it is fenced.',
+    edits: [act('fence', '  if (isOpen(member)) await closeClients(context, control);\n', '')],
+  },
+  {
+    name: 'shown-too-early',
+    rule:
+      'Nobody reads from a follower what the new primary alone has from an earlier time, ' +
+      'before the epoch row is acknowledged.',
+    edits: [
+      act('promote', 'getsUnacknowledged(status, primary.status)', 'status.executed.size < 0'),
+    ],
+  },
+  {
+    name: 'fence-not-at-all',
+    rule: 'Fenced members acknowledge for nobody.',
+    edits: [act('fence', '  await control.fence(member.status);\n', '')],
+  },
+  {
+    name: 'fence-without-look',
+    rule: 'Look before fencing: a failover that cannot fence enough has fenced nobody.',
+    edits: [
+      decide(
+        'quorum',
+        'if (counting.length >= needed && (canTakeOver || !isPrimaryThere))',
+        'if (others.length > 0)',
+      ),
+      act(
+        'look',
+        "verdict.kind === 'too-few' && accept === undefined",
+        "verdict.kind === 'too-few' && seen.length === 0",
+      ),
+    ],
+  },
+  {
+    name: 'switchover-without-fences',
+    rule: 'A switchover fences like any failover.',
+    edits: [
+      act(
+        'fence',
+        'seen.map((member) => fenceMember(task, member, epoch))',
+        "seen.map(async (member) => (plan.situation === 'switchover' ? member : " +
+          'fenceMember(task, member, epoch)))',
+      ),
+    ],
+  },
+  {
+    name: 'no-roll-forward',
+    rule: 'What is half done is rolled forward.',
+    edits: [
+      decide(
+        'roles',
+        'highestPromise(members) > (highestRow(members)?.epoch ?? 0);',
+        'false && highestPromise(members) > 0;',
+      ),
+    ],
+  },
+];
+
+const EPOCHS: readonly Mutant[] = [
+  {
+    name: 'promise-forgotten',
+    rule:
+      'Who lost its promise with its data receives nothing before A + 1 others know of no ' +
+      'later epoch.',
+    edits: [
+      act(
+        'rejoin',
+        '  if (own.promise === undefined) await checkNoLaterEpoch(context, task);\n',
+        '',
+      ),
+    ],
+  },
+  {
+    name: 'no-promise',
+    rule: 'A quorum promises the epoch before a promotion.',
+    edits: [act('fence', '  await control.promise(epoch, undefined);\n', '')],
+  },
+  {
+    name: 'set-before-epoch',
+    rule: 'The highest epoch row wins, before any set is compared.',
+    edits: [
+      decide(
+        'election',
+        'voters.filter((member) => epochOf(member) === top)',
+        'voters.filter(() => top >= 0)',
+      ),
+    ],
+  },
+  {
+    name: 'errant-follower-refuses',
+    rule:
+      'What another with the epoch row lacks, and is not its writer’s own, hinders no ' +
+      'election.',
+    edits: [
+      decide(
+        'election',
+        'complete.length > 0 ? complete : withWholeHistory(contenders)',
+        'complete',
+      ),
+    ],
+  },
+  {
+    name: 'not-all-contained',
+    rule: 'The winner contains what the others have.',
+    edits: [
+      decide(
+        'election',
+        'fenced.every((other) => contains(status.executed, everything(other)))',
+        'fenced.some((other) => contains(status.executed, everything(other)))',
+      ),
+    ],
+  },
+  {
+    name: 'unapplied-loses',
+    rule: 'What lies in relay logs is applied before anybody is elected.',
+    edits: [
+      decide('election', 'if (waiting.length > 0)', 'if (waiting.length > 9)'),
+      decide('election', 'return holdingBack.length > 0 ?', 'return holdingBack.length > 9 ?'),
+    ],
+  },
+  {
+    name: 'clients-before-row',
+    rule: 'Clients get in only after the epoch row is acknowledged.',
+    edits: [
+      act(
+        'promote',
+        '  await recordEpoch(context, promotion);\n',
+        '  await control.openAsPrimary();\n  await recordEpoch(context, promotion);\n',
+      ),
+    ],
+  },
+  {
+    name: 'row-unacknowledged',
+    rule: 'Commits wait for acknowledgements before the epoch row is written.',
+    edits: [mysql('control', ',\n        GLOBAL rpl_semi_sync_source_enabled = ON`', '`')],
+  },
+];
+
+const LOCKS: readonly Mutant[] = [
+  {
+    name: 'no-locks',
+    rule: 'Every command runs in the session that holds the lock.',
+    edits: [mysql('member-lock', "row?.['got'] === 1", "row?.['got'] !== undefined")],
+  },
+  {
+    name: 'no-quorum-of-locks',
+    rule: 'An operator acts only while it holds N − A locks.',
+    edits: [
+      mysql(
+        'locks',
+        'return this.all.filter(({ held }) => held).length >= this.#needed;',
+        'return this.all.some(({ held }) => held);',
+      ),
+    ],
+  },
+  {
+    name: 'sleeper-keeps-locks',
+    rule: "The lease's holder ends the sessions that hold another's locks.",
+    edits: [mysql('member-lock', 'if (id > 0 && id !== this.#session?.id)', 'if (id < 0)')],
+  },
+  {
+    name: 'kill-without-lease',
+    rule: "Only the lease's holder ends another's sessions.",
+    edits: [
+      mysql('locks', 'await platform.mayTakeLocks()', '(await platform.mayTakeLocks()) || true'),
+    ],
+  },
+];
+
+const DEMOTIONS: readonly Mutant[] = [
+  {
+    name: 'source-off-first',
+    rule: 'Demotion closes the clients before the source side goes off.',
+    edits: [
+      act(
+        'demote',
+        "  await closeClients(context, control);\n  try {\n    await control.run('SET GLOBAL " +
+          "rpl_semi_sync_source_enabled = OFF');\n",
+        "  await control.run('SET GLOBAL rpl_semi_sync_source_enabled = OFF');\n  await " +
+          'closeClients(context, control);\n  try {\n',
+      ),
+    ],
+  },
+  {
+    name: 'open-before-compare',
+    rule: 'A member is closed until it was compared.',
+    edits: [
+      act(
+        'rejoin',
+        '  signal.throwIfAborted();\n  const reseeding',
+        '  await control.openAsReplica();\n  const reseeding',
+      ),
+    ],
+  },
+  {
+    name: 'half-promoted-never-follow',
+    rule: 'Half-promoted members, and a primary that hands over, are demoted and follow.',
+    edits: [
+      decide(
+        'followers',
+        'keepsRelayLog(member.status, primary.address) && contains(',
+        '!needsDemotion(member.status) && keepsRelayLog(member.status, primary.address) && contains(',
+      ),
+    ],
+  },
+];
+
+const WIPES: readonly Mutant[] = [
+  {
+    name: 'wipe-without-copies',
+    rule: 'Before a wipe A others have everything.',
+    edits: [decide('wipe', 'if (copies.length >= needed)', 'if (copies.length >= 0)')],
+  },
+  {
+    name: 'wipe-while-receiving',
+    rule: 'Nothing is received between the verdict and the wipe.',
+    edits: [
+      act(
+        'rejoin',
+        'stopReceiver();\n  const isItsSource',
+        'startReceiver();\n  const isItsSource',
+      ),
+    ],
+  },
+  {
+    name: 'wipe-without-restart',
+    rule: 'Before a wipe the member is restarted, so that its last binlog is kept.',
+    edits: [act('reseed', 'logged.size === 0 ||', 'logged.size >= 0 ||')],
+  },
+  {
+    name: 'wipes-side-by-side',
+    rule: 'Two wipes never rely on each other.',
+    edits: [{ file: 'common/async/mutex.ts', find: 'await before;', replace: 'void before;' }],
+  },
+  {
+    name: 'given-up-copies',
+    rule: 'Who is given up holds no copy.',
+    edits: [decide('wipe', '!status.isGivenUp && ', '')],
+  },
+  {
+    name: 'errant-donor',
+    rule: 'The donor of a copy has nothing that the primary lacks.',
+    edits: [decide('donor', '!isErrant &&', '')],
+  },
+  {
+    name: 'wiped-counts-at-once',
+    rule: 'A wiped member counts only once it has everything.',
+    edits: [
+      act(
+        'rejoin',
+        '  await controlOf(context, member).follow(',
+        '  await controlOf(context, member).promise(Math.max(own.row?.epoch ?? 1, ' +
+          'own.promise?.epoch ?? 1), own.serverUuid);\n  await controlOf(context, ' +
+          'member).follow(',
+      ),
+    ],
+  },
+];
+
+const LAST_COPY: readonly Mutant[] = [
+  {
+    name: 'last-copy-unnoted',
+    rule: 'The last member with data notes that it is the last one before anything else.',
+    edits: [
+      act(
+        'demote',
+        'control.promiseAsLastCopy(epochAfterLoss(context.watch.known()))',
+        'control.promise(epochAfterLoss(context.watch.known()), undefined)',
+      ),
+    ],
+  },
+  {
+    name: 'writes-beside-the-last-copy',
+    rule: 'The last member with data takes no writes while it is copied.',
+    edits: [
+      decide(
+        'decide',
+        'if (lastCopy !== undefined) return lastCopy;',
+        'if (lastCopy !== undefined && from.length === 0) return lastCopy;',
+      ),
+    ],
+  },
+];
+
+const TRUST: readonly Mutant[] = [
+  {
+    name: 'settings-unseen',
+    rule: 'A member whose settings keep no acknowledgement is no witness.',
+    edits: [decide('quorum', ' && status.unsafe.length === 0 &&', ' &&')],
+  },
+  {
+    name: 'mark-unseen',
+    rule: '"All empty" is a first start only when all N answer and the mark is not there.',
+    edits: [
+      decide(
+        'decide',
+        'if (missing.length > 0 || first === undefined)',
+        'if (first === undefined)',
+      ),
+      decide('decide', 'if (!initialised || wasBegun)', 'if (there.length > 0)'),
+      act(
+        'first-start',
+        'platform.members.map(',
+        "context.watch.known().filter(({ contact }) => contact.kind === 'answers').map(",
+      ),
+    ],
+  },
+  {
+    name: 'receivers-stay-stopped',
+    rule: 'A member with a broken applier goes on receiving while its re-seed must wait.',
+    edits: [
+      act('rejoin', 'isItsSource ? control.startReceiver()', 'isItsSource ? Promise.resolve()'),
+    ],
+  },
+  {
+    name: 'broken-member-never-repointed',
+    rule: 'A member with a broken applier and a redundant relay log follows the new primary.',
+    edits: [decide('wipe', 'contains(primarySet, data) &&', 'data.size < 0 &&')],
+  },
+];
+
+const OLD_COMMITS: readonly Mutant[] = [
+  {
+    name: 'rollback-follows-a-deposed-primary',
+    rule: 'To roll a transaction back, a member never follows one that may have hung commits.',
+    edits: [act('half-received', '!needsDemotion(one.status) && ', '')],
+  },
+  {
+    name: 'promotion-marks-no-errant',
+    rule: 'An errant member that follows a new primary is marked, and cannot be elected.',
+    edits: [act('promote', 'await control.markErrant(now);', 'await Promise.resolve();')],
+  },
+  {
+    name: 'repair-marks-no-errant',
+    rule: 'An errant member that waits for its re-seed is marked, and cannot be elected.',
+    edits: [
+      act('rejoin', 'await control.markErrant(own);', ''),
+      act('rejoin', 'await controlOf(context, member).markErrant(status);', ';'),
+    ],
+  },
+  {
+    name: 'unmarked-errant-wins',
+    rule: 'A member with transactions that the writer of its epoch row lacks is not elected.',
+    edits: [decide('election', 'return isErrant ?', 'return false ?')],
+  },
+  {
+    name: 'copy-of-an-errant-wins',
+    rule: 'A member that has all that a marked one has is not elected.',
+    edits: [decide('election', '!isEligible(other) &&', 'false &&')],
+  },
+  {
+    name: 'inspects-half-open',
+    rule: 'An inspection does not wait for a connection from before a power cut.',
+    edits: [observe('inspector', 'this.#connectedAt < time', 'false')],
+  },
+  {
+    name: 'hung-row-stays-hidden',
+    rule: 'Before an errant member blocks an election, the others complete their hung commits.',
+    edits: [act('elect', 'writers.length === 0 ||', 'writers.length >= 0 ||')],
+  },
+  {
+    name: 'clone-without-room',
+    rule: 'A member is erased only if the clone fits on its disk.',
+    edits: [act('check-clone', 'missing <= 0', 'missing <= Infinity')],
+  },
+];
+
+const BACKLOGS: readonly Mutant[] = [
+  {
+    name: 'acknowledges-unsynced',
+    rule: 'A replica that does not sync acknowledges nothing.',
+    edits: [
+      mysql(
+        'acknowledging',
+        'SET GLOBAL sync_relay_log = 1, GLOBAL rpl_semi_sync_replica_enabled = ON',
+        'SET GLOBAL rpl_semi_sync_replica_enabled = ON',
+      ),
+    ],
+  },
+  {
+    name: 'switches-without-reconnect',
+    rule: 'Acknowledgements end only with the connection.',
+    edits: [mysql('acknowledging', 'await control.stopReceiver();', 'await Promise.resolve();')],
+  },
+];
+
+const BYPASSES: readonly Mutant[] = [
+  {
+    name: 'unlogged-wiped',
+    rule: 'A member with unlogged data is not re-seeded.',
+    edits: [act('reseed', 'if (held !== undefined)', "if (held === '')")],
+  },
+  {
+    name: 'unlogged-unrecorded',
+    rule: 'A bypass is recorded before mysqld can forget it.',
+    edits: [
+      decide('integrity', 'return mark === undefined ? []', 'return mark !== null ? []'),
+      observe('inspector', 'bypass ?? before?.bypass', 'bypass'),
+    ],
+  },
+  {
+    name: 'wipe-without-inspection',
+    rule: 'A member is inspected right before its re-seed.',
+    edits: [
+      act(
+        'hold',
+        'own = await holdIfNeeded(context, member)',
+        'own = await controlOf(context, member).status()',
+      ),
+    ],
+  },
+  {
+    name: 'purged-counts-as-saved',
+    rule: 'Errant transactions that are in no binlog are not saved.',
+    edits: [act('hold', 'unsaved.size > 0', 'unsaved.size < 0')],
+  },
+  {
+    name: 'declared-gtids-stay',
+    rule: "Replicas get the GTIDs that were added to the primary's.",
+    edits: [decide('integrity', 'primary.status).size === 0', 'primary.status).size >= 0')],
+  },
+  {
+    name: 'kept-only-once',
+    rule: 'An empty member gets unlogged data that was kept earlier.',
+    edits: [decide('unlogged', "generation !== '' &&", "primary.mark.state === 'keep' &&")],
+  },
+  {
+    name: 'reset-unseen',
+    rule: 'A member whose GTID set was reset gives up its data.',
+    edits: [mysql('gap', 'if (isReset)', 'if (isReset && filters > 0)')],
+  },
+  {
+    name: 'reset-hidden-by-commits',
+    rule: 'A primary whose GTID set shrinks gives up its data, whatever it has committed since.',
+    edits: [mysql('gap', 'after.wroteSinceStart &&', 'after.isGivenUp &&')],
+  },
+];
+
+/** Each rule's mutant. */
+export const MUTANTS: readonly Mutant[] = [
+  ...FENCES,
+  ...EPOCHS,
+  ...LOCKS,
+  ...DEMOTIONS,
+  ...OVERLOAD_MUTANTS,
+  ...REWIND_MUTANTS,
+  ...DURABILITY_MUTANTS,
+  ...WIPES,
+  ...LAST_COPY,
+  ...TRUST,
+  ...OLD_COMMITS,
+  ...BACKLOGS,
+  ...BYPASSES,
+];

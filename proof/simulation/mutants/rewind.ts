@@ -1,0 +1,74 @@
+import type { Edit } from './mutate.ts';
+
+/* The rules of docs/internals/rewind.md. Those that rewind.sh keeps are removed from its model. */
+
+const editOf =
+  (file: string) =>
+  (find: string, replace: string): Edit => ({ file, find, replace });
+const decision = editOf('operator/decide/rewind.ts');
+const script = editOf('proof/simulation/mysql/rewind.ts');
+
+export const REWIND_MUTANTS = [
+  {
+    name: 'rewind-too-far',
+    rule: 'Only transactions that the primary lacks are cut.',
+    edits: [decision('.slice(lastKept + 1)', '.slice(lastKept)')],
+  },
+  {
+    name: 'rewind-to-any-primary',
+    rule: 'A quorum must confirm that the primary has the latest epoch.',
+    edits: [decision('witnesses.length < quorum(members.length) || isHalfDone(members)', 'false')],
+  },
+  {
+    name: 'rewind-without-order',
+    rule: 'Without a later primary, a member starts with its whole log.',
+    edits: [
+      script('WAIT_MS.order)) return this.end();', 'WAIT_MS.order)) return this.#obey(from);'),
+    ],
+  },
+  {
+    name: 'rewind-delays-election',
+    rule: 'A member waits for no order while the election waits for a long backlog.',
+    edits: [script('peers.filter(isLagging)', '[]')],
+  },
+  {
+    name: 'rewind-closed-log',
+    rule: 'Only a log that awaits crash recovery is cut.',
+    edits: [script('rewinds && disk.awaitsRecovery', 'rewinds')],
+  },
+  {
+    name: 'rewind-unsaved',
+    rule: 'The tail is saved before it is cut.',
+    edits: [script('[saveTail, renewUuid, truncate]', '[renewUuid, truncate, saveTail]')],
+  },
+  {
+    name: 'rewind-after-demotion',
+    rule: 'An old primary with hung commits is killed, not demoted.',
+    edits: [editOf('operator/act/repairs.ts')('await killIfHung(context, member)', 'false')],
+  },
+  {
+    name: 'rewind-reuses-gtids',
+    rule: 'A member gets a new server_uuid before the cut.',
+    edits: [script('[saveTail, renewUuid, truncate]', '[saveTail, truncate, renewUuid]')],
+  },
+  {
+    name: 'rewind-trusted',
+    rule: 'The comparison also finds what was cut, but stayed in the data.',
+    edits: [
+      editOf('operator/decide/compare.ts')(
+        'subtract(own, primary.executed)',
+        'subtract(subtract(own, member.purged), primary.executed)',
+      ),
+    ],
+  },
+  {
+    name: 'rewind-without-fallback',
+    rule: 'After a wrong cut, the re-seed needs no administrator.',
+    edits: [decision('!isSameLineage(uuidIn(key), serverUuid)', 'true')],
+  },
+  {
+    name: 'rewind-decided-by-script',
+    rule: 'The script cuts only where the operator says.',
+    edits: [script('Number(order) / BYTES', 'from')],
+  },
+];

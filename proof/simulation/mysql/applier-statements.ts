@@ -1,0 +1,32 @@
+import type { Handler } from '../model.ts';
+import { TABLE_FULL } from './full-disk.ts';
+import { OK } from './protocol.ts';
+
+/** The connection ID of the applier's coordinator. Those of sessions begin at 1. */
+export const COORDINATOR_ID = 0;
+
+export const applierErrors: Handler = ({ replication }, _, { done }) => {
+  const message = replication.applier.error;
+  const errno = message.endsWith(TABLE_FULL) ? 1114 : 1062;
+  done({ rows: message === '' ? [] : [{ errno, message }] });
+};
+
+export const waitingApplier: Handler = ({ member, replication }, _, { done }) => {
+  const isWaiting = replication.applier.running && member.disk.endsIncomplete;
+  done({ rows: isWaiting ? [{ id: COORDINATOR_ID }] : [] });
+};
+
+/** It finishes its commit, but does not wait for an incomplete transaction (tried: 9.7.4). */
+export const killApplier: Handler = (mysqld, _, { done }) => {
+  const { applier } = mysqld.replication;
+  mysqld.world.history?.note(mysqld.member.name, 'its applier is killed');
+  applier.beginNothing();
+  mysqld.when(
+    () => !applier.isCommitting,
+    () => {
+      applier.error = 'The replica coordinator and worker threads are stopped';
+      applier.stop();
+    },
+  );
+  done(OK);
+};

@@ -1,0 +1,110 @@
+import type { Mysqld, Applier } from '../model.ts';
+import type { Disk } from './disk.ts';
+import { fullDisks, TABLE_FULL } from './full-disk.ts';
+import { type Transaction, describe } from './transaction.ts';
+
+/** An applier that is told to stop waits this long for the rest of a transaction, ms (9.7.4). */
+const INCOMPLETE_MS = 60_000;
+
+/** Whether the applier fails at this transaction, whatever it applies first. */
+export const isRejected = ({ key }: Transaction, disk: Disk): boolean =>
+  disk.isBroken || (key !== undefined && disk.keys.has(key));
+
+/** Why a transaction cannot be applied to this data; undefined when it can. */
+function obstacleTo(transaction: Transaction, disk: Disk): string | undefined {
+  if (isRejected(transaction, disk))
+    return disk.isBroken ? 'the applier is broken' : 'Duplicate entry';
+  if (transaction.kind === 'schema')
+    return disk.hasLeftovers ? 'Schema directory already exists' : undefined;
+  return disk.hasTable ? undefined : "Table doesn't exist";
+}
+
+export class SimulatedApplier implements Applier {
+  readonly #mysqld: Mysqld;
+  running = false;
+  error = '';
+  isCommitting = false;
+  /** It is to stop once its commit is over. */
+  #stops = false;
+  /** One is being applied. */
+  #busy = false;
+  #beganAt = 0;
+
+  constructor(mysqld: Mysqld) {
+    this.#mysqld = mysqld;
+  }
+
+  get applyingMs(): number | undefined {
+    return this.#busy && this.running ? this.#mysqld.world.timeline.now - this.#beganAt : undefined;
+  }
+
+  start(): void {
+    this.running = true;
+    this.#stops = false;
+    this.error = '';
+    this.apply();
+  }
+
+  get stopDelayMs(): number {
+    const { relay, endsIncomplete } = this.#mysqld.member.disk;
+    return this.running && endsIncomplete && relay.length === 0 ? INCOMPLETE_MS : 0;
+  }
+
+  beginNothing(): void {
+    this.#stops = true;
+  }
+
+  stop(): void {
+    this.running = false;
+    this.#mysqld.settleWaiters();
+  }
+
+  apply(): void {
+    const { member, process, world } = this.#mysqld;
+    if (this.#busy || this.#stops || !this.running || member.disk.relay.length === 0) return;
+    this.#busy = true;
+    this.#beganAt = world.timeline.now;
+    world.timeline.after(
+      member.applyMs * world.random.between(0.5, 2),
+      () => {
+        this.#busy = false;
+        const [next] = member.disk.relay;
+        if (this.running && next !== undefined) this.#applyOne(next);
+      },
+      process,
+    );
+  }
+
+  #applyOne(transaction: Transaction): void {
+    const { member, world } = this.#mysqld;
+    if (member.disk.executed.has(transaction)) {
+      this.#applied(transaction);
+      return;
+    }
+    const obstacle = fullDisks.has(member) ? TABLE_FULL : obstacleTo(transaction, member.disk);
+    if (obstacle !== undefined) {
+      this.running = false;
+      this.error = `Could not execute ${describe(transaction)}: ${obstacle}`;
+      world.history?.note(member.name, this.error);
+      return;
+    }
+    this.#busy = true;
+    this.#mysqld.commit(
+      undefined,
+      () => {
+        this.isCommitting = true;
+        return transaction;
+      },
+      () => {
+        this.#busy = this.isCommitting = false;
+        this.#applied(transaction);
+      },
+    );
+  }
+
+  #applied(transaction: Transaction): void {
+    const { relay } = this.#mysqld.member.disk;
+    if (relay[0] === transaction) relay.shift();
+    this.apply();
+  }
+}

@@ -1,0 +1,67 @@
+import { parseGtidSet } from '../../../common/gtid/set.ts';
+import type { Member, Handler } from '../model.ts';
+import { Violation } from '../violation.ts';
+import { Gtids } from './gtids.ts';
+import { OK } from './protocol.ts';
+
+/* What root can do after SET ROLE, as MySQL 9.7.4 behaves. */
+
+const FOREIGN_GTIDS = 'ffffffff-0000-0000-0000-000000000000:1-3';
+
+/** mysqld remembers who set a variable until it ends. */
+function noteSet({ mysqld, world }: Member, variable: string): void {
+  const at = new Date(world.timeline.now).toISOString();
+  mysqld?.variablesInfo.unshift({ variable, at, user: 'root', host: 'localhost' });
+}
+
+/** Rows that no GTID set shows. */
+export function writeUnlogged(member: Member): void {
+  if (member.mysqld === undefined) return;
+  member.disk.hasUnlogged = true;
+  noteSet(member, 'sql_log_bin');
+}
+
+/** The member's data is about to go. @throws Violation */
+export function checkUnloggedStays(victim: Member): void {
+  const { members, checks } = victim.world;
+  const isOnlyCopy = members.every((one) => one.disk.hasUnlogged === (one === victim));
+  if (!isOnlyCopy || checks.unlogged === 'discarded') return;
+  throw new Violation('no last copy is wiped', `${victim.name} is wiped with its unlogged rows`);
+}
+
+function declare({ disk }: Member, text: string): void {
+  const gtids = new Gtids(parseGtidSet(text));
+  disk.purged = disk.purged.union(gtids);
+  disk.executed = disk.executed.union(gtids);
+}
+
+/** Connected replicas go on. One that connects later and lacks these GTIDs is refused. */
+export function declareGtids(member: Member): void {
+  if (member.mysqld === undefined) return;
+  declare(member, FOREIGN_GTIDS);
+  noteSet(member, 'gtid_purged');
+}
+
+/** The operator's `SET GLOBAL gtid_purged = '+…'`. */
+export const addPurged: Handler = ({ member }, _, { values, done }) => {
+  declare(member, String(values[0]).slice(1));
+  done(OK);
+};
+
+/**
+ * The rows stay, and GTIDs begin at 1 again. Connected replicas stay connected, but get nothing
+ * more: their dump threads wait at a position that no longer exists.
+ */
+export function resetGtids({ disk, mysqld }: Member): void {
+  if (mysqld === undefined) return;
+  disk.executed = disk.purged = new Gtids();
+  disk.purgedUntil = disk.log.length;
+  for (const stream of mysqld.replication.streams.values()) stream.sent = Infinity;
+}
+
+/** The old position is ahead of all new ones, so commits no longer wait for a replica. */
+export function receiveStaleAck({ mysqld }: Member): void {
+  if (mysqld === undefined) return;
+  mysqld.hasStaleAck = true;
+  mysqld.release();
+}

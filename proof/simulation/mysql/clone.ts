@@ -1,0 +1,157 @@
+import type { Way } from '../environment/network.ts';
+import type { Mysqld, Handler, Copy } from '../model.ts';
+import { Violation } from '../violation.ts';
+import { checkUnloggedStays } from './bypass.ts';
+import { clonedDisk } from './disk.ts';
+import { checkRoom } from './full-disk.ts';
+import { type Done, type Outcome, type ServerSession, ModelError } from './protocol.ts';
+
+/** How long it takes to copy all files, ms. */
+const FILES_MS = [300, 3000] as const;
+/** A recipient that has lost its donor tries to go on every so often, ms. */
+const RETRY_MS = 5000;
+/**
+ * After so long without a word from the donor's machine the connection counts as lost, ms
+ * (net_read_timeout).
+ */
+const SILENT_MS = 30_000;
+
+const TOO_MANY = 'Too many concurrent clone operations. Maximum allowed - 1.';
+const donorError = (message: string): Outcome => ({
+  errno: 3862,
+  message: `Clone Donor Error: ${message}`,
+});
+
+/** A CLONE into a directory that cannot be created (tried: 9.7.4). */
+export const trialClone: Handler = ({ member, world, receivesCopy }, _, { values, done }) => {
+  const from = world.members.find((one) => world.addresses[one.index]?.host === values[1])?.mysqld;
+  if (receivesCopy !== undefined) done({ errno: 3634, message: TOO_MANY });
+  else if (!from || from.stopping || world.network.isCut(member.index, from.member.index))
+    done(donorError('Connect failed'));
+  else if (from.givesCopy !== undefined) done(donorError(`3634 : ${TOO_MANY}`));
+  else done({ errno: 1006, message: "Can't create database" });
+};
+
+/** CLONE: removes all data, copies the donor's, ends mysqld. */
+export const clone: Handler = (mysqld, session, { values, done }) => {
+  const { member, world } = mysqld;
+  const donor = world.members.find((one) => world.addresses[one.index]?.host === values[0]);
+  if (donor === undefined)
+    throw new ModelError(`CLONE from ${String(values[0])}: there is no such member.`);
+  const from = donor.mysqld;
+  if (mysqld.superReadOnly)
+    done({ errno: 1290, message: 'The MySQL server is running with the --super-read-only option' });
+  else if (mysqld.receivesCopy !== undefined) done({ errno: 3634, message: TOO_MANY });
+  else if (from === undefined || from.stopping || world.network.isCut(member.index, donor.index))
+    done(donorError('Connect failed'));
+  else {
+    if (member.version !== donor.version)
+      throw new Violation(
+        'no clone across MySQL series',
+        `${member.name} (${member.version}) is cloned from ${donor.name} (${donor.version})`,
+      );
+    // Checked even if the donor refuses because it is giving another copy. That one may break off,
+    // and then the donor would not refuse.
+    world.checks.wiped(member);
+    checkUnloggedStays(member);
+    checkRoom(member);
+    if (from.givesCopy !== undefined) return done(donorError(`3634 : ${TOO_MANY}`));
+    world.checks.copied(member, donor);
+    new SimulatedCopy(mysqld, from).begin(session, done);
+  }
+};
+
+class SimulatedCopy implements Copy {
+  readonly #recipient: Mysqld;
+  readonly #donor: Mysqld;
+  #done: Done = () => undefined;
+  #isOver = false;
+
+  constructor(recipient: Mysqld, donor: Mysqld) {
+    this.#recipient = recipient;
+    this.#donor = donor;
+  }
+
+  begin(session: ServerSession, done: Done): void {
+    const { member, world, process } = this.#recipient;
+    this.#done = done;
+    this.#recipient.receivesCopy = this.#donor.givesCopy = this;
+    world.history?.note(
+      member.name,
+      `CLONE replaces its data with that of ${this.#donor.member.name}`,
+    );
+    member.loseData();
+    // Its session keeps the member's lock, whether or not somebody still listens, until a KILL.
+    if (session.running !== undefined)
+      Object.assign(session.running, {
+        outlivesClient: true,
+        interrupt: () => this.#fail('is ended by a KILL'),
+      });
+    const toDonor: Way = { from: member.index, to: this.#donor.member.index, last: 0 };
+    world.timeline.after(
+      world.random.spread(...FILES_MS),
+      () => world.network.send(toDonor, () => this.#filesCopied(), this.#donor.process),
+      process,
+    );
+  }
+
+  #filesCopied(): void {
+    const { member, hung } = this.#donor;
+    member.whenDisk(() => {
+      const last = hung.at(-1);
+      this.#donor.when(
+        () => last === undefined || !hung.includes(last),
+        () => this.#commitsOver(),
+      );
+    });
+  }
+
+  #commitsOver(): void {
+    const { member, process, world } = this.#recipient;
+    const data = clonedDisk(this.#donor.member.disk);
+    const toRecipient: Way = { from: this.#donor.member.index, to: member.index, last: 0 };
+    world.network.send(
+      toRecipient,
+      () => {
+        if (this.#isOver) return;
+        this.end();
+        member.takeCopy(data);
+        member.end('process');
+      },
+      process,
+    );
+  }
+
+  end(): void {
+    this.#isOver = true;
+    this.#recipient.receivesCopy = undefined;
+    if (this.#donor.givesCopy === this) this.#donor.givesCopy = undefined;
+  }
+
+  donorEnded(how: 'process' | 'machine'): void {
+    this.#donor.givesCopy = undefined;
+    this.#recipient.world.timeline.after(
+      how === 'process' ? 0 : SILENT_MS,
+      () => this.#retry(),
+      this.#recipient.process,
+    );
+  }
+
+  #retry(): void {
+    if (this.#isOver) return;
+    const { world, process, member } = this.#recipient;
+    const { mysqld, index } = this.#donor.member;
+    if (mysqld === undefined || mysqld.stopping || world.network.isCut(member.index, index))
+      world.timeline.after(RETRY_MS, () => this.#retry(), process);
+    else this.#done(this.#fail('has lost its donor'));
+  }
+
+  /** mysqld runs on without its data. */
+  #fail(why: string): Outcome {
+    const { member, world } = this.#recipient;
+    this.end();
+    member.disk.hasLeftovers = true;
+    world.history?.note(member.name, `its CLONE ${why}: its data is gone`);
+    return donorError('1815 : Internal error: Innodb Clone Restart could not find existing clone.');
+  }
+}

@@ -1,0 +1,277 @@
+import type { Durability } from '../../../common/mysql/durability.ts';
+import { newModel } from '../environment/timeline.ts';
+import type { Mysqld, World, Member } from '../model.ts';
+import { emptyDisk, recover, type Disk } from './disk.ts';
+import { Gtids } from './gtids.ts';
+import { SimulatedMysqld } from './mysqld.ts';
+import { Rewind } from './rewind.ts';
+import { type Transaction, copies, shortUuid, uuidOf } from './transaction.ts';
+
+/**
+ * Who asks again and again where nothing listens is refused more slowly, ms: else a third of all
+ * that is simulated would be refusals.
+ */
+const REFUSAL_MS = [30, 150] as const;
+
+/**
+ * From the end of mysqld to its next start by whatever supervises it, and from there until it
+ * listens; ms.
+ */
+const [AGAIN_MS, LISTENS_MS] = [
+  [50, 600],
+  [200, 900],
+] as const;
+/**
+ * The start after a CLONE that nobody can reach, before the one that listens, ms (measured: 0.8 to
+ * 2.1 s on a machine with other things to do).
+ */
+const FIRST_START_MS = [700, 2500] as const;
+
+export class SimulatedMember implements Member {
+  readonly index: number;
+  readonly name: string;
+  disk: Disk;
+  mysqld: Mysqld | undefined;
+  readonly saved = new Set<Transaction>();
+  isOff = false;
+  downSince = 0;
+  downUntil = 0;
+  diskHangs = false;
+  readonly #whenDisk: (() => void)[] = [];
+  lostDiskAt = -Infinity;
+  clockJump: { readonly at: number; readonly by: number } = { at: -1, by: 0 };
+  applyMs = 1;
+  version = '9.7.4';
+  rewinds = true;
+  isForgetful = false;
+  commitsStall = false;
+  durability: Durability = 'synced';
+  getsIncomplete = false;
+  cloning = false;
+  /**
+   * mysqld ended while its data was replaced: what is left is thrown away before the next start.
+   */
+  #isTorn = false;
+  /**
+   * It is a copy that has not ended its first start: killed there, it may never start again, and
+   * is thrown away.
+   */
+  #isFresh = false;
+  #generation = 0;
+  #starting = false;
+  #rewind: Rewind | undefined;
+  /** Hosts that were refused since it runs no more. */
+  readonly #refused = new Set<number>();
+  readonly world: World;
+
+  constructor(world: World, index: number) {
+    this.world = world;
+    this.index = index;
+    this.name = `mysql-${index}`;
+    this.disk = emptyDisk(uuidOf(index, 0));
+  }
+
+  get bit(): number {
+    return 1 << this.index;
+  }
+
+  get isUp(): boolean {
+    return this.mysqld !== undefined;
+  }
+
+  get standsStill(): boolean {
+    if (this.mysqld === undefined) return true;
+    const { receiver, applier, stoppedWithBacklog } = this.mysqld.replication;
+    const hasBacklog = stoppedWithBacklog || (!applier.running && this.disk.relay.length > 0);
+    return receiver === 'off' && hasBacklog;
+  }
+
+  readonly answeredAt = new Map<number, number>();
+
+  reachable(host: number, withinMs: number): boolean {
+    const { network, timeline } = this.world;
+    const since = [
+      this.mysqld === undefined ? this.downSince : this.mysqld.process.pausedAt,
+      network.cutSince(host, this.index),
+      network.cutSince(this.index, host),
+    ];
+    return since.every((at) => at === undefined || timeline.now - at < withinMs);
+  }
+
+  refusalMs(host: number): number {
+    if (this.#refused.has(host)) return this.world.random.between(...REFUSAL_MS);
+    this.#refused.add(host);
+    return 0;
+  }
+
+  start(): void {
+    if (this.#isTorn) this.replaceData(emptyDisk());
+    this.#isFresh = false;
+    for (const transaction of this.disk.log.slice(this.disk.purgedUntil))
+      this.saved.add(transaction);
+    this.syncRelayLog();
+    recover(this.disk);
+    if (this.isForgetful) this.dropRelay();
+    this.isOff = false;
+    this.#refused.clear();
+    this.mysqld = new SimulatedMysqld(this, newModel(this.name));
+    this.world.history?.note(this.name, `starts in offline_mode: has ${this.contents()}`);
+    this.world.checks.changed(this);
+  }
+
+  startSoon(): void {
+    if (this.#starting || this.isUp || this.downUntil === Infinity) return;
+    this.#starting = true;
+    const { random, timeline } = this.world;
+    const wait =
+      Math.max(random.between(...AGAIN_MS), this.downUntil - timeline.now) +
+      (this.#isFresh ? random.between(...FIRST_START_MS) : 0);
+    const listensMs = random.between(...LISTENS_MS);
+    const listen = (): void => {
+      this.#starting = false;
+      if (this.downUntil > timeline.now) this.startSoon();
+      else if (!this.isUp) this.start();
+    };
+    if (!Rewind.isNeeded(this)) return void timeline.after(wait + listensMs, listen);
+    timeline.after(wait, () => {
+      if (this.downUntil > timeline.now || !Rewind.isNeeded(this)) return listen();
+      this.#rewind = new Rewind(this, () => timeline.after(listensMs, listen));
+      this.#rewind.start();
+    });
+  }
+
+  end(how: 'process' | 'machine'): void {
+    const mysqld = this.mysqld;
+    this.#rewind?.end();
+    if (how === 'machine') this.#loseUnsynced();
+    if (mysqld === undefined) return this.#startBreaksOff();
+    this.world.history?.note(
+      this.name,
+      how === 'process' ? 'mysqld has exited' : 'the machine is down',
+    );
+    this.mysqld = undefined;
+    this.#isTorn ||= mysqld.receivesCopy !== undefined;
+    // Crash recovery removes an incomplete transaction. A clean shutdown keeps it (tried: 9.7.4).
+    if (!mysqld.stopping) this.disk.endsIncomplete = false;
+    this.disk.awaitsRecovery = !mysqld.stopping;
+    this.downSince = this.world.timeline.now;
+    mysqld.process.alive = false;
+    mysqld.process.pausedAt ??= this.world.timeline.now;
+    mysqld.ended(how);
+    if (how === 'machine') {
+      this.isOff = true;
+      this.world.network.forget(this.index);
+    }
+    this.diskResumes();
+    this.startSoon();
+    this.world.checks.changed(this);
+  }
+
+  #startBreaksOff(): void {
+    if (!this.#isFresh) return;
+    this.#isFresh = false;
+    this.world.history?.note(
+      this.name,
+      'its first start after the CLONE is interrupted, and the cloned data is discarded',
+    );
+    this.loseData();
+    this.#isTorn = true;
+  }
+
+  loseData(): void {
+    this.cloning = true;
+    const { log, relay, base, content, keys } = this.disk;
+    for (const transaction of [...log, ...base]) transaction.holders &= ~this.bit;
+    for (const transaction of [...log, ...relay]) transaction.receivers &= ~this.bit;
+    for (const transaction of relay) transaction.holders |= this.bit;
+    this.disk.base = [];
+    log.length = this.disk.purgedUntil = 0;
+    content.clear();
+    keys.clear();
+    this.disk.executed = this.disk.purged = new Gtids();
+    this.disk.row = undefined;
+    this.disk.hasTable = false;
+  }
+
+  replaceData(data: Disk): void {
+    this.loseData();
+    for (const transaction of this.disk.relay) transaction.holders &= ~this.bit;
+    this.cloning = this.#isTorn = this.#isFresh = false;
+    this.#generation += 1;
+    this.disk = { ...data, uuid: uuidOf(this.index, this.#generation) };
+    for (const transaction of this.disk.content) transaction.holders |= this.bit;
+    this.world.checks.replaced(this);
+  }
+
+  takeCopy(data: Disk): void {
+    this.replaceData(data);
+    this.#isFresh = true;
+  }
+
+  purge(): void {
+    const { disk, mysqld } = this;
+    if (mysqld === undefined) return;
+    const own = disk.log.findIndex(
+      (transaction, index) => index >= disk.purgedUntil && copies(transaction) < 2,
+    );
+    const until = Math.min(
+      mysqld.hung[0]?.index ?? disk.log.length,
+      own < 0 ? disk.log.length : own,
+    );
+    for (const transaction of disk.log.slice(disk.purgedUntil, until))
+      disk.purged = disk.purged.with(transaction);
+    disk.purgedUntil = Math.max(disk.purgedUntil, until);
+  }
+
+  purgeAll(): void {
+    const { disk } = this;
+    for (const transaction of disk.log) disk.purged = disk.purged.with(transaction);
+    disk.purgedUntil = disk.log.length;
+  }
+
+  dropRelay(): void {
+    const { relay, content } = this.disk;
+    for (const transaction of relay.splice(0)) {
+      if (!content.has(transaction)) transaction.holders &= ~this.bit;
+      transaction.receivers &= ~this.bit;
+    }
+    this.disk.received = new Gtids();
+    this.disk.unsynced = [];
+    this.disk.endsIncomplete = false;
+  }
+
+  syncRelayLog(): void {
+    for (const transaction of this.disk.unsynced.splice(0)) transaction.holders |= this.bit;
+  }
+
+  #loseUnsynced(): void {
+    const { disk } = this;
+    const lost = disk.unsynced.splice(0);
+    disk.relay = disk.relay.filter((transaction) => !lost.includes(transaction));
+    for (const transaction of lost) disk.received = disk.received.without(transaction);
+  }
+
+  whenDisk(call: () => void): void {
+    if (this.diskHangs) this.#whenDisk.push(call);
+    else call();
+  }
+
+  diskResumes(): void {
+    this.diskHangs = false;
+    const { mysqld } = this;
+    for (const call of this.#whenDisk.splice(0))
+      if (mysqld === this.mysqld && mysqld !== undefined) call();
+  }
+
+  contents(): string {
+    const short = (text: string): string =>
+      text
+        .split(',')
+        .map((part) =>
+          part === '' ? 'nothing' : `${shortUuid(part.slice(0, 36))}${part.slice(36)}`,
+        )
+        .join(', ');
+    const { executed, relay } = this.disk;
+    return short(executed.text) + (relay.length === 0 ? '' : ` and ${relay.length} received`);
+  }
+}

@@ -1,0 +1,270 @@
+import { USERS } from '../../../common/names.ts';
+import type { Process } from '../environment/timeline.ts';
+import type { Copy, Member, HungCommit, Mysqld, Replication } from '../model.ts';
+import { commitTo } from './disk.ts';
+import { whenAdmitted } from './overload.ts';
+import { type Done, type Outcome, type Sent, type ServerSession, OK } from './protocol.ts';
+import { SimulatedReplication } from './replication.ts';
+import { execute } from './statements.ts';
+import { type Transaction, countOf, describe } from './transaction.ts';
+
+/** After SIGTERM replicas are served for up to so long, ms. */
+const STOPS_MS = [100, 8000] as const;
+/**
+ * After so long TCP's keepalive, as the operator sets it, gives up a connection to a machine that
+ * is gone, ms.
+ */
+const KEEPALIVE_MS = 20_000;
+const ER_SERVER_SHUTDOWN: Outcome = { errno: 1053, message: 'Server shutdown in progress' };
+const ER_QUERY_INTERRUPTED: Outcome = { errno: 1317, message: 'Query execution was interrupted' };
+
+export class SimulatedMysqld implements Mysqld {
+  readonly member: Member;
+  readonly process: Process;
+  readonly replication: Replication;
+  readOnly = true;
+  superReadOnly = true;
+  offline = true;
+  source = false;
+  waitCount = 1;
+  trace = 32;
+  stopping = false;
+  hasStaleAck = false;
+  readonly variablesInfo: Readonly<Record<string, string>>[] = [];
+  readonly sessions = new Map<number, ServerSession>();
+  lockHolder: ServerSession | undefined;
+  readonly hung: HungCommit[] = [];
+  readonly lockedKeys = new Set<string>();
+  readonly waitingForDisk = new Set<ServerSession>();
+  receivesCopy: Copy | undefined;
+  givesCopy: Copy | undefined;
+  readonly #waiters: { readonly holds: () => boolean; readonly done: () => void }[] = [];
+  #lastSession = 10;
+  /** Whose idle time is looked at. */
+  #watched: ServerSession | undefined;
+
+  constructor(member: Member, process: Process) {
+    this.member = member;
+    this.process = process;
+    this.replication = new SimulatedReplication(this);
+  }
+
+  get world(): Member['world'] {
+    return this.member.world;
+  }
+
+  get isOpen(): boolean {
+    return !this.readOnly && !this.offline && !this.stopping;
+  }
+
+  // Sessions
+
+  open(session: Omit<ServerSession, 'id'>): ServerSession {
+    const opened = { ...session, id: (this.#lastSession += 1) };
+    this.sessions.set(opened.id, opened);
+    return opened;
+  }
+
+  receive(session: ServerSession, sent: Sent): void {
+    const { statement, sql, values, sentAt } = sent;
+    if (!session.alive) return;
+    if (session.running !== undefined) {
+      session.queue.push(sent);
+      return;
+    }
+    if (this.stopping) {
+      this.#answer(session, statement, ER_SERVER_SHUTDOWN);
+      return;
+    }
+    session.running = { statement, sentAt, interrupt: undefined };
+    execute(this, session, {
+      sql,
+      values,
+      done: (outcome) => this.#finished(session, statement, outcome),
+    });
+  }
+
+  #finished(session: ServerSession, statement: number, outcome: Outcome): void {
+    if (session.running?.statement !== statement || !this.process.alive) return;
+    session.running = undefined;
+    session.spokeAt = this.world.timeline.now;
+    if (!session.alive) {
+      this.endSession(session);
+      return;
+    }
+    this.#answer(session, statement, outcome);
+    const next = session.queue.shift();
+    if (next !== undefined) this.receive(session, next);
+    if (session === this.lockHolder) this.#watchIdle(session);
+  }
+
+  #answer(session: ServerSession, statement: number, outcome: Outcome): void {
+    if (session.alive)
+      this.world.network.send(
+        session.toPeer,
+        () => session.answer(statement, outcome),
+        session.peer,
+      );
+  }
+
+  /** wait_timeout, where it matters: it frees the lock. */
+  #watchIdle(session: ServerSession): void {
+    if (this.#watched === session) return;
+    this.#watched = session;
+    this.#idleAfter(session, session.waitTimeoutMs);
+  }
+
+  #idleAfter(session: ServerSession, ms: number): void {
+    const { timeline } = this.world;
+    timeline.after(
+      ms,
+      () => {
+        const leftMs = session.spokeAt + session.waitTimeoutMs - timeline.now;
+        if (!this.sessions.has(session.id)) return;
+        if (session.running !== undefined) this.#watched = undefined;
+        else if (leftMs > 1e-6) this.#idleAfter(session, leftMs);
+        else this.endSession(session);
+      },
+      this.process,
+    );
+  }
+
+  hangUp(session: ServerSession): void {
+    session.alive = false;
+    const { running } = session;
+    if (
+      running === undefined ||
+      (running.interrupt !== undefined && running.outlivesClient !== true)
+    )
+      this.endSession(session);
+  }
+
+  endSession(session: ServerSession): void {
+    if (session.alive) this.world.network.send(session.toPeer, () => session.loss(), session.peer);
+    session.alive = false;
+    session.killed = true;
+    const { running } = session;
+    if (running !== undefined && running.interrupt === undefined) return;
+    session.running = undefined;
+    this.sessions.delete(session.id);
+    if (this.lockHolder === session) this.lockHolder = undefined;
+    running?.interrupt?.(ER_QUERY_INTERRUPTED);
+  }
+
+  closeOffline(): void {
+    for (const session of this.sessions.values())
+      if (session.user === USERS.service) this.endSession(session);
+  }
+
+  // Commits
+
+  commit(session: ServerSession | undefined, make: () => Transaction, done: Done): void {
+    if (session !== undefined) this.waitingForDisk.add(session);
+    whenAdmitted(this, () => {
+      if (session !== undefined) this.waitingForDisk.delete(session);
+      const transaction = make();
+      const { disk, bit } = this.member;
+      disk.log.push(transaction);
+      transaction.holders |= bit;
+      const commit: HungCommit = {
+        transaction,
+        index: disk.log.length - 1,
+        session,
+        acks: 0,
+        finished: () => done(OK),
+      };
+      this.hung.push(commit);
+      this.replication.feedAll();
+      this.release();
+    });
+  }
+
+  nextNumber(): number {
+    const { executed, uuid } = this.member.disk;
+    let next = executed.free(uuid);
+    for (const { transaction } of this.hung)
+      if (transaction.uuid === uuid) next = Math.max(next, transaction.number + 1);
+    return next;
+  }
+
+  release(): void {
+    let released = false;
+    for (
+      let first = this.hung[0];
+      first !== undefined && this.#isReleased(first);
+      first = this.hung[0]
+    ) {
+      this.hung.shift();
+      released = true;
+      commitTo(this.member.disk, first.transaction);
+      // After SIGTERM mysqld says OK to a commit that no replica has. The client's next statement
+      // fails, so the client does not count that answer.
+      const told = first.session?.alive === true && !first.session.killed && !this.stopping;
+      // An operator believes its row only with the lock in its hand: that is looked at when the
+      // member opens.
+      if (first.session?.user === USERS.service && told && !this.hasStaleAck)
+        this.world.checks.acknowledged(this.member, first);
+      first.finished('committed');
+    }
+    if (released) this.settleWaiters();
+  }
+
+  #isReleased({ acks }: HungCommit): boolean {
+    if (!this.source || this.stopping) return true;
+    if (this.member.commitsStall) return false;
+    return this.hasStaleAck || countOf(acks) >= this.waitCount;
+  }
+
+  // Waiting
+
+  when(holds: () => boolean, done: () => void): void {
+    if (holds()) done();
+    else this.#waiters.push({ holds, done });
+  }
+
+  settleWaiters(): void {
+    if (this.#waiters.length === 0) return;
+    const ready = this.#waiters.filter(({ holds }) => holds());
+    for (const waiter of ready) this.#waiters.splice(this.#waiters.indexOf(waiter), 1);
+    for (const { done } of ready) done();
+  }
+
+  // Ends
+
+  stop(): void {
+    if (this.stopping) return;
+    this.stopping = true;
+    this.givesCopy?.donorEnded('process');
+    const { stopDelayMs } = this.replication.applier;
+    this.replication.stopReceiver();
+    this.replication.applier.stop();
+    this.world.history?.note(
+      this.member.name,
+      this.hung.length === 0
+        ? 'stops'
+        : 'stops, and lets ' +
+            `${this.hung.map(({ transaction }) => describe(transaction)).join(', ')} go`,
+    );
+    for (const session of this.sessions.values()) {
+      if (session.user === USERS.service) this.endSession(session);
+      else if (session.running?.interrupt !== undefined)
+        this.#finished(session, session.running.statement, ER_SERVER_SHUTDOWN);
+    }
+    this.release();
+    this.world.checks.changed(this.member);
+    const takesMs = stopDelayMs + this.world.random.spread(...STOPS_MS);
+    this.world.timeline.after(takesMs, () => this.member.end('process'), this.process);
+  }
+
+  ended(how: 'process' | 'machine'): void {
+    this.givesCopy?.donorEnded(how);
+    this.receivesCopy?.end();
+    this.replication.ended(how);
+    for (const session of this.sessions.values()) {
+      if (!session.alive) continue;
+      if (how === 'process')
+        this.world.network.send(session.toPeer, () => session.loss(), session.peer);
+      else this.world.timeline.after(KEEPALIVE_MS, () => session.loss(), session.peer, 'packet');
+    }
+  }
+}

@@ -1,0 +1,55 @@
+import type { Handler, Member, Mysqld, World } from '../model.ts';
+
+/* The clients' load. It follows the primary, as applications do. */
+
+/** Under `overload`, commits and the status finish only this often, ms. */
+const QUEUE_MS = 4500;
+/** Under `starvation`, mysqld runs and stands still in turn, ms. */
+const [RUNS_MS, STARVES_MS] = [1500, 2500];
+const SESSIONS = 500;
+
+type Kind = 'busy' | 'overload' | 'starvation';
+const loads = new WeakMap<World, { readonly kind: Kind; readonly until: number }>();
+
+/** When a member's disk last began to hang. */
+export const diskHungAt = new WeakMap<Member, number>();
+
+function loadOn({ world, isOpen }: Mysqld): Kind | undefined {
+  const load = loads.get(world);
+  return isOpen && load !== undefined && world.timeline.now < load.until ? load.kind : undefined;
+}
+
+export function beginLoad(world: World, kind: Kind, forMs: number): void {
+  const { timeline } = world;
+  loads.set(world, { kind, until: timeline.now + forMs });
+  if (kind !== 'starvation') return;
+  for (let at = RUNS_MS; at < forMs; at += RUNS_MS + STARVES_MS)
+    timeline.after(at, () => starve(world));
+}
+
+function starve({ members, timeline }: World): void {
+  for (const { mysqld } of members) {
+    if (mysqld === undefined || loadOn(mysqld) !== 'starvation') continue;
+    timeline.pause(mysqld.process);
+    timeline.after(STARVES_MS, () => timeline.resume(mysqld.process));
+  }
+}
+
+/** Runs work that needs the disk, and a lock that all sessions contend for. */
+export function whenAdmitted(mysqld: Mysqld, work: () => void): void {
+  const { world, member, process } = mysqld;
+  if (loadOn(mysqld) !== 'overload') return member.whenDisk(work);
+  const waitMs = QUEUE_MS - (world.timeline.now % QUEUE_MS);
+  world.timeline.after(waitMs, () => member.whenDisk(work), process);
+}
+
+export const sampleLoad: Handler = (mysqld, _, { done }) => {
+  const { member, world, hung } = mysqld;
+  const row = {
+    running: loadOn(mysqld) === undefined ? 1 : SESSIONS,
+    unacknowledged: hung.length,
+    diskWaitMs: member.diskHangs ? world.timeline.now - (diskHungAt.get(member) ?? 0) : null,
+    isMeasured: 'YES',
+  };
+  done({ rows: [row] });
+};

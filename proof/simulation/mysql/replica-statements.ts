@@ -1,0 +1,147 @@
+import { EPOCH_CHANNEL, FENCED_HOST } from '../../../common/names.ts';
+import type { Mysqld, Handler } from '../model.ts';
+import { OK, type Done, type Outcome } from './protocol.ts';
+
+/** What was there so lately may have been seen before a fence, ms. */
+const LATELY_MS = 3000;
+/** What was sent so long ago was decided by what was seen before. */
+const LATE_MS = 1000;
+const mustStop = (thread: 'IO' | 'SQL'): Outcome => ({
+  errno: 3021,
+  message:
+    `This operation cannot be performed with a running replica ${thread} thread; run STOP ` +
+    'REPLICA first',
+});
+
+/**
+ * STOP REPLICA, whole or the receiver alone. An applier in the middle of a commit is waited for
+ * first; not even a KILL ends that, and frees the lock (tried: conformance).
+ */
+export const stopReplica: Handler = (mysqld, session, { sql, done }) => {
+  const { replication, world, member } = mysqld;
+  if (sql.includes('IO_THREAD')) {
+    replication.stopReceiver();
+    replication.stoppedAt = session.running?.sentAt ?? world.timeline.now;
+    world.history?.note(member.name, 'stops its receiver');
+    done(OK);
+    return;
+  }
+  replication.applier.beginNothing();
+  const stop = (): void =>
+    mysqld.when(
+      () => !replication.applier.isCommitting,
+      () => {
+        replication.stopReceiver();
+        replication.applier.stop();
+        world.history?.note(member.name, 'stops receiver and applier');
+        done(OK);
+      },
+    );
+  const { stopDelayMs } = replication.applier;
+  if (stopDelayMs === 0) return stop();
+  world.history?.note(member.name, 'waits for the rest of a transaction before its applier stops');
+  world.timeline.after(stopDelayMs, stop, mysqld.process);
+};
+
+/** START REPLICA, whole or one of the two. */
+export const startReplica: Handler = (mysqld, _, { sql, done }) => {
+  const { replication, world, member } = mysqld;
+  if (member.disk.source === undefined) {
+    done({ errno: 1200, message: 'The server is not configured as replica' });
+    return;
+  }
+  if (!sql.includes('SQL_THREAD')) replication.startReceiver();
+  if (!sql.includes('IO_THREAD')) replication.applier.start();
+  const threads = [
+    ...(sql.includes('SQL_THREAD') ? [] : ['receiver']),
+    ...(sql.includes('IO_THREAD') ? [] : ['applier']),
+  ];
+  world.history?.note(
+    member.name,
+    `starts its ${threads.join(' and ')}, source ${member.disk.source.host}`,
+  );
+  world.checks.changed(member);
+  done(OK);
+};
+
+/**
+ * CHANGE REPLICATION SOURCE of the main channel or of the one that keeps the promise. Under a
+ * stopped applier it drops the relay log.
+ */
+export const changeSource: Handler = (mysqld, session, { sql, values, done }) => {
+  const { member, replication, world } = mysqld;
+  if (sql.endsWith(`FOR CHANNEL '${EPOCH_CHANNEL}'`)) {
+    changePromise(mysqld, sql, done);
+    return;
+  }
+  const host = /SOURCE_HOST = '([^']*)'/.exec(sql)?.[1] ?? String(values[0]);
+  const auto = sql.includes('SOURCE_AUTO_POSITION = 1');
+  if (replication.receiver !== 'off') done(mustStop('IO'));
+  else if (auto && replication.applier.running) done(mustStop('SQL'));
+  else {
+    if (!replication.applier.running) {
+      world.checks.dropped(member);
+      member.dropRelay();
+    }
+    const isLate =
+      world.timeline.now - Math.min(session.running?.sentAt ?? 0, replication.stoppedAt) > LATE_MS;
+    if (host === FENCED_HOST && !isLate && world.initialised && !followsFenced(mysqld))
+      world.checks.fenced(
+        member,
+        world.members.filter(
+          (one) =>
+            one.reachable(session.toPeer.to, LATELY_MS) &&
+            world.timeline.now - (one.answeredAt.get(session.toPeer.to) ?? -Infinity) < LATELY_MS,
+        ),
+      );
+    const before = member.disk.source;
+    member.disk.source = {
+      host,
+      port: sql.includes('SOURCE_PORT') ? Number(values[1]) : (before?.port ?? 3306),
+      autoPosition: auto || before?.autoPosition === true,
+    };
+    world.history?.note(member.name, `changes its replication source to ${host}`);
+    done(OK);
+  }
+};
+
+/** It follows a fenced replica, to roll back an incomplete transaction. That serves no client. */
+function followsFenced({ member, world }: Mysqld): boolean {
+  const index = world.addresses.findIndex(({ host }) => host === member.disk.source?.host);
+  const source = world.members[index]?.disk;
+  return source?.source?.host === FENCED_HOST && source.row?.serverUuid !== source.uuid;
+}
+
+function changePromise({ member, world }: Mysqld, sql: string, done: Done): void {
+  const before = member.disk.promise;
+  if (before === undefined && sql.includes('RELAY_LOG_POS')) {
+    done({ errno: 1380, message: 'Failed initializing relay log position' });
+    return;
+  }
+  const host = /SOURCE_HOST = '([^']*)'/.exec(sql)?.[1] ?? before?.host ?? '';
+  const unlogged = /SOURCE_SSL_CAPATH = '([^']*)'/.exec(sql)?.[1];
+  const guarantor = /SOURCE_SSL_CRLPATH = '([^']*)'/.exec(sql)?.[1];
+  member.disk.promise = {
+    host,
+    user: /SOURCE_USER = '([^']*)'/.exec(sql)?.[1] ?? before?.user ?? '',
+    mark: unlogged ?? before?.mark ?? '',
+    guarantor: guarantor ?? before?.guarantor ?? '',
+  };
+  if (guarantor !== undefined) {
+    world.history?.note(member.name, `its guarantor is ${guarantor || 'cleared'}`);
+    return done(OK);
+  }
+  if (unlogged !== undefined) {
+    world.history?.note(
+      member.name,
+      `its mark for unlogged data is ${unlogged.split('|')[0] ?? ''}`,
+    );
+    return done(OK);
+  }
+  const mark = sql.includes("'errant-") ? 'is marked as errant' : 'leaves the quorum';
+  world.history?.note(
+    member.name,
+    sql.includes('SOURCE_HOST') ? `promises ${host.split('.')[0] ?? ''}` : mark,
+  );
+  done(OK);
+}

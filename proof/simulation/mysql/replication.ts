@@ -1,0 +1,299 @@
+import { RECEIVED_SYNC_PERIOD, type Durability } from '../../../common/mysql/durability.ts';
+import type { Way } from '../environment/network.ts';
+import { KERNEL, type Entry } from '../environment/timeline.ts';
+import type { Applier, Mysqld, Replication, Connection, ReceiverError, Stream } from '../model.ts';
+import { SimulatedApplier } from './applier.ts';
+import type { Gtids } from './gtids.ts';
+import { lastHeartbeat, MORE_GTIDS, PURGED } from './stream.ts';
+import type { Transaction } from './transaction.ts';
+
+/** SOURCE_CONNECT_RETRY and replica_net_timeout of the members' settings, ms. */
+const [RETRY_MS, NET_TIMEOUT_MS] = [1000, 10_000];
+
+export class SimulatedReplication implements Replication {
+  readonly #mysqld: Mysqld;
+  receiver: 'on' | 'connecting' | 'off' = 'off';
+  receiverError: ReceiverError = { number: 0, text: '' };
+  isSemiSync = true;
+  syncPeriod = 1;
+  readonly durability: Durability;
+  queueingSince: number | undefined;
+  readonly applier: Applier;
+  stoppedWithBacklog = false;
+  stoppedAt = 0;
+  readonly streams = new Map<number, Stream>();
+  #stream: Stream | undefined;
+  #retry: Entry | undefined;
+  /** When it last heard from a source. */
+  #dataAt: number | undefined;
+
+  constructor(mysqld: Mysqld) {
+    this.#mysqld = mysqld;
+    this.durability = mysqld.member.durability;
+    this.applier = new SimulatedApplier(mysqld);
+  }
+
+  get #world(): Mysqld['world'] {
+    return this.#mysqld.world;
+  }
+
+  // The receiver
+
+  startReceiver(): void {
+    if (this.receiver !== 'off') return;
+    this.receiver = 'connecting';
+    this.receiverError = { number: 0, text: '' };
+    this.#connect();
+  }
+
+  stopReceiver(error = this.receiverError): void {
+    this.stoppedAt = this.#world.timeline.now;
+    if (!this.applier.running) this.stoppedWithBacklog = this.#mysqld.member.disk.relay.length > 0;
+    this.receiver = 'off';
+    this.receiverError = error;
+    this.#leave();
+    if (this.#retry !== undefined) this.#retry.call = undefined;
+    this.#world.checks.changed(this.#mysqld.member);
+  }
+
+  #leave(): void {
+    const stream = this.#stream;
+    this.#endStream();
+    if (stream !== undefined)
+      this.#world.network.send(
+        stream.up,
+        () => stream.source.replication.forget(stream),
+        stream.source.process,
+      );
+  }
+
+  #endStream(): void {
+    const { member, process } = this.#mysqld;
+    const wasSending = this.#stream?.source.isOpen === true;
+    if (member.getsIncomplete && wasSending && process.alive) member.disk.endsIncomplete = true;
+    this.#stream = undefined;
+  }
+
+  forget(stream: Stream): void {
+    stream.sending = false;
+    if (this.streams.get(stream.replica.member.index) === stream)
+      this.streams.delete(stream.replica.member.index);
+  }
+
+  #connect(): void {
+    if (this.receiver === 'off') return;
+    const { member, process } = this.#mysqld;
+    const host = member.disk.source?.host ?? '';
+    const source = member.world.addresses.findIndex(({ host: name }) => name === host);
+    const target = member.world.members[source];
+    // The host of a fence.
+    if (target === undefined) return;
+    this.#retry = this.#world.timeline.after(NET_TIMEOUT_MS, () => this.#connect(), process);
+    const [up, down]: [Way, Way] = [
+      { from: member.index, to: source, last: 0 },
+      { from: source, to: member.index, last: 0 },
+    ];
+    const attempt = this.#retry;
+    const current = (): boolean =>
+      this.receiver === 'connecting' && this.#retry === attempt && attempt.call !== undefined;
+    this.#world.network.send(
+      up,
+      () => {
+        const { mysqld } = target;
+        if (target.isOff) return;
+        if (mysqld === undefined || mysqld.stopping)
+          this.#world.network.send(
+            down,
+            () => {
+              if (current()) this.#refused(attempt);
+            },
+            process,
+          );
+        else
+          this.#world.timeline.after(
+            0.05,
+            () => mysqld.replication.serve(this.#mysqld, { up, down, current }),
+            mysqld.process,
+            'packet',
+          );
+      },
+      KERNEL,
+    );
+  }
+
+  #refused(attempt: Entry): void {
+    attempt.call = undefined;
+    this.#retry = this.#world.timeline.after(RETRY_MS, () => this.#connect(), this.#mysqld.process);
+  }
+
+  serve(replica: Mysqld, { up, down, current }: Connection): void {
+    const { member, stopping } = this.#mysqld;
+    const { executed, received } = replica.member.disk;
+    const had = executed.union(received);
+    const stream: Stream = {
+      replica,
+      source: this.#mysqld,
+      up,
+      down,
+      sent: member.disk.purgedUntil,
+      sending: true,
+      connectedAt: this.#world.timeline.now,
+      had,
+      isSemiSync: replica.replication.isSemiSync,
+    };
+    const refusal = this.#refusal(had);
+    // The handshake takes several turns: who has gone meanwhile is never served.
+    if (stopping || !current()) return;
+    this.#world.network.send(
+      down,
+      () => {
+        if (!current())
+          this.#world.network.send(up, () => this.forget(stream), this.#mysqld.process);
+        else if (refusal !== undefined) replica.replication.stopReceiver(refusal);
+        else replica.replication.connected(stream);
+      },
+      replica.process,
+    );
+    if (refusal !== undefined) return;
+    const before = this.streams.get(replica.member.index);
+    if (before !== undefined) this.#close(before);
+    this.streams.set(replica.member.index, stream);
+    this.#feed(stream);
+  }
+
+  /** The error with which it stops; undefined for one that can be served. */
+  #refusal(had: Gtids): ReceiverError | undefined {
+    const { purged, uuid } = this.#mysqld.member.disk;
+    if (!purged.isWithin(had)) return PURGED;
+    return had.highest(uuid) >= this.#mysqld.nextNumber() ? MORE_GTIDS : undefined;
+  }
+
+  connected(stream: Stream): void {
+    if (this.#retry !== undefined) this.#retry.call = undefined;
+    this.receiver = 'on';
+    this.#stream = stream;
+    this.#dataAt = this.#world.timeline.now;
+    // Each connection rotates the relay log, which syncs the closed file (tried: 9.7.4).
+    this.#mysqld.member.syncRelayLog();
+    // The first event from any source makes the applier roll an incomplete transaction back.
+    this.#mysqld.member.disk.endsIncomplete = false;
+    this.#watchSilence(stream);
+    this.#world.checks.changed(this.#mysqld.member);
+  }
+
+  /** replica_net_timeout: a source that says nothing for so long is asked anew. */
+  #watchSilence(stream: Stream): void {
+    this.#world.timeline.after(
+      NET_TIMEOUT_MS,
+      () => {
+        if (this.#stream !== stream || this.receiver !== 'on') return;
+        // By a clock that does not jump, as that of the socket.
+        if (this.#silentMs() < NET_TIMEOUT_MS - 1) {
+          this.#watchSilence(stream);
+          return;
+        }
+        this.#leave();
+        this.receiver = 'connecting';
+        this.#connect();
+      },
+      this.#mysqld.process,
+    );
+  }
+
+  heardMs(): number | undefined {
+    if (this.#dataAt === undefined) return undefined;
+    const silentMs = this.#silentMs();
+    const { at, by } = this.#mysqld.member.clockJump;
+    return silentMs + (at >= this.#world.timeline.now - silentMs ? by : 0);
+  }
+
+  /** The same by a clock that does not jump; 0 before anything was heard. */
+  #silentMs(): number {
+    const { now } = this.#world.timeline;
+    const stream = this.#stream;
+    if (this.#dataAt === undefined) return 0;
+    if (stream !== undefined) this.#dataAt = Math.max(this.#dataAt, lastHeartbeat(stream, now));
+    return now - this.#dataAt;
+  }
+
+  // What its replicas are sent
+
+  feedAll(): void {
+    for (const stream of this.streams.values()) this.#feed(stream);
+  }
+
+  #feed(stream: Stream): void {
+    const { disk } = this.#mysqld.member;
+    for (; stream.sent < disk.log.length; stream.sent += 1) {
+      const [transaction, index] = [disk.log[stream.sent], stream.sent];
+      if (transaction === undefined) continue;
+      // What the replica had when it connected is not sent, and so not acknowledged either before
+      // something after it is (tried: conformance).
+      if (!stream.had.has(transaction))
+        this.#world.network.send(
+          stream.down,
+          () => stream.replica.replication.receive(stream, transaction, index),
+          stream.replica.process,
+        );
+    }
+  }
+
+  acknowledge(stream: Stream, index: number): void {
+    for (const hung of this.#mysqld.hung)
+      if (hung.index <= index) hung.acks |= stream.replica.member.bit;
+    if (this.#mysqld.hung.length > 0) this.#mysqld.release();
+  }
+
+  receive(stream: Stream, transaction: Transaction, index: number): void {
+    if (this.#stream !== stream) return;
+    const { member } = this.#mysqld;
+    this.#dataAt = this.#world.timeline.now;
+    this.queueingSince ??= this.#dataAt;
+    member.whenDisk(() => {
+      this.queueingSince = undefined;
+      if (this.#stream !== stream) return;
+      const { disk } = member;
+      if (!disk.executed.has(transaction) && !disk.received.has(transaction)) {
+        disk.relay.push(transaction);
+        disk.received = disk.received.with(transaction);
+        disk.unsynced.push(transaction);
+        if (this.durability === 'received' && this.syncPeriod === RECEIVED_SYNC_PERIOD)
+          transaction.receivers |= member.bit;
+        this.applier.apply();
+      }
+      if (this.syncPeriod === 1) member.syncRelayLog();
+      if (!stream.isSemiSync) return;
+      this.#world.network.send(
+        stream.up,
+        () => stream.sending && stream.source.replication.acknowledge(stream, index),
+        stream.source.process,
+      );
+    });
+  }
+
+  ended(how: 'process' | 'machine'): void {
+    if (how === 'machine') return;
+    for (const stream of this.streams.values()) this.#close(stream);
+    this.#leave();
+  }
+
+  #close(stream: Stream): void {
+    stream.sending = false;
+    this.#world.network.send(
+      stream.down,
+      () => stream.replica.replication.lost(stream),
+      stream.replica.process,
+    );
+  }
+
+  lost(stream: Stream): void {
+    if (this.#stream !== stream) return;
+    // What was heard on this connection counts on.
+    this.#silentMs();
+    this.#endStream();
+    if (this.receiver === 'off') return;
+    this.receiver = 'connecting';
+    this.#connect();
+    this.#world.checks.changed(this.#mysqld.member);
+  }
+}

@@ -1,0 +1,294 @@
+import { USERS } from '../../../common/names.ts';
+import { BUSY_GATEWAY_STATEMENT } from '../../../operator/act/drain-gateways.ts';
+import {
+  APPLIER_ERRORS_STATEMENT,
+  WAITING_APPLIER_STATEMENT,
+} from '../../../operator/mysql/applier.ts';
+import { BACKTICKS_STATEMENT } from '../../../operator/mysql/before-clone.ts';
+import { TRIAL_CLONE_STATEMENT } from '../../../operator/mysql/clone.ts';
+import { TABLESPACES_STATEMENT, VOLUME_STATEMENT } from '../../../operator/mysql/disk-space.ts';
+import {
+  CATALOG_STATEMENT,
+  SESSIONS_STATEMENT,
+  VARIABLES_STATEMENT,
+} from '../../../operator/mysql/inspection.ts';
+import { LOAD_STATEMENT } from '../../../operator/mysql/load.ts';
+import { THREADS_STATEMENT } from '../../../operator/mysql/process-list.ts';
+import {
+  KILL_STATEMENT,
+  ORDER_STATEMENT,
+  REQUESTS_STATEMENT,
+} from '../../../operator/mysql/rewind-messages.ts';
+import {
+  STATUS_STATEMENT,
+  STATUS_STATEMENT_OLD,
+  STATUS_STATEMENT_WITHOUT_ROW,
+} from '../../../operator/mysql/status.ts';
+import type { Mysqld, Handler } from '../model.ts';
+import {
+  applierErrors,
+  COORDINATOR_ID,
+  killApplier,
+  waitingApplier,
+} from './applier-statements.ts';
+import { addPurged } from './bypass.ts';
+import { clone, trialClone } from './clone.ts';
+import { fullDisks } from './full-disk.ts';
+import { sampleLoad, whenAdmitted } from './overload.ts';
+import { type ServerSession, type Statement, OK, ModelError } from './protocol.ts';
+import { changeSource, startReplica, stopReplica } from './replica-statements.ts';
+import { listRequests, requestKill, setOrder } from './rewind.ts';
+import { statusOf } from './status-row.ts';
+import { setGlobal } from './variables.ts';
+import { commitNothing, find, write, writeEpochRow, writeSchema } from './writes.ts';
+
+/** How long a statement takes that changes something, ms. */
+const TAKES_MS = [0.1, 4] as const;
+const SCHEMA_DIRECTORY_EXISTS = {
+  errno: 3678,
+  message: "Schema directory './holdfast' already exists",
+};
+const NO_SUCH_TABLE = { errno: 1146, message: "Table 'holdfast_operator.epoch' doesn't exist" };
+
+/** Gives one row, at once. */
+const answer =
+  (row: (mysqld: Mysqld) => Readonly<Record<string, unknown>>): Handler =>
+  (mysqld, _, { done }) =>
+    done({ rows: [row(mysqld)] });
+
+/** Waits for a hung disk. For a list of sessions, that is the worst case. */
+const afterDisk =
+  (handler: Handler): Handler =>
+  (mysqld, session, statement) =>
+    whenAdmitted(mysqld, () => handler(mysqld, session, statement));
+
+/** The worst case: a primary needs the disk for its status, too. */
+const status =
+  (handler: Handler): Handler =>
+  (mysqld, session, statement) =>
+    (mysqld.source ? afterDisk(handler) : handler)(mysqld, session, statement);
+
+const wholeStatus: Handler = ({ member }, _, { done }) =>
+  done(member.disk.hasTable ? { rows: [{ status: statusOf(member) }] } : NO_SUCH_TABLE);
+
+const getLock: Handler = (mysqld, session, { values, done }) => {
+  session.mark = String(values[1]);
+  const got = mysqld.lockHolder === undefined || mysqld.lockHolder === session;
+  if (got) mysqld.lockHolder = session;
+  done({ rows: [{ got: Number(got) }] });
+};
+
+const holders: Handler = ({ lockHolder, sessions }, _, { values, done }) => {
+  const marked = [...sessions.values()].find(({ mark }) => mark !== '' && mark === values[1]);
+  done({ rows: [{ id: lockHolder?.id ?? null, marked: marked?.id ?? null }] });
+};
+
+const setSession: Handler = (_, session, { sql, done }) => {
+  const seconds = (name: string, now: number): number =>
+    Number(new RegExp(`${name} = (\\d+)`).exec(sql)?.[1] ?? now / 1000) * 1000;
+  session.waitTimeoutMs = seconds('wait_timeout', session.waitTimeoutMs);
+  session.lockWaitMs = seconds('lock_wait_timeout', session.lockWaitMs);
+  done(OK);
+};
+
+const kill: Handler = (mysqld, session, { sql, values, done }) => {
+  const victim = mysqld.sessions.get(Number(values[0] ?? sql.split(' ')[1]));
+  if (victim === undefined) done({ errno: 1094, message: 'Unknown thread id' });
+  else {
+    if (victim.user === USERS.operator && victim.peer !== session.peer)
+      mysqld.world.checks.ended(
+        mysqld.member,
+        mysqld.world.lease.heldLately(session.peer.name, mysqld.world.timeline.now),
+      );
+    mysqld.endSession(victim);
+    done(OK);
+  }
+};
+
+/** Sessions of clients, as `demote.ts` asks. */
+const clients: Handler = ({ sessions }, _, { done }) => {
+  const found = [...sessions.values()].filter(
+    ({ user, killed }) => user === USERS.service && !killed,
+  );
+  done({ rows: found.map(({ id, user }) => ({ Id: id, User: user, Command: 'Query' })) });
+};
+
+/** As `half-received.ts` asks. A transaction without a row has not reached any worker. */
+const leftOver: Handler = ({ member }, _, { sql, done }) => {
+  const isSeen = member.disk.endsIncomplete && /(?:QUEUEING|PROCESSING)_TRANSACTION/.test(sql);
+  done({ rows: [{ left_over: Number(isSeen) }] });
+};
+
+const sleep: Handler = (_, session, { done }) => {
+  if (session.running !== undefined) session.running.interrupt = done;
+};
+
+const createDatabase: Handler = (mysqld, session, statement) => {
+  if (mysqld.member.disk.hasLeftovers) statement.done(SCHEMA_DIRECTORY_EXISTS);
+  else writeSchema(mysqld, session, statement);
+};
+
+const flushRelayLog: Handler = ({ member }, _, { done }) => {
+  member.syncRelayLog();
+  done(OK);
+};
+
+/** A transaction counts as 1 MB, so that both short and long logs occur. */
+const binlogStatus = answer(({ member: { disk } }) => ({
+  Position: (disk.log.length - disk.lastLogFrom) * 1e6,
+}));
+
+/** Waits for the commits in flight. */
+const flushBinlog: Handler = (mysqld, _, { done }) =>
+  mysqld.when(
+    () => mysqld.hung.length === 0,
+    () => {
+      const { disk } = mysqld.member;
+      disk.lastLogFrom = disk.log.length;
+      done(OK);
+    },
+  );
+
+const restart: Handler = (mysqld, _, { done }) => {
+  done(OK);
+  mysqld.stop();
+};
+
+/** Statements that are answered at once, whoever holds the locks. */
+const QUESTIONS: readonly (readonly [beginning: string, Handler])[] = [
+  [STATUS_STATEMENT, status(wholeStatus)],
+  // No data is older than the place of the epoch row.
+  [STATUS_STATEMENT_OLD, (_, __, { done }) => done(NO_SUCH_TABLE)],
+  [
+    STATUS_STATEMENT_WITHOUT_ROW,
+    status(answer(({ member }) => ({ status: { ...statusOf(member), row: null } }))),
+  ],
+  [VARIABLES_STATEMENT, ({ variablesInfo }, _, { done }) => done({ rows: variablesInfo })],
+  // All tables of the model are InnoDB tables with a primary key.
+  [CATALOG_STATEMENT, (_, __, { done }) => done({ rows: [] })],
+  [BACKTICKS_STATEMENT, (_, __, { done }) => done({ rows: [] })],
+  [SESSIONS_STATEMENT, (_, __, { done }) => done({ rows: [] })],
+  // The model has no gateways.
+  [BUSY_GATEWAY_STATEMENT, answer(() => ({ busy: 0 }))],
+  [REQUESTS_STATEMENT, listRequests],
+  ['DO 0', (_, __, { done }) => done(OK)],
+  ['DO SLEEP(', sleep],
+  ['SET SESSION ', setSession],
+  ['SELECT GET_LOCK(?, 0) AS got', getLock],
+  [
+    'SELECT IS_FREE_LOCK(?) AS free',
+    answer(({ lockHolder }) => ({ free: Number(lockHolder === undefined) })),
+  ],
+  ['SELECT IS_USED_LOCK(?) AS id', holders],
+  [APPLIER_ERRORS_STATEMENT, applierErrors],
+  [WAITING_APPLIER_STATEMENT, waitingApplier],
+  [`KILL ${COORDINATOR_ID}`, killApplier],
+  [TRIAL_CLONE_STATEMENT, trialClone],
+  [VOLUME_STATEMENT, answer(({ member }) => ({ free: fullDisks.has(member) ? 0 : 1e10 }))],
+  [TABLESPACES_STATEMENT, answer(() => ({ total: 1e9, user: 9e8 }))],
+  ['KILL ', kill],
+  ['SHOW BINARY LOG STATUS', binlogStatus],
+  ['SHOW PROCESSLIST', afterDisk(clients)],
+  [
+    "SELECT QUEUEING_TRANSACTION <> '' AS half",
+    answer(({ member }) => ({ half: Number(member.disk.endsIncomplete) })),
+  ],
+  ['SELECT EXISTS (SELECT 1', leftOver],
+  ['SELECT SUM(DATA) AS done, SUM(ESTIMATE) AS estimate', answer(() => ({ done: 0, estimate: 1 }))],
+  [
+    'SELECT epoch, server_uuid = @@global.server_uuid AS own FROM',
+    answer(({ member: { disk } }) => ({
+      epoch: disk.row?.epoch,
+      own: Number(disk.row?.serverUuid === disk.uuid),
+    })),
+  ],
+  [
+    'SELECT (SELECT COUNT(*) FROM information_schema.schemata',
+    answer(
+      ({
+        member: {
+          disk: { hasTable },
+        },
+      }) => ({ service: Number(hasTable), operator: Number(hasTable) }),
+    ),
+  ],
+  // The model has no privileged clients to keep out, and no readers that hold locks.
+  ['FLUSH TABLES WITH READ LOCK', (_, __, { done }) => done(OK)],
+  ['SELECT COUNT(*) AS queued', afterDisk(answer(() => ({ queued: 0 })))],
+  [
+    'SELECT (\n  EXISTS (SELECT 1 FROM performance_schema.processlist',
+    afterDisk(answer(() => ({ blocked: 0 }))),
+  ],
+  [LOAD_STATEMENT, sampleLoad],
+  [THREADS_STATEMENT, answer(({ sessions }) => ({ threads: sessions.size }))],
+  ['FIND', find],
+];
+
+/**
+ * What changes something; the session must hold the member's lock, but where it says otherwise.
+ */
+const CHANGES: readonly (readonly [beginning: string, Handler])[] = [
+  [ORDER_STATEMENT, setOrder],
+  [KILL_STATEMENT, requestKill],
+  ['SET GLOBAL gtid_purged = ?', addPurged],
+  ['SET GLOBAL ', setGlobal],
+  ['STOP REPLICA ', stopReplica],
+  ['START REPLICA ', startReplica],
+  ['CHANGE REPLICATION SOURCE TO ', changeSource],
+  ['CREATE DATABASE ', createDatabase],
+  ['CREATE TABLE ', writeSchema],
+  ['FLUSH LOCAL RELAY LOGS', afterDisk(flushRelayLog)],
+  ['FLUSH LOCAL BINARY LOGS', afterDisk(flushBinlog)],
+  ['RESTART', restart],
+  ['CLONE INSTANCE FROM ', clone],
+];
+
+const UNLOCKED: readonly (readonly [beginning: string, Handler])[] = [
+  ['INSERT INTO holdfast_operator.epoch', writeEpochRow],
+  ['FLUSH OPTIMIZER_COSTS', commitNothing],
+  ['WRITE', write],
+];
+
+type Known = readonly ['question' | 'change' | 'unlocked', Handler];
+
+/** What each statement is, by its text: the same ones are sent again and again. */
+const known = new Map<string, Known>();
+
+function knownAs(sql: string): Known {
+  const isIt = ([beginning]: readonly [string, Handler]): boolean => sql.startsWith(beginning);
+  const [question, change, unlocked] = [QUESTIONS, CHANGES, UNLOCKED].map((all) => all.find(isIt));
+  if (question !== undefined) return ['question', question[1]];
+  if (change !== undefined) return ['change', change[1]];
+  if (unlocked !== undefined) return ['unlocked', unlocked[1]];
+  throw new ModelError(
+    `The simulated mysqld does not understand ${JSON.stringify(sql)}: teach it to ` +
+      'proof/simulation/mysql/statements.ts, as a real one behaves.',
+  );
+}
+
+/** Runs a statement; `done` is called once, maybe never. */
+export function execute(mysqld: Mysqld, session: ServerSession, statement: Statement): void {
+  const found = known.get(statement.sql) ?? knownAs(statement.sql);
+  known.set(statement.sql, found);
+  const [kind, handler] = found;
+  if (mysqld.lockHolder === session)
+    mysqld.member.answeredAt.set(session.toPeer.to, mysqld.world.timeline.now);
+  if (kind === 'question') {
+    handler(mysqld, session, statement);
+    return;
+  }
+  const { world, member } = mysqld;
+  world.timeline.after(
+    world.random.between(...TAKES_MS),
+    () => {
+      if (session.user === USERS.operator) {
+        world.watchStatement(member, session, statement.sql);
+        if (!mysqld.process.alive) return;
+        if (kind === 'change' && mysqld.lockHolder !== session)
+          world.checks.withoutLock(member, statement.sql);
+      }
+      handler(mysqld, session, statement);
+    },
+    mysqld.process,
+  );
+}

@@ -1,0 +1,25 @@
+import type { Stream, ReceiverError } from '../model.ts';
+
+/** SOURCE_HEARTBEAT_PERIOD as the operator sets it, ms. */
+const HEARTBEAT_MS = 500;
+
+/** When the last heartbeat came: they come as long as the source runs and nothing is cut. */
+export function lastHeartbeat({ source, replica, connectedAt }: Stream, now: number): number {
+  const stops = [
+    source.process.pausedAt,
+    replica.world.network.cutSince(source.member.index, replica.member.index),
+  ];
+  const until = Math.min(now, ...stops.filter((at) => at !== undefined));
+  return connectedAt + Math.floor(Math.max(0, until - connectedAt) / HEARTBEAT_MS) * HEARTBEAT_MS;
+}
+
+const noBinlog = (why: string): ReceiverError => ({
+  number: 13_114,
+  text: `Got fatal error 1236: ${why}`,
+});
+
+export const PURGED = noBinlog('Cannot replicate because the source purged required binary logs');
+
+export const MORE_GTIDS = noBinlog(
+  "the replica has more GTIDs than the source has, using the source's SERVER_UUID",
+);

@@ -1,0 +1,102 @@
+import type { Mysqld, Handler } from '../model.ts';
+import { ER_LOCK_WAIT_TIMEOUT, type Done, type ServerSession } from './protocol.ts';
+import { describe, type Row, type Transaction } from './transaction.ts';
+
+const ER_READ_ONLY = {
+  errno: 1290,
+  message:
+    'The MySQL server is running with the --read-only option so it cannot execute this ' +
+    'statement',
+};
+/** innodb_lock_wait_timeout of the operator's sessions, ms. */
+const ROW_LOCK_MS = 2000;
+/** No client's key. */
+const EPOCH_KEY = ' epoch';
+
+/** What a new transaction changes. */
+type Change = Pick<Transaction, 'kind' | 'key' | 'row'>;
+const MARK: Change = { kind: 'mark', key: undefined, row: undefined };
+
+function newTransaction(mysqld: Mysqld, change: Change): Transaction {
+  const { uuid } = mysqld.member.disk;
+  const [number, loggedAt] = [mysqld.nextNumber(), mysqld.world.timeline.now];
+  return { uuid, number, loggedAt, holders: 0, receivers: 0, kept: false, ...change };
+}
+
+/** Commits a transaction that locks a row, unless another one has the lock. */
+function commitLocked(
+  mysqld: Mysqld,
+  session: ServerSession,
+  { lock, done }: { readonly lock: string; readonly done: Done },
+  make: () => Transaction,
+): void {
+  const { lockedKeys, world, process } = mysqld;
+  if (lockedKeys.has(lock)) {
+    world.timeline.after(ROW_LOCK_MS, () => done(ER_LOCK_WAIT_TIMEOUT), process);
+    return;
+  }
+  lockedKeys.add(lock);
+  mysqld.commit(session, make, (outcome) => {
+    lockedKeys.delete(lock);
+    done(outcome);
+  });
+}
+
+/**
+ * Asks for the epoch of a member that is an open primary, as the service does; no row from any
+ * other.
+ */
+export const find: Handler = (mysqld, _, { done }) => {
+  const { row, uuid } = mysqld.member.disk;
+  done({ rows: row?.serverUuid === uuid && mysqld.isOpen ? [{ epoch: row.epoch }] : [] });
+};
+
+/**
+ * A client's write under a key. A retry that finds its key commits something all the same before
+ * it answers.
+ */
+export const write: Handler = (mysqld, session, { values, done }) => {
+  const { world, member } = mysqld;
+  const key = String(values[0]);
+  if (mysqld.readOnly || mysqld.superReadOnly) return done(ER_READ_ONLY);
+  const isReplay = member.disk.keys.has(key);
+  commitLocked(mysqld, session, { lock: key, done }, () => {
+    const change: Change = isReplay ? MARK : { kind: 'write', key, row: undefined };
+    const transaction = newTransaction(mysqld, change);
+    world.history?.note(
+      member.name,
+      `writes ${describe(transaction)}${isReplay ? `, a mark for the replay of ${key}` : ''}`,
+    );
+    return transaction;
+  });
+};
+
+/** The operator's epoch row: never to a lower number. */
+export const writeEpochRow: Handler = (mysqld, session, { values, done }) => {
+  const { world, member } = mysqld;
+  const epoch = Number(values[0]);
+  if (mysqld.superReadOnly || mysqld.receivesCopy !== undefined) return done(ER_READ_ONLY);
+  commitLocked(mysqld, session, { lock: EPOCH_KEY, done }, () => {
+    const before = member.disk.row;
+    const isOld = before !== undefined && before.epoch >= epoch;
+    const row: Row = isOld
+      ? before
+      : { epoch, member: String(values[1]), serverUuid: member.disk.uuid };
+    if (!isOld) world.checks.newEpoch(member, row);
+    world.history?.note(member.name, `writes the epoch row ${row.epoch}`);
+    return newTransaction(mysqld, isOld ? MARK : { kind: 'epoch', key: undefined, row });
+  });
+};
+
+/** A transaction that changes nothing, and locks nothing. */
+export const commitNothing: Handler = (mysqld, session, { done }) => {
+  if (mysqld.superReadOnly) done(ER_READ_ONLY);
+  else mysqld.commit(session, () => newTransaction(mysqld, MARK), done);
+};
+
+/** The epoch row's table. */
+export const writeSchema: Handler = (mysqld, session, { done }) => {
+  const change: Change = { kind: 'schema', key: undefined, row: undefined };
+  if (mysqld.superReadOnly) done(ER_READ_ONLY);
+  else mysqld.commit(session, () => newTransaction(mysqld, change), done);
+};

@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { reportOf } from '../report.ts';
+import { outside, run } from '../run.ts';
+import { fault, scheduleOf } from './scenario.ts';
+import { STORIES } from './scenarios.ts';
+
+Error.stackTraceLimit = 5;
+
+/** Seeds of the times, so that a story does not hang on one order of events. */
+const SEEDS = [1, 2, 3, 4, 5];
+
+for (const { name, text, schedule, ends } of STORIES) {
+  test(`${name}: ${text}`, { timeout: 60_000 }, () =>
+    outside(() => {
+      for (const seed of new Set([schedule.seed, ...SEEDS])) {
+        const outcome = run({ ...schedule, seed });
+        assert.equal(
+          outcome.violation,
+          undefined,
+          outcome.violation && reportOf({ ...schedule, seed }),
+        );
+        if (ends !== 'healed or refused')
+          assert.equal(outcome.refused, ends === 'refused', `seed ${seed}`);
+      }
+    }),
+  );
+}
+
+test('two-broken-appliers heals without an administrator at the times of seed 5055195', async () => {
+  const { schedule } = STORIES.find(({ name }) => name === 'two-broken-appliers') ?? assert.fail();
+  const { violation, refused } = await outside(() => run(schedule));
+  assert.deepEqual([schedule.seed, violation, refused], [5_055_195, undefined, false]);
+});
+
+test('waits for an administrator when only the relay log of an errant member has the last writes', async () => {
+  const faults = [
+    fault(3952, 'isolate', 0, 1404),
+    fault(8000, 'kill', 1, 155),
+    fault(8660, 'lose-disk', 2, 98),
+  ];
+  const load = { writers: 1, pauseMs: 408, retries: true };
+  const schedule = scheduleOf(faults, { operators: 2, lease: true, load, rewind: 'unsupported' });
+  const refusals: string[] = [];
+  // Only some orders of events leave the writes there.
+  for (let seed = 1; seed <= 12; seed += 1) {
+    const lines: string[] = [];
+    const { violation, refused } = await outside(() =>
+      run({ ...schedule, seed }, (_, __, what) => lines.push(what)),
+    );
+    assert.equal(violation, undefined, `seed ${seed}`);
+    if (refused) refusals.push(lines.join());
+  }
+  assert.notEqual(refusals.length, 0);
+  for (const history of refusals)
+    assert.match(history, /epoch 3 is lost or unapplied in the relay log of mysql-0/);
+});
+
+test('a failover that comes first does what a person asked for: no second one follows', async () => {
+  const opened: string[] = [];
+  const faults = [fault(5000, 'freeze', 'primary', 6000), fault(5800, 'switchover', 'primary', 1)];
+  await outside(() =>
+    run(scheduleOf(faults), (_, __, what) => {
+      if (what.endsWith(' now accepts writes')) opened.push(what);
+    }),
+  );
+  assert.equal(opened.length, 2, `at the start, and when the primary froze: ${opened.join(', ')}`);
+});

@@ -1,0 +1,31 @@
+import { at, fault, story, type Story } from './scenario.ts';
+
+/* The stories that the site tells. They are apart, so that its bundle has no others. */
+
+export const LATE_APPLIERS: Story = story(
+  'late-appliers',
+  'R1 and R2 lag when P dies: what they have received is applied before one is elected.',
+  [fault(4000, 'lag', 1, 12_000), fault(4000, 'lag', 2, 12_000), fault(7000, 'kill', 0, 14_000)],
+);
+
+export const SLEEPY_OPERATOR: Story = story(
+  'sleepy-operator',
+  'An operator pauses in a failover; another takes over; the first wakes and goes on.',
+  [
+    fault(5000, 'kill', 0, 6000),
+    at(5000, ['before', 'INSERT INTO'], ['operator-pause', 'there', 14_000]),
+  ],
+  { operators: 2, lease: true, gapMs: 12_000 },
+);
+
+export const BORN_AGAIN_EMPTY: Story = story(
+  'born-again-empty',
+  'Two volumes are lost, the third member starts slowly; the operator remembers nothing.',
+  [
+    fault(5000, 'power', 2, 9000),
+    fault(5000, 'lose-disk', 0, 300),
+    fault(5000, 'lose-disk', 1, 300),
+    fault(5100, 'operator-kill', 0, 300),
+  ],
+  { ends: 'refused' },
+);

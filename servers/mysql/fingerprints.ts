@@ -1,0 +1,220 @@
+import { createHash } from 'node:crypto';
+import { escapeId } from 'mysql2';
+import { UNSAFE_ROLE, USERS } from '../../common/names.ts';
+import type { Row } from '../../mysql-client/connections.ts';
+
+/* What a backup is compared by: a fingerprint of each database, table, object and account. */
+
+/** Runs one statement. */
+export type Query = (sql: string) => Promise<readonly Row[]>;
+
+/** By a description for people, such as ``view `shop`.`totals` ``. */
+export type Fingerprints = ReadonlyMap<string, string>;
+
+/** A base table. */
+export interface Table {
+  /** Quoted and qualified, for statements and messages. */
+  readonly name: string;
+  readonly engine: string;
+}
+
+const qualified = (...parts: readonly unknown[]): string =>
+  parts
+    .filter((part) => typeof part === 'string')
+    .map((part) => escapeId(part, true))
+    .join('.');
+
+const SERVER_SCHEMAS = "('information_schema', 'performance_schema', 'sys')";
+
+/** Each grant table, with the columns that name the account of a row. */
+const GRANT_TABLES: Readonly<Record<string, readonly [user: string, host: string]>> = {
+  user: ['User', 'Host'],
+  db: ['User', 'Host'],
+  tables_priv: ['User', 'Host'],
+  columns_priv: ['User', 'Host'],
+  procs_priv: ['User', 'Host'],
+  proxies_priv: ['User', 'Host'],
+  global_grants: ['USER', 'HOST'],
+  default_roles: ['USER', 'HOST'],
+  role_edges: ['TO_USER', 'TO_HOST'],
+  password_history: ['User', 'Host'],
+};
+
+/** Tables of the `mysql` schema that are not replicated, or are compared by account. */
+const NOT_COMPARED = [
+  '(innodb|slave|replication|ndb|help)_.*',
+  '(general|slow)_log',
+  '(engine|server)_cost',
+  'gtid_executed',
+  'plugin',
+  'component',
+  'servers',
+  ...Object.keys(GRANT_TABLES),
+];
+
+const TABLES = `SELECT TABLE_SCHEMA AS db, TABLE_NAME AS name, ENGINE AS engine
+  FROM information_schema.TABLES
+  WHERE TABLE_TYPE = 'BASE TABLE' AND TABLE_SCHEMA NOT IN ${SERVER_SCHEMAS}
+    AND NOT (TABLE_SCHEMA = 'mysql' AND TABLE_NAME REGEXP '^(${NOT_COMPARED.join('|')})$')`;
+
+/** The tables of all databases, with any engine. */
+export const tablesOf = async (query: Query): Promise<readonly Table[]> =>
+  (await query(TABLES)).map(({ db, name, engine }) => ({
+    name: qualified(db, name),
+    engine: String(engine),
+  }));
+
+const SESSION = 'SQL_MODE, DEFINER, CHARACTER_SET_CLIENT, COLLATION_CONNECTION';
+
+/** For each kind of object: its view in information_schema, its name, and what is compared. */
+export const OBJECTS = [
+  {
+    kind: 'database',
+    view: 'SCHEMATA',
+    db: 'SCHEMA_NAME',
+    name: 'NULL',
+    columns: 'DEFAULT_COLLATION_NAME, DEFAULT_ENCRYPTION',
+  },
+  {
+    kind: 'view',
+    view: 'VIEWS',
+    db: 'TABLE_SCHEMA',
+    name: 'TABLE_NAME',
+    columns: 'VIEW_DEFINITION, CHECK_OPTION, DEFINER, SECURITY_TYPE',
+  },
+  {
+    kind: 'routine',
+    view: 'ROUTINES',
+    db: 'ROUTINE_SCHEMA',
+    name: 'ROUTINE_NAME',
+    columns: `ROUTINE_TYPE, DTD_IDENTIFIER, ROUTINE_DEFINITION, IS_DETERMINISTIC, SQL_DATA_ACCESS,
+      SECURITY_TYPE, ROUTINE_COMMENT, ${SESSION}`,
+  },
+  {
+    kind: 'routine',
+    view: 'PARAMETERS',
+    db: 'SPECIFIC_SCHEMA',
+    name: 'SPECIFIC_NAME',
+    columns: 'ROUTINE_TYPE, ORDINAL_POSITION, PARAMETER_MODE, PARAMETER_NAME, DTD_IDENTIFIER',
+  },
+  {
+    kind: 'trigger',
+    view: 'TRIGGERS',
+    db: 'TRIGGER_SCHEMA',
+    name: 'TRIGGER_NAME',
+    columns: `EVENT_OBJECT_TABLE, EVENT_MANIPULATION, ACTION_TIMING, ACTION_ORDER, ACTION_STATEMENT,
+      ${SESSION}`,
+  },
+  {
+    // Without STATUS, ORIGINATOR and LAST_EXECUTED, which depend on the member's role.
+    kind: 'event',
+    view: 'EVENTS',
+    db: 'EVENT_SCHEMA',
+    name: 'EVENT_NAME',
+    columns: `EVENT_DEFINITION, EXECUTE_AT, INTERVAL_VALUE, INTERVAL_FIELD, STARTS, ENDS,
+      ON_COMPLETION, TIME_ZONE, EVENT_COMMENT, ${SESSION}`,
+  },
+] as const;
+
+/** Hashed by the server, so that the result does not depend on the client's settings. */
+const digestOf = (columns: string): string => `SHA2(JSON_ARRAY(${columns}), 256)`;
+
+/** One of several rows that describe something. */
+type Part = readonly [what: string, digest: string];
+
+async function objects(query: Query): Promise<readonly Part[]> {
+  const parts: Part[] = [];
+  for (const { kind, view, db, name, columns } of OBJECTS) {
+    const rows = await query(`SELECT ${db} AS db, ${name} AS name, ${digestOf(columns)} AS digest
+      FROM information_schema.${view} WHERE ${db} NOT IN ${SERVER_SCHEMAS}`);
+    for (const row of rows) {
+      parts.push([`${kind} ${qualified(row['db'], row['name'])}`, String(row['digest'])]);
+    }
+  }
+  return parts;
+}
+
+/** Each member creates these itself, outside of replication. A restore sets their passwords. */
+const OWN_ACCOUNTS = new Set([
+  '`root`@`localhost`',
+  ...[...Object.values(USERS), UNSAFE_ROLE].map((user) => `\`${user}\`@\`%\``),
+]);
+
+/** When and by whom a statement was executed differs between a primary and its replicas. */
+const grantColumns = (table: string): string => `SELECT COLUMN_NAME AS name
+  FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = 'mysql' AND TABLE_NAME = '${table}'
+    AND DATA_TYPE <> 'timestamp' AND COLUMN_NAME <> 'Grantor' ORDER BY ORDINAL_POSITION`;
+
+async function accounts(query: Query): Promise<readonly Part[]> {
+  const parts: Part[] = [];
+  for (const [table, [user, host]] of Object.entries(GRANT_TABLES)) {
+    const columns = (await query(grantColumns(table))).map(({ name }) => qualified(name));
+    const rows = await query(`SELECT ${user} AS user, ${host} AS host,
+      ${digestOf(columns.join())} AS digest FROM mysql.${table}`);
+    for (const row of rows) {
+      const account = `${qualified(row['user'])}@${qualified(row['host'])}`;
+      if (!OWN_ACCOUNTS.has(account)) parts.push([`account ${account}`, String(row['digest'])]);
+    }
+  }
+  return parts;
+}
+
+/** ER_BAD_DB_ERROR, ER_NO_SUCH_TABLE, ER_TABLE_DEF_CHANGED. */
+const CHANGED = new Set([1049, 1146, 1412]);
+
+/**
+ * Its definition and its rows. CHECKSUM TABLE includes invisible columns.
+ * @returns undefined if it was dropped or altered meanwhile, or its tablespace is missing
+ */
+export async function tableFingerprint(query: Query, { name }: Table): Promise<string | undefined> {
+  try {
+    const [created] = await query(`SHOW CREATE TABLE ${name}`);
+    // A rolled-back insert advances the counter on the primary only.
+    const definition = String(created?.['Create Table']).replace(
+      /^(\).*?) AUTO_INCREMENT=\d+/m,
+      '$1',
+    );
+    const checksum = (await query(`CHECKSUM TABLE ${name}`))[0]?.['Checksum'];
+    if (typeof checksum !== 'number') return undefined;
+    return `${checksum} ${createHash('sha256').update(definition).digest('hex')}`;
+  } catch (cause) {
+    const { errno = 0 } = cause as { readonly errno?: number };
+    if (CHANGED.has(errno)) return undefined;
+    throw cause;
+  }
+}
+
+/** The key of a table in {@link Fingerprints}. */
+export const describe = ({ name }: Table): string => `table ${name}`;
+
+/** Fingerprints everything that is replicated, except tables. */
+export async function catalogFingerprints(query: Query): Promise<Fingerprints> {
+  const parts: Part[] = [...(await accounts(query)), ...(await objects(query))];
+  const groups = Map.groupBy(parts, ([what]) => what);
+  return new Map(
+    [...groups].map(([what, rows]) => [
+      what,
+      rows
+        .map(([, digest]): string => digest)
+        .toSorted()
+        .join(),
+    ]),
+  );
+}
+
+/** What is missing on one side, or is not equal. */
+export const differences = (one: Fingerprints, other: Fingerprints): readonly string[] =>
+  [...new Set([...one.keys(), ...other.keys()])]
+    .filter((what) => one.get(what) !== other.get(what))
+    .toSorted();
+
+const LISTED = 10;
+
+/** Names for a message: the first few, without terminal control characters. */
+export function listed(names: readonly string[]): string {
+  const more = names.length > LISTED ? ` and ${names.length - LISTED} more` : '';
+  return `${names
+    .slice(0, LISTED)
+    .join(', ')
+    .replaceAll(/\p{Cc}/gu, '?')}${more}`;
+}

@@ -1,0 +1,215 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { membersText } from '../../../common/mysql/members.ts';
+import { API_PATH } from '../../../common/names.ts';
+import type { Client } from '../../../mysql-client/index.ts';
+import { freePorts } from '../../../proof/harness/ports.ts';
+import { value } from '../../../proof/harness/replication.ts';
+import type { TestMember } from '../../../proof/harness/servers.ts';
+import { waitFor } from '../../../testing/wait.ts';
+import type { WriteLimits } from '../../http/waiting-writes.ts';
+import { Creates } from '../../shards/creates.ts';
+import { grow } from '../../shards/grow.ts';
+import { ShardMap } from '../../shards/known-map.ts';
+import { routeOf, shardOfId } from '../../shards/map.ts';
+import { type Answer, ask, sameAnswer, statusesOf } from '../http.ts';
+import { promote } from '../promote.ts';
+import { clientsOf, sqlOn, stack, startWeb } from '../shards.ts';
+import { runService } from '../stack.ts';
+
+// The interleavings in which adding a shard could duplicate or hide a row.
+
+const LIMIT = { timeout: 120_000 };
+const [first, heir, follower] = stack.mysql.members;
+const signal = (): AbortSignal => AbortSignal.timeout(60_000);
+const quietly = (): void => undefined;
+
+/** A key whose owners, up to three shards, are these after shard 0. */
+function keyThrough(prefix: string, owners: string): string {
+  for (let index = 0; ; index += 1) {
+    const key = `${prefix} ${index}`;
+    const { moves } = routeOf(key, 3);
+    if (moves.map(({ to }) => to).join() === owners) return key;
+  }
+}
+
+const insert = (db: Client, limits: WriteLimits) =>
+  db.insert('property', { address: limits.once }, limits);
+
+/** Creates a row as a newly started process does. */
+async function create(shards: number, once: string, work = insert): Promise<number> {
+  await using clients = await clientsOf(shards);
+  await waitFor(
+    'a replica for lookups',
+    async () => (clients[0]?.topology.replicas().length ?? 0) > 0,
+  );
+  const creates = new Creates(clients, new ShardMap(clients));
+  return (await creates.run(work, { once, signal: signal() })).result.id;
+}
+
+const post = (url: string, key: string, address = key) =>
+  ask(url, API_PATH, { method: 'POST', body: { address }, headers: { 'idempotency-key': key } });
+
+async function generationOn(member: TestMember | undefined): Promise<number> {
+  using connection = await sqlOn(member);
+  return await value(connection, 'SELECT generation FROM shard_routing');
+}
+
+/** Clients that run `hook` before they raise a routing row. */
+const beforeAdvance = (
+  clients: readonly Client[],
+  hook: (shard: number, generation: unknown) => Promise<void>,
+): readonly Client[] =>
+  clients.map((db, shard) =>
+    Object.assign(Object.create(null) as Client, {
+      topology: db.topology,
+      write: async (...args: Parameters<Client['write']>) => {
+        await hook(shard, args[1]?.[0]);
+        return db.write(...args);
+      },
+    }),
+  );
+
+const KEYS = Array.from({ length: 30 }, (_, index) => `before ${index}`);
+const movesTwice = keyThrough('twice', '1,2');
+let firstResponses: readonly Answer[] = [];
+let movesTwiceId = 0;
+
+test('before a handover, all rows go to shard 0', LIMIT, async (t) => {
+  const web = await startWeb(t, 1);
+  firstResponses = await Promise.all(KEYS.map((key) => post(web.url, key)));
+  assert.deepEqual([...new Set(statusesOf(firstResponses))], [201]);
+  movesTwiceId = await create(2, movesTwice);
+  assert.equal(shardOfId(movesTwiceId), 0);
+});
+
+test('shard 1 is added while replicas lag and a process is frozen', LIMIT, async (t) => {
+  const [lagging, frozenKey] = [keyThrough('lagging', '1'), keyThrough('frozen', '1')];
+  using a = await sqlOn(heir);
+  using b = await sqlOn(follower);
+  const onReplicas = (sql: string) => Promise.all([a.query(sql), b.query(sql)]);
+  // Unlike a stopped applier, a blocked one leaves the replica in use.
+  await onReplicas('LOCK TABLES property READ');
+  const laggingId = await create(2, lagging);
+
+  const [routed, thawed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const frozen = create(2, frozenKey, async (db, limits) => {
+    routed.resolve();
+    await thawed.promise;
+    return insert(db, limits);
+  });
+  await routed.promise;
+  await using clients = await clientsOf(2);
+  await grow(clients, quietly, signal());
+
+  await t.test('a lookup does not trust a replica that lacks the handover', async () => {
+    assert.equal(await create(2, lagging), laggingId);
+  });
+  await onReplicas('UNLOCK TABLES');
+
+  await t.test(
+    'a process that wakes with the old map does not write to the old owner',
+    async () => {
+      const id = await create(2, frozenKey).finally(thawed.resolve);
+      assert.equal(shardOfId(id), 1);
+      assert.equal(await frozen, id);
+    },
+  );
+});
+
+const secondMove = keyThrough('second move', '1,2');
+
+test('shard 2 is added while the primary of shard 0 dies in its handover', LIMIT, async (t) => {
+  const secondMoveId = await create(2, secondMove);
+  const outdated = await startWeb(t, 2);
+  const current = await startWeb(t, 3);
+  assert.equal((await ask(outdated.url, API_PATH)).status, 200);
+
+  // A POST in flight holds this lock.
+  await using clients = await clientsOf(3);
+  using inFlight = await sqlOn(first);
+  await inFlight.query('UPDATE shard_routing SET shards = 3');
+  const reached = Promise.withResolvers<void>();
+  let atNextHandover: number | undefined;
+  const observed = beforeAdvance(clients, async (shard, generation) => {
+    if (shard === 1 && generation === 3) atNextHandover ??= await generationOn(heir);
+    if (shard !== 0 || generation !== 2) return;
+    await inFlight.query('BEGIN');
+    await inFlight.query('SELECT * FROM shard_routing FOR SHARE');
+    reached.resolve();
+  });
+  const growing = grow(observed, quietly, signal());
+  await reached.promise;
+  const blocked = `SELECT COUNT(*) FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT'`;
+  using observer = await sqlOn(first);
+  await waitFor(
+    'the handover to wait',
+    async () => (await value<number>(observer, blocked)) > 0,
+    30_000,
+    200,
+  );
+  await first?.kill('SIGKILL');
+  assert.ok(heir && follower);
+  await promote(heir, [follower], 2);
+  await growing;
+  assert.equal(atNextHandover, 2, 'the next handover began before the successor had this one');
+  assert.equal(await generationOn(heir), 3);
+
+  await t.test('a retry gets its first response from a previous owner', async () => {
+    const again = await Promise.all(KEYS.map((key) => post(current.url, key)));
+    assert.deepEqual(again.map(sameAnswer), firstResponses.map(sameAnswer));
+    const quoted = await Promise.all(KEYS.map((key) => post(current.url, `"${key}"`, key)));
+    assert.deepEqual(quoted.map(sameAnswer), firstResponses.map(sameAnswer));
+    const reused = await Promise.all(KEYS.map((key) => post(current.url, key, 'another')));
+    assert.deepEqual([...new Set(statusesOf(reused))], [422]);
+  });
+
+  await t.test('a key that moved twice is found on either previous owner', async () => {
+    assert.deepEqual([movesTwiceId, secondMoveId].map(shardOfId), [0, 1]);
+    assert.equal(await create(3, movesTwice), movesTwiceId);
+    assert.equal(await create(3, secondMove), secondMoveId);
+  });
+
+  await t.test(
+    'a process that lacks a shard responds with 503, not with 404 or a list',
+    async () => {
+      const id = await create(3, keyThrough('unknown', '2'));
+      const late = { 'x-request-id': '0'.repeat(32), 'x-waited': '9.5' };
+      const statuses = [
+        await ask(outdated.url, `${API_PATH}/${id}`),
+        await ask(outdated.url, `${API_PATH}/${id}`, { method: 'DELETE', headers: late }),
+        await ask(outdated.url, API_PATH),
+      ].map(({ status }) => status);
+      assert.deepEqual(statuses, [503, 503, 503]);
+      assert.equal((await ask(current.url, `${API_PATH}/${id}`)).status, 200);
+      assert.equal((await ask(current.url, `${API_PATH}/${Number.MAX_SAFE_INTEGER}`)).status, 404);
+    },
+  );
+});
+
+test('a process with one shard refuses to run on sharded data', LIMIT, async () => {
+  const [port, metricsPort] = await freePorts(2);
+  const env = { ...stack.environment, PORT: String(port), METRICS_PORT: String(metricsPort) };
+  const { members } = stack.mysql;
+  // The second process cannot reach the primary.
+  for (const known of [members, members.filter((member) => member !== heir)]) {
+    await assert.rejects(runService({ ...env, MYSQL_MEMBERS: membersText(known) }), {
+      code: 78,
+      stdout: /The data has 3 shards/,
+    });
+  }
+});
+
+test('a handover that a loss has undone is repeated', LIMIT, async () => {
+  const key = keyThrough('undone', '2');
+  const id = await create(3, key);
+  await using clients = await clientsOf(3);
+  const map = new ShardMap(clients);
+  await map.reload();
+  using primary = await sqlOn(heir);
+  await primary.query('UPDATE shard_routing SET generation = 1');
+  const { result } = await new Creates(clients, map).run(insert, { once: key, signal: signal() });
+  assert.equal(result.id, id);
+  await map.read(0);
+  await waitFor('the routing row to be reconciled', async () => (await generationOn(heir)) === 3);
+});

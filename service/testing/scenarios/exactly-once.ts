@@ -1,0 +1,162 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { RowDataPacket } from 'mysql2/promise';
+import { API_PATH as PATH } from '../../../common/names.ts';
+import { value } from '../../../proof/harness/replication.ts';
+import { type Answer, type Ask, ask, sameAnswer, statusesOf } from '../http.ts';
+import { count, post, primary, stack, webs } from '../shared-stack.ts';
+
+const LIMIT = { timeout: 60_000 };
+const NONE = `${PATH}/999999999`;
+const WAITED = { 'x-waited': '0.000' };
+const STALE = { 'if-match': '"00000000000000000000000000000000"' };
+
+const put = (path: string, address: string, headers: Ask['headers'] = {}): Promise<Answer> =>
+  ask(webs[0].url, path, { method: 'PUT', body: { address }, headers });
+const remove = (path: string, headers: Ask['headers'] = {}): Promise<Answer> =>
+  ask(webs[0].url, path, { method: 'DELETE', headers });
+const pathOf = ({ headers }: Answer): string => String(headers['location']);
+const executed = (): Promise<string> => value<string>(primary, 'SELECT @@global.gtid_executed');
+
+test('another body under the same key is 422; other blanks are no other body', LIMIT, async () => {
+  const headers = { 'idempotency-key': 'key-2' };
+  const first = await post('mine', headers);
+  const other = await post('theirs', headers);
+  assert.deepEqual([other.status, other.headers['set-cookie']], [422, undefined]);
+  assert.equal(await count('theirs'), 0);
+  const body = '{ "price": null,\n "address": "mine" }';
+  const blanks = await ask(webs[0].url, PATH, { method: 'POST', body, headers });
+  assert.deepEqual(sameAnswer(blanks), sameAnswer(first));
+});
+
+test('a write may be repeated across an update that adds an optional field', LIMIT, async () => {
+  await post('updated', { 'idempotency-key': 'key-3' });
+  // What the write asked for names no field that it left out.
+  const asked = '[[["address","updated"]],null]';
+  const keys = 'SELECT COUNT(*) FROM idempotency_key WHERE body_hash = UNHEX(SHA2(?, 256))';
+  assert.equal(await value<number>(primary, keys, [asked]), 1);
+});
+
+test('key-theft: keys that differ in case, kind, method or path are different', LIMIT, async () => {
+  const id = 'ab'.repeat(16);
+  const answers = [
+    await post('theft', { 'idempotency-key': id }),
+    await post('theft', { 'idempotency-key': id.toUpperCase() }),
+    await post('theft', { 'x-request-id': id, ...WAITED }),
+    // From a client that went around nginx: not taken for nginx's, however often it comes.
+    await post('theft', { 'x-request-id': id }),
+    await post('theft', { 'x-request-id': id }),
+  ];
+  assert.deepEqual(statusesOf(answers), [201, 201, 201, 201, 201]);
+  assert.equal(new Set(answers.map(pathOf)).size, 5);
+  const [path = ''] = answers.map(pathOf);
+  assert.equal((await put(path, 'theft', { 'idempotency-key': id })).status, 200);
+});
+
+test('a key is 1 to 255 printable characters', LIMIT, async () => {
+  assert.equal((await post('key', { 'idempotency-key': 'k'.repeat(255) })).status, 201);
+  for (const key of ['', 'k'.repeat(256), 'k\u00e9y', 'k\ty'])
+    assert.equal((await post('bad key', { 'idempotency-key': key })).status, 400, key);
+  assert.equal(await count('bad key'), 0);
+});
+
+test("nginx's id names a request, and a client's own key goes before it", LIMIT, async () => {
+  const nginx = { 'x-request-id': 'cd'.repeat(16), ...WAITED };
+  const first = await post('named', nginx);
+  const again = await post('named', { ...nginx, 'x-waited': '1.234' }, webs[1]);
+  assert.deepEqual(sameAnswer(again), sameAnswer(first));
+  assert.equal(await count('named'), 1);
+  await post('named', { ...nginx, 'idempotency-key': 'own' });
+  assert.equal(await count('named'), 2);
+});
+
+test('404, 412 and 204 are answered again, whatever has become of the row', LIMIT, async () => {
+  const path = pathOf(await post('short-lived'));
+  const stale = (): Promise<Answer> => put(path, 'new', { 'idempotency-key': 'stale', ...STALE });
+  const replace = (): Promise<Answer> => put(path, 'new', { 'idempotency-key': 'put' });
+  const drop = (key: string): Promise<Answer> => remove(path, { 'idempotency-key': key });
+  const all = async (): Promise<readonly unknown[]> => {
+    const answers = [await stale(), await replace(), await drop('delete'), await drop('late')];
+    return answers.map(sameAnswer);
+  };
+  const first = await all();
+  assert.deepEqual(
+    first.map((answer) => (answer as readonly number[])[0]),
+    [412, 200, 204, 404],
+  );
+  const id = Number(path.split('/').at(-1));
+  await primary.query("INSERT INTO property (id, address) VALUES (?, 'back again')", [id]);
+  assert.deepEqual(await all(), first);
+  assert.equal(await count('back again'), 1);
+});
+
+test('no-op-acks, replay-acks: every answer rests on a commit of its own', LIMIT, async () => {
+  const key = { 'idempotency-key': 'commits' };
+  const path = pathOf(await post('unchanged', key));
+  const writes: readonly (readonly [string, () => Promise<Answer>, number])[] = [
+    ['a replay', () => post('unchanged', key), 201],
+    ['another body', () => post('changed', key), 422],
+    ['a PUT that changes nothing', () => put(path, 'unchanged'), 200],
+    ['412', () => put(path, 'x', STALE), 412],
+    ['404', () => remove(NONE), 404],
+  ];
+  for (const [what, write, status] of writes) {
+    const before = await executed();
+    assert.equal((await write()).status, status, what);
+    assert.notEqual(await executed(), before, what);
+  }
+});
+
+test('a deleted key is a new one', LIMIT, async () => {
+  await post('twice', { 'idempotency-key': 'purged' });
+  await primary.query('DELETE FROM idempotency_key');
+  await post('twice', { 'idempotency-key': 'purged' });
+  assert.equal(await count('twice'), 2);
+});
+
+test('all members have the same rows in the end', LIMIT, async () => {
+  await post('seen');
+  const wanted = await executed();
+  const checksum = 'CHECKSUM TABLE property, idempotency_key';
+  const [expected] = await primary.query<RowDataPacket[]>(checksum);
+  for (const index of [1, 2]) {
+    using replica = await stack.connect(index, 'operator');
+    await replica.query('SELECT WAIT_FOR_EXECUTED_GTID_SET(?, 10)', [wanted]);
+    assert.deepEqual((await replica.query<RowDataPacket[]>(checksum))[0], expected);
+  }
+});
+
+const keyed = (address: string, key: string, web = webs[0]): Promise<Answer> =>
+  post(address, { 'idempotency-key': key }, web);
+
+test('a quoted Idempotency-Key and its unquoted form are one key', LIMIT, async () => {
+  for (const [first, second] of [
+    ['"q1"', 'q1'],
+    ['q2', '"q2"'],
+    [String.raw`"q\\3"`, String.raw`q\3`],
+  ] as const) {
+    const created = await keyed(first, first);
+    assert.equal(created.status, 201, created.body);
+    for (const key of [second, first]) {
+      assert.deepEqual(sameAnswer(await keyed(first, key)), sameAnswer(created));
+      assert.equal((await keyed('another body', key)).status, 422);
+    }
+    const statuses = [];
+    for (const key of [first, second])
+      statuses.push((await remove(pathOf(created), { 'idempotency-key': key })).status);
+    assert.deepEqual([...statuses, await count(first)], [204, 204, 0]);
+  }
+});
+
+test('concurrent requests with both forms of a key write once', LIMIT, async () => {
+  const race = async (_: unknown, index: number): Promise<void> => {
+    const key = `race ${index}`;
+    const responses = await Promise.all(
+      webs.flatMap((web) => [keyed(key, `"${key}"`, web), keyed(key, key, web)]),
+    );
+    assert.deepEqual(statusesOf(responses), [201, 201, 201, 201]);
+    assert.equal(new Set(responses.map(pathOf)).size, 1);
+    assert.equal(await count(key), 1);
+  };
+  await Promise.all(Array.from({ length: 20 }, race));
+});

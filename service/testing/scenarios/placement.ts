@@ -1,0 +1,171 @@
+import assert from 'node:assert/strict';
+import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { temporaryDirectory } from '../../../proof/harness/directory.ts';
+import { value } from '../../../proof/harness/replication.ts';
+import { waitFor } from '../../../testing/wait.ts';
+import { type Answer, ask, cookieOf } from '../http.ts';
+import {
+  only,
+  second,
+  single,
+  sqlOn,
+  stack,
+  startWeb,
+  third,
+  variablesOf,
+  primaries,
+} from '../shards.ts';
+import { SOURCE, type TestWeb, runService } from '../stack.ts';
+
+// A resource with `shard` in its definition, in a copy of the service.
+
+const LIMIT = { timeout: 120_000 };
+const PATH = '/api/booking';
+
+const root = temporaryDirectory('holdfast-placement-');
+const source = join(root, 'service');
+cpSync(SOURCE, source, { recursive: true });
+for (const name of ['common', 'config', 'mysql-client', 'servers', 'node_modules', 'package.json'])
+  symlinkSync(join(SOURCE, '..', name), join(root, name));
+cpSync(join(source, 'property'), join(source, 'booking'), { recursive: true });
+const line = "export { routes as booking } from './booking/routes.ts';\n";
+writeFileSync(join(source, 'resources.ts'), line, { flag: 'a' });
+
+/** The next process that starts has `booking` on this shard. */
+function place(shard?: number): void {
+  const definition = readFileSync(join(SOURCE, 'property/fields-and-order.ts'), 'utf8');
+  const head = `name: 'booking',${shard === undefined ? '' : ` shard: ${shard},`}`;
+  const file = join(source, 'booking/fields-and-order.ts');
+  writeFileSync(file, definition.replace("name: 'property',", head));
+}
+
+function start(t: TestContext, shard?: number): Promise<TestWeb> {
+  place(shard);
+  return startWeb(t, 3, {}, source);
+}
+
+const onEachShard = (sql: string): Promise<readonly number[]> =>
+  Promise.all(
+    primaries.map(async (member) => {
+      using connection = await sqlOn(member);
+      return Number(await value(connection, sql));
+    }),
+  );
+
+const detailOf = (response: Answer): string => (response.json() as { detail: string }).detail;
+const addresses = (response: Answer): readonly string[] =>
+  (response.json() as { address: string }[]).map(({ address }) => address);
+
+/** Repeats a request until it has this status. */
+async function untilStatus(url: string, path: string, status: number): Promise<Answer> {
+  let response = await ask(url, path);
+  await waitFor(
+    `${status} from ${path}`,
+    async () => response.status === status || (response = await ask(url, path)).status === status,
+    60_000,
+  );
+  return response;
+}
+
+test('a resource on a shard that the installation lacks is refused at startup', LIMIT, async () => {
+  place(3);
+  await assert.rejects(runService(variablesOf(3), source), {
+    code: 78,
+    stderr: /booking is placed on shard 3, but .* the shards 0 to 2\. Set mysql\.shards to 4/,
+  });
+});
+
+test('a resource is on shard 0 by default, and can move while it is empty', LIMIT, async (t) => {
+  place();
+  await Promise.all([{}, only(second), only(third)].map((one) => stack.migrate(one, source)));
+  const { url } = await start(t);
+  const created = await ask(url, PATH, { method: 'POST', body: { address: 'default' } });
+  assert.deepEqual(await onEachShard('SELECT COUNT(*) FROM booking'), [1, 0, 0]);
+  await ask(url, String(created.headers.location), { method: 'DELETE' });
+  // This page stays in Redis, with a position of shard 0.
+  const headers = { 'cache-control': 'no-cache' };
+  assert.deepEqual(addresses(await ask(url, PATH, { headers })), []);
+});
+
+test('rows, keys, cookie and change feed of a resource are on its shard', LIMIT, async (t) => {
+  const [a, b] = await Promise.all([start(t, 1), start(t, 1)]);
+  assert.deepEqual(addresses(await untilStatus(b.url, PATH, 200)), []);
+  await untilStatus(a.url, PATH, 200);
+  const keys = 'SELECT COUNT(*) FROM idempotency_key';
+  const before = await onEachShard(keys);
+  const post = { method: 'POST', body: { address: 'Ada' }, headers: { 'idempotency-key': 'a' } };
+  const created = await ask(a.url, PATH, post);
+  const again = await ask(b.url, PATH, post);
+  assert.deepEqual([created.status, again.status, again.body], [201, 201, created.body]);
+  assert.deepEqual(await onEachShard('SELECT COUNT(*) FROM booking'), [0, 1, 0]);
+  const added = (await onEachShard(keys)).map((count, shard) => count > (before[shard] ?? 0));
+  assert.deepEqual(added, [false, true, false]);
+
+  const cookie = cookieOf(created);
+  assert.match(cookie, /^holdfast_seen_1=/);
+  assert.deepEqual(addresses(await ask(b.url, PATH, { headers: { cookie } })), ['Ada']);
+  assert.equal((await ask(b.url, `${PATH}/1`, { headers: { cookie } })).status, 200);
+  using sql = await sqlOn(second);
+  await sql.query("UPDATE booking SET address = 'Grace'");
+  await waitFor('the cached list to change', async () =>
+    addresses(await ask(b.url, PATH)).includes('Grace'),
+  );
+  const metrics = await b.metrics();
+  assert.deepEqual(metrics.match(/(?<=bypassed\{table="booking",)[^}]*/g), ['shard="1"']);
+});
+
+test('a resource with rows on another shard is refused, not shown empty', LIMIT, async (t) => {
+  const web = await start(t, 2);
+  const reason = /booking is placed on shard 2, but its table has rows on shard 1.*"shard: 1"/;
+  await waitFor('the refusal', async () => {
+    const response = await ask(web.url, PATH);
+    assert.equal(response.status, 503);
+    return reason.test(detailOf(response));
+  });
+  for (const response of [
+    await ask(web.url, `${PATH}/1`),
+    await ask(web.url, PATH, { method: 'POST', body: { address: 'lost' } }),
+    await ask(web.url, '/startupz'),
+  ])
+    assert.match(detailOf(response), reason);
+  assert.match(web.log(), /has rows on shard 1/);
+  await untilStatus(web.url, '/api/property', 200);
+});
+
+test('while a shard is down, only an empty resource waits for it', LIMIT, async (t) => {
+  await second.freeze();
+  t.after(second.thaw);
+  const moved = await start(t);
+  const response = await ask(moved.url, PATH);
+  assert.deepEqual(
+    [response.status, detailOf(response)],
+    [503, 'Resource booking may have rows on shard 1, which has no primary. Retry the request'],
+  );
+  await second.thaw();
+  await third.freeze();
+  t.after(third.thaw);
+  const web = await start(t, 1);
+  assert.deepEqual(addresses(await untilStatus(web.url, PATH, 200)), ['Grace']);
+});
+
+test('rows that an older process writes to the previous shard are noticed', LIMIT, async (t) => {
+  const { url } = await start(t, 1);
+  await untilStatus(url, PATH, 200);
+  using sql = await sqlOn(primaries[0]);
+  await sql.query("INSERT INTO booking (address) VALUES ('late')");
+  assert.match(detailOf(await untilStatus(url, PATH, 503)), /has rows on shard 0/);
+  await sql.query('DELETE FROM booking');
+  await untilStatus(url, PATH, 200);
+});
+
+test('a resource responds with 503 while its shard is being added', LIMIT, async (t) => {
+  place(1);
+  await stack.migrate(only(single), source);
+  const variables = { ...only(single), MYSQL_SHARDS_WANTED: '2' };
+  const web = await stack.startWeb('early', variables, source);
+  t.after(() => web.kill('SIGKILL'));
+  assert.match(detailOf(await ask(web.url, PATH)), /shard 1, which is not in use yet/);
+  await untilStatus(web.url, '/api/property', 200);
+});

@@ -1,0 +1,198 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { RowDataPacket } from 'mysql2/promise';
+import { API_PATH } from '../../../common/names.ts';
+import { randomFrom } from '../../../common/values/random.ts';
+import { value } from '../../../proof/harness/replication.ts';
+import { slowTest } from '../../../testing/tiers.ts';
+import { waitFor } from '../../../testing/wait.ts';
+import { Cursors } from '../../resource/parameters.ts';
+import { fillMergedList } from '../../shards/list.ts';
+import { idRange, shardOfId } from '../../shards/map.ts';
+import { type Answer, type Ask, ask } from '../http.ts';
+import { only, second, single, sqlOn, stack, startWeb, third, primaries } from '../shards.ts';
+
+// The API on three shards.
+
+const LIMIT = { timeout: 120_000 };
+
+interface Property {
+  readonly id: number;
+  readonly address: string;
+  readonly sold_time: string | null;
+}
+
+/** A client that keeps its cookies, and alternates between processes. */
+function browser(urls: readonly string[]) {
+  const jar = new Map<string, string>();
+  let turn = 0;
+  return async (path: string, question: Ask = {}): Promise<Answer> => {
+    const headers = { ...question.headers, cookie: [...jar.values()].join('; ') };
+    const response = await ask(urls[turn++ % urls.length] ?? '', path, { ...question, headers });
+    for (const [pair = ''] of response.headers['set-cookie']?.map((one) => one.split(';')) ?? [])
+      jar.set(pair.split('=')[0] ?? '', pair);
+    return response;
+  };
+}
+
+async function byCursor(client: ReturnType<typeof browser>, limit: number) {
+  const rows: Property[] = [];
+  for (let path: string | undefined = `${API_PATH}?limit=${limit}`; path !== undefined;) {
+    const page: Answer = await client(path);
+    rows.push(...(page.json() as Property[]));
+    path = /<(.*)>/.exec(String(page.headers['link']))?.[1];
+  }
+  return rows;
+}
+
+const inOrder = (rows: readonly Property[]) =>
+  rows.toSorted((a, b) => (a.sold_time ?? '').localeCompare(b.sold_time ?? '') || a.id - b.id);
+const contents = (rows: readonly Property[]) =>
+  rows.map(({ address, sold_time: sold }) => `${address} ${sold}`).toSorted();
+
+async function onAllShards(sql: string): Promise<void> {
+  for (const member of primaries) {
+    using connection = await sqlOn(member);
+    await connection.query(sql);
+  }
+}
+
+test('seeded requests give the same rows on three shards as on one', LIMIT, async (t) => {
+  await onAllShards('DELETE FROM property');
+  const webs = await Promise.all([startWeb(t, 3), startWeb(t, 3), startWeb(t, 1, only(single))]);
+  const urls = webs.map(({ url }) => url);
+  const [sharded, plain] = [browser(urls.slice(0, 2)), browser(urls.slice(2))];
+  const random = randomFrom(30);
+  const below = (count: number): number => Math.floor(random() * count);
+  const paths: (readonly string[])[] = [];
+  const both = async (at: readonly string[], question: Ask): Promise<readonly Answer[]> => {
+    const [a, b] = await Promise.all([
+      sharded(at[0] ?? '', question),
+      plain(at[1] ?? '', question),
+    ]);
+    assert.deepEqual([a.status, a.headers.etag], [b.status, b.headers.etag]);
+    return [a, b];
+  };
+
+  for (let step = 0; step < 200; step += 1) {
+    const sold = below(5) === 0 ? null : `2020-01-0${1 + below(6)}T00:00:00Z`;
+    const body = { address: `row ${step}`, sold_time: sold };
+    const row = below(5) < 3 ? undefined : paths[below(paths.length)];
+    if (row === undefined) {
+      const headers = { 'idempotency-key': `seeded ${step}` };
+      const created = await both([API_PATH, API_PATH], { method: 'POST', body, headers });
+      paths.push(created.map((one) => String(one.headers.location)));
+    } else {
+      await both(row, below(3) === 0 ? { method: 'DELETE' } : { method: 'PUT', body });
+      await both(row, {});
+    }
+    // The same few pages, so that they are cached when the next write comes.
+    const [start = 0, limit = 7] =
+      [
+        [0, 7],
+        [5, 7],
+        [40, 20],
+        [500, 7],
+      ][step % 4] ?? [];
+    const page = await sharded(`${API_PATH}?start=${start}&limit=${limit}`);
+    const all = await byCursor(sharded, 30);
+    assert.deepEqual(all, inOrder(all));
+    assert.deepEqual(page.json(), all.slice(start, start + limit));
+    assert.deepEqual(contents(all), contents(await byCursor(plain, 100)));
+  }
+  const used = new Set((await byCursor(sharded, 1)).map(({ id }) => shardOfId(id)));
+  assert.deepEqual(used, new Set([0, 1, 2]));
+});
+
+test('a shard that is down delays no other, and no list omits its rows', LIMIT, async (t) => {
+  const [patient, web] = await Promise.all([
+    startWeb(t, 3, { READ_DEADLINE_MS: '60000' }),
+    startWeb(t, 3),
+  ]);
+  const rows = await byCursor(browser([patient.url]), 100);
+  const row = `${API_PATH}/${rows.find(({ id }) => shardOfId(id) === 1)?.id}`;
+  await third.freeze();
+  t.after(third.thaw);
+  let ended = 0;
+  // More than READS_AT_ONCE, for rows that no cache has.
+  const stuck = Array.from({ length: 130 }, (_, index) =>
+    ask(patient.url, `${API_PATH}/${idRange(2).last - index}`).finally(() => (ended += 1)),
+  );
+  assert.equal((await ask(web.url, `${API_PATH}?limit=99`)).status, 503);
+  const put = await ask(patient.url, row, { method: 'PUT', body: { address: 'up' } });
+  const got = await ask(patient.url, row);
+  assert.deepEqual([put.status, got.status, ended], [200, 200, 0]);
+  await third.thaw();
+  assert.deepEqual([...new Set((await Promise.all(stuck)).map(({ status }) => status))], [404]);
+});
+
+test(
+  'a shard refuses foreign ids, and a restart restores its range after TRUNCATE',
+  LIMIT,
+  async () => {
+    using sql = await sqlOn(second);
+    const refusal = { message: /^Shard 1 has the ids 17592186044417 to/ };
+    await assert.rejects(sql.query("INSERT INTO property (id, address) VALUES (7, 'a')"), refusal);
+    await assert.rejects(sql.query('UPDATE property SET id = 7 LIMIT 1'), refusal);
+    await sql.query('TRUNCATE property');
+    const insert = "INSERT INTO property (address) VALUES ('a')";
+    await assert.rejects(sql.query(insert), refusal);
+    await stack.migrate({ SHARD: '1', ...only(second) });
+    await sql.query(insert);
+    assert.equal(Number(await value(sql, 'SELECT id FROM property')), 17_592_186_044_417);
+  },
+);
+
+test('an offset that spans several chunks finds its rows', LIMIT, async (t) => {
+  await onAllShards('DELETE FROM property');
+  await onAllShards(seeding(4000));
+  const web = await startWeb(t, 3);
+  const pageAt = async (start: number) =>
+    ((await ask(web.url, `${API_PATH}?start=${start}&limit=4`)).json() as Property[]).map(
+      ({ id, address }) => `${address} on ${shardOfId(id)}`,
+    );
+  await waitFor('the process to read', async () => (await pageAt(0)).length === 4);
+  assert.deepEqual(await pageAt(10_001), ['3334 on 2', '3335 on 0', '3335 on 1', '3335 on 2']);
+  assert.deepEqual(await pageAt(11_999), ['4000 on 2']);
+});
+
+const seeding = (rows: number): string =>
+  `INSERT /*+ SET_VAR(cte_max_recursion_depth = 1M) */ INTO property (address, sold_time)
+  WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < ${rows})
+  SELECT n, '2020-01-01' + INTERVAL n SECOND FROM numbers`;
+
+slowTest(
+  'a cursor page reads as many rows of 1,000,000 as of 100,000',
+  { timeout: 600_000 },
+  async (t) => {
+    const connections = await Promise.all(primaries.map(sqlOn));
+    t.after(() => connections.forEach((one) => one.destroy()));
+    const reads = async (): Promise<number> => {
+      const sql = `SELECT SUM(variable_value) FROM performance_schema.session_status
+      WHERE variable_name IN ('Handler_read_key', 'Handler_read_next')`;
+      const counts = await Promise.all(connections.map((one) => value<string>(one, sql)));
+      return counts.reduce((sum, count) => sum + Number(count), 0);
+    };
+    const page = { limit: 10, after: { sortedBy: '2020-01-01 05:00:00', id: 1 } };
+    const rowsRead = async (): Promise<number> => {
+      const before = await reads();
+      await fillMergedList(
+        page,
+        new Cursors('secret'),
+      )(async (sql, values) => {
+        const all = connections.map((one) =>
+          one.query<RowDataPacket[]>({ sql, dateStrings: true }, [...values]),
+        );
+        return (await Promise.all(all)).flatMap(([rows]) => rows);
+      });
+      return (await reads()) - before;
+    };
+    await onAllShards(seeding(29_334));
+    const few = await rowsRead();
+    await onAllShards(seeding(300_000));
+    const many = await rowsRead();
+    t.diagnostic(`${few} index reads with 100,002 rows, ${many} with 1,000,002`);
+    assert.ok(few >= 33 && few < 60, String(few));
+    assert.equal(many, few);
+  },
+);
