@@ -70,7 +70,7 @@ test('a binlog that lost whole transactions ends the archive and its restorable 
   truncateSync(join(directory, 'binlogs', '000001-mysql-1-binlog.000001'), 1161);
   const again = Archive.open(directory, '9.7.4');
   assert.equal(covered(again), `${UUID}:1-38`);
-  const [section] = again.catalogue.sections;
+  const [section] = again.catalog.sections;
   assert.equal(section?.until, section?.files[0]?.to);
 });
 
@@ -113,7 +113,7 @@ test("keeps a sender's own transaction that an earlier release has listed", () =
 test('a new section is one also after the process was killed', () => {
   const archive = archiveWithBinlog();
   archive.begin(parseGtidSet(`${UUID}:1-50`));
-  assert.equal(Archive.open(directory, '9.7.4').catalogue.sections.length, 2);
+  assert.equal(Archive.open(directory, '9.7.4').catalog.sections.length, 2);
 });
 
 test('an idle period before a gap stays restorable', () => {
@@ -124,7 +124,7 @@ test('an idle period before a gap stays restorable', () => {
   archive.setCopies([
     { snapshot: 'a', takenAt: 1, provenAt: 2, bytes: 3, executed: `${UUID}:1-5` },
   ]);
-  assert.deepEqual(rangesOf(archive.catalogue), [{ from: 1, to: 9 }]);
+  assert.deepEqual(rangesOf(archive.catalog), [{ from: 1, to: 9 }]);
 });
 
 test('what a loss has undone keeps no binlog', () => {
@@ -133,7 +133,7 @@ test('what a loss has undone keeps no binlog', () => {
   const copy = { snapshot: 'a', takenAt: 1, provenAt: 2, bytes: 3, executed: `${UUID}:1-38` };
   archive.setCopies([copy]);
   assert.deepEqual(binlogs(), ['000002-mysql-2-binlog.000001']);
-  assert.equal(archive.catalogue.sections[0]?.before, copy.executed, 'the copy leads to it');
+  assert.equal(archive.catalog.sections[0]?.before, copy.executed, 'the copy leads to it');
 });
 
 test('a binlog that somebody has removed ends a section, and the next one begins behind it', () => {
@@ -144,7 +144,7 @@ test('a binlog that somebody has removed ends a section, and the next one begins
   assert.deepEqual(archive.splitAtLost(), [gone]);
   assert.deepEqual(archive.splitAtLost(), []);
   archive.look();
-  const { sections } = archive.catalogue;
+  const { sections } = archive.catalog;
   assert.deepEqual(
     sections.map(({ before, files }) => [before, ...files.map(({ name }) => name)]),
     [
@@ -173,7 +173,7 @@ test('binlogs go when every daily copy has all of them, but not the one that gro
   assert.equal(binlogs().length, 2);
   archive.setCopies([{ ...copy, executed: `${UUID}:1-39` }]);
   assert.deepEqual(binlogs(), ['000002-mysql-2-binlog.000001']);
-  assert.equal(archive.catalogue.sections[0]?.before, `${UUID}:1-39`);
+  assert.equal(archive.catalog.sections[0]?.before, `${UUID}:1-39`);
   assert.equal(covered(archive), `${UUID}:1-39`);
 });
 
@@ -197,7 +197,7 @@ test('a backlog is parsed in slices', async () => {
   assert.equal(covered(archive), `${UUID}:1-3019`);
   await archive.catchUp();
   assert.equal(covered(archive), `${UUID}:1-10039`);
-  assert.equal(archive.catalogue.sections[0]?.files[0]?.bytes, 6_711_832);
+  assert.equal(archive.catalog.sections[0]?.files[0]?.bytes, 6_711_832);
 });
 
 test('after a restart, a backlog is parsed in slices and cut where it is damaged', async () => {
@@ -209,7 +209,7 @@ test('after a restart, a backlog is parsed in slices and cut where it is damaged
   await again.catchUp();
   assert.deepEqual([again.isRecovering, covered(again)], [false, `${UUID}:1-10039`]);
   assert.deepEqual(binlogs(), ['000001-mysql-1-binlog.000001']);
-  assert.equal(again.catalogue.sections[0]?.files[0]?.bytes, 6_711_832);
+  assert.equal(again.catalog.sections[0]?.files[0]?.bytes, 6_711_832);
   await again.deleteExpired();
   assert.deepEqual(readdirSync(directory).toSorted(), ['archive.json', 'binlogs']);
 });

@@ -30,7 +30,7 @@ import {
 } from '../common/gtid/set.ts';
 import {
   type BinlogFile,
-  type Catalogue,
+  type Catalog,
   type Copy,
   type Section,
   dailyOf,
@@ -39,10 +39,10 @@ import {
   sectionOf,
 } from './catalog.ts';
 
-const [CATALOGUE, BINLOGS, EXPIRED] = ['archive.json', 'binlogs', 'expired'];
+const [CATALOG, BINLOGS, EXPIRED] = ['archive.json', 'binlogs', 'expired'];
 
 /** What is uploaded of an archive's directory. */
-export const UPLOADED = [CATALOGUE, BINLOGS] as const;
+export const UPLOADED = [CATALOG, BINLOGS] as const;
 
 /** The name of a binlog in the directory, and in an upload of it. */
 export const binlogPath = (name: string): string => `${BINLOGS}/${name}`;
@@ -65,7 +65,7 @@ interface Growing {
  */
 export class Archive {
   readonly directory: string;
-  #catalogue: Catalogue;
+  #catalog: Catalog;
   #covered: GtidTally;
   #growing: Growing | undefined;
   /** How many streams have written here. */
@@ -78,17 +78,17 @@ export class Archive {
   /** Nothing is read beyond this transaction until {@link cutAtOwn}. */
   #own: { readonly name: string; readonly transaction: Transaction } | undefined;
 
-  private constructor(directory: string, catalogue: Catalogue) {
+  private constructor(directory: string, catalog: Catalog) {
     this.directory = directory;
-    this.#catalogue = catalogue;
+    this.#catalog = catalog;
     this.#streams = Math.max(0, ...this.#names.map((name) => Number.parseInt(name, 10)));
-    const noted = catalogue.sections.at(-1)?.files ?? [];
+    const noted = catalog.sections.at(-1)?.files ?? [];
     this.#inherited = union(...noted.map(({ gtids }) => parseGtidSet(gtids)));
     const certain = this.#certain(noted);
     const short = noted.slice(certain.length).find(({ name, bytes }) => this.#sizeOf(name) < bytes);
     if (short !== undefined) this.#expireAfter(short.name);
     this.#noteSection({ files: certain });
-    const { sections } = this.#catalogue;
+    const { sections } = this.#catalog;
     const listed = new Set(sections.flatMap(({ files }) => files.map(({ name }) => name)));
     const section = sections.at(-1);
     this.#unsure = section === undefined ? [] : this.#names.filter((name) => !listed.has(name));
@@ -120,12 +120,12 @@ export class Archive {
 
   /** Whether a directory has an archive. */
   static isIn(directory: string): boolean {
-    return existsSync(join(directory, CATALOGUE));
+    return existsSync(join(directory, CATALOG));
   }
 
   /** What is known of the archive in a directory. */
-  static read(directory: string): Catalogue {
-    return JSON.parse(readFileSync(join(directory, CATALOGUE), 'utf8')) as Catalogue;
+  static read(directory: string): Catalog {
+    return JSON.parse(readFileSync(join(directory, CATALOG), 'utf8')) as Catalog;
   }
 
   /**
@@ -141,11 +141,11 @@ export class Archive {
     return new Archive(directory, { ...known, sections: [], copies: [] });
   }
 
-  get catalogue(): Catalogue {
-    return this.#catalogue;
+  get catalog(): Catalog {
+    return this.#catalog;
   }
 
-  /** Whether the catalogue still lacks files that an earlier process may have listed. */
+  /** Whether the catalog still lacks files that an earlier process may have listed. */
   get isRecovering(): boolean {
     return this.#unsure.length > 0;
   }
@@ -169,16 +169,16 @@ export class Archive {
 
   /** The binlogs that have something beyond a set, as absolute paths. */
   pathsBeyond(executed: GtidSet): readonly string[] {
-    return (this.#catalogue.sections.at(-1)?.files ?? [])
+    return (this.#catalog.sections.at(-1)?.files ?? [])
       .filter(({ gtids }) => !contains(executed, parseGtidSet(gtids)))
       .map(({ name }) => this.#pathOf(name));
   }
 
   /** Starts a new section: at the first backup, or after a gap in the binlogs. */
   begin(before: GtidSet, variant = ''): void {
-    const { sections } = this.#catalogue;
+    const { sections } = this.#catalog;
     const section: Section = { before: formatGtidSet(before), files: [], until: 0, variant };
-    this.#catalogue = { ...this.#catalogue, sections: [...sections, section] };
+    this.#catalog = { ...this.#catalog, sections: [...sections, section] };
     this.#covered = new GtidTally(before);
     this.#growing = undefined;
     // If this process were killed now, the next one would add new files to the old section.
@@ -203,8 +203,8 @@ export class Archive {
       const rest = split({ ...section, before, files: files.slice(at + 1) });
       return [...(at === 0 ? [] : [{ ...section, files: files.slice(0, at), until }]), ...rest];
     };
-    const sections = this.#catalogue.sections.flatMap(split);
-    if (lost.length > 0) this.#catalogue = { ...this.#catalogue, sections };
+    const sections = this.#catalog.sections.flatMap(split);
+    if (lost.length > 0) this.#catalog = { ...this.#catalog, sections };
     return lost;
   }
 
@@ -220,7 +220,7 @@ export class Archive {
    * @throws Error when a file that this process has received is damaged
    */
   look(): boolean {
-    const { sections } = this.#catalogue;
+    const { sections } = this.#catalog;
     const section = sections.at(-1);
     if (section === undefined) return false;
     let isNew = false;
@@ -348,33 +348,33 @@ export class Archive {
 
   /** Notes that the archive had everything at a time. */
   wasComplete(at: number): void {
-    this.#noteSection({ until: Math.max(at, this.#catalogue.sections.at(-1)?.until ?? 0) });
+    this.#noteSection({ until: Math.max(at, this.#catalog.sections.at(-1)?.until ?? 0) });
   }
 
   #noteSection(changes: Partial<Section>): void {
-    const { sections } = this.#catalogue;
+    const { sections } = this.#catalog;
     const last = sections.at(-1);
     if (last === undefined) return;
     const changed = { ...last, ...changes };
-    this.#catalogue = { ...this.#catalogue, sections: [...sections.slice(0, -1), changed] };
+    this.#catalog = { ...this.#catalog, sections: [...sections.slice(0, -1), changed] };
   }
 
   /** Records the newest epoch of the cluster, and the transactions that a loss has undone. */
-  note(known: Pick<Catalogue, 'epoch' | 'undone'>): void {
-    this.#catalogue = { ...this.#catalogue, ...known };
+  note(known: Pick<Catalog, 'epoch' | 'undone'>): void {
+    this.#catalog = { ...this.#catalog, ...known };
   }
 
   /** Replaces the list of copies, and removes binlogs that none of the daily ones needs. */
   setCopies(copies: readonly Copy[]): void {
     const [first] = dailyOf(copies);
     // No copy has what a loss has undone, and none needs it.
-    const undone = parseGtidSet(this.#catalogue.undone);
+    const undone = parseGtidSet(this.#catalog.undone);
     const oldest: GtidSet =
       first === undefined ? new Map() : union(parseGtidSet(first.executed), undone);
-    const isLast = (section: Section): boolean => section === this.#catalogue.sections.at(-1);
+    const isLast = (section: Section): boolean => section === this.#catalog.sections.at(-1);
     // Even without files, a section says until when its copy was current.
-    const used = new Set(dailyOf(copies).map((copy) => sectionOf(this.#catalogue, copy)));
-    const sections = this.#catalogue.sections.flatMap((section): readonly Section[] => {
+    const used = new Set(dailyOf(copies).map((copy) => sectionOf(this.#catalog, copy)));
+    const sections = this.#catalog.sections.flatMap((section): readonly Section[] => {
       // The last file of all may still grow.
       const old = isLast(section) ? section.files.slice(0, -1) : section.files;
       const needed = old.findIndex(({ gtids }) => !contains(oldest, parseGtidSet(gtids)));
@@ -385,13 +385,13 @@ export class Archive {
       const isKept = files.length > 0 || isLast(section) || used.has(section);
       return isKept ? [{ ...section, before, files }] : [];
     });
-    this.#catalogue = { ...this.#catalogue, copies, sections };
+    this.#catalog = { ...this.#catalog, copies, sections };
   }
 
-  /** Writes the catalogue beside the binlogs. */
+  /** Writes the catalog beside the binlogs. */
   save(): void {
-    const path = join(this.directory, CATALOGUE);
-    const text = `${JSON.stringify(this.#catalogue, undefined, 1)}\n`;
+    const path = join(this.directory, CATALOG);
+    const text = `${JSON.stringify(this.#catalog, undefined, 1)}\n`;
     writeFileSync(`${path}.new`, text, { mode: 0o600, flush: true });
     renameSync(`${path}.new`, path);
   }

@@ -134,10 +134,10 @@ export class Archiver {
   }
 
   get status(): BackupView {
-    const { catalogue, currentAt } = this.#uploader;
-    const copies = catalogue.copies.filter(({ takenAt }) => takenAt > this.#damagedAt);
-    const [copy, range] = [catalogue.copies.at(-1), rangesOf({ ...catalogue, copies }).at(-1)];
-    const gaps = gapsOf(catalogue);
+    const { catalog, currentAt } = this.#uploader;
+    const copies = catalog.copies.filter(({ takenAt }) => takenAt > this.#damagedAt);
+    const [copy, range] = [catalog.copies.at(-1), rangesOf({ ...catalog, copies }).at(-1)];
+    const gaps = gapsOf(catalog);
     const problems = new Set(this.#problems.values());
     if (gaps.at(-1)?.to === null) problems.add(OPEN_GAP);
     const iso = (ms = 0): string | null => (ms === 0 ? null : new Date(ms).toISOString());
@@ -226,11 +226,11 @@ export class Archiver {
   }
 
   async #copyWhenDue(): Promise<void> {
-    const { copies, sections } = this.#archive.catalogue;
+    const { copies, sections } = this.#archive.catalog;
     const [last, section] = [copies.at(-1), sections.at(-1)];
     if (this.#archive.isRecovering) return;
     if (section === undefined || !this.#follower.isWhole || Date.now() < this.#nextCopyAt) return;
-    const isOfSection = last !== undefined && !needsCopy(this.#archive.catalogue);
+    const isOfSection = last !== undefined && !needsCopy(this.#archive.catalog);
     // A clock that was wrong may have dated it far in the future.
     const isFresh = isOfSection && Math.abs(Date.now() - last.takenAt) < COPY_EVERY_MS;
     if (isFresh && !this.#problems.has('copy')) return;
@@ -287,8 +287,8 @@ export class Archiver {
     await this.#awaitBinlogs(copy);
     // It counts once the repository knows of it.
     await this.#uploader.upload(signal, () => {
-      const { catalogue } = archive;
-      archive.setCopies(copiesToKeep({ ...catalogue, copies: [...catalogue.copies, copy] }));
+      const { catalog } = archive;
+      archive.setCopies(copiesToKeep({ ...catalog, copies: [...catalog.copies, copy] }));
     });
     return copy;
   }
@@ -296,10 +296,10 @@ export class Archiver {
   /** The clone of a lagging replica reaches its own time only with the binlogs up to then. */
   async #awaitBinlogs(copy: Copy): Promise<void> {
     for (;;) {
-      const { catalogue } = this.#archive;
-      const section = sectionOf(catalogue, copy);
+      const { catalog } = this.#archive;
+      const section = sectionOf(catalog, copy);
       if (section !== undefined && section.until >= copy.takenAt) return;
-      if (section !== catalogue.sections.at(-1)) {
+      if (section !== catalog.sections.at(-1)) {
         throw new Problem(
           'The full backup precedes a gap in the binary logs. It is discarded and retried.',
           { code: 'BACKUP_FAILED' },

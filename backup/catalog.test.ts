@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   type BinlogFile,
-  type Catalogue,
+  type Catalog,
   type Copy,
   type Target,
   copiesToKeep,
@@ -34,7 +34,7 @@ const copy = (snapshot: string, last: number, hour: number): Copy => ({
 });
 
 /** Two copies; transactions 301 to 400 are lost, from 4 to 6 o'clock. */
-const CATALOGUE: Catalogue = {
+const CATALOG: Catalog = {
   format: 1,
   cluster: 'c',
   mysql: '9.7.4',
@@ -52,33 +52,30 @@ const CATALOGUE: Catalogue = {
 };
 
 /** The copy of each way, and its binlogs. */
-const ways = (target: Target, catalogue = CATALOGUE): readonly (readonly string[])[] =>
-  plansFor(catalogue, target).map(({ copy: { snapshot }, files }) => [
+const ways = (target: Target, catalog = CATALOG): readonly (readonly string[])[] =>
+  plansFor(catalog, target).map(({ copy: { snapshot }, files }) => [
     snapshot,
     ...files.map(({ name }) => name),
   ]);
 
 test('what can be restored ends at a gap, and begins again with the next copy', () => {
-  assert.deepEqual(rangesOf(CATALOGUE), [
+  assert.deepEqual(rangesOf(CATALOG), [
     { from: at(1), to: at(4) },
     { from: at(7), to: at(9) },
   ]);
 });
 
 test('a gap stays open until a copy follows it', () => {
-  assert.deepEqual(
-    [gapsOf(CATALOGUE), needsCopy(CATALOGUE)],
-    [[{ from: at(4), to: at(7) }], false],
-  );
-  const open = { ...CATALOGUE, copies: CATALOGUE.copies.slice(0, 1) };
+  assert.deepEqual([gapsOf(CATALOG), needsCopy(CATALOG)], [[{ from: at(4), to: at(7) }], false]);
+  const open = { ...CATALOG, copies: CATALOG.copies.slice(0, 1) };
   assert.deepEqual([gapsOf(open), needsCopy(open)], [[{ from: at(4), to: null }], true]);
 });
 
 test('binlogs do not continue a copy with undone transactions, or of another variant', () => {
-  const undone = { ...CATALOGUE, undone: `${UUID}:450` };
-  const other = { ...CATALOGUE, copies: [{ ...copy('held', 450, 7), variant: 'other' }] };
-  for (const catalogue of [undone, other]) {
-    assert.deepEqual([ways({ at: at(8) }, catalogue), needsCopy(catalogue)], [[], true]);
+  const undone = { ...CATALOG, undone: `${UUID}:450` };
+  const other = { ...CATALOG, copies: [{ ...copy('held', 450, 7), variant: 'other' }] };
+  for (const catalog of [undone, other]) {
+    assert.deepEqual([ways({ at: at(8) }, catalog), needsCopy(catalog)], [[], true]);
   }
 });
 
@@ -105,17 +102,17 @@ test('a transaction is named as it is shown, and nothing else is taken for one',
 });
 
 test('an earlier copy leads to the same end, but not over a gap', () => {
-  const catalogue = { ...CATALOGUE, copies: [...CATALOGUE.copies, copy('third', 460, 7.5)] };
-  assert.deepEqual(ways('newest', catalogue), [
+  const catalog = { ...CATALOG, copies: [...CATALOG.copies, copy('third', 460, 7.5)] };
+  assert.deepEqual(ways('newest', catalog), [
     ['third', 'c'],
     ['second', 'c'],
   ]);
-  assert.deepEqual(ways({ at: at(7.2) }, catalogue), [['second', 'c']]);
+  assert.deepEqual(ways({ at: at(7.2) }, catalog), [['second', 'c']]);
 });
 
 test('a copy whose binlogs are gone can be restored as it is', () => {
-  const [, second] = CATALOGUE.sections;
-  const late = { ...CATALOGUE, sections: second === undefined ? [] : [second] };
+  const [, second] = CATALOG.sections;
+  const late = { ...CATALOG, sections: second === undefined ? [] : [second] };
   assert.deepEqual(rangesOf(late), [
     { from: at(1), to: at(1) },
     { from: at(7), to: at(9) },
@@ -123,8 +120,8 @@ test('a copy whose binlogs are gone can be restored as it is', () => {
   assert.deepEqual(ways({ at: at(1) }, late), [['first']]);
 });
 
-const kept = (catalogue: Catalogue): readonly string[] =>
-  copiesToKeep(catalogue).map(({ snapshot }) => snapshot);
+const kept = (catalog: Catalog): readonly string[] =>
+  copiesToKeep(catalog).map(({ snapshot }) => snapshot);
 
 test('of the copies the last of each of seven days stays, and of each of four weeks', () => {
   const copies = Array.from({ length: 60 }, (_, day) => [
@@ -132,18 +129,18 @@ test('of the copies the last of each of seven days stays, and of each of four we
     copy(`${day} later`, 1, day * 24 + 1),
   ]).flat();
   assert.deepEqual(
-    kept({ ...CATALOGUE, copies, sections: [] }),
+    kept({ ...CATALOG, copies, sections: [] }),
     [41, 48, 53, 54, 55, 56, 57, 58, 59].map((day) => `${day} later`),
   );
 });
 
 test('a new copy does not take away the hours before it, nor those before a gap', () => {
   const later = [copy('third', 460, 7.5), copy('fourth', 470, 8)];
-  const catalogue = { ...CATALOGUE, copies: [...CATALOGUE.copies, ...later] };
-  assert.deepEqual(kept(catalogue), ['first', 'second', 'fourth']);
+  const catalog = { ...CATALOG, copies: [...CATALOG.copies, ...later] };
+  assert.deepEqual(kept(catalog), ['first', 'second', 'fourth']);
   // On the eighth day the copies of the first one are no longer kept.
   const days = Array.from({ length: 7 }, (_, day) => copy(`day ${day}`, 480, 33 + day * 24));
-  const week = { ...catalogue, copies: [...catalogue.copies, ...days] };
+  const week = { ...catalog, copies: [...catalog.copies, ...days] };
   assert.deepEqual(
     kept(week),
     days.map(({ snapshot }) => snapshot),

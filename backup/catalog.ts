@@ -41,7 +41,7 @@ export interface Copy {
 }
 
 /** `archive.json`, which is uploaded together with the binlogs. */
-export interface Catalogue {
+export interface Catalog {
   readonly format: 1;
   /** Names the cluster in the repository. */
   readonly cluster: string;
@@ -101,7 +101,7 @@ export const lastCommitOf = (files: readonly BinlogFile[]): number =>
   files.findLast(({ to }) => to > 0)?.to ?? 0;
 
 /** The binlogs that go on where a copy ends; none where those were removed already. */
-export function sectionOf({ sections, undone }: Catalogue, copy: Copy): Section | undefined {
+export function sectionOf({ sections, undone }: Catalog, copy: Copy): Section | undefined {
   const executed = parseGtidSet(copy.executed);
   // Later transactions may conflict with undone ones, which a restore cannot remove from a copy.
   if (intersection(parseGtidSet(undone), executed).size > 0) return undefined;
@@ -112,19 +112,19 @@ export function sectionOf({ sections, undone }: Catalogue, copy: Copy): Section 
 }
 
 /** Whether the binlogs that are being archived cannot be restored without a new copy. */
-export function needsCopy(catalogue: Catalogue): boolean {
-  const copy = catalogue.copies.at(-1);
-  return copy === undefined || sectionOf(catalogue, copy) !== catalogue.sections.at(-1);
+export function needsCopy(catalog: Catalog): boolean {
+  const copy = catalog.copies.at(-1);
+  return copy === undefined || sectionOf(catalog, copy) !== catalog.sections.at(-1);
 }
 
-const endOf = (catalogue: Catalogue, copy: Copy): number =>
-  Math.max(copy.takenAt, sectionOf(catalogue, copy)?.until ?? 0);
+const endOf = (catalog: Catalog, copy: Copy): number =>
+  Math.max(copy.takenAt, sectionOf(catalog, copy)?.until ?? 0);
 
 /** From when to when every moment can be restored, oldest first. */
-export function rangesOf(catalogue: Catalogue): readonly Range[] {
+export function rangesOf(catalog: Catalog): readonly Range[] {
   const ranges: Range[] = [];
-  for (const copy of catalogue.copies) {
-    const [range, last] = [{ from: copy.takenAt, to: endOf(catalogue, copy) }, ranges.at(-1)];
+  for (const copy of catalog.copies) {
+    const [range, last] = [{ from: copy.takenAt, to: endOf(catalog, copy) }, ranges.at(-1)];
     if (last === undefined || last.to < range.from) ranges.push(range);
     else ranges[ranges.length - 1] = { from: last.from, to: Math.max(last.to, range.to) };
   }
@@ -139,10 +139,10 @@ export interface Gap {
 }
 
 /** Oldest first. The periods after weekly copies, whose binlogs have expired, are not included. */
-export function gapsOf(catalogue: Catalogue): readonly Gap[] {
-  const ranges = rangesOf(catalogue);
-  const { copies, sections } = catalogue;
-  const isOpen = !copies.some((copy) => sectionOf(catalogue, copy) === sections.at(-1));
+export function gapsOf(catalog: Catalog): readonly Gap[] {
+  const ranges = rangesOf(catalog);
+  const { copies, sections } = catalog;
+  const isOpen = !copies.some((copy) => sectionOf(catalog, copy) === sections.at(-1));
   const retainedFrom = dailyOf(copies)[0]?.takenAt ?? 0;
   return ranges.flatMap(({ to }, index) => {
     const next = ranges[index + 1];
@@ -155,19 +155,19 @@ export const gapText = ({ from, to }: Gap): string =>
   `a gap from ${timeText(from)} to ${to === null ? 'the next full backup' : timeText(to)}`;
 
 /** How to get from one copy to a target; undefined where its binlogs do not lead there. */
-function planFrom(catalogue: Catalogue, copy: Copy, target: Target): Plan | undefined {
+function planFrom(catalog: Catalog, copy: Copy, target: Target): Plan | undefined {
   const executed = parseGtidSet(copy.executed);
-  const files = (sectionOf(catalogue, copy)?.files ?? []).filter(
+  const files = (sectionOf(catalog, copy)?.files ?? []).filter(
     ({ gtids }) => !contains(executed, parseGtidSet(gtids)),
   );
   const upTo = (last: number): Plan => ({
     copy,
     files: files.slice(0, last + 1),
-    undone: parseGtidSet(catalogue.undone),
+    undone: parseGtidSet(catalog.undone),
   });
-  const end = endOf(catalogue, copy);
+  const end = endOf(catalog, copy);
   if (target === 'newest')
-    return end === rangesOf(catalogue).at(-1)?.to ? upTo(files.length) : undefined;
+    return end === rangesOf(catalog).at(-1)?.to ? upTo(files.length) : undefined;
   if ('at' in target) {
     if (target.at < copy.takenAt || target.at > end) return undefined;
     const last = files.findIndex(({ to }) => to > target.at);
@@ -179,10 +179,10 @@ function planFrom(catalogue: Catalogue, copy: Copy, target: Target): Plan | unde
 }
 
 /** All ways to a target. The first one leaves least to apply. */
-export const plansFor = (catalogue: Catalogue, target: Target): readonly Plan[] =>
-  catalogue.copies
+export const plansFor = (catalog: Catalog, target: Target): readonly Plan[] =>
+  catalog.copies
     .toReversed()
-    .map((copy) => planFrom(catalogue, copy, target))
+    .map((copy) => planFrom(catalog, copy, target))
     .filter((plan) => plan !== undefined);
 
 /** Any moment of the last so many days can be restored, and one of each of so many weeks. */
@@ -203,8 +203,8 @@ export function dailyOf(copies: readonly Copy[]): readonly Copy[] {
  * The copies that stay: the last one of each day and of each week, and those with which binlogs
  * begin. Without these a new copy would take away the hours before it.
  */
-export function copiesToKeep(catalogue: Catalogue): readonly Copy[] {
-  const { copies } = catalogue;
+export function copiesToKeep(catalog: Catalog): readonly Copy[] {
+  const { copies } = catalog;
   const daily = dailyOf(copies);
   const weeks = [...new Set(copies.map(weekOf))].slice(-RETENTION.weeks);
   return copies.filter((copy, index) => {
@@ -212,8 +212,8 @@ export function copiesToKeep(catalogue: Catalogue): readonly Copy[] {
     const isLastOf = (period: typeof dayOf): boolean =>
       !later.some((one) => period(one) === period(copy));
     if (weeks.includes(weekOf(copy)) && isLastOf(weekOf)) return true;
-    const section = sectionOf(catalogue, copy);
-    const isFirst = daily.find((one) => sectionOf(catalogue, one) === section) === copy;
+    const section = sectionOf(catalog, copy);
+    const isFirst = daily.find((one) => sectionOf(catalog, one) === section) === copy;
     return daily.includes(copy) && (isLastOf(dayOf) || (section !== undefined && isFirst));
   });
 }

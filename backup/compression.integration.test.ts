@@ -8,9 +8,9 @@ import { run } from '../common/system/run.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { value } from '../proof/harness/replication.ts';
 import { startMembers, testPrograms } from '../proof/harness/servers.ts';
-import { memberFolder } from '../servers/mysql/files.ts';
+import { waitFor } from '../proof/harness/wait.ts';
+import { memberDirectory } from '../servers/mysql/files.ts';
 import { makeData } from '../servers/mysql/initialize.ts';
-import { waitFor } from '../testing/wait.ts';
 import { Archive } from './archive.ts';
 import { suspicionOf } from './commands/changes.ts';
 import { startPrivateMysqld } from './private-mysqld.ts';
@@ -130,7 +130,7 @@ test('detects a lost block inside a compressed transaction', () => {
 });
 
 test('replays both kinds, and stops before a compressed transaction', LIMIT, async (t) => {
-  const own = memberFolder(join(directory, 'restored'));
+  const own = memberDirectory(join(directory, 'restored'));
   await makeData(own.data, { mysqld });
   const { signal } = t;
   const server = await startPrivateMysqld({ mysqld, directory: own, signal });

@@ -8,7 +8,7 @@ import { USERS } from '../common/names.ts';
 import { freeBytes, LEAST_FREE_BYTES } from '../common/system/directories.ts';
 import type { Program } from '../common/system/run.ts';
 import type { Member } from '../mysql-client/connections.ts';
-import { memberFolder } from '../servers/mysql/files.ts';
+import { memberDirectory } from '../servers/mysql/files.ts';
 import { makeData } from '../servers/mysql/initialize.ts';
 import { markLowerCaseNames } from '../servers/mysql/name-case.ts';
 import type { Archive } from './archive.ts';
@@ -80,7 +80,7 @@ async function copyAndVerify(options: CopyOptions): Promise<Copy> {
   const { member: donor, variant } = options.follower.replica;
   const path = await cloneReplica(options, donor);
   const takenAt = Date.now();
-  const { cluster } = archive.catalogue;
+  const { cluster } = archive.catalog;
   const upload = { cluster, kind: 'copy', directory: path, names: ['.'], report } as const;
   const { id, bytes } = await repository.upload(upload, signal);
   await clear(directory);
@@ -125,7 +125,7 @@ const LIMITS = `SET GLOBAL clone_max_data_bandwidth = ${MIB_PER_S},
  */
 async function cloneReplica(options: CopyOptions, member: Member): Promise<string> {
   const { mysqld, follower, access, signal } = options;
-  const own = memberFolder(options.directory);
+  const own = memberDirectory(options.directory);
   const { name, host, port } = member;
   const lowerCaseNames = await readLowerCaseNames({ member, access, signal });
   const copy = join(options.directory, 'copy');
@@ -193,7 +193,7 @@ async function watch(
 /** @returns what the copy has */
 async function restoreAndVerify(options: CopyOptions, snapshot: string): Promise<string> {
   const { mysqld, repository, report, signal } = options;
-  const directory = memberFolder(options.directory);
+  const directory = memberDirectory(options.directory);
   report('restoring the full backup to verify it');
   await repository.restore(snapshot, { directory: directory.data }, signal);
   const server = await startPrivateMysqld({ mysqld, directory, signal });

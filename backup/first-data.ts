@@ -16,7 +16,7 @@ import {
   textSetting,
 } from '../config/environment.ts';
 import type { Account, Passwords } from '../servers/mysql/accounts.ts';
-import { memberFolder } from '../servers/mysql/files.ts';
+import { memberDirectory } from '../servers/mysql/files.ts';
 import { hasLowerCaseNames } from '../servers/mysql/name-case.ts';
 import { backupPrograms } from '../servers/programs/installed.ts';
 import { type Target, stateBefore } from './catalog.ts';
@@ -108,7 +108,7 @@ async function waitForData(members: readonly MemberAddress[]): Promise<void> {
 async function restore(config: Config): Promise<void> {
   const { name, volume, repository: location, password, cluster } = config;
   // Beside its place, and renamed once it is whole.
-  const directory = memberFolder(join(volume, 'restoring'));
+  const directory = memberDirectory(join(volume, 'restoring'));
   // What an attempt before this one has left would take the room that this one needs.
   rmSync(directory.root, { recursive: true, force: true });
   const { mysqld, restic } = await backupPrograms();
@@ -139,7 +139,7 @@ async function restore(config: Config): Promise<void> {
     await carryOut(planned, { member: { name, directory }, passwords, mysqld, report, signal }),
   );
   if (hasLowerCaseNames(directory.data)) print(LOWER_CASE_NOTE);
-  renameSync(directory.data, memberFolder(volume).data);
+  renameSync(directory.data, memberDirectory(volume).data);
   rmSync(directory.root, { recursive: true, force: true });
 }
 
@@ -147,7 +147,8 @@ async function main(): Promise<void> {
   const config = readConfig(SETTINGS, environment());
   const { name, members, volume, state } = config;
   // Never again once there has been data, whatever happens to it: the backup is older.
-  const hasBegun = existsSync(join(state, 'initialised')) || existsSync(memberFolder(volume).data);
+  const hasBegun =
+    existsSync(join(state, 'initialised')) || existsSync(memberDirectory(volume).data);
   if (hasBegun) return;
   if (name !== members[0]?.name) {
     await waitForData(members.filter((member) => member.name !== name));

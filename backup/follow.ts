@@ -18,7 +18,7 @@ import type { Pool } from '../mysql-client/connections.ts';
 import type { Archive } from './archive.ts';
 import type { BackupEventCode } from './events.ts';
 import { type Access, type OpenMember, openMembers, poolOf } from './members.ts';
-import { type Position, replicaOf, sourcesFor, whyNoSource } from './sources.ts';
+import { type ArchivePosition, replicaOf, sourcesFor, whyNoSource } from './sources.ts';
 import { Stream } from './stream.ts';
 
 /**
@@ -191,9 +191,9 @@ export class Follower {
     const surplus = subtract(archived, executed);
     const [set, now] = [formatGtidSet(surplus), performance.now()];
     if (set !== this.#surplus.set) this.#surplus = { set, since: now };
-    const { catalogue } = archive;
-    const undone = now - this.#surplus.since >= UNDONE_MS ? set : catalogue.undone;
-    if (undone !== catalogue.undone && undone !== '') {
+    const { catalog } = archive;
+    const undone = now - this.#surplus.since >= UNDONE_MS ? set : catalog.undone;
+    if (undone !== catalog.undone && undone !== '') {
       const shown = abbreviateGtidSet(parseGtidSet(undone));
       say(
         'BINLOG_TRANSACTIONS_DISCARDED',
@@ -202,7 +202,7 @@ export class Follower {
     }
     // The primary's own commits may only be waiting for their acknowledgment.
     this.#isInDoubt = !contains(union(parseGtidSet(undone), ofServer(surplus, uuid)), surplus);
-    archive.note({ epoch: Math.max(epoch, catalogue.epoch), undone });
+    archive.note({ epoch: Math.max(epoch, catalog.epoch), undone });
   }
 
   async #keepStream(): Promise<void> {
@@ -233,9 +233,9 @@ export class Follower {
     return source?.role === 'primary' && !this.#sources.some(isSource);
   }
 
-  get #position(): Position {
-    const { covered, catalogue } = this.#options.archive;
-    return { covered, variant: catalogue.sections.at(-1)?.variant ?? '', cuts: this.#cuts };
+  get #position(): ArchivePosition {
+    const { covered, catalog } = this.#options.archive;
+    return { covered, variant: catalog.sections.at(-1)?.variant ?? '', cuts: this.#cuts };
   }
 
   get #sources(): readonly OpenMember[] {
@@ -256,7 +256,7 @@ export class Follower {
     const primary = this.#open.find(({ role }) => role === 'primary');
     const replica = replicaOf(this.#open, primary?.variant);
     if (replica === undefined || this.#isDiskFull) return undefined;
-    if (archive.catalogue.sections.length === 0) archive.begin(replica.executed, replica.variant);
+    if (archive.catalog.sections.length === 0) archive.begin(replica.executed, replica.variant);
     if (archive.hasHole(replica.executed)) {
       this.#restartAt(replica, 'the local binary log archive has a gap');
     }

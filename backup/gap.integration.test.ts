@@ -7,7 +7,7 @@ import { pathsIn } from '../platform/local/stack/layout.ts';
 import { runCli } from '../proof/harness/cli.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { testPrograms } from '../proof/harness/servers.ts';
-import { memberFolder } from '../servers/mysql/files.ts';
+import { memberDirectory } from '../servers/mysql/files.ts';
 import { set, TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { startPrivateMysqld } from './private-mysqld.ts';
@@ -79,7 +79,7 @@ async function restored(stack: TestStack, at: string, signal: AbortSignal): Prom
   );
   if (code !== 0) return stderr;
   const { mysqld } = await testPrograms();
-  const directory = memberFolder(pathsIn(data).process('mysql-0'));
+  const directory = memberDirectory(pathsIn(data).process('mysql-0'));
   const server = await startPrivateMysqld({ mysqld, directory, signal });
   const rows = await server.query('SELECT id FROM shop.parent ORDER BY id');
   await server.kill();

@@ -18,7 +18,7 @@ const STORE = 'holdfast-backup-store';
 const AUTHORITY = makeAuthority();
 const ACCOUNT = { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'cloud' } };
 const COUNT = 'SELECT COUNT(*), MAX(id) FROM ledger';
-const STEP = { limitMs: 120_000 };
+const STEP = { timeoutMs: 120_000 };
 const fixedIds = whyNoAssignedIds();
 
 async function install(t: TestContext, role: 'backup' | 'restore', ...settings: string[]) {

@@ -30,9 +30,9 @@ export interface OpenMember {
 }
 
 /** For one answer, and for connecting where that is needed, ms. */
-const LIMIT_MS = 2000;
+const TIMEOUT_MS = 2000;
 
-const QUESTION = `SELECT @@global.gtid_executed AS executed, @@global.gtid_purged AS purged, epoch,
+const REQUEST = `SELECT @@global.gtid_executed AS executed, @@global.gtid_purged AS purged, epoch,
   server_uuid = @@global.server_uuid AND NOT @@global.read_only AS isPrimary,
   (SELECT SERVICE_STATE FROM performance_schema.replication_connection_status
     WHERE CHANNEL_NAME = '') AS receiver,
@@ -57,7 +57,7 @@ export async function openMembers(pools: readonly Pool[]): Promise<readonly Open
 }
 
 async function ask(pool: Pool): Promise<OpenMember | undefined> {
-  const { sets } = await pool.run(QUESTION, [], { deadlineMs: LIMIT_MS });
+  const { sets } = await pool.run(REQUEST, [], { deadlineMs: TIMEOUT_MS });
   const row = sets[0]?.[0];
   const isPrimary = row?.['isPrimary'] === 1;
   if (row === undefined || (!isPrimary && row['receiver'] !== 'ON')) return undefined;

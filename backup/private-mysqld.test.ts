@@ -5,11 +5,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
-import { memberFolder } from '../servers/mysql/files.ts';
+import { memberDirectory } from '../servers/mysql/files.ts';
 import { endLeftMysqld } from './private-mysqld.ts';
 
 test('the MySQL of a killed restore is ended, another program with its number is not', async (t) => {
-  const directory = memberFolder(temporaryDirectory('holdfast-private-'));
+  const directory = memberDirectory(temporaryDirectory('holdfast-private-'));
   endLeftMysqld(directory);
   const startAndEnd = async (argument: string): Promise<ChildProcess> => {
     const script = 'console.log(); setTimeout(() => {}, 60_000)';

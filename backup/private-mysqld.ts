@@ -16,7 +16,7 @@ import { Problem, saysDiskFull } from '../common/errors/problem.ts';
 import { newSecret } from '../common/security/secrets.ts';
 import { commandLine, signalProcess } from '../common/system/processes.ts';
 import { type Program, argvOf } from '../common/system/run.ts';
-import type { MemberFolder } from '../servers/mysql/files.ts';
+import type { MemberDirectory } from '../servers/mysql/files.ts';
 import { LOAD_FOREIGN_KEYS } from '../servers/mysql/foreign-keys.ts';
 import { hasLowerCaseNames, LOWER_CASE_ARGUMENT } from '../servers/mysql/name-case.ts';
 import { renderSettings } from '../servers/mysql/settings.ts';
@@ -34,7 +34,7 @@ export interface PrivateMysqld {
 /** What {@link startPrivateMysqld} needs. */
 export interface PrivateMysqldOptions {
   readonly mysqld: Program;
-  readonly directory: MemberFolder;
+  readonly directory: MemberDirectory;
   /** Kills it. */
   readonly signal: AbortSignal;
 }
@@ -104,7 +104,7 @@ export async function startPrivateMysqld({
     supportBigNumbers: true,
   });
   const hasEnded = (): boolean => child.exitCode !== null || child.signalCode !== null;
-  const isThere = await answers(pool, hasEnded);
+  const isThere = await responds(pool, hasEnded);
   signal.throwIfAborted();
   if (!isThere) throw ending(log, directory);
   const end = async (): Promise<void> => {
@@ -124,10 +124,10 @@ export async function startPrivateMysqld({
   };
 }
 
-const pidFile = ({ root }: MemberFolder): string => join(root, PID);
+const pidFile = ({ root }: MemberDirectory): string => join(root, PID);
 
 /** Ends a mysqld of {@link startPrivateMysqld} whose own process was killed. */
-export function endLeftMysqld(directory: MemberFolder): void {
+export function endLeftMysqld(directory: MemberDirectory): void {
   const file = pidFile(directory);
   const pid = existsSync(file) ? Number(readFileSync(file, 'utf8')) : 0;
   // By now another program may have its number.
@@ -141,7 +141,7 @@ GRANT ALL ON *.* TO 'root'@'localhost' WITH GRANT OPTION;
 `;
 
 /** @returns its arguments */
-function prepare(directory: MemberFolder, password: string): readonly string[] {
+function prepare(directory: MemberDirectory, password: string): readonly string[] {
   const statements = join(directory.root, STATEMENTS);
   const settings = renderSettings(NOWHERE, process.getuid?.());
   writeFileSync(directory.settings, settings, { mode: 0o600 });
@@ -156,7 +156,7 @@ function prepare(directory: MemberFolder, password: string): readonly string[] {
 }
 
 /** @returns false when it has ended instead */
-async function answers(pool: Pool, hasEnded: () => boolean): Promise<boolean> {
+async function responds(pool: Pool, hasEnded: () => boolean): Promise<boolean> {
   while (!hasEnded()) {
     const isThere = await pool.query('DO 0').then(
       () => true,
@@ -169,14 +169,14 @@ async function answers(pool: Pool, hasEnded: () => boolean): Promise<boolean> {
   return false;
 }
 
-export const diskFull = ({ root }: MemberFolder): Problem =>
+export const diskFull = ({ root }: MemberDirectory): Problem =>
   new Problem(
     `Cannot start a temporary MySQL server: the disk of ${root} is full. Free disk space ` +
       'and retry.',
     { code: 'DISK_FULL' },
   );
 
-function ending(log: string, directory: MemberFolder): Problem {
+function ending(log: string, directory: MemberDirectory): Problem {
   const said = readFileSync(log, 'utf8');
   if (saysDiskFull(said)) return diskFull(directory);
   const lines = said.trim().split('\n');

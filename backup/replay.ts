@@ -12,7 +12,7 @@ import {
   subtract,
   union,
 } from '../common/gtid/set.ts';
-import type { MemberFolder } from '../servers/mysql/files.ts';
+import type { MemberDirectory } from '../servers/mysql/files.ts';
 import { type PrivateMysqld, diskFull } from './private-mysqld.ts';
 
 /* Archived binlogs are applied by mysqld itself: they become its relay logs. */
@@ -73,7 +73,7 @@ export async function cutBinlogs(
 /** What {@link replay} needs. */
 export interface Replay {
   readonly server: PrivateMysqld;
-  readonly directory: MemberFolder;
+  readonly directory: MemberDirectory;
   /** Those with a transaction are moved, and gone when it is done. */
   readonly binlogs: CutBinlogs;
   /** Transactions to skip. */

@@ -40,7 +40,7 @@ test('what was uploaded comes back until it is forgotten', LIMIT, async (context
   await repository.upload(upload('one', 'binlogs'), SIGNAL);
   const { id: snapshot } = await repository.upload(upload('one', 'binlogs'), SIGNAL);
   const [archived, ...others] = await repository.archived();
-  assert.deepEqual([archived?.catalogue, others], [{ epoch: 7 }, []]);
+  assert.deepEqual([archived?.catalog, others], [{ epoch: 7 }, []]);
   assert.ok(archived?.snapshot.startsWith(snapshot), 'the last one');
   await repository.tidy('one', [second.id]);
   await assert.rejects(repository.read(first.id, 'file'));

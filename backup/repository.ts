@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Program, type RunOptions, argvOf, run } from '../common/system/run.ts';
 import { environment } from '../config/environment.ts';
 import type { Archive } from './archive.ts';
-import type { Catalogue } from './catalog.ts';
+import type { Catalog } from './catalog.ts';
 import { DamagedError, explained, LockedError, MissingError, unreadable } from './restic-errors.ts';
 
 /** What {@link Repository} needs. */
@@ -35,7 +35,7 @@ interface Snapshot {
 export interface Archived {
   /** Its last upload. */
   readonly snapshot: string;
-  readonly catalogue: Catalogue;
+  readonly catalog: Catalog;
 }
 
 /** What to upload. */
@@ -177,13 +177,12 @@ export class Repository {
     const all = await Promise.all(
       latest.values().map(async ({ id }) => {
         const text = await this.read(id, 'archive.json');
-        return { snapshot: id, catalogue: JSON.parse(text) as Catalogue };
+        return { snapshot: id, catalog: JSON.parse(text) as Catalog };
       }),
     );
     // restic only warns of uploads that it cannot list or read. That must not look like no backup.
     const [warning] = /^.*(?:could not load|failed to load|Ignoring).*$/m.exec(stderr) ?? [];
-    if (warning === undefined || all.some(({ catalogue }) => catalogue.copies.length > 0))
-      return all;
+    if (warning === undefined || all.some(({ catalog }) => catalog.copies.length > 0)) return all;
     throw unreadable(this.location, warning);
   }
 
@@ -353,11 +352,9 @@ export async function findRepository(
   await repository.create();
   // The copies are in the other one. This one may have been in use before, and have its own.
   if (known !== undefined) {
-    const { cluster } = archive.catalogue;
-    const own = (await repository.archived()).find(
-      ({ catalogue }) => catalogue.cluster === cluster,
-    );
-    archive.setCopies(own?.catalogue.copies ?? []);
+    const { cluster } = archive.catalog;
+    const own = (await repository.archived()).find(({ catalog }) => catalog.cluster === cluster);
+    archive.setCopies(own?.catalog.copies ?? []);
   }
   writeFileSync(noted, repository.location);
 }

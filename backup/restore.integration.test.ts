@@ -11,10 +11,10 @@ import type { StackStatus } from '../platform/status/view.ts';
 import { asEnvironment, freeConfig, startCli, stdoutOf } from '../proof/harness/cli.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { testPrograms } from '../proof/harness/servers.ts';
-import { memberFolder } from '../servers/mysql/files.ts';
+import { waitFor } from '../proof/harness/wait.ts';
+import { memberDirectory } from '../servers/mysql/files.ts';
 import { startLoad } from '../service/testing/load.ts';
 import { killStack, startUntilReady, connectAsRoot } from '../testing/stack.ts';
-import { waitFor } from '../testing/wait.ts';
 import { startPrivateMysqld } from './private-mysqld.ts';
 import { startS3 } from './testing/s3.ts';
 
@@ -140,7 +140,7 @@ test('a mistake and a fire: what was acknowledged comes back', { timeout: 170_00
 
   await restore(newest);
   const { mysqld } = await testPrograms();
-  const member = memberFolder(pathsIn(newest).process('mysql-0'));
+  const member = memberDirectory(pathsIn(newest).process('mysql-0'));
   const alone = await startPrivateMysqld({ mysqld, directory: member, signal: t.signal });
   const last = new Set((await alone.query(sql)).map(({ address }) => String(address)));
   await alone.kill();

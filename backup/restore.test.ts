@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Catalogue, Target } from './catalog.ts';
+import type { Catalog, Target } from './catalog.ts';
 import type { Repository } from './repository.ts';
 import { findRestore } from './restore.ts';
 
 const DAY = 24 * 3600 * 1000;
 const copy = { snapshot: '', provenAt: 0, executed: '', bytes: 1 };
 /** An installation with one full copy, of the n-th day of 1970. */
-const installation = (cluster: string, day: number): Catalogue => ({
+const installation = (cluster: string, day: number): Catalog => ({
   format: 1,
   cluster,
   mysql: '9.7.4',
@@ -20,16 +20,12 @@ const SHOP = installation('shop', 1);
 const BANK = installation('bank', 2);
 
 /** The installation that a restore takes. */
-async function chosen(
-  all: readonly Catalogue[],
-  target: Target,
-  cluster?: string,
-): Promise<string> {
+async function chosen(all: readonly Catalog[], target: Target, cluster?: string): Promise<string> {
   const repository: Pick<Repository, 'archived'> = {
-    archived: () => Promise.resolve(all.map((catalogue) => ({ snapshot: '', catalogue }))),
+    archived: () => Promise.resolve(all.map((catalog) => ({ snapshot: '', catalog }))),
   };
   const { archived } = await findRestore(repository as Repository, target, cluster);
-  return archived.catalogue.cluster;
+  return archived.catalog.cluster;
 }
 
 test('a restore takes the installation that is named, or the only one with the moment', async () => {

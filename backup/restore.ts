@@ -10,7 +10,7 @@ import { UsageError } from '../common/terminal/command.ts';
 import { printable } from '../common/terminal/printable.ts';
 import { promiserOf } from '../operator/mysql/status.ts';
 import type { Passwords } from '../servers/mysql/accounts.ts';
-import type { MemberFolder } from '../servers/mysql/files.ts';
+import type { MemberDirectory } from '../servers/mysql/files.ts';
 import { checkVersion } from '../servers/mysql/initialize.ts';
 import { binlogPath } from './archive.ts';
 import {
@@ -56,8 +56,8 @@ export async function findRestore(
   cluster: string | undefined,
 ): Promise<PlannedRestore> {
   const archived = choose(await repository.archived(), cluster, target);
-  const { catalogue } = archived;
-  const [plan, ...others] = plansFor(catalogue, target);
+  const { catalog } = archived;
+  const [plan, ...others] = plansFor(catalog, target);
   if (plan !== undefined) return { repository, archived, target, plan, others };
   const isGtid = typeof target === 'object' && 'before' in target;
   const check = isGtid ? ' Check that the GTID exists, with npx holdfast backup changes.' : '';
@@ -70,8 +70,8 @@ export async function findRestore(
 }
 
 /** Names the gaps that may hide a target. */
-function gapNote({ catalogue }: Archived, target: Target): string {
-  const gaps = gapsOf(catalogue).filter(({ from, to }) => {
+function gapNote({ catalog }: Archived, target: Target): string {
+  const gaps = gapsOf(catalog).filter(({ from, to }) => {
     if (target === 'newest') return to === null;
     return 'before' in target || (from < target.at && target.at < (to ?? Infinity));
   });
@@ -91,7 +91,7 @@ export async function hasBackupBefore(
   if (cluster !== undefined) return true;
   const archived = (await repository.exists()) ? await repository.archived() : [];
   const at = target !== 'newest' && 'at' in target ? target.at : Infinity;
-  return archived.some(({ catalogue }) => catalogue.copies.some(({ takenAt }) => takenAt <= at));
+  return archived.some(({ catalog }) => catalog.copies.some(({ takenAt }) => takenAt <= at));
 }
 
 /**
@@ -99,7 +99,7 @@ export async function hasBackupBefore(
  * @throws Problem, or UsageError, that says which ones there are
  */
 function choose(found: readonly Archived[], cluster: string | undefined, target: Target): Archived {
-  const all = found.filter(({ catalogue }) => catalogue.copies.length > 0);
+  const all = found.filter(({ catalog }) => catalog.copies.length > 0);
   if (all.length === 0) {
     throw new Problem(
       'Cannot restore: the repository has no verified full backup yet. The first one is ' +
@@ -107,27 +107,26 @@ function choose(found: readonly Archived[], cluster: string | undefined, target:
       { code: 'BACKUP_NOT_FOUND' },
     );
   }
-  const named = all.filter(({ catalogue }) => [undefined, catalogue.cluster].includes(cluster));
+  const named = all.filter(({ catalog }) => [undefined, catalog.cluster].includes(cluster));
   // If there is just one, it is said what it has instead of the target.
   const able =
     named.length === 1
       ? named
-      : named.filter(({ catalogue }) => plansFor(catalogue, target).length > 0);
+      : named.filter(({ catalog }) => plansFor(catalog, target).length > 0);
   const [only] = able;
   if (only !== undefined && able.length === 1) return only;
-  const each = all.map((one) => `${one.catalogue.cluster} (${momentsOf(one)})`);
+  const each = all.map((one) => `${one.catalog.cluster} (${momentsOf(one)})`);
   throw new UsageError(
     'Choose the cluster to restore with --cluster (on Kubernetes, restore.cluster). The ' +
       `repository contains: ${each.join('; ')}.`,
   );
 }
 
-const momentsOf = ({ catalogue }: Archived): string =>
-  rangesOf(catalogue).map(rangeText).join(', ');
+const momentsOf = ({ catalog }: Archived): string => rangesOf(catalog).map(rangeText).join(', ');
 
-function wordsOf(target: Target, { catalogue }: Archived): string {
+function wordsOf(target: Target, { catalog }: Archived): string {
   if (target !== 'newest' && 'before' in target) return `before ${target.before}`;
-  const at = target === 'newest' ? rangesOf(catalogue).at(-1)?.to : target.at;
+  const at = target === 'newest' ? rangesOf(catalog).at(-1)?.to : target.at;
   return `up to ${timeText(at ?? 0)}`;
 }
 
@@ -149,7 +148,7 @@ const mega = (bytes: number): string => `${(bytes / 1e6).toFixed(0)} MB`;
 /** Where and how a restore is carried out. */
 export interface Place {
   /** Of a cluster that was never started. */
-  readonly member: { readonly name: string; readonly directory: MemberFolder };
+  readonly member: { readonly name: string; readonly directory: MemberDirectory };
   readonly mysqld: Program;
   /** Of the new cluster. */
   readonly passwords: Passwords;
@@ -186,7 +185,7 @@ export async function carryOut(planned: PlannedRestore, place: Place): Promise<s
 /** Room that must be left beside the data, bytes. */
 const ROOM = 1_000_000_000;
 
-function checkRoom({ root }: MemberFolder, { copy, files }: Plan): void {
+function checkRoom({ root }: MemberDirectory, { copy, files }: Plan): void {
   const binlogs = files.reduce((sum, { bytes }) => sum + bytes, 0);
   const [free, needed] = [freeBytes(root), copy.bytes + binlogs * 2 + ROOM];
   if (free >= needed) return;
@@ -243,7 +242,7 @@ async function fetchBinlogs(
     report(`downloading ${paths.length} binary log${paths.length === 1 ? '' : 's'}`);
     // The upload that was planned with may have been pruned since. Later ones have the same files.
     await repository
-      .restore({ binlogsOf: archived.catalogue.cluster }, { directory, names, report }, signal)
+      .restore({ binlogsOf: archived.catalog.cluster }, { directory, names, report }, signal)
       .catch((error: unknown) => {
         // What can still be restored is said below.
         if (!(error instanceof DamagedError)) throw error;
@@ -296,7 +295,7 @@ async function introduce(
     await query("ALTER USER ?@'%' IDENTIFIED BY ?", [user, passwords[account]]);
   }
   await query("ALTER USER 'root'@'localhost' IDENTIFIED BY ?", [passwords.root]);
-  const epoch = archived.catalogue.epoch + EPOCHS_LEFT_OUT;
+  const epoch = archived.catalog.epoch + EPOCHS_LEFT_OUT;
   await query(EPOCH_ROW, [epoch, member.name]);
   const [row] = await query('SELECT @@global.server_uuid AS uuid');
   await query(PROMISE, [lastCopyHost(epoch), promiserOf(String(row?.['uuid']))]);

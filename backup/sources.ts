@@ -3,7 +3,7 @@ import { type GtidSet, contains } from '../common/gtid/set.ts';
 import type { OpenMember } from './members.ts';
 
 /** Where an archive ends. */
-export interface Position {
+export interface ArchivePosition {
   readonly covered: GtidSet;
   readonly variant: string;
   /** By member: the transaction of its own at which its last stream was cut. */
@@ -12,7 +12,7 @@ export interface Position {
 
 /** Members that can continue an archive: replicas, or the primary if none of them can. */
 export function sourcesFor(
-  { covered, variant, cuts }: Position,
+  { covered, variant, cuts }: ArchivePosition,
   open: readonly OpenMember[],
 ): readonly OpenMember[] {
   const able = open.filter((one) => {
@@ -26,7 +26,10 @@ export function sourcesFor(
 }
 
 /** Why {@link sourcesFor} found no member. */
-export function whyNoSource({ covered, variant }: Position, open: readonly OpenMember[]): string {
+export function whyNoSource(
+  { covered, variant }: ArchivePosition,
+  open: readonly OpenMember[],
+): string {
   if (open.every((one) => one.role === 'primary' || one.variant !== variant)) {
     return 'the replicas may have data that is in no binary log';
   }

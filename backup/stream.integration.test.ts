@@ -7,8 +7,8 @@ import { BinlogReader, gtidOf } from '../common/binlog/reader.ts';
 import { parseGtidSet } from '../common/gtid/set.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { startMembers, testPrograms } from '../proof/harness/servers.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { largeGtidSet } from '../testing/gtids.ts';
-import { waitFor } from '../testing/wait.ts';
 import { Stream } from './stream.ts';
 
 /* Streams from a real member, with a GTID set that is too long for an argument of mysqlbinlog. */

@@ -9,8 +9,8 @@ import { CACHE_DIR } from '../common/paths.ts';
 import { argvOf } from '../common/system/run.ts';
 import { findRestic } from '../platform/local/programs/programs.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { slowTest } from '../testing/tiers.ts';
-import { waitFor } from '../testing/wait.ts';
 import { Archive } from './archive.ts';
 import { Repository } from './repository.ts';
 import { Uploader } from './uploader.ts';
@@ -31,7 +31,7 @@ async function setUp(name: string, lockWaitMs = 100_000) {
   archive.begin(new Map());
   const uploader = new Uploader({ archive, repository, directory, uploadMs: 5000 });
   await uploader.uploadNew(SIGNAL);
-  const { cluster } = archive.catalogue;
+  const { cluster } = archive.catalog;
   return { directory, location, repository, archive, uploader, cluster };
 }
 
@@ -52,7 +52,7 @@ async function lock(location: string): Promise<() => Promise<unknown>> {
 test('the age of the last upload grows under a lock, but not while idle', LIMIT, async (t) => {
   const { directory, location, repository, archive, uploader } = await setUp('age');
   const copiesAfterRestart = (): number =>
-    new Uploader({ archive, repository, directory, uploadMs: 5000 }).catalogue.copies.length;
+    new Uploader({ archive, repository, directory, uploadMs: 5000 }).catalog.copies.length;
   const uploadedAt = uploader.currentAt;
   const unlock = await lock(location);
   await uploader.uploadNew(SIGNAL);

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Archive, UPLOADED } from './archive.ts';
-import type { Catalogue } from './catalog.ts';
+import type { Catalog } from './catalog.ts';
 import { type Repository, findRepository } from './repository.ts';
 import { LockedError } from './restic-errors.ts';
 
@@ -13,12 +13,13 @@ const STUCK_MS = 60_000;
 const UPLOADS_TO_PRUNE = 500;
 /** Between two prunes, when the first one has left work. */
 const UPLOADS_TO_RESUME = 12;
-/** A file with the catalogue of the last upload. The archive's own can be ahead of it. */
+/** A file with the catalog of the last upload. The archive's own can be ahead of it. */
 const RECEIPT = 'uploaded.json';
 
 interface Receipt {
   readonly location: string;
-  readonly catalogue: Catalogue;
+  /** Stored under this spelling. */
+  readonly catalogue: Catalog;
 }
 
 /** What {@link Uploader} needs. */
@@ -40,7 +41,7 @@ export class Uploader {
   /** Full backups and checks in progress. */
   #users = 0;
   /** What the repository has. */
-  #uploaded: { readonly revision: string; readonly at: number; readonly catalogue: Catalogue };
+  #uploaded: { readonly revision: string; readonly at: number; readonly catalog: Catalog };
   #currentAt = Date.now();
   /** When an upload last made progress, or was not needed; monotonic, ms. */
   #movedAt = performance.now();
@@ -49,12 +50,12 @@ export class Uploader {
 
   constructor(options: UploaderOptions) {
     this.#options = options;
-    this.#uploaded = { revision: '', at: 0, catalogue: lastUploaded(options) };
+    this.#uploaded = { revision: '', at: 0, catalog: lastUploaded(options) };
   }
 
   /** As in the last upload. */
-  get catalogue(): Catalogue {
-    return this.#uploaded.catalogue;
+  get catalog(): Catalog {
+    return this.#uploaded.catalog;
   }
 
   /** When an upload last ended, or there was nothing new; ms since 1970. */
@@ -80,11 +81,11 @@ export class Uploader {
   /** Uploads what has arrived since the last time; after a while also that nothing has. */
   async uploadNew(signal: AbortSignal): Promise<void> {
     const { archive, repository } = this.#options;
-    if (archive.catalogue.sections.length === 0 || archive.isRecovering) {
+    if (archive.catalog.sections.length === 0 || archive.isRecovering) {
       this.#movedAt = performance.now();
       return;
     }
-    const isOld = revisionOf(archive.catalogue) === this.#uploaded.revision;
+    const isOld = revisionOf(archive.catalog) === this.#uploaded.revision;
     if (isOld && Date.now() - this.#uploaded.at < IDLE_UPLOAD_MS) {
       this.#noteCurrent();
       return;
@@ -106,11 +107,11 @@ export class Uploader {
       await findRepository(repository, archive, directory);
       change();
       archive.save();
-      const { catalogue } = archive;
-      const what = { cluster: catalogue.cluster, kind: 'binlogs', names: UPLOADED } as const;
+      const { catalog } = archive;
+      const what = { cluster: catalog.cluster, kind: 'binlogs', names: UPLOADED } as const;
       await repository.upload({ ...what, directory: archive.directory, report }, signal);
-      this.#uploaded = { revision: revisionOf(catalogue), at: Date.now(), catalogue };
-      const receipt: Receipt = { location: repository.location, catalogue };
+      this.#uploaded = { revision: revisionOf(catalog), at: Date.now(), catalog };
+      const receipt: Receipt = { location: repository.location, catalogue: catalog };
       writeFileSync(join(directory, RECEIPT), JSON.stringify(receipt), { mode: 0o600 });
       this.#uploadsToPrune -= 1;
       this.#failure = undefined;
@@ -138,9 +139,9 @@ export class Uploader {
   async prune(signal: AbortSignal): Promise<void> {
     if (this.#users > 0 || this.#pruning !== undefined) return;
     const { archive, repository } = this.#options;
-    const { cluster, copies } = archive.catalogue;
-    // After a failed upload, the repository's catalogue still offers copies that have expired here.
-    const ids = [...copies, ...this.catalogue.copies].map(({ snapshot }) => snapshot);
+    const { cluster, copies } = archive.catalog;
+    // After a failed upload, the repository's catalog still offers copies that have expired here.
+    const ids = [...copies, ...this.catalog.copies].map(({ snapshot }) => snapshot);
     this.#uploadsToPrune = UPLOADS_TO_PRUNE;
     // A step is not interrupted: restic would leave its lock behind.
     const tidying = repository.tidy(cluster, ids, async (step) => {
@@ -170,17 +171,17 @@ export class Uploader {
   }
 }
 
-function lastUploaded({ archive, repository, directory }: UploaderOptions): Catalogue {
+function lastUploaded({ archive, repository, directory }: UploaderOptions): Catalog {
   try {
-    const { location, catalogue } = JSON.parse(
+    const { location, catalogue: catalog } = JSON.parse(
       readFileSync(join(directory, RECEIPT), 'utf8'),
     ) as Receipt;
-    if (location === repository.location) return catalogue;
+    if (location === repository.location) return catalog;
   } catch {
     // Nothing is offered until the next upload.
   }
-  return { ...archive.catalogue, sections: [], copies: [] };
+  return { ...archive.catalog, sections: [], copies: [] };
 }
 
-const revisionOf = ({ sections, copies, undone }: Catalogue): string =>
+const revisionOf = ({ sections, copies, undone }: Catalog): string =>
   JSON.stringify([sections.map(({ files }) => files), copies, undone]);

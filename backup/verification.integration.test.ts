@@ -7,11 +7,11 @@ import { findRestic } from '../platform/local/programs/programs.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { openReplication, value } from '../proof/harness/replication.ts';
 import { type TestMember, startMembers, testPrograms } from '../proof/harness/servers.ts';
-import { memberFolder } from '../servers/mysql/files.ts';
+import { waitFor } from '../proof/harness/wait.ts';
+import { memberDirectory } from '../servers/mysql/files.ts';
 import { type Fingerprints, differences } from '../servers/mysql/fingerprints.ts';
 import { makeData } from '../servers/mysql/initialize.ts';
 import { slowTest } from '../testing/tiers.ts';
-import { waitFor } from '../testing/wait.ts';
 import { Archive } from './archive.ts';
 import { makeCopy } from './copy.ts';
 import { Follower } from './follow.ts';
@@ -132,7 +132,7 @@ test('verifies a backup of all databases, with changes since the clone', LIMIT, 
   });
   await (changed ?? assert.fail('the backup was not restored'));
   // The stream must not send again what the archive began with.
-  const archived = archive.catalogue.sections.flatMap(({ files }) => files.map((one) => one.gtids));
+  const archived = archive.catalog.sections.flatMap(({ files }) => files.map((one) => one.gtids));
   assert.match(archived.join(' '), /:early:13:late:1-9$/);
 });
 
@@ -162,7 +162,7 @@ slowTest('a checksum gives way to replicated DDL, and is repeated alone', LIMIT,
 });
 
 slowTest('a temporary mysqld sorts on the disk of its data', LIMIT, async ({ signal }) => {
-  const own = memberFolder(join(directory, 'sorting'));
+  const own = memberDirectory(join(directory, 'sorting'));
   await makeData(own.data, { mysqld, signal });
   const server = await startPrivateMysqld({ mysqld, directory: own, signal });
   const [row] = await server.query('SELECT COALESCE(@@innodb_tmpdir, @@tmpdir) AS path');
@@ -229,7 +229,7 @@ test('a backup fails when anything differs, and names it', LIMIT, async (t) => {
 test('refuses a backup while only the primary has the rows of a MyISAM table', LIMIT, async (t) => {
   // As in a data directory of an earlier release, after the replica was re-seeded.
   await primary.stop();
-  const old = await startPrivateMysqld({ mysqld, directory: primary.folder, signal: t.signal });
+  const old = await startPrivateMysqld({ mysqld, directory: primary.directory, signal: t.signal });
   await old.query('CREATE TABLE shop.legacy (id INT PRIMARY KEY) ENGINE=MyISAM');
   await old.query('INSERT INTO shop.legacy VALUES (1)');
   await old.query("ALTER USER 'root'@'localhost' IDENTIFIED BY ?", [passwords.root]);

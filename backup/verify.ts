@@ -14,7 +14,7 @@ import {
   subtract,
   union,
 } from '../common/gtid/set.ts';
-import type { MemberFolder } from '../servers/mysql/files.ts';
+import type { MemberDirectory } from '../servers/mysql/files.ts';
 import {
   catalogFingerprints,
   describe,
@@ -34,7 +34,7 @@ import { cutBinlogs, executedOn, replay } from './replay.ts';
 export interface VerifyOptions {
   /** Runs on the copy that was brought back. */
   readonly server: PrivateMysqld;
-  readonly directory: MemberFolder;
+  readonly directory: MemberDirectory;
   readonly archive: Archive;
   readonly follower: Follower;
   readonly access: Access;
@@ -113,7 +113,7 @@ async function compare(options: VerifyOptions, equal: Set<string>): Promise<Rema
 /** Gives way to a failover, which needs the replica more. */
 async function readReplica(options: VerifyOptions, skipped: Set<string>): Promise<Snapshot> {
   const { follower, access, report, signal } = options;
-  const wait = { what: 'Waiting for a replica', limitMs: REPLICA_MS, signal };
+  const wait = { what: 'Waiting for a replica', timeoutMs: REPLICA_MS, signal };
   const { member } = await until(wait, () =>
     follower.isFollowing(follower.replica.member.name) ? follower.replica : null,
   ).catch(() => follower.replica);
@@ -175,7 +175,7 @@ async function catchUp(options: VerifyOptions, wanted: GtidSet): Promise<boolean
     await copyFile(path, copy, constants.COPYFILE_FICLONE);
     paths.push(copy);
   }
-  const undone = parseGtidSet(archive.catalogue.undone);
+  const undone = parseGtidSet(archive.catalog.undone);
   const all = union(wanted, undone);
   const binlogs = await cutBinlogs(paths, (transaction) => !holds(all, transaction));
   const executed = await replay({ server, directory, binlogs, undone, signal, report });

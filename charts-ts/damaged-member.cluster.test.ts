@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { after, before, test } from 'node:test';
 import { kubernetesStack } from '../platform/kubernetes/running-stack.ts';
-import { waitFor } from '../testing/wait.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { TestNamespace } from './testing/namespace.ts';
 
 /* Three MySQL pods without the operator: what process 1 does when mysqld fails. */

@@ -58,14 +58,14 @@ const ENTRIES = [
   'gateway/install-process.ts',
 ];
 
-test('the pods for backups get every folder that their programs load', () => {
+test('the pods for backups get every directory that their programs load', () => {
   const copied = toolContainers(DEFAULTS)[0]?.command?.join(' ').split(' ') ?? [];
   const files = ENTRIES.filter((entry) => entry.startsWith('backup/')).flatMap((entry) => [
     ...loadedBy(entry).files,
   ]);
-  const folders = new Set(files.map((file) => file.split('/')[0] ?? ''));
+  const directories = new Set(files.map((file) => file.split('/')[0] ?? ''));
   assert.deepEqual(
-    [...folders].filter((folder) => !copied.includes(folder)),
+    [...directories].filter((folder) => !copied.includes(folder)),
     [],
   );
 });

@@ -8,7 +8,7 @@ import { runCli } from '../proof/harness/cli.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { synth } from './main.ts';
 
-const folder = temporaryDirectory('holdfast-synth-');
+const directory = temporaryDirectory('holdfast-synth-');
 
 interface Run {
   readonly out?: string;
@@ -17,15 +17,15 @@ interface Run {
 }
 
 const run = ({ out = 'dist', set = [], ...rest }: Run = {}): Promise<number> =>
-  synth({ out: join(folder, out), set, ...rest });
+  synth({ out: join(directory, out), set, ...rest });
 const refused = (how: Run, message: RegExp): Promise<void> =>
   assert.rejects(run(how), (error) => error instanceof ConfigError && message.test(error.message));
 
-test('the folder is written again, but not with wrong settings', async () => {
-  const written = (): readonly string[] => readdirSync(join(folder, 'dist'));
+test('the directory is written again, but not with wrong settings', async () => {
+  const written = (): readonly string[] => readdirSync(join(directory, 'dist'));
   await run();
   assert.equal(written()[0], '00-namespace.yaml');
-  writeFileSync(join(folder, 'dist/old.yaml'), 'kind: Left\n');
+  writeFileSync(join(directory, 'dist/old.yaml'), 'kind: Left\n');
   await refused(
     { set: ['edge.cacheSeconds=soon', 'web.replicas=1'] },
     /cacheSeconds \(--set\): "soon" is not valid: expected an integer.*\n.*web\.replicas \(--set\): "1" is not/,
@@ -40,53 +40,53 @@ test('the folder is written again, but not with wrong settings', async () => {
   assert.ok(!written().includes('old.yaml'));
 });
 
-test('paths and holdfast.yaml are those of the folder where the person is', async () => {
+test('paths and holdfast.yaml are those of the directory where the person is', async () => {
   const print = async (...args: readonly string[]): Promise<string> =>
-    (await runCli(['synth', '--out', 'near', ...args], { INIT_CWD: folder })).stdout;
-  writeFileSync(join(folder, 'here.yaml'), 'namespace: elsewhere\n');
+    (await runCli(['synth', '--out', 'near', ...args], { INIT_CWD: directory })).stdout;
+  writeFileSync(join(directory, 'here.yaml'), 'namespace: elsewhere\n');
   assert.equal(
     await print('--settings', 'here.yaml'),
-    `${join(folder, 'near')}: 10 files for the namespace elsewhere, with the settings in here.yaml. ` +
+    `${join(directory, 'near')}: 10 files for the namespace elsewhere, with the settings in here.yaml. ` +
       'Next: kubectl apply -f near/\n',
   );
-  writeFileSync(join(folder, 'holdfast.yaml'), 'namespace: usual\n');
+  writeFileSync(join(directory, 'holdfast.yaml'), 'namespace: usual\n');
   assert.match(await print(), /the namespace usual, with the settings in holdfast\.yaml/);
   assert.match(await print('-n', 'given'), /the namespace given,/);
 });
 
 test('warns about pruning when the earlier manifests had the Secret', async () => {
   const print = async (): Promise<string> =>
-    (await runCli(['synth', '--out', join(folder, 'upgraded')])).stdout;
+    (await runCli(['synth', '--out', join(directory, 'upgraded')])).stdout;
   assert.doesNotMatch(await print(), /prun/);
-  writeFileSync(join(folder, 'upgraded/20-settings.yaml'), 'kind: Secret\n');
+  writeFileSync(join(directory, 'upgraded/20-settings.yaml'), 'kind: Secret\n');
   assert.match(await print(), /holdfast-passwords in holdfast is no longer in the manifests/);
 });
 
 test('single settings override those of a file', async () => {
-  const settings = join(folder, 'settings.yaml');
+  const settings = join(directory, 'settings.yaml');
   writeFileSync(settings, 'edge:\n  cacheSeconds: -5\n');
   await run({ settings, set: ['edge.cacheSeconds=2'] });
   await refused({ settings }, /edge\.cacheSeconds \(.*settings\.yaml\): "-5"/);
-  await refused({ settings: join(folder, 'none.yaml') }, /none\.yaml cannot be read as YAML/);
+  await refused({ settings: join(directory, 'none.yaml') }, /none\.yaml cannot be read as YAML/);
 });
 
-test('a folder with foreign files is refused, and left as it is', async () => {
-  mkdirSync(join(folder, 'own/.git'), { recursive: true });
-  writeFileSync(join(folder, 'own/00-namespace.yaml'), 'kind: Namespace\n');
+test('a directory with foreign files is refused, and left as it is', async () => {
+  mkdirSync(join(directory, 'own/.git'), { recursive: true });
+  writeFileSync(join(directory, 'own/00-namespace.yaml'), 'kind: Namespace\n');
   await refused({ out: 'own' }, /contains files that holdfast synth did not write \(\.git\)/);
-  assert.deepEqual(readdirSync(join(folder, 'own')).sort(), ['.git', '00-namespace.yaml']);
-  mkdirSync(join(folder, 'foreign'));
-  writeFileSync(join(folder, 'foreign/compose.yaml'), 'services: {}\n');
+  assert.deepEqual(readdirSync(join(directory, 'own')).sort(), ['.git', '00-namespace.yaml']);
+  mkdirSync(join(directory, 'foreign'));
+  writeFileSync(join(directory, 'foreign/compose.yaml'), 'services: {}\n');
   await refused({ out: 'foreign' }, /did not write \(compose\.yaml\)/);
-  assert.ok(existsSync(join(folder, 'foreign/compose.yaml')));
+  assert.ok(existsSync(join(directory, 'foreign/compose.yaml')));
 });
 
-test('a file in the place of the folder is named', async () => {
-  writeFileSync(join(folder, 'file'), '');
+test('a file in the place of the directory is named', async () => {
+  writeFileSync(join(directory, 'file'), '');
   await assert.rejects(
     run({ out: 'file' }),
     (error) =>
       error instanceof Problem &&
-      error.message.includes(`${join(folder, 'file')} failed: a file exists where`),
+      error.message.includes(`${join(directory, 'file')} failed: a file exists where`),
   );
 });

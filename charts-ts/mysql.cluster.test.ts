@@ -15,11 +15,11 @@ const sql = (text: string): string => space.sql(POD, text);
 const mysqldPid = (): string => sh('cat /var/lib/mysql/data/mysqld.pid');
 const state = (path: string): string => kubectl('get', 'pod', POD, '-o', `jsonpath={${path}}`);
 
-const answers = (): Promise<void> => until('mysqld answers', () => sql('SELECT 1') === '1');
+const responds = (): Promise<void> => until('mysqld answers', () => sql('SELECT 1') === '1');
 
 before(async () => {
   space.install('50-mysql.yaml', 1);
-  await answers();
+  await responds();
 }, LIMIT);
 after(() => space.remove(), LIMIT);
 
@@ -90,7 +90,7 @@ for (const [client, expected] of [
       assert.match(await error, /Lost connection|command terminated/);
       assert.match(await logged, new RegExp(expected));
       await until('a new pod', () => state('.metadata.uid') !== uid);
-      await answers();
+      await responds();
     },
   );
 }

@@ -26,7 +26,7 @@ import type { Settings } from '../config/settings.ts';
 import { selectorOf } from './objects.ts';
 import { placementOf } from './scheduling.ts';
 
-/** The folder with settings and scripts in every container. */
+/** The directory with settings and scripts in every container. */
 export const SETTINGS_PATH = '/etc/holdfast';
 
 /** The text of one of `scripts/`. */
@@ -179,7 +179,7 @@ export const listening = (
   env: [podVariable('POD_IP', 'status.podIP'), variable('HOST', '0.0.0.0'), ...env],
 });
 
-/** A writable folder that is deleted with the pod. */
+/** A writable directory that is deleted with the pod. */
 export const scratch = (name: string, sizeLimit: string, medium?: 'Memory'): V1Volume => ({
   name,
   emptyDir: { sizeLimit, ...(medium === undefined ? {} : { medium }) },

@@ -11,8 +11,8 @@ import { planCertificates } from '../operator/kubernetes/certificate.ts';
 import { Forwards } from '../platform/kubernetes/forwards.ts';
 import { secretValues } from '../platform/kubernetes/objects.ts';
 import { servedCertificate } from '../platform/kubernetes/testing.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { slowTest } from '../testing/tiers.ts';
-import { waitFor } from '../testing/wait.ts';
 import { TestNamespace, until } from './testing/namespace.ts';
 
 /** Redis and its Sentinels as the manifests make them, without the rest. */

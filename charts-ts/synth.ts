@@ -158,9 +158,9 @@ export const manifestsOf = (settings: Settings): Readonly<Record<string, readonl
     appOf(settings).charts.map((chart) => [`${chart.node.id}.yaml`, chart.toJson() as unknown[]]),
   );
 
-/** Writes all files into a folder, which must exist. */
-export const writeManifests = (settings: Settings, folder: string): void =>
-  appOf(settings, folder).synth();
+/** Writes all files into a directory, which must exist. */
+export const writeManifests = (settings: Settings, directory: string): void =>
+  appOf(settings, directory).synth();
 
 /** A lower `mysql.shards` must not make Argo CD or Flux delete the volumes of a shard. */
 const NEVER_PRUNED = {

@@ -23,20 +23,20 @@ async function run(...args: readonly string[]): Promise<readonly [code: unknown,
 }
 
 test('an old Node hands over to the one of node_modules', LIMIT, async () => {
-  const folder = temporaryDirectory('holdfast-command-');
-  const answer = [
+  const directory = temporaryDirectory('holdfast-command-');
+  const response = [
     3,
-    `holdfast is not running with the data directory ${folder}. ` +
+    `holdfast is not running with the data directory ${directory}. ` +
       'Start it with npx holdfast start.\nError code: NOT_RUNNING\n',
   ];
-  assert.deepEqual(await run(COMMAND, 'status', '--data', folder), answer);
-  assert.deepEqual(await run(AS_NODE_20, COMMAND, 'status', '--data', folder), answer);
+  assert.deepEqual(await run(COMMAND, 'status', '--data', directory), response);
+  assert.deepEqual(await run(AS_NODE_20, COMMAND, 'status', '--data', directory), response);
 });
 
 test('a stack does not outlive the old Node that has handed over', LIMIT, async () => {
-  const folder = temporaryDirectory('holdfast-command-');
+  const directory = temporaryDirectory('holdfast-command-');
   const env = { ...process.env, ...asEnvironment(await freeConfig()) };
-  const child = spawn(process.execPath, [AS_NODE_20, COMMAND, 'start', '--data', folder], {
+  const child = spawn(process.execPath, [AS_NODE_20, COMMAND, 'start', '--data', directory], {
     stdio: ['ignore', 'pipe', 'inherit'],
     env,
   });

@@ -6,15 +6,15 @@ import { join } from 'node:path';
 import { before, mock, test } from 'node:test';
 import { identify } from '../common/system/processes.ts';
 import { EXIT } from '../common/terminal/command.ts';
-import { backupPassword, openDataFolder } from '../platform/local/stack/data-directory.ts';
+import { backupPassword, openDataDirectory } from '../platform/local/stack/data-directory.ts';
 import { pathsIn } from '../platform/local/stack/layout.ts';
 import { writeRecord } from '../platform/local/supervisor/record.ts';
 import { freeConfig } from '../proof/harness/cli.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { run } from './program.ts';
 
-let folder: string;
-before(() => (folder = temporaryDirectory('holdfast-cli-')));
+let directory: string;
+before(() => (directory = temporaryDirectory('holdfast-cli-')));
 process.stdout.setMaxListeners(0);
 
 type Answer = readonly [code: number, out: string, error: string];
@@ -42,7 +42,7 @@ async function cli(args: readonly string[], env: Record<string, string> = {}): P
   return [code, texts.stdout, texts.stderr];
 }
 
-const here = (...args: readonly string[]): Promise<Answer> => cli([...args, '--data', folder]);
+const here = (...args: readonly string[]): Promise<Answer> => cli([...args, '--data', directory]);
 
 test('without a command, and with --help, all commands are shown on one screen', async () => {
   const [code, help] = await cli(['--help']);
@@ -94,7 +94,7 @@ test('wrong words are refused with what would be right', async () => {
 });
 
 test('wrong settings are all reported, and nothing is made', async () => {
-  const data = join(folder, 'never');
+  const data = join(directory, 'never');
   const env = { PORT: '0', EDGE_CACHE_SECONDS: 'long' };
   const [code, , error] = await cli(['start', '--data', data], env);
   assert.equal(code, EXIT.usage);
@@ -107,7 +107,7 @@ test('wrong settings are all reported, and nothing is made', async () => {
   assert.equal(existsSync(data), false);
 });
 
-test('a data folder that npm took for itself is not replaced by another', async () => {
+test('a data directory that npm took for itself is not replaced by another', async () => {
   const env = { npm_lifecycle_event: 'stop', npm_config_data: 'true' };
   const error =
     'npm did not pass --data on to holdfast. Run: npx holdfast stop --data DIR\nError code: INVALID_ARGUMENT\n';
@@ -115,7 +115,7 @@ test('a data folder that npm took for itself is not replaced by another', async 
 });
 
 test('commands for a running stack say when none runs', async () => {
-  const sentence = `holdfast is not running with the data directory ${folder}. Start it with npx holdfast start.\n`;
+  const sentence = `holdfast is not running with the data directory ${directory}. Start it with npx holdfast start.\n`;
   for (const command of [
     'status',
     'mysql',
@@ -131,35 +131,35 @@ test('commands for a running stack say when none runs', async () => {
     );
   assert.deepEqual(await here('stop'), [EXIT.ok, sentence, '']);
   assert.match((await here('logs', 'web-0'))[2], /^There are no logs in /);
-  writeFileSync(join(folder, 'logs'), '');
+  writeFileSync(join(directory, 'logs'), '');
   assert.match(
     (await here('logs', 'web-0'))[2],
     /^Reading the logs in .*logs failed: a file exists where a directory is expected.*\nError code: FILE_ACCESS\n$/,
   );
-  rmSync(join(folder, 'logs'));
+  rmSync(join(directory, 'logs'));
 });
 
 test('a missing file and a cluster that cannot be reached are one line each', async () => {
-  const [code, , error] = await cli(['page', join(folder, 'missing.jsonl')]);
+  const [code, , error] = await cli(['page', join(directory, 'missing.jsonl')]);
   assert.match(
     error,
     /^Reading the history failed: ENOENT: .+ drill-reports\/\.\nError code: \w+\n$/,
   );
   assert.equal(code, EXIT.failed);
-  const env = { KUBECONFIG: join(folder, 'missing') };
+  const env = { KUBECONFIG: join(directory, 'missing') };
   for (const command of [['page'], ['status'], ['passwords', 'change']]) {
-    const answer = await cli(['--target', 'kubernetes', ...command], env);
+    const response = await cli(['--target', 'kubernetes', ...command], env);
     assert.match(
-      answer[2],
+      response[2],
       /^No Kubernetes cluster is configured in .+\nError code: KUBECTL_FAILED\n$/,
     );
-    assert.equal(answer[0], EXIT.failed);
+    assert.equal(response[0], EXIT.failed);
   }
 });
 
 test('a silent operator is one sentence, and so is something else in its place', async (t) => {
-  const data = join(folder, 'alone');
-  openDataFolder(data);
+  const data = join(directory, 'alone');
+  openDataDirectory(data);
   const { basePort } = await freeConfig();
   const port = basePort + 60;
   const supervisor = identify(process.pid) ?? assert.fail();
@@ -184,15 +184,15 @@ test('a silent operator is one sentence, and so is something else in its place',
   ]);
 });
 
-test('reset deletes a data folder when told so, and nothing else', async () => {
-  const data = join(folder, 'data');
+test('reset deletes a data directory when told so, and nothing else', async () => {
+  const data = join(directory, 'data');
   const reset = (...args: readonly string[]): Promise<Answer> =>
     cli(['reset', '--data', data, ...args]);
-  openDataFolder(data);
-  const question =
+  openDataDirectory(data);
+  const request =
     `This deletes all data in ${data}. Standard input is not a terminal, ` +
     'so add --yes to confirm.\nError code: CONFIRMATION_REQUIRED\n';
-  assert.deepEqual(await reset(), [EXIT.failed, '', question]);
+  assert.deepEqual(await reset(), [EXIT.failed, '', request]);
   assert.equal(existsSync(data), true);
   assert.equal((await reset('--yes'))[0], EXIT.ok);
   assert.equal(existsSync(data), false);
@@ -201,19 +201,19 @@ test('reset deletes a data folder when told so, and nothing else', async () => {
     `Nothing to delete: ${data} does not exist.\n`,
     '',
   ]);
-  openDataFolder(data);
+  openDataDirectory(data);
   const { secrets } = pathsIn(data);
   const { password } = backupPassword(secrets);
   assert.match((await reset('--yes'))[1], /password of the backups/);
   assert.deepEqual(readdirSync(data), ['secrets.json']);
-  openDataFolder(data);
+  openDataDirectory(data);
   assert.deepEqual(backupPassword(secrets), { password, isNew: false });
   assert.match((await here('reset', '--yes'))[2], /is not a holdfast data directory, so nothing/);
-  assert.equal(existsSync(folder), true);
+  assert.equal(existsSync(directory), true);
 });
 
 test('restore accepts a time as people type it, and refuses a file as its target', async () => {
-  const file = join(folder, 'a-file');
+  const file = join(directory, 'a-file');
   writeFileSync(file, 'kept');
   const [code, , error] = await cli(['restore', '--data', file, '--at', '2026-12-25 8:42 UTC']);
   assert.equal(code, 1);
@@ -221,7 +221,7 @@ test('restore accepts a time as people type it, and refuses a file as its target
 });
 
 test('control characters in logs and in errors are escaped', async () => {
-  const data = join(folder, 'escapes');
+  const data = join(directory, 'escapes');
   mkdirSync(join(data, 'logs'), { recursive: true });
   writeFileSync(join(data, 'logs/mysql-0.log'), 'Table `a\u001b[2J\u009b\u202eé`\tis full\n');
   const [, log] = await cli(['logs', 'mysql-0', '--data', data]);

@@ -28,10 +28,10 @@ test('with an old Node the message says what to do', () => {
 });
 
 test('without packages the message says what to do', () => {
-  const folder = temporaryDirectory('holdfast-node-');
-  mkdirSync(join(folder, 'common'));
-  cpSync(GUARD, join(folder, 'common/node-24.cjs'));
-  assert.deepEqual(guarded(join(folder, 'common/node-24.cjs'), '24.0.0'), {
+  const directory = temporaryDirectory('holdfast-node-');
+  mkdirSync(join(directory, 'common'));
+  cpSync(GUARD, join(directory, 'common/node-24.cjs'));
+  assert.deepEqual(guarded(join(directory, 'common/node-24.cjs'), '24.0.0'), {
     status: 1,
     stdout: '',
     stderr: 'The dependencies are not installed. Run npm ci first.\n',

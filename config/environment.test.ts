@@ -44,14 +44,14 @@ test('every wrong setting is reported, and no secret is shown', () => {
 });
 
 test('the environment overrides a file of settings', () => {
-  const folder = temporaryDirectory('holdfast-config-');
-  const file = join(folder, '.env');
+  const directory = temporaryDirectory('holdfast-config-');
+  const file = join(directory, '.env');
   writeFileSync(file, 'HOLDFAST_TEST_ONLY=7\nPATH=nowhere\n');
   const { HOLDFAST_TEST_ONLY: own, PATH: path } = environment(file);
   assert.deepEqual([own, path], ['7', process.env['PATH']]);
-  assert.equal(environment(join(folder, 'none'))['HOLDFAST_TEST_ONLY'], undefined);
-  assert.throws(() => environment(folder), {
+  assert.equal(environment(join(directory, 'none'))['HOLDFAST_TEST_ONLY'], undefined);
+  assert.throws(() => environment(directory), {
     name: 'ConfigError',
-    message: `Invalid configuration:\n  ${folder} cannot be read: EISDIR: illegal operation on a directory, read; fix or remove it.`,
+    message: `Invalid configuration:\n  ${directory} cannot be read: EISDIR: illegal operation on a directory, read; fix or remove it.`,
   });
 });

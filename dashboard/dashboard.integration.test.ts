@@ -5,11 +5,11 @@ import type { Browser, Page } from 'playwright-core';
 import { stateOf } from '../common/system/processes.ts';
 import { Link } from '../platform/local/links/link.ts';
 import { freePorts } from '../proof/harness/ports.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { startLoad } from '../service/testing/load.ts';
 import { TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
-import { waitFor } from '../testing/wait.ts';
-import type { Fault, Story } from './protocol.ts';
+import type { Fault, Scenario } from './protocol.ts';
 import { connectApplication } from './testing/application.ts';
 import {
   assertAccessible,
@@ -80,10 +80,10 @@ async function takeover(): Promise<void> {
   await titled('took over after');
 }
 
-/** Has a story told, and waits until something is broken. */
-async function tell(story: Story): Promise<void> {
+/** Has a scenario told, and waits until something is broken. */
+async function tell(scenario: Scenario): Promise<void> {
   const broken = page.waitForSelector('.part:not([data-state=up])');
-  await Promise.all([broken, page.click(`[data-story=${story}]`)]);
+  await Promise.all([broken, page.click(`[data-story=${scenario}]`)]);
 }
 
 test('browsers that open the service are led to the page, others are not', OPTIONS, async () => {
@@ -180,7 +180,7 @@ slowTest('parts are cut off by a click, and go on running', OPTIONS, async () =>
   await allIsRight();
 });
 
-slowTest('the other stories happen as they are told', OPTIONS, async () => {
+slowTest('the other scenarios happen as they are told', OPTIONS, async () => {
   await allUp();
   const frozen = await partIn('mysql', 'primary');
   await tell('primary-freeze');

@@ -92,7 +92,7 @@ export type Step = 'notice' | 'fence' | 'elect' | 'promote' | 'release';
 
 export type Load = 'off' | 'gentle' | 'heavy';
 
-export type Story =
+export type Scenario =
   | 'primary-kill'
   | 'primary-freeze'
   | 'master-kill'
@@ -135,7 +135,7 @@ export interface Verdict {
   /** When every row was last compared with what was acknowledged, ms since 1970; null: not yet. */
   readonly comparedAt: number | null;
   readonly comparedRows: number;
-  /** Between two acknowledgements, ms; null: there were none. */
+  /** Between two acknowledgments, ms; null: there were none. */
   readonly longestPauseMs: number | null;
 }
 
@@ -225,7 +225,7 @@ type Content =
 /** What a press of a button asks for. */
 export type Order =
   | ({ readonly do: Fault | 'back'; readonly part: string } & OfShard)
-  | ({ readonly do: 'story'; readonly story: Story } & OfShard)
+  | ({ readonly do: 'story'; readonly story: Scenario } & OfShard)
   | { readonly do: 'load'; readonly load: Load };
 
 /** What an engineer asks next of a part. */

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, before } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
+import { waitFor } from '../proof/harness/wait.ts';
 import { TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
-import { waitFor } from '../testing/wait.ts';
 import type { News } from './protocol.ts';
 import { findChromium, NO_BROWSER, openBrowser, openPage } from './testing/browser.ts';
 import { Visitor } from './visitor.ts';
@@ -103,7 +103,7 @@ slowTest('a click kills the primary of shard 1, and no write is lost', OPTIONS, 
   assert.equal(await page.textContent('#lost'), '0');
 });
 
-slowTest('a story breaks the selected shard, and the shared parts', OPTIONS, async () => {
+slowTest('a scenario breaks the selected shard, and the shared parts', OPTIONS, async () => {
   await load();
   const [first, second] = [await statusOf(0), await statusOf(1)];
   await page.click('[data-story=one-of-everything]');

@@ -36,16 +36,16 @@ export class Visitor {
   async heard<K extends News['kind']>(
     kind: K,
     is: (news: Extract<News, { kind: K }>) => boolean,
-    limitMs: number,
+    timeoutMs: number,
   ): Promise<Extract<News, { kind: K }>> {
-    for (const endMs = performance.now() + limitMs; performance.now() < endMs; await sleep(50)) {
+    for (const endMs = performance.now() + timeoutMs; performance.now() < endMs; await sleep(50)) {
       const found = this.news.find(
         (news): news is Extract<News, { kind: K }> => news.kind === kind && is(news as never),
       );
       if (found !== undefined) return found;
     }
     throw new Error(
-      `The dashboard did not send the expected message within ${limitMs} ms (${kind}).`,
+      `The dashboard did not send the expected message within ${timeoutMs} ms (${kind}).`,
     );
   }
 

@@ -5,8 +5,8 @@ import type { Connection } from 'mysql2/promise';
 import { anotherPrimary } from '../proof/harness/cluster.ts';
 import { GatewayBed } from '../proof/harness/gateway.ts';
 import { untilCommitHangs } from '../proof/harness/replication.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { slowTest } from '../testing/tiers.ts';
-import { waitFor } from '../testing/wait.ts';
 import { outcomeOf, rows, run } from './testing/queries.ts';
 import { startWriters } from './testing/writers.ts';
 

@@ -5,7 +5,7 @@ import { before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { TEST_PASSWORDS } from '../proof/harness/servers.ts';
-import { waitFor } from '../testing/wait.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { isClosed, outcomeOf, rows, run, untilRunning, value } from './testing/queries.ts';
 import { bed, session, watchHolds } from './testing/shared-bed.ts';
 

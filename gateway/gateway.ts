@@ -8,8 +8,8 @@ import { listenTogether } from './listen.ts';
 import { Authenticator } from './login/authenticator.ts';
 import { Wire } from './protocol/wire.ts';
 import { Router } from './router.ts';
-import type { Reception } from './session/gateway-context.ts';
-import { Session } from './session/session.ts';
+import type { GatewayContext } from './session/gateway-context.ts';
+import { GatewaySession } from './session/session.ts';
 import { Shard, type ShardOptions } from './shard.ts';
 
 /** On each port, including those that have not logged in. */
@@ -30,8 +30,8 @@ const byVersion = (a: string, b: string): number => a.localeCompare(b, 'en', { n
 export class Gateway {
   readonly #options: Omit<GatewayOptions, 'tls'>;
   readonly #shards: Shard[] = [];
-  readonly #reception: Reception;
-  readonly #sessions = new Map<number, Session>();
+  readonly #gatewayContext: GatewayContext;
+  readonly #sessions = new Map<number, GatewaySession>();
   readonly #stopping = new AbortController();
   /** Including those that wait for their greeting. */
   #clients = 0;
@@ -39,7 +39,7 @@ export class Gateway {
 
   constructor({ tls, ...options }: GatewayOptions) {
     this.#options = options;
-    this.#reception = {
+    this.#gatewayContext = {
       ...options,
       authenticator: new Authenticator(tls),
       router: new Router(),
@@ -51,7 +51,7 @@ export class Gateway {
     const count = (): number => this.#shards.length;
     const shard = new Shard({ ...this.#options, ...own }, count(), count);
     this.#shards.push(shard);
-    this.#reception.router.add(shard);
+    this.#gatewayContext.router.add(shard);
     if (this.#version() !== undefined) void shard.readVersion();
   }
 
@@ -82,7 +82,7 @@ export class Gateway {
 
   async #untilEmpty(
     timeoutMs: number,
-    visit: (session: Session) => void,
+    visit: (session: GatewaySession) => void,
     signal?: AbortSignal,
   ): Promise<void> {
     const endsAt = performance.now() + timeoutMs;
@@ -99,7 +99,7 @@ export class Gateway {
     const version = this.#version() ?? (await this.#readVersion());
     if (version === undefined) return client.destroy();
     const id = this.#nextId();
-    const session = new Session(this.#reception, { client, id, isReadOnly, version });
+    const session = new GatewaySession(this.#gatewayContext, { client, id, isReadOnly, version });
     this.#sessions.set(id, session);
     connections.inc();
     await session.run();

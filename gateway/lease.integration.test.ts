@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import { freePorts } from '../proof/harness/ports.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { slowTest } from '../testing/tiers.ts';
-import { waitFor } from '../testing/wait.ts';
 import { outcomeOf, rows, run, value } from './testing/queries.ts';
 import { bed } from './testing/shared-bed.ts';
 

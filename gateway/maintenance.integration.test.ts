@@ -12,9 +12,9 @@ import { pathsIn } from '../platform/local/stack/layout.ts';
 import { runProgram } from '../proof/drills/kubernetes/kubectl.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { connectThrough, gatewayOf } from '../proof/harness/gateway.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { set, TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
-import { waitFor } from '../testing/wait.ts';
 import { run } from './testing/queries.ts';
 import { startWriters } from './testing/writers.ts';
 

@@ -3,7 +3,7 @@ import { before, test } from 'node:test';
 import type { Connection, ResultSetHeader } from 'mysql2/promise';
 import { EPOCH_TABLE } from '../common/names.ts';
 import { SHOP } from '../proof/harness/gateway.ts';
-import { waitFor } from '../testing/wait.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { Backend } from './backend.ts';
 import { TAG_MARK } from './procedures/marks.ts';
 import { ENTER } from './procedures/sessions.ts';

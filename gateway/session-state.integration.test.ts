@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import type { Connection } from 'mysql2/promise';
-import { waitFor } from '../testing/wait.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { throttlesHeavyWriters } from './testing/flow-control.ts';
 import { outcomeOf, rows, run, value } from './testing/queries.ts';
 import { bed, watchHolds } from './testing/shared-bed.ts';

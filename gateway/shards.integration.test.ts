@@ -8,9 +8,9 @@ import { createOnShard } from '../maintenance/databases/placement.ts';
 import { requireRunning, requireStatus } from '../platform/local/commands/running.ts';
 import { localHomes } from '../platform/local/databases/home.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { set, TestStack } from '../testing/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
-import { waitFor } from '../testing/wait.ts';
 import { value } from './testing/queries.ts';
 import { startWriters } from './testing/writers.ts';
 

@@ -4,7 +4,7 @@ import { before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { EPOCH_TABLE } from '../common/names.ts';
-import { waitFor } from '../testing/wait.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { BARRIER_TABLE, WITHDRAW } from './procedures/barrier.ts';
 import { outcomeOf, rows, run, untilRunning, value } from './testing/queries.ts';
 import { bed, session, watchHolds } from './testing/shared-bed.ts';

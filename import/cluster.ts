@@ -7,7 +7,7 @@ import { literal } from './names.ts';
 /** What an import needs from a platform. */
 export interface Cluster {
   /** @returns undefined while there is none @throws NotRunningError */
-  readonly primary: () => Promise<Member | undefined>;
+  readonly primary: () => Promise<ImportMember | undefined>;
   readonly close: () => void;
 }
 
@@ -16,7 +16,7 @@ export interface MemberEndpoint extends Endpoint {
   readonly tls?: TlsPeer | undefined;
 }
 
-export interface Member {
+export interface ImportMember {
   readonly name: string;
   /** Where this machine reaches the member's port for clients. */
   readonly endpoint: () => Promise<MemberEndpoint>;
@@ -45,7 +45,7 @@ export type Root = <Row>(...statements: readonly string[]) => Promise<readonly R
 
 /** Statements are sent in hexadecimal, so the client interprets nothing in a name from the dump. */
 export const rootOn =
-  (member: Member, signal: AbortSignal): Root =>
+  (member: ImportMember, signal: AbortSignal): Root =>
   async <Row>(...statements: readonly string[]) => {
     const script = [
       'SET ROLE ALL; SET foreign_key_checks = 0, lock_wait_timeout = 60;',

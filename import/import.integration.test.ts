@@ -8,9 +8,9 @@ import { USERS } from '../common/names.ts';
 import type { RunningCli } from '../proof/harness/cli.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { connectSql } from '../proof/harness/sql.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { ask } from '../service/testing/http.ts';
 import { TestStack } from '../testing/stack.ts';
-import { waitFor } from '../testing/wait.ts';
 import { writeLargeDump } from './testing/large-dump.ts';
 import { dumpShop, mysqldump } from './testing/source.ts';
 

@@ -1,6 +1,6 @@
 import { Problem } from '../common/errors/problem.ts';
 import type { Progress } from '../common/terminal/progress.ts';
-import { type Cluster, type Member, type Root, rootOn } from './cluster.ts';
+import { type Cluster, type ImportMember, type Root, rootOn } from './cluster.ts';
 import type { DumpFile } from './dump/file.ts';
 import { PrimaryLost, Refusal } from './errors.ts';
 import { checkChildren, checkCollisions, Existing } from './existing.ts';
@@ -74,7 +74,7 @@ export class Import {
     }
   }
 
-  async #attempt(member: Member, signal: AbortSignal, working: () => void): Promise<void> {
+  async #attempt(member: ImportMember, signal: AbortSignal, working: () => void): Promise<void> {
     const { plan, replace, progress } = this.#options;
     const root = rootOn(member, signal);
     const existing = await Existing.read(root, plan);
@@ -93,7 +93,7 @@ export class Import {
     await this.#workspace.grantToAdministrator(root);
   }
 
-  async #connect(member: Member, signal: AbortSignal): Promise<Connected> {
+  async #connect(member: ImportMember, signal: AbortSignal): Promise<Connected> {
     const root = rootOn(member, signal);
     this.#hasAccounts = true;
     await this.#workspace.createLoader(root);

@@ -5,7 +5,7 @@ import { viewerIn } from '../charts-ts/testing/namespace.ts';
 import { Installation, MYSQL_ONLY } from '../proof/drills/kubernetes/testing/installation.ts';
 import { runCli } from '../proof/harness/cli.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
-import { waitFor } from '../testing/wait.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { writeLargeDump } from './testing/large-dump.ts';
 
 const LIMIT = { timeout: 600_000 };

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { NotRunningError, Problem } from '../common/errors/problem.ts';
-import type { Cluster, Member } from './cluster.ts';
+import type { Cluster, ImportMember } from './cluster.ts';
 import { PrimaryLost } from './errors.ts';
 
 /** How long an import waits for a primary that accepts writes. */
@@ -17,7 +17,11 @@ export interface Following {
 }
 
 /** @param working to be called once the member has accepted a write, which restarts the timeout */
-export type Task = (member: Member, signal: AbortSignal, working: () => void) => Promise<void>;
+export type Task = (
+  member: ImportMember,
+  signal: AbortSignal,
+  working: () => void,
+) => Promise<void>;
 
 /** Runs a task on the primary, and again on the next one whenever it throws PrimaryLost. */
 export async function onPrimary({ cluster, signal, onLoss }: Following, task: Task): Promise<void> {
@@ -52,7 +56,10 @@ export async function onPrimary({ cluster, signal, onLoss }: Following, task: Ta
 }
 
 /** Aborts when another member is the primary: a frozen one never closes its connections. */
-function watching(cluster: Cluster, member: Member): Disposable & { readonly signal: AbortSignal } {
+function watching(
+  cluster: Cluster,
+  member: ImportMember,
+): Disposable & { readonly signal: AbortSignal } {
   const controller = new AbortController();
   const poll = async (): Promise<void> => {
     while (!controller.signal.aborted) {

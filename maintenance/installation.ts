@@ -1,4 +1,4 @@
-import type { OperatorAnswer, Order } from '../common/deployment/operator-api.ts';
+import type { OperatorResponse, Order } from '../common/deployment/operator-api.ts';
 import type { Store } from '../common/deployment/store.ts';
 import type { Logins } from '../migrate/state.ts';
 import type { OperatorView } from '../operator/view.ts';
@@ -22,7 +22,7 @@ export interface Installation {
   /** The same for all shards. The platform runs the follower while it has an assignment. */
   readonly migration: Store<Logins>;
   /** @throws Problem when the operator refuses */
-  readonly tellOperator: (order: Order) => Promise<OperatorAnswer>;
+  readonly tellOperator: (order: Order) => Promise<OperatorResponse>;
   /**
    * Runs a statement on the primary, with the privileges to alter every account and to read every
    * stored object.

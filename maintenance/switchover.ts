@@ -19,7 +19,7 @@ export interface SwitchoverCheckpoint {
 export const switchoverOrder = (to?: string): Order => ({
   path: OPERATOR_API.switchover,
   body: to === undefined ? {} : { to },
-  limitMs: SWITCHOVER_MS,
+  timeoutMs: SWITCHOVER_MS,
 });
 
 /**

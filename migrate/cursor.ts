@@ -1,14 +1,14 @@
 import { Unavailable } from './errors.ts';
-import type { Position } from './position.ts';
-import type { Session } from './session.ts';
+import type { MigrationPosition } from './position.ts';
+import type { MigrationSession } from './session.ts';
 import { StoredRow } from './stored-row.ts';
 
 /** Stored on the destination, in the same transaction as the changes that it counts. */
 export interface Cursor {
   /** The destination has exactly the changes before it. */
-  readonly position: Position;
+  readonly position: MigrationPosition;
   /** While a session holds {@link VERIFY_LOCK}, the follower applies no change that comes after it. */
-  readonly stopAt?: Position | undefined;
+  readonly stopAt?: MigrationPosition | undefined;
   /** Set before a DDL statement, to tell after an interruption whether it has committed. */
   readonly pendingDdl?: string | undefined;
   /** The transaction of the last DDL statement that a verification must have seen. */
@@ -26,7 +26,7 @@ export const APPLY_LOCK = "'holdfast.follow'";
  * lock, and reads the cursor after taking it. Close the session after an error.
  */
 export async function withApplyLock<T>(
-  session: Session,
+  session: MigrationSession,
   work: () => Promise<T>,
   timeoutSeconds = 10,
 ): Promise<T> {

@@ -10,7 +10,7 @@ import { monitor } from './cutover/monitor.ts';
 import { briefly, Superseded, watched } from './cutover/watch.ts';
 import { Broken, Refused, Rejected } from './errors.ts';
 import { sourceServer, type Direction, type Server } from './server.ts';
-import type { Session } from './session.ts';
+import type { MigrationSession } from './session.ts';
 import {
   MIGRATION,
   RESTORED,
@@ -56,7 +56,7 @@ const isPermanent = (error: unknown): error is Error =>
   (error instanceof Rejected && !RETRIED.has(error.errno));
 
 /** A frozen or disconnected predecessor would keep the lock. One that still runs DDL may finish. */
-async function endAbandonedSession(session: Session): Promise<void> {
+async function endAbandonedSession(session: MigrationSession): Promise<void> {
   const id = await session.value(`SELECT ID FROM information_schema.PROCESSLIST
     WHERE ID = IS_USED_LOCK(${APPLY_LOCK}) AND COMMAND = 'Sleep' AND TIME >= ${ABANDONED_SECONDS}`);
   await kill(session, id);
@@ -133,7 +133,7 @@ class Follower {
 
   async #follow(migration: Migration): Promise<void> {
     const direction = await this.#prepare(migration);
-    const isCurrent = async (cluster: Session): Promise<boolean> =>
+    const isCurrent = async (cluster: MigrationSession): Promise<boolean> =>
       taskOf((await this.#read(cluster))?.value) === migration.phase;
     const onLag = (lagSeconds: number): void => {
       if (lagSeconds === 0) this.#pauseMs = PAUSE_MS;
@@ -170,7 +170,7 @@ class Follower {
     });
   }
 
-  async #read(cluster: Session): Promise<Row | undefined> {
+  async #read(cluster: MigrationSession): Promise<Row | undefined> {
     const stored = await MIGRATION.read(cluster);
     await cluster.confirm();
     const row = stored?.value.id === this.#options.assignment.id ? stored : undefined;

@@ -1,9 +1,9 @@
 import { contains, parseGtidSet } from '../common/gtid/set.ts';
 import { Broken } from './errors.ts';
-import type { Session } from './session.ts';
+import type { MigrationSession } from './session.ts';
 
 /** A point between two transactions in the origin's binary log. Compare with {@link hasReached}. */
-export type Position = GtidPosition | FilePosition;
+export type MigrationPosition = GtidPosition | FilePosition;
 
 export interface GtidPosition {
   readonly kind: 'gtid';
@@ -22,7 +22,7 @@ export interface FilePosition {
 }
 
 /** The end of a server's binary log. */
-export async function currentPosition(session: Session): Promise<Position> {
+export async function currentPosition(session: MigrationSession): Promise<MigrationPosition> {
   const [{ mode, executed = '', uuid = '', version = '' } = {}] = await session.query(`SELECT
     @@gtid_mode AS mode, @@global.gtid_executed AS executed, @@server_uuid AS uuid, @@version AS version`);
   if (mode === 'ON') return { kind: 'gtid', executed: executed.replaceAll('\n', '') };
@@ -37,7 +37,7 @@ export async function currentPosition(session: Session): Promise<Position> {
 const fileNumber = (file: string): number => Number(file.split('.').at(-1));
 
 /** Whether everything before `goal` is also before `position`. @throws Broken if that is unknown */
-export function hasReached(position: Position, goal: Position): boolean {
+export function hasReached(position: MigrationPosition, goal: MigrationPosition): boolean {
   if (position.kind === 'gtid' && goal.kind === 'gtid')
     return contains(parseGtidSet(position.executed), parseGtidSet(goal.executed));
   if (position.kind !== 'file' || goal.kind !== 'file')

@@ -41,7 +41,7 @@ export function translated({ kind }: Server, error: unknown): Rejected | Unavail
 }
 
 /** A connection to either side. Methods throw Rejected or Unavailable. */
-export class Session {
+export class MigrationSession {
   readonly server: Server;
   /** For results that are streamed. */
   readonly connection: Connection;
@@ -54,14 +54,18 @@ export class Session {
   }
 
   /** @param signal closes the connection, which a frozen server never does */
-  static async open(server: Server, signal: AbortSignal): Promise<Session> {
+  static async open(server: Server, signal: AbortSignal): Promise<MigrationSession> {
     signal.throwIfAborted();
     const access = await server.access();
     if (access === undefined) throw new Unavailable('The cluster has no primary');
-    return Session.#logIn(server, access, signal);
+    return MigrationSession.#logIn(server, access, signal);
   }
 
-  static async #logIn(server: Server, access: Access, signal: AbortSignal): Promise<Session> {
+  static async #logIn(
+    server: Server,
+    access: Access,
+    signal: AbortSignal,
+  ): Promise<MigrationSession> {
     const stream = access.connect(signal).setNoDelay().setKeepAlive(true, 5000);
     // The driver's own timeout ends with the first byte.
     const timer = setTimeout(
@@ -80,7 +84,7 @@ export class Session {
       });
       // The driver follows SET character_set_client, and would then encode the bytes again.
       Object.defineProperty(connection.config, 'charsetNumber', { get: () => BINARY, set() {} });
-      const session = new Session(server, connection, stream);
+      const session = new MigrationSession(server, connection, stream);
       await connection.query(SESSION_DEFAULTS);
       if (server.kind === 'source')
         await connection.query(`DO GET_LOCK(CONCAT('${OWN_SESSION_LOCK}', CONNECTION_ID()), 0)`);
@@ -93,7 +97,7 @@ export class Session {
       clearTimeout(timer);
     }
     const { ssl: _, ...login } = access.login;
-    return Session.#logIn(
+    return MigrationSession.#logIn(
       server,
       { ...access, login: { ...login, ...driverOptions(undefined) } },
       signal,

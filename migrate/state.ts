@@ -1,4 +1,4 @@
-import type { Position } from './position.ts';
+import type { MigrationPosition } from './position.ts';
 import type { Server, SourceLogin } from './server.ts';
 import { StoredRow } from './stored-row.ts';
 
@@ -30,7 +30,7 @@ export type Cutover =
   | {
       readonly stage: 'opening' | 'retiring';
       /** The position of the new side at which both were equal. */
-      readonly equalAt: Position;
+      readonly equalAt: MigrationPosition;
     };
 
 /** Stored on the cluster. A change of its phase is the decision point of a cutover. */

@@ -1,7 +1,7 @@
 import { FOLLOW_DATABASE } from '../common/names.ts';
 import { literal } from '../import/names.ts';
 import { Rejected, Unavailable } from './errors.ts';
-import type { Session } from './session.ts';
+import type { MigrationSession } from './session.ts';
 
 /** ER_BAD_DB_ERROR, ER_NO_SUCH_TABLE. */
 const MISSING = new Set([1049, 1146]);
@@ -23,7 +23,7 @@ export class StoredRow<T> {
     this.#table = `${FOLLOW_DATABASE}.${name}`;
   }
 
-  async read(session: Session): Promise<Sequenced<T> | undefined> {
+  async read(session: MigrationSession): Promise<Sequenced<T> | undefined> {
     try {
       const [row] = await session.query<{ value: string; sequence: string }>(
         `SELECT value, sequence FROM ${this.#table} WHERE value IS NOT NULL`,
@@ -36,7 +36,7 @@ export class StoredRow<T> {
   }
 
   /** Creates the table if necessary, and replaces any value. Commits implicitly. */
-  async reset(session: Session, value: T | undefined): Promise<void> {
+  async reset(session: MigrationSession, value: T | undefined): Promise<void> {
     const json = value === undefined ? 'NULL' : literal(JSON.stringify(value));
     await session.query(`CREATE DATABASE IF NOT EXISTS ${FOLLOW_DATABASE}`);
     await session.query(`CREATE TABLE IF NOT EXISTS ${this.#table} (id TINYINT PRIMARY KEY,
@@ -46,13 +46,13 @@ export class StoredRow<T> {
   }
 
   /** Removes the value, if there is one. The table stays, so that no sequence number repeats. */
-  async clear(session: Session): Promise<void> {
+  async clear(session: MigrationSession): Promise<void> {
     if ((await this.read(session)) !== undefined)
       await session.query(`UPDATE ${this.#table} SET value = NULL, sequence = sequence + 1`);
   }
 
   /** @throws Unavailable, without writing, if the row has changed since `last` was read */
-  async replace(session: Session, last: Sequenced<T>, value: T): Promise<Sequenced<T>> {
+  async replace(session: MigrationSession, last: Sequenced<T>, value: T): Promise<Sequenced<T>> {
     const { affectedRows } = await session.execute(`UPDATE ${this.#table}
       SET value = ${literal(JSON.stringify(value))}, sequence = sequence + 1
       WHERE id = 1 AND sequence = ${last.sequence}`);

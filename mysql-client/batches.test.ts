@@ -37,7 +37,7 @@ const outcome = (promise: Promise<string>): Promise<string> =>
 
 test('a write goes at once when none is under way; the next ones go together', async () => {
   const { batches, sent } = recorded();
-  const answers = ['a', 'b', 'c', 'd', 'e'].map((write) => batches.add(write, forever));
+  const responses = ['a', 'b', 'c', 'd', 'e'].map((write) => batches.add(write, forever));
   assert.deepEqual(writesOf(sent), [['a']]);
   sent[0]?.end();
   await turn();
@@ -47,7 +47,13 @@ test('a write goes at once when none is under way; the next ones go together', a
   await sleep(10);
   assert.deepEqual(writesOf(sent), [['a'], ['b', 'c', 'd'], ['e']]);
   sent[2]?.end();
-  assert.deepEqual(await Promise.all(answers), ['done a', 'done b', 'done c', 'done d', 'done e']);
+  assert.deepEqual(await Promise.all(responses), [
+    'done a',
+    'done b',
+    'done c',
+    'done d',
+    'done e',
+  ]);
 });
 
 test('after a shared transaction the next one waits for its callers, briefly', async (t) => {
@@ -85,7 +91,7 @@ test('after a shared transaction the next one waits for its callers, briefly', a
 
 test('a batch that is slow keeps nobody waiting', async () => {
   const { batches, sent } = recorded({ slowMs: 20 });
-  const answers = ['a', 'b', 'c'].map((write) => batches.add(write, forever));
+  const responses = ['a', 'b', 'c'].map((write) => batches.add(write, forever));
   await sleep(100);
   assert.deepEqual(writesOf(sent), [['a'], ['b', 'c']]);
   const late = batches.add('d', forever);
@@ -98,7 +104,7 @@ test('a batch that is slow keeps nobody waiting', async () => {
   sent[2]?.end();
   await turn();
   sent[3]?.end();
-  await Promise.all([...answers, late, last]);
+  await Promise.all([...responses, late, last]);
 });
 
 test('the writes of a failed batch are tried alone, at once', async () => {
@@ -118,13 +124,13 @@ test('the writes of a failed batch are tried alone, at once', async () => {
 
 test('when the member is lost, all writes are told, also those not yet sent', async () => {
   const { batches, sent, splits } = recorded();
-  const answers = ['a', 'b', 'c', 'd', 'e'].map((write) => outcome(batches.add(write, forever)));
+  const responses = ['a', 'b', 'c', 'd', 'e'].map((write) => outcome(batches.add(write, forever)));
   sent[0]?.end();
   await turn();
   const error = new DeadlineError('A statement on mysql-0', 3000);
   sent[1]?.fail(error);
   const told = Array.from({ length: 4 }, () => error.message);
-  assert.deepEqual(await Promise.all(answers), ['done a', ...told]);
+  assert.deepEqual(await Promise.all(responses), ['done a', ...told]);
   assert.deepEqual(writesOf(sent), [['a'], ['b', 'c', 'd']]);
   assert.deepEqual(splits, []);
   const next = batches.add('f', forever);
@@ -135,7 +141,7 @@ test('when the member is lost, all writes are told, also those not yet sent', as
 test('a write that is given up leaves the queue, and its batch as it is', async () => {
   const { batches, sent, splits } = recorded();
   const [queued, inBatch] = [new AbortController(), new AbortController()];
-  const answers = [
+  const responses = [
     batches.add('a', forever),
     batches.add('b', queued.signal),
     batches.add('c', inBatch.signal),
@@ -150,7 +156,7 @@ test('a write that is given up leaves the queue, and its batch as it is', async 
   await turn();
   assert.deepEqual(writesOf(sent), [['a'], ['c', 'd'], ['d']], 'nobody waits for c any more');
   sent[2]?.end();
-  assert.deepEqual(await Promise.all(answers), ['done a', 'gone', 'gone too', 'done d']);
+  assert.deepEqual(await Promise.all(responses), ['done a', 'gone', 'gone too', 'done d']);
   assert.equal(splits.length, 1);
   await assert.rejects(batches.add('e', queued.signal), /gone/);
   assert.equal(sent.length, 3);

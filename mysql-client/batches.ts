@@ -50,11 +50,11 @@ export class Batches<W, A> {
    * @throws what `alone` threw; when the member is lost, its error, also for writes in the queue
    */
   add(write: W, signal: AbortSignal): Promise<A> {
-    const answer = withResolvers<A>();
-    this.#queue.push({ write, signal, answer });
+    const response = withResolvers<A>();
+    this.#queue.push({ write, signal, answer: response });
     this.#onAdd?.();
     void this.#next();
-    return unlessAborted(answer.promise, signal);
+    return unlessAborted(response.promise, signal);
   }
 
   async #next(): Promise<void> {
@@ -74,9 +74,9 @@ export class Batches<W, A> {
    * Callers that were just answered often write again at once. Waiting for them makes one large
    * transaction instead of two small ones. The wait is short where commits are quick.
    */
-  async #gather(answered: number, commitMs: number): Promise<void> {
+  async #gather(responded: number, commitMs: number): Promise<void> {
     const { size, gatherMs } = this.#pace;
-    const expected = Math.min(size, this.#queue.length + answered);
+    const expected = Math.min(size, this.#queue.length + responded);
     const all = withResolvers<void>();
     this.#onAdd = () => {
       if (this.#queue.length >= expected) all.resolve();
@@ -89,17 +89,19 @@ export class Batches<W, A> {
   async #send(batch: readonly Waiting<W, A>[]): Promise<boolean> {
     const [first, second] = batch;
     try {
-      const answers =
+      const responses =
         first !== undefined && second === undefined
           ? [await this.#sender.alone(first.write, first.signal)]
           : await this.#sender.together(batch.map(({ write }) => write));
-      for (const [index, { answer }] of batch.entries()) answer.resolve(answers[index] as A);
+      for (const [index, { answer: response }] of batch.entries())
+        response.resolve(responses[index] as A);
       return true;
     } catch (error) {
       // The queue would only go to the same member.
       const isLost = ['leaving', 'superseded'].includes(classify(error));
       const failed = isLost ? [...batch, ...this.#queue.splice(0)] : batch;
-      if (isLost || second === undefined) for (const { answer } of failed) answer.reject(error);
+      if (isLost || second === undefined)
+        for (const { answer: response } of failed) response.reject(error);
       else this.#split(batch, error);
       return false;
     }
@@ -107,8 +109,8 @@ export class Batches<W, A> {
 
   #split(batch: readonly Waiting<W, A>[], error: unknown): void {
     this.#sender.onSplit(error);
-    for (const { write, signal, answer } of batch)
-      if (!signal.aborted) answer.resolve(this.#sender.alone(write, signal));
+    for (const { write, signal, answer: response } of batch)
+      if (!signal.aborted) response.resolve(this.#sender.alone(write, signal));
   }
 }
 

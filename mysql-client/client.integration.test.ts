@@ -8,8 +8,8 @@ import { inspect } from 'node:util';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { openReplication, value } from '../proof/harness/replication.ts';
 import { type TestMember, startMembers } from '../proof/harness/servers.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { promote } from '../service/testing/promote.ts';
-import { waitFor } from '../testing/wait.ts';
 import {
   type Changed,
   type Client,

@@ -8,8 +8,8 @@ import type { Endpoint } from '../common/mysql/members.ts';
 import { USERS } from '../common/names.ts';
 import { openReplication, value } from '../proof/harness/replication.ts';
 import { type TestMember, startMembers } from '../proof/harness/servers.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { startMachine } from '../testing/machine.ts';
-import { waitFor } from '../testing/wait.ts';
 import { Pool, type PoolOptions, type Results } from './connections.ts';
 import { askStatus, waitForPromotion } from './status.ts';
 

@@ -4,7 +4,7 @@ import { USERS } from '../common/names.ts';
 import { makeAuthority } from '../common/security/certificate.ts';
 import { authority, renew, tls } from '../proof/harness/certificate.ts';
 import { type TestMember, startMembers } from '../proof/harness/servers.ts';
-import { waitFor } from '../testing/wait.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { Session } from './connections.ts';
 import { encryptionBy } from './encryption.ts';
 import { clientOf } from './testing/client.ts';

@@ -175,9 +175,9 @@ export class Inserts {
       if ((error as DriverError).errno !== ER_DUP_ENTRY) throw error;
       const fresh = await this.#withoutKnown(inserts, attempt);
       if (fresh.length === inserts.length) throw error;
-      const answers = await this.#inOneTransaction(fresh, id, attempt);
+      const responses = await this.#inOneTransaction(fresh, id, attempt);
       return inserts.map(
-        (insert) => answers[fresh.indexOf(insert)] ?? this.#alone(insert, attempt),
+        (insert) => responses[fresh.indexOf(insert)] ?? this.#alone(insert, attempt),
       );
     }
   }

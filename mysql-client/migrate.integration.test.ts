@@ -4,8 +4,8 @@ import type { RowDataPacket } from 'mysql2/promise';
 import { DATABASE as database } from '../common/names.ts';
 import { openReplication } from '../proof/harness/replication.ts';
 import { type TestMember, startMembers } from '../proof/harness/servers.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { promote } from '../service/testing/promote.ts';
-import { waitFor } from '../testing/wait.ts';
 import type { Migration } from './index.ts';
 import { applyMigrations, clientOf } from './testing/client.ts';
 

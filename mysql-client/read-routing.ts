@@ -62,7 +62,7 @@ export class Reader {
    * @param latest skips the position check on a member that is known to have reached this one
    * @throws Unavailable when no member responds in time; the driver's error for invalid SQL
    */
-  upTo(position: Position, question: Question, latest = position): Promise<Found> {
+  upTo(position: Position, request: Question, latest = position): Promise<Found> {
     const primary = this.#topology.primary()?.pool;
     const others = primary ? this.#topology.replicas() : this.#topology.lastResort();
     this.#turn += 1;
@@ -70,7 +70,7 @@ export class Reader {
     const members = [other, primary].filter((member) => member !== undefined);
     const attempts = members.map((member) => () => {
       const source = member === primary ? 'primary' : 'replica';
-      return ask(member, question, { position, latest, isNeeded: true, source });
+      return ask(member, request, { position, latest, isNeeded: true, source });
     });
     return this.#firstOf(attempts, HEAD_START_MS);
   }
@@ -80,13 +80,13 @@ export class Reader {
    * `position`. The rows may be stale.
    * @throws as {@link upTo}
    */
-  anyhow(position: Position, question: Question): Promise<Found> {
+  anyhow(position: Position, request: Question): Promise<Found> {
     const primary = this.#topology.primary()?.pool;
     const members = [...this.#topology.lastResort(), ...(primary ? [primary] : [])];
     const attempts = [true, false].flatMap((isNeeded) =>
       members.map(
         (member) => () =>
-          ask(member, question, { position, latest: position, isNeeded, source: 'replica' }),
+          ask(member, request, { position, latest: position, isNeeded, source: 'replica' }),
       ),
     );
     return this.#firstOf(attempts, SHORT_HEAD_START_MS);

@@ -1,7 +1,7 @@
 import type { Status } from './status.ts';
 
 /** Milliseconds for which a member's answer counts, for {@link Roles.currentUntil}. */
-const ANSWER_MS = 1000;
+const RESPONSE_MS = 1000;
 /** Milliseconds since a replica last heard from its source. Heartbeats come twice a second. */
 const HEARD_MS = 2000;
 
@@ -19,7 +19,7 @@ export interface Roles {
   readonly primary?: string;
   /**
    * Until then no newer primary can exist, since enough members have answered lately. Milliseconds
-   * of the clock of {@link Status.answeredAt}.
+   * of the clock of {@link Status.respondedAt}.
    */
   readonly currentUntil: number;
   /** Members that follow the primary. */
@@ -28,7 +28,7 @@ export interface Roles {
   readonly lastResort: readonly string[];
 }
 
-type Answered = KnownMember & { readonly last: Status };
+type CompletedRequest = KnownMember & { readonly last: Status };
 
 /**
  * Concludes the roles.
@@ -36,21 +36,21 @@ type Answered = KnownMember & { readonly last: Status };
  * @param epoch the highest epoch seen before; the result's is never lower
  */
 export function rolesOf(known: readonly KnownMember[], epoch: number): Roles {
-  const answered = known.filter((one): one is Answered => one.last !== undefined);
-  const highest = Math.max(epoch, ...answered.map(({ last }) => last.epoch.number));
-  const primary = answered.find(({ last }) => isPrimary(last, highest));
-  const times = answered.map(({ last }) => last.answeredAt).toSorted((a, b) => b - a);
+  const responded = known.filter((one): one is CompletedRequest => one.last !== undefined);
+  const highest = Math.max(epoch, ...responded.map(({ last }) => last.epoch.number));
+  const primary = responded.find(({ last }) => isPrimary(last, highest));
+  const times = responded.map(({ last }) => last.answeredAt).toSorted((a, b) => b - a);
   const quorumAt = times[quorum(known.length) - 1] ?? -Infinity;
   const followers =
     primary === undefined
       ? []
-      : answered.filter(({ last }) => follows(last, primary.last, highest));
+      : responded.filter(({ last }) => follows(last, primary.last, highest));
   return {
     epoch: highest,
     ...(primary !== undefined && { primary: primary.name }),
-    currentUntil: Math.min(primary?.last.answeredAt ?? -Infinity, quorumAt) + ANSWER_MS,
+    currentUntil: Math.min(primary?.last.answeredAt ?? -Infinity, quorumAt) + RESPONSE_MS,
     replicas: followers.map(({ name }) => name),
-    lastResort: answered.filter(({ last }) => hasLastEpoch(last, highest)).map(({ name }) => name),
+    lastResort: responded.filter(({ last }) => hasLastEpoch(last, highest)).map(({ name }) => name),
   };
 }
 

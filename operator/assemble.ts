@@ -1,5 +1,5 @@
 import { Mutex } from '../common/async/mutex.ts';
-import { acknowledgements, quorum } from '../common/mysql/members.ts';
+import { acknowledgments, quorum } from '../common/mysql/members.ts';
 import type { Context } from './act/context.ts';
 import { Journal, type OperatorEvent } from './journal.ts';
 import { ControlLoop } from './loop.ts';
@@ -67,7 +67,7 @@ export function assemble({
     wiping: new Mutex(),
     followings: new Map(),
     quorum: quorum(members.length),
-    acknowledgements: acknowledgements(members.length),
+    acknowledgments: acknowledgments(members.length),
   };
   const loop = new ControlLoop(context);
   return { context, loop };

@@ -6,7 +6,7 @@ import {
   primaryOf,
   takeDown,
   textsOf,
-  wellAgain,
+  waitUntilHealthy,
 } from '../proof/harness/cluster.ts';
 import { value } from '../proof/harness/replication.ts';
 import type { TestMember } from '../proof/harness/servers.ts';
@@ -27,7 +27,7 @@ const MODE =
   " WHERE VARIABLE_NAME = 'Rpl_semi_sync_replica_status'";
 
 async function roles() {
-  const primary = cluster.member(await wellAgain(operator));
+  const primary = cluster.member(await waitUntilHealthy(operator));
   const [first, second] = replicas(primary);
   return { primary, first, second };
 }
@@ -72,7 +72,7 @@ test('the only follower of a new primary receives its backlog without syncs', TR
 });
 
 test(
-  'a replica that was left without acknowledgements gets them back, after a sync',
+  'a replica that was left without acknowledgments gets them back, after a sync',
   TRACED,
   async () => {
     const { first } = await roles();

@@ -2,10 +2,10 @@ import type { Context } from './act/context.ts';
 import { adoptData, checkNoUnloggedSession, discardData, keepData } from './act/resolve-hold.ts';
 import { RequestError } from './api-error.ts';
 import { remedyFor } from './decide/findings.ts';
-import { answering, type AnsweringMember } from './decide/observation.ts';
+import { responding, type ReachableMember } from './decide/observation.ts';
 import { lastPrimary, servingPrimary } from './decide/roles.ts';
 import { isHeld } from './decide/unlogged.ts';
-import type { Answer } from './http.ts';
+import type { JsonResponse } from './http.ts';
 import type { ControlLoop } from './loop.ts';
 
 /** An administrator's decision about a member's unlogged data. */
@@ -20,10 +20,14 @@ export interface DataOrder {
 const PROGRESS = 'Follow the progress with npx holdfast status.';
 
 /** `holdfast data keep`. */
-export async function keep(context: Context, loop: ControlLoop, order: DataOrder): Promise<Answer> {
+export async function keep(
+  context: Context,
+  loop: ControlLoop,
+  order: DataOrder,
+): Promise<JsonResponse> {
   const { name, status } = await memberFor(context, order);
   const { members } = loop.observe();
-  const others = answering(members).filter((member) => member.name !== name);
+  const others = responding(members).filter((member) => member.name !== name);
   if (others.length < members.length - 1) {
     throw new RequestError(
       'MEMBER_UNREACHABLE',
@@ -53,7 +57,7 @@ export async function keep(context: Context, loop: ControlLoop, order: DataOrder
   return { text: `The data of ${name} is being copied to all members. ${PROGRESS}` };
 }
 
-function describeKeep(name: string, others: readonly AnsweringMember[]): string {
+function describeKeep(name: string, others: readonly ReachableMember[]): string {
   const losses = others
     .filter(({ status }) => isHeld(status))
     .map(
@@ -72,7 +76,7 @@ export async function discard(
   context: Context,
   loop: ControlLoop,
   order: DataOrder,
-): Promise<Answer> {
+): Promise<JsonResponse> {
   const { name, status } = await memberFor(context, order);
   const { members } = loop.observe();
   const isPrimary = lastPrimary(members)?.name === name;
@@ -81,7 +85,7 @@ export async function discard(
     const cause = isHeld(status) ? `: ${status.mark.cause}` : '';
     const isKeeping =
       isPrimary &&
-      answering(members).some((other) => other.status.mark.generation !== status.mark.generation);
+      responding(members).some((other) => other.status.mark.generation !== status.mark.generation);
     const kept = isKeeping
       ? ' An earlier "data keep" has not finished: its data may be lost too.'
       : '';
@@ -111,7 +115,7 @@ async function resume({ watch }: Context, loop: ControlLoop): Promise<void> {
 async function memberFor(
   { watch, locks, platform }: Context,
   { member }: DataOrder,
-): Promise<AnsweringMember> {
+): Promise<ReachableMember> {
   const names = platform.members.map(({ name }) => name);
   if (member === undefined || !names.includes(member)) {
     throw new RequestError('UNKNOWN_MEMBER', `"member" must be one of ${names.join(', ')}.`);
@@ -127,7 +131,7 @@ async function memberFor(
       'This operator is on standby. Send the request to the active operator.',
     );
   await watch.refresh();
-  const found = answering(watch.known()).find(({ name }) => name === member);
+  const found = responding(watch.known()).find(({ name }) => name === member);
   if (found === undefined)
     throw new RequestError(
       'MEMBER_UNREACHABLE',
@@ -140,14 +144,14 @@ async function memberFor(
 export function checkNotHeld(loop: ControlLoop, to: string | undefined): void {
   const { members } = loop.observe();
   const from = servingPrimary(members)?.name;
-  const target = answering(members).find(({ name }) => name === to && name !== from);
+  const target = responding(members).find(({ name }) => name === to && name !== from);
   if (target?.status.mark.state === 'discard') {
     throw new RequestError(
       'RESEED_PENDING',
       `${target.name} is waiting to be re-seeded. Try again afterward.`,
     );
   }
-  const held = answering(members).find(
+  const held = responding(members).find(
     ({ name, status }) => (name === from || name === to) && isHeld(status),
   );
   if (held === undefined || from === to) return;

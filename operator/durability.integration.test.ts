@@ -11,7 +11,7 @@ import {
   stateOf,
   takeDown,
   textsOf,
-  wellAgain,
+  waitUntilHealthy,
 } from '../proof/harness/cluster.ts';
 import type { TestMember } from '../proof/harness/servers.ts';
 import { makeTable, sameEverywhere } from './testing/load.ts';
@@ -22,7 +22,7 @@ import { valueOnEach } from './testing/root.ts';
 const cluster = await startCluster(3, { durability: 'received' });
 after(() => cluster.stop());
 const operator = cluster.operate();
-await makeTable(cluster.member(await wellAgain(operator, 120_000)));
+await makeTable(cluster.member(await waitUntilHealthy(operator, 120_000)));
 
 const INSERTS = Array<string>(40).fill('INSERT INTO holdfast.probe (value) VALUES (UUID())');
 let rows = 0;
@@ -58,7 +58,7 @@ const DAMAGES: Readonly<Record<string, Damage>> = {
 };
 
 async function roles() {
-  const primary = cluster.member(await wellAgain(operator));
+  const primary = cluster.member(await waitUntilHealthy(operator));
   return { primary, replicas: cluster.members.filter((one) => one !== primary) };
 }
 

@@ -9,7 +9,7 @@ import {
   purgeBinlogs,
   takeDown,
   textsOf,
-  wellAgain,
+  waitUntilHealthy,
 } from '../proof/harness/cluster.ts';
 import type { TestMember } from '../proof/harness/servers.ts';
 import { slowTest } from '../testing/tiers.ts';
@@ -28,7 +28,7 @@ import {
 const LIMIT = { timeout: 150_000 };
 
 /**
- * Copying a data folder blocks this process, and the operator with it: it has to look again first.
+ * Copying a data directory blocks this process, and the operator with it: it has to look again first.
  */
 const primary = async (): Promise<TestMember> => {
   await eventually('a primary', () => primaryOf(operator) !== undefined);
@@ -39,10 +39,10 @@ const decision = (): string => JSON.stringify(operator.loop.decided);
 /** A member without data takes longer to start. */
 const PATIENT = { deadlineMs: 60_000, why: decision };
 
-/** Kills a member. Where its data folder is deleted, the next start makes a new one. */
+/** Kills a member. Where its data directory is deleted, the next start makes a new one. */
 async function wipe(member: TestMember): Promise<void> {
   await takeDown(cluster, member);
-  rmSync(member.folder.data, { recursive: true, force: true });
+  rmSync(member.directory.data, { recursive: true, force: true });
 }
 
 /** Lets the supervisor start members again that were taken down. Their data is as it was. */
@@ -53,7 +53,7 @@ function bringBack(...members: readonly TestMember[]): void {
 const insert = async (value: string): Promise<void> => insertOn(await primary(), value);
 
 async function everywhere(value: string): Promise<void> {
-  await wellAgain(operator, 60_000);
+  await waitUntilHealthy(operator, 60_000);
   await sameEverywhere(cluster.members);
   for (const member of cluster.members)
     assert.equal((await rowsOn(member)).get(value), 1, member.name);
@@ -111,7 +111,7 @@ slowTest('after an outage, a wiped member with a long history is cloned', LIMIT,
   await insert('after-the-history');
   await sameEverywhere(cluster.members);
   await Promise.all(cluster.members.map((member) => takeDown(cluster, member)));
-  rmSync(victim.folder.data, { recursive: true });
+  rmSync(victim.directory.data, { recursive: true });
   // Without a healthy replica to acknowledge meanwhile, it would replay the binary logs instead.
   const others = cluster.members.filter((member) => member !== victim);
   bringBack(...others);

@@ -8,10 +8,10 @@ import {
   primaryOf,
   takeDown,
   textsOf,
-  wellAgain,
+  waitUntilHealthy,
 } from '../proof/harness/cluster.ts';
 import type { TestMember } from '../proof/harness/servers.ts';
-import { waitFor } from '../testing/wait.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { clientOf, rowsOn, write } from './testing/load.ts';
 import {
   cluster,
@@ -36,7 +36,7 @@ async function slowDown(member: TestMember, signal: AbortSignal): Promise<void> 
 }
 
 test('three empty members become a primary and two replicas', LIMIT, async () => {
-  assert.equal(await wellAgain(operator), 'mysql-0');
+  assert.equal(await waitUntilHealthy(operator), 'mysql-0');
   assert.equal(existsSync(cluster.mark), true);
   await eventually('all to know epoch 1', () =>
     operator.loop.observe().members.every(({ status }) => status?.row?.epoch === 1),
@@ -63,7 +63,7 @@ test('a primary that is about to be stopped hands over to a renewed member', LIM
 });
 
 test('a change is pending until it is done, whatever half of it looks like', LIMIT, async () => {
-  assert.equal(await wellAgain(operator), 'mysql-2');
+  assert.equal(await waitUntilHealthy(operator), 'mysql-2');
   const leaving = cluster.member('mysql-2');
   cluster.notices.set('mysql-2', LEAVING);
   operator.loop.nudge();
@@ -73,7 +73,7 @@ test('a change is pending until it is done, whatever half of it looks like', LIM
   assert.notEqual(primaryOf(operator) ?? 'mysql-2', 'mysql-2');
   await leaving.thaw();
   cluster.notices.clear();
-  assert.notEqual(await wellAgain(operator), 'mysql-2');
+  assert.notEqual(await waitUntilHealthy(operator), 'mysql-2');
 });
 
 test('kill -9 of the primary: another takes over, the old one follows', LIMIT, async () => {
@@ -128,10 +128,10 @@ test('a large transaction that is slow to reach the replicas: no failover', LIMI
   assert.equal(primaryOf(operator), old.name);
   await writer.query('DROP TABLE holdfast.long');
   writer.destroy();
-  await wellAgain(operator);
+  await waitUntilHealthy(operator);
 });
 
-test('a commit whose acknowledgement was lost ends, though nobody else writes', LIMIT, async () => {
+test('a commit whose acknowledgment was lost ends, though nobody else writes', LIMIT, async () => {
   const source = primary();
   const [away, left] = replicas();
   await operator.stop();
@@ -154,7 +154,7 @@ test('a commit whose acknowledgement was lost ends, though nobody else writes', 
   for (const connection of [client, other]) connection.destroy();
   assert.equal(primaryOf(operator), source.name);
   cluster.down.delete(away.name);
-  await wellAgain(operator, 60_000);
+  await waitUntilHealthy(operator, 60_000);
 });
 
 test('rows of a transaction that was received in part are free again', LIMIT, async () => {

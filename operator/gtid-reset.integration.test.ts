@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { anotherPrimary, textsOf, wellAgain } from '../proof/harness/cluster.ts';
+import { anotherPrimary, textsOf, waitUntilHealthy } from '../proof/harness/cluster.ts';
 import type { TestMember } from '../proof/harness/servers.ts';
 import { readKeptBinlogs } from './testing/kept-binlogs.ts';
 import { rowsOn, sameEverywhere, startLoad } from './testing/load.ts';
@@ -14,7 +14,7 @@ const WELL_MS = 180_000;
 const RESET = 'RESET BINARY LOGS AND GTIDS';
 
 const healthyPrimary = async (): Promise<TestMember> =>
-  cluster.member(await wellAgain(operator, WELL_MS));
+  cluster.member(await waitUntilHealthy(operator, WELL_MS));
 
 test('root cannot reset a log without its role, and no write is lost', LIMIT, async () => {
   const load = startLoad(cluster, 2);
@@ -59,7 +59,7 @@ test('a reset is detected although commits follow it, and those are saved', LIMI
   const load = startLoad(cluster, 12);
   await load.more(100);
 
-  // Its acknowledgements arrive after the reset, with positions that are ahead of all new ones.
+  // Its acknowledgments arrive after the reset, with positions that are ahead of all new ones.
   await slow.freeze();
   await sleep(100);
   const earlier = [...load.acknowledged];

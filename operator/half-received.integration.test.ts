@@ -8,7 +8,7 @@ import {
   startCluster,
   takeDown,
   textsOf,
-  wellAgain,
+  waitUntilHealthy,
 } from '../proof/harness/cluster.ts';
 import { freePorts } from '../proof/harness/ports.ts';
 import { follow, openReplication, value, untilCommitHangs } from '../proof/harness/replication.ts';
@@ -103,7 +103,7 @@ for (const { title, upTo, meanwhile } of [
 async function reseedsWithPart(t: TestContext, upTo: string, meanwhile: typeof restart) {
   const { cluster, members } = await start(t);
   const first = cluster.operate();
-  assert.equal(await wellAgain(first), 'mysql-0');
+  assert.equal(await waitUntilHealthy(first), 'mysql-0');
   await first.stop();
   await createTable(members);
   const replica = await open(members[1]);
@@ -115,7 +115,7 @@ async function reseedsWithPart(t: TestContext, upTo: string, meanwhile: typeof r
 
   const operator = cluster.operate();
   // Less than the 60 seconds that STOP REPLICA hangs on an incomplete transaction.
-  await wellAgain(operator, 55_000);
+  await waitUntilHealthy(operator, 55_000);
   assert.match(textsOf(operator), /mysql-1 was re-seeded/);
   const rows = 'SELECT GROUP_CONCAT(text ORDER BY text) FROM letter';
   assert.equal(await value(await open(members[1]), rows), 'sent');
@@ -136,7 +136,7 @@ test('a re-seed does not wait for the transaction that the applier has begun', L
 async function deposeWithHungUpdate(t: TestContext, followers: readonly (0 | 2)[]) {
   const { cluster, members } = await start(t);
   const operator = cluster.operate();
-  assert.equal(await wellAgain(operator), 'mysql-0');
+  assert.equal(await waitUntilHealthy(operator), 'mysql-0');
   await operator.stop();
   await createTable(members);
   const [first, second, third] = members;
@@ -182,6 +182,6 @@ test('a deposed primary that has followed with a hung commit is not elected', LI
   const operator = cluster.operate();
   await eventually('a new primary', () => textsOf(operator).includes(' now accepts writes'));
   cluster.down.delete('mysql-1');
-  await wellAgain(operator, 60_000);
+  await waitUntilHealthy(operator, 60_000);
   for (const member of members) assert.equal(await noteOn(member), 'acknowledged', member.name);
 });

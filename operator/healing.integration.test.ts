@@ -9,7 +9,7 @@ import {
   eventually,
   primaryOf,
   takeDown,
-  wellAgain,
+  waitUntilHealthy,
   writeInto,
 } from '../proof/harness/cluster.ts';
 import type { TestMember } from '../proof/harness/servers.ts';
@@ -63,7 +63,7 @@ test('an old primary is re-seeded if a hung commit cannot be rolled back', LIMIT
   replaceOperator();
   await anotherPrimary(operator, old.name);
   assert.equal((await outcomes()).includes('ok'), false);
-  await wellAgain(operator, 60_000);
+  await waitUntilHealthy(operator, 60_000);
   assert.match(texts(), /A new primary is needed: an earlier failover was interrupted/);
   const steps = [
     `${old.name} starts without a rewind: crash recovery cannot roll back`,
@@ -112,7 +112,7 @@ test('an old primary drops its hung commits, and rejoins without a clone', LIMIT
   replaceOperator();
   await anotherPrimary(operator, old.name);
   assert.equal((await outcomes()).includes('ok'), false);
-  await wellAgain(operator, 60_000);
+  await waitUntilHealthy(operator, 60_000);
   assert.match(texts(), /drops 4 unacknowledged transactions, saved in its directory binlogs-kept/);
   assert.doesNotMatch(texts(), /errant|Re-seeding/);
   assert.match(await readKeptBinlogs(old), /ADD COLUMN dropped/);
@@ -184,7 +184,7 @@ test('a replica with a broken applier gets a new copy of the data', LIMIT, async
   await within(20_000, 'the applier error to be seen', () =>
     /applier thread stopped|cannot apply/.test(texts()),
   );
-  await wellAgain(operator, 60_000);
+  await waitUntilHealthy(operator, 60_000);
   await sameEverywhere(cluster.members);
 });
 
@@ -205,7 +205,7 @@ test('a member whose data is half removed gets a new copy of the data', LIMIT, a
   await within(60_000, 'the re-seed', () =>
     new RegExp(`${victim.name} was re-seeded`).test(texts()),
   );
-  await wellAgain(operator, 60_000);
+  await waitUntilHealthy(operator, 60_000);
   assert.equal((await rowsOn(victim)).get('before-the-removal'), 1);
 });
 
@@ -222,7 +222,7 @@ test(
     await within(20_000, 'the restart', isClosed);
     blocker.destroy();
     cluster.down.delete(away.name);
-    await wellAgain(operator, 60_000);
+    await waitUntilHealthy(operator, 60_000);
   },
 );
 
@@ -241,7 +241,7 @@ test('a write that only a relay log has survives kill -9 and the fence', LIMIT, 
     return name !== undefined && (await rowsOn(cluster.member(name))).has('only-in-a-relay-log');
   });
   cluster.down.delete(old.name);
-  await wellAgain(operator, 60_000);
+  await waitUntilHealthy(operator, 60_000);
   for (const member of cluster.members)
     assert.equal((await rowsOn(member)).get('only-in-a-relay-log'), 1, member.name);
 });

@@ -9,14 +9,14 @@ export interface Page {
 }
 
 /** The answer to an order: a sentence, and more for programs. */
-export type Answer = { readonly text: string } & Readonly<Record<string, unknown>>;
+export type JsonResponse = { readonly text: string } & Readonly<Record<string, unknown>>;
 
 /**
  * Does what a person asks for.
  * @param body the request's JSON; undefined when there is none
  * @throws Error when it cannot be done; its message is the answer
  */
-export type Order = (body: unknown) => Promise<Answer>;
+export type Order = (body: unknown) => Promise<JsonResponse>;
 
 /** What {@link statusServer} serves. */
 export interface StatusServerOptions {
@@ -32,10 +32,10 @@ const BODY_LIMIT = 10_000;
 
 /** Serves status, metrics and orders. */
 export function statusServer(options: StatusServerOptions): Server {
-  return createServer((request, response) => void answer(options, request, response));
+  return createServer((request, response) => void respond(options, request, response));
 }
 
-async function answer(
+async function respond(
   options: StatusServerOptions,
   request: IncomingMessage,
   response: ServerResponse,
@@ -61,7 +61,7 @@ async function obey(
   { pages, orders, token }: StatusServerOptions,
   path: string,
   request: IncomingMessage,
-): Promise<Answer> {
+): Promise<JsonResponse> {
   const order = Object.hasOwn(orders, path) ? orders[path] : undefined;
   if (order === undefined) {
     throw new RequestError(

@@ -3,14 +3,14 @@ import { after, test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
 import { judgeStatus } from '../platform/doctor/check-status.ts';
 import { statusLines } from '../platform/status/status-lines.ts';
-import { wellAgain } from '../proof/harness/cluster.ts';
+import { waitUntilHealthy } from '../proof/harness/cluster.ts';
 import { asRoot, valueOnEach } from './testing/root.ts';
 import { cluster, operator } from './testing/shared-cluster.ts';
 import { clientOf } from './testing/status.ts';
 
 const LIMIT = { timeout: 120_000 };
 
-const primary = cluster.member(await wellAgain(operator, 90_000));
+const primary = cluster.member(await waitUntilHealthy(operator, 90_000));
 const client = await clientOf(operator);
 const root = await primary.connectAsRoot();
 await root.query('CREATE DATABASE shop; USE shop');

@@ -7,7 +7,7 @@ import { RequestError } from './api-error.ts';
 import { decide } from './decide/decide.ts';
 import type { Decision, Failover } from './decide/decision.ts';
 import { failoverWithLoss, planLoss, type LossPlan } from './decide/loss.ts';
-import { type ClusterObservation, answering } from './decide/observation.ts';
+import { type ClusterObservation, responding } from './decide/observation.ts';
 import { lastPrimary, servingPrimary } from './decide/roles.ts';
 
 /** How long the replicas may take to answer once more, when the primary is silent, ms. */
@@ -131,16 +131,16 @@ export class ControlLoop {
     const { journal, tally, watch, clock } = this.#context;
     const { from, situation, reason } = plan;
     const request = this.#switchover;
-    const lastAnswer =
-      watch.watchers.find(({ member }) => member.name === from)?.times.answeredAt ?? clock.now();
+    const lastResponse =
+      watch.watchers.find(({ member }) => member.name === from)?.times.respondedAt ?? clock.now();
     journal.note('PRIMARY_CHANGE_STARTED', `A new primary is needed: ${reason}`);
     try {
       let winner = '';
       await this.#change('the primary is changing', async (context) => {
         winner = await failover(context, plan);
-        tally.writeGap(clock.now() - lastAnswer);
+        tally.writeGap(clock.now() - lastResponse);
         // A late poll may have begun before the promotion, which would then look interrupted.
-        if (!answering(watch.known()).some(({ name }) => name === winner))
+        if (!responding(watch.known()).some(({ name }) => name === winner))
           await watch.refresh([winner]);
       });
       this.#fulfilled(from, winner);
@@ -174,7 +174,7 @@ export class ControlLoop {
       this.#notBefore = 0;
       this.#refused = undefined;
       // To wait for one that is frozen would hold up the next change.
-      const there = answering(this.#context.watch.known()).map(({ name }) => name);
+      const there = responding(this.#context.watch.known()).map(({ name }) => name);
       await this.#context.watch.refresh(there);
     } finally {
       this.#changes -= 1;

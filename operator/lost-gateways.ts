@@ -2,7 +2,7 @@ import type { Context } from './act/context.ts';
 import { servingPrimary } from './decide/roles.ts';
 import { killSessionsOf, readLeases, sendsHeartbeats } from './mysql/gateway-leases.ts';
 import { pollMember, type Access } from './mysql/poller.ts';
-import type { Session } from './mysql/session.ts';
+import type { AdminSession } from './mysql/session.ts';
 
 const POLL_MS = 1000;
 /** For a member that is unreachable, and an operator that is paused or on standby. */
@@ -32,12 +32,12 @@ export class LostGateways {
   /** Polls until the signal is aborted. The control loop reports members that fail. */
   start(access: Access, signal: AbortSignal): void {
     for (const member of this.#context.platform.members) {
-      const poll = (session: Session): Promise<number> => this.#poll(member.name, session);
+      const poll = (session: AdminSession): Promise<number> => this.#poll(member.name, session);
       void pollMember(access, member, { signal, poll, failed: () => undefined });
     }
   }
 
-  async #poll(member: string, session: Session): Promise<number> {
+  async #poll(member: string, session: AdminSession): Promise<number> {
     const { locks, platform } = this.#context;
     if (this.#isPrimary(member)) await this.#findRevoked(member, session);
     if (locks.leads && !platform.paused()) await this.#killSessions(member, session);
@@ -49,7 +49,7 @@ export class LostGateways {
   }
 
   /** Only the primary can tell: a lost session may block the applier of a replica. */
-  async #findRevoked(member: string, session: Session): Promise<void> {
+  async #findRevoked(member: string, session: AdminSession): Promise<void> {
     const now = this.#context.clock.now();
     const leases = await readLeases(session);
     if (!this.#isPrimary(member)) return;
@@ -62,7 +62,7 @@ export class LostGateways {
     this.#leases = leases;
   }
 
-  async #killSessions(member: string, session: Session): Promise<void> {
+  async #killSessions(member: string, session: AdminSession): Promise<void> {
     for (const [process, { done }] of this.#revoked) {
       if (done.has(member)) continue;
       if ((await killSessionsOf(session, process)) > 0)

@@ -4,7 +4,7 @@ import { decide } from './decide/decide.ts';
 import type { Situation } from './decide/decision.ts';
 import { highestRow } from './decide/epoch.ts';
 import { keylessTablesOf } from './decide/keyless.ts';
-import { answering, type ClusterObservation } from './decide/observation.ts';
+import { responding, type ClusterObservation } from './decide/observation.ts';
 import { lastPrimary, servingPrimary } from './decide/roles.ts';
 import { BLOCKER_KINDS } from './diagnose/blockers.ts';
 import type { Diagnosis } from './diagnose/diagnosis.ts';
@@ -220,7 +220,7 @@ function repairGauges(registers: Registry[]): (snapshot: Snapshot) => void {
   );
   return ({ observation }) => {
     const { members } = observation;
-    const reachable = answering(members);
+    const reachable = responding(members);
     const isHeld = reachable.some(({ status }) => status.mark.state === 'held');
     needsAdministrator.set(Number(isHeld || decide(observation).kind === 'refuse'));
     const primary = servingPrimary(members);

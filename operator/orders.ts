@@ -3,7 +3,7 @@ import { count, formatGtidSet } from '../common/gtid/set.ts';
 import type { Context } from './act/context.ts';
 import { RequestError } from './api-error.ts';
 import { checkNotHeld, discard, keep, type DataOrder } from './data-orders.ts';
-import type { Answer, Order } from './http.ts';
+import type { JsonResponse, Order } from './http.ts';
 import type { ControlLoop } from './loop.ts';
 import { switchover } from './switchover.ts';
 
@@ -26,7 +26,7 @@ const dataOrder = (context: Context, loop: ControlLoop, body: unknown): DataOrde
   switchover: (to) => switchover(context, loop, to),
 });
 
-async function pause({ journal, platform }: Context, loop: ControlLoop): Promise<Answer> {
+async function pause({ journal, platform }: Context, loop: ControlLoop): Promise<JsonResponse> {
   await platform.recordPause(true);
   loop.nudge();
   journal.note(
@@ -40,7 +40,7 @@ async function pause({ journal, platform }: Context, loop: ControlLoop): Promise
   };
 }
 
-async function resume({ journal, platform }: Context, loop: ControlLoop): Promise<Answer> {
+async function resume({ journal, platform }: Context, loop: ControlLoop): Promise<JsonResponse> {
   await platform.recordPause(false);
   loop.nudge();
   journal.note('OPERATOR_RESUMED', 'An administrator resumed the operator');
@@ -48,7 +48,7 @@ async function resume({ journal, platform }: Context, loop: ControlLoop): Promis
 }
 
 /** Without a plan's id: says what would be lost. With it: carries the plan out. */
-async function failover(loop: ControlLoop, id: string | undefined): Promise<Answer> {
+async function failover(loop: ControlLoop, id: string | undefined): Promise<JsonResponse> {
   const plan = id === undefined ? loop.planLoss() : await loop.acceptLoss(id);
   const { member, epoch, lost, away } = plan;
   const text = id === undefined ? plan.text : `${member} is the primary of epoch ${epoch}.`;

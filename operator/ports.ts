@@ -7,12 +7,12 @@ export interface Platform {
   /** All N members of the whole cluster, in a stable order. */
   readonly members: readonly MemberAddress[];
   /** Whether the cluster has ever had data. Must be quick: every decision asks. */
-  readonly initialised: () => boolean;
+  readonly initialized: () => boolean;
   /**
    * Records durably that the cluster has data from now on. May be repeated.
    * @throws Error when that fails; the first start must not go on then
    */
-  readonly markInitialised: () => Promise<void>;
+  readonly markInitialized: () => Promise<void>;
   /** Whether a person has paused the operators. Must be quick: every decision asks. */
   readonly paused: () => boolean;
   /** Records that for all of them. @throws Error */

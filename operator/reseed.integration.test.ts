@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { USERS } from '../common/names.ts';
 import { Link } from '../platform/local/links/link.ts';
-import { eventually, primaryOf, wellAgain, writeInto } from '../proof/harness/cluster.ts';
+import { eventually, primaryOf, waitUntilHealthy, writeInto } from '../proof/harness/cluster.ts';
 import { freePorts } from '../proof/harness/ports.ts';
 import { controlOf } from './act/context.ts';
 import { clone } from './mysql/clone.ts';
@@ -21,7 +21,7 @@ import {
 
 const LIMIT = { timeout: 170_000 };
 
-const primary = cluster.member(await wellAgain(operator));
+const primary = cluster.member(await waitUntilHealthy(operator));
 const [other, victim] = replicas(primary);
 
 const reseeds = () => operator.context.journal.events.filter((e) => e.code === 'RESEED_COMPLETED');
@@ -31,7 +31,7 @@ async function reseedVictim(): Promise<string | undefined> {
   const earlier = reseeds().length;
   await writeInto(victim, 'CREATE DATABASE errant');
   await within(90_000, 'the re-seed', () => reseeds().length > earlier);
-  await wellAgain(operator, 60_000);
+  await waitUntilHealthy(operator, 60_000);
   return /from (\S+) in/.exec(reseeds().at(-1)?.text ?? '')?.[1];
 }
 
@@ -60,7 +60,7 @@ test('a re-seed clones the primary while the replica gives another clone', LIMIT
     `${other.host}:${port}`,
   ]);
   const login = [USERS.replication, other.host, port, cluster.passwords['replication']];
-  const directory = join(primary.folder.root, 'copy');
+  const directory = join(primary.directory.root, 'copy');
   const copied = backup
     .query('CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? DATA DIRECTORY = ?', [...login, directory])
     .catch(() => undefined);
@@ -88,7 +88,7 @@ test('a member keeps its data and counts while CLONE would refuse its donors', L
   assert.equal(observed(victim).status?.promise?.own, true);
   await victim.run('SET GLOBAL collation_server = utf8mb4_0900_ai_ci');
   await within(90_000, 'the re-seed', () => events().includes('was re-seeded'));
-  await wellAgain(operator, 60_000);
+  await waitUntilHealthy(operator, 60_000);
 });
 
 test('a clone that makes no progress is killed', LIMIT, async () => {

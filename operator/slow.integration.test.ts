@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { anotherPrimary, eventually, takeDown, wellAgain } from '../proof/harness/cluster.ts';
+import {
+  anotherPrimary,
+  eventually,
+  takeDown,
+  waitUntilHealthy,
+} from '../proof/harness/cluster.ts';
 import { value } from '../proof/harness/replication.ts';
 import { clientOf, sameEverywhere } from './testing/load.ts';
 import { asRoot } from './testing/root.ts';
@@ -15,7 +20,7 @@ await primary().run('CREATE TABLE holdfast.slow (id INT AUTO_INCREMENT PRIMARY K
 
 /** Waits for a healthy cluster. `events` returns what the operator has reported since. */
 async function begin() {
-  const primary = cluster.member(await wellAgain(operator, 90_000));
+  const primary = cluster.member(await waitUntilHealthy(operator, 90_000));
   await sameEverywhere(cluster.members);
   return {
     primary,

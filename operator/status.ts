@@ -2,7 +2,7 @@ import { count, formatGtidSet, subtract } from '../common/gtid/set.ts';
 import type { Context } from './act/context.ts';
 import { highestRow } from './decide/epoch.ts';
 import { keylessTablesOf } from './decide/keyless.ts';
-import type { AnsweringMember, Contact, MemberObservation } from './decide/observation.ts';
+import type { ReachableMember, Contact, MemberObservation } from './decide/observation.ts';
 import { isFenced, isOpen, servingPrimary } from './decide/roles.ts';
 import { mayHaveForgotten } from './decide/witness.ts';
 import type { Diagnosis } from './diagnose/diagnosis.ts';
@@ -65,7 +65,7 @@ function shown(decided: Decided, findings: Findings): Summary & { readonly at: s
 
 function statusOfMember(
   member: MemberObservation,
-  primary: AnsweringMember | undefined,
+  primary: ReachableMember | undefined,
 ): Record<string, unknown> {
   const { name, status, work } = member;
   const heardMs = name === primary?.name ? undefined : status?.receiver.heardMs;
@@ -92,7 +92,7 @@ function statusOfMember(
 /** Transactions that the member lacks, and that only it has. */
 function comparisonOf(
   member: MemberObservation,
-  primary: AnsweringMember | undefined,
+  primary: ReachableMember | undefined,
 ): Record<string, unknown> {
   const { status } = member;
   if (status === undefined || primary === undefined) {
@@ -103,21 +103,21 @@ function comparisonOf(
   return { missing: formatGtidSet(missing), missingCount: count(missing), errant };
 }
 
-function roleOf(member: MemberObservation, primary: AnsweringMember | undefined): Role {
+function roleOf(member: MemberObservation, primary: ReachableMember | undefined): Role {
   const { contact, status, work } = member;
   if (contact.kind !== 'answers' || status === undefined) {
     return work === undefined ? 'unreachable' : 'reseeding';
   }
-  const answering = { ...member, status };
-  if (member.name === primary?.name && isOpen(answering)) return 'primary';
+  const responding = { ...member, status };
+  if (member.name === primary?.name && isOpen(responding)) return 'primary';
   if (work !== undefined) return 'rejoining';
-  if (isFenced(answering)) return 'fenced';
+  if (isFenced(responding)) return 'fenced';
   return status.offline || status.receiver.state === 'off' ? 'closed' : 'replica';
 }
 
 function evidenceOf(
   member: MemberObservation,
-  primary: AnsweringMember | undefined,
+  primary: ReachableMember | undefined,
 ): readonly string[] {
   const { name, contact, status, stalledMs, errantMs } = member;
   const evidence = [describeContact(contact)];

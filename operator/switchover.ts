@@ -2,7 +2,7 @@ import type { Context } from './act/context.ts';
 import { RequestError } from './api-error.ts';
 import { lastPrimary, servingPrimary } from './decide/roles.ts';
 import { whyNotSwitchTo } from './decide/series.ts';
-import type { Answer } from './http.ts';
+import type { JsonResponse } from './http.ts';
 import type { ControlLoop } from './loop.ts';
 
 const TIMEOUT_MS = 30_000;
@@ -22,7 +22,7 @@ export async function switchover(
   loop: ControlLoop,
   to: string | undefined,
   check?: () => void,
-): Promise<Answer> {
+): Promise<JsonResponse> {
   const deadline = context.clock.now() + TIMEOUT_MS;
   const last = lastPrimary(loop.observe().members);
   if (last?.contact.kind === 'silent') await context.watch.refresh([last.name]);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { epochOf, eventually, textsOf, wellAgain } from '../proof/harness/cluster.ts';
+import { epochOf, eventually, textsOf, waitUntilHealthy } from '../proof/harness/cluster.ts';
 import type { MemberControl } from './mysql/control.ts';
 import { checkNothingLost, startLoad, type Load } from './testing/load.ts';
 import { spawnOperator, type OperatorProcess } from './testing/process.ts';
@@ -30,7 +30,7 @@ test('an operator dies during a failover, and the next one finishes it', LIMIT, 
   const load = startLoad(cluster, 2);
   for (const statements of [1, 4, 7, 9, 12, 15]) {
     const mortal = cluster.operate(`dies after ${statements}`);
-    const old = await wellAgain(mortal, 60_000);
+    const old = await waitUntilHealthy(mortal, 60_000);
     let left = statements;
     const controls = mortal.context.controls as Map<string, MemberControl>;
     for (const [name, control] of controls) {
@@ -90,7 +90,7 @@ test('an operator that thaws during a failover does nothing any more', LIMIT, as
   sleeper.kill('SIGSTOP');
   const other = cluster.operate('other');
   await eventually('the other to act', () => other.context.locks.leads, { deadlineMs: 40_000 });
-  const primary = await wellAgain(other, 60_000);
+  const primary = await waitUntilHealthy(other, 60_000);
   const epoch = epochOf(other);
   sleeper.kill('SIGCONT');
   await eventually(
@@ -98,7 +98,7 @@ test('an operator that thaws during a failover does nothing any more', LIMIT, as
     async () => (await sleeper.status())?.acting === false,
   );
   await new Promise((resolve) => setTimeout(resolve, 1500));
-  assert.equal(await wellAgain(other), primary);
+  assert.equal(await waitUntilHealthy(other), primary);
   assert.equal(epochOf(other), epoch);
   sleeper.kill('SIGKILL');
   await sleeper.ended;

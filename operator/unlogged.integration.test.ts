@@ -6,11 +6,11 @@ import {
   purgeBinlogs,
   takeDown,
   textsOf,
-  wellAgain,
+  waitUntilHealthy,
 } from '../proof/harness/cluster.ts';
 import type { TestMember } from '../proof/harness/servers.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { slowTest } from '../testing/tiers.ts';
-import { waitFor } from '../testing/wait.ts';
 import { lastPrimary } from './decide/roles.ts';
 import { ordersOf } from './orders.ts';
 import { sameEverywhere, startLoad } from './testing/load.ts';
@@ -30,7 +30,7 @@ const LIMIT = { timeout: 300_000 };
 const WELL_MS = 180_000;
 const FOREIGN_GTIDS = 'aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1-7';
 
-const well = (): Promise<string> => wellAgain(operator, WELL_MS);
+const well = (): Promise<string> => waitUntilHealthy(operator, WELL_MS);
 const primary = (): TestMember =>
   cluster.member(lastPrimary(operator.loop.observe().members)?.name ?? '');
 const replica = (index: 0 | 1 = 0): TestMember => replicas(primary())[index];

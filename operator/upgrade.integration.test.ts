@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
 import { EPOCH_TABLE, OLD_EPOCH_TABLE, USERS } from '../common/names.ts';
-import { epochOf, eventually, primaryOf, wellAgain } from '../proof/harness/cluster.ts';
+import { epochOf, eventually, primaryOf, waitUntilHealthy } from '../proof/harness/cluster.ts';
 import { startLoad } from './testing/load.ts';
 import { cluster, nothingLost, operator, replaceOperator } from './testing/shared-cluster.ts';
 
@@ -38,14 +38,14 @@ async function makeOld(): Promise<void> {
     await run('operator', `DO WAIT_FOR_EXECUTED_GTID_SET('${String(executed)}')`, name);
   await operator.stop();
   replaceOperator();
-  await wellAgain(operator);
+  await waitUntilHealthy(operator);
 }
 
 async function switchTo(name: string): Promise<void> {
-  await wellAgain(operator);
+  await waitUntilHealthy(operator);
   operator.loop.requestSwitchover(name);
   await eventually(`${name} to be the primary`, () => primaryOf(operator) === name);
-  await wellAgain(operator);
+  await waitUntilHealthy(operator);
 }
 
 const placeOn = (name: string): string | undefined => {

@@ -25,7 +25,7 @@ export interface MemberView {
   /** The epoch in its data, and the highest that it has promised to follow. */
   readonly epoch?: number;
   readonly promised?: number;
-  /** Whether its acknowledgements count. */
+  /** Whether its acknowledgments count. */
   readonly counts?: boolean;
   /** The `mysql.durability` that it runs with. Operators up to 0.3.0 send none. */
   readonly durability?: Durability | null;

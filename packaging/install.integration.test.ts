@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
 import { ROOT } from '../common/paths.ts';
 import { reservePorts } from '../proof/harness/ports.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { slowTest } from '../testing/tiers.ts';
-import { waitFor } from '../testing/wait.ts';
 import { User } from './testing.ts';
 
 const LONG = { timeout: 600_000 };

@@ -1,4 +1,4 @@
-import type { OperatorAnswer, Order } from '../common/deployment/operator-api.ts';
+import type { OperatorResponse, Order } from '../common/deployment/operator-api.ts';
 import type { Store } from '../common/deployment/store.ts';
 import type { Counts, WantedCounts } from '../config/sections/counts.ts';
 import type { Cluster } from '../import/cluster.ts';
@@ -16,7 +16,7 @@ export interface RunningStack {
   /** That field of the status alone, for polling. */
   readonly migration: () => Promise<StatusView['migration']>;
   /** @throws Problem with the operator's own words when it refuses */
-  readonly tellOperator: (order: Order) => Promise<OperatorAnswer>;
+  readonly tellOperator: (order: Order) => Promise<OperatorResponse>;
   /**
    * Prints the last lines of a log.
    * @returns the exit code

@@ -23,10 +23,10 @@ import { requirementStatement } from '../servers/mysql/accounts.ts';
 import { shellCommand } from '../servers/mysql/client.ts';
 import { startProxy } from '../testing/downgrade.ts';
 import { largeGtidSet } from '../testing/gtids.ts';
-import { waitFor } from '../testing/wait.ts';
 import { temporaryDirectory } from './harness/directory.ts';
 import { value } from './harness/replication.ts';
 import { type TestMember, startMembers, testPrograms } from './harness/servers.ts';
+import { waitFor } from './harness/wait.ts';
 import { openSession } from './sql.ts';
 
 /* Each kind of client connects to a real member twice. The first time, its greeting lacks TLS. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
-import { waitFor } from '../testing/wait.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { collectEventLoopUtilization } from './event-loop-metrics.ts';
 
 test('exports the event loop utilization under the names of 0.2.0', async () => {

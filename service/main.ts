@@ -1,7 +1,7 @@
 import './v8-flags.ts';
 import { createServer } from 'node:http';
 import { createLog } from '../common/log.ts';
-import { acknowledgements } from '../common/mysql/members.ts';
+import { acknowledgments } from '../common/mysql/members.ts';
 import { environment } from '../config/environment.ts';
 import { type ClientOptions, connect, systemClock } from '../mysql-client/index.ts';
 import { createAccess } from './access/access.ts';
@@ -61,9 +61,9 @@ function open(cluster: ClientOptions, shard: number): Shard {
     events: metrics.eventsOf(shard),
   });
   const { topology, reader } = db;
-  const replicas = acknowledgements(cluster.members.length);
+  const replicas = acknowledgments(cluster.members.length);
   const tables = resourcesOn(shard, all).map(({ followed }) => followed);
-  const feed = new Feed({ tables, topology, acknowledgements: replicas, clock, log });
+  const feed = new Feed({ tables, topology, acknowledgments: replicas, clock, log });
   return { db, feed, reader, store, ttlS: config.cacheTtlS, clock, metrics: metrics.cache };
 }
 

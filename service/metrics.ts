@@ -11,7 +11,7 @@ export interface CacheMetrics {
 }
 
 /** How a request was answered. */
-export interface Answered {
+export interface CompletedRequest {
   readonly method: string;
   readonly route: string;
   readonly status: number;
@@ -23,7 +23,7 @@ export interface ServiceMetrics {
   /** For the MySQL client of a shard. */
   readonly eventsOf: (shard: number) => NonNullable<ClientOptions['events']>;
   readonly cache: CacheMetrics;
-  readonly answered: (seconds: number, request: Answered) => void;
+  readonly answered: (seconds: number, request: CompletedRequest) => void;
 }
 
 const SECONDS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];

@@ -6,9 +6,9 @@ import { after, test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
 import { EPOCH_TABLE, OLD_EPOCH_TABLE } from '../common/names.ts';
 import { value } from '../proof/harness/replication.ts';
-import { waitFor } from '../testing/wait.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { type StoredValues, resource } from './property/fields-and-order.ts';
-import { ask, sameAnswer } from './testing/http.ts';
+import { ask, sameResponse } from './testing/http.ts';
 import { type TestWeb, startStack } from './testing/stack.ts';
 
 /** The tables and procedures that version 0.1.0 made. */
@@ -84,7 +84,7 @@ owner.destroy();
 const old = await stack.connect(0, 'service');
 
 test(
-  'a data folder of version 0.1.0 is taken over while its processes go on writing',
+  'a data directory of version 0.1.0 is taken over while its processes go on writing',
   LIMIT,
   async () => {
     const first = await oldPost('before');
@@ -160,7 +160,10 @@ test('stores and replays the hash of 0.2.0, without null fields', LIMIT, async (
     await value(old, sql, [sha256(['client', 'POST', PATH, '45'])]),
     hash('sha256', '[[["address","5 Main Street"]],null]', 'buffer'),
   );
-  assert.deepEqual(sameAnswer(await send('POST', PATH, '45', '5 Main Street')), sameAnswer(first));
+  assert.deepEqual(
+    sameResponse(await send('POST', PATH, '45', '5 Main Street')),
+    sameResponse(first),
+  );
 });
 
 test('replays keys that were stored with their quotes, in both directions', LIMIT, async () => {

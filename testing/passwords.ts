@@ -6,8 +6,8 @@ import { askRedis } from '../platform/local/redis/ask.ts';
 import { readSecrets, type Secrets } from '../platform/local/stack/data-directory.ts';
 import { pathsIn, portsFrom } from '../platform/local/stack/layout.ts';
 import { runCli, startCli } from '../proof/harness/cli.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { startLoad } from '../service/testing/load.ts';
-import { waitFor } from './wait.ts';
 
 /** A running stack. */
 interface Running {
@@ -74,8 +74,8 @@ async function opened(basePort: number, { mysql, redis }: Secrets): Promise<read
   const servers = [0, 1, 2]
     .flatMap((index) => [ports.redis(index), ports.sentinel(index)])
     .map(async (port) => {
-      const question = { commands: ['ACL WHOAMI'], password: redis.password };
-      const asked = askRedis({ host: '127.0.0.1', port }, question);
+      const request = { commands: ['ACL WHOAMI'], password: redis.password };
+      const asked = askRedis({ host: '127.0.0.1', port }, request);
       return await asked.then(
         () => `Redis on ${port}`,
         () => undefined,

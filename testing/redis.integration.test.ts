@@ -5,8 +5,8 @@ import { createConnection } from 'node:net';
 import { after, before, test } from 'node:test';
 import { Redis } from 'ioredis';
 import { REDIS_MASTER } from '../common/names.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import { startRedis, type TestRedis, type TestRedisCluster } from './redis.ts';
-import { waitFor } from './wait.ts';
 
 const LIMIT = { timeout: 60_000 };
 let cluster: TestRedisCluster;
@@ -42,9 +42,9 @@ async function ask(server: TestRedis, name: string, ...args: readonly string[]):
 test('without the password nothing is answered', LIMIT, async () => {
   const socket = createConnection({ host: '127.0.0.1', port: cluster.servers[0]?.port ?? 0 });
   socket.write('GET x\r\n');
-  const [answer] = await once(socket, 'data');
+  const [response] = await once(socket, 'data');
   socket.destroy();
-  assert.match(String(answer), /^-NOAUTH/);
+  assert.match(String(response), /^-NOAUTH/);
 });
 
 test('a killed Redis master comes back as a replica', LIMIT, async () => {
@@ -84,10 +84,10 @@ test('a killed Sentinel comes back with what it knew', LIMIT, async () => {
 
 test('the cache writes nothing to disk', LIMIT, async () => {
   for (const server of cluster.servers) {
-    const [, folder = ''] = (await ask(server, 'CONFIG', 'GET', 'dir')) as readonly string[];
-    assert.ok(existsSync(folder));
+    const [, directory = ''] = (await ask(server, 'CONFIG', 'GET', 'dir')) as readonly string[];
+    assert.ok(existsSync(directory));
     assert.deepEqual(
-      readdirSync(folder).filter((name) => name.endsWith('.rdb') || name.includes('aof')),
+      readdirSync(directory).filter((name) => name.endsWith('.rdb') || name.includes('aof')),
       [],
     );
   }

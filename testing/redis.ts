@@ -10,8 +10,8 @@ import {
   type TestSignal,
 } from '../proof/harness/process.ts';
 import { testPrograms } from '../proof/harness/servers.ts';
+import { waitFor } from '../proof/harness/wait.ts';
 import type { RedisPasswords } from '../servers/redis/settings.ts';
-import { waitFor } from './wait.ts';
 
 /** One real Redis server or Sentinel. */
 export type TestRedis = ReturnType<typeof createServer>;
@@ -24,7 +24,7 @@ export interface TestRedisCluster {
   readonly passwords: RedisPasswords;
   /** The server that most Sentinels call the master. */
   readonly master: () => Promise<TestRedis>;
-  /** Ends all and deletes their folders; may be called twice. */
+  /** Ends all and deletes their directories; may be called twice. */
   readonly stop: () => Promise<void>;
 }
 
@@ -53,13 +53,13 @@ export async function startRedis({
   const known = { sentinels: sentinelsAt, firstMaster };
   const servers = redisAt.map((self) => {
     const start = { redisServer, self, settings: PASSWORDS, ...known };
-    return createServer(guardian, self, (folder) => prepareRedis({ ...start, folder }));
+    return createServer(guardian, self, (directory) => prepareRedis({ ...start, directory }));
   });
   const sentinels = sentinelsAt.map((self) => {
     const others = sentinelsAt.filter((other) => other !== self);
     const settings = { ...self, ...PASSWORDS, master: firstMaster, replicas, others };
-    return createServer(guardian, self, async (folder) =>
-      prepareSentinel({ redisServer, folder, settings }),
+    return createServer(guardian, self, async (directory) =>
+      prepareSentinel({ redisServer, directory, settings }),
     );
   });
   const master = async (): Promise<TestRedis> => {
@@ -82,9 +82,9 @@ export async function startRedis({
 function createServer(
   guardian: Guardian,
   { name, host, port }: Endpoint & { readonly name: string },
-  prepare: (folder: string) => Promise<readonly string[]>,
+  prepare: (directory: string) => Promise<readonly string[]>,
 ) {
-  const server = new ServerProcess(guardian, join(guardian.folder, `${name}.log`));
+  const server = new ServerProcess(guardian, join(guardian.directory, `${name}.log`));
   return {
     name,
     host,
@@ -97,7 +97,7 @@ function createServer(
     kill: (signal: TestSignal): Promise<void> => server.kill(signal),
     /** Starts it as the supervisor does; resolves when it answers. */
     start: async (): Promise<void> => {
-      server.spawn(await prepare(join(guardian.folder, name)), {});
+      server.spawn(await prepare(join(guardian.directory, name)), {});
       await waitFor(`${name} to serve`, async () =>
         (await info({ host, port })).includes('run_id'),
       );
@@ -112,4 +112,4 @@ async function followersOf(master: Endpoint): Promise<number> {
 }
 
 const info = async (server: Endpoint): Promise<string> =>
-  String(await askRedis(server, { commands: ['INFO'], ...PASSWORDS, limitMs: 1000 }));
+  String(await askRedis(server, { commands: ['INFO'], ...PASSWORDS, timeoutMs: 1000 }));

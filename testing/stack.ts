@@ -20,8 +20,8 @@ import {
 } from '../proof/harness/cli.ts';
 import { temporaryDirectory } from '../proof/harness/directory.ts';
 import { connectSql, type SqlSession } from '../proof/harness/sql.ts';
-import { memberFolder } from '../servers/mysql/files.ts';
-import { waitFor } from './wait.ts';
+import { waitFor } from '../proof/harness/wait.ts';
+import { memberDirectory } from '../servers/mysql/files.ts';
 
 const WAIT_MS = 180_000;
 const POLL_MS = 200;
@@ -71,7 +71,7 @@ export async function connectAsRoot(
 ): Promise<SqlSession> {
   const paths = pathsIn(dataDir);
   const root = await connectSql({
-    socketPath: memberFolder(paths.process(member)).socket,
+    socketPath: memberDirectory(paths.process(member)).socket,
     user: 'root',
     password: readSecrets(paths.secrets).mysql.root,
     ...options,

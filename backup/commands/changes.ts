@@ -5,7 +5,7 @@ import { BinlogReader, summaryOf, type Transaction, gtidOf } from '../../common/
 import { EXIT, print, UsageError } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
 import { Archive, binlogPath } from '../archive.ts';
-import { type BinlogFile, type Catalogue, timeText } from '../catalog.ts';
+import { type BinlogFile, type Catalog, timeText } from '../catalog.ts';
 import { changedRows } from '../changed-rows.ts';
 import type { Repository } from '../repository.ts';
 
@@ -48,7 +48,7 @@ interface Options {
   readonly to: number;
 }
 
-const filesFor = ({ sections }: Catalogue, { from, to }: Options): readonly BinlogFile[] =>
+const filesFor = ({ sections }: Catalog, { from, to }: Options): readonly BinlogFile[] =>
   sections
     .flatMap(({ files }) => files)
     .filter((file) => file.to >= from && file.from <= to && file.from > 0);
@@ -94,10 +94,10 @@ async function fetched(options: Options): Promise<readonly string[]> {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-changes-'));
   let lines: readonly string[] = [];
   try {
-    for (const { catalogue } of await repository.archived()) {
-      const place = join(directory, catalogue.cluster);
-      for (const names of batchesOf(filesFor(catalogue, options))) {
-        const upload = { binlogsOf: catalogue.cluster };
+    for (const { catalog } of await repository.archived()) {
+      const place = join(directory, catalog.cluster);
+      for (const names of batchesOf(filesFor(catalog, options))) {
+        const upload = { binlogsOf: catalog.cluster };
         await repository.restore(upload, { directory: place, names }, new AbortController().signal);
         lines = lines.concat(await suspicionsIn(place, names, options));
         rmSync(place, { recursive: true });

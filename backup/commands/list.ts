@@ -1,18 +1,18 @@
 import { EXIT, print } from '../../common/terminal/command.ts';
-import { type Catalogue, gapText, gapsOf, rangeText, rangesOf, timeText } from '../catalog.ts';
+import { type Catalog, gapText, gapsOf, rangeText, rangesOf, timeText } from '../catalog.ts';
 import type { Repository } from '../repository.ts';
 
 const row = (copy: string, size: string, verified: string): string =>
   `  ${copy.padEnd(24)}  ${size.padStart(9)}  ${verified}`;
 
 /** What `holdfast backup list` shows of a cluster. */
-export function listLines(catalogue: Catalogue): readonly string[] {
-  const { cluster, copies } = catalogue;
+export function listLines(catalog: Catalog): readonly string[] {
+  const { cluster, copies } = catalog;
   if (copies.length === 0) return [`Cluster ${cluster} has no verified full backup yet.`, ''];
   return [
     `Cluster ${cluster} can be restored to any point in time in these ranges:`,
-    ...rangesOf(catalogue).map((range) => `  ${rangeText(range)}`),
-    ...gapsOf(catalogue).map((gap) => `The backups have ${gapText(gap)}.`),
+    ...rangesOf(catalog).map((range) => `  ${rangeText(range)}`),
+    ...gapsOf(catalog).map((gap) => `The backups have ${gapText(gap)}.`),
     '',
     row('FULL BACKUP', 'SIZE', 'VERIFIED AT'),
     ...copies.map(({ takenAt, bytes, provenAt }) =>
@@ -23,11 +23,11 @@ export function listLines(catalogue: Catalogue): readonly string[] {
 }
 
 /** What `holdfast backup list --json` shows of a cluster. */
-export const listEntry = (catalogue: Catalogue) => ({
-  cluster: catalogue.cluster,
-  ranges: rangesOf(catalogue),
-  gaps: gapsOf(catalogue),
-  copies: catalogue.copies,
+export const listEntry = (catalog: Catalog) => ({
+  cluster: catalog.cluster,
+  ranges: rangesOf(catalog),
+  gaps: gapsOf(catalog),
+  copies: catalog.copies,
 });
 
 /** `holdfast backup list`. */
@@ -35,13 +35,13 @@ export async function list(
   repository: Repository,
   { json = false }: { readonly json?: boolean },
 ): Promise<number> {
-  const catalogues = (await repository.archived()).map(({ catalogue }) => catalogue);
+  const catalogs = (await repository.archived()).map(({ catalog }) => catalog);
   if (json) {
-    print(JSON.stringify(catalogues.map(listEntry), undefined, 2));
-  } else if (catalogues.length === 0) {
+    print(JSON.stringify(catalogs.map(listEntry), undefined, 2));
+  } else if (catalogs.length === 0) {
     print(`There are no backups in ${repository.location} yet.`);
   } else {
-    for (const line of catalogues.flatMap(listLines)) print(line);
+    for (const line of catalogs.flatMap(listLines)) print(line);
   }
   return EXIT.ok;
 }

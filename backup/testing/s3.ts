@@ -26,7 +26,7 @@ export async function startS3(
 ): Promise<{ readonly port: number; readonly server: Server }> {
   const objects = new Map<string, Buffer>();
   const server = createServer((request, response) => {
-    answerTo(objects, request)
+    responseTo(objects, request)
       .then(({ status, headers, body }) => response.writeHead(status, headers).end(body))
       // An interrupted upload must not end this process: all objects would be lost with it.
       .catch(() => response.destroy());
@@ -35,7 +35,7 @@ export async function startS3(
   return { port: (server.address() as AddressInfo).port, server };
 }
 
-async function answerTo(objects: Map<string, Buffer>, request: IncomingMessage): Promise<Answer> {
+async function responseTo(objects: Map<string, Buffer>, request: IncomingMessage): Promise<Answer> {
   const { pathname, searchParams: query } = new URL(request.url ?? '/', 'http://localhost');
   const sent = bodyOf(request, await buffer(request));
   const name = decodeURIComponent(pathname);

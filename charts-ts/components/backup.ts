@@ -42,7 +42,7 @@ import {
 
 /*
  * Backups need MySQL, restic and Node together. No image has them all, and none has to be made:
- * containers that end at once copy Node, our code and restic into a folder of the pod, and a
+ * containers that end at once copy Node, our code and restic into a directory of the pod, and a
  * container of MySQL's image runs them there.
  */
 
@@ -77,7 +77,7 @@ export function identityOf({ repository, serviceAccount }: Settings['backup' | '
   };
 }
 
-/** The containers that fill the programs' folder. */
+/** The containers that fill the programs' directory. */
 export function toolContainers(settings: Settings): V1Container[] {
   const copying = (name: string, image: 'holdfast' | 'restic', files: string): V1Container => ({
     ...containerBasics(settings, image, FOR_COPYING),
@@ -86,7 +86,7 @@ export function toolContainers(settings: Settings): V1Container[] {
     volumeMounts: [{ name: 'tools', mountPath: '/tools' }],
   });
   return [
-    // From the folder with our code, where the image's commands run.
+    // From the directory with our code, where the image's commands run.
     copying(
       'copy-node',
       'holdfast',

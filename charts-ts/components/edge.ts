@@ -55,7 +55,7 @@ const START_SKEW_S = 20;
 
 const conf = (settings: Settings): string =>
   nginxConf({
-    folder: RUN,
+    directory: RUN,
     httpPort: PORTS.edge,
     healthPort: PORTS.edgeHealth,
     webPorts: [],

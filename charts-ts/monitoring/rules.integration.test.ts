@@ -12,7 +12,7 @@ import { temporaryDirectory } from '../../proof/harness/directory.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { ruleFile } from './rules.ts';
 import { dashboardQueries } from './testing/dashboard.ts';
-import { HEALTHY, STORIES, type Story } from './testing/scenarios.ts';
+import { HEALTHY, SCENARIOS, type Scenario } from './testing/scenarios.ts';
 
 /* The rules with their real durations, in promtool. */
 
@@ -45,13 +45,13 @@ test('promtool accepts the rules and scrape jobs of two installations in one con
   assert.equal(output.match(/SUCCESS: 18 rules found/g)?.length, 2);
 });
 
-const seriesOf = (namespace: string, series: Story['series']): readonly object[] =>
+const seriesOf = (namespace: string, series: Scenario['series']): readonly object[] =>
   Object.entries(series)
     .filter(([, values]) => values !== '')
     .map(([name, values]) => ({ series: name.replace('{', `{namespace="${namespace}",`), values }));
 
-/** Compares all firing alerts, so that each story also rules out every other one. */
-const checksOf = ({ firing }: Pick<Story, 'firing'>, namespace = 'shop'): readonly object[] =>
+/** Compares all firing alerts, so that each scenario also rules out every other one. */
+const checksOf = ({ firing }: Pick<Scenario, 'firing'>, namespace = 'shop'): readonly object[] =>
   Object.entries(firing).map(([time, alerts]) => ({
     expr: 'sum without (alertstate, severity) (ALERTS{alertstate="firing"})',
     eval_time: time,
@@ -62,21 +62,21 @@ const checksOf = ({ firing }: Pick<Story, 'firing'>, namespace = 'shop'): readon
     }),
   }));
 
-for (const story of STORIES) {
-  test(story.name, async () => {
+for (const scenario of SCENARIOS) {
+  test(scenario.name, async () => {
     // A healthy installation in the same Prometheus must neither hide an alert nor share it.
     const rules = [
-      write('shop.yml', ruleFile(settingsFrom([story.settings ?? WITH_BACKUPS]), 'shop')),
+      write('shop.yml', ruleFile(settingsFrom([scenario.settings ?? WITH_BACKUPS]), 'shop')),
       write('blog.yml', ruleFile(settingsFrom([WITH_BACKUPS]), 'blog')),
     ];
     const series = [
-      ...seriesOf('shop', { ...HEALTHY, ...story.series }),
+      ...seriesOf('shop', { ...HEALTHY, ...scenario.series }),
       ...seriesOf('blog', HEALTHY),
     ];
     const file = write('test.yml', {
       rule_files: rules,
       evaluation_interval: '1m',
-      tests: [{ interval: '1m', input_series: series, promql_expr_test: checksOf(story) }],
+      tests: [{ interval: '1m', input_series: series, promql_expr_test: checksOf(scenario) }],
     });
     await promtool('test', 'rules', file);
   });
@@ -90,32 +90,35 @@ const NAMESPACES = ['shop', 'shop-shard-1', 'shop-shard-2'];
 /** Matches the series and the alerts of components that no further shard has. */
 const SHARED = /gateway|web|ApiErrors|CacheUnavailable|[Mm]igration/;
 
-/** The series of three shards, of which one has the story. */
-const shardSeries = ({ series }: Pick<Story, 'series'>, sick: number): readonly object[] =>
+/** The series of three shards, of which one has the scenario. */
+const shardSeries = ({ series }: Pick<Scenario, 'series'>, sick: number): readonly object[] =>
   NAMESPACES.flatMap((namespace, shard) => {
     const all = Object.entries({ ...HEALTHY, ...(shard === sick && series) });
     const own = all.filter(([name]) => shard === 0 || !SHARED.test(name));
     return seriesOf(namespace, Object.fromEntries(own));
   });
 
-function shardChecks({ firing }: Story, sick: number): readonly object[] {
+function shardChecks({ firing }: Scenario, sick: number): readonly object[] {
   const labeled = (alert: string): readonly string[] => {
     if (!SHARED.test(alert)) return [`${alert} shard="${sick}"`];
     return sick === 0 ? [alert] : [];
   };
   const entries = Object.entries(firing).map(([time, alerts]) => [time, alerts.flatMap(labeled)]);
-  return checksOf({ firing: Object.fromEntries(entries) as Story['firing'] }, NAMESPACES[sick]);
+  return checksOf({ firing: Object.fromEntries(entries) as Scenario['firing'] }, NAMESPACES[sick]);
 }
 
-for (const [settings, stories] of Map.groupBy(STORIES, (story) => story.settings ?? WITH_BACKUPS)) {
-  const names = stories.length === 1 ? stories[0]?.name : `${stories.length} stories`;
+for (const [settings, scenarios] of Map.groupBy(
+  SCENARIOS,
+  (scenario) => scenario.settings ?? WITH_BACKUPS,
+)) {
+  const names = scenarios.length === 1 ? scenarios[0]?.name : `${scenarios.length} stories`;
   slowTest(`with three shards, only the one that is sick alerts: ${names}`, {}, async () => {
-    const tests = stories.flatMap((story) =>
+    const tests = scenarios.flatMap((scenario) =>
       [0, 2].map((sick) => ({
-        name: `${story.name}, on shard ${sick}`,
+        name: `${scenario.name}, on shard ${sick}`,
         interval: '1m',
-        input_series: shardSeries(story, sick),
-        promql_expr_test: shardChecks(story, sick),
+        input_series: shardSeries(scenario, sick),
+        promql_expr_test: shardChecks(scenario, sick),
       })),
     );
     const rules = write('shards.yml', ruleFile(sharded(settings), 'shop'));
@@ -126,8 +129,8 @@ for (const [settings, stories] of Map.groupBy(STORIES, (story) => story.settings
 }
 
 test('a summary and the dashboard name the shard without a primary', async () => {
-  const story = STORIES.find(({ name }) => name.startsWith('a lost quorum'));
-  assert.ok(story);
+  const scenario = SCENARIOS.find(({ name }) => name.startsWith('a lost quorum'));
+  assert.ok(scenario);
   const alert = {
     exp_labels: { namespace: 'shop-shard-1', severity: 'critical', shard: '1' },
     exp_annotations: {
@@ -147,11 +150,14 @@ test('a summary and the dashboard name the shard without a primary', async () =>
     tests: [
       {
         interval: '1m',
-        input_series: [...shardSeries(story, 1), ...seriesOf('shop-2', HEALTHY)],
+        input_series: [...shardSeries(scenario, 1), ...seriesOf('shop-2', HEALTHY)],
         alert_rule_test: [
           { eval_time, alertname: 'HoldfastWritesUnavailable', exp_alerts: [alert] },
         ],
-        promql_expr_test: [{ eval_time, expr, exp_samples: available }, ...shardChecks(story, 1)],
+        promql_expr_test: [
+          { eval_time, expr, exp_samples: available },
+          ...shardChecks(scenario, 1),
+        ],
       },
     ],
   });

@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { DEFAULTS } from '../../config/settings.ts';
-import { waitFor } from '../../testing/wait.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { edgeFiles } from '../components/edge.ts';
 import { hostsScript } from '../member-hosts.ts';
 import { listening } from '../pods.ts';
@@ -25,9 +25,9 @@ async function startNameServer(): Promise<void> {
   const socket = createSocket('udp6');
   socket.on('message', (query, { address, port }) => {
     const end = query.indexOf(0, HEADER_BYTES) + 5;
-    const hasAnswer = query.readUInt16BE(end - 4) === AAAA;
-    const header = `${query.toString('hex', 0, 2)}81800001000${hasAnswer ? 1 : 0}00000000`;
-    const answer = hasAnswer ? 'c00c001c0001000000050010fd000001000000000000000000000a2b' : '';
+    const hasResponse = query.readUInt16BE(end - 4) === AAAA;
+    const header = `${query.toString('hex', 0, 2)}81800001000${hasResponse ? 1 : 0}00000000`;
+    const answer = hasResponse ? 'c00c001c0001000000050010fd000001000000000000000000000a2b' : '';
     const response = header + query.toString('hex', HEADER_BYTES, end) + answer;
     socket.send(Buffer.from(response, 'hex'), port, address);
   });

@@ -8,7 +8,7 @@ import { newSecret, SECRET_KEYS } from '../../common/security/secrets.ts';
 import { settingsFrom } from '../../config/settings.ts';
 import { planCertificates } from '../../operator/kubernetes/certificate.ts';
 import { temporaryDirectory } from '../../proof/harness/directory.ts';
-import { waitFor } from '../../testing/wait.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { manifestsOf } from '../synth.ts';
 
 const KUBECTL_MS = 60_000;

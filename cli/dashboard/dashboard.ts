@@ -21,7 +21,7 @@ import { LOAD_WORKER } from './workers.ts';
 
 interface Options {
   readonly target: 'local' | 'kubernetes';
-  /** Data folder of a stack on this machine. */
+  /** Data directory of a stack on this machine. */
   readonly data: string;
   readonly namespace: string;
   /** Of a dashboard that is served here; default: any that is free. */
@@ -30,7 +30,7 @@ interface Options {
 
 /** Rows of the dashboard's clients are deleted at the end; a long round needs a while. */
 const CLEAN_UP_MS = 60_000;
-const ANSWER_MS = 1500;
+const RESPONSE_MS = 1500;
 /** A cluster on one machine has little room beside its own programs. */
 const PATIENCE = 3;
 
@@ -113,7 +113,7 @@ async function openFor(
     urls: virtualUrl === undefined ? [...edges.values()] : [virtualUrl],
     token: hasEdge ? builtInToken(stack.password(SECRET.cookie)) : '',
     patience: PATIENCE,
-    folder: join(WORK_DIR, 'drill-reports'),
+    directory: join(WORK_DIR, 'drill-reports'),
     ...(await accessTo(stack, () => platform)),
   };
   const rights = await rightsOf(stack, cuts);
@@ -140,14 +140,14 @@ async function openFor(
 
 /** Whether an edge responds there. A refusal by the API's access control is a response, too. */
 const isReachable = (url: string): Promise<boolean> =>
-  fetch(`${url}${API_PATH}?limit=1`, { signal: AbortSignal.timeout(ANSWER_MS) }).then(
+  fetch(`${url}${API_PATH}?limit=1`, { signal: AbortSignal.timeout(RESPONSE_MS) }).then(
     ({ ok, status }) => ok || status === 401 || status === 429,
     () => false,
   );
 
 /** The URL of the virtual IP; undefined: there is none, or this machine cannot reach it. */
 async function virtualUrlOf(stack: InstalledStack): Promise<string | undefined> {
-  const signal = AbortSignal.timeout(ANSWER_MS * 2);
+  const signal = AbortSignal.timeout(RESPONSE_MS * 2);
   const status = (await observeVirtualIp(stack.kube, [], { signal }).catch(() => undefined))?.view;
   if (status === undefined) return undefined;
   const url = `http://${status.address}`;
@@ -167,9 +167,9 @@ async function edgesOf(
   stack: InstalledStack,
   relay: (part: string, port: number) => Promise<number>,
 ): Promise<ReadonlyMap<string, string>> {
-  const onNodes = await stack.edgeAddresses(AbortSignal.timeout(ANSWER_MS * 2));
-  const answers = await Promise.all([...onNodes.values()].map(isReachable));
-  if (answers.length > 1 && answers.every(Boolean)) return onNodes;
+  const onNodes = await stack.edgeAddresses(AbortSignal.timeout(RESPONSE_MS * 2));
+  const responses = await Promise.all([...onNodes.values()].map(isReachable));
+  if (responses.length > 1 && responses.every(Boolean)) return onNodes;
   const names = ['nginx-0', 'nginx-1'];
   const ports = await Promise.all(names.map((name) => relay(name, PORTS.edge)));
   return new Map(names.map((name, index) => [name, `http://127.0.0.1:${ports[index]}`]));

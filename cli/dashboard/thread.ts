@@ -56,7 +56,7 @@ await openDashboard(
     urls: [url],
     token: builtInToken(readSecrets(pathsOf(0).secrets).cookie),
     patience: 1,
-    folder: join(pathsOf(0).logs, 'page'),
+    directory: join(pathsOf(0).logs, 'page'),
   }),
   (edgeBroken) =>
     new ThisMachine({

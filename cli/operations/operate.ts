@@ -1,7 +1,7 @@
 import {
   OPERATOR_API,
   type FailoverOffer,
-  type OperatorAnswer,
+  type OperatorResponse,
   type Order,
 } from '../../common/deployment/operator-api.ts';
 import { withShard } from '../../common/errors/hints.ts';
@@ -75,21 +75,21 @@ export const switchover = (where: Where, member?: string): Promise<number> =>
 
 /** `holdfast pause`. */
 export const pause = (where: Where): Promise<number> =>
-  tellOperator(where, { path: OPERATOR_API.pause, limitMs: PAUSE_MS });
+  tellOperator(where, { path: OPERATOR_API.pause, timeoutMs: PAUSE_MS });
 
 /** `holdfast resume`. */
 export const resume = (where: Where): Promise<number> =>
-  tellOperator(where, { path: OPERATOR_API.resume, limitMs: PAUSE_MS });
+  tellOperator(where, { path: OPERATOR_API.resume, timeoutMs: PAUSE_MS });
 
 /** `holdfast kill`. */
 export const kill = (where: Where, member: string, session: number): Promise<number> =>
-  tellOperator(where, { path: OPERATOR_API.kill, body: { member, session }, limitMs: PAUSE_MS });
+  tellOperator(where, { path: OPERATOR_API.kill, body: { member, session }, timeoutMs: PAUSE_MS });
 
 /** `holdfast failover --accept-loss`. */
 export async function failover(where: Where & { readonly yes?: boolean }): Promise<number> {
   const stack = await stackAt(where);
   const { text, plan, lostCount, away } = offerIn(
-    await stack.tellOperator({ path: OPERATOR_API.failover, limitMs: PLAN_MS }),
+    await stack.tellOperator({ path: OPERATOR_API.failover, timeoutMs: PLAN_MS }),
   );
   show(where, { text });
   const consequence =
@@ -100,7 +100,7 @@ export async function failover(where: Where & { readonly yes?: boolean }): Promi
     print('Canceled. Nothing was changed.');
     return EXIT.failed;
   }
-  const order = { path: OPERATOR_API.failover, body: { plan }, limitMs: FAILOVER_MS };
+  const order = { path: OPERATOR_API.failover, body: { plan }, timeoutMs: FAILOVER_MS };
   show(where, await stack.tellOperator(order));
   return EXIT.ok;
 }
@@ -110,13 +110,13 @@ const decideOnData =
   (path: string) =>
   async (where: Where & { readonly yes?: boolean }, member?: string): Promise<number> => {
     const stack = await stackAt(where);
-    show(where, await stack.tellOperator({ path, body: { member }, limitMs: PAUSE_MS }));
+    show(where, await stack.tellOperator({ path, body: { member }, timeoutMs: PAUSE_MS }));
     if (where.yes !== true && !(await isConfirmed('This cannot be undone.'))) {
       print('Canceled. Nothing was changed.');
       return EXIT.failed;
     }
     const body = { member, confirm: 'yes' };
-    show(where, await stack.tellOperator({ path, body, limitMs: DATA_MS }));
+    show(where, await stack.tellOperator({ path, body, timeoutMs: DATA_MS }));
     return EXIT.ok;
   };
 
@@ -127,14 +127,14 @@ export const keepData = decideOnData(OPERATOR_API.keepData);
 export const discardData = decideOnData(OPERATOR_API.discardData);
 
 /** A person can accept a loss only after reading what would be lost. */
-function offerIn(response: OperatorAnswer): FailoverOffer {
+function offerIn(response: OperatorResponse): FailoverOffer {
   const { plan, lost, lostCount, away } = response;
   const isWhole =
     typeof plan === 'string' &&
     typeof lost === 'string' &&
     typeof lostCount === 'number' &&
     Array.isArray(away);
-  if (isWhole) return response as OperatorAnswer & FailoverOffer;
+  if (isWhole) return response as OperatorResponse & FailoverOffer;
   throw new Problem(
     'The failover was not started: the operator did not report which transactions would ' +
       'be lost. Check npx holdfast logs operator, and that the operator runs the same ' +

@@ -66,7 +66,7 @@ export async function candidates(
     if (valued !== undefined) return valued.argChoices ?? [];
     if (last.startsWith('-')) return [...options.flatMap(({ long }) => long ?? []), '--help'];
     if (command.commands.length > 0) return command.commands.map((one) => one.name());
-    // Another data folder has other logs.
+    // Another data directory has other logs.
     program.parseOptions(words.slice(0, -1));
     const { data } = program.opts<{ data: string }>();
     return (

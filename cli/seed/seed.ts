@@ -16,7 +16,7 @@ interface SeedOptions {
   /** The same seed gives the same properties; a second run adds them again. */
   readonly seed: number;
   /**
-   * Data folder of the stack, unless MYSQL_MEMBERS and MYSQL_SERVICE_PASSWORD say where to write.
+   * Data directory of the stack, unless MYSQL_MEMBERS and MYSQL_SERVICE_PASSWORD say where to write.
    */
   readonly data: string;
 }

@@ -3,7 +3,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
-import { openDataFolder } from '../../platform/local/stack/data-directory.ts';
+import { openDataDirectory } from '../../platform/local/stack/data-directory.ts';
 import { runCli } from '../../proof/harness/cli.ts';
 import { temporaryDirectory } from '../../proof/harness/directory.ts';
 
@@ -35,7 +35,7 @@ test('scrape-config lists the local processes, including those that scale added'
 });
 
 test('all three files cover a shard that only the data directory has', async (t) => {
-  openDataFolder(join(data, 'shard-1'));
+  openDataDirectory(join(data, 'shard-1'));
   t.after(() => rmSync(join(data, 'shard-1'), { recursive: true }));
   const all = await targets('--set', 'backup.repository=/backups');
   const further = all.filter((target) => !target.includes(' local '));

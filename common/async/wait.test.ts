@@ -4,12 +4,12 @@ import { until } from './wait.ts';
 
 test('waits until there is something to see', async () => {
   let looks = 0;
-  const wait = { what: 'It', limitMs: 1000, everyMs: 1 };
+  const wait = { what: 'It', timeoutMs: 1000, everyMs: 1 };
   assert.equal(await until(wait, () => ((looks += 1) < 3 ? null : looks)), 3);
 });
 
 test('says what did not happen, and why the last look failed', async () => {
-  const wait = { what: 'Restarting web-0', limitMs: 5, everyMs: 1 };
+  const wait = { what: 'Restarting web-0', timeoutMs: 5, everyMs: 1 };
   await assert.rejects(
     until(wait, () => Promise.reject(new Error('refused'))),
     {
@@ -22,7 +22,7 @@ test('says what did not happen, and why the last look failed', async () => {
 test('ends at once when it is interrupted', async () => {
   const interrupted = AbortSignal.abort(new Error('interrupted'));
   await assert.rejects(
-    until({ what: 'It', limitMs: 60_000, signal: interrupted }, () => null),
+    until({ what: 'It', timeoutMs: 60_000, signal: interrupted }, () => null),
     /interrupted/,
   );
 });

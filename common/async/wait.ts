@@ -7,7 +7,7 @@ export class TimeoutError extends Error {}
 export interface Wait {
   /** The beginning of "… timed out after 5000 ms". */
   readonly what: string;
-  readonly limitMs: number;
+  readonly timeoutMs: number;
   /** Pause between two looks; default 50. */
   readonly everyMs?: number;
   readonly signal?: AbortSignal;
@@ -19,10 +19,10 @@ export interface Wait {
  * @throws TimeoutError when the time is up, with the last rejection as its cause
  */
 export async function until<T>(
-  { what, limitMs, everyMs = 50, signal }: Wait,
+  { what, timeoutMs, everyMs = 50, signal }: Wait,
   look: () => Promise<T | null> | T | null,
 ): Promise<T> {
-  const endMs = performance.now() + limitMs;
+  const endMs = performance.now() + timeoutMs;
   for (;;) {
     signal?.throwIfAborted();
     let cause: unknown;
@@ -33,7 +33,7 @@ export async function until<T>(
       cause = error;
     }
     if (performance.now() >= endMs) {
-      throw new TimeoutError(`${what} timed out after ${limitMs} ms.`, { cause });
+      throw new TimeoutError(`${what} timed out after ${timeoutMs} ms.`, { cause });
     }
     await sleep(everyMs, undefined, signal && { signal });
   }

@@ -54,7 +54,7 @@ export const ANNOTATIONS = {
   /** On the lease: `yes` while a person has paused the operators. */
   paused: 'holdfast/paused',
   /** On the claim of a MySQL member: it has held data. */
-  initialised: 'holdfast/initialised',
+  initialized: 'holdfast/initialised',
   /** On a pod: a digest of its configuration. A change rolls the pods out. */
   checksum: 'holdfast/configuration',
   /** On a MySQL pod: the setting `cluster.domain`, for the CLI. Absent before 0.3.0. */
@@ -111,7 +111,7 @@ export const CERTIFIED = {
 /** One of {@link CERTIFIED}. */
 export type CertifiedServer = keyof typeof CERTIFIED;
 
-/** The folder with a server's certificate in its pods. */
+/** The directory with a server's certificate in its pods. */
 const TLS_PATH = '/etc/holdfast-tls';
 /** The files there: the authority's certificate, and the server's own with its key. */
 export const TLS_FILES = {
@@ -131,7 +131,7 @@ export const BACKUP_SECRET = 'holdfast-backup';
 /** Its keys are also files here, for credentials that restic reads only from a file. */
 export const BACKUP_SECRET_PATH = '/etc/holdfast-backup';
 
-/** The folder with the passwords of MySQL's accounts in its pods, one file for each key. */
+/** The directory with the passwords of MySQL's accounts in its pods, one file for each key. */
 export const PASSWORDS_PATH = '/etc/holdfast-passwords';
 
 /** Made and owned by the operator. */

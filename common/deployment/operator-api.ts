@@ -39,11 +39,11 @@ export interface Order {
   readonly path: string;
   readonly body?: unknown;
   /** Milliseconds for the whole of it. */
-  readonly limitMs: number;
+  readonly timeoutMs: number;
 }
 
 /** The operator's answer to an order that it has carried out. */
-export interface OperatorAnswer {
+export interface OperatorResponse {
   readonly text: string;
   readonly [more: string]: unknown;
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { acknowledgements, parseEndpoints, parseMembers, quorum } from './members.ts';
+import { acknowledgments, parseEndpoints, parseMembers, quorum } from './members.ts';
 
 test('members are read with name, host, port and admin port', () => {
   assert.deepEqual(parseMembers('mysql-0=127.0.0.1:18000/18010, mysql-1=db.example:3306/33062'), [
@@ -16,6 +16,6 @@ test('a wrong entry is named', () => {
 });
 
 test('of N members A acknowledge and N − A are fenced', () => {
-  assert.deepEqual([3, 4, 5, 7].map(acknowledgements), [1, 1, 2, 3]);
+  assert.deepEqual([3, 4, 5, 7].map(acknowledgments), [1, 1, 2, 3]);
   assert.deepEqual([3, 4, 5, 7].map(quorum), [2, 3, 3, 4]);
 });

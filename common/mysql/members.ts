@@ -69,11 +69,11 @@ export function parseEndpoints(list: string): readonly Endpoint[] {
  * How many replicas must acknowledge a commit: A = ⌊(N−1)/2⌋.
  * @param members N, the number of members of the cluster
  */
-export const acknowledgements = (members: number): number => Math.floor((members - 1) / 2);
+export const acknowledgments = (members: number): number => Math.floor((members - 1) / 2);
 
 /**
  * How many members a failover must fence: N − A. One of them has each acknowledged commit, since A
  * + 1 members have it.
  * @param members N
  */
-export const quorum = (members: number): number => members - acknowledgements(members);
+export const quorum = (members: number): number => members - acknowledgments(members);

@@ -3,7 +3,7 @@ import { request, type IncomingMessage } from 'node:http';
 import { LOOPBACK } from '../names.ts';
 
 /** An answer of one of the stack's own HTTP servers. */
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number;
   readonly body: string;
 }
@@ -25,7 +25,7 @@ export async function ask(
   port: number,
   { body: sentBody, ...target }: HttpRequest,
   signal: AbortSignal,
-): Promise<HttpAnswer> {
+): Promise<HttpResponse> {
   const sent = request({ host: LOOPBACK, port, ...target, agent: false, signal });
   sent.end(sentBody);
   const [response] = (await once(sent, 'response')) as [IncomingMessage];

@@ -202,7 +202,7 @@ export interface Ending {
   /** Settles when the first process has ended. */
   readonly ended: Promise<unknown>;
   /** Milliseconds from asking to SIGKILL. */
-  readonly limitMs: number;
+  readonly timeoutMs: number;
 }
 
 /**
@@ -210,9 +210,14 @@ export interface Ending {
  * afterwards: the workers of a killed nginx would go on answering.
  * @returns whether the process had to be killed
  */
-export async function endGroup({ pid, ask, ended, limitMs }: Ending): Promise<'ended' | 'killed'> {
+export async function endGroup({
+  pid,
+  ask,
+  ended,
+  timeoutMs,
+}: Ending): Promise<'ended' | 'killed'> {
   const timer = new AbortController();
-  const late = sleep(limitMs, 'late', { signal: timer.signal }).catch(() => 'late');
+  const late = sleep(timeoutMs, 'late', { signal: timer.signal }).catch(() => 'late');
   const refused = ask(pid).then(
     () => new Promise<never>(() => {}),
     () => 'late',

@@ -14,8 +14,8 @@ export async function isConfirmed(consequence: string): Promise<boolean> {
   }
   const lines = createInterface({ input: process.stdin, output: process.stdout });
   try {
-    const answer = await lines.question(`${consequence} Continue? (yes/no) `);
-    return answer.trim().toLowerCase() === 'yes';
+    const response = await lines.question(`${consequence} Continue? (yes/no) `);
+    return response.trim().toLowerCase() === 'yes';
   } finally {
     lines.close();
   }

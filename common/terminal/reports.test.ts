@@ -30,7 +30,7 @@ test("the time in a file's name has only digits", () => {
   assert.match(stampNow(), /^\d{8}-\d{6}$/);
 });
 
-test('an error names the folder that cannot be made', () => {
+test('an error names the directory that cannot be made', () => {
   class Refusal extends Error {}
   const make = (): void => makeOutDir(`${process.execPath}/reports`, Refusal);
   assert.throws(make, Refusal);

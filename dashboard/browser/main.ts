@@ -1,4 +1,4 @@
-import type { Load, News, Order, Story } from '../protocol.ts';
+import type { Load, News, Order, Scenario } from '../protocol.ts';
 import { Playhead } from '../world/playhead.ts';
 import { Shards } from '../world/shards.ts';
 import { TrafficMemory } from '../world/traffic.ts';
@@ -87,17 +87,17 @@ function select(shard: number): void {
 addEventListener('click', ({ target }) => {
   const button = (target as Element).closest('button');
   if (button === null) return;
-  const { do: action, part = '', story, shard: tile } = button.dataset;
+  const { do: action, part = '', story: scenario, shard: tile } = button.dataset;
   if (tile !== undefined) return select(Number(tile));
   const shard = shards.selected;
   if (button.matches('.part'))
     return offer(shards.view, button.id, (name) => detailsOf(name, shard));
   if (action === 'live') return playhead.toLive();
   const where = shard === 0 ? {} : { shard };
-  if (story !== undefined) void order({ do: 'story', story: story as Story, ...where });
+  if (scenario !== undefined) void order({ do: 'story', story: scenario as Scenario, ...where });
   else void order({ do: action as 'kill', part, ...where });
   byId('actions').hidePopover();
-  const isEdge = story === 'edge-pause' || /^(nginx|web)/.test(part);
+  const isEdge = scenario === 'edge-pause' || /^(nginx|web)/.test(part);
   const scene = isEdge ? '#edges' : part.startsWith('gateway') ? '#gateways' : '.stores';
   if (isUpright()) all(scene)[0]?.scrollIntoView({ behavior: 'smooth' });
 });

@@ -36,10 +36,10 @@ function withoutTypes(text: string): string {
  * @param token goes into the HTML in the place of `%TOKEN%`
  */
 export function servedFiles(token: string): ReadonlyMap<string, ServedFile> {
-  const namesIn = (folder: string): readonly string[] =>
-    readdirSync(join(ROOT, folder))
+  const namesIn = (directory: string): readonly string[] =>
+    readdirSync(join(ROOT, directory))
       .filter((name) => /^[a-z-]+\.(html|css|svg|ts)$/.test(name))
-      .map((name) => `${folder}/${name}`);
+      .map((name) => `${directory}/${name}`);
   return new Map(
     [...namesIn('browser'), ...namesIn('world'), 'protocol.ts'].map((name) => {
       const extension = name.slice(name.lastIndexOf('.') + 1);

@@ -167,8 +167,8 @@ export class OnKubernetes implements Platform {
     if (this.#archiver === undefined) return null;
     const port = await stack.forwards.to(this.#archiver, PORTS.backup);
     const signal = AbortSignal.timeout(TIMEOUT_MS);
-    const answer = await fetch(`http://127.0.0.1:${port}/status`, { signal });
-    return (await answer.json()) as BackupView;
+    const response = await fetch(`http://127.0.0.1:${port}/status`, { signal });
+    return (await response.json()) as BackupView;
   };
 
   readonly migration = async (): Promise<Report> => {

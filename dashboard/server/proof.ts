@@ -23,7 +23,7 @@ export interface LoadData extends ShardAccess {
   /** Clients pause so many times longer: on a cluster, the same cores carry more. */
   readonly patience: number;
   /** A history that shows something wrong is kept there. */
-  readonly folder: string;
+  readonly directory: string;
 }
 
 /** Tells the checker of a shard from 1. */

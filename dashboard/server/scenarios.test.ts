@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Part, Story } from '../protocol.ts';
+import type { Part, Scenario } from '../protocol.ts';
 import { part } from '../testing/part.ts';
 import { actionsOf } from './scenarios.ts';
 
@@ -14,10 +14,10 @@ const PARTS = [
   part('mysql-0', 'replica'),
   part('mysql-2', 'primary'),
 ];
-const told = (story: Story, parts: readonly Part[] = PARTS, random = 0): unknown =>
-  actionsOf(story, parts, { faults: ['kill', 'freeze'], random: () => random });
+const told = (scenario: Scenario, parts: readonly Part[] = PARTS, random = 0): unknown =>
+  actionsOf(scenario, parts, { faults: ['kill', 'freeze'], random: () => random });
 
-test('a story finds its victims by their roles', () => {
+test('a scenario finds its victims by their roles', () => {
   assert.deepEqual(told('primary-kill'), [{ part: 'mysql-2', fault: 'kill' }]);
   assert.deepEqual(told('primary-freeze'), [{ part: 'mysql-2', fault: 'freeze' }]);
   assert.deepEqual(told('master-kill'), [{ part: 'redis-1', fault: 'kill' }]);

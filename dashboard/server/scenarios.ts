@@ -1,4 +1,4 @@
-import { canBeCut, type Fault, type Part, type Story, type VirtualIp } from '../protocol.ts';
+import { canBeCut, type Fault, type Part, type Scenario, type VirtualIp } from '../protocol.ts';
 
 /** Something to be done to a part. */
 export interface Action {
@@ -15,12 +15,12 @@ interface Circumstances {
 }
 
 /**
- * What a story breaks.
+ * What a scenario breaks.
  * @param parts as they are now
  * @returns a sentence when there is nothing to break
  */
 export function actionsOf(
-  story: Story,
+  scenario: Scenario,
   parts: readonly Part[],
   { faults, random, virtualIp = null }: Circumstances,
 ): readonly Action[] | string {
@@ -29,10 +29,10 @@ export function actionsOf(
   const [primary, master] = [nameOf('primary'), nameOf('master')];
   const noPrimary = 'There is no primary now. Wait until one has taken over.';
   const noMaster = 'There is no Redis master now. Wait until one is elected.';
-  switch (story) {
+  switch (scenario) {
     case 'primary-kill':
     case 'primary-freeze': {
-      const fault = story === 'primary-kill' ? 'kill' : 'freeze';
+      const fault = scenario === 'primary-kill' ? 'kill' : 'freeze';
       return primary === undefined ? noPrimary : [{ part: primary, fault }];
     }
     case 'master-kill':
@@ -58,7 +58,7 @@ export function actionsOf(
         : [{ part, fault }];
     }
     default:
-      return story satisfies never;
+      return scenario satisfies never;
   }
 }
 

@@ -61,7 +61,7 @@ export async function serveDashboard(port: number, world: World): Promise<Served
   const token = randomBytes(24).toString('base64url');
   const files = servedFiles(token);
   const server = createServer((request, response) => {
-    answer({ request, response, files, token, world }).catch((error: unknown) => {
+    respond({ request, response, files, token, world }).catch((error: unknown) => {
       if (!response.headersSent) reply(response, 500, (error as Error).message);
       else response.destroy();
     });
@@ -85,7 +85,7 @@ interface Exchange {
   readonly world: World;
 }
 
-async function answer({ request, response, files, token, world }: Exchange): Promise<void> {
+async function respond({ request, response, files, token, world }: Exchange): Promise<void> {
   const [path = '', query] = (request.url ?? '').split('?');
   const file = request.method === 'GET' ? files.get(path) : undefined;
   const why = refusal(request.headers, file === undefined ? token : null);

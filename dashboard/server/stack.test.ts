@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, before, test } from 'node:test';
 import { signalGroup, stateOf } from '../../common/system/processes.ts';
-import { waitFor } from '../../testing/wait.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import type { News, Part } from '../protocol.ts';
 import { WatchedStack } from './stack.ts';
 import { ThisMachine } from './this-machine.ts';
@@ -138,8 +138,8 @@ test('what cannot be done is a sentence', async () => {
     (await stack.obey({ do: 'cut', part: 'redis-0' })) ?? '',
     /npx holdfast start --links$/,
   );
-  const story = await stack.obey({ do: 'story', story: 'primary-kill' });
-  assert.match(story ?? '', /^There is no primary now/);
+  const scenario = await stack.obey({ do: 'story', story: 'primary-kill' });
+  assert.match(scenario ?? '', /^There is no primary now/);
 });
 
 test('a process that is scaled up and down is never a fault', async () => {

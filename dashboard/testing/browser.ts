@@ -15,9 +15,9 @@ export const NO_BROWSER =
 export function findChromium(): string | undefined {
   const named = process.env['HOLDFAST_CHROMIUM'];
   if (named !== undefined && named !== '') return named;
-  const folders = (process.env['PATH'] ?? '').split(delimiter);
-  return NAMES.flatMap((name) => folders.map((folder) => join(folder, name))).find((path) =>
-    existsSync(path),
+  const directories = (process.env['PATH'] ?? '').split(delimiter);
+  return NAMES.flatMap((name) => directories.map((directory) => join(directory, name))).find(
+    (path) => existsSync(path),
   );
 }
 

@@ -24,7 +24,7 @@ export const span = (ms: number): readonly [value: string, unit: string] =>
   ms < 999.5 ? [number(ms), 'ms'] : [(ms / 1000).toFixed(2), 's'];
 export const lasting = (ms: number): string => span(ms).join('\u00a0');
 
-/** What a button beside the headline does: `on` and `leave` are for stories of a simulation. */
+/** What a button beside the headline does: `on` and `leave` are for scenarios of a simulation. */
 type Action = 'live' | 'back' | 'on' | 'leave';
 
 /** What the title says, what stands below it, and a button that belongs there. */

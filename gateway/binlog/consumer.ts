@@ -3,7 +3,16 @@ import { MAX_PAYLOAD } from '../protocol/constants.ts';
 import { join } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
 import type { LogFile } from './assembler.ts';
-import { AT, endOf, gtidIn, heartbeat, rotation, seal, startOf, type Position } from './events.ts';
+import {
+  AT,
+  endOf,
+  gtidIn,
+  heartbeat,
+  rotation,
+  seal,
+  startOf,
+  type BinlogPosition,
+} from './events.ts';
 import { qualify } from './positions.ts';
 import type { Preferences } from './preferences.ts';
 import type { Request } from './request.ts';
@@ -35,7 +44,7 @@ export class Consumer {
   readonly #request: Request;
   readonly #preferences: Preferences;
   #file: LogFile | undefined;
-  #position: Position;
+  #position: BinlogPosition;
   #timer: NodeJS.Timeout | undefined;
   #isSending = false;
 

@@ -15,7 +15,7 @@ export const AT = { timestamp: 0, type: 4, serverId: 5, length: 9, end: 13, flag
 const ARTIFICIAL = 0x20;
 
 /** A place in one member's binary logs. */
-export interface Position {
+export interface BinlogPosition {
   readonly file: string;
   readonly offset: number;
 }
@@ -64,11 +64,15 @@ function build(type: number, serverId: number, body: Buffer | string): Buffer {
   return event;
 }
 
-export const heartbeat = (serverId: number, { file, offset }: Position): Buffer =>
+export const heartbeat = (serverId: number, { file, offset }: BinlogPosition): Buffer =>
   seal(build(TYPE.heartbeat, serverId, file), offset);
 
 /** @param timestamp 0 for the event that begins a file, and seconds for one that ends a file */
-export function rotation(serverId: number, { file, offset }: Position, timestamp: number): Buffer {
+export function rotation(
+  serverId: number,
+  { file, offset }: BinlogPosition,
+  timestamp: number,
+): Buffer {
   const event = build(TYPE.rotate, serverId, join(integer(offset, 4), integer(0, 4), file));
   event.writeUInt32LE(timestamp, AT.timestamp);
   event.writeUInt16LE(timestamp === 0 ? ARTIFICIAL : 0, AT.flags);

@@ -2,7 +2,7 @@ import { MAGIC } from '../../common/binlog/events.ts';
 import { GtidTally } from '../../common/binlog/reader.ts';
 import type { GtidSet } from '../../common/gtid/set.ts';
 import type { Wire } from '../protocol/wire.ts';
-import { bodyOf, endOf, gtidIn, TYPE, typeOf, type Position } from './events.ts';
+import { bodyOf, endOf, gtidIn, TYPE, typeOf, type BinlogPosition } from './events.ts';
 import { valuesIn } from './preferences.ts';
 import { chunksOf, eventIn } from './reader.ts';
 import { refusal } from './refusal.ts';
@@ -26,7 +26,7 @@ export const qualify = (serverUuid: string, name: string): string => `${serverUu
 export const originOf = (file: string): readonly string[] => QUALIFIED.exec(file)?.slice(1) ?? [];
 
 /** The position that a session has last read from its member. */
-export interface Reported extends Position {
+export interface Reported extends BinlogPosition {
   readonly serverUuid: string;
 }
 

@@ -2,7 +2,7 @@ import { ProtocolError, ServerError } from '../errors.ts';
 import { STATUS } from '../protocol/constants.ts';
 import { eofPacket, Packets, queryPacket } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
-import type { Recoverer } from '../session/recovery/coordinator.ts';
+import type { RecoveryCoordinator } from '../session/recovery/coordinator.ts';
 import { Consumer } from './consumer.ts';
 import { reportedIn, withOrigin, type Reported } from './positions.ts';
 import { preferencesIn, READ_PREFERENCES } from './preferences.ts';
@@ -15,27 +15,27 @@ type Query = (packet: Buffer) => Promise<Packets>;
 
 /** Turns a session into a binary log stream. */
 export class Replication {
-  readonly #recoverer: Recoverer;
+  readonly #coordinator: RecoveryCoordinator;
   readonly #client: Wire;
   readonly #query: Query;
   #reported: Reported | undefined;
   #relay: Relay | undefined;
   #isDraining = false;
 
-  constructor(recoverer: Recoverer, client: Wire, query: Query) {
-    [this.#recoverer, this.#client, this.#query] = [recoverer, client, query];
+  constructor(coordinator: RecoveryCoordinator, client: Wire, query: Query) {
+    [this.#coordinator, this.#client, this.#query] = [coordinator, client, query];
   }
 
   /** Serves `SHOW BINARY LOG STATUS`, and remembers whose position it is. */
   async showPosition(packet: Buffer): Promise<Packets> {
     const packets = await this.#query(packet);
-    this.#reported = reportedIn(packets.payloads(), this.#recoverer.link.entry.serverUuid);
+    this.#reported = reportedIn(packets.payloads(), this.#coordinator.link.entry.serverUuid);
     return packets;
   }
 
   /** Serves a dump, which is a connection's last command. @returns its last packet */
   async dump(packet: Buffer): Promise<Packets> {
-    const { context, identity } = this.#recoverer.connector;
+    const { context, identity } = this.#coordinator.connector;
     try {
       await this.#stream(packet);
       return Packets.of([eofPacket(STATUS.autocommit)]);
@@ -66,10 +66,10 @@ export class Replication {
     await this.#query(queryPacket('ROLLBACK'));
     const response = await this.#query(queryPacket(READ_PREFERENCES));
     const preferences = preferencesIn(response.payloads());
-    const { backend } = await this.#recoverer.stop();
+    const { backend } = await this.#coordinator.stop();
     await backend.quit();
     using consumer = new Consumer(this.#client, request, preferences);
-    const relay = new Relay(this.#recoverer.connector, request, consumer);
+    const relay = new Relay(this.#coordinator.connector, request, consumer);
     this.#relay = relay;
     this.#client.onClose = () => relay.stop();
     if (this.#client.isClosed || this.#isDraining) relay.stop();

@@ -1,7 +1,7 @@
 import { EMPTY_GTID_SET, union, type GtidSet, type Interval } from '../../common/gtid/set.ts';
 import { ProtocolError } from '../errors.ts';
 import { Fields } from '../protocol/packets.ts';
-import { uuidOf, type Position } from './events.ts';
+import { uuidOf, type BinlogPosition } from './events.ts';
 
 export const REPLICATION = { dump: 18, registerReplica: 21, dumpGtid: 30 } as const;
 
@@ -9,7 +9,7 @@ export const REPLICATION = { dump: 18, registerReplica: 21, dumpGtid: 30 } as co
 export const NON_BLOCKING = 1;
 
 /** What a client asks for. The file name may be empty. */
-export interface Request extends Position {
+export interface Request extends BinlogPosition {
   readonly isBlocking: boolean;
   /** The transactions that it has. Absent if it does not use GTIDs. */
   readonly gtids?: GtidSet;

@@ -5,7 +5,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { describe, test, type TestContext } from 'node:test';
 import { connect as connectTls, createSecureContext, TLSSocket } from 'node:tls';
 import { makeAuthority, makeCertificate } from '../../common/security/certificate.ts';
-import { waitFor } from '../../testing/wait.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { ConnectionLost, ProtocolError } from '../errors.ts';
 import { CAPABILITY, COM, MAX_PAYLOAD } from './constants.ts';
 import { insertInto, KEEPABLE_BYTES, LARGE_BYTES } from './large-command.ts';

@@ -3,7 +3,7 @@ import type { Router } from '../router.ts';
 import type { Context } from './context.ts';
 
 /** What the sessions of one gateway share, whatever their shard. */
-export interface Reception extends Pick<Context, 'metrics' | 'log'> {
+export interface GatewayContext extends Pick<Context, 'metrics' | 'log'> {
   readonly authenticator: Authenticator;
   readonly router: Router;
 }

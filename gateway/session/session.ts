@@ -10,8 +10,8 @@ import { Commands } from './commands/dispatch.ts';
 import { Connector } from './connection/connector.ts';
 import type { Link } from './connection/link.ts';
 import type { Identity } from './connection/setup.ts';
-import type { Reception } from './gateway-context.ts';
-import { Recoverer } from './recovery/coordinator.ts';
+import type { GatewayContext } from './gateway-context.ts';
+import { RecoveryCoordinator } from './recovery/coordinator.ts';
 import { SessionState } from './state/state.ts';
 
 /** For the client's part of a login. */
@@ -26,8 +26,8 @@ export interface Arrival extends Omit<Identity, 'account'> {
 }
 
 /** One client connection, from its greeting to its end. */
-export class Session {
-  readonly #reception: Reception;
+export class GatewaySession {
+  readonly #gatewayContext: GatewayContext;
   readonly #arrival: Arrival;
   readonly #client: Wire;
   /** That of the last login. */
@@ -39,8 +39,8 @@ export class Session {
   #capabilities = 0;
   #isDraining = false;
 
-  constructor(reception: Reception, arrival: Arrival) {
-    [this.#reception, this.#arrival, this.#client] = [reception, arrival, arrival.client];
+  constructor(gatewayContext: GatewayContext, arrival: Arrival) {
+    [this.#gatewayContext, this.#arrival, this.#client] = [gatewayContext, arrival, arrival.client];
   }
 
   /** Never rejects. */
@@ -50,13 +50,13 @@ export class Session {
     const isDraining = (): boolean => this.#isDraining;
     try {
       const handshake = await this.#inTime(
-        this.#reception.authenticator.greet(client, version, id),
+        this.#gatewayContext.authenticator.greet(client, version, id),
       );
       let commands = await this.#logIn(handshake);
       client.compress(handshake.request.capabilities);
       while (!this.#isDrained() && !commands.isReleased) {
         this.#idleSince = performance.now();
-        const packet = await client.readCommand(commands.recoverer.link.entry.maxPacketBytes);
+        const packet = await client.readCommand(commands.coordinator.link.entry.maxPacketBytes);
         this.#idleSince = undefined;
         if (packet[0] === COM.quit) break;
         let delay: Promise<void> | undefined;
@@ -64,7 +64,7 @@ export class Session {
         else if (packet[0] === COM.changeUser) {
           const request = parseChangeUser(packet, handshake.request.capabilities);
           commands = await this.#logIn({ ...handshake, request });
-        } else delay = commands.recoverer.respond(await commands.serve(packet), isDraining);
+        } else delay = commands.coordinator.respond(await commands.serve(packet), isDraining);
         if (delay !== undefined) await delay;
         if (client.isCongested) await client.drained();
       }
@@ -78,21 +78,21 @@ export class Session {
 
   /** Whether the member can close its connection without interrupting anything. */
   get isQuiet(): boolean {
-    return this.#commands?.recoverer.isQuiet ?? true;
+    return this.#commands?.coordinator.isQuiet ?? true;
   }
 
   mustReplayIn(epoch: number): boolean {
-    return this.#commands?.recoverer.mustReplayIn(epoch) ?? false;
+    return this.#commands?.coordinator.mustReplayIn(epoch) ?? false;
   }
 
   leaveBefore(epoch: number): void {
-    this.#commands?.recoverer.leaveBefore(epoch);
+    this.#commands?.coordinator.leaveBefore(epoch);
   }
 
   /** Before a switchover: closes its connection to the primary, if it can continue on another. */
   releaseIfIdle(): void {
     const isIdle = performance.now() - (this.#idleSince ?? Infinity) >= RELEASE_AFTER_MS;
-    if (isIdle && this.isQuiet) this.#commands?.recoverer.release();
+    if (isIdle && this.isQuiet) this.#commands?.coordinator.release();
   }
 
   /** Tells a binary log client to reconnect, since it would never leave by itself. */
@@ -113,9 +113,9 @@ export class Session {
   }
 
   #isDrained(): boolean {
-    const recoverer = this.#commands?.recoverer;
+    const coordinator = this.#commands?.coordinator;
     const isBetween =
-      recoverer?.isBetweenTransactions === true && recoverer.link.cursors.size === 0;
+      coordinator?.isBetweenTransactions === true && coordinator.link.cursors.size === 0;
     return this.#isDraining && isBetween && !this.#client.hasUnread;
   }
 
@@ -133,9 +133,11 @@ export class Session {
     const { capabilities, schema } = handshake.request;
     this.#capabilities = capabilities;
     await this.#leave();
-    const claim = await this.#inTime(this.#reception.authenticator.claim(this.#client, handshake));
+    const claim = await this.#inTime(
+      this.#gatewayContext.authenticator.claim(this.#client, handshake),
+    );
     const identity = { id, isReadOnly, account: claim.account };
-    const shard = await this.#reception.router.shardOf(claim.account.user);
+    const shard = await this.#gatewayContext.router.shardOf(claim.account.user);
     this.#shard?.remove(this);
     this.#shard = shard;
     shard.add(this, isReadOnly);
@@ -144,36 +146,36 @@ export class Session {
     this.#connector = connector;
     const own = Buffer.from(schema);
     const commands = await connector.open(own, (link) => this.#begin(connector, link, own));
-    const { tracking, status } = commands.recoverer.recorder.state;
+    const { tracking, status } = commands.coordinator.recorder.state;
     const changes = own.length > 0 ? [changeOf(TRACKER.schema, own)] : [];
     this.#client.reply([...claim.accept(), ...tracking.ok(status, changes)]);
     return commands;
   }
 
-  async #reset({ recoverer }: Commands): Promise<Commands> {
-    const { connector, recorder } = recoverer;
+  async #reset({ coordinator }: Commands): Promise<Commands> {
+    const { connector, recorder } = coordinator;
     const { schema } = recorder.state;
-    const commands = await connector.reset(await recoverer.stop(), schema, (link) =>
+    const commands = await connector.reset(await coordinator.stop(), schema, (link) =>
       this.#begin(connector, link, schema),
     );
-    this.#client.reply([okPacket(commands.recoverer.recorder.state.status)]);
+    this.#client.reply([okPacket(commands.coordinator.recorder.state.status)]);
     return commands;
   }
 
   /** Starts with an empty state on a connection that is new or was reset. */
   #begin(connector: Connector, link: Link, schema: Buffer): Commands {
     const state = new SessionState(schema, connector.collation, link.entry, connector.choices);
-    const recoverer = new Recoverer(connector, this.#client, state, link);
-    recoverer.onEnd = (error) => {
+    const coordinator = new RecoveryCoordinator(connector, this.#client, state, link);
+    coordinator.onEnd = (error) => {
       this.#fail(error);
       this.#client.destroy();
     };
-    this.#commands = new Commands(recoverer, this.#client, this.#capabilities);
+    this.#commands = new Commands(coordinator, this.#client, this.#capabilities);
     return this.#commands;
   }
 
   async #leave(): Promise<void> {
-    const link = await this.#commands?.recoverer.stop();
+    const link = await this.#commands?.coordinator.stop();
     await link?.backend.quit();
     this.#connector?.release();
     [this.#commands, this.#connector] = [undefined, undefined];
@@ -181,7 +183,7 @@ export class Session {
 
   /** After a login, a client gets no error packet: it could take that for "nothing was written". */
   #fail(error: unknown): void {
-    const { log, metrics } = this.#shard?.context ?? this.#reception;
+    const { log, metrics } = this.#shard?.context ?? this.#gatewayContext;
     const connection = this.#arrival.id;
     if (error instanceof ConnectionLost || this.#client.isClosed) return;
     const isExpected = [ServerError, ProtocolError, SessionEnded].some(

@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import { dumpRequest } from '../../common/binlog/dump-request.ts';
 import { parseGtidSet } from '../../common/gtid/set.ts';
 import { Backend } from '../backend.ts';
-import { bodyOf, endOf, lengthOf, TYPE, typeOf, type Position } from '../binlog/events.ts';
+import { bodyOf, endOf, lengthOf, TYPE, typeOf, type BinlogPosition } from '../binlog/events.ts';
 import { valuesIn } from '../binlog/preferences.ts';
 import { REPLICATION } from '../binlog/request.ts';
 import { ServerError } from '../errors.ts';
@@ -18,7 +18,7 @@ export class BinlogClient extends Backend {
   /** Each `<<token>>` in the inserted rows. */
   readonly tokens: string[] = [];
   readonly types: number[] = [];
-  position: Position = { file: '', offset: 0 };
+  position: BinlogPosition = { file: '', offset: 0 };
   /** What precedes each event. */
   prefix: Buffer = Buffer.of(0);
   readonly #tableIds = new Set<number>();
@@ -37,7 +37,7 @@ export class BinlogClient extends Backend {
   }
 
   /** Through a gateway. */
-  async status(): Promise<Position> {
+  async status(): Promise<BinlogPosition> {
     this.send([queryPacket('SHOW BINARY LOG STATUS')]);
     const packets: Buffer[] = [];
     while (packets.filter(([first]) => first === HEADER.eof).length < 2)
@@ -52,7 +52,7 @@ export class BinlogClient extends Backend {
     return this;
   }
 
-  from({ file, offset }: Position, serverId = 100): this {
+  from({ file, offset }: BinlogPosition, serverId = 100): this {
     this.send([join([REPLICATION.dump], integer(offset, 4), [0, 0], integer(serverId, 4), file)]);
     return this;
   }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { throttlingIn } from '../../platform/status/throttling.ts';
 import type { TestMember } from '../../proof/harness/servers.ts';
-import { waitFor } from '../../testing/wait.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { outcomeOf, value } from './queries.ts';
 import { bed, session } from './shared-bed.ts';
 

@@ -1,6 +1,6 @@
 import { after } from 'node:test';
 import { GatewayBed } from '../../proof/harness/gateway.ts';
-import { waitFor } from '../../testing/wait.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { run } from './queries.ts';
 
 /** One test bed for all tests of a file, which starts the gateways that it needs. */

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { print } from '../../common/terminal/command.ts';
 import { startCli } from '../../proof/harness/cli.ts';
 import { temporaryDirectory } from '../../proof/harness/directory.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { TestStack } from '../../testing/stack.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { writeLargeDump } from './large-dump.ts';
 
 /*

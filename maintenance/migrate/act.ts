@@ -15,7 +15,7 @@ import { settle } from '../../migrate/cutover/settle.ts';
 import { Superseded, watched } from '../../migrate/cutover/watch.ts';
 import { Refused, Unavailable } from '../../migrate/errors.ts';
 import { sourceServer, type Direction, type Server } from '../../migrate/server.ts';
-import { Session } from '../../migrate/session.ts';
+import { MigrationSession } from '../../migrate/session.ts';
 import { MIGRATION, rolesIn, type Migration } from '../../migrate/state.ts';
 import { verify } from '../../migrate/verify/verify.ts';
 import { sourceName, updateLogins } from './logins.ts';
@@ -101,15 +101,15 @@ async function compare(
   const { report, desired } = context;
   const servers = await serversOf(context);
   const direction = directionOf(servers, row.value);
-  const isCurrent = async (cluster: Session): Promise<boolean> =>
+  const isCurrent = async (cluster: MigrationSession): Promise<boolean> =>
     (await MIGRATION.read(cluster))?.sequence === row.sequence;
   return await watched(
     { servers: Object.values(servers), isCurrent, signal: context.signal },
     async (signal) => {
       await untilCaughtUp(direction, Infinity, signal);
       const { tables, differences, lastDdl } = await verify(direction, { signal, report });
-      using source = await Session.open(servers.source, signal);
-      using cluster = await Session.open(servers.cluster, signal);
+      using source = await MigrationSession.open(servers.source, signal);
+      using cluster = await MigrationSession.open(servers.cluster, signal);
       const warnings = await audit({ source, cluster, signal }, direction.databases);
       if (differences.length > 0)
         throw new Refused(
@@ -140,8 +140,8 @@ async function chosenReplicas(
   const named = new Map(logins.map((login) => [sourceName(login), sourceServer(login)]));
   const choice = { named, ignoresOthers: ignoreOtherReplicas };
   if (step !== 'cutover') return choice;
-  using source = await Session.open(servers.source, signal);
-  using cluster = await Session.open(servers.cluster, signal);
+  using source = await MigrationSession.open(servers.source, signal);
+  using cluster = await MigrationSession.open(servers.cluster, signal);
   using sessions = new Replicas(source, choice);
   await sessions.connect(cluster, signal);
   report(

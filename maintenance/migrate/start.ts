@@ -7,7 +7,7 @@ import { rememberTopology, TOPOLOGY } from '../../migrate/cutover/replicas.ts';
 import { briefly, uuidOf } from '../../migrate/cutover/watch.ts';
 import { Refused, Unavailable } from '../../migrate/errors.ts';
 import { sourceServer, type SourceLogin } from '../../migrate/server.ts';
-import { Session } from '../../migrate/session.ts';
+import { MigrationSession } from '../../migrate/session.ts';
 import { MIGRATION } from '../../migrate/state.ts';
 import type { Context } from '../operation.ts';
 import { sourceName, updateLogins, withdraw } from './logins.ts';
@@ -78,7 +78,7 @@ async function start(
 ): Promise<void> {
   const { shard, databases, wayBack } = request;
   using cluster = await takeControl(clusterOf(installation, shard), signal);
-  using source = await Session.open(sourceServer(login), signal);
+  using source = await MigrationSession.open(sourceServer(login), signal);
   if ((await MIGRATION.read(cluster)) !== undefined)
     throw new Unavailable('A migration has just started');
   await updateLogins(installation.migration, (stored) => ({

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startPlainServer } from '../../proof/harness/stock-server.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 import { testRoundTrip } from './testing/round-trip.ts';
 
 test('accounts and events move there and back', async (t) => {
@@ -14,7 +14,7 @@ test('accounts and events move there and back', async (t) => {
   await testRoundTrip(t, source, { ...cluster, server: cluster.as('cluster') });
 
   await t.test('closing a session rejects its statement', async () => {
-    const session = await Session.open(source.as('source'), t.signal);
+    const session = await MigrationSession.open(source.as('source'), t.signal);
     const pending = session.query('DO SLEEP(600)');
     session[Symbol.dispose]();
     await assert.rejects(pending, { name: 'Unavailable' });

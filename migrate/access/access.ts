@@ -3,7 +3,7 @@ import { refuse } from '../check/finding.ts';
 import { requireDistinct } from '../cutover/watch.ts';
 import { Refused, Unavailable } from '../errors.ts';
 import type { Server } from '../server.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 import type { Selection } from '../state.ts';
 import { nameOf, readCatalog } from './accounts.ts';
 import { closeCluster, closeSource, disconnect, setLock } from './close.ts';
@@ -26,7 +26,10 @@ export interface Sides extends Selection {
   readonly cluster: Server;
   readonly otherShards?: readonly Server[] | undefined;
   /** Replace new sessions, so that killing them stops the caller. No source: it is unreachable. */
-  readonly held?: { readonly cluster: Session; readonly source?: Session | undefined };
+  readonly held?: {
+    readonly cluster: MigrationSession;
+    readonly source?: MigrationSession | undefined;
+  };
 }
 
 type Kind = Server['kind'];

@@ -1,6 +1,6 @@
 import { FOLLOW_DATABASE } from '../../common/names.ts';
 import { isProtected, literals, qualified, quoted } from '../../import/names.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 import { bestPattern, PRIVILEGES, wholeDatabase } from './privileges.ts';
 
 /* Reads a server's accounts from its grant tables, as far as they concern some databases. */
@@ -196,7 +196,7 @@ function accountFrom(row: UserRow, all: Tables, databases: readonly string[]): A
 }
 
 export async function readCatalog(
-  session: Session,
+  session: MigrationSession,
   databases: readonly string[],
 ): Promise<Catalog> {
   const [{ own = '', isLiteral } = {}] = await session.query(

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { literals, qualified, quoted } from '../../import/names.ts';
 import { Refused } from '../errors.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 import { nameOf, parseName } from './accounts.ts';
 import type { Target } from './ledger.ts';
 
@@ -20,7 +20,7 @@ const ER_EVENT_DOES_NOT_EXIST = 1539;
 const RESTORE_TIMEOUT_MS = 5000;
 
 export async function readEvents(
-  session: Session,
+  session: MigrationSession,
   databases: readonly string[],
 ): Promise<readonly ScheduledEvent[]> {
   const rows = await session.query<ScheduledEvent & { db: string }>(`SELECT event_schema AS db,
@@ -30,7 +30,7 @@ export async function readEvents(
 }
 
 /** After a failover, the operator restores each event's status, and could overwrite a change made meanwhile. */
-const awaitsOperator = ({ status }: ScheduledEvent, { server }: Session): boolean =>
+const awaitsOperator = ({ status }: ScheduledEvent, { server }: MigrationSession): boolean =>
   server.kind === 'cluster' && status === 'REPLICA_SIDE_DISABLED';
 
 async function settledEvents({

@@ -2,7 +2,7 @@ import { PROGRAMS } from '../../common/sql/incompatible.ts';
 import { literals } from '../../import/names.ts';
 import { blocker, type Finding } from '../check/finding.ts';
 import { databasesOn, isReserved } from '../check/schema.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 import { nameOf, parseName, readCatalog, type AccountName, type Catalog } from './accounts.ts';
 import { canWrite, isAdministrator } from './applications.ts';
 import { writersIn } from './unclosable.ts';
@@ -31,7 +31,7 @@ const MAY_WRITE: Readonly<Record<string, string>> = {
  * @param migrated on the cluster, the user names that are locked. Other applications lose their privileges
  */
 export async function indirectWriters(
-  session: Session,
+  session: MigrationSession,
   databases: readonly string[],
   migrated: readonly string[] = [],
 ): Promise<readonly Finding[]> {
@@ -64,7 +64,7 @@ export async function indirectWriters(
   return [...programs, ...views, ...(side === 'source' ? await proxies(session, catalog) : [])];
 }
 
-async function programsOn(session: Session): Promise<readonly Program[]> {
+async function programsOn(session: MigrationSession): Promise<readonly Program[]> {
   const visible = await databasesOn(session);
   const schemas = visible.filter((name) => SYSTEM.has(name) || !isReserved(name));
   const programs: Program[] = [];
@@ -114,7 +114,7 @@ const word = (name: string, next = '(?!\\w)'): RegExp =>
 const mayContain = ({ text }: Program, pattern: RegExp): boolean =>
   pattern.test(text) || pattern.test(text.replaceAll(COMMENT, ' '));
 
-async function proxies(source: Session, catalog: Catalog): Promise<readonly Finding[]> {
+async function proxies(source: MigrationSession, catalog: Catalog): Promise<readonly Finding[]> {
   const locked = writersIn(catalog);
   const open = catalog.accounts.filter(
     (one) => !one.isLocked && !locked.includes(one) && !isAdministrator(one, catalog),

@@ -1,6 +1,6 @@
 import { Rejected, Unavailable } from '../errors.ts';
 import type { Server } from '../server.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 import { StoredRow, type Sequenced } from '../stored-row.ts';
 import type { AccountName } from './accounts.ts';
 
@@ -30,7 +30,7 @@ interface Entries {
 /** The side that a step changes. */
 export interface Target {
   readonly ledger: Ledger;
-  readonly session: Session;
+  readonly session: MigrationSession;
   readonly databases: readonly string[];
   readonly otherShards?: readonly Server[] | undefined;
   /** The follower cannot see the other shards' user names, so it adds accounts only for a new definer. */
@@ -45,14 +45,14 @@ export async function openBounded(
   server: Server,
   stack: DisposableStack,
   signal: AbortSignal,
-): Promise<Session> {
-  const session = stack.use(await Session.open(server, signal));
+): Promise<MigrationSession> {
+  const session = stack.use(await MigrationSession.open(server, signal));
   await session.query('SET lock_wait_timeout = 5, wait_timeout = 30');
   return session;
 }
 
 /** Excludes other account changes, also those of `holdfast database`, until the session ends. */
-export async function lockAccounts(cluster: Session): Promise<Session> {
+export async function lockAccounts(cluster: MigrationSession): Promise<MigrationSession> {
   if ((await cluster.value("SELECT GET_LOCK('holdfast.database', 10)")) !== '1')
     throw new Unavailable('Another session is changing accounts on the cluster');
   await cluster.confirm();
@@ -61,11 +61,11 @@ export async function lockAccounts(cluster: Session): Promise<Session> {
 
 /** Records each change on the cluster before it is made, so that any later process can undo it. */
 export class Ledger {
-  readonly cluster: Session;
+  readonly cluster: MigrationSession;
   #row: Sequenced<Entries>;
 
   /** @param cluster from {@link lockAccounts} */
-  constructor(cluster: Session, row: Sequenced<Entries>) {
+  constructor(cluster: MigrationSession, row: Sequenced<Entries>) {
     this.cluster = cluster;
     this.#row = row;
   }
@@ -93,7 +93,7 @@ export class Ledger {
 
   /** Changes either side, while the lock is still held on a writable primary. */
   async change(
-    session: Session,
+    session: MigrationSession,
     sql: string | Buffer,
     tolerated: readonly number[] = [],
   ): Promise<void> {

@@ -1,7 +1,7 @@
 import { refuse, type Finding } from '../check/finding.ts';
 import { Refused, Rejected } from '../errors.ts';
 import type { Server } from '../server.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 import {
   isSame,
   nameOf,
@@ -26,7 +26,7 @@ import type { Ledger, Target } from './ledger.ts';
 /** No such database, table, column or routine. It is not copied yet, or its grant has outlived it. */
 export const NO_SUCH_OBJECT = [1049, 1146, 1054, 1305];
 
-export const hasTls = async (cluster: Session): Promise<boolean> =>
+export const hasTls = async (cluster: MigrationSession): Promise<boolean> =>
   Boolean(await cluster.value('SELECT @@tls_version'));
 
 /** The gateway refuses a user name that exists on two shards. */
@@ -37,7 +37,7 @@ export async function shardCollisions(
 ): Promise<readonly Finding[]> {
   if (wanted.length === 0) return [];
   const each = shards.map(async (shard) => {
-    using session = await Session.open(shard, signal);
+    using session = await MigrationSession.open(shard, signal);
     return collisions(wanted, await readCatalog(session, []), 'another shard');
   });
   return (await Promise.all(each)).flat();

@@ -1,6 +1,6 @@
 import { literals } from '../../import/names.ts';
 import { blocker, found, type Finding } from '../check/finding.ts';
-import { OWN_SESSION_LOCK, type Session } from '../session.ts';
+import { OWN_SESSION_LOCK, type MigrationSession } from '../session.ts';
 import { nameOf, type Account, type Catalog } from './accounts.ts';
 import { canWrite, isAdministrator, withRoles } from './applications.ts';
 
@@ -32,7 +32,7 @@ export const sharedAmong = (accounts: readonly Account[], catalog: Catalog): rea
   });
 
 export async function unclosableOnSource(
-  session: Session,
+  session: MigrationSession,
   catalog: Catalog,
   databases: readonly string[],
 ): Promise<readonly Finding[]> {
@@ -75,7 +75,7 @@ export async function unclosableOnSource(
 }
 
 /** Reveals an application whose sessions are too short to be seen. The follower's own writes do not count. */
-export const countRootWrites = async (source: Session): Promise<number> =>
+export const countRootWrites = async (source: MigrationSession): Promise<number> =>
   Number(
     await source.value(`SELECT IFNULL(SUM(count_star), 0) FROM performance_schema.${STATEMENT_COUNTS}
       WHERE user = 'root' AND CURRENT_USER() NOT LIKE 'root@%'

@@ -2,8 +2,8 @@ import { gtidOf } from '../../common/binlog/reader.ts';
 import { CURSOR, type Cursor, VERIFY_LOCK, withApplyLock } from '../cursor.ts';
 import { applyDdl, type DdlContext } from '../ddl/apply.ts';
 import { Unavailable } from '../errors.ts';
-import type { Position } from '../position.ts';
-import type { Session } from '../session.ts';
+import type { MigrationPosition } from '../position.ts';
+import type { MigrationSession } from '../session.ts';
 import type { Sequenced } from '../stored-row.ts';
 import type { ReadAhead } from '../stream/read-ahead.ts';
 import type { StreamedPart } from '../stream/stream.ts';
@@ -31,14 +31,19 @@ const canJoin = (first: StreamedPart, next: StreamedPart): boolean =>
 
 /** Commits the transactions of a stream together with the cursor. Discard it after an error. */
 export class Applier {
-  readonly #session: Session;
+  readonly #session: MigrationSession;
   readonly #parts: ReadAhead<StreamedPart>;
   readonly #context: Context;
   readonly #progress: Progress;
   readonly #writer: RowWriter;
   #keptAliveAt = performance.now();
 
-  constructor(session: Session, parts: ReadAhead<StreamedPart>, from: Position, context: Context) {
+  constructor(
+    session: MigrationSession,
+    parts: ReadAhead<StreamedPart>,
+    from: MigrationPosition,
+    context: Context,
+  ) {
     [this.#session, this.#parts, this.#context] = [session, parts, context];
     this.#progress = new Progress(from);
     this.#writer = new RowWriter(session);
@@ -79,7 +84,7 @@ export class Applier {
     return true;
   }
 
-  async #stopOf({ stopAt }: Cursor): Promise<Position | undefined> {
+  async #stopOf({ stopAt }: Cursor): Promise<MigrationPosition | undefined> {
     if (stopAt === undefined) return undefined;
     const holder = await this.#session.value(`SELECT IS_USED_LOCK(${VERIFY_LOCK})`);
     return holder === undefined ? undefined : stopAt;
@@ -88,7 +93,7 @@ export class Applier {
   async #applyBatch(
     cursor: Sequenced<Cursor>,
     first: StreamedPart,
-    stopAt: Position | undefined,
+    stopAt: MigrationPosition | undefined,
   ): Promise<void> {
     const deadline = performance.now() + BATCH.ms;
     await this.#writer.begin(first.format);

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CURSOR } from '../cursor.ts';
 import type { Direction, Server } from '../server.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 import { ReadAhead } from '../stream/read-ahead.ts';
 import { stream } from '../stream/stream.ts';
 import { Applier } from './applier.ts';
@@ -45,7 +45,7 @@ export async function follow(direction: Direction, options: FollowOptions): Prom
 }
 
 async function apply(direction: Direction, backlog: Backlog, signal: AbortSignal): Promise<void> {
-  using destination = await Session.open(direction.destination, signal);
+  using destination = await MigrationSession.open(direction.destination, signal);
   const from = (await CURSOR.read(destination))?.value.position;
   if (from === undefined) return;
   const parts = new ReadAhead(stream(direction, from, signal), READ_AHEAD_BYTES);
@@ -67,7 +67,7 @@ async function reportLag(
   backlog: Backlog,
   { signal, onLag }: FollowOptions,
 ): Promise<never> {
-  using session = await Session.open(origin, signal);
+  using session = await MigrationSession.open(origin, signal);
   for (;;) {
     const now = Number(await session.value('SELECT UNIX_TIMESTAMP(NOW(3))'));
     if (backlog.since !== undefined) onLag(Math.max(0, now - backlog.since / 1000));

@@ -1,7 +1,7 @@
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 
 /** A setting with which BINLOG statements skip or truncate rows. `replica_exec_mode` is not one. */
-export async function lenientSetting(destination: Session): Promise<string | undefined> {
+export async function lenientSetting(destination: MigrationSession): Promise<string | undefined> {
   return await destination.value(`SHOW GLOBAL VARIABLES
     WHERE Variable_name IN ('replica_skip_errors', 'slave_skip_errors') AND Value NOT IN ('OFF', '')
       OR Variable_name IN ('replica_type_conversions', 'slave_type_conversions') AND Value LIKE '%ALL_LOSSY%'`);

@@ -2,22 +2,22 @@ import type { GtidEvent } from '../../common/binlog/gtid-event.ts';
 import { gtidOf, GtidTally, holds } from '../../common/binlog/reader.ts';
 import { formatGtidSet, parseGtidSet } from '../../common/gtid/set.ts';
 import { Unavailable } from '../errors.ts';
-import { hasReached, type Position } from '../position.ts';
+import { hasReached, type MigrationPosition } from '../position.ts';
 import type { StreamedPart } from '../stream/stream.ts';
 
 /** The position in a stream. A GTID set can be long, so it is formatted only on demand. */
 export class Progress {
   readonly #tally: GtidTally;
-  #position: Position;
+  #position: MigrationPosition;
   /** The last transaction, while `#position` lacks it. */
   #latest: GtidEvent | undefined;
 
-  constructor(from: Position) {
+  constructor(from: MigrationPosition) {
     this.#position = from;
     this.#tally = new GtidTally(parseGtidSet(from.kind === 'gtid' ? from.executed : ''));
   }
 
-  get position(): Position {
+  get position(): MigrationPosition {
     if (this.#latest !== undefined) {
       const last = { gtid: gtidOf(this.#latest), committedAt: this.#latest.committedAt };
       this.#position = { kind: 'gtid', executed: formatGtidSet(this.#tally.set), last };
@@ -35,12 +35,12 @@ export class Progress {
     }
   }
 
-  isAt(other: Position): boolean {
+  isAt(other: MigrationPosition): boolean {
     return hasReached(this.position, other) && hasReached(other, this.position);
   }
 
   /** Whether the next part may be applied. The result is the same for all of one transaction. */
-  admits({ transaction, changes }: StreamedPart, stopAt: Position | undefined): boolean {
+  admits({ transaction, changes }: StreamedPart, stopAt: MigrationPosition | undefined): boolean {
     if (stopAt === undefined || transaction === undefined) return true;
     if (stopAt.kind === 'gtid' && holds(parseGtidSet(stopAt.executed), transaction)) return true;
     if (hasReached(this.position, stopAt)) return false;

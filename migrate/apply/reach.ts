@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CURSOR } from '../cursor.ts';
 import { Refused } from '../errors.ts';
-import { hasReached, type Position } from '../position.ts';
-import type { Session } from '../session.ts';
+import { hasReached, type MigrationPosition } from '../position.ts';
+import type { MigrationSession } from '../session.ts';
 
 const POLL_MS = 10;
 
@@ -12,8 +12,8 @@ const POLL_MS = 10;
  * @throws Refused if the destination has no cursor
  */
 export async function untilApplied(
-  destination: Session,
-  goal: Position,
+  destination: MigrationSession,
+  goal: MigrationPosition,
   signal: AbortSignal,
 ): Promise<void> {
   for (;;) {

@@ -1,5 +1,5 @@
 import { Broken, Rejected, Unavailable } from '../errors.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 import { versionIn } from '../stream/dump.ts';
 import type { Rows } from '../stream/rows.ts';
 import { lenientSetting } from './leniency.ts';
@@ -16,13 +16,13 @@ const packetBytes = (eventBytes: number): number => Math.ceil(eventBytes / 3) * 
 
 /** Applies row events with BINLOG statements, many in each. */
 export class RowWriter {
-  readonly #session: Session;
+  readonly #session: MigrationSession;
   readonly #pending: Rows[] = [];
   #bytes = 0;
   #format: Buffer | undefined;
   #maxPacket = 0;
 
-  constructor(session: Session) {
+  constructor(session: MigrationSession) {
     this.#session = session;
   }
 

@@ -1,6 +1,6 @@
 import { Refused, Rejected } from '../errors.ts';
 import type { Server } from '../server.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 import type { Selection } from '../state.ts';
 import { accounts } from './accounts.ts';
 import { blocker, type Finding } from './finding.ts';
@@ -89,7 +89,7 @@ async function report(
   signal: AbortSignal,
 ): Promise<Report> {
   using source = await logIn(servers.source, signal);
-  using cluster = await Session.open(servers.cluster, signal);
+  using cluster = await MigrationSession.open(servers.cluster, signal);
   const [there, here] = await Promise.all([variablesOf(source), variablesOf(cluster)]);
   const version = versionOf(there);
   if (
@@ -166,7 +166,7 @@ async function inspect(subject: Subject): Promise<readonly Finding[]> {
   return findings;
 }
 
-async function variablesOf(session: Session): Promise<Variables> {
+async function variablesOf(session: MigrationSession): Promise<Variables> {
   const rows =
     await session.query<Record<'Variable_name' | 'Value', string>>('SHOW GLOBAL VARIABLES');
   return Object.fromEntries(rows.map((row) => [row.Variable_name, row.Value]));

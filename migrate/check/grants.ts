@@ -3,7 +3,7 @@ import { nameOf, parseName } from '../access/accounts.ts';
 import { bestPattern, PRIVILEGES, wholeDatabase } from '../access/privileges.ts';
 import { STATEMENT_COUNTS } from '../access/unclosable.ts';
 import { GROUP_MEMBERS, isInGroup } from '../cutover/replicas.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 import type { Selection } from '../state.ts';
 
 /** Global without a database. */
@@ -87,7 +87,7 @@ function lacking(
 
 /** The GRANT statements for the session's account: all that it needs, and those that it lacks. */
 export async function readGrants(
-  source: Session,
+  source: MigrationSession,
   selection: Selection,
   version: number,
 ): Promise<Readonly<Record<'all' | 'missing', readonly string[]>>> {

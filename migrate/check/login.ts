@@ -1,6 +1,6 @@
 import { Refused, Rejected, Unavailable } from '../errors.ts';
 import type { Server } from '../server.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 import { found, warning } from './finding.ts';
 import type { Inspection } from './subject.ts';
 
@@ -15,9 +15,9 @@ function remedyFor(error: Rejected | Unavailable): string {
 }
 
 /** @throws Refused */
-export async function logIn(source: Server, signal: AbortSignal): Promise<Session> {
+export async function logIn(source: Server, signal: AbortSignal): Promise<MigrationSession> {
   try {
-    return await Session.open(source, signal);
+    return await MigrationSession.open(source, signal);
   } catch (cause) {
     signal.throwIfAborted();
     if (!(cause instanceof Rejected || cause instanceof Unavailable)) throw cause;

@@ -1,12 +1,12 @@
 import { isReservedDatabase } from '../../common/mysql/database-names.ts';
 import { isProtected, literals, qualified, quoted } from '../../import/names.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 import { blocker, found, warning, type Finding } from './finding.ts';
 import type { Inspection } from './subject.ts';
 
 const MANY_ROWS = 10_000;
 
-export const databasesOn = async (session: Session): Promise<readonly string[]> =>
+export const databasesOn = async (session: MigrationSession): Promise<readonly string[]> =>
   (await session.query<{ Database: string }>('SHOW DATABASES')).map((row) => row.Database);
 
 export const isReserved = (name: string): boolean => isProtected(name) || isReservedDatabase(name);
@@ -21,7 +21,7 @@ export const chosenDatabases: Inspection = async ({
 }) => {
   const taken = [...(await databasesOn(cluster))];
   for (const shard of otherShards) {
-    using session = await Session.open(shard, signal);
+    using session = await MigrationSession.open(shard, signal);
     taken.push(...(await databasesOn(session)));
   }
   const rows =

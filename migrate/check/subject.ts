@@ -1,5 +1,5 @@
 import type { Server } from '../server.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 import type { Selection } from '../state.ts';
 import type { Finding } from './finding.ts';
 
@@ -7,8 +7,8 @@ export type Variables = Readonly<Partial<Record<string, string>>>;
 
 /** What is checked. */
 export interface Subject extends Selection {
-  readonly source: Session;
-  readonly cluster: Session;
+  readonly source: MigrationSession;
+  readonly cluster: MigrationSession;
   readonly otherShards: readonly Server[];
   /** The source's, such as 80033. */
   readonly version: number;

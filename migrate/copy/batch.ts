@@ -1,6 +1,6 @@
 import { bytesOf, quoted } from '../../import/names.ts';
 import { Broken, Rejected } from '../errors.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 import type { Column, Table } from '../snapshot/tables.ts';
 import { escaped } from './escaped.ts';
 import { jsonExpression } from './json.ts';
@@ -57,7 +57,7 @@ export class Batch {
   }
 
   /** @throws Broken if MySQL rejects or changes a value */
-  async insert(session: Session): Promise<void> {
+  async insert(session: MigrationSession): Promise<void> {
     for (const [index, value] of this.#large.entries()) {
       for (let at = 0; at < value.length; at += PIECE_BYTES) {
         const piece = `_binary${escaped(value.slice(at, at + PIECE_BYTES))}`;
@@ -69,7 +69,7 @@ export class Batch {
     await this.#run(session, head + this.#tuples.join(), this.#enumErrors);
   }
 
-  async #run(session: Session, sql: string, expectedWarnings = 0): Promise<void> {
+  async #run(session: MigrationSession, sql: string, expectedWarnings = 0): Promise<void> {
     let problem: string;
     try {
       if ((await session.execute(sql)).warningStatus === expectedWarnings) return;

@@ -6,10 +6,10 @@ import {
   skipWithout,
   startPlainServer,
 } from '../../proof/harness/stock-server.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { slowTest } from '../../testing/tiers.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { CURSOR } from '../cursor.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 import { MIGRATION } from '../state.ts';
 import { dropCopiedDatabases } from './databases.ts';
 import { migration } from './testing/pair.ts';
@@ -258,7 +258,7 @@ for (const gtids of [true, false]) {
       ] as const) {
         const stop = new AbortController();
         const load = Array.from({ length: writers }, async (_, index) => {
-          using session = await Session.open(run.direction.origin, run.signal);
+          using session = await MigrationSession.open(run.direction.origin, run.signal);
           while (!stop.signal.aborted)
             await session.query(`INSERT INTO shop.a VALUES (1, SLEEP(${pause + index * 0.003}))`);
         });

@@ -1,6 +1,6 @@
 import { literal, quoted } from '../../import/names.ts';
 import { Broken, Rejected } from '../errors.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 import { definitionsOf } from '../snapshot/definitions.ts';
 import { StoredRow } from '../stored-row.ts';
 
@@ -16,14 +16,14 @@ interface Copied {
 
 const COPIED = new StoredRow<Copied>('copied');
 
-async function copiedBy(session: Session, id: string): Promise<Copied> {
+async function copiedBy(session: MigrationSession, id: string): Promise<Copied> {
   const copied = (await COPIED.read(session))?.value;
   return copied?.id === id ? copied : { id, databases: [] };
 }
 
 /** @throws Broken if it exists */
 export async function createDatabase(
-  session: Session,
+  session: MigrationSession,
   id: string,
   { name, collation }: { readonly name: string; readonly collation: string },
 ): Promise<void> {
@@ -44,7 +44,7 @@ export async function createDatabase(
 }
 
 /** Drops the databases that this migration has created, and no others. */
-export async function dropCopiedDatabases(session: Session, id: string): Promise<void> {
+export async function dropCopiedDatabases(session: MigrationSession, id: string): Promise<void> {
   const { databases, creating } = await copiedBy(session, id);
   const isEmpty = creating !== undefined && (await definitionsOf(session, [creating])).size <= 1;
   const names = isEmpty ? [creating, ...databases] : databases;

@@ -2,7 +2,7 @@ import { edited, removal, tokenize } from '../../common/sql/dump-tokens.ts';
 import { bytesOf, literal, literals, qualified, quoted } from '../../import/names.ts';
 import { disabledEvent } from '../ddl/scheduled-event.ts';
 import { Broken } from '../errors.ts';
-import { type Session, translated } from '../session.ts';
+import { type MigrationSession, translated } from '../session.ts';
 import { LOAD_SETTINGS } from './writer.ts';
 
 /** A table, view, routine, trigger or event. */
@@ -44,7 +44,7 @@ function adapted(type: string, sql: string, mode = ''): string {
 }
 
 /** A stored program is in the character set of the client that created it. */
-async function showCreate(reader: Session, what: string): Promise<Record<string, string>> {
+async function showCreate(reader: MigrationSession, what: string): Promise<Record<string, string>> {
   const [rows] = await reader.connection
     .query({ sql: bytesOf(`SHOW CREATE ${what}`), typeCast: (field) => field.string('latin1') })
     .catch((error: unknown) => Promise.reject(translated(reader.server, error)));
@@ -60,7 +60,7 @@ function refuseZone(path: string): never {
 
 /** The objects of the reader's snapshot, but with their current definitions. */
 export async function readObjects(
-  reader: Session,
+  reader: MigrationSession,
   databases: readonly string[],
   systemZone: string | undefined,
 ): Promise<readonly SchemaObject[]> {
@@ -97,7 +97,7 @@ export async function readObjects(
   return objects;
 }
 
-export async function createObject(session: Session, object: SchemaObject): Promise<void> {
+export async function createObject(session: MigrationSession, object: SchemaObject): Promise<void> {
   await session.query(`USE ${quoted(object.database)}`);
   const current = (await session.value('SELECT @@collation_database')) ?? '';
   const { collation = current } = object;

@@ -2,13 +2,16 @@ import { type Duplex, Readable } from 'node:stream';
 import type { Connection } from 'mysql2';
 import { bytesOf } from '../../import/names.ts';
 import { Broken } from '../errors.ts';
-import { type Session, translated } from '../session.ts';
+import { type MigrationSession, translated } from '../session.ts';
 import { columnsOf, type Table } from '../snapshot/tables.ts';
 import { exactValue } from '../snapshot/values.ts';
 import { Batch, type Row } from './batch.ts';
 
 /** Streams a table, one batch ahead of the caller. Close the session unless it was read to its end. */
-export async function batchesOf(reader: Session, table: Table): Promise<AsyncIterable<Batch>> {
+export async function batchesOf(
+  reader: MigrationSession,
+  table: Table,
+): Promise<AsyncIterable<Batch>> {
   const columns = (await columnsOf(reader, table)).filter(({ generation }) => generation === null);
   const { connection } = reader.connection as unknown as {
     readonly connection: Connection & { readonly stream: Duplex };

@@ -1,7 +1,7 @@
 import { literals } from '../../import/names.ts';
 import { listed } from '../../servers/mysql/fingerprints.ts';
 import { Broken, Rejected } from '../errors.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 import { compareDefinitions } from '../snapshot/compare.ts';
 import { createDatabase } from './databases.ts';
 import { createObject, readObjects, type SchemaObject } from './objects.ts';
@@ -38,7 +38,7 @@ export async function createObjects(
  * @returns the triggers, which it has dropped again because the rows must not fire them
  */
 export async function copySchema(
-  reader: Session,
+  reader: MigrationSession,
   writer: Writer,
   id: string,
   databases: readonly string[],

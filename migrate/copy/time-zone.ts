@@ -1,7 +1,7 @@
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 
 /** The distinct offsets of the SYSTEM time zone in a year, such as `+01:00` and `+02:00`. */
-async function offsetsOf(session: Session): Promise<readonly string[]> {
+async function offsetsOf(session: MigrationSession): Promise<readonly string[]> {
   const rows = await session.query<{ hours: string }>(`SELECT DISTINCT
       TIME_FORMAT(TIMEDIFF(CONVERT_TZ(utc, '+00:00', 'SYSTEM'), utc), '%H:%i') AS hours
     FROM (SELECT UTC_TIMESTAMP() + INTERVAL n QUARTER AS utc
@@ -11,8 +11,8 @@ async function offsetsOf(session: Session): Promise<readonly string[]> {
 
 /** What the destination calls the origin's SYSTEM time zone, if it has an equivalent. */
 export async function systemZoneOn(
-  destination: Session,
-  origin: Session,
+  destination: MigrationSession,
+  origin: MigrationSession,
 ): Promise<string | undefined> {
   const offsets = await offsetsOf(origin);
   if (offsets.join() === (await offsetsOf(destination)).join()) return 'SYSTEM';

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CURSOR, withApplyLock } from '../cursor.ts';
 import { Unavailable } from '../errors.ts';
 import type { Server } from '../server.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 import { SHOW_ALL_COLUMNS } from '../snapshot/begin.ts';
 import { MIGRATION } from '../state.ts';
 import { type Sequenced, StoredRow } from '../stored-row.ts';
@@ -38,7 +38,7 @@ export class Writer {
   readonly #signal: AbortSignal;
   readonly #owner = randomUUID();
   #batches = 0;
-  #session: Session | undefined;
+  #session: MigrationSession | undefined;
   #disconnect = new AbortController();
 
   constructor(server: Server, id: string, signal: AbortSignal) {
@@ -56,7 +56,9 @@ export class Writer {
     });
   }
 
-  change<T>(work: (session: Session, copier: Sequenced<Copier>) => Promise<T>): Promise<T> {
+  change<T>(
+    work: (session: MigrationSession, copier: Sequenced<Copier>) => Promise<T>,
+  ): Promise<T> {
     return this.#locked(async (session) => {
       const copier = await COPIER.read(session);
       if (copier?.value.owner !== this.#owner || copier.value.batches < this.#batches)
@@ -93,12 +95,12 @@ export class Writer {
     this.#session = undefined;
   }
 
-  async #locked<T>(work: (session: Session) => Promise<T>): Promise<T> {
+  async #locked<T>(work: (session: MigrationSession) => Promise<T>): Promise<T> {
     using _ = setTimeout(() => this.#disconnect.abort(), STEP_TIMEOUT_MS);
     try {
       if (this.#session === undefined) {
         const signal = AbortSignal.any([this.#signal, this.#disconnect.signal]);
-        this.#session = await Session.open(this.#server, signal);
+        this.#session = await MigrationSession.open(this.#server, signal);
         await this.#session.query(LOAD_SETTINGS);
       }
       const session = this.#session;

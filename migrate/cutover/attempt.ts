@@ -1,7 +1,7 @@
 import type { Store } from '../../common/deployment/store.ts';
 import { Unavailable } from '../errors.ts';
 import type { Server } from '../server.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 import type { Attempt, Logins } from '../state.ts';
 import { takeControl } from './control.ts';
 import { unfence } from './fence.ts';
@@ -17,7 +17,7 @@ export const isUndecided = (attempt: Attempt | undefined): attempt is Attempt =>
 /** @param source holds the control lock */
 export async function noteAttempt(
   logins: Store<Logins>,
-  source: Session,
+  source: MigrationSession,
   attempt: Attempt,
 ): Promise<void> {
   for (;;) {

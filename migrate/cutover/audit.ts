@@ -7,9 +7,9 @@ import { classify } from '../ddl/classify.ts';
 import { parseQueryEvent } from '../ddl/query-event.ts';
 import type { Scope } from '../ddl/statement.ts';
 import { Broken, Rejected } from '../errors.ts';
-import { currentPosition, type Position } from '../position.ts';
+import { currentPosition, type MigrationPosition } from '../position.ts';
 import type { Server } from '../server.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 import { StoredRow } from '../stored-row.ts';
 import { versionIn } from '../stream/dump.ts';
 import { loggedSince } from '../stream/logged.ts';
@@ -24,9 +24,9 @@ import type { Control } from './control.ts';
 /** A part of a side's binary log from while it followed, which has not been read yet. */
 interface Period {
   readonly kind: Server['kind'];
-  readonly from: Position;
+  readonly from: MigrationPosition;
   /** Undefined while it still follows. */
-  readonly until?: Position;
+  readonly until?: MigrationPosition;
 }
 
 export const AUDIT = new StoredRow<{
@@ -40,7 +40,10 @@ const ROWS = new Set<number>([TYPE.write, TYPE.update, TYPE.partialUpdate, TYPE.
 const FIRST_OWN_THREAD = 2 ** 31;
 
 /** Call it before a side begins to follow. It can be repeated. */
-export async function beginPeriod(cluster: Session, side: Session): Promise<void> {
+export async function beginPeriod(
+  cluster: MigrationSession,
+  side: MigrationSession,
+): Promise<void> {
   const { kind } = side.server;
   const row = await AUDIT.read(cluster);
   if (!row || row.value.periods.some((one) => one.kind === kind && !one.until)) return;
@@ -49,9 +52,9 @@ export async function beginPeriod(cluster: Session, side: Session): Promise<void
 }
 
 export async function endPeriod(
-  cluster: Session,
+  cluster: MigrationSession,
   kind: Server['kind'],
-  until: Position,
+  until: MigrationPosition,
 ): Promise<void> {
   const row = await AUDIT.read(cluster);
   if (row === undefined) return;
@@ -94,14 +97,16 @@ export async function audit(sides: Control, databases: readonly string[]): Promi
 }
 
 /** A side loses its cursor before it opens. */
-async function positionWhileFollowing(side: Session): Promise<Position | undefined> {
+async function positionWhileFollowing(
+  side: MigrationSession,
+): Promise<MigrationPosition | undefined> {
   const position = await currentPosition(side);
   return (await CURSOR.read(side)) && position;
 }
 
 /** The follower's own transactions end with a change of the cursor. */
 async function* foreignWrites(
-  side: Session,
+  side: MigrationSession,
   events: AsyncIterable<Buffer>,
   databases: readonly string[],
 ): AsyncGenerator<readonly [object: string, event: Buffer]> {

@@ -2,7 +2,7 @@ import { untilApplied } from '../apply/reach.ts';
 import { Refused } from '../errors.ts';
 import { currentPosition } from '../position.ts';
 import type { Direction } from '../server.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 
 const TIMEOUT_MS = 30_000;
 
@@ -17,8 +17,8 @@ export async function untilCaughtUp(
 ): Promise<void> {
   const timeout = AbortSignal.timeout(TIMEOUT_MS);
   const signal = AbortSignal.any([stop, timeout]);
-  using origin = await Session.open(direction.origin, signal);
-  using destination = await Session.open(direction.destination, signal);
+  using origin = await MigrationSession.open(direction.origin, signal);
+  using destination = await MigrationSession.open(direction.destination, signal);
   try {
     for (;;) {
       const startedAt = performance.now();

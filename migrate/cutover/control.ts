@@ -2,7 +2,7 @@ import type { Sides as AccessSides } from '../access/access.ts';
 import { APPLY_LOCK } from '../cursor.ts';
 import { Rejected, Unavailable } from '../errors.ts';
 import type { Server } from '../server.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 import { MIGRATION, type Migration, type Selection } from '../state.ts';
 import type { Sequenced } from '../stored-row.ts';
 import { requireDistinct } from './watch.ts';
@@ -18,9 +18,9 @@ export type Row = Sequenced<Migration>;
 
 /** Sessions that hold the control lock. */
 export interface Control {
-  readonly cluster: Session;
+  readonly cluster: MigrationSession;
   /** Undefined if it is unreachable. */
-  readonly source: Session | undefined;
+  readonly source: MigrationSession | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -41,7 +41,7 @@ export const accessOf = (held: Control, { databases, wayBack }: Selection): Acce
 const CONTROL_LOCK = "'holdfast.cutover'";
 const ER_NO_SUCH_THREAD = 1094;
 
-export async function kill(session: Session, id: string | undefined): Promise<void> {
+export async function kill(session: MigrationSession, id: string | undefined): Promise<void> {
   try {
     if (id !== undefined) await session.query(`KILL ${Number(id)}`);
   } catch (error) {
@@ -49,7 +49,7 @@ export async function kill(session: Session, id: string | undefined): Promise<vo
   }
 }
 
-async function seize(session: Session, lock: string): Promise<void> {
+async function seize(session: MigrationSession, lock: string): Promise<void> {
   if ((await session.value(`SELECT GET_LOCK(${lock}, 1)`)) === '1') return;
   await kill(session, await session.value(`SELECT IS_USED_LOCK(${lock})`));
   if ((await session.value(`SELECT GET_LOCK(${lock}, 3)`)) !== '1')
@@ -57,7 +57,8 @@ async function seize(session: Session, lock: string): Promise<void> {
 }
 
 /** Excludes every follower from a side, until the session ends. */
-export const seizeApplyLock = (session: Session): Promise<void> => seize(session, APPLY_LOCK);
+export const seizeApplyLock = (session: MigrationSession): Promise<void> =>
+  seize(session, APPLY_LOCK);
 
 /**
  * @param cluster for the source, the caller's other session, which this must not kill
@@ -66,10 +67,10 @@ export const seizeApplyLock = (session: Session): Promise<void> => seize(session
 export async function takeControl(
   server: Server,
   signal: AbortSignal,
-  cluster?: Session,
-): Promise<Session> {
+  cluster?: MigrationSession,
+): Promise<MigrationSession> {
   using onError = new DisposableStack();
-  const session = onError.use(await Session.open(server, signal));
+  const session = onError.use(await MigrationSession.open(server, signal));
   if (cluster !== undefined) await requireDistinct(session, cluster);
   await seize(session, CONTROL_LOCK);
   onError.move();
@@ -80,8 +81,8 @@ export async function takeControl(
 export async function controlIfReachable(
   source: Server,
   signal: AbortSignal,
-  cluster: Session,
-): Promise<Session | undefined> {
+  cluster: MigrationSession,
+): Promise<MigrationSession | undefined> {
   const session = await takeControl(source, signal, cluster).catch(() => undefined);
   signal.throwIfAborted();
   return session;
@@ -89,7 +90,7 @@ export async function controlIfReachable(
 
 /** Resolves when the change survives a failover, and no other change of `last` can commit. */
 export async function record(
-  cluster: Session,
+  cluster: MigrationSession,
   last: Row,
   change: Partial<Migration>,
 ): Promise<Row> {

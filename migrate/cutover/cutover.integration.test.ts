@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { slowTest } from '../../testing/tiers.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { Rig, startServers } from './testing/rig.ts';
 
 const servers = await startServers();

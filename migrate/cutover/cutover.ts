@@ -8,9 +8,9 @@ import { refuse } from '../check/finding.ts';
 import { replication } from '../check/settings.ts';
 import { CURSOR } from '../cursor.ts';
 import { Refused, Unavailable } from '../errors.ts';
-import { currentPosition, hasReached, type Position } from '../position.ts';
+import { currentPosition, hasReached, type MigrationPosition } from '../position.ts';
 import type { Server } from '../server.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 import { rolesIn, type Attempt, type Logins } from '../state.ts';
 import { refuseDdlSince } from '../verify/recheck.ts';
 import { noteAttempt } from './attempt.ts';
@@ -70,7 +70,7 @@ export async function cutOver(
 
   const fencedAt = performance.now();
   using _timer = setTimeout(() => timeout.abort(), TIMEOUT_MS);
-  let equalAt: Position;
+  let equalAt: MigrationPosition;
   try {
     await fence(origin, databases);
     await untilApplied(destination, await currentPosition(origin), inTime);
@@ -104,13 +104,13 @@ const tooSlow = (kind: Server['kind']): Unavailable =>
 
 /** After a failover, the origin's address can lead to a server that never received the fence. */
 async function requireFenced(
-  origin: Session,
-  destination: Session,
+  origin: MigrationSession,
+  destination: MigrationSession,
   databases: readonly string[],
   signal: AbortSignal,
 ): Promise<void> {
   const { kind } = origin.server;
-  using current = await Session.open(origin.server, signal);
+  using current = await MigrationSession.open(origin.server, signal);
   if ((await uuidOf(current)) !== (await uuidOf(origin)))
     throw new Refused(`The ${kind} has failed over to another server.`);
   if ((await writableOf(current, databases)).length > 0)

@@ -1,12 +1,12 @@
 import { literal, literals, quoted } from '../../import/names.ts';
 import { Rejected, Unavailable } from '../errors.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 
 const ER_LOCK_WAIT_TIMEOUT = 1205;
 
 /** @returns whether each of the databases that exist is read-only */
 export async function fencesOf(
-  session: Session,
+  session: MigrationSession,
   databases: readonly string[],
 ): Promise<ReadonlyMap<string, boolean>> {
   const rows = await session.query<{ name: string; options: string }>(`
@@ -16,7 +16,7 @@ export async function fencesOf(
 }
 
 export async function writableOf(
-  session: Session,
+  session: MigrationSession,
   databases: readonly string[],
 ): Promise<readonly string[]> {
   const fences = await fencesOf(session, databases);
@@ -24,19 +24,29 @@ export async function writableOf(
 }
 
 /** Stops all writes, even those of root. After an error, some databases may be fenced. */
-export async function fence(session: Session, databases: readonly string[]): Promise<void> {
+export async function fence(
+  session: MigrationSession,
+  databases: readonly string[],
+): Promise<void> {
   for (const name of await writableOf(session, databases)) await setReadOnly(session, name, 1);
 }
 
 /** A database that is blocked does not keep the others fenced. */
-export async function unfence(session: Session, databases: readonly string[]): Promise<void> {
+export async function unfence(
+  session: MigrationSession,
+  databases: readonly string[],
+): Promise<void> {
   const errors: unknown[] = [];
   for (const [name, isFenced] of await fencesOf(session, databases))
     if (isFenced) await setReadOnly(session, name, 0).catch((error: unknown) => errors.push(error));
   if (errors.length > 0) throw errors[0];
 }
 
-async function setReadOnly(session: Session, database: string, value: 0 | 1): Promise<void> {
+async function setReadOnly(
+  session: MigrationSession,
+  database: string,
+  value: 0 | 1,
+): Promise<void> {
   const statement = `ALTER DATABASE ${quoted(database)} READ ONLY = ${value}`;
   // While it waits for open transactions, the application's statements wait behind it.
   await session.query('SET lock_wait_timeout = 1');
@@ -53,7 +63,7 @@ async function setReadOnly(session: Session, database: string, value: 0 | 1): Pr
 }
 
 /** Without access to the metadata locks, the oldest transactions are the best guess. */
-async function blockersOf(session: Session, database: string): Promise<string> {
+async function blockersOf(session: MigrationSession, database: string): Promise<string> {
   const candidates = [
     `WHERE ID IN (SELECT PROCESSLIST_ID FROM performance_schema.metadata_locks
       JOIN performance_schema.threads ON THREAD_ID = OWNER_THREAD_ID

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { currentPosition } from '../position.ts';
 import type { Server } from '../server.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 import { MIGRATION } from '../state.ts';
 import { audit } from './audit.ts';
 import { record, type Row, type Sides } from './control.ts';
@@ -21,11 +21,11 @@ export async function monitor(
   stop: AbortSignal,
 ): Promise<void> {
   async function poll(audits: boolean, signal: AbortSignal): Promise<void> {
-    using cluster = await Session.open(servers.cluster, signal);
+    using cluster = await MigrationSession.open(servers.cluster, signal);
     const row = await MIGRATION.read(cluster);
     if (row?.value.id === id && !row.value.isRestored && !row.value.cutover && !row.value.ending)
       await watched({ servers: [servers.source], signal }, async (inTime) => {
-        using source = await Session.open(servers.source, inTime);
+        using source = await MigrationSession.open(servers.source, inTime);
         await inspect({ source, cluster }, row);
         if (audits) await audit({ source, cluster, signal: inTime }, row.value.databases);
         await source.connection.end();
@@ -50,7 +50,7 @@ export async function monitor(
   }
 }
 
-async function inspect({ source, cluster }: Sides<Session>, row: Row): Promise<void> {
+async function inspect({ source, cluster }: Sides<MigrationSession>, row: Row): Promise<void> {
   const { phase, wayBack, broken, databases } = row.value;
   await requireDistinct(source, cluster);
   await rememberTopology(source, cluster);

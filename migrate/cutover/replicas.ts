@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { logIn } from '../check/login.ts';
 import { Refused } from '../errors.ts';
-import { currentPosition, hasReached, type Position } from '../position.ts';
+import { currentPosition, hasReached, type MigrationPosition } from '../position.ts';
 import type { Server } from '../server.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 import { StoredRow } from '../stored-row.ts';
 import { fencesOf } from './fence.ts';
 import { uuidOf } from './watch.ts';
@@ -33,13 +33,13 @@ const OMIT_REPLICA = 'If it will never be promoted, omit it and add --ignore-oth
 const CATCH_UP_MS = 5000;
 const FENCE_MS = 1000;
 
-export const isInGroup = async (session: Session): Promise<boolean> =>
+export const isInGroup = async (session: MigrationSession): Promise<boolean> =>
   (await session.query("SHOW GLOBAL VARIABLES LIKE 'group_replication_group_name'")).some(
     ({ Value }) => Boolean(Value),
   );
 
 /** Every MySQL replica registers, even without `report_host`. The follower does not. */
-export async function replicasOf(session: Session): Promise<Topology> {
+export async function replicasOf(session: MigrationSession): Promise<Topology> {
   const found: Record<string, string> = {};
   for (const { Server_Id, Host, Port, Replica_UUID = '' } of await session.query('SHOW REPLICAS'))
     found[Replica_UUID || `${Server_Id}`] =
@@ -53,7 +53,10 @@ export async function replicasOf(session: Session): Promise<Topology> {
 }
 
 /** Includes the source itself, which can return as a candidate after a failover. */
-export async function rememberTopology(source: Session, cluster: Session): Promise<Topology> {
+export async function rememberTopology(
+  source: MigrationSession,
+  cluster: MigrationSession,
+): Promise<Topology> {
   const [{ uuid = '', id } = {}] = await source.query(
     'SELECT @@server_uuid AS uuid, @@server_id AS id',
   );
@@ -67,17 +70,17 @@ export async function rememberTopology(source: Session, cluster: Session): Promi
 
 /** Sessions on the named replicas. */
 export class Replicas implements Disposable {
-  readonly #sessions = new Map<string, Session>();
+  readonly #sessions = new Map<string, MigrationSession>();
   readonly #choice: ReplicaChoice;
-  readonly #source: Session;
+  readonly #source: MigrationSession;
 
-  constructor(source: Session, choice: ReplicaChoice) {
+  constructor(source: MigrationSession, choice: ReplicaChoice) {
     this.#source = source;
     this.#choice = choice;
   }
 
   /** Before the fence. A replica that has caught up cannot show that of an aborted attempt. */
-  async connect(cluster: Session, signal: AbortSignal): Promise<void> {
+  async connect(cluster: MigrationSession, signal: AbortSignal): Promise<void> {
     for (const [name, server] of this.#choice.named)
       this.#sessions.set(name, await logIn(server, signal).catch(suggestOmitting));
     await this.#refuseOthers(cluster);
@@ -86,7 +89,7 @@ export class Replicas implements Disposable {
   }
 
   /** A position would not do: a replication filter can skip the fence. */
-  async untilFenced(cluster: Session, databases: readonly string[]): Promise<void> {
+  async untilFenced(cluster: MigrationSession, databases: readonly string[]): Promise<void> {
     await this.#untilAll('applied READ ONLY', FENCE_MS, async (replica) => {
       const fences = await fencesOf(replica, databases);
       return databases.every((name) => fences.get(name));
@@ -98,7 +101,7 @@ export class Replicas implements Disposable {
     for (const session of this.#sessions.values()) session[Symbol.dispose]();
   }
 
-  async #refuseOthers(cluster: Session): Promise<void> {
+  async #refuseOthers(cluster: MigrationSession): Promise<void> {
     if (this.#choice.ignoresOthers) return;
     const all = await rememberTopology(this.#source, cluster);
     const checked = [await uuidOf(this.#source)];
@@ -118,7 +121,7 @@ export class Replicas implements Disposable {
   async #untilAll(
     what: string,
     timeoutMs: number,
-    isDone: (replica: Session) => Promise<boolean>,
+    isDone: (replica: MigrationSession) => Promise<boolean>,
   ): Promise<void> {
     const deadline = performance.now() + timeoutMs;
     for (const [name, replica] of this.#sessions)
@@ -139,7 +142,7 @@ function suggestOmitting(cause: unknown): never {
     : cause;
 }
 
-async function hasApplied(replica: Session, goal: Position): Promise<boolean> {
+async function hasApplied(replica: MigrationSession, goal: MigrationPosition): Promise<boolean> {
   if (goal.kind === 'gtid') {
     const position = await currentPosition(replica);
     return position.kind === 'gtid' && hasReached(position, goal);

@@ -1,9 +1,9 @@
 import { closeSide, openSide } from '../access/access.ts';
 import { CURSOR } from '../cursor.ts';
 import { Unavailable } from '../errors.ts';
-import type { Position } from '../position.ts';
+import type { MigrationPosition } from '../position.ts';
 import type { Server } from '../server.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 import { rolesIn, type Migration } from '../state.ts';
 import { beginPeriod, endPeriod } from './audit.ts';
 import { accessOf, record, seizeApplyLock, type Control, type Row } from './control.ts';
@@ -36,7 +36,11 @@ export async function settle(control: Control, last: Row): Promise<Row> {
 }
 
 /** A failover of the old side can lose the fence even after the decision. */
-export async function keepFenced({ cluster }: Control, old: Session, row: Row): Promise<Row> {
+export async function keepFenced(
+  { cluster }: Control,
+  old: MigrationSession,
+  row: Row,
+): Promise<Row> {
   const writable = await writableOf(old, row.value.databases);
   // With a cursor, it was closed and then unfenced on purpose.
   if (writable.length === 0 || (row.value.wayBack && (await CURSOR.read(old)))) return row;
@@ -50,9 +54,9 @@ export async function keepFenced({ cluster }: Control, old: Session, row: Row): 
 
 export async function openNewSide(
   control: Control,
-  session: Session,
+  session: MigrationSession,
   row: Row,
-  equalAt: Position,
+  equalAt: MigrationPosition,
 ): Promise<Row> {
   // A follower needs the lock and the cursor for every change, also one that wakes up much later.
   await seizeApplyLock(session);
@@ -63,9 +67,9 @@ export async function openNewSide(
 
 async function retireOldSide(
   control: Control,
-  session: Session,
+  session: MigrationSession,
   row: Row,
-  equalAt: Position,
+  equalAt: MigrationPosition,
 ): Promise<Row> {
   const { phase, wayBack, broken, databases } = row.value;
   await endPeriod(control.cluster, rolesIn(phase).origin, equalAt);

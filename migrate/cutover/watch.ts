@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Unavailable } from '../errors.ts';
 import type { Server } from '../server.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 
 const POLL_MS = { cluster: 1000, source: 5000 };
 const QUERY_TIMEOUT_MS = 5000;
@@ -11,11 +11,11 @@ const SILENCE_MS = 60_000;
 export async function briefly<T>(
   server: Server,
   stop: AbortSignal,
-  work: (session: Session) => Promise<T>,
+  work: (session: MigrationSession) => Promise<T>,
 ): Promise<T> {
   const timeout = AbortSignal.timeout(QUERY_TIMEOUT_MS);
   try {
-    using session = await Session.open(server, AbortSignal.any([stop, timeout]));
+    using session = await MigrationSession.open(server, AbortSignal.any([stop, timeout]));
     const result = await work(session);
     // Otherwise the server counts an aborted client.
     await session.connection.end();
@@ -25,11 +25,14 @@ export async function briefly<T>(
   }
 }
 
-export const uuidOf = (session: Session): Promise<string | undefined> =>
+export const uuidOf = (session: MigrationSession): Promise<string | undefined> =>
   session.value('SELECT @@server_uuid');
 
 /** Applications may have been redirected by changing where the source's address leads. */
-export async function requireDistinct(source: Session, cluster: Session): Promise<void> {
+export async function requireDistinct(
+  source: MigrationSession,
+  cluster: MigrationSession,
+): Promise<void> {
   if ((await uuidOf(source)) === (await uuidOf(cluster)))
     throw new Unavailable("The source's address leads to this cluster. Point it at the old server");
 }
@@ -37,7 +40,7 @@ export async function requireDistinct(source: Session, cluster: Session): Promis
 interface Watch {
   readonly servers: readonly Server[];
   /** Polled. Whether the work is still wanted. */
-  readonly isCurrent?: (cluster: Session) => Promise<boolean>;
+  readonly isCurrent?: (cluster: MigrationSession) => Promise<boolean>;
   readonly signal: AbortSignal;
 }
 

@@ -3,7 +3,7 @@ import { literal, quoted } from '../../import/names.ts';
 import type { Cursor } from '../cursor.ts';
 import { Rejected, Unavailable } from '../errors.ts';
 import type { Server } from '../server.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 import type { Sequenced } from '../stored-row.ts';
 import { hasCommitted, recordAttempt } from './attempt.ts';
 import type { Ddl } from './classify.ts';
@@ -43,7 +43,7 @@ const SINCE: Readonly<Record<string, number>> = {
 };
 
 /** Outside the selection, an unqualified name must not find a table of the destination's own. */
-async function useDatabase(session: Session, { statement }: Ddl): Promise<void> {
+async function useDatabase(session: MigrationSession, { statement }: Ddl): Promise<void> {
   await session.query(`USE ${FOLLOW_DATABASE}`);
   if (!statement.isSelected(statement.database)) return;
   await session.query(`USE ${quoted(statement.database)}`).catch((error: unknown) => {
@@ -52,7 +52,7 @@ async function useDatabase(session: Session, { statement }: Ddl): Promise<void> 
 }
 
 async function execute(
-  session: Session,
+  session: MigrationSession,
   ddl: Ddl,
   own: Readonly<Record<string, string | number>>,
 ): Promise<void> {
@@ -77,7 +77,7 @@ async function execute(
  * @throws Broken, Unavailable
  */
 export async function applyDdl(
-  session: Session,
+  session: MigrationSession,
   ddl: Ddl,
   context: DdlContext,
 ): Promise<Sequenced<Cursor>> {

@@ -2,8 +2,8 @@ import { randomInt } from 'node:crypto';
 import { CHECKSUM } from '../../common/binlog/events.ts';
 import { TYPE, typeOf } from '../../gateway/binlog/events.ts';
 import { CURSOR, type Cursor } from '../cursor.ts';
-import { currentPosition, type Position } from '../position.ts';
-import type { Session } from '../session.ts';
+import { currentPosition, type MigrationPosition } from '../position.ts';
+import type { MigrationSession } from '../session.ts';
 import type { Sequenced } from '../stored-row.ts';
 import { loggedSince } from '../stream/logged.ts';
 import type { Ddl } from './classify.ts';
@@ -20,12 +20,12 @@ interface Attempt {
   readonly transaction: string;
   readonly threadId: number;
   /** In the destination's own log, before the statement. */
-  readonly position: Position;
+  readonly position: MigrationPosition;
 }
 
 /** @returns the new cursor, and the `pseudo_thread_id` for the statement and nothing else */
 export async function recordAttempt(
-  session: Session,
+  session: MigrationSession,
   cursor: Sequenced<Cursor>,
   transaction: string,
   { action, tail }: Ddl,
@@ -41,7 +41,7 @@ export async function recordAttempt(
 
 /** The result is final under the apply lock, which a session holds until its statement ends. */
 export async function hasCommitted(
-  session: Session,
+  session: MigrationSession,
   { pendingDdl }: Cursor,
   transaction: string,
   signal: AbortSignal,

@@ -7,12 +7,12 @@ import {
   skipWithout,
   startPlainServer,
 } from '../../proof/harness/stock-server.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { slowTest } from '../../testing/tiers.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { CURSOR } from '../cursor.ts';
 import { currentPosition } from '../position.ts';
 import type { Direction } from '../server.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 import { loggedSince } from '../stream/logged.ts';
 import { applyDdl } from './apply.ts';
 import { classify } from './classify.ts';
@@ -132,7 +132,7 @@ test('from 9.7 to 9.7', async (t) => {
 test('restores the session, and resolves names as an origin with lowercase names does', async ({
   signal,
 }) => {
-  using session = await Session.open(current.as('cluster'), signal);
+  using session = await MigrationSession.open(current.as('cluster'), signal);
   await CURSOR.reset(session, { position: await currentPosition(session) });
   const cursor = (await CURSOR.read(session)) ?? assert.fail();
   await current.sql(`SET NAMES latin1, sql_mode = ANSI, foreign_key_checks = 0, timestamp = 1,

@@ -3,7 +3,7 @@ import { literal } from '../../import/names.ts';
 import { definersIn, parseName } from '../access/accounts.ts';
 import { INTERNAL } from '../access/applications.ts';
 import { ACCESS } from '../access/ledger.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 import type { Ddl } from './classify.ts';
 import { wordsOf } from './statement.ts';
 
@@ -22,7 +22,7 @@ function definingUser(ddl: Ddl): string | undefined {
 }
 
 /** Whether the cluster has that user name for another purpose than this migration. */
-async function isForeign(cluster: Session, user: string): Promise<boolean> {
+async function isForeign(cluster: MigrationSession, user: string): Promise<boolean> {
   if (INTERNAL.test(user)) return true;
   // A migration creates it before the cursor, and removes it after the cursor.
   const ledger = (await ACCESS.read(cluster))?.value;
@@ -35,7 +35,7 @@ async function isForeign(cluster: Session, user: string): Promise<boolean> {
 }
 
 /** A stored object runs with its definer's privileges as soon as it exists. @throws Broken */
-export async function refuseForeignDefiner(destination: Session, ddl: Ddl): Promise<void> {
+export async function refuseForeignDefiner(destination: MigrationSession, ddl: Ddl): Promise<void> {
   const user = destination.server.kind === 'cluster' ? definingUser(ddl) : undefined;
   if (user !== undefined && (await isForeign(destination, user)))
     ddl.statement.refuse(

@@ -1,6 +1,6 @@
 import { refusedIn } from '../../common/sql/incompatible.ts';
 import { literal, qualified, quoted, textOf } from '../../import/names.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 import type { Ddl } from './classify.ts';
 import { columnsOf } from './columns.ts';
 import { wordsOf } from './statement.ts';
@@ -16,7 +16,7 @@ export interface StoredColumn {
 
 /** The target's columns before the statement. Empty if there is no such table. */
 export const storedColumns = (
-  session: Session,
+  session: MigrationSession,
   { target }: Ddl,
 ): Promise<readonly StoredColumn[]> =>
   session.query<StoredColumn>(`SELECT LOWER(column_name) AS name, column_type AS type,
@@ -30,7 +30,7 @@ const VOLATILE =
 const WITHOUT_MD5 = 90_600;
 
 async function tableHazard(
-  session: Session,
+  session: MigrationSession,
   ddl: Ddl,
   stored: readonly StoredColumn[],
 ): Promise<string | undefined> {
@@ -60,7 +60,7 @@ async function tableHazard(
 
 /** @returns why the statement must not be applied, with the remedy */
 export async function hazardOf(
-  session: Session,
+  session: MigrationSession,
   ddl: Ddl,
   stored: readonly StoredColumn[],
 ): Promise<string | undefined> {

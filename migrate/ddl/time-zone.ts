@@ -1,6 +1,6 @@
 import { literal } from '../../import/names.ts';
 import type { Server } from '../server.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 import type { Ddl } from './classify.ts';
 import { columnsOf } from './columns.ts';
 import type { StoredColumn } from './hazards.ts';
@@ -8,7 +8,7 @@ import { wordsOf } from './statement.ts';
 
 /** A zone's offsets, such as `01:00`: at a time, and then every four weeks from 1970 to 2037. */
 async function offsetsOf(
-  session: Session,
+  session: MigrationSession,
   zone: string,
   timestamp: string,
 ): Promise<readonly (string | null)[]> {
@@ -47,14 +47,14 @@ const isDate = ({ text }: { readonly text: string }): boolean => /^['"]?[1-9][\d
  * @throws Broken if there is none
  */
 export async function timeZoneFor(
-  session: Session,
+  session: MigrationSession,
   ddl: Ddl,
   stored: readonly StoredColumn[],
   { origin, signal }: { readonly origin: Server; readonly signal: AbortSignal },
 ): Promise<string> {
   const { timeZone = '+00:00', timestamp } = ddl.statement.query;
   if (/^[+-]/.test(timeZone)) return timeZone;
-  using originSession = await Session.open(origin, signal);
+  using originSession = await MigrationSession.open(origin, signal);
   const offsets = await offsetsOf(originSession, timeZone, timestamp);
   if (offsets.join() === (await offsetsOf(session, timeZone, timestamp)).join()) return timeZone;
   const [offset] = offsets;

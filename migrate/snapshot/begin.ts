@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Rejected, Unavailable } from '../errors.ts';
-import { currentPosition, hasReached, type Position } from '../position.ts';
-import { Session } from '../session.ts';
+import { currentPosition, hasReached, type MigrationPosition } from '../position.ts';
+import { MigrationSession } from '../session.ts';
 import { definitionsOf } from './definitions.ts';
 import { tablesOf } from './tables.ts';
 
@@ -13,7 +13,10 @@ export const SHOW_ALL_COLUMNS =
   'SET sql_notes = OFF /*!80030 , show_gipk_in_create_table_and_information_schema = ON */';
 
 /** A transaction owns a GTID, or counts as anonymous, from before it is logged until it is visible. */
-async function isCommitting(session: Session, { kind }: Position): Promise<boolean> {
+async function isCommitting(
+  session: MigrationSession,
+  { kind }: MigrationPosition,
+): Promise<boolean> {
   if (kind === 'file') {
     const [count] = await session.query(
       "SHOW GLOBAL STATUS LIKE 'Ongoing_anonymous_transaction_count'",
@@ -24,7 +27,9 @@ async function isCommitting(session: Session, { kind }: Position): Promise<boole
 }
 
 /** Takes no lock, but needs an instant in which nothing on the server commits. */
-export async function beginBetweenCommits(reader: Session): Promise<Position | undefined> {
+export async function beginBetweenCommits(
+  reader: MigrationSession,
+): Promise<MigrationPosition | undefined> {
   for (let attempt = 0; attempt < 40; attempt += 1) {
     const position = await currentPosition(reader);
     // A file offset advances before a commit is visible, and a GTID set afterward.
@@ -49,12 +54,12 @@ const COMMITTING_DDL = `SELECT 1 FROM information_schema.PROCESSLIST
  * @param mode READ lets readers through, but is never granted while writers overlap
  */
 export async function beginUnderLock(
-  reader: Session,
+  reader: MigrationSession,
   databases: readonly string[],
   mode: 'READ' | 'WRITE',
   signal: AbortSignal,
-): Promise<Position | undefined> {
-  using locker = await Session.open(reader.server, signal);
+): Promise<MigrationPosition | undefined> {
+  using locker = await MigrationSession.open(reader.server, signal);
   await locker.query(SHOW_ALL_COLUMNS);
   const locked = new Set((await tablesOf(locker, databases)).map(({ path }) => path));
   // The server releases the locks even if this process freezes.

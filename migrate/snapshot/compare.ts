@@ -2,7 +2,7 @@ import { FOLLOW_DATABASE } from '../../common/names.ts';
 import { literal, literals, qualified } from '../../import/names.ts';
 import { differences } from '../../servers/mysql/fingerprints.ts';
 import { Rejected } from '../errors.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 import { definitionsOf } from './definitions.ts';
 
 /** What {@link definitionsOf} hashes of a view. */
@@ -11,7 +11,10 @@ interface View {
   readonly options: string;
 }
 
-async function viewsOf(session: Session, databases: readonly string[]): Promise<Map<string, View>> {
+async function viewsOf(
+  session: MigrationSession,
+  databases: readonly string[],
+): Promise<Map<string, View>> {
   const rows = await session.query<View & { db: string; name: string }>(
     `SELECT TABLE_SCHEMA AS db, TABLE_NAME AS name, VIEW_DEFINITION AS query,
         CONCAT_WS(' ', CHECK_OPTION, DEFINER, SECURITY_TYPE) AS options
@@ -21,7 +24,7 @@ async function viewsOf(session: Session, databases: readonly string[]): Promise<
 }
 
 /** MySQL rewrites the query of a view, each version differently, and again when it is copied. */
-async function rewritten(scratch: Session, query: string, times = 2): Promise<string> {
+async function rewritten(scratch: MigrationSession, query: string, times = 2): Promise<string> {
   const view = `${FOLLOW_DATABASE}.rewritten`;
   try {
     await scratch.query(`CREATE OR REPLACE SQL SECURITY INVOKER VIEW ${view} AS ${query}`);
@@ -41,9 +44,9 @@ async function rewritten(scratch: Session, query: string, times = 2): Promise<st
  * @param scratch on the destination. It holds the apply lock, and is in no transaction
  */
 export async function compareDefinitions(
-  origin: Session,
-  destination: Session,
-  scratch: Session,
+  origin: MigrationSession,
+  destination: MigrationSession,
+  scratch: MigrationSession,
   databases: readonly string[],
 ): Promise<readonly string[]> {
   const unequal = new Set(

@@ -1,6 +1,6 @@
 import { literal, literals, qualified, quoted } from '../../import/names.ts';
 import { type Fingerprints, OBJECTS } from '../../servers/mysql/fingerprints.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 
 /** A hash of a group's values that ignores their order. Unlike with XOR, duplicates do not cancel. */
 export const sumOfHashes = (value: string): string =>
@@ -84,7 +84,7 @@ const PARTS = [
  * dictionary from the session's snapshot, so later DDL does not show.
  */
 export async function definitionsOf(
-  session: Session,
+  session: MigrationSession,
   databases: readonly string[],
 ): Promise<Fingerprints> {
   const found = new Map<string, string>();

@@ -2,9 +2,9 @@ import { addAbortListener } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Broken, Rejected, Unavailable } from '../errors.ts';
-import type { Position } from '../position.ts';
+import type { MigrationPosition } from '../position.ts';
 import type { Server } from '../server.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 import { BEGIN, beginBetweenCommits, beginUnderLock, SHOW_ALL_COLUMNS } from './begin.ts';
 import { columnsOf, type Table, tableIds, type TableIds } from './tables.ts';
 
@@ -28,9 +28,9 @@ const RESPONSE_TIMEOUT_MS = 60_000;
 /** A consistent read of a server that is in use. It locks only the tables that it is reading. */
 export class Snapshot {
   /** Has the transaction. */
-  readonly reader: Session;
+  readonly reader: MigrationSession;
   /** Sees the present. */
-  readonly #observer: Session;
+  readonly #observer: MigrationSession;
   /** Closes both sessions, and rejects their queries. */
   readonly #closed: AbortController;
   #ids: readonly TableIds[] = [];
@@ -38,8 +38,8 @@ export class Snapshot {
   #interruption: unknown;
 
   private constructor(
-    reader: Session,
-    observer: Session,
+    reader: MigrationSession,
+    observer: MigrationSession,
     closed: AbortController,
     signal: AbortSignal,
   ) {
@@ -57,8 +57,8 @@ export class Snapshot {
     const closed = new AbortController();
     using _ = addAbortListener(signal, () => closed.abort());
     using sessions = new DisposableStack();
-    const reader = sessions.use(await Session.open(server, closed.signal));
-    const observer = sessions.use(await Session.open(server, closed.signal));
+    const reader = sessions.use(await MigrationSession.open(server, closed.signal));
+    const observer = sessions.use(await MigrationSession.open(server, closed.signal));
     await observer.query(SHOW_ALL_COLUMNS);
     await reader.query(`${SHOW_ALL_COLUMNS}, character_set_results = binary,
       net_write_timeout = 3600, lock_wait_timeout = 3600, group_concat_max_len = 4294967295`);
@@ -73,7 +73,7 @@ export class Snapshot {
   }
 
   /** @returns the position before which the snapshot has exactly the changes to the databases */
-  async beginAtPosition(databases: readonly string[]): Promise<Position> {
+  async beginAtPosition(databases: readonly string[]): Promise<MigrationPosition> {
     for (const lock of ATTEMPTS) {
       const idsBefore = await tableIds(this.reader);
       const position = await (lock === undefined

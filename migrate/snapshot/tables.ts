@@ -1,5 +1,5 @@
 import { literal, literals, qualified } from '../../import/names.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 
 export interface Table {
   readonly database: string;
@@ -17,7 +17,10 @@ export interface Column {
 }
 
 /** The smallest come first, which leaves DDL the fewest unread tables to change. */
-export async function tablesOf(session: Session, databases: readonly string[]): Promise<Table[]> {
+export async function tablesOf(
+  session: MigrationSession,
+  databases: readonly string[],
+): Promise<Table[]> {
   const rows = await session.query<{ db: string; name: string; bytes: string | null }>(
     `SELECT TABLE_SCHEMA AS db, TABLE_NAME AS name, DATA_LENGTH AS bytes
       FROM information_schema.TABLES
@@ -31,7 +34,7 @@ export async function tablesOf(session: Session, databases: readonly string[]): 
   }));
 }
 
-export const columnsOf = (session: Session, table: Table): Promise<readonly Column[]> =>
+export const columnsOf = (session: MigrationSession, table: Table): Promise<readonly Column[]> =>
   session.query<Column>(`SELECT COLUMN_NAME AS name, DATA_TYPE AS type,
       REGEXP_SUBSTR(EXTRA, 'VIRTUAL|STORED') AS generation FROM information_schema.COLUMNS
     WHERE TABLE_SCHEMA = ${literal(table.database)} AND TABLE_NAME = ${literal(table.name)}
@@ -47,7 +50,7 @@ const keyOf = (name: string): string => name.replaceAll(/\W/g, '?').toLowerCase(
  * Reads the current IDs, also in a transaction. It takes metadata locks, so use the session that
  * holds tables: another would queue behind the DDL that waits for them.
  */
-export async function tableIds(session: Session): Promise<TableIds> {
+export async function tableIds(session: MigrationSession): Promise<TableIds> {
   const ids = new Map<string, string>();
   const rows = await session.query<{ file: string; id: string }>(
     'SELECT NAME AS file, TABLE_ID AS id FROM information_schema.INNODB_TABLES ORDER BY 2',

@@ -14,8 +14,8 @@ import { parseGtidSet } from '../../common/gtid/set.ts';
 import { decompressed } from '../../gateway/binlog/decompress.ts';
 import { bodyOf, endOf, seal, TYPE, typeOf } from '../../gateway/binlog/events.ts';
 import { Broken, Unavailable } from '../errors.ts';
-import type { Position } from '../position.ts';
-import type { Session } from '../session.ts';
+import type { MigrationPosition } from '../position.ts';
+import type { MigrationSession } from '../session.ts';
 
 /** A server compares server IDs only among dumps without a UUID, so this displaces no replica. */
 const SERVER_ID = 4002;
@@ -35,7 +35,10 @@ const SETUP = `SET @replica_uuid = UUID(), @slave_uuid = UUID(),
  * The events after a position, decompressed, and with a checksum whether or not the log has one.
  * The server is read no faster than the events are. The session is of no other use afterwards.
  */
-export async function* dump(session: Session, from: Position): AsyncGenerator<Buffer, never> {
+export async function* dump(
+  session: MigrationSession,
+  from: MigrationPosition,
+): AsyncGenerator<Buffer, never> {
   const { kind } = session.server;
   await session.query(SETUP);
   const packets = packetsOf(session, requestFor(from));
@@ -73,7 +76,7 @@ export function versionIn(format: Buffer): number {
 const isIntact = (event: Buffer): boolean =>
   crc32(event.subarray(0, -CHECKSUM)) === event.readUInt32LE(event.length - CHECKSUM);
 
-function requestFor(from: Position): Buffer {
+function requestFor(from: MigrationPosition): Buffer {
   if (from.kind === 'gtid') return dumpRequest(SERVER_ID, parseGtidSet(from.executed));
   if (from.offset < 2 ** 32) return fileDumpRequest(SERVER_ID, from.file, from.offset);
   throw new Broken(`MySQL cannot resume ${from.file} beyond 4 GiB. Enable GTIDs on the source.`);
@@ -112,7 +115,10 @@ async function* chunksOf(
   }
 }
 
-async function* packetsOf(session: Session, request: Buffer): AsyncGenerator<Buffer, never> {
+async function* packetsOf(
+  session: MigrationSession,
+  request: Buffer,
+): AsyncGenerator<Buffer, never> {
   const { connection } = session.connection as unknown as { readonly connection: Connection };
   const socket = startDump(connection, request);
   socket.once('timeout', () => socket.destroy(new Error('it sends no heartbeats')));

@@ -4,8 +4,13 @@ import { abbreviateGtidSet, formatGtidSet, parseGtidSet, subtract } from '../../
 import { bodyOf, gtidIn, typeOf } from '../../gateway/binlog/events.ts';
 import { literal } from '../../import/names.ts';
 import { Broken, Unavailable } from '../errors.ts';
-import { currentPosition, type GtidPosition, hasReached, type Position } from '../position.ts';
-import type { Session } from '../session.ts';
+import {
+  currentPosition,
+  type GtidPosition,
+  hasReached,
+  type MigrationPosition,
+} from '../position.ts';
+import type { MigrationSession } from '../session.ts';
 import { loggedSince } from './logged.ts';
 
 /**
@@ -14,10 +19,10 @@ import { loggedSince } from './logged.ts';
  * @throws Broken after a failover, a crash or a reset that has lost some of it
  */
 export async function checkHistory(
-  origin: Session,
-  applied: Position,
+  origin: MigrationSession,
+  applied: MigrationPosition,
   signal: AbortSignal,
-): Promise<Position> {
+): Promise<MigrationPosition> {
   const isReadOnly = (await origin.value('SELECT @@global.read_only')) === '1';
   const end = await currentPosition(origin);
   const lacks = (what: string): string =>
@@ -32,14 +37,14 @@ export async function checkHistory(
   return end;
 }
 
-function missing(applied: Position, end: Position): string {
+function missing(applied: MigrationPosition, end: MigrationPosition): string {
   if (applied.kind === 'file') return `up to ${applied.file}:${applied.offset}`;
   const { executed } = end as GtidPosition;
   return abbreviateGtidSet(subtract(parseGtidSet(applied.executed), parseGtidSet(executed)));
 }
 
 async function hasReusedGtid(
-  origin: Session,
+  origin: MigrationSession,
   { executed, last }: GtidPosition,
   signal: AbortSignal,
 ): Promise<boolean> {

@@ -1,9 +1,9 @@
 import { GtidTally } from '../../common/binlog/reader.ts';
 import { contains, parseGtidSet } from '../../common/gtid/set.ts';
 import { gtidIn } from '../../gateway/binlog/events.ts';
-import { currentPosition, hasReached, type Position } from '../position.ts';
+import { currentPosition, hasReached, type MigrationPosition } from '../position.ts';
 import type { Server } from '../server.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 import { dump, isHeartbeat } from './dump.ts';
 import { positionAfter } from './file-position.ts';
 
@@ -13,11 +13,11 @@ import { positionAfter } from './file-position.ts';
  */
 export async function* loggedSince(
   server: Server,
-  from: Position,
+  from: MigrationPosition,
   signal: AbortSignal,
-  until?: Position,
+  until?: MigrationPosition,
 ): AsyncGenerator<Buffer> {
-  using session = await Session.open(server, signal);
+  using session = await MigrationSession.open(server, signal);
   const goal = until ?? (await currentPosition(session));
   if (hasReached(from, goal)) return;
   const seen = new GtidTally(parseGtidSet(from.kind === 'gtid' ? from.executed : ''));

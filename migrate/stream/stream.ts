@@ -4,9 +4,9 @@ import { EMPTY_GTID_SET, type GtidSet, parseGtidSet } from '../../common/gtid/se
 import { TYPE, typeOf } from '../../gateway/binlog/events.ts';
 import { literal } from '../../import/names.ts';
 import { Unavailable } from '../errors.ts';
-import { type FilePosition, hasReached, type Position } from '../position.ts';
+import { type FilePosition, hasReached, type MigrationPosition } from '../position.ts';
 import type { Direction } from '../server.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 import { Assembler, type Part } from './assembler.ts';
 import { dump, isHeartbeat } from './dump.ts';
 import { positionAfter } from './file-position.ts';
@@ -29,11 +29,11 @@ export interface StreamedPart extends Part {
  */
 export async function* stream(
   { origin, databases }: Direction,
-  from: Position,
+  from: MigrationPosition,
   signal: AbortSignal,
 ): AsyncGenerator<StreamedPart> {
-  using reader = await Session.open(origin, signal);
-  using witness = await Session.open(origin, signal);
+  using reader = await MigrationSession.open(origin, signal);
+  using witness = await MigrationSession.open(origin, signal);
   // A server also sends heartbeats while it searches for the first transaction.
   let isSearching =
     !hasReached(from, await checkHistory(reader, from, signal)) && from.kind === 'gtid';
@@ -59,7 +59,7 @@ export async function* stream(
  * A server also sends commits that wait for an acknowledgment, which a failover can undo.
  * @returns all that it has committed
  */
-async function untilCommitted(origin: Session, transaction: GtidEvent): Promise<GtidSet> {
+async function untilCommitted(origin: MigrationSession, transaction: GtidEvent): Promise<GtidSet> {
   const [{ kind }, gtid] = [origin.server, gtidOf(transaction)];
   await origin.query(`DO WAIT_FOR_EXECUTED_GTID_SET(${literal(gtid)}, ${COMMIT_TIMEOUT_SECONDS})`);
   const executed = parseGtidSet((await origin.value('SELECT @@global.gtid_executed')) ?? '');

@@ -3,12 +3,12 @@ import { untilApplied } from '../apply/reach.ts';
 import { type Cursor, CURSOR, VERIFY_LOCK, withApplyLock } from '../cursor.ts';
 import { Refused, Unavailable } from '../errors.ts';
 import { currentPosition } from '../position.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 import { compareDefinitions } from '../snapshot/compare.ts';
 import type { Snapshot } from '../snapshot/snapshot.ts';
 import type { Sequenced } from '../stored-row.ts';
 
-async function cursorOf(session: Session): Promise<Sequenced<Cursor>> {
+async function cursorOf(session: MigrationSession): Promise<Sequenced<Cursor>> {
   const cursor = await CURSOR.read(session);
   if (cursor === undefined) throw new Refused('Cannot verify: no changes are being followed.');
   return cursor;
@@ -24,7 +24,7 @@ export async function align(
   databases: readonly string[],
   signal: AbortSignal,
 ): Promise<readonly string[]> {
-  using session = await Session.open(destination.reader.server, signal);
+  using session = await MigrationSession.open(destination.reader.server, signal);
   // An old snapshot would hold back the origin's purge, and be more exposed to DDL.
   await untilApplied(session, await currentPosition(origin.reader), signal);
   // `stopAt` counts only while this lock is held, and the server ends a frozen holder's session.

@@ -7,9 +7,9 @@ import { preparedTransactions } from '../check/settings.ts';
 import { CURSOR } from '../cursor.ts';
 import { Refused } from '../errors.ts';
 import type { Direction } from '../server.ts';
-import { Session } from '../session.ts';
+import { MigrationSession } from '../session.ts';
 
-const lastDdlOn = async (destination: Session): Promise<string> =>
+const lastDdlOn = async (destination: MigrationSession): Promise<string> =>
   (await CURSOR.read(destination))?.value.lastDdl ?? '';
 
 /**
@@ -19,8 +19,8 @@ const lastDdlOn = async (destination: Session): Promise<string> =>
  */
 export async function recheck(direction: Direction, signal: AbortSignal): Promise<string> {
   const { databases } = direction;
-  using origin = await Session.open(direction.origin, signal);
-  using destination = await Session.open(direction.destination, signal);
+  using origin = await MigrationSession.open(direction.origin, signal);
+  using destination = await MigrationSession.open(direction.destination, signal);
   const lastDdl = await lastDdlOn(destination);
   const isForward = origin.server.kind === 'source';
   // The way back makes no copy, and the source still has its other databases.
@@ -37,7 +37,10 @@ export async function recheck(direction: Direction, signal: AbortSignal): Promis
  * {@link recheck} would pause writes for longer with each table.
  * @throws Refused
  */
-export async function refuseDdlSince(destination: Session, lastDdl: string): Promise<void> {
+export async function refuseDdlSince(
+  destination: MigrationSession,
+  lastDdl: string,
+): Promise<void> {
   if ((await lastDdlOn(destination)) !== lastDdl)
     throw new Refused('DDL has run since the verification. Pause it during the cutover.');
 }
@@ -49,6 +52,6 @@ export async function refuseDdlSince(destination: Session, lastDdl: string): Pro
  */
 export async function refusePrepared({ origin }: Direction, signal: AbortSignal): Promise<void> {
   if (origin.kind !== 'source') return;
-  using source = await Session.open(origin, signal);
+  using source = await MigrationSession.open(origin, signal);
   refuse(await preparedTransactions({ source }));
 }

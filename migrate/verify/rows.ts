@@ -1,5 +1,5 @@
 import { Refused } from '../errors.ts';
-import type { Session } from '../session.ts';
+import type { MigrationSession } from '../session.ts';
 import { sumOfHashes } from '../snapshot/definitions.ts';
 import { type Column, columnsOf, type Table } from '../snapshot/tables.ts';
 import { exactValue } from '../snapshot/values.ts';
@@ -16,7 +16,7 @@ const encoded = (column: Column): readonly string[] =>
   );
 
 /** The number of rows and a hash of their bytes. CHECKSUM TABLE depends on the storage format. */
-export async function rowsFingerprint(reader: Session, table: Table): Promise<string> {
+export async function rowsFingerprint(reader: MigrationSession, table: Table): Promise<string> {
   const stored = (await columnsOf(reader, table)).filter(
     ({ generation }) => generation !== 'VIRTUAL',
   );

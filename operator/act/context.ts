@@ -26,7 +26,7 @@ export interface Context {
   /** N − A: so many members must be fenced, hold a promise, or be locked. */
   readonly quorum: number;
   /** A: so many replicas must acknowledge a commit. */
-  readonly acknowledgements: number;
+  readonly acknowledgments: number;
 }
 
 /**

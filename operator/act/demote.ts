@@ -18,7 +18,7 @@ const CLIENTS_LOOK_MS = 20;
  */
 const READ_ONLY_S = 3;
 /** How much later the answer may come, ms. */
-const ANSWER_MS = 1000;
+const RESPONSE_MS = 1000;
 /** lock_wait_timeout of the lock's session otherwise, s. */
 const LOCK_WAIT_S = 5;
 const ER_NO_SUCH_THREAD = 1094;
@@ -28,7 +28,7 @@ const ER_LOCK_WAIT_TIMEOUT = 1205;
  * Closes a member that is or was a primary. The order matters:
  * 1. Clients are disconnected. Else those with a hung commit would be told OK by the next step.
  *    Privileged ones can reconnect, so a barrier keeps them from writing until the end.
- * 2. Its commits wait for acknowledgements no more.
+ * 2. Its commits wait for acknowledgments no more.
  * 3. It becomes read-only. Only the statement's return proves that: the variable
  *    already reads 1 while it hangs.
  *
@@ -105,7 +105,7 @@ export async function tryReadOnly(control: MemberControl): Promise<boolean> {
 async function becomeReadOnly(control: MemberControl, waitS: number): Promise<void> {
   await control.run(`SET SESSION lock_wait_timeout = ${waitS}`);
   try {
-    await control.run('SET GLOBAL super_read_only = ON', waitS * 1000 + ANSWER_MS);
+    await control.run('SET GLOBAL super_read_only = ON', waitS * 1000 + RESPONSE_MS);
   } finally {
     await control.run(`SET SESSION lock_wait_timeout = ${LOCK_WAIT_S}`).catch(() => undefined);
   }

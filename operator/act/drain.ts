@@ -68,9 +68,9 @@ async function waitForReplicas(
     );
   };
   while (context.clock.now() < until) {
-    const answers = await Promise.all(fence.map(hasAll));
-    const ready = fence.filter((_, index) => answers[index] === true);
-    const enough = Math.max(1, context.acknowledgements);
+    const responses = await Promise.all(fence.map(hasAll));
+    const ready = fence.filter((_, index) => responses[index] === true);
+    const enough = Math.max(1, context.acknowledgments);
     if (prefer === undefined ? ready.length >= enough : ready.includes(prefer)) return true;
     await context.clock.sleep(LOOK_MS);
   }

@@ -1,7 +1,7 @@
 import { ACCEPT_LOSS, type Failover } from '../decide/decision.ts';
 import { chooseWinner } from '../decide/election.ts';
 import { followersOf, mayChangeSource } from '../decide/followers.ts';
-import { answering, type AnsweringMember } from '../decide/observation.ts';
+import { responding, type ReachableMember } from '../decide/observation.ts';
 import { counts } from '../decide/quorum.ts';
 import { needsDemotion } from '../decide/roles.ts';
 import { planHandOver, seriesModel } from '../decide/series.ts';
@@ -54,7 +54,7 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
     if (election.kind === 'elected') {
       const winner = promotionOf(context, plan, { epoch, members }, election.member);
       // Those that still apply cannot follow yet. The epoch row may need them.
-      const hasEnough = winner.followers.length >= context.acknowledgements;
+      const hasEnough = winner.followers.length >= context.acknowledgments;
       waitingFor = hasEnough ? [] : namesOfBusy(members, stuck);
       const next = planHandOver(winner, members, model);
       if (next.kind === 'wait' && clock.now() - began < HAND_OVER_MS) waitingFor = [next.member];
@@ -81,7 +81,7 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
 }
 
 /** @throws RefusedError when a guarantor was not fenced, or a member has restarted since step 2 */
-function requireWitnesses({ quorum }: Context, members: readonly AnsweringMember[]): void {
+function requireWitnesses({ quorum }: Context, members: readonly ReachableMember[]): void {
   const doubt = whyNoWitnesses(members.filter(counts), quorum);
   if (doubt !== undefined) throw new RefusedError(doubt.reason, doubt.remedy);
 }
@@ -94,9 +94,9 @@ function requireWitnesses({ quorum }: Context, members: readonly AnsweringMember
  */
 async function revealHungCommits(
   context: Context,
-  members: readonly AnsweringMember[],
+  members: readonly ReachableMember[],
   { reason, remedy }: { readonly reason: string; readonly remedy: string },
-): Promise<readonly AnsweringMember[]> {
+): Promise<readonly ReachableMember[]> {
   const writers = members.filter(({ status }) => needsDemotion(status));
   if (writers.length === 0 || !members.some(({ status }) => status.isMarkedErrant)) {
     throw new RefusedError(`no member can be promoted: ${reason}`, remedy);
@@ -112,8 +112,8 @@ function confirm(
   reason: string,
   began: number,
 ): Promotion {
-  const { name, followers, acknowledgements } = winner;
-  if (followers.length >= acknowledgements) {
+  const { name, followers, acknowledgments } = winner;
+  if (followers.length >= acknowledgments) {
     journal.note('PRIMARY_ELECTED', `${name} elected as the new primary: ${reason}`, {
       durationMs: clock.now() - began,
     });
@@ -142,15 +142,15 @@ function promotionOf(
   }
   const followers = followersOf(members, {
     primary,
-    needed: context.acknowledgements,
-    known: answering(context.watch.known()),
+    needed: context.acknowledgments,
+    known: responding(context.watch.known()),
   });
   return {
     name,
     status: primary.status,
     epoch,
     followers,
-    acknowledgements: accept === undefined ? context.acknowledgements : 0,
+    acknowledgments: accept === undefined ? context.acknowledgments : 0,
   };
 }
 
@@ -159,7 +159,7 @@ function promotionOf(
  * that.
  */
 const namesOfBusy = (
-  members: readonly AnsweringMember[],
+  members: readonly ReachableMember[],
   stuck: readonly string[],
 ): readonly string[] =>
   members
@@ -171,8 +171,8 @@ const namesOfBusy = (
 
 const lookAgain = (
   context: Context,
-  members: readonly AnsweringMember[],
-): Promise<readonly AnsweringMember[]> =>
+  members: readonly ReachableMember[],
+): Promise<readonly ReachableMember[]> =>
   Promise.all(
     members.map(async (member) => ({
       ...member,
@@ -184,7 +184,7 @@ const lookAgain = (
 class Progress {
   readonly #last = new Map<string, { readonly executed: string; readonly at: number }>();
 
-  note(members: readonly AnsweringMember[], now: number): void {
+  note(members: readonly ReachableMember[], now: number): void {
     for (const { name, status } of members) {
       const executed = JSON.stringify([...status.executed]);
       if (this.#last.get(name)?.executed !== executed) this.#last.set(name, { executed, at: now });

@@ -16,8 +16,8 @@ import type { Promotion } from './promotion.ts';
 export async function failover(context: Context, decided: Failover): Promise<string> {
   const began = context.clock.now();
   const plan = await drain(context, decided);
-  const answering = await look(context, plan);
-  const fenced = await fence(context, plan, answering);
+  const responding = await look(context, plan);
+  const fenced = await fence(context, plan, responding);
   const winner = await elect(context, plan, fenced);
   await promote(context, winner);
   if (winner.relayTo !== undefined)

@@ -1,7 +1,7 @@
 import { contains } from '../../common/gtid/set.ts';
 import type { Failover } from '../decide/decision.ts';
 import { epochAfterLoss, nextEpoch } from '../decide/epoch.ts';
-import { everything, type AnsweringMember } from '../decide/observation.ts';
+import { everything, type ReachableMember } from '../decide/observation.ts';
 import { counts } from '../decide/quorum.ts';
 import { isOpen } from '../decide/roles.ts';
 import {
@@ -18,19 +18,19 @@ import { closeClients } from './demote.ts';
 export interface Fenced {
   readonly epoch: number;
   /** With their status as read after the fence. */
-  readonly members: readonly AnsweringMember[];
+  readonly members: readonly ReachableMember[];
 }
 
 /**
  * Step 3: fences the members, and has them promise the new epoch. Once N − A members have done so,
- * the old primary can get no acknowledgement any more, however alive it is. A member that is late
+ * the old primary can get no acknowledgment any more, however alive it is. A member that is late
  * is left as it is: it may be needed as a follower.
  * @throws RefusedError when fewer than N − A members that count were fenced
  */
 export async function fence(
   context: Context,
   plan: Failover,
-  seen: readonly AnsweringMember[],
+  seen: readonly ReachableMember[],
 ): Promise<Fenced> {
   const began = context.clock.now();
   const isForced = plan.accept !== undefined;
@@ -69,9 +69,9 @@ export async function fence(
  */
 export async function fenceMember(
   context: Context,
-  member: AnsweringMember,
+  member: ReachableMember,
   epoch: number,
-): Promise<AnsweringMember> {
+): Promise<ReachableMember> {
   const control = controlOf(context, member.name);
   if (isOpen(member)) await closeClients(context, control);
   await control.fence(member.status);

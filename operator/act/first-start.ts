@@ -21,7 +21,7 @@ export async function firstStart(context: Context, primary: string): Promise<voi
       return { name, status };
     }),
   );
-  await platform.markInitialised();
+  await platform.markInitialized();
   const first = members.find(({ name }) => name === primary);
   if (first === undefined)
     throw new Error(`Cannot initialize the cluster: unknown member ${primary}.`);
@@ -30,7 +30,7 @@ export async function firstStart(context: Context, primary: string): Promise<voi
     ...first,
     epoch: FIRST_EPOCH,
     followers,
-    acknowledgements: context.acknowledgements,
+    acknowledgments: context.acknowledgments,
   });
   const ms = Math.round(clock.now() - began);
   journal.note('PRIMARY_PROMOTED', `${primary} promoted to primary after ${ms} ms`, {

@@ -2,7 +2,7 @@ import { abbreviateGtidSet, formatGtidSet, intersection } from '../../common/gti
 import { compare } from '../decide/compare.ts';
 import { remedyFor } from '../decide/findings.ts';
 import type { UnloggedMark } from '../decide/inspection.ts';
-import { answering, type MemberStatus } from '../decide/observation.ts';
+import { responding, type MemberStatus } from '../decide/observation.ts';
 import { withoutRewound } from '../decide/rewind.ts';
 import { declaredOnly, isHeld, isProtected, markFor } from '../decide/unlogged.ts';
 import { writeMark } from '../mysql/unlogged-mark.ts';
@@ -87,7 +87,7 @@ export async function giveUpForGap(context: Context, member: string): Promise<vo
   await context.clock.sleep(GAP_MS);
   await context.locks.of(member).take();
   await context.watch.refresh([member]);
-  const gap = answering(context.watch.known()).find(({ name }) => name === member)?.status.gap;
+  const gap = responding(context.watch.known()).find(({ name }) => name === member)?.status.gap;
   if (gap === undefined) return;
   await controlOf(context, member).giveUp();
   context.journal.warn(

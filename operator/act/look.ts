@@ -1,5 +1,5 @@
 import type { Failover } from '../decide/decision.ts';
-import type { AnsweringMember, Contact, MemberObservation } from '../decide/observation.ts';
+import type { ReachableMember, Contact, MemberObservation } from '../decide/observation.ts';
 import { mayFence } from '../decide/quorum.ts';
 import { NotLeadingError } from '../mysql/member-lock.ts';
 import { controlOf, graceFor, RefusedError, settleEnough, type Context } from './context.ts';
@@ -13,7 +13,7 @@ const LOOK_MS = 500;
  * @returns the members that answered
  * @throws RefusedError when they are too few
  */
-export async function look(context: Context, plan: Failover): Promise<readonly AnsweringMember[]> {
+export async function look(context: Context, plan: Failover): Promise<readonly ReachableMember[]> {
   const { from, fence, accept } = plan;
   const names = plan.drain && from !== undefined ? [...fence, from] : fence;
   const members = context.watch.known();
@@ -36,7 +36,7 @@ export async function look(context: Context, plan: Failover): Promise<readonly A
 
 const SILENT: Contact = { kind: 'silent', forMs: 0 };
 
-async function lookAt(context: Context, member: MemberObservation): Promise<AnsweringMember> {
+async function lookAt(context: Context, member: MemberObservation): Promise<ReachableMember> {
   const { name } = member;
   const control = controlOf(context, name);
   const lock = context.locks.of(name);

@@ -9,23 +9,23 @@ import { receiveBacklog } from './backlog.ts';
 import { controlOf, settleEnough, type Context } from './context.ts';
 import { closeClients, demote } from './demote.ts';
 import { dropHalfReceived } from './half-received.ts';
-import type { Member, Promotion } from './promotion.ts';
+import type { PromotionMember, Promotion } from './promotion.ts';
 import { recordEpoch } from './record-epoch.ts';
 import { rotateLongBinlog } from './rotate-binlog.ts';
 
 /**
  * Step 5: makes a fenced member the primary. Its followers connect at the same time, since its
- * epoch row waits for their acknowledgement. Once the row is acknowledged, so is all that came
+ * epoch row waits for their acknowledgment. Once the row is acknowledged, so is all that came
  * before it. Only then do clients get in.
  * @throws Error when the row was not acknowledged in time. The next failover finishes the work.
  */
 export async function promote(context: Context, promotion: Promotion): Promise<void> {
-  const { name, status, epoch, followers, acknowledgements } = promotion;
+  const { name, status, epoch, followers, acknowledgments } = promotion;
   const { clock, journal } = context;
   const began = clock.now();
   const control = controlOf(context, name);
-  const isForced = acknowledgements < context.acknowledgements;
-  // Half promoted, it still waits for acknowledgements, which nobody may be left to give.
+  const isForced = acknowledgments < context.acknowledgments;
+  // Half promoted, it still waits for acknowledgments, which nobody may be left to give.
   if (isForced && needsDemotion(status) && (await demote(context, name)) === 'restarted') {
     throw new Error(`${name} had to be restarted before its promotion`);
   }
@@ -36,10 +36,10 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
   const ready = followers.map((follower) => startFollowing(context, follower, primary));
   try {
     if (status.guarantor !== undefined) await resumeSyncs(control);
-    await control.becomeSource(acknowledgements, status);
+    await control.becomeSource(acknowledgments, status);
     // A follower never acknowledges what it receives as a part of its backlog.
     if (!isForced)
-      await settleEnough(context.clock, ready, { enough: acknowledgements, graceMs: 0 });
+      await settleEnough(context.clock, ready, { enough: acknowledgments, graceMs: 0 });
     // Throws if this operator has lost its locks.
     context.locks.of(name);
     await recordEpoch(context, promotion);
@@ -50,12 +50,12 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
       `${name} recorded epoch ${epoch} as the new primary${acknowledged}`,
       { durationMs: recordedAt - began },
     );
-    // All that clients write from now on needs an acknowledgement again.
-    if (isForced) await control.fixSettings('primary', context.acknowledgements);
+    // All that clients write from now on needs an acknowledgment again.
+    if (isForced) await control.fixSettings('primary', context.acknowledgments);
     // Its history is the valid one now. Its own promise clears the errant mark.
     if (status.isMarkedErrant) await control.promise(epoch, status.serverUuid);
     // A cluster that was brought back from a backup has had no first start.
-    if (!context.platform.initialised()) await context.platform.markInitialised();
+    if (!context.platform.initialized()) await context.platform.markInitialized();
     // The next answer of any member may come after its data is lost.
     context.watch.knowEpoch(epoch);
     if (promotion.relayTo !== undefined) return;
@@ -70,7 +70,7 @@ export async function promote(context: Context, promotion: Promotion): Promise<v
   if (status.promise?.own !== true) await control.promise(epoch, status.serverUuid);
 }
 
-interface NewPrimary extends Member {
+interface NewPrimary extends PromotionMember {
   /** Whether clients got in, once that is known. */
   readonly isOpen: Promise<boolean>;
 }
@@ -80,7 +80,11 @@ const isClose = (status: MemberStatus, primary: MemberStatus): boolean =>
   status.acknowledges && backlogOf(status, primary) <= SMALL_BACKLOG;
 
 /** @returns settles when the follower will acknowledge the next commit, or has failed */
-function startFollowing(context: Context, follower: Member, primary: NewPrimary): Promise<void> {
+function startFollowing(
+  context: Context,
+  follower: PromotionMember,
+  primary: NewPrimary,
+): Promise<void> {
   const { promise: caughtUp, resolve, reject } = Promise.withResolvers<void>();
   // An old primary may be about to stop, so it is not relied on before it follows.
   if (isClose(follower.status, primary.status) && !needsDemotion(follower.status)) resolve();
@@ -98,7 +102,7 @@ function startFollowing(context: Context, follower: Member, primary: NewPrimary)
  */
 async function follow(
   context: Context,
-  { name, status }: Member,
+  { name, status }: PromotionMember,
   primary: NewPrimary & { readonly caughtUp: () => void },
 ): Promise<void> {
   const { clock, journal } = context;

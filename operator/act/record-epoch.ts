@@ -1,7 +1,7 @@
 import { count } from '../../common/gtid/set.ts';
 import { isReceiving } from '../decide/backlog.ts';
 import { hasHungCommits } from '../decide/compare.ts';
-import { answering, type MemberStatus } from '../decide/observation.ts';
+import { responding, type MemberStatus } from '../decide/observation.ts';
 import { commitNothing, writeEpochRow } from '../mysql/epoch-row.ts';
 import { controlOf, type Context } from './context.ts';
 import type { Promotion } from './promotion.ts';
@@ -41,7 +41,7 @@ const hasMissedRow = (follower: MemberStatus, { executed, serverUuid }: MemberSt
   follower.receiver.state === 'on' &&
   hasHungCommits(follower.received, executed, serverUuid);
 
-/** Requests a missed acknowledgement again, and fails once no follower makes progress. */
+/** Requests a missed acknowledgment again, and fails once no follower makes progress. */
 async function watchFollowers(
   context: Context,
   { name, followers, status: primary }: Promotion,
@@ -53,7 +53,7 @@ async function watchFollowers(
   let progressAt = clock.now();
   while (clock.now() - progressAt < NO_PROGRESS_MS + watch.commitGraceMs(name)) {
     await clock.sleep(POLL_MS, signal);
-    const statuses = answering(watch.known())
+    const statuses = responding(watch.known())
       .filter((member) => followers.some((follower) => follower.name === member.name))
       .map(({ status }) => status);
     const total = statuses.reduce((sum, status) => sum + count(status.received), 0);

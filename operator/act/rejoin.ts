@@ -9,7 +9,7 @@ import {
 import type { Endpoint } from '../../common/mysql/members.ts';
 import { isApplying } from '../decide/backlog.ts';
 import { compare } from '../decide/compare.ts';
-import { answering, hasAppliedAll, type MemberStatus } from '../decide/observation.ts';
+import { responding, hasAppliedAll, type MemberStatus } from '../decide/observation.ts';
 import { whyNotReceive } from '../decide/quorum.ts';
 import { needsDemotion } from '../decide/roles.ts';
 import { isCloneFaster } from '../decide/seed.ts';
@@ -62,7 +62,7 @@ export async function rejoin(context: Context, task: Rejoining): Promise<void> {
   if (needsDemotion(before) && (await demote(context, member)) === 'restarted') return;
   signal.throwIfAborted();
   const reseeding = { ...task, errant: EMPTY_GTID_SET, before };
-  // An interrupted transfer leaves it so. Its acknowledgements may be needed during any step.
+  // An interrupted transfer leaves it so. Its acknowledgments may be needed during any step.
   if (!before.acknowledges) await setAcknowledging(control, true, before);
   const source = await compareConnected(context, task, before);
   if (source !== undefined) return catchUp(context, reseeding, source);
@@ -195,7 +195,7 @@ async function checkNoLaterEpoch(
 ): Promise<void> {
   await watch.refresh();
   const known = watch.known();
-  const source = answering(known).find(({ name }) => name === primary);
+  const source = responding(known).find(({ name }) => name === primary);
   if (source === undefined)
     throw new Error(`its GTID set cannot be compared: the primary ${primary} is unreachable`);
   const reason = whyNotReceive(known, { member, primary: source });
@@ -287,8 +287,8 @@ const followWithoutRelayLog = (context: Context, { member, primary }: Rejoining)
     const [control, source] = [controlOf(context, member), controlOf(context, primary)];
     const { executed: primarySet } = await source.status();
     await context.watch.refresh();
-    const question = { members: context.watch.known(), victim: member, primary, primarySet };
-    if (mayDiscardRelayLog(question)) await control.follow(source.address, await control.status());
+    const request = { members: context.watch.known(), victim: member, primary, primarySet };
+    if (mayDiscardRelayLog(request)) await control.follow(source.address, await control.status());
   });
 
 /** Waits until the member has all that the primary had. Then it counts, and serves reads. */

@@ -126,7 +126,7 @@ export class Repairs {
       case 'fix settings':
         return controlOf(context, member).fixSettings(
           member === primary ? 'primary' : 'replica',
-          context.acknowledgements,
+          context.acknowledgments,
         );
     }
     return action satisfies never;

@@ -8,7 +8,7 @@ import {
 import { compare } from '../decide/compare.ts';
 import { pickDonors } from '../decide/donor.ts';
 import type { Inspection } from '../decide/inspection.ts';
-import { answering, type MemberStatus } from '../decide/observation.ts';
+import { responding, type MemberStatus } from '../decide/observation.ts';
 import { whyNotWipe } from '../decide/wipe.ts';
 import { killWaitingApplier } from '../mysql/applier.ts';
 import { clone, isDonorBusy } from '../mysql/clone.ts';
@@ -73,7 +73,7 @@ async function donorsFor(
  */
 async function unfitDonors(context: Context, task: Reseeding): Promise<readonly string[]> {
   if (task.before.row === undefined && task.before.executed.size === 0) return [];
-  // The checks can be slow, and the primary may need this member's acknowledgements.
+  // The checks can be slow, and the primary may need this member's acknowledgments.
   await checkWipe(context, task);
   const unfit: string[] = [];
   let reason: string | undefined = NO_DONOR;
@@ -109,7 +109,7 @@ async function started(
 ): Promise<void> {
   const until = clock.now() + START_MS;
   const isBack = (): boolean =>
-    answering(watch.known()).some(
+    responding(watch.known()).some(
       ({ name, status }) => name === member && status.serverUuid !== before.serverUuid,
     );
   while (!isBack() && clock.now() < until) await clock.sleep(LOOK_MS, signal);
@@ -128,7 +128,7 @@ async function giveUpData(
   const { member, signal, errant, before } = task;
   await checkWipe(context, task);
   signal.throwIfAborted();
-  // At each start the binlogs are hard-linked to a place outside of the data folder.
+  // At each start the binlogs are hard-linked to a place outside of the data directory.
   const logged = subtract(errant, before.purged);
   const isSaved =
     logged.size === 0 ||
@@ -217,7 +217,7 @@ export async function checkWipe(
  * promotions might share an epoch.
  */
 async function copyPromise(context: Context, member: string): Promise<void> {
-  const known = answering(context.watch.known());
+  const known = responding(context.watch.known());
   const promised = known.find(({ name }) => name === member)?.status.promise?.epoch ?? 0;
   const others = known.filter(
     ({ name, status }) => name !== member && (status.promise?.epoch ?? 0) < promised,

@@ -1,4 +1,4 @@
-import { answering, type AnsweringMember } from '../decide/observation.ts';
+import { responding, type ReachableMember } from '../decide/observation.ts';
 import { isClosed, needsDemotion } from '../decide/roles.ts';
 import { controlOf, type Context } from './context.ts';
 import { demote } from './demote.ts';
@@ -13,7 +13,7 @@ export class ReturningMembers {
   readonly #context: Context;
   readonly #epoch: number;
   readonly #begun = new Set<string>();
-  readonly #fenced: AnsweringMember[] = [];
+  readonly #fenced: ReachableMember[] = [];
   /** Members that did not respond when the election began, and were not demoted since. */
   readonly #away: Set<string>;
 
@@ -28,7 +28,7 @@ export class ReturningMembers {
   /** Begins to demote an old primary that is back without a restart, so that it can take part. */
   closeThawed(): void {
     const context = this.#context;
-    for (const { name, status } of answering(context.watch.known())) {
+    for (const { name, status } of responding(context.watch.known())) {
       if (!needsDemotion(status) || !this.#away.delete(name)) continue;
       void context.locks
         .of(name)
@@ -43,10 +43,10 @@ export class ReturningMembers {
    * @param members those that take part already
    * @returns those that were fenced since the last call
    */
-  fenceReturning(members: readonly AnsweringMember[]): readonly AnsweringMember[] {
-    const isNew = ({ name }: AnsweringMember): boolean =>
+  fenceReturning(members: readonly ReachableMember[]): readonly ReachableMember[] {
+    const isNew = ({ name }: ReachableMember): boolean =>
       !this.#begun.has(name) && members.every((member) => member.name !== name);
-    for (const member of answering(this.#context.watch.known())) {
+    for (const member of responding(this.#context.watch.known())) {
       if (!isClosed(member) || !isNew(member)) continue;
       this.#begun.add(member.name);
       const mayTryAgain = (): boolean => this.#begun.delete(member.name);
@@ -55,7 +55,7 @@ export class ReturningMembers {
     return this.#fenced.splice(0);
   }
 
-  async #fence(seen: AnsweringMember): Promise<AnsweringMember> {
+  async #fence(seen: ReachableMember): Promise<ReachableMember> {
     const { name } = seen;
     await this.#context.locks.of(name).take();
     const member = { ...seen, status: await controlOf(this.#context, name).status() };

@@ -1,5 +1,5 @@
 import { abbreviateGtidSet, count } from '../../common/gtid/set.ts';
-import { answering, type MemberObservation } from '../decide/observation.ts';
+import { responding, type MemberObservation } from '../decide/observation.ts';
 import { planRewind, successorOf, type RewindOrder } from '../decide/rewind.ts';
 import { servingPrimary } from '../decide/roles.ts';
 import { isHeld } from '../decide/unlogged.ts';
@@ -31,7 +31,7 @@ export async function killIfHung(context: Context, member: string): Promise<bool
   await context.followings.get(member);
   await lock.take();
   await closeClients(context, control);
-  const isHung = async (): Promise<boolean> => (await control.status()).awaitsAcknowledgement;
+  const isHung = async (): Promise<boolean> => (await control.status()).awaitsAcknowledgment;
   // A commit may still be on its way into the binary log.
   if (!(await isHung()) && ((await tryReadOnly(control)) || !(await isHung()))) return false;
   context.journal.note(
@@ -58,7 +58,7 @@ export class Rewinds {
 
   /** Looks for a request in the background, if a member is down. */
   poll(members: readonly MemberObservation[]): void {
-    if (this.#isPolling || answering(members).length === members.length) return;
+    if (this.#isPolling || responding(members).length === members.length) return;
     const primary = servingPrimary(members);
     if (primary === undefined) return;
     this.#isPolling = true;

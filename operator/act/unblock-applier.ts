@@ -1,5 +1,5 @@
 import { FENCED_HOST } from '../../common/names.ts';
-import type { AnsweringMember } from '../decide/observation.ts';
+import type { ReachableMember } from '../decide/observation.ts';
 import type { MemberControl } from '../mysql/control.ts';
 import { controlOf, type Context } from './context.ts';
 import { closeClients } from './demote.ts';
@@ -29,7 +29,7 @@ const IS_BLOCKED = `SELECT (
  */
 export async function unblockApplier(
   context: Context,
-  { name, status }: AnsweringMember,
+  { name, status }: ReachableMember,
 ): Promise<void> {
   const control = controlOf(context, name);
   const [row] = await control.run(IS_BLOCKED);

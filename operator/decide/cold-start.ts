@@ -1,4 +1,4 @@
-import { answering, type ClusterObservation, type MemberObservation } from './observation.ts';
+import { responding, type ClusterObservation, type MemberObservation } from './observation.ts';
 import { lastPrimary } from './roles.ts';
 import { isOlder } from './series.ts';
 
@@ -20,5 +20,5 @@ export function awaitedPrimary({
     primary.status === undefined
       ? outdated.includes(primary.name) && !outdated.includes(member.name)
       : isOlder(primary, member);
-  return answering(members).some(mayBeNewer) ? primary.name : undefined;
+  return responding(members).some(mayBeNewer) ? primary.name : undefined;
 }

@@ -18,7 +18,7 @@ export type Comparison =
 
 /**
  * Compares all that a member has executed or received with the primary. A commit that waits for its
- * acknowledgement can be on a replica before the primary counts it as executed. So a transaction of
+ * acknowledgment can be on a replica before the primary counts it as executed. So a transaction of
  * the primary's own, with a number above all that it has executed, is not errant. Each GTID
  * tag has its own sequence of numbers.
  * @param primary read after the member's status: else commits made in between would look errant
@@ -35,7 +35,7 @@ export function compare(member: MemberStatus, primary: MemberStatus): Comparison
 
 /**
  * Whether the member has commits of the primary that still wait there, maybe for this
- * member's acknowledgement.
+ * member's acknowledgment.
  */
 export const hasHungCommits = (member: GtidSet, primary: GtidSet, primaryUuid: string): boolean =>
   ofServer(subtract(member, primary), primaryUuid)

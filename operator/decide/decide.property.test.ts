@@ -6,14 +6,14 @@ import type { Decision, Failover } from './decision.ts';
 import { highestRow } from './epoch.ts';
 import { closed, cluster, member, primary, type Sketch } from './fixtures.ts';
 import type {
-  AnsweringMember,
+  ReachableMember,
   ClusterObservation,
   Contact,
   MemberObservation,
 } from './observation.ts';
 
 /** What a member's mysqld is like; `index` is the member's. */
-const ROLES: Readonly<Record<string, (index: number, sketch: Sketch) => AnsweringMember>> = {
+const ROLES: Readonly<Record<string, (index: number, sketch: Sketch) => ReachableMember>> = {
   open: (index, sketch) => primary(index, { row: [1, 0], ...sketch }),
   stalled: (index, sketch) =>
     primary(index, { row: [1, 0], stalledMs: 5000, waiting: 2, ...sketch }),
@@ -45,8 +45,8 @@ const CONTACTS: readonly Contact[] = [
 ];
 
 /** Everything that a member may look like here. */
-function statesOf(index: number): readonly AnsweringMember[] {
-  const answering = Object.values(ROLES).flatMap((role) =>
+function statesOf(index: number): readonly ReachableMember[] {
+  const responding = Object.values(ROLES).flatMap((role) =>
     ROWS.flatMap((row = null) => PROMISES.map((promise = null) => role(index, { row, promise }))),
   );
   const away = CONTACTS.flatMap((contact) =>
@@ -61,7 +61,7 @@ function statesOf(index: number): readonly AnsweringMember[] {
     }),
   );
   return [
-    ...answering,
+    ...responding,
     ...away,
     ...empty,
     member(index, { contact: { kind: 'silent', forMs: 3000 }, unknown: true }),
@@ -83,8 +83,8 @@ function* observations(): Generator<ClusterObservation> {
   const pairs = second.flatMap((b) => third.map((c) => [b, c] as const));
   for (const a of first) {
     for (const pair of pairs) {
-      yield cluster([a, ...pair], { initialised: true });
-      yield cluster([a, ...pair], { initialised: false });
+      yield cluster([a, ...pair], { initialized: true });
+      yield cluster([a, ...pair], { initialized: false });
     }
   }
 }
@@ -112,7 +112,7 @@ function checkFailover(observation: ClusterObservation, decision: Failover): str
 
 /** What must hold of every decision, by counting alone; a sentence where it does not. */
 function problemOf(observation: ClusterObservation, decision: Decision): string | undefined {
-  const { members, initialised } = observation;
+  const { members, initialized } = observation;
   if (decision.reason === '') return 'gives no reason';
   switch (decision.kind) {
     case 'failover':
@@ -121,7 +121,7 @@ function problemOf(observation: ClusterObservation, decision: Decision): string 
       const empty = members.every(
         ({ contact, status }) => contact.kind === 'answers' && status?.executed.size === 0,
       );
-      return empty && (!initialised || members.every(counting))
+      return empty && (!initialized || members.every(counting))
         ? undefined
         : 'begins anew where data may be';
     }
@@ -148,7 +148,7 @@ const inPlace = (
   index: number,
   row: readonly [number, number],
   promise = row[0],
-): AnsweringMember =>
+): ReachableMember =>
   index === row[1]
     ? primary(index, { row, promise })
     : member(index, { row, promise, receiver: { port: 3000 + row[1] } });

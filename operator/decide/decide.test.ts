@@ -4,26 +4,26 @@ import { FENCED_HOST } from '../../common/names.ts';
 import { decide } from './decide.ts';
 import type { Decision, Failover } from './decision.ts';
 import { closed, cluster, fenced, gone, LOST, member, primary, type Sketch } from './fixtures.ts';
-import type { AnsweringMember, ClusterObservation, MemberObservation } from './observation.ts';
+import type { ReachableMember, ClusterObservation, MemberObservation } from './observation.ts';
 
 const NO_SOURCE = { state: 'off', host: '', port: 0 } as const;
 const OTHER_UUID = '00000000-0000-0000-0000-00000000000f';
 
 const healthy = [primary(0), member(1), member(2)];
 /** A member without data. */
-const empty = (index: number, sketch: Sketch = {}): AnsweringMember =>
+const empty = (index: number, sketch: Sketch = {}): ReachableMember =>
   closed(index, { executed: '', row: null, promise: null, receiver: NO_SOURCE, ...sketch });
 /** The only member with data, when it takes no writes. */
-const lastCopy = (sketch: Sketch = {}): AnsweringMember =>
+const lastCopy = (sketch: Sketch = {}): ReachableMember =>
   member(0, { purged: '0:1-5', promise: 2, isLastCopy: true, ...sketch });
 /** A primary whose first binlogs are gone. */
 const purged = primary(0, { purged: '0:1-5' });
-const silent = (forMs: number, sketch: Sketch = {}): AnsweringMember =>
+const silent = (forMs: number, sketch: Sketch = {}): ReachableMember =>
   primary(0, { contact: { kind: 'silent', forMs }, ...sketch });
 const HAS_HUNG_COMMIT = { received: '0:1-11', errantMs: 2900 };
 /** A replica that has lost the primary. */
-const lost = (index: number): AnsweringMember => member(index, { receiver: LOST });
-const refusing = (index: number): AnsweringMember =>
+const lost = (index: number): ReachableMember => member(index, { receiver: LOST });
+const refusing = (index: number): ReachableMember =>
   member(index, { contact: { kind: 'refused' } });
 
 /** A decision in one line. `fence 1+2`: mysql-1 and mysql-2 would be fenced. */
@@ -306,13 +306,13 @@ const STARTS: readonly Case[] = [
     'the first start',
     [empty(0), empty(1), empty(2)],
     'first start of mysql-0',
-    { initialised: false },
+    { initialized: false },
   ],
   [
     'the first start, while one member is still starting',
     [empty(0), empty(1), gone(2, { unknown: true })],
     'wait (first-start)',
-    { initialised: false },
+    { initialized: false },
   ],
   ['all members are empty, but there was data', [empty(0), empty(1), empty(2)], 'refuse (emptied)'],
   [

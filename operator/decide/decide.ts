@@ -4,10 +4,10 @@ import { withFindings } from './findings.ts';
 import { planGtidRepair, repairing, withIntegrityRepairs } from './integrity.ts';
 import { planCopy } from './last-copy.ts';
 import {
-  answering,
+  responding,
   hasAppliedAll,
   isLastCopy,
-  type AnsweringMember,
+  type ReachableMember,
   type ClusterObservation,
   type MemberObservation,
 } from './observation.ts';
@@ -34,7 +34,7 @@ export const HEARD_STALL_MS = 3000;
 export function decide(observation: ClusterObservation): Decision {
   const { members } = observation;
   const epoch = highestRow(members)?.epoch;
-  if (epoch === undefined && answering(members).every(isEmpty)) return withoutData(observation);
+  if (epoch === undefined && responding(members).every(isEmpty)) return withoutData(observation);
   if (epoch !== undefined && epoch < observation.lastEpoch) return withOldData(observation, epoch);
   const primary = lastPrimary(members);
   if (primary === undefined) {
@@ -45,8 +45,8 @@ export function decide(observation: ClusterObservation): Decision {
   const { name, contact } = primary;
   switch (contact.kind) {
     case 'answers': {
-      const there = primary as AnsweringMember;
-      const decision = planGtidRepair(observation, there) ?? whenAnswering(observation, there);
+      const there = primary as ReachableMember;
+      const decision = planGtidRepair(observation, there) ?? whenResponding(observation, there);
       return withUpgradeNote(withFindings(decision, members, there), members, there);
     }
     case 'refused':
@@ -64,7 +64,7 @@ export function decide(observation: ClusterObservation): Decision {
   return contact satisfies never;
 }
 
-const isEmpty = ({ status }: AnsweringMember): boolean =>
+const isEmpty = ({ status }: ReachableMember): boolean =>
   status.executed.size === 0 && status.received.size === 0;
 
 /**
@@ -72,8 +72,8 @@ const isEmpty = ({ status }: AnsweringMember): boolean =>
  * two wiped disks beside a slow third member. So all N must answer, and the cluster
  * must never have had data.
  */
-function withoutData({ members, initialised }: ClusterObservation): Decision {
-  const there = answering(members);
+function withoutData({ members, initialized }: ClusterObservation): Decision {
+  const there = responding(members);
   const missing = members.filter(({ name }) => there.every((member) => member.name !== name));
   const [first] = members;
   if (missing.length > 0 || first === undefined) {
@@ -82,10 +82,10 @@ function withoutData({ members, initialised }: ClusterObservation): Decision {
       there.length === 0
         ? 'no member is reachable yet'
         : `no reachable member has data, but ${names} may have some`;
-    return { kind: 'wait', situation: initialised ? 'emptied' : 'first-start', reason };
+    return { kind: 'wait', situation: initialized ? 'emptied' : 'first-start', reason };
   }
   const wasBegun = there.every(({ status }) => status.promise?.own === true);
-  if (!initialised || wasBegun) {
+  if (!initialized || wasBegun) {
     const reason = wasBegun
       ? 'the initialization of the cluster was interrupted'
       : 'all members are empty, and the cluster has never been initialized';
@@ -103,7 +103,7 @@ function withoutData({ members, initialised }: ClusterObservation): Decision {
 
 /** Only older data is left. To go on with it would silently drop what was acknowledged since. */
 function withOldData({ members, lastEpoch }: ClusterObservation, epoch: number): Decision {
-  const behind = answering(members).filter(({ status }) => !hasAppliedAll(status));
+  const behind = responding(members).filter(({ status }) => !hasAppliedAll(status));
   const names = behind.map(({ name }) => name).join(' or ');
   const fate = names === '' ? 'is lost' : `is lost or unapplied in the relay log of ${names}`;
   return {
@@ -115,7 +115,7 @@ function withOldData({ members, lastEpoch }: ClusterObservation, epoch: number):
 }
 
 /** The last primary answers. */
-function whenAnswering(observation: ClusterObservation, primary: AnsweringMember): Decision {
+function whenResponding(observation: ClusterObservation, primary: ReachableMember): Decision {
   const { members, leaving } = observation;
   const { name: from } = primary;
   const lastCopy = planCopy(members, primary);
@@ -173,7 +173,7 @@ function waitIfStalledByLoad(
 /** It is neither open nor closed: it is shutting down, or somebody promoted or demoted it half. */
 function whenHalfOpen(
   observation: ClusterObservation,
-  { name: from, status }: AnsweringMember,
+  { name: from, status }: ReachableMember,
 ): Decision {
   if (status.readOnly) {
     const reason = `the promotion or demotion of ${from} was interrupted`;
@@ -189,14 +189,14 @@ function whenHalfOpen(
  */
 function isCutOff(
   observation: ClusterObservation,
-  primary: AnsweringMember,
+  primary: ReachableMember,
   repairs: readonly Repair[],
 ): boolean {
   const { name, stalledMs } = primary;
   if (stalledMs < STALL_MS || repairs.some(({ member }) => member !== name)) return false;
   const verdict = mayFence(observation.members, name);
-  const limitMs = replicasThatHear(observation, name).length > 0 ? HEARD_STALL_MS : STALL_MS;
-  return verdict.kind === 'may' && !verdict.drain && stalledMs >= limitMs;
+  const stallTimeoutMs = replicasThatHear(observation, name).length > 0 ? HEARD_STALL_MS : STALL_MS;
+  return verdict.kind === 'may' && !verdict.drain && stalledMs >= stallTimeoutMs;
 }
 
 const describeStall = ({ name, stalledMs }: MemberObservation): string =>
@@ -212,7 +212,7 @@ function remedyForHungPrimary(members: readonly MemberObservation[]): { remedy?:
 }
 
 /** The primary works, and there is nothing to repair. */
-function whenWorking(members: readonly MemberObservation[], primary: AnsweringMember): Decision {
+function whenWorking(members: readonly MemberObservation[], primary: ReachableMember): Decision {
   const away = members.filter(({ contact }) => contact.kind !== 'answers').map(({ name }) => name);
   if (primary.stalledMs >= STALL_MS) {
     const reason = describeStall(primary);
@@ -225,7 +225,7 @@ function whenWorking(members: readonly MemberObservation[], primary: AnsweringMe
     };
   }
   const working = members.filter(({ work }) => work !== undefined);
-  const unconnected = answering(members).filter(
+  const unconnected = responding(members).filter(
     ({ status: { receiver } }) => receiver.state === 'connecting' && receiver.error !== '',
   );
   const trouble = [
@@ -309,7 +309,7 @@ const unreachableFromHere = (name: string, problem: string): Decision => ({
 function replicasThatHear({ members }: ClusterObservation, name: string): readonly string[] {
   const primary = members.find((member) => member.name === name);
   if (primary === undefined) return [];
-  return answering(members)
+  return responding(members)
     .filter((member) => hears(member, primary))
     .map((one) => one.name);
 }

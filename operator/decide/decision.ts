@@ -39,7 +39,7 @@ export interface Repair {
   /**
    * - `rejoin`: compare it with the primary, then let it follow, or replace its data.
    * - `detach`: close it and stop its receiver, since it runs an older MySQL than the primary.
-   * - `fix settings`: set what acknowledgements rely on.
+   * - `fix settings`: set what acknowledgments rely on.
    * - `release commits`: write something, so that a replica acknowledges it and all before it.
    * - `stop writes`: it is the only member with data. It serves reads until another has a copy.
    * - `hold`, `release hold`: set or clear its mark for unlogged data.

@@ -1,9 +1,9 @@
 import { contains, count, subtract } from '../../common/gtid/set.ts';
 import { highestPromise } from './epoch.ts';
 import {
-  answering,
+  responding,
   everything,
-  type AnsweringMember,
+  type ReachableMember,
   type MemberObservation,
   type MemberStatus,
 } from './observation.ts';
@@ -14,7 +14,7 @@ import { isEquivalent } from './unlogged.ts';
 const MAX_LAG = 10_000;
 
 /** What {@link pickDonors} needs. */
-export interface DonorQuestion {
+export interface DonorInput {
   readonly members: readonly MemberObservation[];
   /** The member whose data is replaced. */
   readonly recipient: string;
@@ -27,10 +27,10 @@ export interface DonorQuestion {
  * The members that may be cloned, best first: a replica before the primary, so that the primary has
  * no extra load. The list is empty only during an upgrade, since CLONE does not cross MySQL series.
  */
-export function pickDonors(question: DonorQuestion): readonly string[] {
-  const { members, recipient, primary, primaryStatus } = question;
+export function pickDonors(request: DonorInput): readonly string[] {
+  const { members, recipient, primary, primaryStatus } = request;
   const own = { name: recipient, status: members.find(({ name }) => name === recipient)?.status };
-  const replicas = answering(members).filter(
+  const replicas = responding(members).filter(
     (member) =>
       member.name !== recipient &&
       member.name !== primary &&
@@ -43,7 +43,7 @@ export function pickDonors(question: DonorQuestion): readonly string[] {
 }
 
 /** Whether a clone of the replica can replicate from the primary, and will then equal it. */
-function canStandIn(replica: AnsweringMember, primary: MemberStatus): boolean {
+function canStandIn(replica: ReachableMember, primary: MemberStatus): boolean {
   const { status } = replica;
   const lag = count(subtract(primary.executed, status.executed));
   // It goes on applying during the clone, so what it has received counts too.

@@ -2,23 +2,23 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { chooseWinner, type ElectionOptions } from './election.ts';
 import { fenced } from './fixtures.ts';
-import type { AnsweringMember } from './observation.ts';
+import type { ReachableMember } from './observation.ts';
 
 const BROKEN = { running: false, error: 'Duplicate entry' };
 /** An old primary with a transaction of its own that follows the new one, and so has its row. */
-const errant = (rest: Parameters<typeof fenced>[1] = {}): AnsweringMember =>
+const errant = (rest: Parameters<typeof fenced>[1] = {}): ReachableMember =>
   fenced(0, { executed: '0:1-11,1:1-4', row: [2, 1], ...rest });
 /** The same when it cannot apply all that it received from there. */
-const errantAndBroken = (received: string): AnsweringMember =>
+const errantAndBroken = (received: string): ReachableMember =>
   errant({ executed: '0:1-11,1:1-2', received, applier: BROKEN });
 /** A member with the row of mysql-1, and so many of its transactions. */
-const follower = (index: number, last: number): AnsweringMember =>
+const follower = (index: number, last: number): ReachableMember =>
   fenced(index, { executed: `0:1-10,1:1-${last}`, row: [2, 1] });
 const BACKLOG = 'mysql-1 still has to apply 1 transactions';
 
 const CASES: readonly (readonly [
   title: string,
-  members: readonly AnsweringMember[],
+  members: readonly ReachableMember[],
   expected: string | RegExp,
   options?: ElectionOptions,
 ])[] = [

@@ -10,11 +10,11 @@ import {
 } from '../../common/gtid/set.ts';
 import { isApplying } from './backlog.ts';
 import { ACCEPT_LOSS } from './decision.ts';
-import { everything, type AnsweringMember } from './observation.ts';
+import { everything, type ReachableMember } from './observation.ts';
 import { counts } from './quorum.ts';
-import { isSameSeries, type Member } from './series.ts';
+import { isSameSeries, type VersionedMember } from './series.ts';
 
-type Members = readonly AnsweringMember[];
+type Members = readonly ReachableMember[];
 
 /** The outcome of an election among fenced members. */
 export type Election =
@@ -28,7 +28,7 @@ export interface ElectionOptions {
   /** Wins among equals. */
   readonly prefer?: string | undefined;
   /** Among equals, the winner has the MySQL series of this member. */
-  readonly model?: Member | undefined;
+  readonly model?: VersionedMember | undefined;
   /**
    * Members that have finished no transaction for a long time. One that is in the middle of a
    * transaction is still waited for when the only alternative is a refusal.
@@ -38,16 +38,16 @@ export interface ElectionOptions {
   readonly accept?: string | undefined;
 }
 
-const leftToApply = ({ status }: AnsweringMember): GtidSet =>
+const leftToApply = ({ status }: ReachableMember): GtidSet =>
   subtract(status.received, status.executed);
-const epochOf = ({ status }: AnsweringMember): number => status.row?.epoch ?? 0;
+const epochOf = ({ status }: ReachableMember): number => status.row?.epoch ?? 0;
 const namesOf = (members: Members): readonly string[] => members.map(({ name }) => name);
 
 /**
  * A member that is marked as errant takes part, but cannot win. The exception is one that wrote its
  * epoch row itself: it has applied nothing of a later primary.
  */
-const isEligible = ({ status }: AnsweringMember): boolean =>
+const isEligible = ({ status }: ReachableMember): boolean =>
   !status.isMarkedErrant || status.row?.serverUuid === status.serverUuid;
 
 /**
@@ -55,7 +55,7 @@ const isEligible = ({ status }: AnsweringMember): boolean =>
  * through an errant member that it still followed, before any operator compared it. The evidence is
  * a transaction that the row's writer lacks, or else that it has all that a marked member has.
  */
-function withErrantFound(member: AnsweringMember, fenced: Members): AnsweringMember {
+function withErrantFound(member: ReachableMember, fenced: Members): ReachableMember {
   const { status } = member;
   const uuid = status.row?.serverUuid ?? '';
   const notByWriter = (set: GtidSet): GtidSet => subtract(set, ofServer(set, uuid));
@@ -164,7 +164,7 @@ function withWholeHistory(contenders: Members): Members {
   const sets = contenders.map(({ status }) => status.executed);
   const history = union(sets.reduce(intersection), ...sets.map((set) => ofServer(set, writer)));
   const able = contenders.filter(({ status }) => contains(status.executed, history));
-  const errantOf = (member: AnsweringMember): number =>
+  const errantOf = (member: ReachableMember): number =>
     isEligible(member) ? count(subtract(member.status.executed, history)) : Infinity;
   const least = Math.min(...able.map(errantOf));
   return able.filter((member) => errantOf(member) === least);
@@ -175,9 +175,9 @@ function withWholeHistory(contenders: Members): Members {
  * the preferred one, then one without unlogged data, then one that is half promoted.
  */
 function bestOf(equals: Members, fenced: Members, { prefer, model }: ElectionOptions): Election {
-  const servesAll = ({ status }: AnsweringMember): boolean =>
+  const servesAll = ({ status }: ReachableMember): boolean =>
     fenced.every((other) => contains(everything(other), status.purged));
-  const rank = (member: AnsweringMember): number =>
+  const rank = (member: ReachableMember): number =>
     (servesAll(member) ? 0 : 16) +
     (isSameSeries(member, model ?? member) ? 0 : 8) +
     (member.name === prefer ? 0 : 4) +
@@ -198,12 +198,12 @@ function bestOf(equals: Members, fenced: Members, { prefer, model }: ElectionOpt
   return { kind: 'elected', member: first.name, reason };
 }
 
-const describeBacklog = (member: AnsweringMember): string =>
+const describeBacklog = (member: ReachableMember): string =>
   `${member.name} still has to apply ${count(leftToApply(member))} transactions`;
 
 function refuseToCompare(contenders: Members): Election {
   const [a, b] = contenders;
-  const onlyOn = (one: AnsweringMember, other: AnsweringMember): string =>
+  const onlyOn = (one: ReachableMember, other: ReachableMember): string =>
     `only ${one.name} has ${abbreviateGtidSet(subtract(one.status.executed, other.status.executed))}`;
   const differences =
     a === undefined || b === undefined ? '' : `: ${onlyOn(a, b)}, ${onlyOn(b, a)}`;
@@ -227,7 +227,7 @@ const refuseErrant = (members: Members): Election => ({
 });
 
 function refuseUnapplied(members: Members): Election {
-  const why = ({ name, status: { applier } }: AnsweringMember): string => {
+  const why = ({ name, status: { applier } }: ReachableMember): string => {
     if (applier.error === '') return `${name} has not finished applying its relay log`;
     return `${name} has received transactions that it cannot apply (${applier.error})`;
   };

@@ -2,8 +2,8 @@ import { UNSAFE_ROLE } from '../../common/names.ts';
 import type { Decision } from './decision.ts';
 import type { Inspection } from './inspection.ts';
 import {
-  answering,
-  type AnsweringMember,
+  responding,
+  type ReachableMember,
   type MemberObservation,
   type MemberStatus,
 } from './observation.ts';
@@ -19,10 +19,10 @@ const SHOWN = 5;
 export function withFindings(
   decision: Decision,
   members: readonly MemberObservation[],
-  primary: AnsweringMember,
+  primary: ReachableMember,
 ): Decision {
   if (decision.situation !== 'healthy' && decision.situation !== 'degraded') return decision;
-  const there = answering(members);
+  const there = responding(members);
   const problems = [
     ...there.flatMap((member) => describeMark(member, primary)),
     ...describeEngines(there),
@@ -41,7 +41,7 @@ export function withFindings(
   };
 }
 
-const inspectionOf = ({ inspection, status }: AnsweringMember): Inspection | undefined =>
+const inspectionOf = ({ inspection, status }: ReachableMember): Inspection | undefined =>
   inspection?.serverUuid === status.serverUuid ? inspection : undefined;
 
 const list = (names: readonly string[]): string =>
@@ -60,8 +60,8 @@ export const remedyFor = (
       `npx holdfast data discard ${member}`;
 
 function describeMark(
-  { name, status }: AnsweringMember,
-  primary: AnsweringMember,
+  { name, status }: ReachableMember,
+  primary: ReachableMember,
 ): readonly string[] {
   const { state, cause, origin, generation } = status.mark;
   if (state === 'keep' && generation === primary.status.mark.generation) {
@@ -76,7 +76,7 @@ function describeMark(
   ];
 }
 
-function describeEngines(members: readonly AnsweringMember[]): readonly string[] {
+function describeEngines(members: readonly ReachableMember[]): readonly string[] {
   const tables = members.flatMap((member) =>
     (inspectionOf(member)?.foreignTables ?? []).map((table) => ({ ...table, member: member.name })),
   );
@@ -93,7 +93,7 @@ function describeEngines(members: readonly AnsweringMember[]): readonly string[]
   ];
 }
 
-function describePersisted(member: AnsweringMember): readonly string[] {
+function describePersisted(member: ReachableMember): readonly string[] {
   return (inspectionOf(member)?.persisted ?? []).map(
     (variable) =>
       `SET PERSIST overrides ${variable} on ${member.name}. As root on that member, run ` +
@@ -101,7 +101,7 @@ function describePersisted(member: AnsweringMember): readonly string[] {
   );
 }
 
-function describeOutsideReplicas(member: AnsweringMember): readonly string[] {
+function describeOutsideReplicas(member: ReachableMember): readonly string[] {
   return (inspectionOf(member)?.outsideReplicas ?? []).map(
     (account) =>
       `a replica of ${member.name} with the account ${account} is not a cluster member, ` +
@@ -111,7 +111,7 @@ function describeOutsideReplicas(member: AnsweringMember): readonly string[] {
   );
 }
 
-function describeChannels(member: AnsweringMember): readonly string[] {
+function describeChannels(member: ReachableMember): readonly string[] {
   return (inspectionOf(member)?.channels ?? []).map(
     (channel) =>
       `${member.name} has the replication channel ${channel}, which does not move with the primary, ` +
@@ -123,7 +123,7 @@ function describeChannels(member: AnsweringMember): readonly string[] {
 
 /** The operator repairs the default channel only on replicas. */
 function describeSource(
-  { name, status: { receiver } }: AnsweringMember,
+  { name, status: { receiver } }: ReachableMember,
   members: readonly MemberObservation[],
 ): readonly string[] {
   const isMember = members.some(

@@ -1,7 +1,7 @@
 import { parseGtidSet } from '../../common/gtid/set.ts';
 import { FENCED_HOST } from '../../common/names.ts';
 import type {
-  AnsweringMember,
+  ReachableMember,
   ClusterObservation,
   Contact,
   MemberObservation,
@@ -59,7 +59,7 @@ const SYNCED = {
 } as const;
 
 /** A good replica of mysql-0, or what the sketch says. */
-export function member(index: number, sketch: Sketch = {}): AnsweringMember {
+export function member(index: number, sketch: Sketch = {}): ReachableMember {
   const {
     contact = { kind: 'answers' },
     executed = '0:1-10',
@@ -96,7 +96,7 @@ export function member(index: number, sketch: Sketch = {}): AnsweringMember {
     hasOldTable: false,
     isMarkedErrant: false,
     ...SYNCED,
-    awaitsAcknowledgement: false,
+    awaitsAcknowledgment: false,
     disk: { binlogBytes: 0, syncs: 0 },
     row:
       row === null
@@ -133,7 +133,7 @@ export function member(index: number, sketch: Sketch = {}): AnsweringMember {
 const NO_RECEIVER = { state: 'off', host: '', port: 0, heardMs: undefined } as const;
 
 /** A primary that works. */
-export const primary = (index: number, sketch: Sketch = {}): AnsweringMember =>
+export const primary = (index: number, sketch: Sketch = {}): ReachableMember =>
   member(index, {
     readOnly: false,
     superReadOnly: false,
@@ -145,7 +145,7 @@ export const primary = (index: number, sketch: Sketch = {}): AnsweringMember =>
   });
 
 /** Closed, as after a start of mysqld. */
-export const closed = (index: number, sketch: Sketch = {}): AnsweringMember =>
+export const closed = (index: number, sketch: Sketch = {}): ReachableMember =>
   member(index, {
     offline: true,
     wroteSinceStart: false,
@@ -155,7 +155,7 @@ export const closed = (index: number, sketch: Sketch = {}): AnsweringMember =>
   });
 
 /** Fenced by a failover; it applies what it received. */
-export const fenced = (index: number, sketch: Sketch = {}): AnsweringMember =>
+export const fenced = (index: number, sketch: Sketch = {}): ReachableMember =>
   member(index, {
     receiver: { state: 'off', host: FENCED_HOST, port: 3306 },
     promise: 2,
@@ -163,7 +163,7 @@ export const fenced = (index: number, sketch: Sketch = {}): AnsweringMember =>
   });
 
 /** A primary whose process is gone. */
-export const gone = (index: number, sketch: Sketch = {}): AnsweringMember =>
+export const gone = (index: number, sketch: Sketch = {}): ReachableMember =>
   primary(index, { contact: { kind: 'refused' }, ...sketch });
 
 /** A cluster of these members. */
@@ -175,7 +175,7 @@ export const cluster = (
   leaving: [],
   outdated: [],
   lastEpoch: 0,
-  initialised: true,
+  initialized: true,
   switchover: undefined,
   ...rest,
 });

@@ -4,7 +4,7 @@ import { FENCED_HOST } from '../../common/names.ts';
 import {
   everything,
   hasAppliedAll,
-  type AnsweringMember,
+  type ReachableMember,
   type MemberStatus,
 } from './observation.ts';
 import { counts } from './quorum.ts';
@@ -25,11 +25,11 @@ export const keepsRelayLog = (status: MemberStatus, { host, port }: Endpoint): b
 
 interface Choice {
   /** The member that will be promoted. */
-  readonly primary: AnsweringMember;
+  readonly primary: ReachableMember;
   /** Followers that its epoch row needs. */
   readonly needed: number;
   /** All members that answer, fenced or not. */
-  readonly known: readonly AnsweringMember[];
+  readonly known: readonly ReachableMember[];
 }
 
 /**
@@ -43,18 +43,18 @@ interface Choice {
  * Members of an older MySQL series are left out, unless the epoch row needs them.
  */
 export function followersOf(
-  members: readonly AnsweringMember[],
+  members: readonly ReachableMember[],
   choice: Choice,
-): readonly AnsweringMember[] {
+): readonly ReachableMember[] {
   const all = ableFollowers(members, choice);
   const supported = all.filter((member) => !isOlder(member, choice.primary));
   return supported.length >= choice.needed ? supported : all;
 }
 
 function ableFollowers(
-  members: readonly AnsweringMember[],
+  members: readonly ReachableMember[],
   choice: Choice,
-): readonly AnsweringMember[] {
+): readonly ReachableMember[] {
   const { primary, needed } = choice;
   const { executed, purged } = primary.status;
   const others = members.filter(({ name }) => name !== primary.name);
@@ -77,7 +77,7 @@ function ableFollowers(
 }
 
 /** Whether the new primary and enough others have all that the member has. */
-function othersHaveAllOf(member: AnsweringMember, { primary, needed, known }: Choice): boolean {
+function othersHaveAllOf(member: ReachableMember, { primary, needed, known }: Choice): boolean {
   const own = everything(member);
   const others = known.filter(
     ({ name, status }) =>

@@ -1,7 +1,7 @@
 import type { Decision, Repair } from './decision.ts';
 import {
-  answering,
-  type AnsweringMember,
+  responding,
+  type ReachableMember,
   type ClusterObservation,
   type MemberObservation,
 } from './observation.ts';
@@ -16,11 +16,11 @@ import { declaredOnly, markFor, mustBeCopied } from './unlogged.ts';
  */
 export function planGtidRepair(
   observation: ClusterObservation,
-  primary: AnsweringMember,
+  primary: ReachableMember,
 ): Decision | undefined {
   if (primary.status.isGivenUp) return replacePrimary(observation, primary);
   if (hasGap(primary)) return repairing([giveUp(primary)]);
-  const replicas = answering(observation.members).filter(({ name }) => name !== primary.name);
+  const replicas = responding(observation.members).filter(({ name }) => name !== primary.name);
   const repairs = replicas.flatMap((member): readonly Repair[] => {
     if (member.work !== undefined && !member.work.startsWith('declare GTIDs')) return [];
     if (declaredOnly(member.status, primary.status).size === 0) return [];
@@ -30,10 +30,10 @@ export function planGtidRepair(
   return repairs.length === 0 ? undefined : repairing(repairs);
 }
 
-const hasGap = ({ status }: AnsweringMember): boolean =>
+const hasGap = ({ status }: ReachableMember): boolean =>
   status.gap !== undefined && !status.isGivenUp;
 
-const giveUp = ({ name, status }: AnsweringMember): Repair => ({
+const giveUp = ({ name, status }: ReachableMember): Repair => ({
   member: name,
   action: 'give up',
   reason: status.gap ?? '',
@@ -48,7 +48,7 @@ export const repairing = (repairs: readonly Repair[]): Decision => ({
 });
 
 /** The primary has lost its history: it would reuse GTIDs, which its replicas would skip. */
-function replacePrimary(observation: ClusterObservation, primary: AnsweringMember): Decision {
+function replacePrimary(observation: ClusterObservation, primary: ReachableMember): Decision {
   const { name: from } = primary;
   const reason = `the GTID history of ${from} is lost, as after RESET BINARY LOGS AND GTIDS`;
   const plan = planFailover(observation, 'no-primary', { from, isOpen: isOpen(primary), reason });
@@ -65,16 +65,16 @@ function replacePrimary(observation: ClusterObservation, primary: AnsweringMembe
 export function withIntegrityRepairs(
   repairs: readonly Repair[],
   members: readonly MemberObservation[],
-  primary: AnsweringMember,
+  primary: ReachableMember,
 ): readonly Repair[] {
-  const first = answering(members)
+  const first = responding(members)
     .filter(({ work }) => work === undefined)
     .flatMap(recording);
   const rest = repairs.filter(({ member }) => first.every((one) => one.member !== member));
   return first.length + rest.length > 0 ? [...first, ...rest] : decisionRepairs(members, primary);
 }
 
-function recording(member: AnsweringMember): readonly Repair[] {
+function recording(member: ReachableMember): readonly Repair[] {
   if (hasGap(member)) return [giveUp(member)];
   const mark = markFor(member.status, member.inspection);
   return mark === undefined ? [] : [{ member: member.name, action: 'hold', reason: mark.cause }];
@@ -86,9 +86,9 @@ function recording(member: AnsweringMember): readonly Repair[] {
  */
 function decisionRepairs(
   members: readonly MemberObservation[],
-  primary: AnsweringMember,
+  primary: ReachableMember,
 ): readonly Repair[] {
-  const there = answering(members);
+  const there = responding(members);
   if (there.length < members.length || there.some(({ work }) => work !== undefined)) return [];
   const next = there.find(
     ({ name, status }) => name !== primary.name && mustBeCopied(status, primary.status),

@@ -1,12 +1,12 @@
 import { contains } from '../../common/gtid/set.ts';
-import { acknowledgements, quorum } from '../../common/mysql/members.ts';
+import { acknowledgments, quorum } from '../../common/mysql/members.ts';
 import type { Decision, Repair } from './decision.ts';
 import { highestPromise } from './epoch.ts';
 import {
-  answering,
+  responding,
   everything,
   isLastCopy,
-  type AnsweringMember,
+  type ReachableMember,
   type MemberObservation,
 } from './observation.ts';
 import { counts } from './quorum.ts';
@@ -21,7 +21,7 @@ import { mustBeCopied } from './unlogged.ts';
  */
 export function planCopy(
   members: readonly MemberObservation[],
-  primary: AnsweringMember,
+  primary: ReachableMember,
 ): Decision | undefined {
   const others = members.filter(({ name }) => name !== primary.name);
   const isAlone = isLastCopy(primary) ? !canFailOver(members) : hasNoAcknowledger(primary, others);
@@ -36,27 +36,27 @@ export function planCopy(
 }
 
 const canFailOver = (members: readonly MemberObservation[]): boolean =>
-  answering(members).filter(counts).length >= quorum(members.length);
+  responding(members).filter(counts).length >= quorum(members.length);
 
 /**
  * Whether an open primary has too few replicas to acknowledge its commits, and needs a copy to get
  * one. All others must answer, since one that does not may have data. None may know a later epoch.
  */
 function hasNoAcknowledger(
-  primary: AnsweringMember,
+  primary: ReachableMember,
   others: readonly MemberObservation[],
 ): boolean {
-  const there = answering(others);
+  const there = responding(others);
   if (!isOpen(primary) || there.length < others.length) return false;
   if (highestPromise(others) > (primary.status.row?.epoch ?? 0)) return false;
   return (
     there.filter((member) => !needsCopy(member, primary)).length <
-    acknowledgements(others.length + 1)
+    acknowledgments(others.length + 1)
   );
 }
 
 /** Whether the member can follow this primary only with a copy of its data. */
-const needsCopy = (member: AnsweringMember, primary: AnsweringMember): boolean =>
+const needsCopy = (member: ReachableMember, primary: ReachableMember): boolean =>
   member.status.isGivenUp ||
   !contains(everything(member), primary.status.purged) ||
   (everything(member).size === 0 && mustBeCopied(member.status, primary.status));
@@ -67,7 +67,7 @@ const needsCopy = (member: AnsweringMember, primary: AnsweringMember): boolean =
  * go on.
  */
 function nextStep(
-  primary: AnsweringMember,
+  primary: ReachableMember,
   others: readonly MemberObservation[],
 ): readonly Repair[] {
   if (primary.work !== undefined) return [];
@@ -76,7 +76,7 @@ function nextStep(
     return [{ member: primary.name, action: 'stop writes', reason: 'no other member has data' }];
   }
   if (others.some(({ work }) => work !== undefined)) return [];
-  const there = answering(others);
+  const there = responding(others);
   const copied = there.find((member) => !needsCopy(member, primary));
   if (copied !== undefined) {
     return [

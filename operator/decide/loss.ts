@@ -9,9 +9,9 @@ import {
 import type { Failover } from './decision.ts';
 import { epochAfterLoss } from './epoch.ts';
 import {
-  answering,
+  responding,
   everything,
-  type AnsweringMember,
+  type ReachableMember,
   type MemberObservation,
 } from './observation.ts';
 import { counts } from './quorum.ts';
@@ -42,7 +42,7 @@ export interface LossPlan {
  * @returns undefined when no member that answers has data
  */
 export function planLoss(members: readonly MemberObservation[]): LossPlan | undefined {
-  const able = answering(members).filter(
+  const able = responding(members).filter(
     (member) => everything(member).size > 0 && member.status.applier.error === '',
   );
   const [best] = [...able].sort((a, b) => compareRanks(rankOf(b), rankOf(a)));
@@ -64,13 +64,13 @@ export const failoverWithLoss = (
   situation: 'no-primary',
   from: undefined,
   drain: false,
-  fence: answering(members).map(({ name }) => name),
+  fence: responding(members).map(({ name }) => name),
   prefer: member,
   accept: member,
   reason,
 });
 
-const rankOf = (member: AnsweringMember): readonly number[] => [
+const rankOf = (member: ReachableMember): readonly number[] => [
   member.status.row?.epoch ?? 0,
   Number(counts(member)),
   count(everything(member)),
@@ -81,12 +81,12 @@ const compareRanks = (a: readonly number[], b: readonly number[]): number =>
   a.map((value, index) => value - (b[index] ?? 0)).find((difference) => difference !== 0) ?? 0;
 
 const doubtOf = (members: readonly MemberObservation[]): string =>
-  answering(members).some(({ status }) => mayHaveForgotten(status))
+  responding(members).some(({ status }) => mayHaveForgotten(status))
     ? ' Acknowledged writes that a restarted replica had not synced may be lost too, and cannot be listed.'
     : '';
 
 function describe(
-  { name, status }: AnsweringMember,
+  { name, status }: ReachableMember,
   lost: GtidSet,
   away: readonly string[],
 ): string {

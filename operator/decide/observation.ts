@@ -20,7 +20,7 @@ export interface EpochRow {
 export interface EpochPromise {
   readonly epoch: number;
   /**
-   * Whether this very data folder made the promise. A member that was wiped or cloned has no
+   * Whether this very data directory made the promise. A member that was wiped or cloned has no
    * promise of its own until it has all the primary's data, and does not count until then.
    */
   readonly own: boolean;
@@ -70,16 +70,16 @@ export interface MemberStatus {
   readonly superReadOnly: boolean;
   /** offline_mode: no client can log in. */
   readonly offline: boolean;
-  /** Its commits wait for acknowledgements. */
+  /** Its commits wait for acknowledgments. */
   readonly source: boolean;
   /**
    * It may have written since mysqld started. Until then all its binlogs are also kept elsewhere.
    */
   readonly wroteSinceStart: boolean;
-  /** Sessions that wait in a commit: for an acknowledgement, or for the disk. */
+  /** Sessions that wait in a commit: for an acknowledgment, or for the disk. */
   readonly waiting: number;
-  /** One of those sessions waits for an acknowledgement. */
-  readonly awaitsAcknowledgement: boolean;
+  /** One of those sessions waits for an acknowledgment. */
+  readonly awaitsAcknowledgment: boolean;
   /** It is sending transactions to a replica. */
   readonly sending: boolean;
   /** On a primary: bytes written to the binary log, and InnoDB syncs, since mysqld started. */
@@ -114,7 +114,7 @@ export interface MemberStatus {
   readonly mark: UnloggedMark;
   /** Why `executed` does not describe its data; undefined when it does. */
   readonly gap: string | undefined;
-  /** Settings that make its acknowledgements worthless. Each is a sentence with the remedy. */
+  /** Settings that make its acknowledgments worthless. Each is a sentence with the remedy. */
   readonly unsafe: readonly string[];
 }
 
@@ -134,7 +134,7 @@ export type Contact =
 export interface Load {
   /** Sessions that log in or run a statement, and are not sleeping or waiting in a commit. */
   readonly running: number;
-  readonly awaitsAcknowledgement: boolean;
+  readonly awaitsAcknowledgment: boolean;
   /** How long its oldest unfinished file operation has lasted. */
   readonly diskWaitMs: number;
 }
@@ -174,20 +174,20 @@ export interface ClusterObservation {
   /** The highest epoch in which a member was promoted, as far as this operator knows. */
   readonly lastEpoch: number;
   /** Whether this cluster has ever had data, as the platform recorded it. */
-  readonly initialised: boolean;
+  readonly initialized: boolean;
   /** Set while a person wants another primary; `to` names it, if it matters. */
   readonly switchover: { readonly to: string | undefined } | undefined;
 }
 
 /** A member that answered the last question, with its status. */
-export interface AnsweringMember extends MemberObservation {
+export interface ReachableMember extends MemberObservation {
   readonly status: MemberStatus;
 }
 
 /** Members that answered the last question. */
-export const answering = (members: readonly MemberObservation[]): readonly AnsweringMember[] =>
+export const responding = (members: readonly MemberObservation[]): readonly ReachableMember[] =>
   members.filter(
-    (member): member is AnsweringMember =>
+    (member): member is ReachableMember =>
       member.contact.kind === 'answers' && member.status !== undefined,
   );
 
@@ -204,5 +204,5 @@ export const hasAppliedAll = ({ executed, received }: MemberStatus): boolean =>
 /**
  * Whether it recorded that it was the last member with data, and has made no new promise since.
  */
-export const isLastCopy = ({ status }: Pick<AnsweringMember, 'status'>): boolean =>
+export const isLastCopy = ({ status }: Pick<ReachableMember, 'status'>): boolean =>
   status.promise?.isLastCopy === true;

@@ -1,8 +1,8 @@
-import { acknowledgements } from '../../common/mysql/members.ts';
+import { acknowledgments } from '../../common/mysql/members.ts';
 import type { Decision, Repair } from './decision.ts';
 import {
-  answering,
-  type AnsweringMember,
+  responding,
+  type ReachableMember,
   type ClusterObservation,
   type MemberObservation,
 } from './observation.ts';
@@ -15,15 +15,15 @@ import { isOlder, isSameSeries, seriesName } from './series.ts';
  * nothing until it is upgraded. It replicates only while no other member can acknowledge commits.
  */
 
-const isDetached = (member: AnsweringMember): boolean =>
+const isDetached = (member: ReachableMember): boolean =>
   isClosed(member) && member.status.receiver.state === 'off';
 
 /** Whether writes need no older member: now, and after the planned stop of any pod. */
 function hasOwnReplicas(
   { members, leaving }: ClusterObservation,
-  primary: AnsweringMember,
+  primary: ReachableMember,
 ): boolean {
-  const replicas = answering(members).filter(
+  const replicas = responding(members).filter(
     (member) =>
       member.name !== primary.name &&
       !isOlder(member, primary) &&
@@ -31,16 +31,16 @@ function hasOwnReplicas(
       member.status.receiver.state === 'on' &&
       whyRejoin(member, primary) === undefined,
   );
-  return !leaving.includes(primary.name) && replicas.length >= acknowledgements(members.length);
+  return !leaving.includes(primary.name) && replicas.length >= acknowledgments(members.length);
 }
 
 /** Replaces the repairs that would make an older member replicate. */
 export function withOlderDetached(
   repairs: readonly Repair[],
   observation: ClusterObservation,
-  primary: AnsweringMember,
+  primary: ReachableMember,
 ): readonly Repair[] {
-  const older = answering(observation.members).filter((member) => isOlder(member, primary));
+  const older = responding(observation.members).filter((member) => isOlder(member, primary));
   if (older.length === 0 || !hasOwnReplicas(observation, primary)) return repairs;
   const others = repairs.filter(
     ({ member, action }) =>
@@ -61,13 +61,13 @@ export function withOlderDetached(
 export function withUpgradeNote(
   decision: Decision,
   members: readonly MemberObservation[],
-  primary: AnsweringMember,
+  primary: ReachableMember,
 ): Decision {
-  const different = answering(members).filter((member) => !isSameSeries(member, primary));
+  const different = responding(members).filter((member) => !isSameSeries(member, primary));
   const isWorking = decision.situation === 'healthy' || decision.situation === 'degraded';
   if (different.length === 0 || !isWorking) return decision;
   const older = different.filter((member) => isOlder(member, primary));
-  const describe = (member: AnsweringMember): string =>
+  const describe = (member: ReachableMember): string =>
     `${member.name} runs ${seriesName(member)}` +
     (older.includes(member) && isDetached(member) ? ' and does not replicate' : '');
   const note =

@@ -39,7 +39,7 @@ export function waitIfBusy(
   if (load === undefined || !isBusy(load) || status?.isDiskFull === true) return undefined;
   const factor = 2 ** Math.min(recentTimeouts, MAX_DOUBLINGS);
   if (forMs >= BUSY_MS * factor) return undefined;
-  const isPartitioned = load.awaitsAcknowledgement && isCutOff;
+  const isPartitioned = load.awaitsAcknowledgment && isCutOff;
   const dampingMs = recentTimeouts === 0 ? 0 : (DAMPING_MS * factor) / 2;
   const isAlive = load.ageMs < Math.max(timeoutMs, dampingMs);
   if (!isAlive || (isPartitioned && forMs >= dampingMs)) return undefined;

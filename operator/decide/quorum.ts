@@ -1,25 +1,25 @@
 import { contains } from '../../common/gtid/set.ts';
-import { acknowledgements, quorum } from '../../common/mysql/members.ts';
+import { acknowledgments, quorum } from '../../common/mysql/members.ts';
 import { ACCEPT_LOSS } from './decision.ts';
 import { highestRow } from './epoch.ts';
 import {
-  answering,
+  responding,
   everything,
   isLastCopy,
-  type AnsweringMember,
+  type ReachableMember,
   type MemberObservation,
 } from './observation.ts';
 import { whyNoWitnesses, witnessesAmong } from './witness.ts';
 
 /**
- * Whether a member counts: its acknowledgements can be relied on. Its promise is its
+ * Whether a member counts: its acknowledgments can be relied on. Its promise is its
  * own, so it has had all the primary's data since it was last empty, and its settings
  * keep what it acknowledges.
  */
-export const counts = ({ status }: AnsweringMember): boolean =>
+export const counts = ({ status }: ReachableMember): boolean =>
   status.promise?.own === true && status.unsafe.length === 0 && status.gap === undefined;
 
-const canWin = ({ status }: AnsweringMember): boolean =>
+const canWin = ({ status }: ReachableMember): boolean =>
   status.applier.error === '' && !status.isMarkedErrant;
 
 /** Whether a failover may begin. */
@@ -29,7 +29,7 @@ export type FenceVerdict =
 
 /**
  * Looks before anything is fenced: N − A members that count must answer. Fewer could
- * not keep the old primary from getting acknowledgements, and to fence them would only
+ * not keep the old primary from getting acknowledgments, and to fence them would only
  * stop a primary that works.
  *
  * An old primary that still works is fenced only if the others do not suffice: too few
@@ -43,7 +43,7 @@ export function mayFence(
   openPrimary: string | undefined,
 ): FenceVerdict {
   const needed = quorum(members.length);
-  const there = answering(members);
+  const there = responding(members);
   const doubt = whyNoWitnesses(there.filter(counts), needed);
   if (doubt !== undefined) return { kind: 'too-few', ...doubt };
   const others = there.filter(({ name }) => name !== openPrimary);
@@ -52,7 +52,7 @@ export function mayFence(
   const isPrimaryThere = there.some((member) => member.name === openPrimary && counts(member));
   const canTakeOver =
     counting.filter(canWin).length >= needed &&
-    canFollow(counting, acknowledgements(members.length));
+    canFollow(counting, acknowledgments(members.length));
   if (counting.length >= needed && (canTakeOver || !isPrimaryThere)) {
     return { kind: 'may', fence, drain: false };
   }
@@ -64,14 +64,14 @@ export function mayFence(
  * Whether enough members could follow the one that would be promoted, given what it has purged
  * from its binlogs. That is the member with everything, or else one with the highest epoch row.
  */
-function canFollow(members: readonly AnsweringMember[], needed: number): boolean {
+function canFollow(members: readonly ReachableMember[], needed: number): boolean {
   const complete = members.filter((one) =>
     members.every((other) => contains(everything(one), everything(other))),
   );
   const top = highestRow(members)?.epoch;
   const candidates =
     complete.length > 0 ? complete : members.filter(({ status }) => status.row?.epoch === top);
-  const followersOf = (one: AnsweringMember): readonly AnsweringMember[] =>
+  const followersOf = (one: ReachableMember): readonly ReachableMember[] =>
     members.filter((other) => other !== one && contains(everything(other), one.status.purged));
   return candidates.some((one) => followersOf(one).length >= needed);
 }
@@ -79,7 +79,7 @@ function canFollow(members: readonly AnsweringMember[], needed: number): boolean
 /**
  * Why a member that lost its data, and with it its promise, may not receive from this primary yet,
  * and so acknowledge its commits. Maybe it promised a later epoch, and the primary of that epoch is
- * away: then this primary must get no acknowledgement. Some member of that later quorum is among
+ * away: then this primary must get no acknowledgment. Some member of that later quorum is among
  * any A + 1 others. So that many must answer, and know no later epoch.
  *
  * A primary that is the last copy needs no such answer: see {@link EpochPromise.isLastCopy}.
@@ -87,7 +87,7 @@ function canFollow(members: readonly AnsweringMember[], needed: number): boolean
  */
 export function whyNotReceive(
   members: readonly MemberObservation[],
-  { member, primary }: { readonly member: string; readonly primary: AnsweringMember },
+  { member, primary }: { readonly member: string; readonly primary: ReachableMember },
 ): string | undefined {
   if (isLastCopy(primary)) return undefined;
   const others = members.filter(({ name }) => name !== member);
@@ -96,8 +96,8 @@ export function whyNotReceive(
     ({ status }) => (status?.promise?.epoch ?? 0) > epoch || (status?.row?.epoch ?? 0) > epoch,
   );
   if (later !== undefined) return `${later.name} has recorded a later epoch than ${epoch}`;
-  const needed = acknowledgements(members.length) + 1;
-  const there = answering(others).map(({ name }) => name);
+  const needed = acknowledgments(members.length) + 1;
+  const there = responding(others).map(({ name }) => name);
   if (there.length >= needed) return undefined;
   const away = others.filter(({ name }) => !there.includes(name)).map(({ name }) => name);
   return (
@@ -108,7 +108,7 @@ export function whyNotReceive(
 }
 
 function describeTooFew(members: readonly MemberObservation[], needed: number): string {
-  const good = answering(members)
+  const good = responding(members)
     .filter(counts)
     .map(({ name }) => name);
   const bad = members.filter(({ name }) => !good.includes(name)).map(whyNot);
@@ -133,7 +133,7 @@ function whyNot({ name, contact, status }: MemberObservation): string {
 function remedyFor(members: readonly MemberObservation[]): string {
   const away = members.filter(({ contact }) => contact.kind !== 'answers').map(({ name }) => name);
   if (away.length > 0) return `Start ${away.join(' or ')} with its existing data directory.`;
-  const empty = answering(members).filter((member) => everything(member).size === 0);
+  const empty = responding(members).filter((member) => everything(member).size === 0);
   if (empty.length > 0) {
     const names = empty.map(({ name }) => name).join(' or ');
     return `Restore the data directory of ${names}. If it is permanently lost, run ${ACCEPT_LOSS}.`;

@@ -1,11 +1,11 @@
-import { acknowledgements } from '../../common/mysql/members.ts';
+import { acknowledgments } from '../../common/mysql/members.ts';
 import { backlogOf } from './backlog.ts';
 import { hasHungCommits } from './compare.ts';
 import type { Repair } from './decision.ts';
 import {
-  answering,
+  responding,
   everything,
-  type AnsweringMember,
+  type ReachableMember,
   type MemberObservation,
   type MemberStatus,
 } from './observation.ts';
@@ -14,10 +14,10 @@ import { isInItsMode } from './witness.ts';
 /** A replica that has had transactions of its own for so long is compared with the primary, ms. */
 export const ERRANT_MS = 1000;
 /**
- * When a commit hangs for so long though a connected replica has it, its acknowledgement was lost,
+ * When a commit hangs for so long though a connected replica has it, its acknowledgment was lost,
  * ms.
  */
-export const LOST_ACKNOWLEDGEMENT_MS = 300;
+export const LOST_ACKNOWLEDGMENT_MS = 300;
 /**
  * A connected replica that has not received this many transactions gets them without syncs. A
  * smaller difference may only mean that the two members were polled at different times.
@@ -30,14 +30,14 @@ const LARGE_BACKLOG = 2000;
  */
 export function repairsFor(
   members: readonly MemberObservation[],
-  primary: AnsweringMember,
+  primary: ReachableMember,
 ): readonly Repair[] {
-  const needed = acknowledgements(members.length);
+  const needed = acknowledgments(members.length);
   const repairs: Repair[] = [];
-  for (const member of answering(members)) {
+  for (const member of responding(members)) {
     if (member.work !== undefined) continue;
     if (member.name === primary.name) {
-      if (isAcknowledgementLost(members, member)) {
+      if (isAcknowledgmentLost(members, member)) {
         const reason =
           'a replica received its last commit, but the semisynchronous acknowledgement was lost';
         repairs.push({ member: member.name, action: 'release commits', reason });
@@ -49,7 +49,7 @@ export function repairsFor(
     // reason to stop a replica.
     const mayStop =
       member.errantMs === 0 ||
-      (primary.stalledMs < LOST_ACKNOWLEDGEMENT_MS &&
+      (primary.stalledMs < LOST_ACKNOWLEDGMENT_MS &&
         acknowledgersWithout(member, { members, primary, repairs }) >= needed);
     repairs.push(...repairOfReplica(mayStop ? member : withoutSuspicion(member), primary));
   }
@@ -57,9 +57,9 @@ export function repairsFor(
 }
 
 /** The same member as if it had no transactions of its own: a mere suspicion can wait. */
-const withoutSuspicion = (member: AnsweringMember): AnsweringMember => ({ ...member, errantMs: 0 });
+const withoutSuspicion = (member: ReachableMember): ReachableMember => ({ ...member, errantMs: 0 });
 
-function repairOfPrimary({ name, status }: AnsweringMember, needed: number): readonly Repair[] {
+function repairOfPrimary({ name, status }: ReachableMember, needed: number): readonly Repair[] {
   const reasons = [
     ...(status.source || needed === 0 ? [] : ['semisynchronous replication is disabled on it']),
     ...status.unsafe,
@@ -80,13 +80,13 @@ function repairOfPrimary({ name, status }: AnsweringMember, needed: number): rea
  * acknowledged a transaction, MySQL never asks it again: only the next transaction is acknowledged,
  * and all others with it. On a quiet cluster nobody may write one.
  */
-function isAcknowledgementLost(
+function isAcknowledgmentLost(
   members: readonly MemberObservation[],
-  { stalledMs, address, status }: AnsweringMember,
+  { stalledMs, address, status }: ReachableMember,
 ): boolean {
   return (
-    stalledMs >= LOST_ACKNOWLEDGEMENT_MS &&
-    answering(members).some((replica) => {
+    stalledMs >= LOST_ACKNOWLEDGMENT_MS &&
+    responding(members).some((replica) => {
       const { state, host, port } = replica.status.receiver;
       return (
         state === 'on' &&
@@ -99,7 +99,7 @@ function isAcknowledgementLost(
   );
 }
 
-function repairOfReplica(member: AnsweringMember, primary: AnsweringMember): readonly Repair[] {
+function repairOfReplica(member: ReachableMember, primary: ReachableMember): readonly Repair[] {
   const { name, status } = member;
   const reason = whyRejoin(member, primary);
   if (reason !== undefined) return [{ member: name, action: 'rejoin', reason }];
@@ -116,7 +116,7 @@ function repairOfReplica(member: AnsweringMember, primary: AnsweringMember): rea
 
 interface Others {
   readonly members: readonly MemberObservation[];
-  readonly primary: AnsweringMember;
+  readonly primary: ReachableMember;
   /** Repairs that are decided on already, and will begin at the same time. */
   readonly repairs: readonly Repair[];
 }
@@ -127,21 +127,21 @@ interface Others {
  * once, every write would hang.
  */
 function acknowledgersWithout(
-  member: AnsweringMember,
+  member: ReachableMember,
   { members, primary, repairs }: Others,
 ): number {
   const busy = [member.name, primary.name, ...repairs.map((repair) => repair.member)];
-  const isFree = (other: AnsweringMember): boolean =>
+  const isFree = (other: ReachableMember): boolean =>
     !busy.includes(other.name) &&
     other.work === undefined &&
     whyRejoin(withoutSuspicion(other), primary) === undefined;
-  return answering(members).filter(isFree).length;
+  return responding(members).filter(isFree).length;
 }
 
 /** Why a member must rejoin; undefined when it is a good replica of this primary. */
 export function whyRejoin(
-  { status, errantMs }: AnsweringMember,
-  primary: AnsweringMember,
+  { status, errantMs }: ReachableMember,
+  primary: ReachableMember,
 ): string | undefined {
   const { receiver, applier } = status;
   if (status.isGivenUp) return 'its re-seed is not complete';
@@ -167,7 +167,7 @@ export function whyRejoin(
   return status.offline ? 'it is in offline_mode' : whyCatchUp(status, primary);
 }
 
-function whyCatchUp(status: MemberStatus, primary: AnsweringMember): string | undefined {
+function whyCatchUp(status: MemberStatus, primary: ReachableMember): string | undefined {
   if (!status.acknowledges) return 'it does not acknowledge commits';
   if (!isInItsMode(status)) return `it must catch up for mysql.durability: ${status.durability}`;
   if (status.skipsSyncs) return undefined;

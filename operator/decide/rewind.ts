@@ -2,7 +2,7 @@ import type { TransactionHead } from '../../common/binlog/transaction-head.ts';
 import { contains, parseGtidSet, type GtidSet } from '../../common/gtid/set.ts';
 import { isSameLineage } from '../../common/mysql/lineage.ts';
 import { quorum } from '../../common/mysql/members.ts';
-import { answering, type AnsweringMember, type MemberObservation } from './observation.ts';
+import { responding, type ReachableMember, type MemberObservation } from './observation.ts';
 import { counts } from './quorum.ts';
 import { isHalfDone, servingPrimary } from './roles.ts';
 
@@ -42,8 +42,8 @@ const MOST_BYTES = 8_000_000;
 export function successorOf(
   members: readonly MemberObservation[],
   member: string,
-): AnsweringMember | undefined {
-  const witnesses = answering(members).filter((one) => one.name !== member && counts(one));
+): ReachableMember | undefined {
+  const witnesses = responding(members).filter((one) => one.name !== member && counts(one));
   if (witnesses.length < quorum(members.length) || isHalfDone(members)) return undefined;
   const primary = servingPrimary(members);
   return witnesses.find(({ name }) => name === primary?.name);

@@ -1,21 +1,21 @@
 import { FENCED_HOST } from '../../common/names.ts';
 import { highestPromise, highestRow } from './epoch.ts';
 import {
-  answering,
-  type AnsweringMember,
+  responding,
+  type ReachableMember,
   type MemberObservation,
   type MemberStatus,
 } from './observation.ts';
 
 /** Whether clients can write there. */
-export const isOpen = ({ status }: AnsweringMember): boolean => !status.readOnly && !status.offline;
+export const isOpen = ({ status }: ReachableMember): boolean => !status.readOnly && !status.offline;
 
 /** Whether it is closed, as after a start or a demotion: no clients, no writes. */
-export const isClosed = ({ status }: AnsweringMember): boolean =>
+export const isClosed = ({ status }: ReachableMember): boolean =>
   status.offline && status.superReadOnly && !status.source;
 
 /** Whether it follows nobody, for good. */
-export const isFenced = ({ status }: AnsweringMember): boolean =>
+export const isFenced = ({ status }: ReachableMember): boolean =>
   status.receiver.host === FENCED_HOST;
 
 /**
@@ -31,7 +31,7 @@ const HEARD_MS = 1000;
  * Whether the replica is connected to that primary and has heard from it lately, by its own clock.
  */
 export const hears = (
-  { name, status: { receiver } }: AnsweringMember,
+  { name, status: { receiver } }: ReachableMember,
   primary: MemberObservation,
 ): boolean =>
   name !== primary.name &&
@@ -52,9 +52,9 @@ export function lastPrimary(members: readonly MemberObservation[]): MemberObserv
 }
 
 /** The primary that works: promoted last, open for writes, and answering. */
-export function servingPrimary(members: readonly MemberObservation[]): AnsweringMember | undefined {
+export function servingPrimary(members: readonly MemberObservation[]): ReachableMember | undefined {
   const last = lastPrimary(members);
-  return answering(members).find((member) => member.name === last?.name && isOpen(member));
+  return responding(members).find((member) => member.name === last?.name && isOpen(member));
 }
 
 /**

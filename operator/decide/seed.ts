@@ -1,5 +1,5 @@
 import { count, subtract } from '../../common/gtid/set.ts';
-import { answering, type MemberObservation, type MemberStatus } from './observation.ts';
+import { responding, type MemberObservation, type MemberStatus } from './observation.ts';
 import { whyRejoin } from './repair.ts';
 
 /** Fewer transactions are applied sooner than a clone and its two restarts finish. */
@@ -14,7 +14,7 @@ export function isCloneFaster(
   { member, primary }: { readonly member: string; readonly primary: string },
   { promise, purged, executed, isGivenUp }: MemberStatus,
 ): boolean {
-  const others = answering(members).filter(({ name }) => name !== member);
+  const others = responding(members).filter(({ name }) => name !== member);
   const source = others.find(({ name }) => name === primary);
   // A cloned member has purged transactions.
   if (source === undefined || promise?.own === true || isGivenUp || purged.size > 0) return false;

@@ -1,10 +1,10 @@
 import { contains } from '../../common/gtid/set.ts';
-import { acknowledgements } from '../../common/mysql/members.ts';
+import { acknowledgments } from '../../common/mysql/members.ts';
 import { compareSeries, seriesOf } from '../../common/mysql/series.ts';
 import {
-  answering,
+  responding,
   everything,
-  type AnsweringMember,
+  type ReachableMember,
   type MemberObservation,
 } from './observation.ts';
 import { counts } from './quorum.ts';
@@ -17,16 +17,17 @@ import { lastPrimary } from './roles.ts';
  */
 
 /** A member, with its last status if it ever had one. */
-export type Member = Pick<MemberObservation, 'name' | 'status'>;
+export type VersionedMember = Pick<MemberObservation, 'name' | 'status'>;
 
 /** A member that has never answered is neither older nor newer. */
-export const isOlder = ({ status: a }: Member, { status: b }: Member): boolean =>
+export const isOlder = ({ status: a }: VersionedMember, { status: b }: VersionedMember): boolean =>
   a !== undefined && b !== undefined && compareSeries(a.version, b.version) < 0;
 
-export const isSameSeries = (a: Member, b: Member): boolean => !isOlder(a, b) && !isOlder(b, a);
+export const isSameSeries = (a: VersionedMember, b: VersionedMember): boolean =>
+  !isOlder(a, b) && !isOlder(b, a);
 
 /** Such as `MySQL 8.4`. */
-export const seriesName = ({ status }: Member): string =>
+export const seriesName = ({ status }: VersionedMember): string =>
   `MySQL ${seriesOf(status?.version ?? '')}`;
 
 /**
@@ -38,7 +39,7 @@ export const seriesName = ({ status }: Member): string =>
 export const seriesModel = (
   known: readonly MemberObservation[],
   prefer: string | undefined,
-): Member | undefined => known.find(({ name }) => name === prefer) ?? lastPrimary(known);
+): VersionedMember | undefined => known.find(({ name }) => name === prefer) ?? lastPrimary(known);
 
 /** How the winner of an election makes way for a member of the wanted series. */
 export type HandOver =
@@ -53,9 +54,9 @@ export type HandOver =
  * @param model see {@link seriesModel}
  */
 export function planHandOver(
-  winner: Pick<AnsweringMember, 'name' | 'status'>,
-  fenced: readonly AnsweringMember[],
-  model: Member | undefined,
+  winner: Pick<ReachableMember, 'name' | 'status'>,
+  fenced: readonly ReachableMember[],
+  model: VersionedMember | undefined,
 ): HandOver {
   if (model === undefined || isSameSeries(winner, model)) return { kind: 'none' };
   const { executed } = winner.status;
@@ -82,8 +83,8 @@ export function planHandOver(
  * @returns undefined when their series allow it
  */
 export function whyNotSwitchTo(
-  member: Member,
-  primary: Member,
+  member: VersionedMember,
+  primary: VersionedMember,
   members: readonly MemberObservation[],
 ): string | undefined {
   if (isOlder(member, primary)) {
@@ -92,10 +93,10 @@ export function whyNotSwitchTo(
       'a downgrade is not supported'
     );
   }
-  const followers = answering(members).filter(
+  const followers = responding(members).filter(
     (other) => other.name !== member.name && !isOlder(other, member),
   );
-  if (!isOlder(primary, member) || followers.length >= acknowledgements(members.length)) {
+  if (!isOlder(primary, member) || followers.length >= acknowledgments(members.length)) {
     return undefined;
   }
   return `${member.name} runs ${seriesName(member)}, and only older members could replicate from it`;

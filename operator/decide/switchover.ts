@@ -1,7 +1,7 @@
 import { count, subtract } from '../../common/gtid/set.ts';
 import { backlogOf, SMALL_BACKLOG } from './backlog.ts';
 import type { Decision } from './decision.ts';
-import { answering, type AnsweringMember, type ClusterObservation } from './observation.ts';
+import { responding, type ReachableMember, type ClusterObservation } from './observation.ts';
 import { planFailover } from './plan-failover.ts';
 import { counts } from './quorum.ts';
 import { whyRejoin } from './repair.ts';
@@ -20,7 +20,7 @@ const MAY_APPLY_MS = 1000;
  */
 export function planSwitchover(
   observation: ClusterObservation,
-  primary: AnsweringMember,
+  primary: ReachableMember,
 ): Decision | undefined {
   const { switchover, leaving } = observation;
   const { name } = primary;
@@ -40,7 +40,7 @@ export function planSwitchover(
   });
 }
 
-const unmarkedFirst = (a: AnsweringMember, b: AnsweringMember): number =>
+const unmarkedFirst = (a: ReachableMember, b: ReachableMember): number =>
   Number(a.status.mark.state !== 'none') - Number(b.status.mark.state !== 'none');
 
 interface Wish {
@@ -55,12 +55,12 @@ interface Wish {
  */
 function handOver(
   observation: ClusterObservation,
-  primary: AnsweringMember,
+  primary: ReachableMember,
   { situation, to, reason }: Wish,
 ): Decision {
   const { leaving, outdated } = observation;
   const { name: from, status } = primary;
-  const isReady = (member: AnsweringMember): boolean => {
+  const isReady = (member: ReachableMember): boolean => {
     const { name, work } = member;
     const isWanted = to === undefined ? name !== from : name === to;
     const missing = count(subtract(status.executed, member.status.executed));
@@ -99,10 +99,10 @@ function handOver(
 /** The members whose MySQL series allows it. A primary that must go takes any, if there is none. */
 function candidates(
   { members, leaving }: ClusterObservation,
-  primary: AnsweringMember,
+  primary: ReachableMember,
   situation: Wish['situation'],
-): readonly AnsweringMember[] {
-  const staying = answering(members).filter(
+): readonly ReachableMember[] {
+  const staying = responding(members).filter(
     ({ name }) => name !== primary.name && !leaving.includes(name),
   );
   const suitable = staying.filter((one) => whyNotSwitchTo(one, primary, members) === undefined);
@@ -115,22 +115,22 @@ function candidates(
  */
 function lateFollowers(
   { members, leaving }: ClusterObservation,
-  primary: AnsweringMember,
+  primary: ReachableMember,
   next: string | undefined,
 ): readonly string[] {
   const remaining = members.filter(
     ({ name }) => name !== primary.name && name !== next && !leaving.includes(name),
   );
   // A switchover would interrupt the repair that transfers its backlog.
-  const mayLack = ({ work }: AnsweringMember): number =>
+  const mayLack = ({ work }: ReachableMember): number =>
     work === undefined ? MAY_LACK : SMALL_BACKLOG;
-  const isClose = (member: AnsweringMember): boolean =>
+  const isClose = (member: ReachableMember): boolean =>
     hears(member, primary) &&
     member.status.acknowledges &&
     backlogOf(member.status, primary.status) <= mayLack(member);
-  if (answering(remaining).some(isClose)) return [];
+  if (responding(remaining).some(isClose)) return [];
   const awaited = leaving.includes(primary.name)
     ? remaining
-    : answering(remaining).filter((member) => counts(member) && hears(member, primary));
+    : responding(remaining).filter((member) => counts(member) && hears(member, primary));
   return awaited.map(({ name }) => name);
 }

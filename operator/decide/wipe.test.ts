@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { closed, gone, gtids, member, primary } from './fixtures.ts';
-import type { AnsweringMember } from './observation.ts';
+import type { ReachableMember } from './observation.ts';
 import { whyNotWipe } from './wipe.ts';
 
 const SET = '0:1-10,1:1-5';
@@ -11,7 +11,7 @@ const copy = member(2, { executed: SET, row: [2, 1], promise: 2 });
 const FAILED = { running: false, error: 'Could not execute' };
 /** It cannot apply, and so never counts. */
 const broken = member(0, { executed: '', received: SET, promise: null, applier: FAILED });
-const received = (last: string): AnsweringMember =>
+const received = (last: string): ReachableMember =>
   member(2, { executed: '0:1-5', received: `0:6-10,${last}`, promise: -2, applier: FAILED });
 
 const needs = (what: string): string =>
@@ -23,10 +23,10 @@ const NOT_PROMOTED = 'mysql-1 is not the promoted primary of the current epoch';
 
 const CASES: readonly (readonly [
   title: string,
-  victim: AnsweringMember,
-  other: AnsweringMember,
+  victim: ReachableMember,
+  other: ReachableMember,
   expected: string | undefined,
-  source?: AnsweringMember,
+  source?: ReachableMember,
 ])[] = [
   ['the primary and one other have everything', victim, copy, undefined],
   [

@@ -1,12 +1,12 @@
 import { contains, type GtidSet } from '../../common/gtid/set.ts';
-import { acknowledgements } from '../../common/mysql/members.ts';
+import { acknowledgments } from '../../common/mysql/members.ts';
 import { hasHungCommits } from './compare.ts';
 import { highestRow } from './epoch.ts';
 import {
-  answering,
+  responding,
   everything,
   isLastCopy,
-  type AnsweringMember,
+  type ReachableMember,
   type MemberObservation,
 } from './observation.ts';
 import { counts } from './quorum.ts';
@@ -14,7 +14,7 @@ import { isOpen } from './roles.ts';
 import { isSameSeries, seriesName } from './series.ts';
 
 /** What {@link whyNotWipe} asks. */
-export interface WipeQuestion {
+export interface WipeInput {
   readonly members: readonly MemberObservation[];
   /** The member whose data would be replaced. */
   readonly victim: string;
@@ -36,11 +36,11 @@ export interface WipeQuestion {
  * An empty member is a copy of nothing. Any member needs a donor of its own MySQL series.
  * @returns the reason in words; undefined when the data may be replaced
  */
-export const whyNotWipe = (question: WipeQuestion): string | undefined =>
-  whyLastCopy(question) ?? whyNoDonor(question);
+export const whyNotWipe = (request: WipeInput): string | undefined =>
+  whyLastCopy(request) ?? whyNoDonor(request);
 
-function whyLastCopy({ members, victim, primary, primarySet }: WipeQuestion): string | undefined {
-  const there = answering(members);
+function whyLastCopy({ members, victim, primary, primarySet }: WipeInput): string | undefined {
+  const there = responding(members);
   const current = there.find(({ name }) => name === primary);
   if (
     current === undefined ||
@@ -64,7 +64,7 @@ function whyLastCopy({ members, victim, primary, primarySet }: WipeQuestion): st
   const isRelied = own === undefined || own.promise?.own === true;
   const isCopy = isRelied ? counts : keepsItsData;
   const copies = others.filter((member) => isCopy(member) && contains(synced(member), primarySet));
-  const needed = acknowledgements(members.length);
+  const needed = acknowledgments(members.length);
   if (copies.length >= needed) return undefined;
   return (
     `${needed} of the other replicas must have all transactions of ${primary}, but ` +
@@ -72,9 +72,9 @@ function whyLastCopy({ members, victim, primary, primarySet }: WipeQuestion): st
   );
 }
 
-function whyNoDonor({ members, victim }: WipeQuestion): string | undefined {
+function whyNoDonor({ members, victim }: WipeInput): string | undefined {
   const own = members.find(({ name }) => name === victim);
-  const peers = answering(members).filter(({ name }) => name !== victim);
+  const peers = responding(members).filter(({ name }) => name !== victim);
   if (own === undefined || peers.some((peer) => isSameSeries(peer, own))) return undefined;
   return (
     `no other reachable member runs ${seriesName(own)}, and CLONE does not cross series. ` +
@@ -86,13 +86,8 @@ function whyNoDonor({ members, victim }: WipeQuestion): string | undefined {
  * Whether a member may discard its relay log and receive it again from the primary, as it must to
  * change its source while its applier is stopped. The primary and A others have to hold all of it.
  */
-export function mayDiscardRelayLog({
-  members,
-  victim,
-  primary,
-  primarySet,
-}: WipeQuestion): boolean {
-  const there = answering(members);
+export function mayDiscardRelayLog({ members, victim, primary, primarySet }: WipeInput): boolean {
+  const there = responding(members);
   const [own, source] = [victim, primary].map((name) => there.find((one) => one.name === name));
   if (own === undefined || source === undefined || !isOpen(source)) return false;
   const data = everything(own);
@@ -103,29 +98,29 @@ export function mayDiscardRelayLog({
   return (
     contains(primarySet, data) &&
     contains(own.status.executed, source.status.purged) &&
-    copies.length >= acknowledgements(members.length)
+    copies.length >= acknowledgments(members.length)
   );
 }
 
 /** What a power cut would leave of its transactions. */
-const synced = (member: AnsweringMember): GtidSet =>
+const synced = (member: ReachableMember): GtidSet =>
   member.status.acknowledges ? everything(member) : member.status.executed;
 
 /** Then none would ever have a copy if each waited for another. */
 const areAllGivenUp = (members: readonly MemberObservation[], primary: string): boolean =>
-  answering(members).filter(
+  responding(members).filter(
     (member) =>
       member.name !== primary && (member.status.isGivenUp || everything(member).size === 0),
   ).length ===
   members.length - 1;
 
-const keepsItsData = ({ status }: AnsweringMember): boolean =>
+const keepsItsData = ({ status }: ReachableMember): boolean =>
   !status.isGivenUp && status.unsafe.length === 0;
 
 /** Whether it is open for writes, or takes none only until another member has a copy. */
-const isPromoted = (member: AnsweringMember): boolean => isOpen(member) || isLastCopy(member);
+const isPromoted = (member: ReachableMember): boolean => isOpen(member) || isLastCopy(member);
 
-function describeOthers(others: readonly AnsweringMember[], primarySet: GtidSet): string {
+function describeOthers(others: readonly ReachableMember[], primarySet: GtidSet): string {
   if (others.length === 0) return 'none is reachable';
   return others
     .map((member) =>

@@ -1,9 +1,9 @@
 import { ACCEPT_LOSS } from './decision.ts';
-import type { AnsweringMember, MemberStatus } from './observation.ts';
+import type { ReachableMember, MemberStatus } from './observation.ts';
 
 /* Who can vouch for acknowledged writes. See docs/internals/durability.md. */
 
-type Members = readonly AnsweringMember[];
+type Members = readonly ReachableMember[];
 
 /** Whether it acknowledged without syncs before it restarted, and has not caught up since. */
 export const mayHaveForgotten = ({ guarantor, skipsSyncs }: MemberStatus): boolean =>

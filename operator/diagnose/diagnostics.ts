@@ -4,7 +4,7 @@ import type { MemberObservation } from '../decide/observation.ts';
 import { lastPrimary, servingPrimary } from '../decide/roles.ts';
 import { readFreeBytes } from '../mysql/disk-space.ts';
 import { pollMember, type Access } from '../mysql/poller.ts';
-import { errnoOf, type Session } from '../mysql/session.ts';
+import { errnoOf, type AdminSession } from '../mysql/session.ts';
 import { applyingIn } from './applying.ts';
 import { suspectsIn, type Blocker } from './blockers.ts';
 import type { Diagnosis, MemberDiagnosis } from './diagnosis.ts';
@@ -53,7 +53,7 @@ export class Diagnostics {
     }
   }
 
-  async #poll(member: string, session: Session): Promise<number> {
+  async #poll(member: string, session: AdminSession): Promise<number> {
     const { clock, journal, locks, platform } = this.#context;
     const suspects = this.#sampled.get(member)?.suspects ?? new LastingSuspects();
     const sample = await takeSample(session, suspects.hasAny);
@@ -97,11 +97,11 @@ export class Diagnostics {
       name,
       status: { executed },
     } = primary;
-    this.#history.record(name, { executed, at: this.#answeredAt(name) });
+    this.#history.record(name, { executed, at: this.#respondedAt(name) });
     this.#history.prune(members.flatMap(({ status }) => status?.executed ?? []));
   }
 
-  #answeredAt(member: string): number {
+  #respondedAt(member: string): number {
     const { clock, watch } = this.#context;
     return clock.now() - (watch.lastContactMs().get(member) ?? 0);
   }
@@ -138,7 +138,7 @@ export class Diagnostics {
   #lagMs({ name, status }: MemberObservation, primary: MemberObservation | undefined): number {
     if (status === undefined) return 0;
     const { executed, received } = status;
-    const byHistory = this.#history.lagMs({ executed, at: this.#answeredAt(name) });
+    const byHistory = this.#history.lagMs({ executed, at: this.#respondedAt(name) });
     const own = this.#sampled.get(name);
     const [worker] = own?.sample.workers ?? [];
     if (own === undefined || worker === undefined || contains(executed, received)) return byHistory;

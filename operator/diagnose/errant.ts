@@ -1,5 +1,5 @@
 import { EMPTY_GTID_SET, ofServer, subtract, type GtidSet } from '../../common/gtid/set.ts';
-import type { AnsweringMember, MemberObservation } from '../decide/observation.ts';
+import type { ReachableMember, MemberObservation } from '../decide/observation.ts';
 
 /**
  * The transactions that a member has and the primary never had. A commit that still waits on the
@@ -7,7 +7,7 @@ import type { AnsweringMember, MemberObservation } from '../decide/observation.t
  */
 export function errantOn(
   { status, errantMs }: MemberObservation,
-  primary: AnsweringMember | undefined,
+  primary: ReachableMember | undefined,
 ): GtidSet {
   if (status === undefined || primary === undefined || errantMs === 0) return EMPTY_GTID_SET;
   const { executed, waiting, serverUuid } = primary.status;

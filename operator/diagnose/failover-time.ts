@@ -1,5 +1,5 @@
 import { quorum } from '../../common/mysql/members.ts';
-import { answering, type MemberObservation } from '../decide/observation.ts';
+import { responding, type MemberObservation } from '../decide/observation.ts';
 import { counts } from '../decide/quorum.ts';
 import { servingPrimary } from '../decide/roles.ts';
 import { witnessesAmong } from '../decide/witness.ts';
@@ -19,7 +19,7 @@ export function expectedFailoverSeconds(
 ): number | null {
   const primary = servingPrimary(members);
   const others = witnessesAmong(
-    answering(members).filter((one) => one.name !== primary?.name && counts(one)),
+    responding(members).filter((one) => one.name !== primary?.name && counts(one)),
   );
   const lags = others
     .filter(({ status }) => status.applier.running && !status.isMarkedErrant)

@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import { parseGtidSet } from '../../common/gtid/set.ts';
 import { run } from '../../common/system/run.ts';
 import { largeGtidSet } from '../../testing/gtids.ts';
-import { PrimaryHistory, type Position } from './lag.ts';
+import { PrimaryHistory, type LagPosition } from './lag.ts';
 
-const position = (last: number, at: number): Position => ({
+const position = (last: number, at: number): LagPosition => ({
   executed: parseGtidSet(`3e11fa47-71ca-11e1-9e33-c80aa9429562:1-${last}`),
   at,
 });

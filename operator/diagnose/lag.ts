@@ -4,7 +4,7 @@ import { contains, count, EMPTY_GTID_SET, subtract, type GtidSet } from '../../c
 const MOST_ENTRIES = 1000;
 
 /** What a member had executed at a time on the operator's monotonic clock, ms. */
-export interface Position {
+export interface LagPosition {
   readonly executed: GtidSet;
   readonly at: number;
 }
@@ -21,7 +21,7 @@ export class PrimaryHistory {
   #entries: { readonly transactions: number; readonly at: number }[] = [];
 
   /** Adds the primary's position. The history begins again with each new primary. */
-  record(primary: string, { executed, at }: Position): void {
+  record(primary: string, { executed, at }: LagPosition): void {
     if (primary !== this.#primary || !contains(executed, this.#executed)) this.#entries = [];
     [this.#primary, this.#executed] = [primary, executed];
     const transactions = count(executed);
@@ -39,7 +39,7 @@ export class PrimaryHistory {
   }
 
   /** For how long the primary had had a transaction that a member lacked, at least, ms. */
-  lagMs({ executed, at }: Position): number {
+  lagMs({ executed, at }: LagPosition): number {
     const applied = this.#appliedIn(executed);
     const oldest = this.#entries.find(({ transactions }) => transactions > applied);
     return Math.max(0, at - (oldest?.at ?? at));

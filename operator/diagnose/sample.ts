@@ -84,7 +84,7 @@ export interface Activity {
 /** One poll of one member. */
 export type Sample = Overview & Activity;
 
-/** States of a session that waits for the disk, for an acknowledgement, or behind one that does. */
+/** States of a session that waits for the disk, for an acknowledgment, or behind one that does. */
 export const COMMIT_STATES: readonly string[] = [
   'Waiting for semi-sync ACK from replica',
   'waiting for handler commit',

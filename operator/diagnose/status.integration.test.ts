@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
-import { takeDown, wellAgain } from '../../proof/harness/cluster.ts';
+import { takeDown, waitUntilHealthy } from '../../proof/harness/cluster.ts';
 import { untilState } from '../../proof/harness/replication.ts';
 import { errantPromiserOf } from '../mysql/status.ts';
 import { cluster, operator } from '../testing/shared-cluster.ts';
@@ -12,7 +12,7 @@ import { clientOf } from '../testing/status.ts';
 import type { MemberView, OperatorView } from '../view.ts';
 
 const client = await clientOf(operator);
-let primary = await wellAgain(operator);
+let primary = await waitUntilHealthy(operator);
 let replicas: readonly string[] = [];
 const connections: Connection[] = [];
 

@@ -1,5 +1,5 @@
 import { DATABASE } from '../../common/names.ts';
-import type { Session } from '../mysql/session.ts';
+import type { AdminSession } from '../mysql/session.ts';
 import {
   COMMIT_STATES,
   WRITE_EXCLUDING,
@@ -121,7 +121,7 @@ interface RawOverview extends Overview {
  * @param isSuspect read the {@link Activity} in any case
  * @throws DeadlineError or SessionError
  */
-export async function takeSample(session: Session, isSuspect: boolean): Promise<Sample> {
+export async function takeSample(session: AdminSession, isSuspect: boolean): Promise<Sample> {
   const read = async <T>(sql: string): Promise<T> =>
     (await session.query(sql, DEADLINE_MS))[0]?.['sample'] as T;
   const { slow, strongLocks, ...overview } = await read<RawOverview>(OVERVIEW);

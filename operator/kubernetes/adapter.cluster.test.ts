@@ -115,9 +115,9 @@ test('the mark that there is data survives the deletion of its ConfigMap', LIMIT
   const { api, paths } = namespace;
   await makeClaim('data-mysql-0', 'mysql');
   const state = new State(account, paths);
-  assert.equal(state.initialised, true);
+  assert.equal(state.initialized, true);
   assert.equal(await state.load(), false);
-  await state.markInitialised();
+  await state.markInitialized();
   assert.equal((await readData(paths.configMaps('holdfast-state')))['initialised'], 'yes');
   await api.call({ verb: 'delete', path: paths.configMaps('holdfast-state') });
   const later = new State(account, paths);

@@ -111,8 +111,8 @@ class KubernetesHost implements Host {
     this.platform = {
       members,
       notice: (member) => this.#notice(member),
-      initialised: () => state.initialised,
-      markInitialised: () => state.markInitialised(),
+      initialized: () => state.initialized,
+      markInitialized: () => state.markInitialized(),
       paused: () => this.lease.paused,
       recordPause: (paused) => this.lease.recordPause(paused),
       mayTakeLocks: () => this.lease.mayTakeLocks(),

@@ -91,11 +91,11 @@ test("only a holder that has not acted yet may end another's sessions", () => {
   const lostItsLocks = acting(acting(holding(0), 'acts', 50), 'stands by', 60);
   assert.equal(mayEndSessions(lostItsLocks, 100), false);
   assert.equal(mayEndSessions(renewed(lostItsLocks, ours('2'), 90), 100), false);
-  const takenAnew = renewed(
+  const retaken = renewed(
     givenBack(lostItsLocks, { holder: '', version: '3' }, 200),
     ours('4'),
     2000,
   );
-  assert.equal(mayEndSessions(takenAnew, 2001), true);
+  assert.equal(mayEndSessions(retaken, 2001), true);
   assert.equal(mayEndSessions(standing(0), 100), false);
 });

@@ -12,7 +12,7 @@ import { readSecret } from './secret.ts';
  */
 
 /** Longer than any of the operator's own limits, ms. */
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 /**
  * The password is in the environment, or else in the Secret: the first operator
@@ -36,7 +36,7 @@ async function send(
     const response = await fetch(url + path, {
       method: path === '/status' ? 'GET' : 'POST',
       headers: { authorization: `Bearer ${operatorToken(await password())}` },
-      signal: AbortSignal.timeout(LIMIT_MS),
+      signal: AbortSignal.timeout(TIMEOUT_MS),
       ...(body === undefined ? {} : { body }),
     });
     process.stdout.write(`${format(await response.text())}\n`);

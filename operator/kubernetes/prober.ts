@@ -28,7 +28,7 @@ export const PROBED_LAYERS: readonly ProbedLayer[] = ['web', 'edge'];
 
 interface Known {
   readonly firstSeenAt: number;
-  answeredAt: number | undefined;
+  respondedAt: number | undefined;
   asking: boolean;
 }
 
@@ -84,7 +84,7 @@ export class Prober {
       .filter(isRunning)
       .map((pod) => {
         const known = this.#known.get(pod.metadata.uid);
-        const silentMs = known?.answeredAt === undefined ? undefined : now - known.answeredAt;
+        const silentMs = known?.respondedAt === undefined ? undefined : now - known.respondedAt;
         return { ...viewOf(pod), silentMs, knownMs: now - (known?.firstSeenAt ?? now) };
       });
   }
@@ -92,7 +92,7 @@ export class Prober {
   #ask(pod: Pod, now: number): void {
     const known = this.#known.get(pod.metadata.uid) ?? {
       firstSeenAt: now,
-      answeredAt: undefined,
+      respondedAt: undefined,
       asking: false,
     };
     this.#known.set(pod.metadata.uid, known);
@@ -110,7 +110,7 @@ export class Prober {
         signal: AbortSignal.timeout(DEADLINE_MS),
       },
       (response) => {
-        known.answeredAt = this.#clock.now();
+        known.respondedAt = this.#clock.now();
         response.resume();
       },
     );

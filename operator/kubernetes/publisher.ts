@@ -85,7 +85,7 @@ export class Publisher {
       },
     } = this.#options;
     const silence = watch.lastContactMs();
-    const hasAnswered = new Set(
+    const hasResponded = new Set(
       watch
         .known()
         .filter(({ status }) => status !== undefined)
@@ -98,7 +98,7 @@ export class Publisher {
       const overdueMs = Math.max(0, (silence.get(name) ?? 0) - watch.graceMs(name));
       return {
         ...viewOf(pod),
-        silentMs: hasAnswered.has(name) ? overdueMs : undefined,
+        silentMs: hasResponded.has(name) ? overdueMs : undefined,
         knownMs: clock.now() - since,
       };
     });

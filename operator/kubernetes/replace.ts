@@ -2,7 +2,7 @@ import { ANNOTATIONS } from '../../common/deployment/kubernetes.ts';
 import { type Api, type Paths, type Pod } from '../../common/kubernetes-client/api.ts';
 import { ignoreMissing } from '../../common/kubernetes-client/client.ts';
 import { quorum } from '../../common/mysql/members.ts';
-import { answering, type ClusterObservation } from '../decide/observation.ts';
+import { responding, type ClusterObservation } from '../decide/observation.ts';
 import { counts } from '../decide/quorum.ts';
 import { lastPrimary, servingPrimary } from '../decide/roles.ts';
 
@@ -18,7 +18,7 @@ export const hasLostNode = ({ metadata }: Pod): boolean =>
  */
 export function whyNotReplace({ members }: ClusterObservation, name: string): string | undefined {
   const primary = servingPrimary(members);
-  const there = answering(members);
+  const there = responding(members);
   const good = there.filter(counts).length;
   if (there.some((member) => member.name === name))
     return 'it still responds, so its node is not lost';

@@ -24,7 +24,7 @@ export type Entries = Readonly<Record<string, string>>;
 export class State {
   readonly #api: Api;
   readonly #paths: Paths;
-  #initialised: boolean | undefined;
+  #initialized: boolean | undefined;
 
   constructor(api: Api, paths: Paths) {
     this.#api = api;
@@ -33,12 +33,12 @@ export class State {
 
   /** Whether the mark was found. Until then another operator may set it at any time. */
   get isMarked(): boolean {
-    return this.#initialised === true;
+    return this.#initialized === true;
   }
 
   /** Whether the cluster has ever had data. As long as that is unknown: yes. */
-  get initialised(): boolean {
-    return this.#initialised ?? true;
+  get initialized(): boolean {
+    return this.#initialized ?? true;
   }
 
   /**
@@ -46,25 +46,25 @@ export class State {
    * @throws ApiError
    */
   async load(): Promise<boolean> {
-    if (this.#initialised === true) return true;
+    if (this.#initialized === true) return true;
     const [map, claims] = await Promise.all([this.#readMap(), this.#claims()]);
-    this.#initialised = map?.data?.['initialised'] === YES || claims.some(hasMark);
-    return this.#initialised;
+    this.#initialized = map?.data?.['initialised'] === YES || claims.some(hasMark);
+    return this.#initialized;
   }
 
   /**
    * Sets the mark in both places.
    * @throws ApiError when one of them cannot be written
    */
-  async markInitialised(): Promise<void> {
+  async markInitialized(): Promise<void> {
     await this.write({ initialised: YES });
     await this.#markClaims();
-    this.#initialised = true;
+    this.#initialized = true;
   }
 
   /** Sets the mark again where it is missing, as on the claim of a new volume. @throws ApiError */
   async keepMark(): Promise<void> {
-    if (this.#initialised !== true) return;
+    if (this.#initialized !== true) return;
     await this.#markClaims();
     const isThere = (await this.#readMap())?.data?.['initialised'] === YES;
     if (!isThere) await this.write({ initialised: YES });
@@ -122,7 +122,7 @@ export class State {
         this.#api.call({
           verb: 'patch',
           path: this.#paths.claims(metadata.name),
-          body: { metadata: { annotations: { [ANNOTATIONS.initialised]: YES } } },
+          body: { metadata: { annotations: { [ANNOTATIONS.initialized]: YES } } },
         }),
       ),
     );
@@ -130,4 +130,4 @@ export class State {
 }
 
 const hasMark = ({ metadata }: Claim): boolean =>
-  metadata.annotations?.[ANNOTATIONS.initialised] === YES;
+  metadata.annotations?.[ANNOTATIONS.initialized] === YES;

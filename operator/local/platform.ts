@@ -27,8 +27,8 @@ function platformOf({ members, initialisedMark: mark, outdated = '' }: Settings)
   let paused = false;
   return {
     members,
-    initialised: () => (known ||= existsSync(mark)),
-    markInitialised: async () => {
+    initialized: () => (known ||= existsSync(mark)),
+    markInitialized: async () => {
       await writeDurably(mark);
       known = true;
     },

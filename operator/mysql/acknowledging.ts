@@ -4,8 +4,8 @@ import type { MemberControl } from './control.ts';
 const FLUSH_MS = 5000;
 
 /**
- * Switches a replica's acknowledgements and relay log syncs on or off together. MySQL negotiates
- * acknowledgements when the receiver connects, so a running receiver is restarted.
+ * Switches a replica's acknowledgments and relay log syncs on or off together. MySQL negotiates
+ * acknowledgments when the receiver connects, so a running receiver is restarted.
  */
 export async function setAcknowledging(
   control: MemberControl,

@@ -17,7 +17,7 @@ import {
   type Login,
   type OpenSession,
   type Row,
-  type Session,
+  type AdminSession,
 } from './session.ts';
 import { askStatus, errantPromiserOf, GIVEN_UP, promiserOf, WROTE } from './status.ts';
 
@@ -26,7 +26,7 @@ import { askStatus, errantPromiserOf, GIVEN_UP, promiserOf, WROTE } from './stat
  * threads or writes to disk.
  */
 const [QUICK_MS, SLOW_MS] = [2000, 5000];
-/** Ten years, ms: MySQL must never stop waiting for an acknowledgement. */
+/** Ten years, ms: MySQL must never stop waiting for an acknowledgment. */
 const TIMEOUT_MS = 315_360_000_000;
 /** How long mysqld may take to end by itself, ms. */
 const ENDS_MS = 10_000;
@@ -196,8 +196,8 @@ export class MemberControl {
     if (promise?.own) await this.writePromise(`SOURCE_USER = '${errantPromiserOf(serverUuid)}'`);
   }
 
-  /** Lets its commits wait for acknowledgements. The operator may write, clients not yet. */
-  async becomeSource(acknowledgements: number, { row, hasOldTable }: MemberStatus): Promise<void> {
+  /** Lets its commits wait for acknowledgments. The operator may write, clients not yet. */
+  async becomeSource(acknowledgments: number, { row, hasOldTable }: MemberStatus): Promise<void> {
     await this.run(`${RECORD_WRITES}, GLOBAL read_only = ON, GLOBAL super_read_only = OFF`);
     // Before commits wait: one that waits while it creates a schema keeps everybody out,
     // even the status statement.
@@ -205,25 +205,25 @@ export class MemberControl {
       this.run(sql, deadlineMs);
     if (row === undefined) await createEpochTable(run);
     else if (hasOldTable) await moveEpochRow(run);
-    if (acknowledgements > 0) {
-      await this.run(`SET GLOBAL rpl_semi_sync_source_wait_for_replica_count = ${acknowledgements},
+    if (acknowledgments > 0) {
+      await this.run(`SET GLOBAL rpl_semi_sync_source_wait_for_replica_count = ${acknowledgments},
         GLOBAL rpl_semi_sync_source_enabled = ON`);
     }
   }
 
   /**
-   * Corrects the settings that acknowledgements rely on, as far as that is possible without a
+   * Corrects the settings that acknowledgments rely on, as far as that is possible without a
    * restart.
    * @throws Error that names what only the settings file can change
    */
-  async fixSettings(role: 'primary' | 'replica', acknowledgements: number): Promise<void> {
+  async fixSettings(role: 'primary' | 'replica', acknowledgments: number): Promise<void> {
     await this.run(`SET GLOBAL sync_binlog = 1, GLOBAL innodb_flush_log_at_trx_commit = 1,
       GLOBAL rpl_semi_sync_source_wait_no_replica = ON,
       GLOBAL rpl_semi_sync_source_wait_point = 'AFTER_SYNC',
       GLOBAL rpl_semi_sync_source_timeout = ${TIMEOUT_MS},
-      GLOBAL rpl_semi_sync_source_wait_for_replica_count = ${Math.max(1, acknowledgements)},
+      GLOBAL rpl_semi_sync_source_wait_for_replica_count = ${Math.max(1, acknowledgments)},
       GLOBAL sync_relay_log = 1`);
-    if (role === 'primary' && acknowledgements > 0) {
+    if (role === 'primary' && acknowledgments > 0) {
       await this.run('SET GLOBAL rpl_semi_sync_source_enabled = ON');
     }
     const { unsafe } = await this.status();
@@ -240,9 +240,9 @@ export class MemberControl {
 
   /**
    * Runs statements beside the lock's session: it may be busy, and a session that is ended while it
-   * waits for an acknowledgement keeps its lock.
+   * waits for an acknowledgment keeps its lock.
    */
-  async inOwnSession<T>(task: (session: Session) => Promise<T>): Promise<T> {
+  async inOwnSession<T>(task: (session: AdminSession) => Promise<T>): Promise<T> {
     const { open, operator, guard } = this.#options;
     const session = await open({
       member: this.address,

@@ -1,5 +1,5 @@
 import type { Platform } from '../ports.ts';
-import type { Session } from './session.ts';
+import type { AdminSession } from './session.ts';
 
 /** The second one opens every tablespace. */
 const [QUICK_MS, SLOW_MS] = [5000, 120_000];
@@ -12,7 +12,10 @@ export const VOLUME_STATEMENT =
   'SELECT @@global.datadir AS directory, @@global.myisam_max_sort_file_size AS free';
 
 /** The free space on a member's volume. */
-export async function readFreeBytes(session: Session, { freeBytes }: Platform): Promise<number> {
+export async function readFreeBytes(
+  session: AdminSession,
+  { freeBytes }: Platform,
+): Promise<number> {
   const [row] = await session.query(VOLUME_STATEMENT, QUICK_MS);
   return freeBytes === undefined ? Number(row?.['free']) : freeBytes(String(row?.['directory']));
 }
@@ -23,7 +26,9 @@ export const TABLESPACES_STATEMENT = `SELECT SUM(TOTAL_EXTENTS * EXTENT_SIZE) AS
   FROM information_schema.files WHERE FILE_TYPE <> 'TEMPORARY'`;
 
 /** Bytes in all tablespaces, which CLONE copies, and in those of users, which it drops first. */
-export async function readTablespaces(session: Session): Promise<{ total: number; user: number }> {
+export async function readTablespaces(
+  session: AdminSession,
+): Promise<{ total: number; user: number }> {
   const [row] = await session.query(TABLESPACES_STATEMENT, SLOW_MS);
   return { total: Number(row?.['total']), user: Number(row?.['user']) };
 }

@@ -6,9 +6,9 @@ import {
   USERS,
 } from '../../common/names.ts';
 import type { EpochRow } from '../decide/observation.ts';
-import { errnoOf, type Row, type Session } from './session.ts';
+import { errnoOf, type Row, type AdminSession } from './session.ts';
 
-/** How long a commit may wait for its acknowledgement, ms. */
+/** How long a commit may wait for its acknowledgment, ms. */
 const ACKNOWLEDGED_MS = 5000;
 const CHECK_MS = 2000;
 const CREATE_MS = 5000;
@@ -109,7 +109,10 @@ const inItsPlace = <T>(task: (table: string) => Promise<T>): Promise<T> =>
  * Commits something that changes nothing, and waits until it is acknowledged, with all before it.
  * It locks no row, so one that hangs is in nobody's way.
  */
-export async function commitNothing(session: Session, deadlineMs = ACKNOWLEDGED_MS): Promise<void> {
+export async function commitNothing(
+  session: AdminSession,
+  deadlineMs = ACKNOWLEDGED_MS,
+): Promise<void> {
   await session.query('FLUSH OPTIMIZER_COSTS', deadlineMs);
 }
 
@@ -118,7 +121,7 @@ export async function commitNothing(session: Session, deadlineMs = ACKNOWLEDGED_
  * @throws Error when a concurrent promotion committed first
  */
 export async function writeEpochRow(
-  session: Session,
+  session: AdminSession,
   { member, epoch }: Pick<EpochRow, 'member' | 'epoch'>,
   deadlineMs = ACKNOWLEDGED_MS,
 ): Promise<void> {

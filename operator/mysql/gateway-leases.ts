@@ -1,5 +1,5 @@
 import { ALIVE_LOCK, LEASE_TABLE, PROCESS_MARK } from '../../common/names.ts';
-import { errnoOf, type Session } from './session.ts';
+import { errnoOf, type AdminSession } from './session.ts';
 
 const QUERY_MS = 5000;
 const ER_NO_SUCH_THREAD = 1094;
@@ -12,7 +12,7 @@ const MARKED_SESSIONS = `SELECT processlist_id AS id
   WHERE variable_name = ?`;
 
 /** The IDs of the gateway processes that have a lease. Empty if no gateway is installed. */
-export async function readLeases(primary: Session): Promise<ReadonlySet<string>> {
+export async function readLeases(primary: AdminSession): Promise<ReadonlySet<string>> {
   try {
     const rows = await primary.query(`SELECT process FROM ${LEASE_TABLE}`, QUERY_MS);
     return new Set(rows.map(({ process }) => String(process)));
@@ -22,7 +22,7 @@ export async function readLeases(primary: Session): Promise<ReadonlySet<string>>
   }
 }
 
-export async function sendsHeartbeats(primary: Session, process: string): Promise<boolean> {
+export async function sendsHeartbeats(primary: AdminSession, process: string): Promise<boolean> {
   const [row] = await primary.query('SELECT IS_FREE_LOCK(?) AS isFree', QUERY_MS, [
     ALIVE_LOCK + process,
   ]);
@@ -30,7 +30,7 @@ export async function sendsHeartbeats(primary: Session, process: string): Promis
 }
 
 /** @returns how many sessions the gateway process had on this member */
-export async function killSessionsOf(member: Session, process: string): Promise<number> {
+export async function killSessionsOf(member: AdminSession, process: string): Promise<number> {
   const rows = await member.query(MARKED_SESSIONS, QUERY_MS, [PROCESS_MARK + process]);
   for (const { id } of rows)
     await member.query(`KILL ${Number(id)}`, QUERY_MS).catch((error: unknown) => {

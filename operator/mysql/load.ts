@@ -24,7 +24,7 @@ export const readLoad = ([row]: readonly Row[]): Load | undefined =>
     ? {
         // A session that waits for a row lock keeps its state.
         running: Math.max(0, Number(row['running']) - Number(row['lockWaits'] ?? 0)),
-        awaitsAcknowledgement: Number(row['unacknowledged']) > 0,
+        awaitsAcknowledgment: Number(row['unacknowledged']) > 0,
         diskWaitMs: Number(row['diskWaitMs'] ?? 0),
       }
     : undefined;

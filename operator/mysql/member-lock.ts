@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { MemberAddress } from '../../common/mysql/members.ts';
 import { MEMBER_LOCK } from '../../common/names.ts';
 import type { Clock, Platform } from '../ports.ts';
-import type { Login, OpenSession, Row, Session } from './session.ts';
+import type { Login, OpenSession, Row, AdminSession } from './session.ts';
 
 /**
  * mysqld ends a lock's session that sends nothing for so long, s. So an operator that
@@ -46,10 +46,10 @@ export class MemberLock {
   readonly #access: LockAccess;
   readonly #lost: () => void;
   /** Holds the lock. */
-  #session: Session | undefined;
+  #session: AdminSession | undefined;
   #taking: Promise<boolean> | undefined;
   /** Asks whether the lock is free. */
-  #asker: Session | undefined;
+  #asker: AdminSession | undefined;
   #asking: Promise<boolean> | undefined;
   #closed = false;
   /** Statements that run, and those of them that take long. */
@@ -186,7 +186,7 @@ export class MemberLock {
   }
 
   /** Ends an own session whose statement hangs: it would keep the lock until then. */
-  async #abandon(session: Session): Promise<void> {
+  async #abandon(session: AdminSession): Promise<void> {
     this.release();
     const mark = this.#mark;
     const other = await this.#open().catch(() => undefined);
@@ -234,7 +234,7 @@ export class MemberLock {
     return false;
   }
 
-  #open(): Promise<Session> {
+  #open(): Promise<AdminSession> {
     const { open, login } = this.#access;
     return open({ member: this.member, login, via: 'admin', deadlineMs: CONNECT_MS });
   }

@@ -1,6 +1,6 @@
 import type { MemberAddress } from '../../common/mysql/members.ts';
 import type { Clock } from '../ports.ts';
-import type { Login, OpenSession, Session } from './session.ts';
+import type { Login, OpenSession, AdminSession } from './session.ts';
 
 const CONNECT_MS = 2000;
 /** Delay after a poll that failed, ms. */
@@ -16,15 +16,17 @@ export interface Access {
 /** What {@link pollMember} runs. */
 export interface PollTask {
   /** @returns the delay until the next poll, ms */
-  readonly poll: (session: Session) => Promise<number>;
+  readonly poll: (session: AdminSession) => Promise<number>;
   /** Called when connecting or polling failed. The next poll gets a new session. */
   readonly failed: (error: Error) => void;
   readonly signal: AbortSignal;
 }
 
 /** Opens a session on the admin port, which ignores `max_connections`. The caller ends it. */
-export const adminSession = ({ open, login }: Access, member: MemberAddress): Promise<Session> =>
-  open({ member, login, via: 'admin', deadlineMs: CONNECT_MS });
+export const adminSession = (
+  { open, login }: Access,
+  member: MemberAddress,
+): Promise<AdminSession> => open({ member, login, via: 'admin', deadlineMs: CONNECT_MS });
 
 /** Polls one member in a session of its own until the signal is aborted. Never rejects. */
 export async function pollMember(
@@ -32,7 +34,7 @@ export async function pollMember(
   member: MemberAddress,
   { poll, failed, signal }: PollTask,
 ): Promise<void> {
-  let session: Session | undefined;
+  let session: AdminSession | undefined;
   const end = (): void => session?.end();
   signal.addEventListener('abort', end);
   while (!signal.aborted) {

@@ -1,6 +1,6 @@
 import { USERS } from '../../common/names.ts';
 import { requirementStatement } from '../../servers/mysql/accounts.ts';
-import type { Session } from './session.ts';
+import type { AdminSession } from './session.ts';
 
 const STATEMENT_MS = 5000;
 
@@ -22,7 +22,7 @@ const PLAINTEXT_DUMPS = `SELECT processlist_id AS id FROM performance_schema.thr
  * @returns whether nothing is left to do
  * @throws DeadlineError, SessionError
  */
-export async function requireTls({ query }: Session, replicas: number): Promise<boolean> {
+export async function requireTls({ query }: AdminSession, replicas: number): Promise<boolean> {
   const rows = (sql: string, ...values: readonly unknown[]) => query(sql, STATEMENT_MS, values);
   const isOpen = async (): Promise<boolean> => (await rows(IS_OPEN)).length === 1;
   if (!(await isOpen())) return false;

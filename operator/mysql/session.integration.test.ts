@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { EPOCH_TABLE, USERS } from '../../common/names.ts';
 import { openReplication } from '../../proof/harness/replication.ts';
 import { startMembers } from '../../proof/harness/servers.ts';
-import { waitFor } from '../../testing/wait.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { DeadlineError, openSession, SessionError } from './session.ts';
 import { askStatus } from './status.ts';
 

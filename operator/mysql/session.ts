@@ -60,7 +60,7 @@ export class SessionError extends Error {
 export type Row = Readonly<Record<string, unknown>>;
 
 /** One connection to a member. Its statements run one after the other. */
-export interface Session {
+export interface AdminSession {
   /** MySQL's connection id. */
   readonly id: number;
   /**
@@ -97,7 +97,7 @@ export interface SessionOptions {
  * Connects to a member.
  * @throws DeadlineError or SessionError; its `code` is ECONNREFUSED when nothing listens
  */
-export type OpenSession = (options: SessionOptions) => Promise<Session>;
+export type OpenSession = (options: SessionOptions) => Promise<AdminSession>;
 
 /** {@link OpenSession} over the network, without encryption. */
 export const openSession: OpenSession = (options) => attempt(options, undefined);
@@ -128,7 +128,7 @@ export const cloneTls = (recipient: Endpoint, donor: Endpoint): string =>
 async function attempt(
   { member, login, via, deadlineMs, graceMs = () => 0 }: SessionOptions,
   encryption: Encryption | undefined,
-): Promise<Session> {
+): Promise<AdminSession> {
   const port = via === 'admin' ? member.adminPort : member.port;
   const connection = createConnection({
     host: member.host,
@@ -179,7 +179,12 @@ function watchLoss(connection: Connection): Loss {
   return loss;
 }
 
-function wrap(connection: Connection, name: string, loss: Loss, graceMs: () => number): Session {
+function wrap(
+  connection: Connection,
+  name: string,
+  loss: Loss,
+  graceMs: () => number,
+): AdminSession {
   let last = '';
   return {
     id: connection.threadId ?? 0,
@@ -199,12 +204,12 @@ function wrap(connection: Connection, name: string, loss: Loss, graceMs: () => n
       try {
         const rows = await within<unknown>({ deadlineMs, graceMs }, what, (done) => {
           loss.pending.add(done);
-          const answered = (error: QueryError | null, result: unknown): void => {
+          const responded = (error: QueryError | null, result: unknown): void => {
             loss.pending.delete(done);
             done(error, result);
           };
-          if (isRepeated) connection.execute(sql, answered);
-          else connection.query(sql, [...values], answered);
+          if (isRepeated) connection.execute(sql, responded);
+          else connection.query(sql, [...values], responded);
         });
         return Array.isArray(rows) ? (rows as Row[]) : [];
       } catch (error) {

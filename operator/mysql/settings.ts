@@ -1,13 +1,13 @@
-import { acknowledgements } from '../../common/mysql/members.ts';
+import { acknowledgments } from '../../common/mysql/members.ts';
 
 /**
- * With a shorter timeout MySQL could go on without acknowledgements before a person is there, ms:
+ * With a shorter timeout MySQL could go on without acknowledgments before a person is there, ms:
  * a day.
  */
 const LEAST_TIMEOUT_MS = 86_400_000;
 
 /**
- * Variables that a member's acknowledgements rely on: the value that each must have, and how a
+ * Variables that a member's acknowledgments rely on: the value that each must have, and how a
  * person writes it.
  */
 const NEEDED = {
@@ -40,7 +40,7 @@ export const DURABLE: readonly string[] = [
 ];
 
 /**
- * The settings that make a member's acknowledgements worthless.
+ * The settings that make a member's acknowledgments worthless.
  * @param members N
  * @param skipsSyncs the operator has let it acknowledge without syncing its relay log
  * @returns a sentence for each setting to change
@@ -50,7 +50,7 @@ export function unsafeSettings(
   members: number,
   skipsSyncs = false,
 ): readonly string[] {
-  const count = Math.max(1, acknowledgements(members));
+  const count = Math.max(1, acknowledgments(members));
   const needed = {
     ...NEEDED,
     rpl_semi_sync_source_wait_for_replica_count: [count, count],

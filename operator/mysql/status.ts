@@ -56,7 +56,7 @@ const PROMISE = `(SELECT ${object({ host: 'HOST', user: 'USER', mark: 'SSL_CA_PA
   FROM ${CONFIGURATION} WHERE CHANNEL_NAME = '${EPOCH_CHANNEL}')`;
 
 /**
- * Sessions that wait in a commit, for an acknowledgement or for the disk; and those that send
+ * Sessions that wait in a commit, for an acknowledgment or for the disk; and those that send
  * transactions to a replica. Only counted on a primary, since it costs a look at all sessions.
  * The list in INFORMATION_SCHEMA needs a temporary table, so it fails on a full disk.
  */
@@ -217,9 +217,9 @@ function readStatus(raw: RawStatus, members: number): MemberStatus {
 const readActivity = ({
   sessions,
   disk,
-}: RawStatus): Pick<MemberStatus, 'waiting' | 'awaitsAcknowledgement' | 'sending' | 'disk'> => ({
+}: RawStatus): Pick<MemberStatus, 'waiting' | 'awaitsAcknowledgment' | 'sending' | 'disk'> => ({
   waiting: sessions?.waiting ?? 0,
-  awaitsAcknowledgement: (sessions?.unacknowledged ?? 0) > 0,
+  awaitsAcknowledgment: (sessions?.unacknowledged ?? 0) > 0,
   sending: (sessions?.sending ?? 0) > 0,
   disk: { binlogBytes: disk?.binlogBytes ?? 0, syncs: disk?.syncs ?? 0 },
 });

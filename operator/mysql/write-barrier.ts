@@ -1,6 +1,6 @@
 import type { Clock } from '../ports.ts';
 import type { MemberControl } from './control.ts';
-import type { Session } from './session.ts';
+import type { AdminSession } from './session.ts';
 
 /** mysqld removes the barrier of an operator that hangs after this long, s. */
 const LIFETIME_S = 10;
@@ -29,7 +29,7 @@ export const behindWriteBarrier = <T>(
 async function requestReadLock(
   control: MemberControl,
   clock: Clock,
-  session: Session,
+  session: AdminSession,
 ): Promise<void> {
   await session.query(
     `SET SESSION wait_timeout = ${LIFETIME_S}, SESSION lock_wait_timeout = ${LIFETIME_S}`,

@@ -3,7 +3,7 @@ import { SILENCE_MS } from '../decide/decide.ts';
 import { highestRow } from '../decide/epoch.ts';
 import type { Inspection } from '../decide/inspection.ts';
 import {
-  answering,
+  responding,
   type ClusterObservation,
   type MemberObservation,
 } from '../decide/observation.ts';
@@ -99,7 +99,7 @@ export class ClusterWatch {
       void watcher.poll();
       this.#inspectors.get(watcher.member.name)?.closeIfOpenedBefore(watcher.openedAt ?? -Infinity);
     }
-    for (const { name, status } of answering(this.known())) {
+    for (const { name, status } of responding(this.known())) {
       this.#inspectors.get(name)?.poll(status.serverUuid);
     }
     this.#sampleLoad(now);
@@ -118,7 +118,7 @@ export class ClusterWatch {
       this.#sampler?.stop();
       this.#sampler = new LoadSampler({ ...this.#options, member });
     }
-    this.#sampler.poll(Math.max(this.#stalledMs, now - times.answeredAt) > SUSPICION_MS);
+    this.#sampler.poll(Math.max(this.#stalledMs, now - times.respondedAt) > SUSPICION_MS);
   }
 
   #loadOf(name: string): MemberObservation['load'] {
@@ -197,7 +197,7 @@ export class ClusterWatch {
       coldStartMs: this.#coldStartMs(members, now),
       recentTimeouts: this.#recentTimeouts().length,
       lastEpoch: this.#lastEpoch,
-      initialised: platform.initialised(),
+      initialized: platform.initialized(),
       switchover,
     };
   }
@@ -224,7 +224,7 @@ export class ClusterWatch {
     return new Map(
       this.watchers.map(({ member, times }) => [
         member.name,
-        this.#options.clock.now() - times.answeredAt,
+        this.#options.clock.now() - times.respondedAt,
       ]),
     );
   }
@@ -242,7 +242,7 @@ export class ClusterWatch {
   }
 
   #coldStartMs(members: readonly MemberObservation[], now: number): number | undefined {
-    const there = answering(members);
+    const there = responding(members);
     const isCold = there.every(isClosed) && there.length >= quorum(members.length);
     this.#coldStartAt = isCold ? (this.#coldStartAt ?? now) : undefined;
     return this.#coldStartAt === undefined ? undefined : now - this.#coldStartAt;
@@ -254,7 +254,7 @@ export class ClusterWatch {
 
   #isPrimarySilent(now: number): boolean {
     const isLate = (watcher: MemberWatcher | undefined): boolean =>
-      watcher !== undefined && now - watcher.times.answeredAt > SUSPICION_MS;
+      watcher !== undefined && now - watcher.times.respondedAt > SUSPICION_MS;
     if (!this.watchers.some(isLate)) return false;
     const watcher = this.#watcherOf(lastPrimary(this.known())?.name);
     return isLate(watcher) && watcher?.contact().kind === 'silent';
@@ -281,21 +281,21 @@ export class ClusterWatch {
     const watcher = this.#watcherOf(primary?.name);
     if (primary === undefined || watcher === undefined) return { name: '', ms: 0 };
     const { name } = primary;
-    const { answeredAt } = watcher.times;
+    const { respondedAt } = watcher.times;
     const received = members.flatMap((member) =>
       member.name === name || member.status === undefined ? [] : [member.status.received],
     );
-    const replicas = answering(members)
+    const replicas = responding(members)
       .filter((member) => member.name !== name)
       .map(({ status }) => status);
     const stalledMs = this.#hungCommits.lastingMs(primary, { now, replicas });
     // A busy member's poll has a long timeout, so no login follows. A sample proves as much.
     const sampledAt = this.#sampler?.name === name ? (this.#sampler.last?.at ?? 0) : 0;
-    const isSampled = sampledAt > Math.max(answeredAt + SILENCE_MS, watcher.openedAt ?? 0);
+    const isSampled = sampledAt > Math.max(respondedAt + SILENCE_MS, watcher.openedAt ?? 0);
     const hungMs = this.#hungDisk.lastingMs({
       primary: name,
-      answeredAt,
-      hungAt: Math.min(answeredAt, now - stalledMs),
+      respondedAt,
+      hungAt: Math.min(respondedAt, now - stalledMs),
       openedAt: isSampled ? sampledAt : watcher.openedAt,
       received,
       now,
@@ -321,7 +321,7 @@ export class ClusterWatch {
     const { serverUuid: uuid, executed } = source.status;
     return this.#errant.lastingMs(name, {
       executed: status.executed,
-      answeredAt: watcher.times.answeredAt,
+      respondedAt: watcher.times.respondedAt,
       primary: { uuid, executed, askedAt: source.times.askedAt },
       now,
     });

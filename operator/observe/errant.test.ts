@@ -6,7 +6,7 @@ import { ErrantTransactions } from './errant.ts';
 /** What mysql-1 had, and when it said so; what the primary had, and when that was asked. */
 type Look = readonly [
   executed: string,
-  answeredAt: number,
+  respondedAt: number,
   has: string,
   askedAt: number,
   now: number,
@@ -16,10 +16,10 @@ type Look = readonly [
 /** For how long mysql-1 has had errant transactions, at each look. */
 function lasting(...looks: readonly Look[]): readonly number[] {
   const errant = new ErrantTransactions();
-  return looks.map(([executed, answeredAt, has, askedAt, now, primary = 0]) =>
+  return looks.map(([executed, respondedAt, has, askedAt, now, primary = 0]) =>
     errant.lastingMs('mysql-1', {
       executed: gtids(executed),
-      answeredAt,
+      respondedAt,
       now,
       primary: { uuid: uuidOf(primary), executed: gtids(has), askedAt },
     }),

@@ -1,9 +1,9 @@
 import { intersection, subtract, type GtidSet } from '../../common/gtid/set.ts';
 
 /** The answers of a member and of the primary. Times are on the operator's monotonic clock, ms. */
-export interface Answers {
+export interface Responses {
   readonly executed: GtidSet;
-  readonly answeredAt: number;
+  readonly respondedAt: number;
   readonly primary: {
     readonly uuid: string;
     readonly executed: GtidSet;
@@ -15,7 +15,7 @@ export interface Answers {
 interface Suspicion {
   /** Transactions that the member had and the primary had not. */
   readonly extra: GtidSet;
-  readonly answeredAt: number;
+  readonly respondedAt: number;
   /** server_uuid of that primary. */
   readonly primary: string;
   /** When the primary, asked later than the member, still did not have them. */
@@ -25,13 +25,13 @@ interface Suspicion {
 /**
  * Finds members with transactions that the primary lacks. For a moment that is normal: the
  * answers are of different times, and a replica may apply a transaction before the primary, which
- * waits for its acknowledgement.
+ * waits for its acknowledgment.
  */
 export class ErrantTransactions {
   readonly #suspicions = new Map<string, Suspicion>();
 
   /** For how long the member has certainly had such transactions, ms; 0 when it has none. */
-  lastingMs(member: string, { executed, answeredAt, primary, now }: Answers): number {
+  lastingMs(member: string, { executed, respondedAt, primary, now }: Responses): number {
     const known = this.#suspicions.get(member);
     const before = known?.primary === primary.uuid ? known : undefined;
     const suspected = before === undefined ? executed : intersection(before.extra, executed);
@@ -43,13 +43,13 @@ export class ErrantTransactions {
     if (before === undefined) {
       this.#suspicions.set(member, {
         extra,
-        answeredAt,
+        respondedAt,
         primary: primary.uuid,
         confirmedAt: undefined,
       });
       return 0;
     }
-    if (primary.askedAt < before.answeredAt) return 0;
+    if (primary.askedAt < before.respondedAt) return 0;
     const confirmedAt = before.confirmedAt ?? now;
     this.#suspicions.set(member, { ...before, confirmedAt });
     return now - confirmedAt;

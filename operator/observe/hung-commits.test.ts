@@ -34,7 +34,7 @@ test('a large transaction on its way to a replica is no hung commit', () => {
 
 test('a commit does not hang while a replica syncs it to its relay log', () => {
   const commits = new HungCommits();
-  const waiting = member(0, { waiting: 1, awaitsAcknowledgement: true });
+  const waiting = member(0, { waiting: 1, awaitsAcknowledgment: true });
   const syncing = (queueingMs: number) => member(1, { receiver: { queueingMs } });
   assert.equal(commits.lastingMs(waiting, at(1000, syncing(0))), 0);
   assert.equal(commits.lastingMs(waiting, at(9000, syncing(8000))), 0);
@@ -44,15 +44,15 @@ test('a commit does not hang while a replica syncs it to its relay log', () => {
 test('later transactions on their way to a replica do not hide a lost acknowledgment', () => {
   const commits = new HungCommits();
   const primary = (waiting: number) =>
-    member(0, { executed: '0:1-10', waiting, awaitsAcknowledgement: true });
+    member(0, { executed: '0:1-10', waiting, awaitsAcknowledgment: true });
   const receiving = (received: string) => member(1, { received, receiver: { queueingMs: 20 } });
   assert.equal(commits.lastingMs(primary(5), at(1000, receiving('0:1-11'))), 0);
   assert.equal(commits.lastingMs(primary(20), at(2000, receiving('0:1-14'))), 0);
   assert.equal(commits.lastingMs(primary(90), at(5000, receiving('0:1-80'))), 3000);
 });
 
-const writing = (binlogBytes: number, syncs = 0, awaitsAcknowledgement = false) =>
-  member(0, { waiting: 1, disk: { binlogBytes, syncs }, awaitsAcknowledgement });
+const writing = (binlogBytes: number, syncs = 0, awaitsAcknowledgment = false) =>
+  member(0, { waiting: 1, disk: { binlogBytes, syncs }, awaitsAcknowledgment });
 
 test('a commit of 200 MB gets 20 s to sync the binary log', () => {
   const commits = new HungCommits();
@@ -71,7 +71,7 @@ test('bytes of earlier commits extend no later stall', () => {
   assert.equal(commits.lastingMs(writing(2e8), at(6000)), 2000);
 });
 
-test('completed syncs show that a disk is only busy, but excuse no missing acknowledgement', () => {
+test('completed syncs show that a disk is only busy, but excuse no missing acknowledgment', () => {
   const commits = new HungCommits();
   commits.lastingMs(writing(0, 1), at(1000));
   assert.equal(commits.lastingMs(writing(0, 2), at(5000)), 0);

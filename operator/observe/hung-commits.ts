@@ -56,7 +56,7 @@ export class HungCommits {
     this.#last = { name, status };
     const isNewGroup = before === undefined || hasAdvanced(before, status);
     if (isNewGroup) this.#groupSize = Infinity;
-    if (this.#groupSize === Infinity && status.awaitsAcknowledgement)
+    if (this.#groupSize === Infinity && status.awaitsAcknowledgment)
       this.#groupSize = status.waiting;
     const isAwaited = (replica: MemberStatus): boolean =>
       isInTransit(status, replica) && !hasWholeGroup(status, replica, this.#groupSize);
@@ -73,7 +73,7 @@ export class HungCommits {
 const hasAdvanced = (before: MemberStatus, now: MemberStatus): boolean =>
   now.waiting === 0 ||
   !sameGtidSet(before.executed, now.executed) ||
-  (!now.awaitsAcknowledgement && now.isDiskFull !== true && now.disk.syncs > before.disk.syncs);
+  (!now.awaitsAcknowledgment && now.isDiskFull !== true && now.disk.syncs > before.disk.syncs);
 
 /**
  * Whether a transaction is on its way into a relay log. A connection that was cut looks the same
@@ -81,7 +81,7 @@ const hasAdvanced = (before: MemberStatus, now: MemberStatus): boolean =>
  */
 const isInTransit = (primary: MemberStatus, replica: MemberStatus): boolean =>
   (primary.sending && replica.receiver.state === 'on') ||
-  (primary.awaitsAcknowledgement && isReceiving(replica));
+  (primary.awaitsAcknowledgment && isReceiving(replica));
 
 /**
  * While one group of commits waits, the primary keeps sending those of other sessions. A replica that

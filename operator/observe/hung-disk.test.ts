@@ -7,8 +7,8 @@ const UUID = '3e11fa47-71ca-11e1-9e33-c80aa9429562';
 const [TEN, ELEVEN] = [parseGtidSet(`${UUID}:1-10`), parseGtidSet(`${UUID}:1-11`)];
 const view = (now: number, more: Partial<PrimaryView> = {}): PrimaryView => ({
   primary: 'mysql-0',
-  answeredAt: 0,
-  hungAt: more.answeredAt ?? 0,
+  respondedAt: 0,
+  hungAt: more.respondedAt ?? 0,
   openedAt: now - 500,
   received: [TEN, TEN],
   now,
@@ -23,7 +23,7 @@ function lastOf(...looks: readonly PrimaryView[]): number | undefined {
 
 test('a disk hangs since the primary last answered, or last sent its replicas anything', () => {
   assert.equal(lastOf(view(0, { openedAt: undefined }), view(4000)), 4000);
-  assert.equal(lastOf(view(0, { openedAt: undefined }), view(4000, { answeredAt: 1000 })), 3000);
+  assert.equal(lastOf(view(0, { openedAt: undefined }), view(4000, { respondedAt: 1000 })), 3000);
   assert.equal(
     lastOf(
       view(0),
@@ -37,7 +37,7 @@ test('a disk hangs since the primary last answered, or last sent its replicas an
 });
 
 test('commits that hung in the last answer count from then on', () => {
-  assert.equal(lastOf(view(0), view(4000, { answeredAt: 2000, hungAt: 700 })), 3300);
+  assert.equal(lastOf(view(0), view(4000, { respondedAt: 2000, hungAt: 700 })), 3300);
 });
 
 test('a primary that accepts no login may only be out of reach', () => {
@@ -46,7 +46,7 @@ test('a primary that accepts no login may only be out of reach', () => {
 });
 
 test('a login that was followed by an answer says nothing', () => {
-  assert.equal(lastOf(view(0), view(4000, { openedAt: 2000, answeredAt: 2001 })), 0);
+  assert.equal(lastOf(view(0), view(4000, { openedAt: 2000, respondedAt: 2001 })), 0);
 });
 
 test('another primary begins at zero', () => {

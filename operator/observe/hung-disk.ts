@@ -13,7 +13,7 @@ const LOGIN_MS = 2500;
 export interface PrimaryView {
   readonly primary: string;
   /** When it last answered. */
-  readonly answeredAt: number;
+  readonly respondedAt: number;
   /**
    * Since when its commits have hung, as far as that answer says; the time of the
    * answer when they did not.
@@ -38,7 +38,7 @@ export class HungDisk {
     | undefined;
 
   /** For how long that has been so, ms; 0 when it is not. To be called at each look. */
-  lastingMs({ primary, answeredAt, hungAt, openedAt, received, now }: PrimaryView): number {
+  lastingMs({ primary, respondedAt, hungAt, openedAt, received, now }: PrimaryView): number {
     const last = this.#last;
     const isSame =
       last?.primary === primary &&
@@ -46,7 +46,7 @@ export class HungDisk {
     const at = isSame ? last.at : now;
     if (!isSame) this.#last = { primary, received, at };
     const acceptsLogins =
-      openedAt !== undefined && openedAt > answeredAt && now - openedAt <= LOGIN_MS;
+      openedAt !== undefined && openedAt > respondedAt && now - openedAt <= LOGIN_MS;
     return acceptsLogins ? now - Math.max(hungAt, at) : 0;
   }
 }

@@ -1,6 +1,6 @@
 import type { Inspection } from '../decide/inspection.ts';
 import { readCatalog, readVariables } from '../mysql/inspection.ts';
-import type { Session } from '../mysql/session.ts';
+import type { AdminSession } from '../mysql/session.ts';
 import type { WatcherOptions } from './watcher.ts';
 
 /** Between two reads of the variables, and of the catalog, ms. */
@@ -14,7 +14,7 @@ const [CONNECT_MS, STATEMENT_MS] = [2000, 20_000];
  */
 export class Inspector {
   readonly #options: Omit<WatcherOptions, 'members'>;
-  #session: Session | undefined;
+  #session: AdminSession | undefined;
   #connectedAt = -Infinity;
   #inspection: Inspection | undefined;
   #running: Promise<unknown> | undefined;
@@ -80,7 +80,8 @@ export class Inspector {
     }
     const session = this.#session;
     if (this.#stopped) session.end();
-    const run = (sql: string): ReturnType<Session['query']> => session.query(sql, STATEMENT_MS);
+    const run = (sql: string): ReturnType<AdminSession['query']> =>
+      session.query(sql, STATEMENT_MS);
     const before = this.#inspection?.serverUuid === serverUuid ? this.#inspection : undefined;
     const { bypass, wasWritable } = await readVariables(run);
     // mysqld forgets a bypass when it restarts, maybe before a paused operator has recorded it.

@@ -4,7 +4,7 @@ import { isBusy } from '../decide/overload.ts';
 import { VOLUME_STATEMENT } from '../mysql/disk-space.ts';
 import { LOAD_STATEMENT, readLoad } from '../mysql/load.ts';
 import { adminSession, type Access } from '../mysql/poller.ts';
-import type { Session } from '../mysql/session.ts';
+import type { AdminSession } from '../mysql/session.ts';
 import type { Platform } from '../ports.ts';
 
 /** The least time between two samples: normally, and while the primary is slow. */
@@ -30,7 +30,7 @@ interface SamplerOptions extends Access {
 export class LoadSampler {
   readonly name: string;
   readonly #options: SamplerOptions;
-  #session: Session | undefined;
+  #session: AdminSession | undefined;
   #directory: string | undefined;
   #sessions = 0;
   #silentSince: number | undefined;
@@ -54,7 +54,7 @@ export class LoadSampler {
       at,
       load: {
         running: Math.max(...this.#samples.map(({ load }) => load.running)),
-        awaitsAcknowledgement: latest.every(({ load }) => load.awaitsAcknowledgement),
+        awaitsAcknowledgment: latest.every(({ load }) => load.awaitsAcknowledgment),
         diskWaitMs: Math.min(...latest.map(({ load }) => load.diskWaitMs)),
       },
     };
@@ -116,7 +116,7 @@ export class LoadSampler {
       silentMs: since - (this.#silentSince ?? since),
     }).catch(() => 0);
     this.#isCounting = false;
-    const load = { running, awaitsAcknowledgement: false, diskWaitMs: 0 };
+    const load = { running, awaitsAcknowledgment: false, diskWaitMs: 0 };
     if (isBusy(load)) this.#record({ ...load, diskWaitMs: before.diskWaitMs }, since);
   }
 

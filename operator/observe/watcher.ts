@@ -9,15 +9,15 @@ import {
   type Login,
   type OpenSession,
   type Row,
-  type Session,
+  type AdminSession,
 } from '../mysql/session.ts';
 import { askStatus } from '../mysql/status.ts';
 import type { Clock } from '../ports.ts';
 
 /** How long a member may take to answer. Then its connection is given up, ms. */
-const ANSWER_MS = 1000;
+const RESPONSE_MS = 1000;
 /** The same for the next attempt on a busy member. Abandoned polls would add to its load. */
-const BUSY_ANSWER_MS = 8000;
+const BUSY_RESPONSE_MS = 8000;
 /** A member whose last answer is older counts as silent, ms. Members are asked every 250 ms. */
 const FRESH_MS = 600;
 /** Between two attempts to connect where nothing listens, ms. */
@@ -63,7 +63,7 @@ export class MemberWatcher {
   readonly member: MemberAddress;
   readonly latency = new Latency();
   readonly #options: WatcherOptions;
-  #session: Session | undefined;
+  #session: AdminSession | undefined;
   /** The question that is waiting for its answer. */
   #polling: Promise<void> | undefined;
   #trouble: Trouble | undefined;
@@ -76,16 +76,16 @@ export class MemberWatcher {
   /** The error code of the last poll, or ''. */
   #code = '';
   #askedAt = 0;
-  #answeredAt: number;
+  #respondedAt: number;
   #openedAt: number | undefined;
-  #sleeper: Session | undefined;
+  #sleeper: AdminSession | undefined;
   #sleepsSince = -Infinity;
   #stopped = false;
 
   constructor(options: WatcherOptions) {
     this.#options = options;
     this.member = options.member;
-    this.#answeredAt = options.clock.now();
+    this.#respondedAt = options.clock.now();
   }
 
   /** Its last status, however old. */
@@ -96,8 +96,8 @@ export class MemberWatcher {
   /**
    * When the last status was asked for, and when it came, on the operator's monotonic clock, ms.
    */
-  get times(): { readonly askedAt: number; readonly answeredAt: number } {
-    return { askedAt: this.#askedAt, answeredAt: this.#answeredAt };
+  get times(): { readonly askedAt: number; readonly respondedAt: number } {
+    return { askedAt: this.#askedAt, respondedAt: this.#respondedAt };
   }
 
   /** When it last accepted a login, on the same clock; undefined: never. */
@@ -108,10 +108,10 @@ export class MemberWatcher {
   /** How it answers now. */
   contact(): Contact {
     if (this.#trouble !== undefined) return this.#trouble;
-    const forMs = this.#options.clock.now() - this.#answeredAt;
+    const forMs = this.#options.clock.now() - this.#respondedAt;
     const isRecent = forMs <= FRESH_MS + this.latency.graceMs;
-    const answers = this.#session !== undefined && this.#isFresh && isRecent;
-    return answers ? { kind: 'answers' } : { kind: 'silent', forMs, code: this.#code };
+    const responses = this.#session !== undefined && this.#isFresh && isRecent;
+    return responses ? { kind: 'answers' } : { kind: 'silent', forMs, code: this.#code };
   }
 
   /**
@@ -119,7 +119,7 @@ export class MemberWatcher {
    * next answer counts again.
    */
   discard(): void {
-    this.#answeredAt = this.#options.clock.now();
+    this.#respondedAt = this.#options.clock.now();
     this.#trouble = undefined;
     this.#isFresh = false;
   }
@@ -152,7 +152,7 @@ export class MemberWatcher {
       const session = (this.#session ??= await this.#connect());
       const { clock, members, isBusy } = this.#options;
       const askedAt = clock.now();
-      const timeoutMs = this.#failures > 0 && isBusy?.() === true ? BUSY_ANSWER_MS : ANSWER_MS;
+      const timeoutMs = this.#failures > 0 && isBusy?.() === true ? BUSY_RESPONSE_MS : RESPONSE_MS;
       const run = (sql: string): Promise<readonly Row[]> => session.query(sql, timeoutMs);
       let status = await askStatus(run, members);
       if (this.#status !== undefined && syncsWithoutCommits(this.#status, status))
@@ -160,19 +160,20 @@ export class MemberWatcher {
           ...status,
           isDiskFull: this.#status.isDiskFull === true || (await isDiskFull(run)),
         };
-      this.#answered(status, askedAt);
+      this.#responded(status, askedAt);
       if (askedAt - this.#sleepsSince > SLEEP_AGAIN_MS) void this.#watchShutdown(askedAt);
     } catch (error) {
       this.#failed(error);
     }
   }
 
-  #answered(answer: MemberStatus, askedAt: number): void {
+  #responded(response: MemberStatus, askedAt: number): void {
     const before = this.#status;
-    if (answer.isGivenUp) this.#resetUuid = undefined;
-    else if (before !== undefined && wasResetBetween(before, answer))
-      this.#resetUuid = answer.serverUuid;
-    const status = answer.serverUuid === this.#resetUuid ? { ...answer, gap: WAS_RESET } : answer;
+    if (response.isGivenUp) this.#resetUuid = undefined;
+    else if (before !== undefined && wasResetBetween(before, response))
+      this.#resetUuid = response.serverUuid;
+    const status =
+      response.serverUuid === this.#resetUuid ? { ...response, gap: WAS_RESET } : response;
     const isNews =
       this.#trouble !== undefined ||
       !this.#isFresh ||
@@ -184,8 +185,8 @@ export class MemberWatcher {
     this.#status = status;
     this.#isFresh = true;
     this.#askedAt = askedAt;
-    this.#answeredAt = this.#options.clock.now();
-    this.latency.record(this.#answeredAt - askedAt);
+    this.#respondedAt = this.#options.clock.now();
+    this.latency.record(this.#respondedAt - askedAt);
     if (isNews) this.#options.nudge();
   }
 
@@ -205,7 +206,7 @@ export class MemberWatcher {
     this.#options.clock.after(isDying ? this.#failures : RECONNECT_MS, () => void this.poll());
   }
 
-  async #connect(): Promise<Session> {
+  async #connect(): Promise<AdminSession> {
     const startedAt = this.#options.clock.now();
     const session = await this.#open();
     this.#openedAt = this.#options.clock.now();
@@ -218,9 +219,14 @@ export class MemberWatcher {
     return session;
   }
 
-  async #open(): Promise<Session> {
+  async #open(): Promise<AdminSession> {
     const { open, login } = this.#options;
-    const session = await open({ member: this.member, login, via: 'admin', deadlineMs: ANSWER_MS });
+    const session = await open({
+      member: this.member,
+      login,
+      via: 'admin',
+      deadlineMs: RESPONSE_MS,
+    });
     if (this.#stopped) session.end();
     return session;
   }

@@ -1,4 +1,4 @@
-import type { Session } from '../mysql/session.ts';
+import type { AdminSession } from '../mysql/session.ts';
 import { parseEventStatement, type EventStatement } from './event-statement.ts';
 
 const DEADLINE_MS = 30_000;
@@ -14,7 +14,7 @@ const MOST_BYTES = 256 * 2 ** 20;
  * @returns the statements, oldest first
  */
 export async function readEventStatements(
-  session: Session,
+  session: AdminSession,
   isEnough: (statements: readonly EventStatement[]) => boolean,
 ): Promise<readonly EventStatement[]> {
   let statements: readonly EventStatement[] = [];
@@ -29,7 +29,7 @@ export async function readEventStatements(
 }
 
 async function readFile(
-  session: Session,
+  session: AdminSession,
   file: string,
   size: number,
 ): Promise<readonly EventStatement[]> {

@@ -8,7 +8,7 @@ import {
   purgeBinlogs,
   takeDown,
   textsOf,
-  wellAgain,
+  waitUntilHealthy,
 } from '../../proof/harness/cluster.ts';
 import { cluster, operator, within } from '../testing/shared-cluster.ts';
 import { clientOf } from '../testing/status.ts';
@@ -17,7 +17,7 @@ import { clientOf } from '../testing/status.ts';
 const PATIENCE_MS = 120_000;
 
 const client = await clientOf(operator);
-let primary = await wellAgain(operator);
+let primary = await waitUntilHealthy(operator);
 
 /** Runs statements as root. @returns the first column of the last one */
 async function on(member: string, ...statements: string[]): Promise<readonly unknown[]> {
@@ -59,10 +59,10 @@ async function run(...events: readonly string[]): Promise<void> {
 }
 
 async function switchover(to = others()[0]): Promise<void> {
-  await wellAgain(operator, PATIENCE_MS);
+  await waitUntilHealthy(operator, PATIENCE_MS);
   const { ok, text } = await client.order('/switchover', { to });
   assert.ok(ok, `${text}\n${textsOf(operator)}`);
-  primary = await wellAgain(operator, PATIENCE_MS);
+  primary = await waitUntilHealthy(operator, PATIENCE_MS);
 }
 
 await on(
@@ -132,7 +132,7 @@ test('they run on a member that was re-seeded and has no binlog of them', async 
   await within(PATIENCE_MS, 'a re-seed', () =>
     textsOf(operator).includes(`${member.name} was re-seeded`),
   );
-  await wellAgain(operator, PATIENCE_MS);
+  await waitUntilHealthy(operator, PATIENCE_MS);
   await switchover(member.name);
   await run('tick', 'zähler');
 });
@@ -165,8 +165,8 @@ test('changes right before a crash count, although nothing recorded them', async
 
 test('they run after a restart of all members', async () => {
   cluster.down.clear();
-  await wellAgain(operator, PATIENCE_MS);
+  await waitUntilHealthy(operator, PATIENCE_MS);
   await Promise.all(cluster.members.map((member) => member.kill('SIGKILL')));
-  primary = await wellAgain(operator, PATIENCE_MS);
+  primary = await waitUntilHealthy(operator, PATIENCE_MS);
   await run('new', 'off', 'zähler');
 });

@@ -3,7 +3,7 @@ import { servingPrimary } from '../decide/roles.ts';
 import { printable } from '../diagnose/text.ts';
 import type { ControlLoop } from '../loop.ts';
 import { pollMember, type Access } from '../mysql/poller.ts';
-import { errnoOf, type Session } from '../mysql/session.ts';
+import { errnoOf, type AdminSession } from '../mysql/session.ts';
 import { readEventStatements } from './binlog.ts';
 import { keyOf, type EventRecord, type ScheduledEvent } from './events.ts';
 import { planFor } from './plan.ts';
@@ -49,7 +49,7 @@ class EventKeeper {
   readonly #context: Context;
   readonly #loop: ControlLoop;
   readonly #member: string;
-  readonly #prepared = new WeakSet<Session>();
+  readonly #prepared = new WeakSet<AdminSession>();
   /** Versions of events that were looked up in vain. */
   readonly #unknown = new Set<string>();
   readonly #reported = new Set<string>();
@@ -73,7 +73,7 @@ class EventKeeper {
     );
   }
 
-  async reconcile(session: Session): Promise<void> {
+  async reconcile(session: AdminSession): Promise<void> {
     if (!this.#mayAct) return;
     if (!this.#prepared.has(session)) await limitLockWaits(session);
     this.#prepared.add(session);
@@ -93,7 +93,7 @@ class EventKeeper {
   }
 
   async #lookUp(
-    session: Session,
+    session: AdminSession,
     events: readonly ScheduledEvent[],
     records: readonly EventRecord[],
   ): Promise<void> {
@@ -119,7 +119,7 @@ class EventKeeper {
     );
   }
 
-  async #restore(session: Session, event: ScheduledEvent, enabled: boolean): Promise<void> {
+  async #restore(session: AdminSession, event: ScheduledEvent, enabled: boolean): Promise<void> {
     // A user may have altered it since it was read.
     const [now] = await readEvents(session, event);
     const isUnchanged = now?.status === event.status && now.alteredAt === event.alteredAt;

@@ -1,6 +1,6 @@
 import { OPERATOR_DATABASE } from '../../common/names.ts';
 import { quoted } from '../mysql/identifier.ts';
-import { errnoOf, type Session } from '../mysql/session.ts';
+import { errnoOf, type AdminSession } from '../mysql/session.ts';
 import type { EventName, EventRecord, ScheduledEvent } from './events.ts';
 
 /** Longer than {@link LOCK_WAIT_SECONDS}, so that MySQL ends a wait for a lock itself, ms. */
@@ -32,7 +32,7 @@ export interface SchedulerState {
   readonly isOpen: boolean;
 }
 
-export async function readScheduler(session: Session): Promise<SchedulerState> {
+export async function readScheduler(session: AdminSession): Promise<SchedulerState> {
   const [row] = await session.query(SCHEDULER, DEADLINE_MS);
   return {
     setting: row?.['setting'] as SchedulerState['setting'],
@@ -42,7 +42,7 @@ export async function readScheduler(session: Session): Promise<SchedulerState> {
 }
 
 /** Starts the scheduler, unless the member has been closed since the caller looked. */
-export async function startScheduler(session: Session): Promise<void> {
+export async function startScheduler(session: AdminSession): Promise<void> {
   await session.query(
     `SET GLOBAL event_scheduler =
     IF(@@global.read_only OR @@global.offline_mode, 'OFF', 'ON')`,
@@ -50,18 +50,18 @@ export async function startScheduler(session: Session): Promise<void> {
   );
 }
 
-export async function stopScheduler(session: Session): Promise<void> {
+export async function stopScheduler(session: AdminSession): Promise<void> {
   await session.query('SET GLOBAL event_scheduler = OFF', DEADLINE_MS);
 }
 
 /** Keeps a session from waiting behind a user's lock for longer than a moment. */
-export async function limitLockWaits(session: Session): Promise<void> {
+export async function limitLockWaits(session: AdminSession): Promise<void> {
   await session.query(`SET SESSION lock_wait_timeout = ${LOCK_WAIT_SECONDS}`, DEADLINE_MS);
 }
 
 /** @param only undefined: all events */
 export async function readEvents(
-  session: Session,
+  session: AdminSession,
   only?: EventName,
 ): Promise<readonly ScheduledEvent[]> {
   const rows = await session.query(
@@ -79,7 +79,7 @@ export async function readEvents(
   );
 }
 
-export async function readRecords(session: Session): Promise<readonly EventRecord[]> {
+export async function readRecords(session: AdminSession): Promise<readonly EventRecord[]> {
   const read = session.query(`SELECT * FROM ${RECORDS}`, DEADLINE_MS);
   const rows = await read.catch((error: unknown) => {
     if (errnoOf(error) === ER_NO_SUCH_TABLE) return [];
@@ -94,7 +94,7 @@ export async function readRecords(session: Session): Promise<readonly EventRecor
 }
 
 export async function writeRecords(
-  session: Session,
+  session: AdminSession,
   records: readonly EventRecord[],
 ): Promise<void> {
   const rows = records.map((one) => [one.schema, one.name, one.alteredAt, one.enabled]);
@@ -107,7 +107,10 @@ export async function writeRecords(
   });
 }
 
-export async function deleteRecords(session: Session, events: readonly EventName[]): Promise<void> {
+export async function deleteRecords(
+  session: AdminSession,
+  events: readonly EventName[],
+): Promise<void> {
   await session.query(
     `DELETE FROM ${RECORDS} WHERE (event_schema, event_name) IN (?)`,
     DEADLINE_MS,
@@ -126,7 +129,7 @@ function alterStatement({ schema, name, definer }: ScheduledEvent, enabled: bool
 
 /** Changes the status of an event, and nothing else. */
 export async function setStatus(
-  session: Session,
+  session: AdminSession,
   event: ScheduledEvent,
   enabled: boolean,
 ): Promise<void> {

@@ -5,9 +5,9 @@ import { argvOf } from '../../common/system/run.ts';
 import { testPrograms, type TestMember } from '../../proof/harness/servers.ts';
 
 /** What `mysqlbinlog` prints for the binary logs in a member's `binlogs-kept`, with their rows. */
-export async function readKeptBinlogs({ folder }: TestMember): Promise<string> {
+export async function readKeptBinlogs({ directory }: TestMember): Promise<string> {
   const { mysqlbinlog } = await testPrograms();
-  const files = readdirSync(folder.binlogsKept, { recursive: true, withFileTypes: true })
+  const files = readdirSync(directory.binlogsKept, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile() && /binlog\.\d+/.test(entry.name))
     .map(({ parentPath, name }) => join(parentPath, name));
   const [program = '', ...args] = argvOf(mysqlbinlog, [

@@ -5,7 +5,7 @@ import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { DATABASE, EPOCH_TABLE, USERS } from '../../common/names.ts';
 import {
   eventually,
-  wellAgain,
+  waitUntilHealthy,
   type Patience,
   type TestCluster,
 } from '../../proof/harness/cluster.ts';
@@ -168,7 +168,7 @@ export async function checkNothingLost(
   load: Load,
 ): Promise<void> {
   await load.stop();
-  await wellAgain(operator, 60_000);
+  await waitUntilHealthy(operator, 60_000);
   await sameEverywhere(members);
   for (const member of members) {
     const rows = await rowsOn(member);

@@ -22,7 +22,7 @@ export const valueOnEach = (members: readonly TestMember[], sql: string): Promis
 /** Runs `mysql` or `mysqldump` as root on a member's socket. */
 export async function clientAsRoot(
   program: 'mysql' | 'mysqldump',
-  { folder }: TestMember,
+  { directory }: TestMember,
   args: readonly string[],
   input = '',
 ): Promise<{ readonly stdout: string; readonly stderr: string }> {
@@ -30,7 +30,7 @@ export async function clientAsRoot(
   const path = `${mysql.command.at(-1) ?? ''}${program === 'mysqldump' ? 'dump' : ''}`;
   const [command = '', ...rest] = argvOf(
     { ...mysql, command: [...mysql.command.slice(0, -1), path] },
-    ['--no-defaults', '-uroot', `--socket=${folder.socket}`, ...args],
+    ['--no-defaults', '-uroot', `--socket=${directory.socket}`, ...args],
   );
   const env = { ...process.env, ...mysql.env, MYSQL_PWD: TEST_PASSWORDS.root };
   return new Promise((resolve) => {

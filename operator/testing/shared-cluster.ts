@@ -5,7 +5,7 @@ import {
   primaryOf,
   startCluster,
   stateOf,
-  wellAgain,
+  waitUntilHealthy,
 } from '../../proof/harness/cluster.ts';
 import type { TestMember } from '../../proof/harness/servers.ts';
 import { checkNothingLost, clientOf, type Load, makeTable, startLoad, write } from './load.ts';
@@ -15,7 +15,7 @@ import { checkNothingLost, clientOf, type Load, makeTable, startLoad, write } fr
 export const cluster = await startCluster();
 after(() => cluster.stop());
 export let operator = cluster.operate();
-await makeTable(cluster.member(await wellAgain(operator, 120_000)));
+await makeTable(cluster.member(await waitUntilHealthy(operator, 120_000)));
 
 /** Starts the next operator, after a test has stopped {@link operator}. */
 export function replaceOperator(): void {
@@ -50,7 +50,7 @@ export function watchEvents(): () => string {
       .join('\n');
 }
 
-/** Starts writers, and waits for their first acknowledgements. */
+/** Starts writers, and waits for their first acknowledgments. */
 export async function runningLoad(): Promise<Load> {
   const load = startLoad(cluster);
   await load.more();

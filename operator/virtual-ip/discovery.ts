@@ -7,7 +7,7 @@ import { PodWatch } from '../kubernetes/watch.ts';
 import type { Clock } from '../ports.ts';
 import type { AgentConfig } from './config.ts';
 import { LocalEdges } from './local-edges.ts';
-import { EDGE_NODES_PATH, membersOf, type EdgeNode, type Member } from './members.ts';
+import { EDGE_NODES_PATH, membersOf, type EdgeNode, type VrrpMember } from './members.ts';
 
 const NODES_EVERY_MS = 2000;
 const NODES_DEADLINE_MS = 10_000;
@@ -32,9 +32,9 @@ export class Discovery {
   readonly #config: AgentConfig;
   readonly #log: (line: string) => void;
   readonly #api = new Api(defaultKubeConfig());
-  readonly #members = new Map<string, { readonly member: Member; readonly seenAt: number }>();
+  readonly #members = new Map<string, { readonly member: VrrpMember; readonly seenAt: number }>();
   readonly #problems = new Map<string, string | undefined>();
-  #own: Member | undefined;
+  #own: VrrpMember | undefined;
 
   constructor(config: AgentConfig, log: (line: string) => void) {
     this.#config = config;
@@ -42,7 +42,7 @@ export class Discovery {
   }
 
   /** @throws ConfigError when this is no edge node */
-  get own(): Member {
+  get own(): VrrpMember {
     if (this.#own !== undefined) return this.#own;
     const label = `${EDGE_NODE_LABEL.key}=${EDGE_NODE_LABEL.value}`;
     throw new ConfigError([
@@ -50,7 +50,7 @@ export class Discovery {
     ]);
   }
 
-  get peers(): readonly Member[] {
+  get peers(): readonly VrrpMember[] {
     return [...this.#members.values()]
       .map(({ member }) => member)
       .filter(({ node }) => node !== this.#config.node);

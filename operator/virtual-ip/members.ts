@@ -14,7 +14,7 @@ export interface EdgeNode {
 }
 
 /** A node that takes part in VRRP. */
-export interface Member {
+export interface VrrpMember {
   readonly node: string;
   readonly address: string;
   readonly priority: number;
@@ -37,11 +37,11 @@ export const EDGE_NODES_PATH = `/api/v1/nodes?${String(
 export function membersOf(
   nodes: readonly EdgeNode[],
   priorities: readonly number[],
-): readonly Member[] {
+): readonly VrrpMember[] {
   const byName = nodes.toSorted((a, b) =>
     a.metadata.name.localeCompare(b.metadata.name, 'en', { numeric: true }),
   );
-  return byName.flatMap(({ metadata: { name: node, labels }, status }, index): Member[] => {
+  return byName.flatMap(({ metadata: { name: node, labels }, status }, index): VrrpMember[] => {
     const address = status?.addresses?.find(
       (one) => one.type === 'InternalIP' && isIPv4(one.address),
     )?.address;
@@ -63,8 +63,8 @@ export function membersOf(
 export function interfaceFor(
   interfaces: NodeJS.Dict<readonly Pick<NetworkInterfaceInfo, 'address' | 'cidr'>[]>,
   { address, interface: configured }: Pick<VirtualIpSettings, 'address' | 'interface'>,
-  own: Member,
-  peers: readonly Member[],
+  own: VrrpMember,
+  peers: readonly VrrpMember[],
 ): string {
   const owner = [own, ...peers].find((member) => member.address === address);
   if (owner !== undefined)

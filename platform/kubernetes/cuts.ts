@@ -5,7 +5,7 @@ import type { Pod } from './objects.ts';
 
 /** Where the pods that cut others off run: most clusters allow privileged ones there. */
 const NAMESPACE = 'kube-system';
-const WAIT = { limitMs: 20_000, everyMs: 100 };
+const WAIT = { timeoutMs: 20_000, everyMs: 100 };
 /** Nobody is cut off for longer, even if this program was killed meanwhile. */
 const LONGEST_S = 600;
 
@@ -107,7 +107,7 @@ export class Cuts {
         return log.trim() === 'cut' || null;
       });
     } catch (cause) {
-      await this.mend(pod, AbortSignal.timeout(WAIT.limitMs));
+      await this.mend(pod, AbortSignal.timeout(WAIT.timeoutMs));
       throw new Error(
         `Isolating the pod ${pod.metadata.name} from the network failed. ${log.trim()}`,
         { cause },
@@ -126,7 +126,7 @@ export class Cuts {
 
   /** Joins all again. */
   async close(): Promise<void> {
-    const signal = AbortSignal.timeout(WAIT.limitMs);
+    const signal = AbortSignal.timeout(WAIT.timeoutMs);
     await Promise.all([...this.#cut.values()].map((pod) => this.mend(pod, signal)));
   }
 }

@@ -11,8 +11,8 @@ import {
   MYSQL_ONLY,
 } from '../../proof/drills/kubernetes/testing/installation.ts';
 import { killReconciler } from '../../proof/drills/kubernetes/testing/maintenance.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { slowTest } from '../../testing/tiers.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { secretValues } from './objects.ts';
 
 /*
@@ -79,7 +79,7 @@ const CLIENT = `const [sql, uri = fs.readFileSync('/database/url', 'utf8')] = pr
 /** Runs SQL in the application; without a URL, with the mounted one. @returns rows or an error code */
 const run = (sql: string, ...url: readonly string[]) =>
   new Kubectl(APP).run(['exec', 'app', '--', 'node', '-e', CLIENT, sql, ...url], {
-    limitMs: 90_000,
+    timeoutMs: 90_000,
   });
 const read = (...url: readonly string[]) => run('SELECT id FROM item', ...url);
 

@@ -1,5 +1,5 @@
 import { APP, LABELS, LEASE, WORKLOADS } from '../../common/deployment/kubernetes.ts';
-import type { OperatorAnswer, Order } from '../../common/deployment/operator-api.ts';
+import type { OperatorResponse, Order } from '../../common/deployment/operator-api.ts';
 import { NotRunningError, Problem } from '../../common/errors/problem.ts';
 import { ApiError } from '../../common/kubernetes-client/api.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
@@ -27,7 +27,7 @@ export const leaderIn = async (kube: Kube): Promise<string> =>
   (await kube.find('leases', LEASE))?.spec.holderIdentity?.split('_')[0] ?? '';
 
 /** Sends a request to the leading operator, which accepts commands only from within its pod. */
-export async function queryOperator<T>(kube: Kube, { path, body, limitMs }: Order): Promise<T> {
+export async function queryOperator<T>(kube: Kube, { path, body, timeoutMs }: Order): Promise<T> {
   const pod = await leaderIn(kube);
   if (pod === '') {
     await podsIn(kube);
@@ -38,13 +38,16 @@ export async function queryOperator<T>(kube: Kube, { path, body, limitMs }: Orde
   const argv = ['node', 'operator/kubernetes/order.ts', path];
   if (body !== undefined) argv.push(JSON.stringify(body));
   const where = { pod, container: WORKLOADS.operator };
-  return JSON.parse(await kube.exec(where, argv, { timeoutMs: limitMs })) as T;
+  return JSON.parse(await kube.exec(where, argv, { timeoutMs: timeoutMs })) as T;
 }
 
 /** @throws Problem with the operator's reason when it refuses */
-export async function tellOperator(kube: Kube, order: Order): Promise<OperatorAnswer> {
+export async function tellOperator(kube: Kube, order: Order): Promise<OperatorResponse> {
   try {
-    const { ok, ...response } = await queryOperator<OperatorAnswer & { ok: boolean }>(kube, order);
+    const { ok, ...response } = await queryOperator<OperatorResponse & { ok: boolean }>(
+      kube,
+      order,
+    );
     if (!ok) throw new Problem(response.text, { code: 'OPERATION_REFUSED' });
     return response;
   } catch (cause) {

@@ -10,7 +10,7 @@ const POD = 'mysql-upgrade-check';
 const PROBE_LABEL = `holdfast/${POD}`;
 const LOG_LINES = 10_000;
 /** The image may have to be pulled. */
-const LIMIT_MS = 600_000;
+const TIMEOUT_MS = 600_000;
 const NO_IMAGE = new Set(['ImagePullBackOff', 'ErrImageNeverPull', 'InvalidImageName']);
 
 const SCRIPT = `mysqld --version || exit
@@ -63,7 +63,7 @@ export async function probeImage(
   // Left by a command that was killed. A newer pod may be that of a concurrent command.
   for (const { metadata } of await kube.list('pods', PROBE_LABEL)) {
     const ageMs = Date.now() - new Date(metadata.creationTimestamp ?? 0).getTime();
-    if (ageMs > LIMIT_MS) await kube.delete('pods', metadata.name);
+    if (ageMs > TIMEOUT_MS) await kube.delete('pods', metadata.name);
   }
   const pod = (await kube.create('pods', podOf(members, image))).metadata.name;
   try {
@@ -83,7 +83,7 @@ export async function probeImage(
 
 /** @returns why the pod's container cannot run, or '' when it has run */
 async function ended(kube: Kube, pod: string): Promise<string> {
-  const wait = { what: `The pod ${pod}`, limitMs: LIMIT_MS, everyMs: 500 };
+  const wait = { what: `The pod ${pod}`, timeoutMs: TIMEOUT_MS, everyMs: 500 };
   return await until(wait, async () => {
     const { status } = await kube.get('pods', pod);
     if (status.phase === 'Succeeded' || status.phase === 'Failed') return '';

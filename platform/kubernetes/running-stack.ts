@@ -207,9 +207,10 @@ async function status(kube: Kube, pods: readonly Pod[]): Promise<StatusView> {
     outputs(kube, pods, WORKLOADS.redis, READ_REDIS_ROLE),
     zonesIn(kube),
     backupStatus(kube, pods),
-    queryOperator<OperatorView>(kube, { path: '/status', limitMs: STATUS_TIMEOUT.timeoutMs }).catch(
-      () => null,
-    ),
+    queryOperator<OperatorView>(kube, {
+      path: '/status',
+      timeoutMs: STATUS_TIMEOUT.timeoutMs,
+    }).catch(() => null),
     leaderIn(kube),
     // Its namespace may be closed to this user.
     observeVirtualIp(kube, pods, { agentTimeoutMs: 5000 }).catch(() => undefined),

@@ -8,12 +8,12 @@ test('npm start goes on when the status cannot be read for a moment', async () =
   const events = [
     { at: '2026-01-01T10:00:00.000Z', text: 'mysql-1 promoted to primary after 84 ms' },
   ];
-  const answers: (() => Promise<object>)[] = [
+  const responses: (() => Promise<object>)[] = [
     () => Promise.resolve({ events: [] }),
     () => Promise.reject(new Error('secrets.json cannot be read')),
     () => Promise.resolve({ events }),
   ];
-  const status = (): Promise<StackStatus> => answers.shift()?.() as Promise<StackStatus>;
+  const status = (): Promise<StackStatus> => responses.shift()?.() as Promise<StackStatus>;
   const lines: string[] = [];
   const write = (line: string): boolean => {
     stop.abort();

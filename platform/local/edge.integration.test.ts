@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Certified } from '../../common/security/certificate.ts';
 import { temporaryDirectory } from '../../proof/harness/directory.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { issue } from '../../service/access/testing/https.ts';
 import {
   FIRST_TOKENS,
@@ -14,7 +15,6 @@ import {
 import { ask } from '../../service/testing/http.ts';
 import { set, TestStack } from '../../testing/stack.ts';
 import { slowTest } from '../../testing/tiers.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { pathsIn } from './stack/layout.ts';
 
 /** A directory with settings, a certificate and tokens. */

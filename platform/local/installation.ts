@@ -6,7 +6,7 @@ import { operatorToken } from '../../common/deployment/operator-api.ts';
 import { Problem } from '../../common/errors/problem.ts';
 import { LOOPBACK } from '../../common/names.ts';
 import type { Installation, Unit } from '../../maintenance/installation.ts';
-import { memberFolder } from '../../servers/mysql/files.ts';
+import { memberDirectory } from '../../servers/mysql/files.ts';
 import { tellOperator } from './commands/running.ts';
 import { localDatabases } from './databases/home.ts';
 import { askRedis } from './redis/ask.ts';
@@ -48,7 +48,7 @@ export function localInstallation(root: Host, shard = 0): Installation {
     tellOperator: (order) => tellOperator(host.dataDir, order),
     sql: (statement, timeoutMs) => asRoot(host, statement, timeoutMs),
     async redis(kind, commands) {
-      const request = { commands, password: secretsOf(host).redis.password, limitMs: REDIS_MS };
+      const request = { commands, password: secretsOf(host).redis.password, timeoutMs: REDIS_MS };
       for (const { name, port } of processesOf(host, [kind]))
         await askRedis({ host: LOOPBACK, port }, request).catch((cause: Error) => {
           throw new Error(`A command to ${name} failed: ${cause.message}`, { cause });
@@ -75,7 +75,7 @@ async function asRoot(host: Host, sql: string, timeout: number): Promise<readonl
   const primary = (await host.status()).operator?.primary ?? undefined;
   if (primary === undefined) throw new Problem('There is no primary.', { code: 'NO_PRIMARY' });
   const connection = await createConnection({
-    socketPath: memberFolder(pathsIn(host.dataDir).process(primary)).socket,
+    socketPath: memberDirectory(pathsIn(host.dataDir).process(primary)).socket,
     user: 'root',
     password: secretsOf(host).mysql.root,
     jsonStrings: true,
@@ -95,7 +95,7 @@ async function restart({ supervisor, parts, signal }: Host, { name }: Unit): Pro
   if (spec === undefined) return;
   await supervisor.replace(spec);
   await until(
-    { what: `Restarting ${name}`, limitMs: RESTART_MS, signal },
+    { what: `Restarting ${name}`, timeoutMs: RESTART_MS, signal },
     () => supervisor.processes.find((one) => one.name === name && one.state === 'running') ?? null,
   );
   if (spec.kind === 'web') await sleep(SETTLE_MS, undefined, { signal });

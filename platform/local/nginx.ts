@@ -8,7 +8,7 @@ import { argvOf, type Program } from '../../common/system/run.ts';
 import { nginxConf } from '../../servers/nginx/conf.ts';
 import type { NginxSettings } from '../../servers/nginx/settings.ts';
 
-/** When root starts nginx, its worker must be root, too: another user may not read the folder. */
+/** When root starts nginx, its worker must be root, too: another user may not read the directory. */
 export const workerUser = (): { readonly user?: string } =>
   process.getuid?.() === 0 ? { user: 'root' } : {};
 
@@ -22,21 +22,21 @@ const DRAIN_MS = 1500;
 const RELOAD_MS = 300;
 
 /**
- * Writes the settings of one nginx into its folder.
+ * Writes the settings of one nginx into its directory.
  * @returns program and arguments
- * @throws Problem when the folder cannot be written
+ * @throws Problem when the directory cannot be written
  */
 export function prepareNginx(nginx: Program, settings: NginxSettings): readonly string[] {
-  const { folder } = settings;
-  const file = join(folder, 'nginx.conf');
-  const drainFile = join(folder, `draining-${randomBytes(8).toString('hex')}`);
+  const { directory } = settings;
+  const file = join(directory, 'nginx.conf');
+  const drainFile = join(directory, `draining-${randomBytes(8).toString('hex')}`);
   try {
-    mkdirSync(folder, { recursive: true, mode: 0o750 });
+    mkdirSync(directory, { recursive: true, mode: 0o750 });
     writeFileSync(file, nginxConf({ ...settings, drainFile }));
   } catch (error) {
-    throw diskProblem(error, 'Writing the nginx configuration', folder);
+    throw diskProblem(error, 'Writing the nginx configuration', directory);
   }
-  return argvOf(nginx, ['-e', 'stderr', '-p', folder, '-c', file]);
+  return argvOf(nginx, ['-e', 'stderr', '-p', directory, '-c', file]);
 }
 
 /**
@@ -44,13 +44,13 @@ export function prepareNginx(nginx: Program, settings: NginxSettings): readonly 
  * SIGHUP and SIGQUIT nginx closes idle keep-alive connections, which fails a request that a client
  * sends at that moment. After this, only clients that have been silent all along have one.
  */
-export async function drainNginx(folder: string): Promise<void> {
+export async function drainNginx(directory: string): Promise<void> {
   try {
-    const current = DRAIN_FILE.exec(readFileSync(join(folder, 'nginx.conf'), 'utf8'))?.[0];
+    const current = DRAIN_FILE.exec(readFileSync(join(directory, 'nginx.conf'), 'utf8'))?.[0];
     if (current === undefined) return;
-    for (const name of readdirSync(folder))
-      if (DRAIN_FILE.test(name) && name !== current) rmSync(join(folder, name), { force: true });
-    writeFileSync(join(folder, current), '');
+    for (const name of readdirSync(directory))
+      if (DRAIN_FILE.test(name) && name !== current) rmSync(join(directory, name), { force: true });
+    writeFileSync(join(directory, current), '');
   } catch {
     // A full disk must not prevent a stop or a reload.
     return;
@@ -60,14 +60,14 @@ export async function drainNginx(folder: string): Promise<void> {
 
 /**
  * Applies settings to a running nginx without failing a request.
- * @throws Problem when the folder cannot be written
+ * @throws Problem when the directory cannot be written
  */
 export async function reloadNginx(
   nginx: Program,
   settings: NginxSettings,
   pid: number,
 ): Promise<void> {
-  await drainNginx(settings.folder);
+  await drainNginx(settings.directory);
   prepareNginx(nginx, settings);
   signalProcess(pid, 'SIGHUP');
   await sleep(RELOAD_MS);

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { groupMembers, identify, isAlive } from '../../common/system/processes.ts';
 import { runCli, type RunningCli } from '../../proof/harness/cli.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { attackFrom } from '../../testing/attacker.ts';
 import { importDump } from '../../testing/dump.ts';
 import { changeUnderLoad } from '../../testing/passwords.ts';
 import { TestStack } from '../../testing/stack.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { portsFrom } from './stack/layout.ts';
 import { type RecordedProcess, readRecord } from './supervisor/record.ts';
 

@@ -100,7 +100,7 @@ export async function runFaults(
   await using running = new AsyncDisposableStack();
   for (const trial of trials) await running.use(trial).start(installation);
   const ready = async (): Promise<void> => {
-    const wait = { what: 'Waiting for open transactions', limitMs: 60_000, everyMs: 5, signal };
+    const wait = { what: 'Waiting for open transactions', timeoutMs: 60_000, everyMs: 5, signal };
     // A client that has failed may never open one again.
     await until(wait, () => trials.every((one) => one.isReady || !hasPassed(one.result)) || null);
   };

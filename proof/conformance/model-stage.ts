@@ -1,12 +1,12 @@
 import { USERS } from '../../common/names.ts';
 import { assemble } from '../../operator/assemble.ts';
-import type { Session } from '../../operator/mysql/session.ts';
+import type { AdminSession } from '../../operator/mysql/session.ts';
 import { SafetyChecks } from '../simulation/checks.ts';
 import { HOST } from '../simulation/environment/network.ts';
 import { clockOf, NO_TALLY } from '../simulation/environment/operators.ts';
 import { newProcess } from '../simulation/environment/timeline.ts';
 import { newWorld } from '../simulation/environment/world.ts';
-import type { Member, World, Mysqld } from '../simulation/model.ts';
+import type { ModelMember, World, Mysqld } from '../simulation/model.ts';
 import { emptyDisk } from '../simulation/mysql/disk.ts';
 import { simulatedSessions } from '../simulation/mysql/session.ts';
 import { statusOf } from '../simulation/mysql/status-row.ts';
@@ -23,7 +23,7 @@ export class ModelStage implements Stage {
   readonly open: Stage['open'];
   readonly serviceLogin = { user: USERS.service, password: '' };
   readonly writeStatement = 'WRITE';
-  readonly waiting: Session[] = [];
+  readonly waiting: AdminSession[] = [];
   readonly #world: World;
 
   constructor(seed: number) {
@@ -31,7 +31,7 @@ export class ModelStage implements Stage {
       seed,
       hasLease: false,
       ChecksOf: NoChecks,
-      initialised: true,
+      initialized: true,
       watchStatement: () => undefined,
     });
     for (const member of this.#world.members) {
@@ -108,7 +108,7 @@ export class ModelStage implements Stage {
     return result.value;
   }
 
-  #member(index: number): Member {
+  #member(index: number): ModelMember {
     const member = this.#world.members[index];
     if (member === undefined) throw new Error(`There is no simulated member ${index}.`);
     return member;

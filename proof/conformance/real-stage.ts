@@ -3,7 +3,7 @@ import { escape } from 'mysql2';
 import { DATABASE, USERS } from '../../common/names.ts';
 import { assemble } from '../../operator/assemble.ts';
 import type { RawStatus } from '../../operator/mysql/raw-status.ts';
-import { openSession, type Login, type Session } from '../../operator/mysql/session.ts';
+import { openSession, type Login, type AdminSession } from '../../operator/mysql/session.ts';
 import { STATUS_STATEMENT, STATUS_STATEMENT_WITHOUT_ROW } from '../../operator/mysql/status.ts';
 import { CLOCK } from '../../operator/operator.ts';
 import { purgeBinlogs, startCluster, type TestCluster, writeInto } from '../harness/cluster.ts';
@@ -36,7 +36,7 @@ export async function startRealStage(): Promise<RealStage> {
     open: openSession,
     listen: () => undefined,
   });
-  const waiting: Session[] = [];
+  const waiting: AdminSession[] = [];
   const { status, endProbes } = probesOf(cluster, login);
   const makeTable = (): Promise<void> =>
     memberOf(cluster, 0).run(
@@ -74,7 +74,7 @@ function probesOf(
   readonly status: Stage['status'];
   readonly endProbes: () => void;
 } {
-  const probes = new Map<number, Session>();
+  const probes = new Map<number, AdminSession>();
   const status = async (index: number): Promise<RawStatus | undefined> => {
     try {
       const session =
@@ -106,10 +106,10 @@ function probesOf(
   };
 }
 
-async function wipe({ down }: TestCluster, { name, folder, kill }: TestMember): Promise<void> {
+async function wipe({ down }: TestCluster, { name, directory, kill }: TestMember): Promise<void> {
   down.add(name);
   await kill('SIGKILL');
-  rmSync(folder.data, { recursive: true, force: true });
+  rmSync(directory.data, { recursive: true, force: true });
   down.delete(name);
 }
 

@@ -1,7 +1,7 @@
 import type { MemberAddress } from '../../common/mysql/members.ts';
 import type { Context } from '../../operator/act/context.ts';
 import type { RawStatus } from '../../operator/mysql/raw-status.ts';
-import type { Login, OpenSession, Session } from '../../operator/mysql/session.ts';
+import type { Login, OpenSession, AdminSession } from '../../operator/mysql/session.ts';
 import { NO_NOTICE, type Platform } from '../../operator/ports.ts';
 
 /** Three members, real or simulated, with the operator's own code to command them. */
@@ -18,21 +18,21 @@ export interface Stage {
   readonly thaw: (member: number) => Promise<void>;
   /** Removes the binlogs of all that it has committed. */
   readonly purge: (member: number) => Promise<void>;
-  /** kill -9, and its data folder is lost. */
+  /** kill -9, and its data directory is lost. */
   readonly wipe: (member: number) => Promise<void>;
   /** Inserts rows with these keys on this member alone: they are not written to its binlog. */
   readonly occupy: (member: number, keys: readonly string[]) => Promise<void>;
   /** What the status statement shows; undefined while it does not answer. */
   readonly status: (member: number) => Promise<RawStatus | undefined>;
   /** Sessions whose write was not answered: they stay until the end. */
-  readonly waiting: Session[];
+  readonly waiting: AdminSession[];
 }
 
 /** A platform that only knows the members. */
 export const platformOf = (members: readonly MemberAddress[]): Platform => ({
   members,
-  initialised: () => true,
-  markInitialised: () => Promise.resolve(),
+  initialized: () => true,
+  markInitialized: () => Promise.resolve(),
   paused: () => false,
   recordPause: () => Promise.resolve(),
   mayTakeLocks: () => Promise.resolve(false),

@@ -19,9 +19,9 @@ export interface View {
   readonly closed: boolean;
   /** It has an epoch row. */
   readonly hasRow: boolean;
-  /** Commits that wait for their acknowledgement. */
+  /** Commits that wait for their acknowledgment. */
   readonly waiting: number;
-  /** Its commits wait for acknowledgements. */
+  /** Its commits wait for acknowledgments. */
   readonly isSource: boolean;
   /** The member that it would follow, or the host of a fence. */
   readonly source: string;

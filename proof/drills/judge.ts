@@ -93,10 +93,10 @@ export function judge(bounds: Bounds, seen: Observation): Verdict {
   };
 }
 
-const over = (what: string, ms: number, limitMs: number | null): readonly string[] =>
-  limitMs === null || ms <= limitMs
+const over = (what: string, ms: number, timeoutMs: number | null): readonly string[] =>
+  timeoutMs === null || ms <= timeoutMs
     ? []
-    : [`${what} was ${Math.round(ms)} ms; the limit is ${limitMs} ms.`];
+    : [`${what} was ${Math.round(ms)} ms; the limit is ${timeoutMs} ms.`];
 
 const failureIn = ({ worker, action, startedMs, endedMs, failure }: TimedRequest): string =>
   `A request failed after ${Math.round(endedMs - startedMs)} ms (${action} by ${worker}): ` +

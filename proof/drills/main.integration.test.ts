@@ -6,9 +6,9 @@ import { isAlive } from '../../common/system/processes.ts';
 import { readRecording } from '../../dashboard/server/recording.ts';
 import { Visitor } from '../../dashboard/visitor.ts';
 import { readRecord } from '../../platform/local/supervisor/record.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { startCli } from '../harness/cli.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
+import { waitFor } from '../harness/wait.ts';
 import { checkHistory } from '../history/check.ts';
 import type { Outcome } from './results.ts';
 
@@ -17,8 +17,8 @@ const START_MS = 120_000;
 const LIMIT = { timeout: 170_000 };
 
 test('drills break and check a stack of their own, which Ctrl-C stops', LIMIT, async (t) => {
-  const folder = temporaryDirectory('holdfast-drill-test-');
-  const options = ['--no-time-limits', '--json', '--out', folder];
+  const directory = temporaryDirectory('holdfast-drill-test-');
+  const options = ['--no-time-limits', '--json', '--out', directory];
   const { child, ended } = startCli(['drill', 'koa-kill', 'operator-kill', ...options]);
   t.after(() => child.kill('SIGTERM'));
   let said = '';

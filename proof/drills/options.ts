@@ -7,7 +7,7 @@ import { COMMANDS, type CommandName } from './kubernetes/commands.ts';
 interface SharedOptions extends Where {
   /** All time limits are multiplied by it. */
   readonly slack: number;
-  /** Folder for reports and histories. */
+  /** Directory for reports and histories. */
   readonly out: string;
   /** Writes the results to standard output as JSON, and all else to standard error. */
   readonly json?: boolean;

@@ -10,8 +10,8 @@ import { recordFile, writeJson } from '../../platform/local/stack/file-store.ts'
 import { pathsIn } from '../../platform/local/stack/layout.ts';
 import { assertRotated } from '../../testing/passwords.ts';
 import { slowTest } from '../../testing/tiers.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { runCli, startCli } from '../harness/cli.ts';
+import { waitFor } from '../harness/wait.ts';
 import { OwnStack } from './stack/own.ts';
 import { underLoad } from './testing/under-load.ts';
 

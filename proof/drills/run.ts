@@ -181,10 +181,10 @@ async function strike<S extends Ground>(
 async function healed(
   { stack, now, signal }: Ground,
   { lastMs }: Damage,
-  limitMs: number,
+  timeoutMs: number,
 ): Promise<Pick<Struck, 'healMs' | 'unhealthy'>> {
   try {
-    await stack.waitForHealth(limitMs, signal);
+    await stack.waitForHealth(timeoutMs, signal);
     return { healMs: now() - lastMs, unhealthy: [] };
   } catch (error) {
     if (error instanceof Unhealthy) return { healMs: null, unhealthy: error.missing };

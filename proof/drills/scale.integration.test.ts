@@ -14,8 +14,8 @@ import { readSecrets } from '../../platform/local/stack/data-directory.ts';
 import { recordFile } from '../../platform/local/stack/file-store.ts';
 import { membersFrom, pathsIn, portsFrom } from '../../platform/local/stack/layout.ts';
 import { slowTest } from '../../testing/tiers.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { runCli, startCli } from '../harness/cli.ts';
+import { waitFor } from '../harness/wait.ts';
 import type { Stage } from './scenario.ts';
 import { Stack } from './stack/stack.ts';
 import { primaryOf } from './stack/table.ts';
@@ -58,7 +58,7 @@ const secrets = () => readSecrets(pathsIn(stage.stack.dataDir).secrets);
 const redis = (port: number, command: string) =>
   askRedis(
     { host: '127.0.0.1', port },
-    { commands: [command], password: secrets().redis.password, limitMs: 5000 },
+    { commands: [command], password: secrets().redis.password, timeoutMs: 5000 },
   );
 
 /** Scales, and checks that no remaining process was restarted. */

@@ -13,7 +13,7 @@ export const waitUntil = <T>(
   what: string,
   poll: () => Promise<T | null | false> | T | null | false,
 ): Promise<T> =>
-  until<T>({ what, limitMs: TIMEOUT_MS, everyMs, signal }, async () => {
+  until<T>({ what, timeoutMs: TIMEOUT_MS, everyMs, signal }, async () => {
     const seen = await poll();
     return seen === false ? null : seen;
   });

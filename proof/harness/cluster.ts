@@ -40,9 +40,9 @@ export async function startCluster(
   count = 3,
   settings: Partial<MemberSettings> = {},
 ): Promise<TestCluster> {
-  const folder = temporaryDirectory('operator-test-');
+  const directory = temporaryDirectory('operator-test-');
   const servers = await startMembers({ count, settings });
-  const mark = join(folder, 'initialised');
+  const mark = join(directory, 'initialised');
   const operators: Operator[] = [];
   const down = new Set<string>();
   const over = new AbortController();
@@ -123,7 +123,7 @@ export async function takeDown({ down }: TestCluster, member: TestMember): Promi
 }
 
 /** Waits until the operator finds all well: one primary, all others following it. */
-export async function wellAgain(operator: Operator, deadlineMs = 40_000): Promise<string> {
+export async function waitUntilHealthy(operator: Operator, deadlineMs = 40_000): Promise<string> {
   await operator.context.watch.refresh();
   await eventually(
     'all to be well',

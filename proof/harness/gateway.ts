@@ -14,13 +14,13 @@ import type { Operator } from '../../operator/operator.ts';
 import { ordersOf } from '../../operator/orders.ts';
 import { configureGateway } from '../../platform/local/gateway/settings.ts';
 import type { MemberSettings } from '../../servers/mysql/settings.ts';
-import { waitFor } from '../../testing/wait.ts';
-import { anotherPrimary, startCluster, wellAgain, type TestCluster } from './cluster.ts';
+import { anotherPrimary, startCluster, waitUntilHealthy, type TestCluster } from './cluster.ts';
 import { temporaryDirectory } from './directory.ts';
 import { freePorts } from './ports.ts';
 import { untilCommitHangs } from './replication.ts';
 import { TEST_PASSWORDS, type TestMember } from './servers.ts';
 import { connectSql } from './sql.ts';
+import { waitFor } from './wait.ts';
 
 export const SHOP = {
   host: '127.0.0.1',
@@ -134,7 +134,7 @@ export class GatewayBed {
 
   /** Waits until the cluster is healthy. */
   async primary(): Promise<TestMember> {
-    return this.cluster.member(await wellAgain(this.operator, 90_000));
+    return this.cluster.member(await waitUntilHealthy(this.operator, 90_000));
   }
 
   async asRoot(sql: string): Promise<unknown> {

@@ -6,17 +6,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** Kills a test's servers and deletes their folder when the test process ends, however it ends. */
+/** Kills a test's servers and deletes their directory when the test process ends, however it ends. */
 export interface Guardian {
-  /** A folder for the servers. */
-  readonly folder: string;
+  /** A directory for the servers. */
+  readonly directory: string;
   /** True after {@link Guardian.end}. Nothing may be started any more: nobody would end it. */
   readonly over: () => boolean;
   /** Adds a process group. */
   readonly watch: (pgid: number) => void;
   /** Removes a process group that has ended. */
   readonly forget: (pgid: number) => void;
-  /** Kills everything that is left, and deletes the folder. */
+  /** Kills everything that is left, and deletes the directory. */
   readonly end: () => Promise<void>;
 }
 
@@ -36,11 +36,11 @@ for try in 1 2 3 4 5 6 7 8 9 10; do rm -rf "$1" 2>/dev/null; [ -e "$1" ] || brea
 
 /**
  * Starts a guardian, which is a shell of its own.
- * @param name part of the folder's name
+ * @param name part of the directory's name
  */
 export function startGuardian(name: string): Guardian {
-  const folder = mkdtempSync(join(tmpdir(), `holdfast-${name}-`));
-  const shell = spawn('sh', ['-c', SCRIPT, 'guardian', folder], {
+  const directory = mkdtempSync(join(tmpdir(), `holdfast-${name}-`));
+  const shell = spawn('sh', ['-c', SCRIPT, 'guardian', directory], {
     stdio: ['pipe', 'ignore', 'ignore'],
     detached: true,
   });
@@ -50,7 +50,7 @@ export function startGuardian(name: string): Guardian {
   if ('unref' in shell.stdin && typeof shell.stdin.unref === 'function') shell.stdin.unref();
   let over = false;
   return {
-    folder,
+    directory,
     over: () => over,
     watch: (pgid) => shell.stdin.write(`+${pgid}\n`),
     forget: (pgid) => shell.stdin.write(`-${pgid}\n`),

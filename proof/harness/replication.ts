@@ -1,8 +1,8 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { EPOCH_TABLE, USERS } from '../../common/names.ts';
 import { createEpochTable } from '../../operator/mysql/epoch-row.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { TEST_PASSWORDS, type TestMember } from './servers.ts';
+import { waitFor } from './wait.ts';
 
 /** Makes a member the replica of another one. */
 export async function follow(
@@ -39,7 +39,7 @@ const IN_STATE = 'SELECT COUNT(*) FROM information_schema.processlist WHERE stat
 export const untilState = (observer: Connection, state: string): Promise<void> =>
   waitFor(state, async () => (await value<number>(observer, IN_STATE, [state])) > 0);
 
-/** Waits until a commit on the observer's member waits for its acknowledgement. */
+/** Waits until a commit on the observer's member waits for its acknowledgment. */
 export const untilCommitHangs = (observer: Connection): Promise<void> =>
   untilState(observer, 'Waiting for semi-sync ACK from replica');
 

@@ -6,7 +6,7 @@ import { endGroup } from '../../common/system/processes.ts';
 import type { Program } from '../../common/system/run.ts';
 import { findPrograms, type Programs } from '../../platform/local/programs/programs.ts';
 import type { Account, Passwords } from '../../servers/mysql/accounts.ts';
-import { memberFolder, type MemberFolder } from '../../servers/mysql/files.ts';
+import { memberDirectory, type MemberDirectory } from '../../servers/mysql/files.ts';
 import { killOnRequest, type Peers } from '../../servers/mysql/rewind.ts';
 import type { MemberSettings } from '../../servers/mysql/settings.ts';
 import {
@@ -16,10 +16,10 @@ import {
   type PreparedMember,
 } from '../../servers/mysql/start.ts';
 import { askMysqldToEnd } from '../../servers/mysql/stop.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { freePorts } from './ports.ts';
 import { ServerProcess, startGuardian, type Guardian, type TestSignal } from './process.ts';
 import { connectSql, type SqlSession } from './sql.ts';
+import { waitFor } from './wait.ts';
 
 /** The real programs, fetched when they are missing. */
 export const testPrograms = (): Promise<Programs> =>
@@ -30,7 +30,7 @@ export interface TestMembers {
   readonly members: readonly TestMember[];
   /** By account, the same on every member. */
   readonly passwords: Passwords;
-  /** Ends all and deletes their folders; may be called twice. */
+  /** Ends all and deletes their directories; may be called twice. */
   readonly stop: () => Promise<void>;
 }
 
@@ -79,7 +79,7 @@ export class TestMember {
   readonly host: string;
   readonly port: number;
   readonly adminPort: number;
-  readonly folder: MemberFolder;
+  readonly directory: MemberDirectory;
   readonly dataDir: string;
   /** Without them it is never rewound. */
   peers: Peers | undefined;
@@ -93,15 +93,15 @@ export class TestMember {
     this.host = settings.host;
     this.port = settings.port;
     this.adminPort = settings.adminPort;
-    this.folder = memberFolder(join(guardian.folder, name));
-    this.dataDir = this.folder.data;
-    this.#log = join(guardian.folder, `${name}.log`);
+    this.directory = memberDirectory(join(guardian.directory, name));
+    this.dataDir = this.directory.data;
+    this.#log = join(guardian.directory, `${name}.log`);
     this.#server = new ServerProcess(guardian, this.#log);
-    const { folder } = this;
+    const { directory } = this;
     const { pid: supervisorPid } = process;
     this.#start = {
       mysqld,
-      folder,
+      directory,
       cacheDir: CACHE_DIR,
       passwords: TEST_PASSWORDS,
       settings,
@@ -160,7 +160,7 @@ export class TestMember {
   /** Logs in as root, over the socket and without a role. The caller ends the connection. */
   readonly connectAsRoot = (): Promise<SqlSession> =>
     connectSql({
-      socketPath: this.folder.socket,
+      socketPath: this.directory.socket,
       user: 'root',
       password: TEST_PASSWORDS.root,
       multipleStatements: true,
@@ -173,7 +173,7 @@ export class TestMember {
     const { mysql } = await testPrograms();
     const access = { mysql, adminPort: this.adminPort, password: TEST_PASSWORDS.supervisor };
     const ask = (one: number): Promise<void> => askMysqldToEnd(access, one);
-    return endGroup({ pid, ended, limitMs: 8000, ask });
+    return endGroup({ pid, ended, timeoutMs: 8000, ask });
   };
 
   /** Starts it as the supervisor does; resolves when it answers. */
@@ -200,7 +200,7 @@ export class TestMember {
     this.#server.spawn(prepared.argv, prepared.env);
     const over = new AbortController();
     void this.ended.then(() => over.abort());
-    void killOnRequest(this.folder, this.pid, over.signal);
+    void killOnRequest(this.directory, this.pid, over.signal);
     return prepared;
   }
 }

@@ -2,11 +2,11 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { argvOf, run, type Program } from '../../common/system/run.ts';
 import { sourceServer, type Server } from '../../migrate/server.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { freePorts } from './ports.ts';
 import { ServerProcess, startGuardian } from './process.ts';
 import { testPrograms } from './servers.ts';
 import { connectSql } from './sql.ts';
+import { waitFor } from './wait.ts';
 
 export type Series = '8.0' | '8.4' | '9.7';
 
@@ -38,11 +38,11 @@ export async function startPlainServer({
   const mysqld = await mysqldOf(series);
   const guardian = startGuardian('plain');
   const [port = 0] = await freePorts(1);
-  const socketPath = join(guardian.folder, 'mysqld.sock');
+  const socketPath = join(guardian.directory, 'mysqld.sock');
   const common = [
     '--no-defaults',
     `--user=${userInfo().username}`,
-    `--datadir=${join(guardian.folder, 'data')}`,
+    `--datadir=${join(guardian.directory, 'data')}`,
     '--secure-file-priv=NULL',
     '--character-set-server=utf8mb4',
     '--collation-server=utf8mb4_0900_ai_ci',
@@ -57,7 +57,7 @@ export async function startPlainServer({
     `--socket=${socketPath}`,
     '--loose-mysqlx=OFF',
   ];
-  const process = new ServerProcess(guardian, join(guardian.folder, 'mysqld.log'));
+  const process = new ServerProcess(guardian, join(guardian.directory, 'mysqld.log'));
   const connect = () => connectSql({ socketPath, user: 'root', multipleStatements: true });
   /** Runs statements as root, in a new session. @returns the rows, or for several a list of results */
   async function sql<Row = Record<string, unknown>>(statements: string): Promise<Row[]> {
@@ -72,7 +72,7 @@ export async function startPlainServer({
   await start();
   const login = { host: '127.0.0.1', port, user: 'root', password: '' };
   return {
-    directory: guardian.folder,
+    directory: guardian.directory,
     port,
     socketPath,
     login,

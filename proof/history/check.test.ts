@@ -27,7 +27,7 @@ const A1_AGAIN = [8, 'a', 1] as const;
 const CREATED = create([0, 10], A1);
 const REPLACED = replace([20, 30], A2);
 /** A write that got no answer. */
-const UNANSWERED = replace([20, null], A2);
+const NO_RESPONSE = replace([20, null], A2);
 /** A read of a client that does not ask for the newest state. */
 const usual = { newest: false };
 
@@ -66,8 +66,8 @@ test('lost: an acknowledged creation, replacement or deletion is missing at the 
 });
 
 test('a write without an answer may have happened; of two that overlap either may be last', () => {
-  assert.deepEqual(wrongIn([CREATED, UNANSWERED], [A1]), []);
-  assert.deepEqual(wrongIn([CREATED, UNANSWERED], [A2]), []);
+  assert.deepEqual(wrongIn([CREATED, NO_RESPONSE], [A1]), []);
+  assert.deepEqual(wrongIn([CREATED, NO_RESPONSE], [A2]), []);
   const overlapping = [CREATED, replace([20, 40], A2), replace([30, 50], A3)];
   assert.deepEqual(wrongIn(overlapping, [A2]), []);
   assert.deepEqual(wrongIn(overlapping, [A3]), []);
@@ -127,7 +127,7 @@ test('invented: a value that nobody wrote, that was refused, or that was shown t
 test('vanished: an answer showed a write without an answer, which is not there at the end', () => {
   for (const fresh of [undefined, 'no-primary']) {
     const more = fresh === undefined ? usual : { ...usual, fresh };
-    const seen = [CREATED, UNANSWERED, page([40, 50], [A2], more)];
+    const seen = [CREATED, NO_RESPONSE, page([40, 50], [A2], more)];
     const name = `read 3 of p${fresh === undefined ? '' : ' (no-primary)'}`;
     const text = `vanished: Row a: value 2 was returned by ${name}; in the final table,`;
     assert.deepEqual(wrongIn(seen, [A1]), [`${text} the value is 1.`]);
@@ -136,7 +136,7 @@ test('vanished: an answer showed a write without an answer, which is not there a
     assert.deepEqual(wrongIn([...seen, remove([60, null], 7)], []), []);
     assert.deepEqual(wrongIn([...seen, replace([60, 70], A3)], [A3]), []);
   }
-  const newest = [CREATED, UNANSWERED, read([30, 40], A2)];
+  const newest = [CREATED, NO_RESPONSE, read([30, 40], A2)];
   assert.deepEqual(kindsIn(newest, [A1]), ['not linearizable', 'vanished']);
 });
 
@@ -273,7 +273,7 @@ test('an unanswered attempt and its answered repetition are one write', () => {
 });
 
 test('not linearizable: two reads see an unanswered write in the wrong order', () => {
-  const operations = [CREATED, UNANSWERED, read([30, 40], A2), read([50, 60], A1)];
+  const operations = [CREATED, NO_RESPONSE, read([30, 40], A2), read([50, 60], A1)];
   assert.deepEqual(wrongIn(operations, [A2]), [
     'not linearizable: Row a of "drill": no serial order explains read 1 (50–60 ms) after ' +
       'create 1 (0–10 ms), replace by 2 → unknown (20–? ms), read 2 (30–40 ms).',

@@ -26,7 +26,7 @@ interface Head {
 }
 
 /** A write's place among all writes, as the service's cookie tells it. */
-export type Position = readonly [epoch: number, number: number];
+export type HistoryPosition = readonly [epoch: number, number: number];
 
 /** A request is sent. */
 export interface Invocation {
@@ -48,7 +48,7 @@ export interface Invocation {
   /** The ETag of a conditional write. */
   readonly ifMatch?: string;
   /** The write whose cookie the request carries. */
-  readonly seen?: Position;
+  readonly seen?: HistoryPosition;
   /** The request says `Cache-Control: no-cache`. */
   readonly newest?: true;
   /** Of a page: offset or cursor, and the number of rows asked for. */
@@ -69,7 +69,7 @@ export interface End {
   readonly why?: string;
   /** Of a write's answer. */
   readonly id?: number;
-  readonly position?: Position;
+  readonly position?: HistoryPosition;
   readonly etag?: string;
   /** Of a read: all rows in the answer, in its order; none for 404. */
   readonly rows?: readonly Shown[];

@@ -93,30 +93,30 @@ interface Step {
   /** Sent so long before that moment, and answered so long after it. */
   readonly beforeMs: number;
   readonly afterMs: number;
-  readonly isAnswered: boolean;
+  readonly hasResponse: boolean;
 }
 
 const step: fc.Arbitrary<Step> = fc.record({
   kind: fc.constantFrom('read', 'read', 'replace', 'replace', 'replace', 'delete'),
   beforeMs: fc.integer({ min: 1, max: 30 }),
   afterMs: fc.integer({ min: 1, max: 30 }),
-  isAnswered: fc.boolean(),
+  hasResponse: fc.boolean(),
 });
 
 /** What clients see of a correct row, on which one step takes effect every ten milliseconds. */
 function seenOf(steps: readonly Step[]): { operations: readonly Told[]; final: readonly Shown[] } {
   let state: State = 1;
   const operations = [create([0, 5], [7, 'a', 1])];
-  for (const [index, { kind, beforeMs, afterMs, isAnswered }] of steps.entries()) {
+  for (const [index, { kind, beforeMs, afterMs, hasResponse }] of steps.entries()) {
     const atMs = 50 + index * 10;
-    const answered: Span = [atMs - beforeMs, atMs + afterMs];
-    const span: Span = isAnswered ? answered : [atMs - beforeMs, null];
+    const responded: Span = [atMs - beforeMs, atMs + afterMs];
+    const span: Span = hasResponse ? responded : [atMs - beforeMs, null];
     const exists = typeof state === 'number';
-    const answer = exists || !isAnswered ? {} : ({ type: 'fail', status: 404 } as const);
+    const response = exists || !hasResponse ? {} : ({ type: 'fail', status: 404 } as const);
     if (kind === 'read')
-      operations.push(read(answered, [7, 'a', typeof state === 'number' ? state : null]));
-    if (kind === 'replace') operations.push(replace(span, [7, 'a', index + 2], answer));
-    if (kind === 'delete') operations.push(remove(span, 7, answer));
+      operations.push(read(responded, [7, 'a', typeof state === 'number' ? state : null]));
+    if (kind === 'replace') operations.push(replace(span, [7, 'a', index + 2], response));
+    if (kind === 'delete') operations.push(remove(span, 7, response));
     if (kind === 'replace' && exists) state = index + 2;
     if (kind === 'delete') state = 'deleted';
   }
@@ -125,7 +125,7 @@ function seenOf(steps: readonly Step[]): { operations: readonly Told[]; final: r
 
 /** Without deletions and unanswered requests every contradiction is an error. */
 const certain = (steps: readonly Step[]): readonly Step[] =>
-  steps.filter(({ kind }) => kind !== 'delete').map((one) => ({ ...one, isAnswered: true }));
+  steps.filter(({ kind }) => kind !== 'delete').map((one) => ({ ...one, hasResponse: true }));
 
 test('whatever clients see of a correct row passes every check', () => {
   fc.assert(

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Answer, Question } from '../load/client.ts';
+import type { LoadResponse, LoadRequest } from '../load/client.ts';
 import { endOf, invocationOf } from './notes.ts';
 
 const STAMP = { op: 1, process: 'p', time: 5 };
 const CONNECTION = { id: 1, openedMs: 0, localPort: 1, address: 'http://a' };
-const BROKEN: Answer = { kind: 'broken', reason: 'ECONNRESET', connection: CONNECTION };
-const whole = (status: number, text = '', headers: object = {}): Answer => ({
+const BROKEN: LoadResponse = { kind: 'broken', reason: 'ECONNRESET', connection: CONNECTION };
+const whole = (status: number, text = '', headers: object = {}): LoadResponse => ({
   kind: 'whole',
   status,
   text,
@@ -15,8 +15,8 @@ const whole = (status: number, text = '', headers: object = {}): Answer => ({
 });
 
 test('a request is written down with all that it asks for', () => {
-  const noted = (question: Question) => {
-    const { type, op, process, time, ...rest } = invocationOf('drill', STAMP, question);
+  const noted = (request: LoadRequest) => {
+    const { type, op, process, time, ...rest } = invocationOf('drill', STAMP, request);
     assert.deepEqual({ type, op, process, time }, { type: 'invoke', ...STAMP });
     return rest;
   };
@@ -55,7 +55,7 @@ test('a request is written down with all that it asks for', () => {
 });
 
 test('the outcome of a write: done, not done, or unknown', () => {
-  const type = (answer: Answer) => endOf('drill', STAMP, 'replace', answer).type;
+  const type = (response: LoadResponse) => endOf('drill', STAMP, 'replace', response).type;
   const outcomes = {
     200: 'ok',
     404: 'fail',
@@ -79,7 +79,7 @@ test('the outcome of a write: done, not done, or unknown', () => {
 });
 
 test('a read without an answer says nothing, and 404 says that the row is not there', () => {
-  const end = (answer: Answer) => endOf('drill', STAMP, 'read', answer);
+  const end = (response: LoadResponse) => endOf('drill', STAMP, 'read', response);
   assert.deepEqual(end(whole(404, '{}')), { type: 'ok', ...STAMP, status: 404, rows: [] });
   assert.deepEqual(end(BROKEN), { type: 'fail', ...STAMP, why: 'ECONNRESET' });
   assert.deepEqual(end(whole(503, '{}')), { type: 'fail', ...STAMP, status: 503 });

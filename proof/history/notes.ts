@@ -1,7 +1,7 @@
 import type { RowDataPacket } from 'mysql2/promise';
 import { API_PATH, HTTP } from '../../common/names.ts';
-import type { Answer, Question } from '../load/client.ts';
-import type { Action, End, Entry, Invocation, Outcome, Position, Shown } from './entry.ts';
+import type { LoadResponse, LoadRequest } from '../load/client.ts';
+import type { Action, End, Entry, Invocation, Outcome, HistoryPosition, Shown } from './entry.ts';
 
 /*
  * Requests and answers as lines of a history. This code knows HTTP, and nothing of the load's
@@ -9,7 +9,7 @@ import type { Action, End, Entry, Invocation, Outcome, Position, Shown } from '.
  */
 
 /** Writes down a request that is about to be sent. @returns to be called with its answer */
-export type Notes = (process: string, question: Question) => (answer: Answer) => void;
+export type Notes = (process: string, request: LoadRequest) => (response: LoadResponse) => void;
 
 /**
  * Takes notes of a load.
@@ -19,12 +19,12 @@ export type Notes = (process: string, question: Question) => (answer: Answer) =>
  */
 export function takeNotes(marker: string, now: () => number, write: (entry: Entry) => void): Notes {
   let ops = 0;
-  return (process, question) => {
+  return (process, request) => {
     const op = (ops += 1);
-    const invocation = invocationOf(marker, { op, process, time: roundedDown(now()) }, question);
+    const invocation = invocationOf(marker, { op, process, time: roundedDown(now()) }, request);
     write(invocation);
-    return (answer) => {
-      write(endOf(marker, { op, process, time: roundedUp(now()) }, invocation.action, answer));
+    return (response) => {
+      write(endOf(marker, { op, process, time: roundedUp(now()) }, invocation.action, response));
     };
   };
 }
@@ -41,15 +41,15 @@ const idInPath = (path: string): number | undefined => {
 };
 
 /** What a request asks for. */
-export function actionOf({ method, path }: Question): Action {
+export function actionOf({ method, path }: LoadRequest): Action {
   if (method === 'GET') return idInPath(path) === undefined ? 'page' : 'read';
   return ({ POST: 'create', PUT: 'replace', DELETE: 'delete' } as const)[method];
 }
 
 /** The line of a request. */
-export function invocationOf(marker: string, stamp: Stamp, question: Question): Invocation {
-  const { path, body, headers = {} } = question;
-  const [action, id] = [actionOf(question), idInPath(path)];
+export function invocationOf(marker: string, stamp: Stamp, request: LoadRequest): Invocation {
+  const { path, body, headers = {} } = request;
+  const [action, id] = [actionOf(request), idInPath(path)];
   const [key, ifMatch] = [headers[HTTP.idempotencyKey], headers['if-match']];
   const seen = positionIn(headers['cookie']);
   return {
@@ -67,7 +67,7 @@ export function invocationOf(marker: string, stamp: Stamp, question: Question): 
 }
 
 /** The write that the service's cookie names. */
-function positionIn(cookie: string | undefined): Position | undefined {
+function positionIn(cookie: string | undefined): HistoryPosition | undefined {
   const pattern = new RegExp(`${HTTP.seenCookie}=(\\d+)\\.(\\d+)\\.`);
   const [, epoch, number] = pattern.exec(cookie ?? '') ?? [];
   return number === undefined ? undefined : [Number(epoch), Number(number)];
@@ -125,17 +125,17 @@ export const shownIn = (marker: string, items: readonly unknown[]): readonly Sho
 const REFUSALS: ReadonlySet<number> = new Set([400, 404, 412, 413, 415, 422]);
 
 /** The line of an answer, or of its absence. */
-export function endOf(marker: string, stamp: Stamp, action: Action, answer: Answer): End {
+export function endOf(marker: string, stamp: Stamp, action: Action, response: LoadResponse): End {
   const isRead = action === 'read' || action === 'page';
-  if (answer.kind === 'broken') {
-    const wasNotSent = answer.connection === null;
-    return { type: isRead || wasNotSent ? 'fail' : 'unknown', ...stamp, why: answer.reason };
+  if (response.kind === 'broken') {
+    const wasNotSent = response.connection === null;
+    return { type: isRead || wasNotSent ? 'fail' : 'unknown', ...stamp, why: response.reason };
   }
   const {
     status,
     headers: { etag, link, 'set-cookie': cookies, [HTTP.freshness]: fresh },
-  } = answer;
-  const body = status < 300 && status !== 204 ? jsonIn(answer.text) : null;
+  } = response;
+  const body = status < 300 && status !== 204 ? jsonIn(response.text) : null;
   const told = {
     ...stamp,
     status,
@@ -144,8 +144,8 @@ export function endOf(marker: string, stamp: Stamp, action: Action, answer: Answ
   };
   if (body === undefined) return { type: isRead ? 'fail' : 'unknown', ...told, why: 'not JSON' };
   if (isRead) {
-    const isAnswered = status === 200 || (action === 'read' && status === 404);
-    return isAnswered
+    const hasResponse = status === 200 || (action === 'read' && status === 404);
+    return hasResponse
       ? { type: 'ok', ...told, ...readIn(marker, body, link) }
       : { type: 'fail', ...told };
   }

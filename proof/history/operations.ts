@@ -1,4 +1,4 @@
-import type { End, Invocation, Lines, Outcome, Position, Shown } from './entry.ts';
+import type { End, Invocation, Lines, Outcome, HistoryPosition, Shown } from './entry.ts';
 import type { Wrong } from './wrong.ts';
 
 /** A write as the checks see it: all attempts under one idempotency key are one write. */
@@ -17,7 +17,7 @@ export interface Write {
   /** Infinity: the outcome is unknown, so it may still happen. */
   readonly endMs: number;
   /** Null: no answer told it. */
-  readonly position: Position | null;
+  readonly position: HistoryPosition | null;
 }
 
 /** An answer that shows rows. */
@@ -33,7 +33,7 @@ export interface Read {
   /** Why the answer may be old; null: it must not be. */
   readonly fresh: string | null;
   /** The write whose cookie the request carried. */
-  readonly seen: Position | null;
+  readonly seen: HistoryPosition | null;
   /** Whether it asked for the newest state. */
   readonly newest: boolean;
   readonly page: PageAsked | null;
@@ -84,7 +84,7 @@ export function operationsIn(lines: Lines): Operations {
     final: lines.final.rows,
     finalMs: lines.final.time,
     etags: etagsIn(names, attempts),
-    contradictions: [...names.contradictions, ...byKey.flatMap(differentAnswers)],
+    contradictions: [...names.contradictions, ...byKey.flatMap(differentResponses)],
   };
 }
 
@@ -129,7 +129,7 @@ class Names {
 }
 
 /** Whether an answer says what became of the write. A request that was never sent says nothing. */
-const isAnswered = ({ end }: Attempt): boolean =>
+const hasResponse = ({ end }: Attempt): boolean =>
   end !== undefined && (end.type === 'ok' || (end.type === 'fail' && end.status !== undefined));
 
 function writeOf(names: Names, attempts: readonly Attempt[]): readonly Write[] {
@@ -138,8 +138,8 @@ function writeOf(names: Names, attempts: readonly Attempt[]): readonly Write[] {
   const row = first?.invocation.row ?? names.rowOf(id);
   if (first === undefined || row === undefined) return [];
   const { action, value = null, sold = null, ifMatch = null } = first.invocation;
-  const answered = attempts.filter(isAnswered);
-  const answer = (answered.find(({ end }) => end?.type === 'ok') ?? answered[0])?.end;
+  const responded = attempts.filter(hasResponse);
+  const response = (responded.find(({ end }) => end?.type === 'ok') ?? responded[0])?.end;
   const neverSent = attempts.every(({ end }) => end?.type === 'fail');
   return [
     {
@@ -148,30 +148,30 @@ function writeOf(names: Names, attempts: readonly Attempt[]): readonly Write[] {
       isCreation: action === 'create',
       sold,
       ifMatch,
-      outcome: answer?.type ?? (neverSent ? 'fail' : 'unknown'),
-      status: answer?.status ?? null,
+      outcome: response?.type ?? (neverSent ? 'fail' : 'unknown'),
+      status: response?.status ?? null,
       startMs: Math.min(...attempts.map(({ invocation }) => invocation.time)),
       // All answers to one key tell of the same write, so it was done before the first of them.
-      endMs: Math.min(...answered.map(({ end }) => end?.time ?? Infinity)),
-      position: answer?.position ?? null,
+      endMs: Math.min(...responded.map(({ end }) => end?.time ?? Infinity)),
+      position: response?.position ?? null,
     },
   ];
 }
 
 /** The same key must get the same answer each time. */
-function differentAnswers(attempts: readonly Attempt[]): readonly Wrong[] {
-  const answers = new Set(
+function differentResponses(attempts: readonly Attempt[]): readonly Wrong[] {
+  const responses = new Set(
     attempts
-      .filter(isAnswered)
+      .filter(hasResponse)
       .map(
         ({ end }) => `${end?.status ?? ''} for id ${end?.id ?? '–'} with ETag ${end?.etag ?? '–'}`,
       ),
   );
-  if (answers.size < 2) return [];
+  if (responses.size < 2) return [];
   const { key = '', action = '' } = attempts[0]?.invocation ?? {};
   const text =
-    `The idempotency key ${key} of a ${action} got ${answers.size} different responses: ` +
-    `${[...answers].join('; ')}.`;
+    `The idempotency key ${key} of a ${action} got ${responses.size} different responses: ` +
+    `${[...responses].join('; ')}.`;
   return [{ kind: 'idempotency', text }];
 }
 

@@ -1,4 +1,4 @@
-import type { Position, Shown } from './entry.ts';
+import type { HistoryPosition, Shown } from './entry.ts';
 import type { Operations, Read, Write } from './operations.ts';
 import { neverWritten, wordsOf, type RowWrites } from './rows.ts';
 import type { Wrong } from './wrong.ts';
@@ -50,7 +50,7 @@ function ownWrites({ seen }: Read, row: RowWrites): readonly Write[] {
     .filter(({ position }) => position !== null && isUpTo(position, seen));
 }
 
-const isUpTo = ([epoch, number]: Position, [lastEpoch, last]: Position): boolean =>
+const isUpTo = ([epoch, number]: HistoryPosition, [lastEpoch, last]: HistoryPosition): boolean =>
   epoch < lastEpoch || (epoch === lastEpoch && number <= last);
 
 /** What is wrong whatever the answer's age. */

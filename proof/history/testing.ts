@@ -6,7 +6,7 @@ import {
   type Entry,
   type Invocation,
   type Outcome,
-  type Position,
+  type HistoryPosition,
   type Shown,
 } from './entry.ts';
 
@@ -32,7 +32,7 @@ interface More extends Partial<Omit<Invocation, 'type' | 'op' | 'time' | 'action
   readonly next?: string;
   /** The id in the answer. */
   readonly made?: number;
-  readonly position?: Position;
+  readonly position?: HistoryPosition;
 }
 
 const DONE: Readonly<Record<Action, number>> = {
@@ -61,7 +61,7 @@ export function told(action: Action, [fromMs, toMs]: Span, more: More): Told {
   } = more;
   const invoke = { process, time: fromMs, action, ...(newest && { newest }), ...asked };
   if (toMs === null) return { invoke };
-  const answer = {
+  const response = {
     ...(etag && { etag }),
     ...(fresh && { fresh }),
     ...(rows && { rows }),
@@ -69,7 +69,7 @@ export function told(action: Action, [fromMs, toMs]: Span, more: More): Told {
     ...(made !== undefined && { id: made }),
     ...(position && { position }),
   };
-  return { invoke, end: { type, time: toMs, status, ...answer } };
+  return { invoke, end: { type, time: toMs, status, ...response } };
 }
 
 /** Creates a row under an id. Rows sort by their names. */
@@ -86,8 +86,9 @@ type MaybeShown = readonly [id: number, row: string, value: number | null];
 
 /** A read of one row; null as its value: not found. */
 export const read = (span: Span, [id, row, value]: MaybeShown, more: More = {}): Told => {
-  const answer = value === null ? { status: 404, rows: [] } : { rows: [[id, row, value]] as const };
-  return told('read', span, { id, ...answer, ...more });
+  const response =
+    value === null ? { status: 404, rows: [] } : { rows: [[id, row, value]] as const };
+  return told('read', span, { id, ...response, ...more });
 };
 
 export const page = (span: Span, rows: readonly Shown[], more: More = {}): Told =>

@@ -24,7 +24,7 @@ const KNOWN_MS = 1000;
 const LEFT_MS = 300_000;
 
 const data = workerData as LoadData;
-const { folder } = data;
+const { directory } = data;
 const report = (said: CheckReport): void => parentPort?.postMessage(said, []);
 /** Everything wrong that was found. */
 const kinds: Kind[] = [];
@@ -56,9 +56,9 @@ async function check(order: CheckOrder): Promise<void> {
   const { marker } = order;
   const { shards, rows, text, wrong } = await compare(order);
   kinds.push(...wrong.map(({ kind }) => kind));
-  const file = join(folder, `${marker.replaceAll(' ', '-')}.jsonl`);
+  const file = join(directory, `${marker.replaceAll(' ', '-')}.jsonl`);
   if (wrong.length > 0) {
-    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
     writeFileSync(file, text);
   }
   const { lost, duplicated: twice, wrongReads } = countsOf(kinds);

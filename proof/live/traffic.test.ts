@@ -24,11 +24,11 @@ function traffic(): {
 
 test('a write that is held waits from its beginning on, not only once that is known', () => {
   const { traffic: counted, at, write } = traffic();
-  const answered = counted.sent();
+  const responded = counted.sent();
   at(1200);
   const { fromMs, moments } = counted.take();
   assert.deepEqual([fromMs, moments.map(({ held }) => held).join('')], [1000, '1'.repeat(14)]);
-  answered();
+  responded();
   write(1000, 1200);
   at(1300);
   const next = counted.take().moments.map(({ held, writes }) => `${held}${writes}`);

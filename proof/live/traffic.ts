@@ -53,9 +53,9 @@ export class Traffic {
     return (process, question) => {
       const ended = question.method === 'GET' ? undefined : this.sent();
       const note = notes(process, question);
-      return (answer) => {
+      return (response) => {
         ended?.();
-        note(answer);
+        note(response);
       };
     };
   }

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import type { Connection } from './requests.ts';
 
 /** What to ask of the service. */
-export interface Question {
+export interface LoadRequest {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   /** With the query. */
   readonly path: string;
@@ -12,7 +12,7 @@ export interface Question {
   readonly body?: unknown;
 }
 
-export interface WholeAnswer {
+export interface CompleteResponse {
   readonly kind: 'whole';
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
@@ -21,8 +21,8 @@ export interface WholeAnswer {
 }
 
 /** A whole answer, or why there was none. Without a connection nothing was sent. */
-export type Answer =
-  | WholeAnswer
+export type LoadResponse =
+  | CompleteResponse
   | { readonly kind: 'broken'; readonly reason: string; readonly connection: Connection | null };
 
 /** What all clients of a load share. */
@@ -89,8 +89,8 @@ export class Client {
   }
 
   /** Sends one request. Never throws. */
-  async ask(question: Question): Promise<Answer> {
-    let answer: Answer = { kind: 'broken', reason: 'no URL is configured', connection: null };
+  async ask(question: LoadRequest): Promise<LoadResponse> {
+    let answer: LoadResponse = { kind: 'broken', reason: 'no URL is configured', connection: null };
     const others = this.#addresses.inOrder().filter((url) => url !== this.#connected);
     const urls = this.#connected === null ? others : [this.#connected, ...others];
     for (const url of urls) {
@@ -106,10 +106,14 @@ export class Client {
     this.#agent.destroy();
   }
 
-  #askAt(url: string, { method, path, headers, body }: Question, isLast: boolean): Promise<Answer> {
+  #askAt(
+    url: string,
+    { method, path, headers, body }: LoadRequest,
+    isLast: boolean,
+  ): Promise<LoadResponse> {
     const { hostname, port } = new URL(url);
     const payload = body === undefined ? undefined : JSON.stringify(body);
-    const { promise, resolve } = Promise.withResolvers<Answer>();
+    const { promise, resolve } = Promise.withResolvers<LoadResponse>();
     let connection: Connection | null = null;
     const signal = AbortSignal.timeout(this.#timeoutMs);
     const sent = request({
@@ -137,8 +141,8 @@ export class Client {
       readText(response)
         .then((text) => {
           if (connection === null) throw new Error('Received a response without a connection.');
-          const { statusCode: status = 0, headers: answered } = response;
-          resolve({ kind: 'whole', status, headers: answered, text, connection });
+          const { statusCode: status = 0, headers: responded } = response;
+          resolve({ kind: 'whole', status, headers: responded, text, connection });
         })
         .catch(broken);
     });

@@ -181,9 +181,9 @@ test('a client does not wait for an address that does not answer', LIMIT, async 
     now,
     nextConnection: () => 1,
   });
-  const answer = await client.ask({ method: 'GET', path: `${API_PATH}?start=0&limit=1` });
+  const response = await client.ask({ method: 'GET', path: `${API_PATH}?start=0&limit=1` });
   client.close();
   await there.stop();
-  assert.ok(answer.kind === 'whole', JSON.stringify(answer));
-  assert.equal(answer.connection.address, url);
+  assert.ok(response.kind === 'whole', JSON.stringify(response));
+  assert.equal(response.connection.address, url);
 });

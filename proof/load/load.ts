@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HTTP } from '../../common/names.ts';
 import { actionOf, idIn, jsonIn, type Notes } from '../history/notes.ts';
-import { Client, type Answer, type Registry } from './client.ts';
+import { Client, type LoadResponse, type Registry } from './client.ts';
 import type { Requests, TimedRequest } from './requests.ts';
 import { Workload, type Move } from './workload.ts';
 
@@ -142,28 +142,28 @@ async function send(
 ): Promise<TimedRequest> {
   const { now, notes, token } = context;
   const startedMs = now();
-  const note = notes(worker, move.question);
+  const note = notes(worker, move.request);
   const authorization = token === undefined ? {} : { authorization: `Bearer ${token}` };
-  const headers = { ...move.question.headers, ...authorization };
-  const answer = await client.ask({ ...move.question, headers });
-  note(answer);
+  const headers = { ...move.request.headers, ...authorization };
+  const response = await client.ask({ ...move.request, headers });
+  note(response);
   const endedMs = now();
-  workload.answered(worker, move, answer);
-  const { connection } = answer;
+  workload.answered(worker, move, response);
+  const { connection } = response;
   return {
-    action: actionOf(move.question),
+    action: actionOf(move.request),
     worker,
     startedMs,
     endedMs,
-    failure: failureOf(move, answer),
+    failure: failureOf(move, response),
     connection,
   };
 }
 
 /** Why an answer counts as a failure; null: it does not. */
-function failureOf({ question, expected }: Move, answer: Answer): string | null {
-  if (answer.kind === 'broken') return answer.reason;
-  const { status, headers, text } = answer;
+function failureOf({ request: question, expected }: Move, response: LoadResponse): string | null {
+  if (response.kind === 'broken') return response.reason;
+  const { status, headers, text } = response;
   if (!expected.includes(status)) {
     const request = String(headers[HTTP.requestId] ?? 'without an id');
     return `HTTP ${status} ${text.slice(0, 200)} (request ${request})`;

@@ -67,7 +67,7 @@ export interface Figures {
   /** Without those on connections of the broken nginx. */
   readonly failed: number;
   readonly failedOnBroken: number;
-  /** The longest gap between write acknowledgements, and when it began. */
+  /** The longest gap between write acknowledgments, and when it began. */
   readonly longestWriteGapMs: number;
   readonly longestWriteGapFromMs: number;
   /** Failed requests count, too: their clients waited. Those on the broken nginx do not. */

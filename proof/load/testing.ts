@@ -69,14 +69,14 @@ export class MemoryService {
   readonly #rows = new Map<number, Property>();
   readonly #oldPages = new Map<string, readonly Property[]>();
   readonly #server: Server;
-  readonly #answers = new Map<string, readonly [number, Property | undefined]>();
+  readonly #responses = new Map<string, readonly [number, Property | undefined]>();
   #lastId = 0;
   #changes = 0;
 
   private constructor(faults: Faults) {
     this.#faults = faults;
     this.#server = createServer((asked, response) => {
-      this.#answer(asked, response).catch(() => response.destroy());
+      this.#respond(asked, response).catch(() => response.destroy());
     });
   }
 
@@ -106,14 +106,14 @@ export class MemoryService {
     await once(this.#server, 'close');
   }
 
-  async #answer(asked: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #respond(asked: IncomingMessage, response: ServerResponse): Promise<void> {
     const { pathname, search, searchParams } = new URL(asked.url ?? '', this.url);
     const id = Number(pathname.slice(API_PATH.length + 1));
     if (asked.method === 'GET' && id === 0) {
       return send(response, 200, this.#page(search, Number(searchParams.get('limit'))));
     }
     const key = asked.method === 'GET' ? undefined : asked.headers[HTTP.idempotencyKey]?.toString();
-    const known = this.#faults.forgetKeys === true ? undefined : this.#answers.get(key ?? '');
+    const known = this.#faults.forgetKeys === true ? undefined : this.#responses.get(key ?? '');
     const body =
       asked.method === 'POST' || asked.method === 'PUT'
         ? ((await json(asked)) as Property)
@@ -123,7 +123,7 @@ export class MemoryService {
       (asked.method === 'POST' && body !== undefined
         ? this.#create(body)
         : this.#one(asked, id, body));
-    if (key !== undefined) this.#answers.set(key, answer);
+    if (key !== undefined) this.#responses.set(key, answer);
     const isCreated = asked.method === 'POST' && body !== undefined;
     if (isCreated && this.#faults.hangUp?.(body.address) === true) response.destroy();
     else send(response, ...answer);

@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Answer } from './client.ts';
+import type { LoadResponse } from './client.ts';
 import { connection } from './testing.ts';
 import { Workload, type Move } from './workload.ts';
 
-const answer = (status: number, headers: object = {}): Answer => ({
+const respond = (status: number, headers: object = {}): LoadResponse => ({
   kind: 'whole',
   status,
   headers: { ...headers },
   text: '{"id":7}',
   connection: connection(1, 0),
 });
-const broken: Answer = { kind: 'broken', reason: 'ECONNRESET', connection: null };
-const sent = ({ question: { method, path } }: Move): string => `${method} ${path}`;
+const broken: LoadResponse = { kind: 'broken', reason: 'ECONNRESET', connection: null };
+const sent = ({ request: { method, path } }: Move): string => `${method} ${path}`;
 
 /** A workload of which the random numbers can be chosen. */
 function workload(): { readonly load: Workload; readonly dice: { at: number } } {
@@ -22,7 +22,7 @@ function workload(): { readonly load: Workload; readonly dice: { at: number } } 
 
 test('a later row sorts before the earlier ones, and no value is written twice', () => {
   const { load } = workload();
-  const [first, second] = [load.write(), load.write()].map(({ question }) => question.body);
+  const [first, second] = [load.write(), load.write()].map(({ request }) => request.body);
   const plain = { suburb_name: 'Drill', property_type: 'House', price: 100_000 };
   assert.deepEqual(first, {
     ...plain,
@@ -40,12 +40,12 @@ test('a later row sorts before the earlier ones, and no value is written twice',
 
 test('a row is changed by one writer at a time, and never again after an unclear answer', () => {
   const { load, dice } = workload();
-  load.answered('writer-0', load.write(), answer(201));
+  load.answered('writer-0', load.write(), respond(201));
   dice.at = 0.2;
   const replacement = load.write();
   assert.equal(sent(replacement), 'PUT /api/property/7');
   assert.equal(sent(load.write()), 'POST /api/property');
-  load.answered('writer-0', replacement, answer(200));
+  load.answered('writer-0', replacement, respond(200));
   const again = load.write();
   assert.equal(sent(again), 'PUT /api/property/7');
   load.answered('writer-0', again, broken);
@@ -57,12 +57,12 @@ test('a reader sends the cookie of the last write, and does not ask for a delete
   load.answered(
     'writer-0',
     load.write(),
-    answer(201, { 'set-cookie': ['holdfast_seen=x; Path=/'] }),
+    respond(201, { 'set-cookie': ['holdfast_seen=x; Path=/'] }),
   );
   dice.at = 0.01;
   const read = load.read();
   assert.deepEqual(
-    [sent(read), read.question.headers],
+    [sent(read), read.request.headers],
     ['GET /api/property/7', { cookie: 'holdfast_seen=x' }],
   );
   assert.equal(sent(load.write()), 'DELETE /api/property/7');

@@ -1,10 +1,10 @@
 import { API_PATH, HTTP } from '../../common/names.ts';
 import { idIn, jsonIn } from '../history/notes.ts';
-import type { Answer, Question, WholeAnswer } from './client.ts';
+import type { LoadResponse, LoadRequest, CompleteResponse } from './client.ts';
 
 /** A request that a client is about to send. */
 export interface Move {
-  readonly question: Question;
+  readonly request: LoadRequest;
   /** Statuses that do not count as a failure. */
   readonly expected: readonly number[];
   /** Null: a page. */
@@ -107,27 +107,27 @@ export class Workload {
   }
 
   /** Learns from an answer. */
-  answered(worker: string, move: Move, answer: Answer): void {
-    const { question, row } = move;
-    const isClear = answer.kind === 'whole' && answer.status < 500;
-    if (answer.kind === 'whole') this.#learn(move, answer);
+  answered(worker: string, move: Move, response: LoadResponse): void {
+    const { request, row } = move;
+    const isClear = response.kind === 'whole' && response.status < 500;
+    if (response.kind === 'whole') this.#learn(move, response);
     const memory = this.#memoryOf(worker);
-    if (answer.kind === 'whole' && row === null) memory.nextPage = nextIn(answer);
-    const isKeyed = question.headers?.[HTTP.idempotencyKey] !== undefined;
+    if (response.kind === 'whole' && row === null) memory.nextPage = nextIn(response);
+    const isKeyed = request.headers?.[HTTP.idempotencyKey] !== undefined;
     const sent = (memory.unclear?.sent ?? 0) + 1;
     memory.unclear = !isClear && isKeyed && sent < MOST_SENT ? { move, sent } : null;
     if (isClear && isKeyed) memory.answered = move;
-    if (!isClear && memory.unclear === null && question.method === 'POST') this.#giveUp(row);
+    if (!isClear && memory.unclear === null && request.method === 'POST') this.#giveUp(row);
   }
 
-  #learn({ question, row }: Move, { status, headers, text }: WholeAnswer): void {
+  #learn({ request, row }: Move, { status, headers, text }: CompleteResponse): void {
     const cookie = headers['set-cookie']?.find((one) => one.startsWith(`${HTTP.seenCookie}=`));
     this.#cookie = cookie?.split(';')[0] ?? this.#cookie;
     if (row === null) return;
-    if (question.method === 'POST' && status === 201) row.id ??= idIn(jsonIn(text)) ?? null;
+    if (request.method === 'POST' && status === 201) row.id ??= idIn(jsonIn(text)) ?? null;
     row.etag = headers.etag ?? row.etag;
     if (status === 404 || status === 204) this.#giveUp(row);
-    if (row.isContended || row.id === null || question.body === undefined || status > 201) return;
+    if (row.isContended || row.id === null || request.body === undefined || status > 201) return;
     this.#recent.push(row);
     if (this.#recent.length > RECENT_ROWS) this.#recent.shift();
   }
@@ -154,30 +154,30 @@ export class Workload {
     const isContended = kind === 'contended';
     const row: Row = { number: this.#rows, isContended, id: null, etag: null };
     const headers = this.#key(isContended ? 1 : 0.5);
-    const question = { method: 'POST', path: API_PATH, headers, body: this.#body(row) } as const;
-    return { question, expected: [201], row };
+    const request = { method: 'POST', path: API_PATH, headers, body: this.#body(row) } as const;
+    return { request, expected: [201], row };
   }
 
   #replace(row: Row, headers = {}, others: readonly number[] = []): Move {
-    const question = { method: 'PUT', path: pathOf(row), headers, body: this.#body(row) } as const;
-    return { question, expected: [200, ...others], row };
+    const request = { method: 'PUT', path: pathOf(row), headers, body: this.#body(row) } as const;
+    return { request, expected: [200, ...others], row };
   }
 
   #delete(row: Row, headers = {}, others: readonly number[] = []): Move {
     return {
-      question: { method: 'DELETE', path: pathOf(row), headers },
+      request: { method: 'DELETE', path: pathOf(row), headers },
       expected: [204, ...others],
       row,
     };
   }
 
-  #readRow(row: Row, headers: Question['headers'] = {}): Move {
-    return { question: { method: 'GET', path: pathOf(row), headers }, expected: [200, 404], row };
+  #readRow(row: Row, headers: LoadRequest['headers'] = {}): Move {
+    return { request: { method: 'GET', path: pathOf(row), headers }, expected: [200, 404], row };
   }
 
-  #page(start: number, headers: Question['headers'] = {}): Move {
+  #page(start: number, headers: LoadRequest['headers'] = {}): Move {
     const path = `${API_PATH}?start=${start}&limit=${1 + this.#upTo(20)}`;
-    return { question: { method: 'GET', path, headers }, expected: [200], row: null };
+    return { request: { method: 'GET', path, headers }, expected: [200], row: null };
   }
 
   /** The first page, one further down, or the one after the last. */
@@ -185,7 +185,7 @@ export class Workload {
     const dice = this.#random();
     const page = this.#page(dice < 0.5 ? 0 : this.#upTo(50), this.#seen());
     if (dice < 0.7 || nextPage === null) return page;
-    return { ...page, question: { ...page.question, path: nextPage } };
+    return { ...page, request: { ...page.request, path: nextPage } };
   }
 
   #seen(): Readonly<Record<string, string>> {
@@ -223,5 +223,5 @@ export class Workload {
 
 const pathOf = ({ id }: Row): string => `${API_PATH}/${id ?? ''}`;
 
-const nextIn = ({ headers }: WholeAnswer): string | null =>
+const nextIn = ({ headers }: CompleteResponse): string | null =>
   /<([^>]+)>;\s*rel="next"/.exec(String(headers['link'] ?? ''))?.[1] ?? null;

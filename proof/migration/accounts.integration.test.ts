@@ -7,7 +7,7 @@ import type { Databases, Wanted } from '../../maintenance/databases/home.ts';
 import { applierOn } from '../../migrate/access/applier.ts';
 import { testRoundTrip } from '../../migrate/access/testing/round-trip.ts';
 import { clusterServer } from '../../migrate/server.ts';
-import { Session } from '../../migrate/session.ts';
+import { MigrationSession } from '../../migrate/session.ts';
 import { GatewayBed } from '../harness/gateway.ts';
 import { TEST_PASSWORDS } from '../harness/servers.ts';
 import { skipWithout, startPlainServer } from '../harness/stock-server.ts';
@@ -48,7 +48,7 @@ async function assertOnlyTheApplierWrites(signal: AbortSignal): Promise<void> {
   await create({});
   await bed.asRoot('DROP DATABASE blog; DROP USER blog');
 
-  using applier = await Session.open(await applierOn(server, ['my_shop'], signal), signal);
+  using applier = await MigrationSession.open(await applierOn(server, ['my_shop'], signal), signal);
   await applier.query('CREATE DEFINER = root@localhost VIEW my_shop.own AS SELECT 1');
   await assert.rejects(applier.query('CREATE TABLE shop.t (id INT)'), { errno: 1142 });
   await bed.switchover();

@@ -8,10 +8,10 @@ import { after, before, test } from 'node:test';
 import { makeAuthority, makeCertificate } from '../../common/security/certificate.ts';
 import { check } from '../../migrate/check/check.ts';
 import { sourceServer, type SourceLogin } from '../../migrate/server.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { freePorts } from '../harness/ports.ts';
 import { ServerProcess, startGuardian } from '../harness/process.ts';
 import { skipWithout, startPlainServer, type PlainServer } from '../harness/stock-server.ts';
+import { waitFor } from '../harness/wait.ts';
 
 let cluster: PlainServer;
 before(async () => {
@@ -255,12 +255,12 @@ test('refuses MariaDB', { skip: !MARIADB && 'needs the setting MARIADB_DIR' }, a
   const guardian = startGuardian('mariadb');
   t.after(() => guardian.end());
   const [port = 0] = await freePorts(1);
-  new ServerProcess(guardian, join(guardian.folder, 'log')).spawn(
+  new ServerProcess(guardian, join(guardian.directory, 'log')).spawn(
     [
       `${MARIADB}/usr/sbin/mariadbd`,
       '--no-defaults',
       `--basedir=${MARIADB}/usr`,
-      `--datadir=${guardian.folder}`,
+      `--datadir=${guardian.directory}`,
       `--user=${userInfo().username}`,
       '--socket=mariadb.sock',
       '--bind-address=127.0.0.1',

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { NO_TLS, Rig, startServers } from '../../migrate/cutover/testing/rig.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { connectSql } from '../harness/sql.ts';
 import { startPlainServer } from '../harness/stock-server.ts';
+import { waitFor } from '../harness/wait.ts';
 
 /* Writers that the source's own fence, or a locked account, does not stop. */
 

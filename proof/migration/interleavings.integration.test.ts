@@ -4,8 +4,8 @@ import { applierOn } from '../../migrate/access/applier.ts';
 import { follow } from '../../migrate/apply/follow.ts';
 import { Rig, NO_TLS, startServers } from '../../migrate/cutover/testing/rig.ts';
 import { sourceServer } from '../../migrate/server.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { startPlainServer } from '../harness/stock-server.ts';
+import { waitFor } from '../harness/wait.ts';
 
 const servers = await startServers();
 const { source, cluster } = servers;

@@ -89,7 +89,7 @@ test('migrates over TLS and back, under writes, while pods are deleted', async (
 
   await kube.apply();
   for (const label of [`${LABELS.role}=primary`, `${LABELS.component}=maintenance`]) {
-    await kube.run(['delete', 'pods', '-l', label], { limitMs: 180_000 });
+    await kube.run(['delete', 'pods', '-l', label], { timeoutMs: 180_000 });
     await kube.ready();
     await kube.healthy();
     await assertServes('source');

@@ -8,15 +8,15 @@ import { CURSOR } from '../../migrate/cursor.ts';
 import { contentOf } from '../../migrate/ddl/testing/content.ts';
 import { catchUp, followFromNow } from '../../migrate/ddl/testing/following.ts';
 import { clusterServer } from '../../migrate/server.ts';
-import { Session } from '../../migrate/session.ts';
+import { MigrationSession } from '../../migrate/session.ts';
 import { MIGRATION } from '../../migrate/state.ts';
 import { verify } from '../../migrate/verify/verify.ts';
 import { driverOptions } from '../../mysql-client/encryption.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { primaryOf } from '../harness/cluster.ts';
 import { GatewayBed } from '../harness/gateway.ts';
 import { connectSql } from '../harness/sql.ts';
 import { type PlainServer, skipWithout, startPlainServer } from '../harness/stock-server.ts';
+import { waitFor } from '../harness/wait.ts';
 import { Client } from '../oracle/client/client.ts';
 import { PASSWORD } from '../oracle/client/login.ts';
 import { generateSchema } from '../oracle/generate/schema.ts';
@@ -102,7 +102,7 @@ async function migrate(
     );
   const destination = await applierOn(asOperator, databases, signal);
   const direction = { origin: source.as('source'), destination, databases };
-  using session = await Session.open(destination, signal);
+  using session = await MigrationSession.open(destination, signal);
   await MIGRATION.reset(session, {
     id: 'oracle',
     source: '',
@@ -164,7 +164,7 @@ test(
       await run(bed.port, `back_${index}`, script);
     }
     const databases = scripts.map((_, index) => `back_${index}`);
-    using session = await Session.open(source.as('source'), signal);
+    using session = await MigrationSession.open(source.as('source'), signal);
     await CURSOR.reset(session, { position: { kind: 'gtid', executed: '' } });
     await catchUp({ origin: asOperator, destination: session.server, databases }, signal);
     await assertEqual(source, databases);
@@ -207,8 +207,8 @@ test('DDL is not repeated if the primary fails between it and the cursor', async
   );
   await catchUp(direction, signal);
 
-  using reader = await Session.open(direction.destination, signal);
-  using cursorLock = await Session.open(direction.destination, signal);
+  using reader = await MigrationSession.open(direction.destination, signal);
+  using cursorLock = await MigrationSession.open(direction.destination, signal);
   const untilRunning = (start: string) =>
     waitFor(start, async () =>
       (await reader.query('SHOW PROCESSLIST')).some((row) => row['Info']?.startsWith(start)),

@@ -5,11 +5,11 @@ import { join, relative } from 'node:path';
 import { after, test } from 'node:test';
 import { programPath } from '../../common/paths.ts';
 import { makeAuthority } from '../../common/security/certificate.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { Child } from '../drills/gateway/child.ts';
 import { renew, tls } from '../harness/certificate.ts';
 import { freePorts } from '../harness/ports.ts';
 import { startPlainServer } from '../harness/stock-server.ts';
+import { waitFor } from '../harness/wait.ts';
 import { startStack, TestBed } from './testing/test-bed.ts';
 
 renew('localhost');

@@ -7,8 +7,8 @@ import { link } from '../../migrate/apply/testing/link.ts';
 import { rowCases } from '../../migrate/apply/testing/row-cases.ts';
 import { CURSOR, VERIFY_LOCK } from '../../migrate/cursor.ts';
 import type { FilePosition } from '../../migrate/position.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { skipWithout, startPlainServer } from '../harness/stock-server.ts';
+import { waitFor } from '../harness/wait.ts';
 
 const member = await startPlainServer({ options: ['--loose-innodb-native-foreign-keys=ON'] });
 after(() => member[Symbol.asyncDispose]());

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { waitFor } from '../../testing/wait.ts';
 import { findWordpress, serveWordpress } from '../drills/gateway/applications/wordpress.ts';
 import { skipWithout, startPlainServer } from '../harness/stock-server.ts';
+import { waitFor } from '../harness/wait.ts';
 import { startStack, TestBed } from './testing/test-bed.ts';
 import type { Side } from './testing/writers.ts';
 

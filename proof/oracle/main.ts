@@ -6,7 +6,7 @@ import type { Verdict } from './judge/verdict.ts';
 import { Oracle, type Round } from './oracle.ts';
 import { planRound } from './plan.ts';
 import { distinctFailures, fileNameOf, fileOf, findingsOf, summary } from './report.ts';
-import { hasFault, type Mode, type Session } from './script.ts';
+import { hasFault, type Mode, type ScriptedSession } from './script.ts';
 import { shrink } from './shrink.ts';
 import { parseSession } from './sql-file.ts';
 
@@ -52,7 +52,7 @@ function save(failures: readonly Verdict[], directory: string): void {
   }
 }
 
-type Batch = readonly [Mode, readonly Session[]];
+type Batch = readonly [Mode, readonly ScriptedSession[]];
 
 async function* generated({ stock }: Oracle): AsyncGenerator<Batch> {
   let round = 1;

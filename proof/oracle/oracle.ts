@@ -3,7 +3,7 @@ import { Client } from './client/client.ts';
 import { Contention, CONTENTION_SCHEMA } from './contention.ts';
 import { judge, type Finding, type Verdict } from './judge/verdict.ts';
 import { Run } from './run.ts';
-import { hasFault, type Mode, type Session, type Timing } from './script.ts';
+import { hasFault, type Mode, type ScriptedSession, type Timing } from './script.ts';
 import { mapOnPrimary, onPrimary, settle, startBed } from './servers/cluster.ts';
 import { Databases } from './servers/databases.ts';
 import { kill, switchover } from './servers/faults.ts';
@@ -46,7 +46,7 @@ export class Oracle {
   }
 
   /** Takes all sessions through one fault, and compares each with the stock server. */
-  async round(mode: Mode, sessions: readonly Session[]): Promise<Round> {
+  async round(mode: Mode, sessions: readonly ScriptedSession[]): Promise<Round> {
     const { bed, stock } = this;
     const runs = await this.#connect(mode, sessions);
     await Promise.all(runs.map((run) => run.advance(run.session.at)));
@@ -89,7 +89,7 @@ export class Oracle {
     await Promise.all([this.stock.stop(), this.bed.stop()]);
   }
 
-  async #connect(mode: Mode, sessions: readonly Session[]): Promise<readonly Run[]> {
+  async #connect(mode: Mode, sessions: readonly ScriptedSession[]): Promise<readonly Run[]> {
     const port = mode === 'read-port' ? this.bed.readPort : this.bed.port;
     const lent: Pick<Run, 'session' | 'database'>[] = [];
     await onPrimary(this.bed, async (root) => {

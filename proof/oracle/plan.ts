@@ -1,7 +1,7 @@
 import { Random } from '../random.ts';
 import { generateSchema } from './generate/schema.ts';
 import { generateScript } from './generate/scripts.ts';
-import { hasFault, IDS, TIMINGS, type Mode, type Script, type Session } from './script.ts';
+import { hasFault, IDS, TIMINGS, type Mode, type Script, type ScriptedSession } from './script.ts';
 import type { Stock } from './servers/stock.ts';
 
 /** A round has at most so many schemas. Each is replaced after as many rounds, one in each round. */
@@ -19,7 +19,7 @@ export interface RoundPlan {
   readonly points?: number;
 }
 
-async function faultPoints(stock: Stock, script: Script, mode: Mode): Promise<Session[]> {
+async function faultPoints(stock: Stock, script: Script, mode: Mode): Promise<ScriptedSession[]> {
   if (!hasFault(mode)) return [{ script, mode, at: script.steps.length, timing: 'idle' }];
   const { commits } = await stock.run(script);
   return script.steps.flatMap((step, at) => {
@@ -30,9 +30,12 @@ async function faultPoints(stock: Stock, script: Script, mode: Mode): Promise<Se
 }
 
 /** Generates scripts, and a session for each point at which the fault can meet one. */
-export async function planRound(stock: Stock, plan: RoundPlan): Promise<readonly Session[]> {
+export async function planRound(
+  stock: Stock,
+  plan: RoundPlan,
+): Promise<readonly ScriptedSession[]> {
   const { seed, round, mode, points = Infinity } = plan;
-  const sessions: Session[] = [];
+  const sessions: ScriptedSession[] = [];
   for (let index = 0; sessions.length < plan.sessions; index += 1) {
     const lane = index % SCHEMAS;
     const generation = Math.floor((round + 7 * lane) / SCHEMAS);

@@ -1,12 +1,12 @@
 import type { Client } from './client/client.ts';
 import { valueOf, type Response } from './client/response.ts';
 import { errorOf } from './judge/histories.ts';
-import { MAX_RETRIES, query, type Session, type Step } from './script.ts';
+import { MAX_RETRIES, query, type ScriptedSession, type Step } from './script.ts';
 import type { Database } from './servers/databases.ts';
 
 /** A session on its way through the gateway. */
 export class Run {
-  readonly session: Session;
+  readonly session: ScriptedSession;
   readonly database: Database;
   readonly client: Client;
   /** The script's steps, with the retries. */
@@ -18,7 +18,7 @@ export class Run {
   #retries = 0;
   #done = Promise.resolve();
 
-  constructor(session: Session, database: Database, client: Client) {
+  constructor(session: ScriptedSession, database: Database, client: Client) {
     this.session = { ...session, script: { ...session.script, capabilities: client.capabilities } };
     this.database = database;
     this.client = client;

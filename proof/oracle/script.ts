@@ -43,7 +43,7 @@ export const TIMINGS = ['replicated', 'unreplicated', 'unreceived', 'idle'] as c
 export type Timing = (typeof TIMINGS)[number];
 
 /** A script with a fault at step `at`. Without a fault, `at` is the number of steps. */
-export interface Session {
+export interface ScriptedSession {
   readonly script: Script;
   readonly mode: Mode;
   readonly at: number;

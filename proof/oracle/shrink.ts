@@ -1,6 +1,6 @@
 import type { Verdict } from './judge/verdict.ts';
 import type { Oracle } from './oracle.ts';
-import { query, type Mode, type Session } from './script.ts';
+import { query, type Mode, type ScriptedSession } from './script.ts';
 
 /** A part of a session that can be left out, such as `step 3` or `step 3.1`. */
 type Part = string;
@@ -24,7 +24,7 @@ function partsOf({ session: { script, at, timing }, finding }: Verdict): readonl
   ];
 }
 
-function without(session: Session, parts: readonly Part[]): Session {
+function without(session: ScriptedSession, parts: readonly Part[]): ScriptedSession {
   const kept = <T>(prefix: string, items: readonly T[]): readonly T[] =>
     items.filter((_, index) => !parts.includes(`${prefix}${index}`));
   const { script } = session;
@@ -58,7 +58,7 @@ async function stillFailing(
   mode: Mode,
   candidates: readonly Candidate[],
 ): Promise<readonly (Candidate & { readonly verdict: Verdict })[]> {
-  const valid: (Candidate & { readonly session: Session })[] = [];
+  const valid: (Candidate & { readonly session: ScriptedSession })[] = [];
   for (const candidate of candidates) {
     const session = without(candidate.original.session, candidate.parts);
     // The rest of a schema may depend on the part that is missing.

@@ -1,6 +1,6 @@
 import { CAPABILITY_NAMES } from './client/login.ts';
 import { hasFault, MODES, query, RETRIES, TIMINGS } from './script.ts';
-import type { Parameter, Session, Step } from './script.ts';
+import type { Parameter, ScriptedSession, Step } from './script.ts';
 
 const indent = (sql: string): string => sql.replaceAll('\n', '\n  ');
 const unindent = (text: string): string => text.replaceAll('\n  ', '\n');
@@ -16,7 +16,10 @@ export function formatStep(step: Step): string {
 }
 
 /** The format is described in docs/internals/oracle.md. */
-export function formatSession({ script, mode, at, timing }: Session, comment: string): string {
+export function formatSession(
+  { script, mode, at, timing }: ScriptedSession,
+  comment: string,
+): string {
   const steps = script.steps.map(formatStep);
   return [
     ...comment.split('\n').map((line) => `# ${line}`),
@@ -47,7 +50,7 @@ function parseStep(text: string): Step {
 
 const linesOf = (text: string): string[] => text.split(/\n(?! {2}|; )/).filter(Boolean);
 
-export function parseSession(name: string, text: string): Session {
+export function parseSession(name: string, text: string): ScriptedSession {
   const sections = /^-- SCHEMA\n(.*?)^-- ROWS\n(.*?)^-- SESSION ([^\n]*)\n(.*)/ms.exec(text);
   const [, schema = '', rows = '', header = '', body = ''] = sections ?? [];
   const words = header.split(' ');

@@ -1,19 +1,19 @@
-import { acknowledgements, quorum } from '../../common/mysql/members.ts';
+import { acknowledgments, quorum } from '../../common/mysql/members.ts';
 import { FENCED_HOST } from '../../common/names.ts';
 import { N } from './environment/network.ts';
-import type { Member, World, HungCommit, Checks } from './model.ts';
+import type { ModelMember, World, HungCommit, Checks } from './model.ts';
 import { lateWrite, promisedBy } from './mysql/disk.ts';
 import { type Row, type Transaction, copies, countOf, describe } from './mysql/transaction.ts';
 import { Violation, type Rule } from './violation.ts';
 
 /** Members that must have a transaction which is acknowledged. */
-const COPIES = 1 + acknowledgements(N);
-/** No acknowledgement is on the way for longer. */
+const COPIES = 1 + acknowledgments(N);
+/** No acknowledgment is on the way for longer. */
 const ON_THE_WAY_MS = 200;
 /** From the fences to the epoch row at most, ms. */
 const ROW_MS = 1000;
 
-const has = ({ disk }: Member, transaction: Transaction): boolean =>
+const has = ({ disk }: ModelMember, transaction: Transaction): boolean =>
   disk.content.has(transaction) || disk.log.includes(transaction);
 
 /** The copies that the members' durability promises, besides those on the members in `except`. */
@@ -25,12 +25,12 @@ export class SafetyChecks implements Checks {
   lossAccepted = false;
   unlogged: 'undecided' | 'kept' | 'discarded' = 'undecided';
   readonly #epochs = new Map<number, string>();
-  readonly #open = new Set<Member>();
+  readonly #open = new Set<ModelMember>();
   /** How far each member's binlog has been acknowledged. */
-  readonly #keptUntil = new Map<Member, number>();
+  readonly #keptUntil = new Map<ModelMember, number>();
   /** The last epoch whose primary let clients in. */
   #newestOpened = 0;
-  #newest: Member | undefined;
+  #newest: ModelMember | undefined;
   /** Of the data that it was opened with: it may lose that. */
   #newestUuid = '';
   readonly #world: Pick<World, 'timeline' | 'members' | 'addresses'>;
@@ -44,7 +44,7 @@ export class SafetyChecks implements Checks {
     throw new Violation(rule, message);
   }
 
-  changed(member: Member): void {
+  changed(member: ModelMember): void {
     const isOpen = member.mysqld?.isOpen === true;
     if (isOpen && !this.#open.has(member)) this.#opened(member);
     if (!isOpen) this.#open.delete(member);
@@ -56,7 +56,7 @@ export class SafetyChecks implements Checks {
       );
   }
 
-  #canAcknowledge({ mysqld, index }: Member): boolean {
+  #canAcknowledge({ mysqld, index }: ModelMember): boolean {
     if (mysqld?.isOpen !== true) return false;
     const { members, addresses } = this.#world;
     const host = addresses[index]?.host;
@@ -72,7 +72,7 @@ export class SafetyChecks implements Checks {
     );
   }
 
-  #opened(member: Member): void {
+  #opened(member: ModelMember): void {
     this.#open.add(member);
     const { row, uuid } = member.disk;
     const epoch = row?.epoch ?? 0;
@@ -106,7 +106,7 @@ export class SafetyChecks implements Checks {
   }
 
   /** A new primary has every acknowledged write, and no older write on top of them. */
-  #checkData({ name, disk }: Member, epoch: number): void {
+  #checkData({ name, disk }: ModelMember, epoch: number): void {
     const opened = `${name} becomes writable in epoch ${epoch}`;
     const late = lateWrite(disk);
     if (late !== undefined)
@@ -122,9 +122,9 @@ export class SafetyChecks implements Checks {
       );
   }
 
-  acknowledged(member: Member, { transaction, index }: HungCommit): void {
+  acknowledged(member: ModelMember, { transaction, index }: HungCommit): void {
     const epoch = member.disk.row?.epoch ?? 0;
-    // An acknowledgement that had arrived before the fence may be read late; its transaction is on
+    // An acknowledgment that had arrived before the fence may be read late; its transaction is on
     // the newer primary then.
     const overtaken =
       epoch < this.#newestOpened && this.#newest !== undefined && !has(this.#newest, transaction);
@@ -150,7 +150,7 @@ export class SafetyChecks implements Checks {
   }
 
   /**
-   * A member may lose its disk, and a copy with it, while its acknowledgement is on the way, or
+   * A member may lose its disk, and a copy with it, while its acknowledgment is on the way, or
    * right after it was counted as a holder.
    */
   #copiesWhenAcknowledged(transaction: Transaction, except = 0): number {
@@ -161,7 +161,7 @@ export class SafetyChecks implements Checks {
     );
   }
 
-  shown({ disk }: Member): void {
+  shown({ disk }: ModelMember): void {
     for (const one of disk.content) if (one.kind !== 'epoch') this.#keep(one);
   }
 
@@ -171,7 +171,7 @@ export class SafetyChecks implements Checks {
     this.kept.push(transaction);
   }
 
-  newEpoch(member: Member, { epoch }: Row): void {
+  newEpoch(member: ModelMember, { epoch }: Row): void {
     const { members, addresses } = this.#world;
     const held = members.filter((one) => {
       const { disk } = one;
@@ -208,13 +208,13 @@ export class SafetyChecks implements Checks {
   }
 
   /** The newest primary, if it is another one and still has the data that it was opened with. */
-  #newestBeside(member: Member): Member | undefined {
+  #newestBeside(member: ModelMember): ModelMember | undefined {
     const newest = this.#newest;
     const isWhole = newest?.cloning === false && newest.disk.uuid === this.#newestUuid;
     return isWhole && newest !== member ? newest : undefined;
   }
 
-  letIn(member: Member): void {
+  letIn(member: ModelMember): void {
     const newest = this.#newestBeside(member);
     if (newest === undefined || member.mysqld?.superReadOnly !== true) return;
     // An epoch row may be acknowledged, and the member that wrote it stop before anybody saw it
@@ -230,7 +230,7 @@ export class SafetyChecks implements Checks {
       );
   }
 
-  fenced(member: Member, reachable: readonly Member[]): void {
+  fenced(member: ModelMember, reachable: readonly ModelMember[]): void {
     if (reachable.length < quorum(N))
       this.broken(
         'no fencing without a quorum',
@@ -239,7 +239,7 @@ export class SafetyChecks implements Checks {
       );
   }
 
-  ended(member: Member, holdsLease: boolean): void {
+  ended(member: ModelMember, holdsLease: boolean): void {
     if (!holdsLease)
       this.broken(
         'only the lease holder kills sessions',
@@ -247,14 +247,14 @@ export class SafetyChecks implements Checks {
       );
   }
 
-  withoutLock(member: Member, sql: string): void {
+  withoutLock(member: ModelMember, sql: string): void {
     this.broken(
       'commands require the lock',
       `${member.name}: ${sql.slice(0, 60)} in a session that does not hold the lock`,
     );
   }
 
-  copied(member: Member, donor: Member): void {
+  copied(member: ModelMember, donor: ModelMember): void {
     const newest = this.#newestBeside(donor);
     const errant = newest && [...donor.disk.content].find((one) => !has(newest, one));
     if (newest !== undefined && errant !== undefined)
@@ -265,7 +265,7 @@ export class SafetyChecks implements Checks {
       );
   }
 
-  dropped({ name, disk, bit }: Member): void {
+  dropped({ name, disk, bit }: ModelMember): void {
     const rare = disk.relay.find(
       (one) => one.kept && !disk.content.has(one) && promisedCopies(one, bit) < COPIES,
     );
@@ -276,7 +276,7 @@ export class SafetyChecks implements Checks {
       );
   }
 
-  wiped(victim: Member): void {
+  wiped(victim: ModelMember): void {
     const others = this.#world.members.filter((one) => one !== victim);
     const rare = this.kept.find(
       (one) =>
@@ -300,7 +300,7 @@ export class SafetyChecks implements Checks {
       );
   }
 
-  replaced(member: Member): void {
+  replaced(member: ModelMember): void {
     this.#keptUntil.delete(member);
     this.#open.delete(member);
   }

@@ -21,7 +21,7 @@ export interface World {
   readonly network: Network;
   /** For how long things take. */
   readonly random: Random;
-  readonly members: readonly Member[];
+  readonly members: readonly ModelMember[];
   readonly addresses: readonly MemberAddress[];
   readonly checks: Checks;
   /** Told what happens, where somebody wants to read it. */
@@ -34,19 +34,19 @@ export interface World {
    * Told of each statement of an operator but its questions, before it has effect; what it does
    * may end the member or the operator.
    */
-  readonly watchStatement: (member: Member, session: ServerSession, sql: string) => void;
+  readonly watchStatement: (member: ModelMember, session: ServerSession, sql: string) => void;
   readonly lease: Lease;
   /** The platform's mark. */
-  initialised: boolean;
+  initialized: boolean;
 }
 
 /** A machine with one member: its disk, and mysqld while it runs. */
-export interface Member {
+export interface ModelMember {
   readonly index: number;
   readonly name: string;
   disk: Disk;
   mysqld: Mysqld | undefined;
-  /** Binlogs that are hard-linked outside the data folder. */
+  /** Binlogs that are hard-linked outside the data directory. */
   readonly saved: Set<Transaction>;
   /** The machine has no power: it does not even refuse. */
   isOff: boolean;
@@ -88,7 +88,7 @@ export interface Member {
    */
   readonly standsStill: boolean;
   /** When it last answered each operator in the session that holds its lock, by host. */
-  readonly answeredAt: Map<number, number>;
+  readonly respondedAt: Map<number, number>;
   /** Whether somebody on a host can reach it, or could a moment ago. */
   reachable(host: number, withinMs: number): boolean;
   /** How long the machine takes to refuse a connection, ms; nothing the first time. */
@@ -133,7 +133,7 @@ export interface Member {
   contents(): string;
 }
 
-/** A commit that is in the binlog and waits for its acknowledgement. */
+/** A commit that is in the binlog and waits for its acknowledgment. */
 export interface HungCommit {
   readonly transaction: Transaction;
   /** Its place in the binlog. */
@@ -150,7 +150,7 @@ export interface HungCommit {
  * disk.
  */
 export interface Mysqld {
-  readonly member: Member;
+  readonly member: ModelMember;
   readonly process: Process;
   readonly replication: Replication;
   readOnly: boolean;
@@ -184,18 +184,18 @@ export interface Mysqld {
   receive(session: ServerSession, sent: Sent): void;
   /** Its client has gone, which mysqld does not notice while a statement waits. */
   hangUp(session: ServerSession): void;
-  /** KILL: what waits for an acknowledgement waits on, and keeps its lock. */
+  /** KILL: what waits for an acknowledgment waits on, and keeps its lock. */
   endSession(session: ServerSession): void;
   /** What a client gets that may not pass offline_mode. */
   closeOffline(): void;
   /**
-   * Writes a transaction: disk, acknowledgements, data.
+   * Writes a transaction: disk, acknowledgments, data.
    * @param make called when the disk takes it, with the number that it gets
    */
   commit(session: ServerSession | undefined, make: () => Transaction, done: Done): void;
   /** The lowest number that is neither used nor under way. */
   nextNumber(): number;
-  /** Commits what has its acknowledgements, in order. */
+  /** Commits what has its acknowledgments, in order. */
   release(): void;
   /**
    * Does something once a condition holds; looked at whenever a commit ends or a variable changes.
@@ -252,7 +252,7 @@ export interface Replication {
   /** A replica has everything up to there. */
   acknowledge(stream: Stream, index: number): void;
   /**
-   * A transaction has arrived: into the relay log, then the acknowledgement. One that it has
+   * A transaction has arrived: into the relay log, then the acknowledgment. One that it has
    * already by its GTID is skipped.
    */
   receive(stream: Stream, transaction: Transaction, index: number): void;
@@ -295,7 +295,7 @@ export interface ReceiverError {
 
 /**
  * Applies what a member has received, in order. A real applier begins with the next one while a
- * commit waits for its acknowledgement; but whoever is made a source has nothing left to apply.
+ * commit waits for its acknowledgment; but whoever is made a source has nothing left to apply.
  */
 export interface Applier {
   running: boolean;
@@ -316,7 +316,7 @@ export interface Applier {
 
 /**
  * One CLONE, seen from both ends. Once all files are copied it waits for the commits that are in
- * the donor's binlog then: as long as one of them lacks its acknowledgement it does not end
+ * the donor's binlog then: as long as one of them lacks its acknowledgment it does not end
  * (tried: 9.7.4). Neither offline_mode nor a KILL of the commit's session helps, only the end of
  * the commit.
  */
@@ -342,37 +342,37 @@ export interface Checks {
   /** What an administrator has decided about rows that are in no binlog. */
   unlogged: 'undecided' | 'kept' | 'discarded';
   /** A variable, a receiver or a process has changed. */
-  changed(member: Member): void;
+  changed(member: ModelMember): void;
   /**
    * A client is told that its commit succeeded; all before it in this binlog is as good as told.
    */
-  acknowledged(member: Member, { transaction, index }: HungCommit): void;
+  acknowledged(member: ModelMember, { transaction, index }: HungCommit): void;
   /**
    * A client has read a replica. Of an epoch row nothing is seen but its number, and the next is
    * higher.
    */
-  shown({ disk }: Member): void;
+  shown({ disk }: ModelMember): void;
   /** An epoch row is written. */
-  newEpoch(member: Member, { epoch }: Row): void;
+  newEpoch(member: ModelMember, { epoch }: Row): void;
   /** The last epoch whose row was written. Clients may have been let in since. */
   readonly newestWritten: number;
   /** A replica lets clients in, to read. */
-  letIn(member: Member): void;
+  letIn(member: ModelMember): void;
   /** A member is fenced by an operator that can reach these others. */
-  fenced(member: Member, reachable: readonly Member[]): void;
+  fenced(member: ModelMember, reachable: readonly ModelMember[]): void;
   /** An operator ends the session of another. */
-  ended(member: Member, holdsLease: boolean): void;
+  ended(member: ModelMember, holdsLease: boolean): void;
   /** A statement that changes something ran in a session without the member's lock. */
-  withoutLock(member: Member, sql: string): void;
+  withoutLock(member: ModelMember, sql: string): void;
   /**
    * A member is to get a copy of another's data: what the primary never had would be errant on
    * both, and in no binlog of the copy.
    */
-  copied(member: Member, donor: Member): void;
+  copied(member: ModelMember, donor: ModelMember): void;
   /** What a member has received and not applied is about to go. */
-  dropped({ name, disk, bit }: Member): void;
+  dropped({ name, disk, bit }: ModelMember): void;
   /** The data of a member is about to go. */
-  wiped(victim: Member): void;
+  wiped(victim: ModelMember): void;
   /** Its data is another. */
-  replaced(member: Member): void;
+  replaced(member: ModelMember): void;
 }

@@ -7,7 +7,7 @@ import { Faults } from './environment/faults.ts';
 import { N } from './environment/network.ts';
 import { OperatorHost } from './environment/operators.ts';
 import { newWorld, type Tell } from './environment/world.ts';
-import type { Member, World } from './model.ts';
+import type { ModelMember, World } from './model.ts';
 import { isRejected } from './mysql/applier.ts';
 import { type Disk, lateWrite } from './mysql/disk.ts';
 import { describe, type Transaction } from './mysql/transaction.ts';
@@ -43,7 +43,7 @@ export interface Outcome {
   readonly simulatedMs: number;
 }
 
-const contentsOf = (member: Member): string =>
+const contentsOf = (member: ModelMember): string =>
   `${member.name} ${member.isUp ? 'has' : 'is down with'} ${member.contents()}`;
 
 /**
@@ -79,7 +79,7 @@ export const outside = <T>(task: () => T): Promise<T> =>
 /** All members have started by then, ms. */
 const STARTED_MS = 2000;
 
-function configureDurability(member: Member, { durability }: Schedule): void {
+function configureDurability(member: ModelMember, { durability }: Schedule): void {
   if (durability === undefined) return;
   member.durability = durability === 'to-received' ? 'synced' : 'received';
   member.world.timeline.after(STARTED_MS, () => {
@@ -110,7 +110,7 @@ export class Simulation {
       seed,
       hasLease: lease,
       tell,
-      initialised: false,
+      initialized: false,
       watchStatement: (member, session, sql) =>
         this.#faults.statement(member, session.toPeer.to, sql),
     });
@@ -246,7 +246,7 @@ export class Simulation {
       ({ disk, isForgetful }) =>
         hasPromised(disk) && !isForgetful && !(cannotApply(disk) && !disk.relay.every(applied)),
     );
-    const isWitness = ({ disk: { promise }, mysqld }: Member): boolean =>
+    const isWitness = ({ disk: { promise }, mysqld }: ModelMember): boolean =>
       (mysqld?.replication.syncPeriod ?? 1) > 1 ||
       ['', ...counting.map(({ name }) => name)].includes(promise?.guarantor ?? '');
     return (

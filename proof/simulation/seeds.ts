@@ -1,7 +1,7 @@
 import { Random, weighted } from '../random.ts';
 import { DURABILITY } from './scenarios/durability.ts';
 import { RESEEDS } from './scenarios/reseed.ts';
-import { BYPASSES, STORIES } from './scenarios/scenarios.ts';
+import { BYPASSES, SCENARIOS } from './scenarios/scenarios.ts';
 import {
   HEALED_MS,
   type Fault,
@@ -14,10 +14,10 @@ import {
 /** When the first fault may come, and the last, ms. */
 const [FIRST_MS, LAST_MS] = [2500, 20_000];
 
-/** A story's shorter bounds hold at its own times alone, ms. */
+/** A scenario's shorter bounds hold at its own times alone, ms. */
 const LONG_GAP_MS = 10_000;
 
-/** How many of the schedules are near to a story. */
+/** How many of the schedules are near to a scenario. */
 const NEAR = 0.3;
 
 const KINDS: readonly FaultKind[] = weighted([
@@ -75,14 +75,14 @@ const INCOMPLETE = 0.25;
 const NO_RETRIES = 0.3;
 /** The share without rewinds, in which more old primaries are demoted and re-seeded. */
 const NO_REWINDS = 0.25;
-/** The share with `mysql.durability: received`, and the share of those that are near to its stories. */
+/** The share with `mysql.durability: received`, and the share of those that are near to its scenarios. */
 const [RECEIVED, NEAR_DURABILITY] = [0.3, 0.15];
 
 /** What stays broken when two disks are lost is no pattern for a schedule that must end well. */
-const PATTERNS = STORIES
+const PATTERNS = SCENARIOS
   // These need an administrator at the right moment, which another fault would spoil.
-  .filter((story) => story.ends !== 'refused' && !BYPASSES.includes(story))
-  .filter((story) => !RESEEDS.includes(story) && !DURABILITY.includes(story))
+  .filter((scenario) => scenario.ends !== 'refused' && !BYPASSES.includes(scenario))
+  .filter((scenario) => !RESEEDS.includes(scenario) && !DURABILITY.includes(scenario))
   .map(({ schedule }) => schedule)
   // Their limits hold only at their own times.
   .filter(({ faults }) => faults.every(({ kind }) => kind !== 'busy'))
@@ -94,7 +94,7 @@ export function* seededSchedules(first: number, count: number): Generator<Schedu
   for (let seed = first; seed < first + count; seed += 1) yield seededSchedule(seed);
 }
 
-/** One to four faults, now and then near to those of a story; always the same for a seed. */
+/** One to four faults, now and then near to those of a scenario; always the same for a seed. */
 export function seededSchedule(seed: number): Schedule {
   const random = new Random(seed, 5);
   const schedule = syncedSchedule(seed);
@@ -109,7 +109,7 @@ function syncedSchedule(seed: number): Schedule {
   const schedule = random.chance(NEAR)
     ? near(random.pick(PATTERNS), seed, random)
     : anySchedule(seed, random);
-  // Both of the following may make writes wait longer than such a story allows.
+  // Both of the following may make writes wait longer than such a scenario allows.
   if (schedule.gapMs !== undefined) return schedule;
   return {
     ...schedule,
@@ -119,7 +119,7 @@ function syncedSchedule(seed: number): Schedule {
   };
 }
 
-/** A story with other times, and now and then one fault more. */
+/** A scenario with other times, and now and then one fault more. */
 function near(pattern: Schedule, seed: number, random: Random): Schedule {
   const faults = pattern.faults.map((fault) => {
     const at =

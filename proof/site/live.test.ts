@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { World } from '../../dashboard/world/world.ts';
 import { Live } from './live.ts';
-import { TOLD_STORIES } from './scenarios.ts';
+import { NARRATED_SCENARIOS } from './scenarios.ts';
 import { CALM, linkOf, startOf, type Start } from './start.ts';
 
 Error.stackTraceLimit = 5;
@@ -128,11 +128,11 @@ test('a step leads to the next thing that happens, and back to the one before', 
   assert.equal(live.now, 29_000);
 });
 
-for (const { name, schedule, sentences, isUnfenced } of TOLD_STORIES) {
+for (const { name, schedule, sentences, isUnfenced } of NARRATED_SCENARIOS) {
   test(`the story ${name} is told, and its sentences are true`, async () => {
     const live = new Live({ schedule, actions: [], at: 0, story: name }, turn);
     const world = new World();
-    // How the story without the fence ends is for the site's own test: here nothing is taken out.
+    // How the scenario without the fence ends is for the site's own test: here nothing is taken out.
     const count = isUnfenced === true ? sentences.length - 1 : sentences.length;
     for (let told = 0; told < count; told += 1) {
       await live.go(30_000);

@@ -4,7 +4,7 @@ import { Simulation } from '../simulation/run.ts';
 import { carryOut } from './actions.ts';
 import { partsOf } from './parts.ts';
 import { isWrite, Reporter, type Line } from './reporter.ts';
-import { TOLD_STORIES, type Sentence } from './scenarios.ts';
+import { NARRATED_SCENARIOS, type Sentence } from './scenarios.ts';
 import type { Action, Start } from './start.ts';
 
 /** What can be done to simulated parts. */
@@ -33,7 +33,7 @@ function whyNot({ do: what, part }: Action, parts: readonly Part[]): string | un
 export class Live {
   /** Why it does not go on: a check has failed. */
   broken: Error | undefined;
-  /** How many sentences of its story have come. */
+  /** How many sentences of its scenario have come. */
   told = 0;
   readonly #start: Start;
   readonly sentences: readonly Sentence[];
@@ -50,7 +50,7 @@ export class Live {
     this.#start = start;
     this.#turn = turn;
     this.#actions = [...start.actions];
-    this.sentences = TOLD_STORIES.find(({ name }) => name === start.story)?.sentences ?? [];
+    this.sentences = NARRATED_SCENARIOS.find(({ name }) => name === start.story)?.sentences ?? [];
     [this.#simulation, this.#reporter] = this.#begin();
   }
 
@@ -74,7 +74,7 @@ export class Live {
     return this.lines.findLast((line) => line.at < time && !isWrite(line));
   }
 
-  /** To a moment. On the way ahead it stops where its story has something to say. */
+  /** To a moment. On the way ahead it stops where its scenario has something to say. */
   async go(to: number): Promise<void> {
     const isBack = to < this.now;
     if (isBack) [this.#simulation, this.#reporter] = this.#begin();

@@ -9,7 +9,7 @@ import { statusOf } from '../../operator/status.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import { HOST } from '../simulation/environment/network.ts';
 import type { Process } from '../simulation/environment/timeline.ts';
-import type { Member } from '../simulation/model.ts';
+import type { ModelMember } from '../simulation/model.ts';
 import type { Simulation } from '../simulation/run.ts';
 import { OPERATORS } from './actions.ts';
 
@@ -29,7 +29,7 @@ export function partsOf(
   const [primary] = members
     .filter(({ mysqld }) => mysqld?.isOpen === true)
     .toSorted((a, b) => (b.disk.row?.epoch ?? 0) - (a.disk.row?.epoch ?? 0));
-  const ofMember = (member: Member): Part => {
+  const ofMember = (member: ModelMember): Part => {
     const { name, mysqld, index } = member;
     const seen = view?.members.find((one) => one.name === name);
     return {
@@ -60,7 +60,7 @@ export function partsOf(
   ];
 }
 
-function stateOf({ name, mysqld, disk, downUntil, world }: Member, elected: string): State {
+function stateOf({ name, mysqld, disk, downUntil, world }: ModelMember, elected: string): State {
   if (mysqld === undefined) return downUntil > world.timeline.now ? 'dead' : 'starting';
   if (mysqld.process.pausedAt !== undefined) return 'frozen';
   if (mysqld.isOpen) return 'up';

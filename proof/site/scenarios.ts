@@ -9,15 +9,15 @@ import { CALM } from './start.ts';
  */
 type When = number | Step | RegExp | 'broken';
 
-/** A sentence of a story, and what it means. */
+/** A sentence of a scenario, and what it means. */
 export interface Sentence {
   readonly when: When;
   readonly title: string;
   readonly text: string;
 }
 
-/** A story of the page: how a replicated database loses data, one sentence for each step. */
-interface ToldStory {
+/** A scenario of the page: how a replicated database loses data, one sentence for each step. */
+interface NarratedScenario {
   readonly name: string;
   readonly schedule: Schedule;
   readonly isUnfenced?: true;
@@ -37,7 +37,7 @@ const CUT_OFF: Sentence = {
   text: 'mysql-0 still acts as primary, but the other members cannot reach it.',
 };
 
-const FENCED: ToldStory = {
+const FENCED: NarratedScenario = {
   name: 'fence',
   schedule: ALONE,
   sentences: [
@@ -70,7 +70,7 @@ const FENCED: ToldStory = {
   ],
 };
 
-const UNFENCED: ToldStory = {
+const UNFENCED: NarratedScenario = {
   name: 'no-fence',
   schedule: ALONE,
   isUnfenced: true,
@@ -94,7 +94,7 @@ const UNFENCED: ToldStory = {
   ],
 };
 
-const SLEEPER: ToldStory = {
+const SLEEPER: NarratedScenario = {
   name: 'sleepy-operator',
   schedule: SLEEPY_OPERATOR.schedule,
   sentences: [
@@ -126,7 +126,7 @@ const SLEEPER: ToldStory = {
   ],
 };
 
-const LATE: ToldStory = {
+const LATE: NarratedScenario = {
   name: 'late-appliers',
   schedule: LATE_APPLIERS.schedule,
   sentences: [
@@ -153,7 +153,7 @@ const LATE: ToldStory = {
   ],
 };
 
-const EMPTY: ToldStory = {
+const EMPTY: NarratedScenario = {
   name: 'born-again-empty',
   schedule: BORN_AGAIN_EMPTY.schedule,
   sentences: [
@@ -181,4 +181,10 @@ const EMPTY: ToldStory = {
 };
 
 /** All of them. */
-export const TOLD_STORIES: readonly ToldStory[] = [FENCED, UNFENCED, SLEEPER, LATE, EMPTY];
+export const NARRATED_SCENARIOS: readonly NarratedScenario[] = [
+  FENCED,
+  UNFENCED,
+  SLEEPER,
+  LATE,
+  EMPTY,
+];

@@ -18,7 +18,7 @@ import { temporaryDirectory } from '../harness/directory.ts';
 import { outside, run } from '../simulation/run.ts';
 import { seededSchedule } from '../simulation/seeds.ts';
 import { buildSite, bundle } from './build.ts';
-import { TOLD_STORIES } from './scenarios.ts';
+import { NARRATED_SCENARIOS } from './scenarios.ts';
 
 const OPTIONS = { timeout: 170_000, skip: findChromium() === undefined ? NO_BROWSER : false };
 const TYPES: Readonly<Record<string, string>> = {
@@ -27,7 +27,7 @@ const TYPES: Readonly<Record<string, string>> = {
   '.js': 'text/javascript',
 };
 
-const folder = temporaryDirectory('holdfast-site-');
+const directory = temporaryDirectory('holdfast-site-');
 let sizes: ReadonlyMap<string, number>;
 let server: Server;
 let url: string;
@@ -43,12 +43,12 @@ async function newPage(options: BrowserContextOptions = {}): Promise<Page> {
 }
 
 before(async () => {
-  sizes = await buildSite(folder);
-  // As on GitHub Pages: the site is in a folder of its host.
+  sizes = await buildSite(directory);
+  // As on GitHub Pages: the site is in a directory of its host.
   server = createServer(({ url: path = '' }, response) => {
     const name = path.replace('/some/folder/', '') || 'index.html';
     response.setHeader('content-type', TYPES[extname(name)] ?? '');
-    response.end(readFileSync(join(folder, name)));
+    response.end(readFileSync(join(directory, name)));
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
   url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/some/folder/`;
@@ -81,7 +81,7 @@ test('the whole site weighs at most 165 kB', (context) => {
 
 test('a click kills the primary, and another takes over', OPTIONS, async () => {
   // From a disk. The other tests have the site from a server.
-  await page.goto(pathToFileURL(join(folder, 'index.html')).href);
+  await page.goto(pathToFileURL(join(directory, 'index.html')).href);
   await titled('Go on, break it');
   await page.click('#mysql-0');
   await page.click('#actions [data-do=kill]');
@@ -136,10 +136,10 @@ test('without the fence an acknowledged write is lost, and the page says so', OP
   assert.equal(await textOf('lost'), '0');
 });
 
-test('every story on the page can be begun', OPTIONS, async () => {
+test('every scenario on the page can be begun', OPTIONS, async () => {
   await page.goto(url);
-  assert.equal(await page.locator('[data-tell]').count(), TOLD_STORIES.length);
-  for (const { name, sentences } of TOLD_STORIES) {
+  assert.equal(await page.locator('[data-tell]').count(), NARRATED_SCENARIOS.length);
+  for (const { name, sentences } of NARRATED_SCENARIOS) {
     await page.click(`[data-tell=${name}]`);
     await titled(sentences[0]?.title ?? '');
     await page.waitForSelector(`#explanation-text:has-text("1 of ${sentences.length}")`);

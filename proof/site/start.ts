@@ -14,7 +14,7 @@ export interface Start {
   readonly actions: readonly Action[];
   /** The moment to begin with, simulated milliseconds. */
   readonly at: number;
-  /** Name of the story whose text is shown beside the simulation. */
+  /** Name of the scenario whose text is shown beside the simulation. */
   readonly story?: string;
   /** The operator goes on without its fence. */
   readonly isUnfenced?: true;

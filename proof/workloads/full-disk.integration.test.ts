@@ -21,7 +21,7 @@ import {
 } from '../../operator/testing/shared-cluster.ts';
 import { clientOf } from '../../operator/testing/status.ts';
 import { Disks } from '../drills/stack/disks.ts';
-import { stateOf, wellAgain, writeInto } from '../harness/cluster.ts';
+import { stateOf, waitUntilHealthy, writeInto } from '../harness/cluster.ts';
 import { value } from '../harness/replication.ts';
 import type { TestMember } from '../harness/servers.ts';
 
@@ -35,24 +35,25 @@ const [victim] = both;
 const disks = missing === undefined ? await moveToDisks() : undefined;
 after(() => {
   disks?.close();
-  rmSync(dirname(victim.folder.root), { recursive: true, force: true });
+  rmSync(dirname(victim.directory.root), { recursive: true, force: true });
 });
 
 async function moveToDisks(): Promise<Disks> {
-  for (const { name, folder, kill } of both) {
+  for (const { name, directory, kill } of both) {
     cluster.down.add(name);
     await kill('SIGKILL');
-    renameSync(folder.root, `${folder.root}.old`);
+    renameSync(directory.root, `${directory.root}.old`);
   }
-  const opened = await Disks.open(dirname(victim.folder.root), [...cluster.down]);
-  for (const { folder } of both) execFileSync('cp', ['-aT', `${folder.root}.old`, folder.root]);
+  const opened = await Disks.open(dirname(victim.directory.root), [...cluster.down]);
+  for (const { directory } of both)
+    execFileSync('cp', ['-aT', `${directory.root}.old`, directory.root]);
   cluster.down.clear();
-  await wellAgain(operator, 120_000);
+  await waitUntilHealthy(operator, 120_000);
   return opened;
 }
 
-async function fill({ name, folder }: TestMember, leftMiB = 0): Promise<void> {
-  const reserve = join(folder.root, 'reserve');
+async function fill({ name, directory }: TestMember, leftMiB = 0): Promise<void> {
+  const reserve = join(directory.root, 'reserve');
   writeFileSync(reserve, Buffer.alloc(leftMiB * 2 ** 20), { flush: true });
   await disks?.fill(name);
   rmSync(reserve);
@@ -60,7 +61,7 @@ async function fill({ name, folder }: TestMember, leftMiB = 0): Promise<void> {
 
 async function freeSpace(): Promise<void> {
   for (const { name } of both) disks?.empty(name);
-  await wellAgain(operator, 120_000);
+  await waitUntilHealthy(operator, 120_000);
 }
 
 const identities = () => valueOnEach(both, 'SELECT @@server_uuid');

@@ -13,7 +13,6 @@ import {
   startLoad,
   type Load,
 } from '../../operator/testing/load.ts';
-import { waitFor } from '../../testing/wait.ts';
 import {
   anotherPrimary,
   eventually,
@@ -22,9 +21,10 @@ import {
   stateOf,
   takeDown,
   type TestCluster,
-  wellAgain,
+  waitUntilHealthy,
 } from '../harness/cluster.ts';
 import type { TestMember } from '../harness/servers.ts';
+import { waitFor } from '../harness/wait.ts';
 
 const TIMEOUT = { timeout: 170_000 };
 const RECOVERY_MS = 60_000;
@@ -43,7 +43,7 @@ export class TestBed {
 
   static async start(): Promise<TestBed> {
     const bed = new TestBed(await startCluster());
-    await makeTable(bed.cluster.member(await wellAgain(bed.operator, RECOVERY_MS)));
+    await makeTable(bed.cluster.member(await waitUntilHealthy(bed.operator, RECOVERY_MS)));
     await bed.run(bed.primary, 'CREATE DATABASE shop');
     await bed.replicated();
     return bed;
@@ -161,7 +161,7 @@ export class TestBed {
   }
 
   async healthy(): Promise<void> {
-    await wellAgain(this.operator, RECOVERY_MS);
+    await waitUntilHealthy(this.operator, RECOVERY_MS);
   }
 
   /** Ends all sessions, and checks that every member has every acknowledged write once. */

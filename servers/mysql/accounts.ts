@@ -153,7 +153,7 @@ const START_CLOSED =
   'SET GLOBAL super_read_only = ON, GLOBAL offline_mode = ON, ' +
   'GLOBAL rpl_semi_sync_source_enabled = OFF;';
 
-/** For mysqld's `--init-file` while it makes a data folder, so that nobody can log in there. */
+/** For mysqld's `--init-file` while it makes a data directory, so that nobody can log in there. */
 export const NO_ACCOUNTS = `DROP USER ${ROOT};`;
 
 /** Whether holdfast's accounts need TLS. It leaves out root, whose socket would not satisfy it. */

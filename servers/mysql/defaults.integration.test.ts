@@ -12,8 +12,8 @@ import { valueOnEach } from '../../operator/testing/root.ts';
 import { epochOf } from '../../proof/harness/cluster.ts';
 import { GatewayBed } from '../../proof/harness/gateway.ts';
 import { value } from '../../proof/harness/replication.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { Stock } from '../../proof/oracle/servers/stock.ts';
-import { waitFor } from '../../testing/wait.ts';
 
 /* What applications and tools that were written for a stock server find on a cluster. */
 

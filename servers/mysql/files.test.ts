@@ -181,7 +181,7 @@ for (const shell of SHELLS) {
       assert.notEqual(uuid(), UUID);
     });
 
-    test('a new data folder gets an identity, which is no event', () => {
+    test('a new data directory gets an identity, which is no event', () => {
       rmSync(inData('auto.cnf'));
       assert.equal(run('renew_identity'), '');
       assert.match(uuid(), /^[0-9a-f-]{36}$/);

@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import { Problem } from '../../common/errors/problem.ts';
 import { run, RunError, type RunOptions } from '../../common/system/run.ts';
 
-/** The folder of a member. */
-export interface MemberFolder {
+/** The directory of a member. */
+export interface MemberDirectory {
   /** Such as `.data/mysql-0`. */
   readonly root: string;
   /** mysqld's own files. */
@@ -16,8 +16,8 @@ export interface MemberFolder {
   readonly socket: string;
 }
 
-/** The paths in a member's folder, which is given as an absolute path. */
-export const memberFolder = (root: string): MemberFolder => ({
+/** The paths in a member's directory, which is given as an absolute path. */
+export const memberDirectory = (root: string): MemberDirectory => ({
   root,
   data: join(root, 'data'),
   binlogsKept: join(root, 'binlogs-kept'),
@@ -31,13 +31,13 @@ const SCRIPT = join(import.meta.dirname, 'files.sh');
 const linesOf = (text: string): readonly string[] => text.split('\n').filter((line) => line !== '');
 
 /**
- * Runs functions of files.sh on a member's folder, as its pod does on Kubernetes.
- * @param commands with `$1` for the folder
+ * Runs functions of files.sh on a member's directory, as its pod does on Kubernetes.
+ * @param commands with `$1` for the directory
  * @returns the lines that they print, and the events
  * @throws Problem when they fail, as on a full disk
  */
 export async function runOnFiles(
-  { root }: MemberFolder,
+  { root }: MemberDirectory,
   commands: string,
   options: RunOptions = {},
 ): Promise<{ readonly lines: readonly string[]; readonly events: readonly string[] }> {

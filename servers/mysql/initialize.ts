@@ -17,10 +17,10 @@ import { seriesOf } from '../../common/mysql/series.ts';
 import { argvOf, run, RunError, type Program } from '../../common/system/run.ts';
 import type { Progress } from '../../common/terminal/progress.ts';
 import { NO_ACCOUNTS } from './accounts.ts';
-import { runOnFiles, type MemberFolder } from './files.ts';
+import { runOnFiles, type MemberDirectory } from './files.ts';
 import { LOWER_CASE_ARGUMENT, markLowerCaseNames } from './name-case.ts';
 
-/** Nobody works on a folder any more that has not changed for so long, ms. */
+/** Nobody works on a directory any more that has not changed for so long, ms. */
 const LEFT_MS = 600_000;
 
 export interface DataMaking {
@@ -30,39 +30,39 @@ export interface DataMaking {
   readonly signal?: AbortSignal;
 }
 
-export interface Initialisation extends DataMaking {
-  readonly folder: MemberFolder;
+export interface Initialization extends DataMaking {
+  readonly directory: MemberDirectory;
   /**
-   * A folder that keeps an empty data folder for each version of MySQL. New members get a copy,
+   * A directory that keeps an empty data directory for each version of MySQL. New members get a copy,
    * which is faster than `mysqld --initialize`.
    */
   readonly cacheDir: string;
 }
 
 /**
- * Gives a member a data folder without accounts and transactions, unless it has one. Data that an
+ * Gives a member a data directory without accounts and transactions, unless it has one. Data that an
  * interrupted CLONE left is put aside first.
  * @returns what was done, for people
  * @throws Problem when the data is of another MySQL series, or cannot be written
  */
-export async function initialiseMember(member: Initialisation): Promise<readonly string[]> {
-  const { mysqld, folder } = member;
-  const { events } = await runOnFiles(folder, 'put_broken_data_aside');
-  if (existsSync(folder.data)) {
-    await checkVersion(folder, mysqld.version);
+export async function initializeMember(member: Initialization): Promise<readonly string[]> {
+  const { mysqld, directory } = member;
+  const { events } = await runOnFiles(directory, 'put_broken_data_aside');
+  if (existsSync(directory.data)) {
+    await checkVersion(directory, mysqld.version);
     return events;
   }
   const original = await firstData(member);
   // Made beside its place and renamed, so that half of it is never started.
-  const partial = join(folder.root, 'partial');
+  const partial = join(directory.root, 'partial');
   try {
-    mkdirSync(folder.root, { recursive: true, mode: 0o700 });
+    mkdirSync(directory.root, { recursive: true, mode: 0o700 });
     rmSync(partial, { recursive: true, force: true });
     await cp(original, partial, { recursive: true, mode: constants.COPYFILE_FICLONE });
     await syncAll(partial);
-    renameSync(partial, folder.data);
+    renameSync(partial, directory.data);
   } catch (error) {
-    throw diskProblem(error, 'Creating the data directory of a MySQL member', folder.root);
+    throw diskProblem(error, 'Creating the data directory of a MySQL member', directory.root);
   } finally {
     rmSync(partial, { recursive: true, force: true });
   }
@@ -74,11 +74,11 @@ export const emptyDataIn = (cacheDir: string, { mysqld, lowerCaseNames }: DataMa
   join(cacheDir, `first-data-${lowerCaseNames === true ? 'lower-case-' : ''}${mysqld.version}`);
 
 /**
- * Makes the empty data folder that new members get a copy of, unless it is there. That takes a
+ * Makes the empty data directory that new members get a copy of, unless it is there. That takes a
  * second or two.
  * @returns its path
  */
-async function firstData({ cacheDir, ...making }: Omit<Initialisation, 'folder'>): Promise<string> {
+async function firstData({ cacheDir, ...making }: Omit<Initialization, 'folder'>): Promise<string> {
   const place = emptyDataIn(cacheDir, making);
   if (existsSync(place)) return place;
   // Others may make the same now, also in this process.
@@ -107,25 +107,25 @@ function removeLeft(place: string): void {
 }
 
 /**
- * Makes a data folder in which nobody can log in yet: see {@link accountStatements}.
+ * Makes a data directory in which nobody can log in yet: see {@link accountStatements}.
  * @throws Problem when it cannot be written
  */
 export async function makeData(
-  folder: string,
+  directory: string,
   { mysqld, lowerCaseNames = false, signal }: DataMaking,
 ): Promise<void> {
-  const statements = `${folder}.sql`;
+  const statements = `${directory}.sql`;
   const doing = 'Initializing a MySQL data directory';
   try {
-    mkdirSync(dirname(folder), { recursive: true });
-    rmSync(folder, { recursive: true, force: true });
+    mkdirSync(dirname(directory), { recursive: true });
+    rmSync(directory, { recursive: true, force: true });
     writeFileSync(statements, NO_ACCOUNTS);
     const args = [
       '--no-defaults',
       ...(process.getuid?.() === 0 ? ['--user=root'] : []),
       '--initialize-insecure',
       ...(lowerCaseNames ? [LOWER_CASE_ARGUMENT] : []),
-      `--datadir=${folder}`,
+      `--datadir=${directory}`,
       `--init-file=${statements}`,
       '--auto-generate-certs=OFF',
       '--mysqlx=OFF',
@@ -139,29 +139,29 @@ export async function makeData(
     const { stderr } = await run(argvOf(mysqld, args), options);
     if (/\[ERROR\]/.test(stderr)) throw new RunError(`${doing} failed: ${stderr}`, stderr);
     // It has the server_uuid. Each copy gets one of its own.
-    rmSync(join(folder, 'auto.cnf'), { force: true });
-    if (lowerCaseNames) markLowerCaseNames(folder);
+    rmSync(join(directory, 'auto.cnf'), { force: true });
+    if (lowerCaseNames) markLowerCaseNames(directory);
     // It holds no secret, and another user may need a copy.
-    await run(['chmod', '-R', 'a+rX', folder]);
-    await syncAll(folder);
+    await run(['chmod', '-R', 'a+rX', directory]);
+    await syncAll(directory);
   } catch (cause) {
-    if (!(cause instanceof RunError)) throw diskProblem(cause, doing, dirname(folder));
+    if (!(cause instanceof RunError)) throw diskProblem(cause, doing, dirname(directory));
     if (!saysDiskFull(cause.output)) {
       const reason = /^(?:.*mysqld: |.*\[ERROR\] )(.*)/m.exec(cause.output)?.[1] ?? cause.message;
-      const remedy = `Check that ${dirname(folder)} and ${tmpdir()} are writable.`;
+      const remedy = `Check that ${dirname(directory)} and ${tmpdir()} are writable.`;
       throw new Problem(`${doing} failed: ${reason}\n${remedy}`, { code: 'START_FAILED', cause });
     }
-    const text = `${doing} failed: the disk of ${dirname(folder)} is full. Free at least 1 GB and retry.`;
+    const text = `${doing} failed: the disk of ${dirname(directory)} is full. Free at least 1 GB and retry.`;
     throw new Problem(text, { code: 'DISK_FULL', cause });
   } finally {
     rmSync(statements, { force: true });
   }
 }
 
-/** Writes everything below a folder to the disk. */
-async function syncAll(folder: string): Promise<void> {
-  for (const name of ['.', ...(await readdir(folder, { recursive: true }))]) {
-    await using file = await open(join(folder, name));
+/** Writes everything below a directory to the disk. */
+async function syncAll(directory: string): Promise<void> {
+  for (const name of ['.', ...(await readdir(directory, { recursive: true }))]) {
+    await using file = await open(join(directory, name));
     await file.sync();
   }
 }
@@ -171,13 +171,13 @@ async function syncAll(folder: string): Promise<void> {
  * no way back, or not start.
  * @throws Problem
  */
-export async function checkVersion(folder: MemberFolder, version: string): Promise<void> {
+export async function checkVersion(directory: MemberDirectory, version: string): Promise<void> {
   const {
     lines: [found],
-  } = await runOnFiles(folder, 'incompatible_version "$VERSION"', { env: { VERSION: version } });
+  } = await runOnFiles(directory, 'incompatible_version "$VERSION"', { env: { VERSION: version } });
   if (found === undefined) return;
   throw new Problem(
-    `${folder.data} holds data of MySQL ${found}, but the installed MySQL is ${version}. ` +
+    `${directory.data} holds data of MySQL ${found}, but the installed MySQL is ${version}. ` +
       `Put MySQL ${seriesOf(found)} on PATH, choose another directory with --data, or delete ` +
       'the data with npx holdfast reset. Only npx holdfast upgrade-mysql changes the series.',
     { code: 'UNSUPPORTED_VERSION' },
@@ -185,22 +185,23 @@ export async function checkVersion(folder: MemberFolder, version: string): Promi
 }
 
 /**
- * Gives an empty data folder to each member that has none.
- * @throws Problem as {@link initialiseMember}
+ * Gives an empty data directory to each member that has none.
+ * @throws Problem as {@link initializeMember}
  */
-export async function initialiseMembers(
-  members: readonly Initialisation[],
+export async function initializeMembers(
+  members: readonly Initialization[],
   progress: Progress,
 ): Promise<void> {
-  const missing = members.filter(({ folder }) => !existsSync(folder.data));
-  const names = missing.map(({ folder }) => basename(folder.root)).join(', ');
+  const missing = members.filter(({ directory }) => !existsSync(directory.data));
+  const names = missing.map(({ directory }) => basename(directory.root)).join(', ');
   if (missing.length > 0) progress.busy('data', `initializing ${names}`);
   for (const member of members) {
     // Also needed to tell whether a member fails because of its data.
     await firstData(member);
-    if (existsSync(member.folder.data)) await checkVersion(member.folder, member.mysqld.version);
+    if (existsSync(member.directory.data))
+      await checkVersion(member.directory, member.mysqld.version);
   }
-  await Promise.all(missing.map(initialiseMember));
+  await Promise.all(missing.map(initializeMember));
   progress.done(
     'data',
     missing.length === 0 ? 'using the existing data directories' : `initialized ${names}`,

@@ -9,7 +9,7 @@ import { run } from '../../common/system/run.ts';
 import { temporaryDirectory } from '../../proof/harness/directory.ts';
 import { openReplication, value, untilCommitHangs } from '../../proof/harness/replication.ts';
 import { type TestMember, startMembers, testPrograms } from '../../proof/harness/servers.ts';
-import { waitFor } from '../../testing/wait.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { supervisorClient } from './client.ts';
 import { makeData } from './initialize.ts';
 
@@ -41,7 +41,7 @@ async function ask<T>(member: TestMember, query: string): Promise<T> {
 const notes = (member: TestMember): Promise<string | null> =>
   ask(member, 'SELECT GROUP_CONCAT(text ORDER BY id) FROM holdfast.note');
 
-/** Makes a client's commit wait for an acknowledgement that does not come. */
+/** Makes a client's commit wait for an acknowledgment that does not come. */
 async function hangCommit(account: 'migration' | 'operator' = 'migration') {
   await replica.run('STOP REPLICA IO_THREAD');
   const port = account === 'operator' ? 'admin' : 'normal';
@@ -72,7 +72,7 @@ async function clone(): Promise<void> {
 
 const cloneMark = (name: string): boolean => existsSync(join(replica.dataDir, '#clone', name));
 const copiesOfData = (): readonly string[] =>
-  readdirSync(replica.folder.root).filter((name) => /^(?:data|partial)/.test(name));
+  readdirSync(replica.directory.root).filter((name) => /^(?:data|partial)/.test(name));
 const isFirstStart = (): boolean => existsSync(join(replica.dataDir, 'first-start.pid'));
 const uuid = (member: TestMember): Promise<string> => ask(member, 'SELECT @@server_uuid');
 const executed = (member: TestMember): Promise<string> =>
@@ -133,7 +133,7 @@ test('a client that disconnects before its KILL does not spare the others', asyn
 test('a frozen member is killed, and starts although its pid is taken', LIMIT, async () => {
   await primary.freeze();
   assert.equal(await primary.stop(), 'killed');
-  const lock = `${primary.folder.socket}.lock`;
+  const lock = `${primary.directory.socket}.lock`;
   writeFileSync(lock, `${process.pid}\n`, { flag: 'r+' });
   await primary.start();
   assert.equal(await ask<number>(primary, 'SELECT @@offline_mode'), 1);
@@ -168,8 +168,8 @@ test('a CLONE gives a new server_uuid, and the old binlogs are kept', LIMIT, asy
   assert.equal(replica.prepared.reseeded, true);
   assert.notEqual(await uuid(replica), before);
   assert.equal(await executed(replica), await executed(primary));
-  const kept = readdirSync(join(replica.folder.binlogsKept, before)).map((name) =>
-    readFileSync(join(replica.folder.binlogsKept, before, name), 'latin1'),
+  const kept = readdirSync(join(replica.directory.binlogsKept, before)).map((name) =>
+    readFileSync(join(replica.directory.binlogsKept, before, name), 'latin1'),
   );
   assert.ok(kept.some((content) => content.includes('an errant transaction')));
   assert.match(replica.prepared.events.join(), /retains binary logs .*files: \d/);
@@ -256,10 +256,10 @@ test('half-cloned: nobody can reach the first start after a CLONE', LIMIT, async
   await replica.ended;
   const serving = replica.start();
   await waitFor('its first start', isFirstStart);
-  const answers: string[] = [];
+  const responses: string[] = [];
   while (isFirstStart()) {
-    const which = answers.length % 2 === 0 ? 'admin' : 'normal';
-    answers.push(
+    const which = responses.length % 2 === 0 ? 'admin' : 'normal';
+    responses.push(
       await replica.connect('operator', { port: which }).then(
         (connection) => (connection.destroy(), `${which} port answers`),
         (error: unknown) => (error as NodeJS.ErrnoException).code ?? '',
@@ -269,10 +269,10 @@ test('half-cloned: nobody can reach the first start after a CLONE', LIMIT, async
   }
   await serving;
   // The last one may have been sent when the next start listened already.
-  assert.deepEqual([...new Set(answers.slice(0, -1))], ['ECONNREFUSED']);
-  assert.ok(answers.length > 10, `${answers.length} answers`);
+  assert.deepEqual([...new Set(responses.slice(0, -1))], ['ECONNREFUSED']);
+  assert.ok(responses.length > 10, `${responses.length} answers`);
   assert.equal(await notes(replica), 'copied');
-  const log = join(replica.folder.root, '..', `${replica.name}.log`);
+  const log = join(replica.directory.root, '..', `${replica.name}.log`);
   assert.doesNotMatch(readFileSync(log, 'utf8'), /\[ERROR\] .*(?:relay log|connection metadata)/);
 });
 

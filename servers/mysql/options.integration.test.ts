@@ -8,7 +8,7 @@ import { asRoot } from '../../operator/testing/root.ts';
 import { value } from '../../proof/harness/replication.ts';
 import { startMembers, testPrograms } from '../../proof/harness/servers.ts';
 import { supervisorClient } from './client.ts';
-import { memberFolder, runOnFiles, type MemberFolder } from './files.ts';
+import { memberDirectory, runOnFiles, type MemberDirectory } from './files.ts';
 import { renderOptions } from './options.ts';
 
 const given = { local_infile: true, lower_case_table_names: 1 };
@@ -43,14 +43,14 @@ test('mysql.binlogCompatibility logs whole rows without compression', async () =
   assert.equal(await value(root, rows), 'FULL FULL');
 });
 
-function newVolume(name: string): MemberFolder {
-  const volume = memberFolder(`${member.folder.root}-${name}`);
+function newVolume(name: string): MemberDirectory {
+  const volume = memberDirectory(`${member.directory.root}-${name}`);
   mkdirSync(volume.root);
   return volume;
 }
 
 /** The `lower_case_table_names` of a pod, which then has data. @param peer an admin port */
-async function startPod(volume: MemberFolder, wanted?: number, peer?: number): Promise<string> {
+async function startPod(volume: MemberDirectory, wanted?: number, peer?: number): Promise<string> {
   const client = supervisorClient((await testPrograms()).mysql);
   const commands = `ask() { printf '%s\\n' "$2" | ${client} "--port=$1"; }
     choose_name_case "$OPTIONS" && mkdir -p "$data" && mark_name_case "$data" && echo "$name_case"`;
@@ -72,7 +72,7 @@ test('a pod refuses to change the lower_case_table_names of its data', async () 
 });
 
 test('a pod takes it from restored data, or from another member', async () => {
-  assert.equal(await startPod(member.folder), '1');
+  assert.equal(await startPod(member.directory), '1');
   const empty = newVolume('empty');
   await assert.rejects(startPod(empty, 0, member.adminPort), /cannot change/);
   assert.equal(await startPod(empty, undefined, member.adminPort), '1');

@@ -5,7 +5,7 @@ import { KILL_REQUEST_FILE } from '../../common/mysql/lineage.ts';
 import { signalProcess } from '../../common/system/processes.ts';
 import type { Program } from '../../common/system/run.ts';
 import { quoted, supervisorClient } from './client.ts';
-import { type MemberFolder, runOnFiles } from './files.ts';
+import { type MemberDirectory, runOnFiles } from './files.ts';
 
 /* Runs rewind.sh for a member on this machine, as its pod does on Kubernetes. */
 
@@ -33,14 +33,14 @@ export const rewindDefinitions = ({ mysql, adminPorts }: Peers): string =>
  * @returns events
  */
 export async function rewindMember(
-  folder: MemberFolder,
+  directory: MemberDirectory,
   peers: Peers,
   signal?: AbortSignal,
 ): Promise<readonly string[]> {
-  const commands = `${rewindDefinitions(peers)}\nrewind ${quoted([basename(folder.root)])}`;
+  const commands = `${rewindDefinitions(peers)}\nrewind ${quoted([basename(directory.root)])}`;
   const timeout = AbortSignal.timeout(TIMEOUT_MS);
   try {
-    const { events } = await runOnFiles(folder, commands, {
+    const { events } = await runOnFiles(directory, commands, {
       env: { MYSQL_PWD: peers.password },
       signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
     });
@@ -53,7 +53,7 @@ export async function rewindMember(
 
 /** Kills mysqld when the operator requests it. @param signal aborted when that mysqld has ended */
 export async function killOnRequest(
-  { data }: MemberFolder,
+  { data }: MemberDirectory,
   pid: number,
   signal: AbortSignal,
 ): Promise<void> {

@@ -44,7 +44,7 @@ test('a commit is durable, also on replicas, and never goes unacknowledged', () 
   });
 });
 
-test('the acknowledgements follow from the number of members', () => {
+test('the acknowledgments follow from the number of members', () => {
   const count = (members: number) =>
     options({ members })['rpl_semi_sync_source_wait_for_replica_count'];
   assert.deepEqual([3, 4, 5].map(count), ['1', '1', '2']);

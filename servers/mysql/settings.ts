@@ -1,5 +1,5 @@
 import { RECEIVED_TRACE_LEVEL, type Durability } from '../../common/mysql/durability.ts';
-import { acknowledgements } from '../../common/mysql/members.ts';
+import { acknowledgments } from '../../common/mysql/members.ts';
 import type { CertificateFiles } from '../../common/security/certificate.ts';
 import { renderOptions, type UserOptions } from './options.ts';
 import { performanceSchemaOptions } from './performance-schema.ts';
@@ -41,7 +41,7 @@ export interface MemberSettings extends SharedSettings {
 }
 
 /**
- * Ten years: a commit without an acknowledgement waits, and mysqld never goes on without one. The
+ * Ten years: a commit without an acknowledgment waits, and mysqld never goes on without one. The
  * largest value would overflow the clock.
  */
 export const SEMI_SYNC_TIMEOUT_MS = 315_360_000_000;
@@ -168,7 +168,7 @@ pid_file = mysqld.pid
 plugin_load_add = semisync_source.so
 plugin_load_add = semisync_replica.so
 plugin_load_add = mysql_clone.so
-rpl_semi_sync_source_wait_for_replica_count = ${acknowledgements(members)}
+rpl_semi_sync_source_wait_for_replica_count = ${acknowledgments(members)}
 sync_relay_log = 1
 ${sizeOptions(resources)}
 ${DURABLE}${binlogCompatibility ? COMPATIBLE : COMPRESSED}${durability === 'received' ? RECEIVED : ''}

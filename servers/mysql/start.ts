@@ -3,7 +3,7 @@ import { diskProblem } from '../../common/errors/problem.ts';
 import { argvOf } from '../../common/system/run.ts';
 import { accountStatements, type Passwords } from './accounts.ts';
 import { runOnFiles } from './files.ts';
-import { initialiseMember, type Initialisation } from './initialize.ts';
+import { initializeMember, type Initialization } from './initialize.ts';
 import { wantsLowerCaseNames } from './name-case.ts';
 import { type Peers, rewindMember } from './rewind.ts';
 import { renderSettings, type MemberSettings } from './settings.ts';
@@ -11,7 +11,7 @@ import { renderSettings, type MemberSettings } from './settings.ts';
 /** The exit code with which mysqld asks for a restart, after CLONE and RESTART. */
 export const RESTART_CODE = 16;
 
-export interface MemberStart extends Omit<Initialisation, 'lowerCaseNames'> {
+export interface MemberStart extends Omit<Initialization, 'lowerCaseNames'> {
   readonly passwords: Passwords;
   readonly settings: MemberSettings;
   /** The process that restarts mysqld after {@link RESTART_CODE}. */
@@ -35,27 +35,28 @@ export interface PreparedMember {
  * @throws Problem when the data is of another MySQL series, or cannot be written
  */
 export async function prepareMember(member: MemberStart): Promise<PreparedMember> {
-  const { mysqld, folder, passwords, settings, supervisorPid, peers, signal } = member;
+  const { mysqld, directory, passwords, settings, supervisorPid, peers, signal } = member;
   const lowerCaseNames = wantsLowerCaseNames(settings.config);
-  const initialised = await initialiseMember({ ...member, lowerCaseNames });
+  const initialized = await initializeMember({ ...member, lowerCaseNames });
   try {
     const text = renderSettings(settings, process.getuid?.());
-    writeFileSync(folder.settings, text, { mode: 0o600 });
-    writeFileSync(folder.accounts, accountStatements(passwords), { mode: 0o600 });
+    writeFileSync(directory.settings, text, { mode: 0o600 });
+    writeFileSync(directory.accounts, accountStatements(passwords), { mode: 0o600 });
     // A killed mysqld leaves the lock. The next one would respect it if another process has the
     // pid.
-    for (const left of [folder.socket, `${folder.socket}.lock`]) rmSync(left, { force: true });
+    for (const left of [directory.socket, `${directory.socket}.lock`])
+      rmSync(left, { force: true });
   } catch (error) {
-    throw diskProblem(error, 'Writing the configuration of a MySQL member', folder.root);
+    throw diskProblem(error, 'Writing the configuration of a MySQL member', directory.root);
   }
-  const rewound = peers === undefined ? [] : await rewindMember(folder, peers, signal);
+  const rewound = peers === undefined ? [] : await rewindMember(directory, peers, signal);
   const prepare = 'prepare_start "$1/first-start.sql" && printf "%s" "$more"';
-  const { lines: more, events } = await runOnFiles(folder, prepare);
-  const files = [`--defaults-file=${folder.settings}`, `--datadir=${folder.data}`];
+  const { lines: more, events } = await runOnFiles(directory, prepare);
+  const files = [`--defaults-file=${directory.settings}`, `--datadir=${directory.data}`];
   return {
     argv: argvOf(mysqld, [...files, ...more]),
     env: { ...mysqld.env, MYSQLD_PARENT_PID: String(supervisorPid) },
-    events: [...initialised, ...rewound, ...events],
+    events: [...initialized, ...rewound, ...events],
     endsByItself: more.length > 0,
   };
 }

@@ -2,7 +2,7 @@ import { unlessAborted } from '../../mysql-client/async.ts';
 import { Session, type Target } from '../../mysql-client/connections.ts';
 import type { DriverError } from '../../mysql-client/errors.ts';
 
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 const ER_DUP_ENTRY = 1062;
 
 const IS_LOADED = `SELECT EXISTS (SELECT 1 FROM mysql.time_zone)
@@ -24,7 +24,7 @@ const LOAD = `START TRANSACTION;
  * @throws the driver's error, or a timeout
  */
 export async function loadTimeZones(primary: Target): Promise<number> {
-  const signal = AbortSignal.timeout(LIMIT_MS);
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
   const session = await Session.open(primary, signal, () => undefined);
   try {
     const { sets } = await unlessAborted(session.send(IS_LOADED), signal);

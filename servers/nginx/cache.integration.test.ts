@@ -105,8 +105,8 @@ suite('the cache of nginx', { concurrency: true }, () => {
       };
       const { port } = await startNginx([upstream], { cacheSeconds });
       const kinds = async (count: number): Promise<readonly string[]> => {
-        const answers = await Promise.all(Array.from({ length: count }, () => ask(port)));
-        return [...new Set(answers.map(({ headers }) => String(headers['x-cache'])))];
+        const responses = await Promise.all(Array.from({ length: count }, () => ask(port)));
+        return [...new Set(responses.map(({ headers }) => String(headers['x-cache'])))];
       };
       for (const first of ['MISS', 'REVALIDATED']) {
         await expiry(cacheSeconds);

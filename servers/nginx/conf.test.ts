@@ -4,7 +4,7 @@ import { nginxConf } from './conf.ts';
 
 test('browsers that open / are sent to the live page', () => {
   const settings = {
-    folder: '/data/nginx-0',
+    directory: '/data/nginx-0',
     httpPort: 8000,
     healthPort: 18_080,
     webPorts: [18_040, 18_041],

@@ -16,11 +16,14 @@ const variable = (prefix: string, name: string): string =>
 const upstreamFreshness = variable('upstream_http', HTTP.freshness);
 
 /** Some modules need a directory for temporary files, even when they are not used. */
-export const temporaryPaths = ({ folder, cluster }: Pick<NginxSettings, 'folder' | 'cluster'>) => {
+export const temporaryPaths = ({
+  directory,
+  cluster,
+}: Pick<NginxSettings, 'directory' | 'cluster'>) => {
   // On Kubernetes edge.sh adds the settings of the modules that there are.
   const modules = cluster === undefined ? ['fastcgi', 'uwsgi', 'scgi'] : [];
   return ['client_body', 'proxy', ...modules]
-    .map((name) => `  ${name}_temp_path ${quoted(`${folder}/${name}`)};`)
+    .map((name) => `  ${name}_temp_path ${quoted(`${directory}/${name}`)};`)
     .join('\n');
 };
 
@@ -50,10 +53,10 @@ function cacheLines({ cacheSeconds }: NginxSettings): string {
       proxy_cache_use_stale error timeout invalid_header;`;
 }
 
-const cachePath = ({ folder, cacheSeconds }: NginxSettings): string =>
+const cachePath = ({ directory, cacheSeconds }: NginxSettings): string =>
   cacheSeconds === 0
     ? ''
-    : `  proxy_cache_path ${quoted(`${folder}/cache`)} levels=1:2 \
+    : `  proxy_cache_path ${quoted(`${directory}/cache`)} levels=1:2 \
 keys_zone=pages:10m max_size=256m inactive=1h use_temp_path=off;\n`;
 
 const proxying = ({ cacheSeconds, cluster }: NginxSettings): string => `
@@ -77,7 +80,7 @@ const proxying = ({ cacheSeconds, cluster }: NginxSettings): string => `
     proxy_buffers 16 16k;
     proxy_busy_buffers_size 32k;`;
 
-const answering = `
+const responding = `
     # nginx sets these headers itself.
     proxy_hide_header X-Request-Id;
     proxy_hide_header X-Cache;
@@ -159,7 +162,7 @@ ${rateLimitLines(settings.access)}
     large_client_header_buffers 4 ${LIMITS.line};
     client_body_buffer_size 128k;
 ${proxying(settings)}
-${answering}${corsHeaders(settings.access, '    ')}
+${responding}${corsHeaders(settings.access, '    ')}
 ${retryIn(RETRIES[0])}
 
     # Without this location nginx would redirect /api to /api/.
@@ -192,11 +195,11 @@ ${retryIn(RETRIES[0])}
 export const LEAVING = 'leaving';
 
 /** Before it closes its socket it calls itself unhealthy, so that it gets no new connections. */
-const leaving = ({ cluster, folder }: NginxSettings): string =>
+const leaving = ({ cluster, directory }: NginxSettings): string =>
   cluster === undefined
     ? ''
     : `\
-      if (-f ${folder}/${LEAVING}) {
+      if (-f ${directory}/${LEAVING}) {
         return 503;
       }
 `;
@@ -249,7 +252,7 @@ ${DOLLAR}${settings.tls === undefined ? '' : TLS_MAP}${accessMaps(settings.acces
 const wholeFile = (settings: NginxSettings): string => `# Written at each start.
 daemon off;
 ${settings.user === undefined ? '' : `user ${settings.user};\n`}\
-pid ${quoted(`${settings.folder}/nginx.pid`)};
+pid ${quoted(`${settings.directory}/nginx.pid`)};
 error_log stderr warn;
 worker_processes 1;
 worker_rlimit_nofile ${OPEN_FILES};

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import type { ServerResponse } from 'node:http';
 import { connect } from 'node:net';
 import { suite, test } from 'node:test';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { statusesOf } from '../../service/testing/http.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { ask, isProblem, startNginx, startUpstream, type Seen } from './testing.ts';
 
 const LIMIT = { timeout: 30_000 };
@@ -21,10 +21,10 @@ suite('nginx', { concurrency: true }, () => {
     frozen.answer = () => {};
     well.answer = (_seen, response) => response.writeHead(201).end();
     const { port } = await startNginx([frozen, well]);
-    const answered = await Promise.all(
+    const responded = await Promise.all(
       [1, 2].map((n) => ask(port, { method: 'POST', body: `{"n":${n}}` })),
     );
-    assert.deepEqual(statusesOf(answered), [201, 201]);
+    assert.deepEqual(statusesOf(responded), [201, 201]);
     assert.equal(well.seen.length, 2);
     assert.equal(frozen.seen.length, 1);
     const again = well.seen.find(
@@ -104,23 +104,23 @@ suite('nginx', { concurrency: true }, () => {
 
   test('what is not HTTP gets a problem document, and HTTP/1.0 an answer', LIMIT, async () => {
     const { port } = await startNginx([await startUpstream()]);
-    const answerTo = async (request: string): Promise<string> => {
+    const responseTo = async (request: string): Promise<string> => {
       const socket = connect(port, '127.0.0.1');
       socket.write(`${request}\r\n\r\n`);
       return (await socket.setEncoding('utf8').toArray()).join('');
     };
-    const nonsense = await answerTo('NONSENSE');
+    const nonsense = await responseTo('NONSENSE');
     assert.match(nonsense, /application\/problem\+json/);
     assert.match(nonsense, /"status":400/);
-    assert.match(await answerTo('GET / HTTP/1.0'), /^HTTP\/1.1 200 /);
+    assert.match(await responseTo('GET / HTTP/1.0'), /^HTTP\/1.1 200 /);
   });
 
   test('when all are frozen, the answer is a 504 after five attempts', LIMIT, async () => {
     const upstreams = [await startUpstream(), await startUpstream()];
     for (const upstream of upstreams) upstream.answer = () => {};
     const { port } = await startNginx(upstreams);
-    const answered = await ask(port, { method: 'POST', body: '{}' });
-    isProblem(answered, 504);
+    const responded = await ask(port, { method: 'POST', body: '{}' });
+    isProblem(responded, 504);
     assert.equal(upstreams.flatMap(({ seen }) => seen).length, 5);
   });
 
@@ -145,10 +145,10 @@ suite('nginx', { concurrency: true }, () => {
     // It takes the request and breaks the connection without an answer, as a process does that is
     // killed.
     dying.answer = (_seen, response) => response.destroy();
-    const answered = await Promise.all(
+    const responded = await Promise.all(
       Array.from({ length: 20 }, (_, n) => ask(port, { method: 'POST', body: String(n) })),
     );
-    assert.deepEqual([...new Set(statusesOf(answered))], [200]);
+    assert.deepEqual([...new Set(statusesOf(responded))], [200]);
     const writes = well.seen
       .filter(({ method }) => method === 'POST')
       .map(({ body }) => Number(body));
@@ -189,8 +189,8 @@ test('one nginx carries three thousand requests at once', { timeout: 60_000 }, a
     };
   }
   const { port } = await startNginx(upstreams);
-  const answered = await Promise.all(
+  const responded = await Promise.all(
     Array.from({ length: clients }, (_, n) => ask(port, { path: `/api/property/${n + 1}` })),
   );
-  assert.deepEqual([...new Set(statusesOf(answered))], [200]);
+  assert.deepEqual([...new Set(statusesOf(responded))], [200]);
 });

@@ -4,7 +4,7 @@ import type { TlsSettings } from './tls.ts';
 /** The settings of one nginx. */
 export interface NginxSettings {
   /** Absolute path of its own directory, for pid, temporary files and cache. */
-  readonly folder: string;
+  readonly directory: string;
   /** For clients; every nginx of the stack listens on it. */
   readonly httpPort: number;
   /** For the probes of this nginx alone. */

@@ -7,12 +7,12 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { API_PATH } from '../../common/names.ts';
 import { prepareNginx, reloadNginx, workerUser } from '../../platform/local/nginx.ts';
-import { answers } from '../../platform/local/supervisor/watch.ts';
+import { responds } from '../../platform/local/supervisor/watch.ts';
 import { freePorts } from '../../proof/harness/ports.ts';
 import { ServerProcess, startGuardian } from '../../proof/harness/process.ts';
 import { testPrograms } from '../../proof/harness/servers.ts';
-import { type Answer, type Ask, ask as send } from '../../service/testing/http.ts';
-import { waitFor } from '../../testing/wait.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
+import { type ApiResponse, type Ask, ask as send } from '../../service/testing/http.ts';
 import type { NginxSettings } from './settings.ts';
 
 const { nginx } = await testPrograms();
@@ -68,16 +68,16 @@ export async function startNginx(
 ) {
   // The space tests the quoting of paths.
   const guardian = startGuardian('nginx edge');
-  const { folder } = guardian;
+  const { directory } = guardian;
   const [httpPort = 0, healthPort = 0] = await freePorts(2);
   const ports = { httpPort, healthPort, webPorts: upstreams.map(({ port }) => port) };
-  const settings = { folder, ...ports, cacheSeconds: 1, ...workerUser(), ...more };
-  const log = join(folder, 'output.log');
+  const settings = { directory, ...ports, cacheSeconds: 1, ...workerUser(), ...more };
+  const log = join(directory, 'output.log');
   const server = new ServerProcess(guardian, log);
   server.spawn(prepareNginx(nginx, settings), nginx.env);
   await waitFor('nginx to serve', () => {
     assert.ok(server.running, readFileSync(log, 'utf8'));
-    return answers({ port: healthPort, path: '/healthz' }, 500);
+    return responds({ port: healthPort, path: '/healthz' }, 500);
   });
   const reload = (changed: Partial<NginxSettings>): Promise<void> =>
     reloadNginx(nginx, { ...settings, ...changed }, server.pid);
@@ -87,11 +87,13 @@ export async function startNginx(
 export type Asked = Ask & { readonly path?: string };
 
 /** Sends a request; by default for the list, on a connection of its own. */
-export const ask = (port: number, { path = API_PATH, ...request }: Asked = {}): Promise<Answer> =>
-  send(`http://127.0.0.1:${port}`, path, { agent: false, ...request });
+export const ask = (
+  port: number,
+  { path = API_PATH, ...request }: Asked = {},
+): Promise<ApiResponse> => send(`http://127.0.0.1:${port}`, path, { agent: false, ...request });
 
 /** Checks that an answer is a problem document with this status. */
-export const isProblem = ({ status, headers, body }: Answer, expected: number): void => {
+export const isProblem = ({ status, headers, body }: ApiResponse, expected: number): void => {
   assert.equal(status, expected);
   assert.equal(headers['content-type'], 'application/problem+json');
   assert.equal((JSON.parse(body) as { status: number }).status, expected);

@@ -6,7 +6,7 @@ import { isNewEnough, type Product } from './version.ts';
 /** Programs of a product, such as `mysqld`. */
 export type ProgramsByName = Readonly<Record<string, Program>>;
 
-/** In the folder of a fetched product: says what it is, and that it is complete. */
+/** In the directory of a fetched product: says what it is, and that it is complete. */
 export const DESCRIPTION = 'unpacked.json';
 
 /**
@@ -38,14 +38,16 @@ export function fetchedProduct(
 /**
  * How to start a program from unpacked packages: with the loader and the libraries among them, so
  * that the machine's own release does not matter.
- * @param root folder with `usr` in it
+ * @param root directory with `usr` in it
  * @returns undefined when the program or its loader is missing
  */
 export function unpackedProgram(root: string, name: string, version: string): Program | undefined {
   // `sbin/ip` is an absolute link, which would leave the directory.
-  const files = ['usr/bin', 'bin', 'usr/sbin'].map((folder) => join(root, folder, name));
+  const files = ['usr/bin', 'bin', 'usr/sbin'].map((directory) => join(root, directory, name));
   const file = files.find((path) => existsSync(path));
-  const libraries = ['lib', 'usr/lib'].flatMap((folder) => libraryFolders(join(root, folder)));
+  const libraries = ['lib', 'usr/lib'].flatMap((directory) =>
+    libraryDirectories(join(root, directory)),
+  );
   const loader = libraries.flatMap(loadersIn)[0];
   if (file === undefined || loader === undefined) return undefined;
   const isRouter = name.startsWith('mysqlrouter');
@@ -60,23 +62,23 @@ const sysbenchPaths = (root: string, libraries: readonly string[]): Program['env
   LUA_PATH: join(root, 'usr/share/sysbench/?.lua'),
   MARIADB_PLUGIN_DIR:
     libraries
-      .map((folder) => join(folder, 'libmariadb3/plugin'))
-      .find((folder) => existsSync(folder)) ?? '',
+      .map((directory) => join(directory, 'libmariadb3/plugin'))
+      .find((directory) => existsSync(directory)) ?? '',
 });
 
 /** Such as `lib/x86_64-linux-gnu`. Where `lib` is a link to `usr/lib` it is skipped. */
-const libraryFolders = (folder: string): readonly string[] =>
-  lstatSync(folder, { throwIfNoEntry: false })?.isDirectory() === true
-    ? filesIn(folder, /-linux-gnu/)
+const libraryDirectories = (directory: string): readonly string[] =>
+  lstatSync(directory, { throwIfNoEntry: false })?.isDirectory() === true
+    ? filesIn(directory, /-linux-gnu/)
     : [];
 
-const loadersIn = (folder: string): readonly string[] =>
-  filesIn(folder, /^ld-linux[\w-]*\.so\.\d+$/);
+const loadersIn = (directory: string): readonly string[] =>
+  filesIn(directory, /^ld-linux[\w-]*\.so\.\d+$/);
 
-const filesIn = (folder: string, name: RegExp): readonly string[] =>
-  readdirSync(folder)
+const filesIn = (directory: string, name: RegExp): readonly string[] =>
+  readdirSync(directory)
     .filter((one) => name.test(one))
-    .map((one) => join(folder, one));
+    .map((one) => join(directory, one));
 
 /** Options for the paths that are compiled into MySQL's programs. */
 function pathArgs(root: string, name: string): readonly string[] {

@@ -61,8 +61,8 @@ export async function backupPrograms(): Promise<MysqlPrograms & { readonly resti
   return { ...mysql, ...(await find('restic')) };
 }
 
-/** Folders with servers that are often missing on the PATH of an ordinary user. */
-const SERVER_FOLDERS = ['/usr/local/sbin', '/usr/sbin', '/sbin'];
+/** Directories with servers that are often missing on the PATH of an ordinary user. */
+const SERVER_DIRECTORIES = ['/usr/local/sbin', '/usr/sbin', '/sbin'];
 
 /** AppArmor's rules for a packaged mysqld: with them it can only open /var/lib/mysql. */
 const MYSQLD_PROFILE = '/etc/apparmor.d/usr.sbin.mysqld';
@@ -77,22 +77,22 @@ export const programsOnPath = (
   signal?: AbortSignal,
 ): Promise<ProgramsByName | undefined> =>
   programsIn(
-    [...(process.env['PATH'] ?? '').split(delimiter), ...SERVER_FOLDERS],
+    [...(process.env['PATH'] ?? '').split(delimiter), ...SERVER_DIRECTORIES],
     product,
     names,
     signal,
   );
 
-/** The same in other folders. */
+/** The same in other directories. */
 export async function programsIn(
-  folders: readonly string[],
+  directories: readonly string[],
   product: Product,
   names: readonly string[],
   signal?: AbortSignal,
 ): Promise<ProgramsByName | undefined> {
   const found: Record<string, Program> = {};
   for (const name of names) {
-    const file = findIn(folders, name);
+    const file = findIn(directories, name);
     if (file === undefined || isConfined(file)) return undefined;
     // mysqld derives its basedir from the path that it is started with, without following links.
     const path = name === 'mysqld' ? realpathSync(file) : file;
@@ -104,10 +104,10 @@ export async function programsIn(
   return found;
 }
 
-function findIn(folders: readonly string[], name: string): string | undefined {
-  const files = folders
-    .filter((folder) => folder.startsWith('/'))
-    .map((folder) => join(folder, name));
+function findIn(directories: readonly string[], name: string): string | undefined {
+  const files = directories
+    .filter((directory) => directory.startsWith('/'))
+    .map((directory) => join(directory, name));
   return files.find((file) => {
     try {
       accessSync(file, constants.X_OK);

@@ -53,7 +53,7 @@ export const TITLE: Readonly<Record<Product, string>> = {
   'mysql-router': 'MySQL Router',
 };
 
-const ANSWERS: Readonly<Record<Product, RegExp>> = {
+const RESPONSES: Readonly<Record<Product, RegExp>> = {
   mysql: /\bVer (\d+\.\d+\.\d+)/,
   redis: /^Redis server v=(\d+\.\d+\.\d+)/,
   nginx: /^nginx version: nginx\/(\d+\.\d+\.\d+)/,
@@ -72,9 +72,9 @@ const ANSWERS: Readonly<Record<Product, RegExp>> = {
  * Reads the answer to {@link askVersion}.
  * @returns undefined when it is another product: MariaDB's programs have the names of MySQL's
  */
-export function versionOf(product: Product, answer: string): string | undefined {
-  if (/mariadb/i.test(answer)) return undefined;
-  return ANSWERS[product].exec(answer.trim())?.[1];
+export function versionOf(product: Product, response: string): string | undefined {
+  if (/mariadb/i.test(response)) return undefined;
+  return RESPONSES[product].exec(response.trim())?.[1];
 }
 
 /** The argument with which a program prints its version. */

@@ -62,7 +62,7 @@ async function repeat(
   { signal }: SentinelGroup,
   step: () => Promise<void>,
 ): Promise<void> {
-  const wait = { what, limitMs: STEP_MS, everyMs: POLL_MS, ...(signal && { signal }) };
+  const wait = { what, timeoutMs: STEP_MS, everyMs: POLL_MS, ...(signal && { signal }) };
   await until(wait, step).catch((error: unknown) => {
     if (!(error instanceof TimeoutError)) throw error;
     throw new Problem(

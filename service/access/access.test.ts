@@ -6,8 +6,8 @@ import Koa from 'koa';
 import { createLog } from '../../common/log.ts';
 import { builtInToken } from '../../common/security/api-token.ts';
 import { temporaryDirectory } from '../../proof/harness/directory.ts';
-import { waitFor } from '../../testing/wait.ts';
-import { answerError } from '../http/errors.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
+import { sendError } from '../http/errors.ts';
 import { requestKeys } from '../http/headers.ts';
 import { ask, listen } from '../testing/http.ts';
 import { createAccess } from './access.ts';
@@ -25,7 +25,7 @@ async function serve(t: TestContext, given: Partial<Parameters<typeof createAcce
     cookieSecret: 'secret',
   } as const;
   const app = new Koa()
-    .use((ctx, next) => next().catch((error: unknown) => answerError(ctx, error)))
+    .use((ctx, next) => next().catch((error: unknown) => sendError(ctx, error)))
     .use(createAccess({ ...defaults, ...given }, createLog('test', 'silent')).guard)
     .use((ctx) => void (ctx.body = requestKeys(ctx).once));
   const url = await listen(t, app.callback());

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../proof/harness/directory.ts';
-import { waitFor } from '../../testing/wait.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { addressOf, followAddresses } from './discovery.ts';
 
 test('follows a file that appears later, and keeps its list while it is invalid', async (t) => {

@@ -94,7 +94,7 @@ export const changeSources = (tables: readonly FollowedTable[]): readonly Change
 export type NumberedChange = Change & { readonly number: number };
 
 /** What there was when the feed was read. */
-export interface FeedAnswer {
+export interface FeedResult {
   /** Of each source, ascending by number. */
   readonly changes: readonly (readonly NumberedChange[])[];
   /** The database's triggers, listed after {@link before}. */
@@ -111,7 +111,7 @@ export interface FeedAnswer {
 }
 
 /** What is asked of a source: all behind a number, and what has arrived in the gaps before it. */
-export interface FeedQuestion {
+export interface FeedQuery {
   readonly source: ChangeSource;
   readonly last: number;
   readonly gaps: readonly Gap[];
@@ -141,14 +141,14 @@ const POSITION = `SELECT @@server_uuid AS serverUuid, @@global.gtid_executed AS 
  */
 export async function readFeed(
   primary: Primary,
-  questions: readonly FeedQuestion[],
-): Promise<FeedAnswer> {
-  const selects = questions.map(({ source: { table, number, columns }, gaps, most }) => {
+  requests: readonly FeedQuery[],
+): Promise<FeedResult> {
+  const selects = requests.map(({ source: { table, number, columns }, gaps, most }) => {
     const where = [`${number} > ?`, ...gaps.map(() => `${number} BETWEEN ? AND ?`)].join(' OR ');
     return `SELECT ${columns} FROM \`${table}\` WHERE ${where}
       ORDER BY ${number} DESC LIMIT ${most}`;
   });
-  const values = questions.flatMap(({ last, gaps }) => [last, ...endsOf(gaps)]);
+  const values = requests.flatMap(({ last, gaps }) => [last, ...endsOf(gaps)]);
   const packet = [POSITION, ...selects, LIST_TRIGGERS, COMMITTING, POSITION].join('; ');
   const { sets } = await primary.pool.run(packet, values, { deadlineMs: READ_MS });
   const after = positionOf(primary, sets.at(-1)?.[0]);
@@ -248,12 +248,12 @@ const RECEIVER = `SELECT SERVICE_STATE AS state, SOURCE_UUID AS source
 /** Asks all replicas, and counts those that receive from the primary now. */
 export async function followers(topology: Topology): Promise<number> {
   const primary = topology.primary();
-  const answers = await Promise.allSettled(
+  const responses = await Promise.allSettled(
     topology.replicas().map(async (pool) => {
       const { sets } = await pool.run(RECEIVER, [], { deadlineMs: FOLLOWER_MS });
       const [row] = sets[0] ?? [];
       return row?.['state'] === 'ON' && row['source'] === primary?.serverUuid;
     }),
   );
-  return answers.filter((answer) => answer.status === 'fulfilled' && answer.value).length;
+  return responses.filter((response) => response.status === 'fulfilled' && response.value).length;
 }

@@ -11,7 +11,7 @@ import { type Basis, Changes } from './changes.ts';
 import { Coverage } from './coverage.ts';
 import {
   type ChangeSource,
-  type FeedAnswer,
+  type FeedResult,
   type FollowedTable,
   type TableState,
   changeSources,
@@ -65,7 +65,7 @@ export interface FeedOptions {
   readonly tables: readonly FollowedTable[];
   readonly topology: Topology;
   /** How many replicas acknowledge a write. */
-  readonly acknowledgements: number;
+  readonly acknowledgments: number;
   readonly clock: Clock;
   readonly log: Pick<Logger, 'debug' | 'info' | 'warn'>;
 }
@@ -202,9 +202,9 @@ export class Feed {
    * leaves the old primary too few replicas to acknowledge.
    */
   async #pollForSure(): Promise<void> {
-    const { topology, acknowledgements } = this.#options;
+    const { topology, acknowledgments } = this.#options;
     const [count] = await Promise.all([followers(topology), this.#poll()]);
-    if (count < acknowledgements)
+    if (count < acknowledgments)
       throw new Error('Too few replicas confirm the primary; a failover may have occurred');
   }
 
@@ -216,17 +216,17 @@ export class Feed {
     try {
       if (askedAt - this.#tablesReadAt >= TABLES_MS) await this.#checkTables(primary, askedAt);
       const isAnother = primary.epoch !== this.#primary?.epoch;
-      const questions = this.#sources.map(({ source, numbers: { last, gaps } }) =>
+      const requests = this.#sources.map(({ source, numbers: { last, gaps } }) =>
         isAnother
           ? { source, last: 0, gaps: [], most: OPEN_AT_START }
           : { source, last, gaps, most: MOST_CHANGES },
       );
-      const answer = await readFeed(primary, questions);
-      if (!isAnother && answer.changes[0]?.some(isFirstRow)) {
+      const response = await readFeed(primary, requests);
+      if (!isAnother && response.changes[0]?.some(isFirstRow)) {
         this.#primary = undefined;
         return await this.#ask();
       }
-      this.#learn(answer, isAnother);
+      this.#learn(response, isAnother);
     } catch (error) {
       this.#hasFailed = true;
       throw error;
@@ -254,7 +254,7 @@ export class Feed {
     this.#tablesReadAt = now;
   }
 
-  #learn({ changes, triggers, before, after, latest }: FeedAnswer, isAnother: boolean): void {
+  #learn({ changes, triggers, before, after, latest }: FeedResult, isAnother: boolean): void {
     const now = this.#options.clock.now();
     // A new primary may lack changes that nobody acknowledged, and give their numbers again.
     const isNew = isAnother || changes.some(({ length }) => length === MOST_CHANGES);

@@ -149,7 +149,7 @@ export class Pages {
       return stored;
     }
     const { position, latest } = feed;
-    const page = await makePage(fill, (question) => reader.upTo(position, question, latest));
+    const page = await makePage(fill, (request) => reader.upTo(position, request, latest));
     metrics.filled(page.source);
     store.put(key, writePage(page), ttlS);
     return page;
@@ -158,14 +158,14 @@ export class Pages {
   /** While no primary is sure to be the only one. */
   async #ofAnyMember(seen: Position, fill: Fill): Promise<PageRead> {
     const { reader } = this.#options;
-    const page = await makePage(fill, (question) => reader.anyhow(seen, question));
+    const page = await makePage(fill, (request) => reader.anyhow(seen, request));
     return { ...page, freshness: 'no-primary' };
   }
 }
 
 async function makePage(
   fill: Fill,
-  find: (question: Question) => Promise<Found>,
+  find: (request: Question) => Promise<Found>,
 ): Promise<PageRead> {
   const all: Found[] = [];
   const queries: string[] = [];

@@ -13,8 +13,8 @@ import { authority, renew, tls } from '../../proof/harness/certificate.ts';
 import { freePorts } from '../../proof/harness/ports.ts';
 import { ServerProcess, startGuardian } from '../../proof/harness/process.ts';
 import { testPrograms } from '../../proof/harness/servers.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { renderRedis, renderSentinel } from '../../servers/redis/settings.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { readServiceConfig } from '../config.ts';
 import { createStore } from './redis.ts';
 
@@ -46,12 +46,12 @@ const texts = {
   sentinel: names + renderSentinel({ ...sentinel, ...PASSWORDS, tls, name: 'sentinel', ...peers }),
 };
 for (const [name, text] of Object.entries(texts)) {
-  const folder = join(guardian.folder, name);
-  mkdirSync(folder);
-  writeFileSync(join(folder, 'conf'), `${text}dir ${folder}\n`);
+  const directory = join(guardian.directory, name);
+  mkdirSync(directory);
+  writeFileSync(join(directory, 'conf'), `${text}dir ${directory}\n`);
   const mode = name === 'sentinel' ? ['--sentinel'] : [];
-  new ServerProcess(guardian, `${folder}.log`).spawn(
-    argvOf(redisServer, [join(folder, 'conf'), ...mode]),
+  new ServerProcess(guardian, `${directory}.log`).spawn(
+    argvOf(redisServer, [join(directory, 'conf'), ...mode]),
     {},
   );
 }

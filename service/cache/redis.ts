@@ -15,9 +15,9 @@ import { shardOf } from './shards.ts';
  */
 const PREFIX = `${REDIS_KEYS}4:page:`;
 /** Milliseconds that a read gives Redis, plus twice the last round trip. */
-const ANSWER_MS = 20;
+const RESPONSE_MS = 20;
 /** The upper limit of that wait. */
-const MAX_ANSWER_MS = 150;
+const MAX_RESPONSE_MS = 150;
 /** Milliseconds for which reads pass Redis by when it was late. */
 const PAUSE_MS = 200;
 /** Milliseconds after which a connection is given up on which an answer is due. */
@@ -156,7 +156,7 @@ class RedisPages implements RedisStore {
 
   async get(key: string): Promise<string | undefined> {
     if (!this.isUsable()) return undefined;
-    const waitMs = Math.min(MAX_ANSWER_MS, ANSWER_MS + 2 * this.#roundTripMs);
+    const waitMs = Math.min(MAX_RESPONSE_MS, RESPONSE_MS + 2 * this.#roundTripMs);
     using deadline = new Deadline(waitMs, () => new Error('Redis did not respond in time'));
     try {
       return (await unlessAborted(this.#timed(this.#redis.get(key)), deadline.signal)) ?? undefined;

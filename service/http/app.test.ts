@@ -4,7 +4,7 @@ import { get as begin } from 'node:http';
 import { type TestContext, test } from 'node:test';
 import { createLog } from '../../common/log.ts';
 import { type Client, Unavailable } from '../../mysql-client/index.ts';
-import { waitFor } from '../../testing/wait.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import type { PageCache, PageRead } from '../cache/pages.ts';
 import { DEFAULT_TUNING } from '../compat.ts';
 import { createMetrics } from '../metrics.ts';
@@ -123,7 +123,7 @@ test("the cache hears of the client's last write, and of no-cache", LIMIT, async
 });
 
 test('a process that reaches nobody hands a read on while there is time', LIMIT, async (t) => {
-  const answerTo = async (reason: Error, waited?: string): Promise<unknown> => {
+  const responseTo = async (reason: Error, waited?: string): Promise<unknown> => {
     const read = (): Promise<never> => Promise.reject(reason);
     const { get } = await serve(t, { read });
     const held = waited && { 'x-request-id': 'ab'.repeat(16), 'x-waited': waited };
@@ -131,11 +131,11 @@ test('a process that reaches nobody hands a read on while there is time', LIMIT,
     return [status, headers['x-accel-redirect']];
   };
   const nobody = new Unavailable('nobody');
-  assert.deepEqual(await answerTo(nobody, '0.004'), [503, '@again']);
-  assert.deepEqual(await answerTo(nobody, '6.000'), [503, '@again']);
-  assert.deepEqual(await answerTo(nobody, '6.001'), [503, undefined]);
-  assert.deepEqual(await answerTo(nobody), [503, undefined]);
-  assert.deepEqual(await answerTo(new TypeError('a defect'), '0.004'), [500, undefined]);
+  assert.deepEqual(await responseTo(nobody, '0.004'), [503, '@again']);
+  assert.deepEqual(await responseTo(nobody, '6.000'), [503, '@again']);
+  assert.deepEqual(await responseTo(nobody, '6.001'), [503, undefined]);
+  assert.deepEqual(await responseTo(nobody), [503, undefined]);
+  assert.deepEqual(await responseTo(new TypeError('a defect'), '0.004'), [500, undefined]);
 });
 
 test('of too many reads the last ones wait, unless their clients leave', LIMIT, async (t) => {

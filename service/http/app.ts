@@ -12,7 +12,7 @@ import type { ServiceMetrics } from '../metrics.ts';
 import { openApiDocument } from '../resource/openapi.ts';
 import { Cursors } from '../resource/parameters.ts';
 import type { Resource } from '../resource/resource.ts';
-import { Problem, answerError, noSuchPath, notNow } from './errors.ts';
+import { Problem, sendError, noSuchPath, notNow } from './errors.ts';
 import { SeenCookie, commonHeaders, requestIdOf } from './headers.ts';
 import { type Read, createRead, responseCache } from './response-cache.ts';
 import { type Write, createWrite } from './waiting-writes.ts';
@@ -148,7 +148,7 @@ const withErrors =
     try {
       await next();
     } catch (error) {
-      answerError(ctx, error);
+      sendError(ctx, error);
       const line = { requestId: ctx.state.requestId, err: error };
       if (ctx.status === 500) log.error(line, 'Request failed with an internal error');
     }

@@ -1,19 +1,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Context } from 'koa';
-import { answerError } from './errors.ts';
+import { sendError } from './errors.ts';
 
 /** What a client is answered when MySQL refuses a write with this error number. */
-function answerTo(errno: number): { readonly status: number; readonly detail: string } {
+function responseTo(errno: number): { readonly status: number; readonly detail: string } {
   const ctx = { set: () => undefined, status: 0, body: '' };
-  answerError(ctx as unknown as Context, Object.assign(new Error('Refused'), { errno }));
+  sendError(ctx as unknown as Context, Object.assign(new Error('Refused'), { errno }));
   const { detail } = JSON.parse(ctx.body) as { readonly detail: string };
   return { status: ctx.status, detail };
 }
 
 test('values that a rule of the table forbids are the fault of the client', () => {
-  const statuses = [1062, 1451, 1452, 3819, 1644].map((errno) => answerTo(errno).status);
+  const statuses = [1062, 1451, 1452, 3819, 1644].map((errno) => responseTo(errno).status);
   assert.deepEqual(statuses, [409, 409, 409, 422, 422]);
-  assert.match(answerTo(1452).detail, /reference a row that does not exist/);
-  assert.equal(answerTo(1146).status, 500, 'a missing table is a defect');
+  assert.match(responseTo(1452).detail, /reference a row that does not exist/);
+  assert.equal(responseTo(1146).status, 500, 'a missing table is a defect');
 });

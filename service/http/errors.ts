@@ -87,7 +87,7 @@ export const notNow = (
 ): Problem => new Problem(503, { code, detail, headers: { 'retry-after': '1' } }, { cause });
 
 /** Responds with a problem document. */
-export function answerError(ctx: Context, error: unknown): void {
+export function sendError(ctx: Context, error: unknown): void {
   const problem = error instanceof Problem ? error : toProblem(error);
   ctx.set({ ...problem.details.headers });
   ctx.status = problem.status;

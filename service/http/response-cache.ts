@@ -30,14 +30,14 @@ interface Kept {
  * requests go on to the routes.
  */
 export function responseCache({ cache, cookie, memorySize }: ResponseCacheParts): Middleware {
-  const answers = new Recent<Kept>(memorySize, ({ page }) => page.body.length);
+  const responses = new Recent<Kept>(memorySize, ({ page }) => page.body.length);
   const nginxTtl = new NginxTtl();
   return async (ctx, next) => {
     const { url, headers } = ctx;
     const seen = cookie.read(headers.cookie);
     const newest = /no-cache/i.test(headers['cache-control'] ?? '');
     const mustShow: MustShow = { newest, ...(seen && { seen }) };
-    const kept = answers.get(url);
+    const kept = responses.get(url);
     const state = kept && (await cache.check(kept.page, mustShow));
     if (kept !== undefined && state !== 'outdated') {
       ctx.state.keptRoute = kept.route;
@@ -51,7 +51,7 @@ export function responseCache({ cache, cookie, memorySize }: ResponseCacheParts)
       _matchedRoute: route = '',
     } = ctx;
     if (page === undefined) return undefined;
-    if (page.freshness === undefined) answers.keep(url, { page, route });
+    if (page.freshness === undefined) responses.keep(url, { page, route });
     return send(ctx, page, nginxTtl);
   };
 }
@@ -148,7 +148,7 @@ export class Recent<V> {
 
 /** How long a moment lasts, and how many answers of one page in it nginx may keep. */
 const MOMENT_MS = 50;
-const ANSWERS = 8;
+const RESPONSES = 8;
 const UNTIL = /^@\d{1,12}$/;
 
 /**
@@ -182,7 +182,7 @@ export class NginxTtl {
       this.#since = now;
     }
     const told = this.#told.get(page) ?? 0;
-    if (told >= ANSWERS) return false;
+    if (told >= RESPONSES) return false;
     this.#told.set(page, told + 1);
     return true;
   }

@@ -33,7 +33,7 @@ const standard = (status: keyof typeof HTTP_PROBLEMS): Problem =>
   new Problem(status, { detail: HTTP_PROBLEMS[status].detail });
 
 /** Responds to a request that does not reach Koa. */
-function answer(response: ServerResponse, problem: Problem): void {
+function respond(response: ServerResponse, problem: Problem): void {
   response.writeHead(problem.status, { 'content-type': PROBLEM_TYPE, connection: 'close' });
   response.end(JSON.stringify(problem));
 }
@@ -52,14 +52,14 @@ export function createApiServer(handler: RequestListener): Server {
   return createServer(options, (request, response) => {
     const { method = '', url = '' } = request;
     if (`${method} ${url} HTTP/1.1\r\n`.length > LIMITS.line)
-      return answer(response, standard(414));
+      return respond(response, standard(414));
     if (URL_CHARACTERS.test(url)) return handle(request, response);
     const detail = 'The URL contains characters that must be percent-encoded';
-    return answer(response, new Problem(400, { detail }));
+    return respond(response, new Problem(400, { detail }));
   })
-    .on('clientError', answerClientError)
+    .on('clientError', sendClientError)
     .on('checkExpectation', (_request, response) => {
-      answer(response, new Problem(417, { detail: 'Expect supports only 100-continue' }));
+      respond(response, new Problem(417, { detail: 'Expect supports only 100-continue' }));
     })
     .on('connect', (_request, socket) => {
       const allow = 'GET, HEAD, POST, PUT, DELETE, OPTIONS';
@@ -107,7 +107,7 @@ const CLIENT_ERRORS: Readonly<Record<string, keyof typeof HTTP_PROBLEMS>> = {
 };
 
 /** What is no HTTP never reaches the application. */
-function answerClientError(error: Error & { code?: string }, socket: Duplex): void {
+function sendClientError(error: Error & { code?: string }, socket: Duplex): void {
   const status = CLIENT_ERRORS[error.code ?? ''] ?? 400;
   if (error.code === 'ECONNRESET' || !socket.writable) socket.destroy();
   else endWith(socket, standard(status));

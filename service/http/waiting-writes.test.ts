@@ -4,8 +4,8 @@ import { type TestContext, test } from 'node:test';
 import Koa from 'koa';
 import type { Client } from '../../mysql-client/index.ts';
 import { DEFAULT_TUNING } from '../compat.ts';
-import { type Answer, ask, listen } from '../testing/http.ts';
-import { answerError } from './errors.ts';
+import { type ApiResponse, ask, listen } from '../testing/http.ts';
+import { sendError } from './errors.ts';
 import { SeenCookie } from './headers.ts';
 import { createWrite } from './waiting-writes.ts';
 
@@ -13,7 +13,7 @@ const LIMIT = { timeout: 10_000 };
 
 interface Waiting {
   readonly signal: AbortSignal;
-  readonly response: Promise<Answer>;
+  readonly response: Promise<ApiResponse>;
 }
 
 /**
@@ -39,7 +39,7 @@ async function serve(
       writes.emit('waiting', signal);
       await once(signal, 'abort');
       throw signal.reason;
-    }).catch((error: unknown) => answerError(ctx, error)),
+    }).catch((error: unknown) => sendError(ctx, error)),
   );
   const url = await listen(t, app.callback());
   return async (waited) => {
@@ -50,7 +50,7 @@ async function serve(
   };
 }
 
-const told = ({ status, headers }: Answer): unknown => [status, headers['x-accel-redirect']];
+const told = ({ status, headers }: ApiResponse): unknown => [status, headers['x-accel-redirect']];
 
 test('a waiting write goes back to nginx after a second, if there is time', LIMIT, async (t) => {
   const post = await serve(t, new AbortController().signal);

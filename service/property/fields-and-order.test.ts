@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Problem } from '../http/errors.ts';
 import { resource } from './fields-and-order.ts';
 
-const answered = (id: number, body: unknown): unknown =>
+const responded = (id: number, body: unknown): unknown =>
   JSON.parse(resource.toJson({ id, ...resource.validate(body) }));
 
 const FULL = {
@@ -44,14 +44,14 @@ const wrong = (change: object): readonly string[] => wrongFields({ ...FULL, ...c
 
 test('a whole property is answered as it was sent, its time in UTC', () => {
   const expected = { id: 7, ...FULL, sold_time: '2016-05-07T00:00:00+00:00' };
-  assert.deepEqual(answered(7, FULL), expected);
+  assert.deepEqual(responded(7, FULL), expected);
   const text = resource.toJson({ id: 7, ...resource.validate(FULL) });
   assert.equal(text, JSON.stringify(expected), 'in the order of the list');
 });
 
 test('all but the address may be null or left out, and is null then', () => {
   for (const body of [{ address: 'x' }, { address: 'x', ...EMPTY }])
-    assert.deepEqual(answered(1, body), { id: 1, address: 'x', ...EMPTY });
+    assert.deepEqual(responded(1, body), { id: 1, address: 'x', ...EMPTY });
 });
 
 test('every wrong field is named at once, unknown ones too', () => {
@@ -95,7 +95,7 @@ test('a price has two decimals at most and is kept exactly', () => {
     assert.deepEqual(wrong({ price }), [], String(price));
   for (const price of [-0.01, 0.001, 1.005, 10_000_000_000_000, 'one', NaN, Infinity, true])
     assert.deepEqual(wrong({ price }), ['price'], String(price));
-  const minusZero = answered(1, { address: 'x', price: -0 });
+  const minusZero = responded(1, { address: 'x', price: -0 });
   assert.deepEqual(minusZero, { id: 1, address: 'x', ...EMPTY, price: 0 });
 });
 

@@ -47,24 +47,24 @@ function addWrites(router: Router, { write }: Api): void {
     const values = resource.validate(await readJson(ctx));
     const outcome = await write(ctx, (db, limits) => create(db, values, limits));
     ctx.set('location', `${path}/${outcome.id}`);
-    answer(ctx, outcome, values);
+    respond(ctx, outcome, values);
   });
 
   router.put(`${path}/:id`, noParameters, async (ctx) => {
     const id = idOf(ctx, name);
     const values = resource.validate(await readJson(ctx), id);
     const change = { id, values, preconditions: readPreconditions(ctx.headers) };
-    answer(ctx, await write(ctx, (db, limits) => replace(db, change, limits)), values);
+    respond(ctx, await write(ctx, (db, limits) => replace(db, change, limits)), values);
   });
 
   router.delete(`${path}/:id`, noParameters, async (ctx) => {
     const change = { id: idOf(ctx, name), preconditions: readPreconditions(ctx.headers) };
-    answer(ctx, await write(ctx, (db, limits) => remove(db, change, limits)));
+    respond(ctx, await write(ctx, (db, limits) => remove(db, change, limits)));
   });
 }
 
 /** Answers with what was written, which is what was asked for. */
-function answer(ctx: Context, { status, id, etag }: Outcome, values?: object): void {
+function respond(ctx: Context, { status, id, etag }: Outcome, values?: object): void {
   const what = `${name} ${id}`;
   if (status === 404) throw notFound(what);
   if (status === 412)

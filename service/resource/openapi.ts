@@ -99,7 +99,7 @@ const LINK = { Link: header('The next page, `rel="next"`; absent on the last one
 const SAME = { 304: { description: 'Not modified.' } };
 
 const ETAG = header('Entity tag of the representation.');
-const answered = (description: string, schema: Json, headers: Json = {}): Json => ({
+const responded = (description: string, schema: Json, headers: Json = {}): Json => ({
   description,
   content: json(schema),
   headers: { ETag: ETAG, ...headers },
@@ -115,7 +115,7 @@ function listOf({ name, plural, sortedBy }: Resource): Json {
       summary: `List ${plural}, ordered by ${sortedBy} (nulls first), then by id.`,
       parameters: LIST_PARAMETERS,
       responses: {
-        200: answered('One page of the list.', page, { ...FRESHNESS, ...LINK }),
+        200: responded('One page of the list.', page, { ...FRESHNESS, ...LINK }),
         ...SAME,
         ...problems(400, 405, 503),
       },
@@ -126,7 +126,7 @@ function listOf({ name, plural, sortedBy }: Resource): Json {
       parameters: [IDEMPOTENCY_KEY],
       requestBody: body(`New${title}`),
       responses: {
-        201: answered(`The created ${name}.`, ref(title), {
+        201: responded(`The created ${name}.`, ref(title), {
           Location: header(`Path of the created ${name}.`),
         }),
         ...problems(400, 405, 409, 413, 415, 422, 503),
@@ -147,7 +147,7 @@ function oneOf({ name }: Resource): Json {
       summary: `Get one ${name}.`,
       parameters: [IF_NONE_MATCH],
       responses: {
-        200: answered(`The ${name}.`, ref(title), FRESHNESS),
+        200: responded(`The ${name}.`, ref(title), FRESHNESS),
         ...SAME,
         ...problems(400, 404, 405, 503),
       },
@@ -158,7 +158,7 @@ function oneOf({ name }: Resource): Json {
       parameters: [IDEMPOTENCY_KEY, IF_MATCH],
       requestBody: body(`Replaced${title}`),
       responses: {
-        200: answered(`The updated ${name}.`, ref(title)),
+        200: responded(`The updated ${name}.`, ref(title)),
         ...problems(400, 404, 405, 409, 412, 413, 415, 422, 503),
       },
     },

@@ -83,10 +83,10 @@ export function defineResource<const F extends Fields>(
     followed: followedOf(definition),
     validate: (body, id) => validate(fields, body, id),
     toJson: (row) => {
-      const answer: Record<string, unknown> = { ...row };
+      const response: Record<string, unknown> = { ...row };
       for (const [column, field] of converted)
-        if (row[column] !== null) answer[column] = field.toAnswer?.(row[column] as never);
-      return JSON.stringify(answer);
+        if (row[column] !== null) response[column] = field.toAnswer?.(row[column] as never);
+      return JSON.stringify(response);
     },
     orderOf: (value) => (value === null ? 0 : Number(`${value}`.replaceAll(/\D/g, '')) + shift),
   };

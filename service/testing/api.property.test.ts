@@ -81,9 +81,9 @@ test('JSON is refused with a problem, or answered alike when its answer is sent 
     fc.property(body, id, (sent, number) => {
       onlyProblems(() => resource.validate(sent));
       onlyProblems(() => {
-        const answered = resource.toJson({ id: number, ...resource.validate(sent, number) });
-        const again = resource.validate(JSON.parse(answered), number);
-        assert.equal(resource.toJson({ id: number, ...again }), answered);
+        const responded = resource.toJson({ id: number, ...resource.validate(sent, number) });
+        const again = resource.validate(JSON.parse(responded), number);
+        assert.equal(resource.toJson({ id: number, ...again }), responded);
       });
     }),
   );

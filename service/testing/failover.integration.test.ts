@@ -6,8 +6,8 @@ import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { API_PATH } from '../../common/names.ts';
 import { follow, value } from '../../proof/harness/replication.ts';
 import type { TestMember } from '../../proof/harness/servers.ts';
-import { waitFor } from '../../testing/wait.ts';
-import { type Answer, almostOver, ask, sameAnswer, statusesOf } from './http.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
+import { type ApiResponse, almostOver, ask, sameResponse, statusesOf } from './http.ts';
 import { startLoad } from './load.ts';
 import { promote } from './promote.ts';
 import { post, stack, webs } from './shared-stack.ts';
@@ -50,7 +50,7 @@ async function replaceOld(): Promise<void> {
   await replica.query('SET GLOBAL offline_mode = OFF');
 }
 
-const keyed = (address: string, headers = {}, to = web): Promise<Answer> =>
+const keyed = (address: string, headers = {}, to = web): Promise<ApiResponse> =>
   post(address, { 'idempotency-key': address, ...headers }, to);
 
 const count = async (address: string): Promise<number> =>
@@ -72,7 +72,7 @@ async function cutReplicas(): Promise<void> {
   for (const member of members.slice(1)) await member.run('STOP REPLICA IO_THREAD');
 }
 
-/** Resolves when this session's commit waits, for its acknowledgement or behind one that does. */
+/** Resolves when this session's commit waits, for its acknowledgment or behind one that does. */
 async function commitHangs({ threadId }: Connection): Promise<void> {
   const primary = await operator(members[0]);
   await waitFor('the commit to hang', async () => {
@@ -107,36 +107,36 @@ test('nine seconds without a primary fail no request through nginx', LIMIT, asyn
 
 test('after kill -9 of the primary writes go on, each done once', LIMIT, async () => {
   const end = startLoad(URLS, { writers: 0, readers: 4 });
-  const answers = new Map<string, Answer>();
+  const responses = new Map<string, ApiResponse>();
   const over = new AbortController();
   const writers = Array.from({ length: 64 }, async (_, writer) => {
     for (let turn = 0; !over.signal.aborted; turn += 1) {
       const address = `load ${writer} ${turn}`;
-      answers.set(address, await keyed(address, {}, webs[writer % 2]));
+      responses.set(address, await keyed(address, {}, webs[writer % 2]));
     }
   });
   await sleep(700);
   await members[0].kill('SIGKILL');
   await takeOver();
-  const enough = answers.size + 500;
-  await waitFor('writes on the new primary', () => answers.size > enough);
+  const enough = responses.size + 500;
+  await waitFor('writes on the new primary', () => responses.size > enough);
   over.abort();
   await Promise.all(writers);
   assert.deepEqual((await end()).failures, []);
-  for (const { status, body } of answers.values()) assert.equal(status, 201, body);
+  for (const { status, body } of responses.values()) assert.equal(status, 201, body);
   const [rows] = await (
     await operator(members[0])
   ).query<RowDataPacket[]>(
     "SELECT address, id FROM property WHERE address REGEXP '^load [0-9]+ [0-9]+$'",
   );
   const found = rows.map(({ address, id }) => `${address} ${API_PATH}/${id}`);
-  const told = [...answers].map(([key, { headers }]) => `${key} ${String(headers['location'])}`);
+  const told = [...responses].map(([key, { headers }]) => `${key} ${String(headers['location'])}`);
   assert.deepEqual(found.toSorted(), told.toSorted());
   await Promise.all(
-    [...answers]
+    [...responses]
       .slice(-200)
-      .map(async ([address, answer]) =>
-        assert.deepEqual(sameAnswer(await keyed(address, {}, webs[1])), sameAnswer(answer)),
+      .map(async ([address, response]) =>
+        assert.deepEqual(sameResponse(await keyed(address, {}, webs[1])), sameResponse(response)),
       ),
   );
   await replaceOld();
@@ -170,7 +170,7 @@ test('stale-role-reads: a frozen primary that was replaced is not used again', L
     );
   }
   await frozen.thaw();
-  // What lay in its sockets runs now, and waits for an acknowledgement that never comes. Without
+  // What lay in its sockets runs now, and waits for an acknowledgment that never comes. Without
   // semi-synchronous replication it would be there to be seen.
   await sleep(500);
   const old = await operator(frozen);
@@ -188,7 +188,7 @@ test('stale-role-reads: a frozen primary that was replaced is not used again', L
   await replaceOld();
 });
 
-test('replay-acks: a key on a primary that came back is no acknowledgement', LIMIT, async () => {
+test('replay-acks: a key on a primary that came back is no acknowledgment', LIMIT, async () => {
   await cutReplicas();
   assert.equal((await keyed('mine', almostOver())).status, 503);
   const [primary, ...replicas] = members;
@@ -207,18 +207,18 @@ test('replay-acks: a key on a primary that came back is no acknowledgement', LIM
   assert.equal(await count('mine'), 1);
 });
 
-test('no-op-acks, sigterm-ok: without acknowledgements no write is answered', LIMIT, async () => {
+test('no-op-acks, sigterm-ok: without acknowledgments no write is answered', LIMIT, async () => {
   const path = String((await keyed('known')).headers['location']);
-  const put = (address: string, more = {}): Promise<Answer> =>
+  const put = (address: string, more = {}): Promise<ApiResponse> =>
     ask(web.url, path, { method: 'PUT', body: { address }, headers: { ...almostOver(), ...more } });
   await cutReplicas();
-  const answers = await Promise.all([
+  const responses = await Promise.all([
     keyed('known', almostOver()),
     put('known'),
     put('x', { 'if-match': '"00000000000000000000000000000000"' }),
     ask(web.url, `${API_PATH}/999999999`, { method: 'DELETE', headers: almostOver() }),
   ]);
-  assert.deepEqual(statusesOf(answers), [503, 503, 503, 503]);
+  assert.deepEqual(statusesOf(responses), [503, 503, 503, 503]);
 
   const plain = await members[0].connect('migration', { port: 'normal', database: 'holdfast' });
   open.push(plain);

@@ -11,7 +11,7 @@ import type { AddressInfo } from 'node:net';
 import type { TestContext } from 'node:test';
 
 /** What came back. */
-export interface Answer {
+export interface ApiResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: string;
@@ -22,18 +22,18 @@ export interface Answer {
 }
 
 /** What a repetition has in common with the first answer. */
-export const sameAnswer = ({ status, body, headers }: Answer): unknown => [
+export const sameResponse = ({ status, body, headers }: ApiResponse): unknown => [
   status,
   body,
   headers['location'],
   headers.etag,
 ];
 
-export const statusesOf = (responses: readonly Answer[]): readonly number[] =>
+export const statusesOf = (responses: readonly ApiResponse[]): readonly number[] =>
   responses.map(({ status }) => status);
 
 /** The cookie of a write, as its client sends it back. */
-export const cookieOf = ({ headers }: Answer): string =>
+export const cookieOf = ({ headers }: ApiResponse): string =>
   String(headers['set-cookie']).replace(/;.*/, '');
 
 /** As nginx sends a request that it has held for long: a write has 1.5 seconds left. */
@@ -58,7 +58,7 @@ const shared = new Agent({ keepAlive: true, maxSockets: 256 });
 export const hangUp = (): void => shared.destroy();
 
 /** One request, without retries; the path goes out as it is. */
-export function ask(url: string, path: string, question: Ask = {}): Promise<Answer> {
+export function ask(url: string, path: string, question: Ask = {}): Promise<ApiResponse> {
   const { method = 'GET', body, headers = {}, agent = shared } = question;
   const { hostname, port } = new URL(url);
   const isRaw = typeof body === 'string' || Buffer.isBuffer(body);

@@ -41,8 +41,8 @@ export function startLoad(
 
   const write = async (): Promise<void> => {
     const address = `load ${randomUUID()}`;
-    const question = { method: 'POST', body: { address } };
-    const { status, body, ms } = await ask(next(), '/api/property', question);
+    const request = { method: 'POST', body: { address } };
+    const { status, body, ms } = await ask(next(), '/api/property', request);
     slowestWrite = Math.max(slowestWrite, ms);
     if (status === 201) acknowledged.push(address);
     else failures.push(`POST ${status} after ${Math.round(ms)} ms: ${body}`);

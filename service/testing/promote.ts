@@ -9,8 +9,8 @@ import { openSession } from '../../operator/mysql/session.ts';
 import { CLOCK } from '../../operator/operator.ts';
 import { platformOf } from '../../proof/conformance/stage.ts';
 import { TEST_PASSWORDS } from '../../proof/harness/servers.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { NO_TALLY } from '../../proof/simulation/environment/operators.ts';
-import { waitFor } from '../../testing/wait.ts';
 
 /**
  * Makes a member the primary with the operator's own steps, but no operator: fence, apply, epoch
@@ -31,8 +31,8 @@ export async function promote(
     // The mark is set between the epoch row and the clients.
     platform: {
       ...platformOf(members),
-      initialised: () => false,
-      markInitialised: async () => void (await mayOpen),
+      initialized: () => false,
+      markInitialized: async () => void (await mayOpen),
     },
     login: { user: USERS.operator, password: TEST_PASSWORDS.operator },
     replicationPassword: TEST_PASSWORDS.replication,
@@ -59,7 +59,7 @@ export async function promote(
       await waitFor(`the commits of ${name}`, hasAll);
       first = await fence(to);
     }
-    await makePrimary(context, { ...first, epoch, followers: others, acknowledgements: 1 });
+    await makePrimary(context, { ...first, epoch, followers: others, acknowledgments: 1 });
     await Promise.all(context.followings.values());
   } finally {
     context.locks.close();

@@ -1,12 +1,12 @@
 import { after, type TestContext } from 'node:test';
 import { API_PATH } from '../../common/names.ts';
 import { value } from '../../proof/harness/replication.ts';
-import { type Answer, type Ask, ask } from './http.ts';
+import { type ApiResponse, type Ask, ask } from './http.ts';
 import { startStack } from './stack.ts';
 
 /*
- * One stack for all stories that a test file imports, since starting it takes longer than most of
- * them. Each story leaves it healthy.
+ * One stack for all scenarios that a test file imports, since starting it takes longer than most of
+ * them. Each scenario leaves it healthy.
  */
 
 export const stack = await startStack();
@@ -22,7 +22,7 @@ export const post = (
   address: string,
   headers: Ask['headers'] = {},
   web = webs[0],
-): Promise<Answer> => ask(web.url, API_PATH, { method: 'POST', body: { address }, headers });
+): Promise<ApiResponse> => ask(web.url, API_PATH, { method: 'POST', body: { address }, headers });
 
 /** Adds a property. @returns its ID */
 export const create = async (address: string): Promise<number> =>

@@ -14,9 +14,9 @@ import {
 } from '../../proof/harness/process.ts';
 import { openReplication } from '../../proof/harness/replication.ts';
 import { startMembers } from '../../proof/harness/servers.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { startNginx } from '../../servers/nginx/testing.ts';
 import { startRedis } from '../../testing/redis.ts';
-import { waitFor } from '../../testing/wait.ts';
 import { ask } from './http.ts';
 
 /** A process of the service, as a test runs it. */
@@ -40,7 +40,7 @@ export async function startStack() {
     COOKIE_SECRET: 'a secret for tests only',
   };
   async function migrate(settings: Settings = {}, source = SOURCE): Promise<void> {
-    const server = new ServerProcess(guardian, join(guardian.folder, 'migrations.log'));
+    const server = new ServerProcess(guardian, join(guardian.directory, 'migrations.log'));
     server.spawn([process.execPath, join(source, 'migrate.ts')], {
       ...environment,
       ...settings,
@@ -77,7 +77,7 @@ export async function startStack() {
 
 async function startWeb(guardian: Guardian, name: string, settings: Settings, source: string) {
   const [port = 0, metricsPort] = await freePorts(2);
-  const logFile = join(guardian.folder, `${name}.log`);
+  const logFile = join(guardian.directory, `${name}.log`);
   const server = new ServerProcess(guardian, logFile);
   server.spawn([process.execPath, join(source, 'main.ts')], {
     NAME: name,

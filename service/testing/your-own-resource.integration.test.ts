@@ -8,9 +8,9 @@ import { ROOT } from '../../common/paths.ts';
 import type { StackStatus } from '../../platform/status/view.ts';
 import { asEnvironment, freeConfig } from '../../proof/harness/cli.ts';
 import { temporaryDirectory } from '../../proof/harness/directory.ts';
+import { waitFor } from '../../proof/harness/wait.ts';
 import { killStack } from '../../testing/stack.ts';
-import { waitFor } from '../../testing/wait.ts';
-import { type Answer, ask } from './http.ts';
+import { type ApiResponse, ask } from './http.ts';
 
 // Follows docs/guides/your-own-resource.md in a copy of this checkout: every command and every line of
 // code is taken from there.
@@ -23,50 +23,50 @@ const [copy = '', fields = '', line = '', start = '', curl = '', migration = '']
   ),
 ].map(([, block = '']) => block);
 
-const folder = temporaryDirectory('holdfast-booking-');
+const directory = temporaryDirectory('holdfast-booking-');
 const isSource = (path: string): boolean => !LEFT_OUT.test(relative(ROOT, path));
-cpSync(ROOT, folder, { recursive: true, filter: isSource });
+cpSync(ROOT, directory, { recursive: true, filter: isSource });
 mkdirSync(join(ROOT, '.cache'), { recursive: true });
-for (const name of ['node_modules', '.cache']) symlinkSync(join(ROOT, name), join(folder, name));
+for (const name of ['node_modules', '.cache']) symlinkSync(join(ROOT, name), join(directory, name));
 const config = await freeConfig();
 const env = { ...process.env, ...asEnvironment(config) };
 const url = `http://127.0.0.1:${config.httpPort}`;
-after(() => killStack(join(folder, '.data')));
+after(() => killStack(join(directory, '.data')));
 
 const shell = (command: string): string =>
   execFileSync('bash', ['-ec', command], {
-    cwd: folder,
+    cwd: directory,
     env,
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'ignore'],
   });
-const post = (guest: string): Promise<Answer> =>
+const post = (guest: string): Promise<ApiResponse> =>
   ask(url, '/api/booking', { method: 'POST', body: { date: '2027-05-07', guest } });
 
 test(
-  'a copied folder and one line are a resource that loses nothing when the primary dies',
+  'a copied directory and one line are a resource that loses nothing when the primary dies',
   LIMIT,
   async () => {
     shell(copy);
-    writeFileSync(join(folder, 'service/booking/fields-and-order.ts'), fields);
-    writeFileSync(join(folder, 'service/resources.ts'), line, { flag: 'a' });
-    const migrations = join(folder, 'service/migrations.ts');
+    writeFileSync(join(directory, 'service/booking/fields-and-order.ts'), fields);
+    writeFileSync(join(directory, 'service/resources.ts'), line, { flag: 'a' });
+    const migrations = join(directory, 'service/migrations.ts');
     const known = readFileSync(migrations, 'utf8');
     writeFileSync(migrations, known.replace('  ...UPGRADE,\n', `${migration}$&`));
     shell('node_modules/.bin/tsc -p tsconfig.build.json --noEmit');
 
     let output = '';
     const stack = spawn('bash', ['-c', start], {
-      cwd: folder,
+      cwd: directory,
       env,
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     stack.stdout.setEncoding('utf8').on('data', (text: string) => (output += text));
     await waitFor('the stack to be ready', () => /^ready in /m.test(output), 90_000);
-    const answers = shell(curl.replaceAll('localhost:8000', new URL(url).host));
+    const responses = shell(curl.replaceAll('localhost:8000', new URL(url).host));
     const ada = String.raw`\{"id":1,"date":"2027-05-07","guest":"Ada"\}`;
     const expected = String.raw`^HTTP/1\.1 201 .*${ada}HTTP/1\.1 200 .*\[${ada}\]$`;
-    assert.match(answers, new RegExp(expected, 's'));
+    assert.match(responses, new RegExp(expected, 's'));
 
     assert.equal((await post('Ada')).status, 409);
 

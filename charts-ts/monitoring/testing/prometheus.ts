@@ -56,7 +56,7 @@ export async function startPrometheus(job: object, rules: RuleFile): Promise<Pro
     assert.ok(response.ok, `${expr}: ${text}`);
     return (JSON.parse(text) as { data: { result: Series[] } }).data.result;
   };
-  await until({ what: 'The first scrape', limitMs: 60_000, everyMs: 250 }, async () =>
+  await until({ what: 'The first scrape', timeoutMs: 60_000, everyMs: 250 }, async () =>
     (await query('up')).length > 0 ? true : null,
   );
   const owned = cleanup.move();

@@ -4,7 +4,7 @@
  */
 
 /** What differs from a healthy installation, and the alerts that follow. */
-export interface Story {
+export interface Scenario {
   readonly name: string;
   /** Default: with backups. */
   readonly settings?: object;
@@ -21,7 +21,7 @@ const COUNTS_SECONDS = '0x9 0+60x50';
 
 const on = (instance: string, metric: string, more = ''): string =>
   `holdfast_operator_${metric}{instance="${instance}"${more}}`;
-const both = (metric: string, values: string, more = ''): Story['series'] => ({
+const both = (metric: string, values: string, more = ''): Scenario['series'] => ({
   [on('a', metric, more)]: values,
   [on('b', metric, more)]: values,
 });
@@ -61,14 +61,14 @@ const OTHERS = {
   [backup('last_upload_age_seconds')]: '5x60',
   [backup('proven_copy_age_seconds')]: '80000+60x60',
 };
-export const HEALTHY: Story['series'] = { ...OPERATORS, ...OTHERS };
+export const HEALTHY: Scenario['series'] = { ...OPERATORS, ...OTHERS };
 
-const without = (series: Story['series']): Story['series'] =>
+const without = (series: Scenario['series']): Scenario['series'] =>
   Object.fromEntries(Object.keys(series).map((name) => [name, '']));
 const SILENT = { '12m': [], '15m': [], '20m': [], '60m': [] };
 const DOWN = 'MemberDown member="mysql-1"';
 
-export const STORIES: readonly Story[] = [
+export const SCENARIOS: readonly Scenario[] = [
   { name: 'a healthy installation is silent', series: {}, firing: SILENT },
   {
     name: 'components that are turned off cause no alert',

@@ -16,7 +16,7 @@ import { CACHE_DIR, ROOT } from '../../../common/paths.ts';
 import { run } from '../../../common/system/run.ts';
 import { asEnvironment, freeConfig, startCli } from '../../../proof/harness/cli.ts';
 import { temporaryDirectory } from '../../../proof/harness/directory.ts';
-import { waitFor } from '../../../testing/wait.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
 
 const START_MS = 120_000;
 

@@ -22,7 +22,7 @@ import {
 } from '../../protocol/query-attributes.ts';
 import type { Wire } from '../../protocol/wire.ts';
 import { withPlaceholderEngine } from '../../view-placeholder.ts';
-import type { Recoverer } from '../recovery/coordinator.ts';
+import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
 import { MemoryTables } from '../state/memory-tables.ts';
 import { withoutTracking } from '../state/tracking-variables.ts';
 import { refusalToNumber } from '../transaction/row-order.ts';
@@ -66,7 +66,7 @@ async function describeInTurns(sql: Buffer, dialect: Dialect): Promise<Statement
 
 /** Translates a client's commands. It lasts until the connection is reset. */
 export class Commands {
-  readonly recoverer: Recoverer;
+  readonly coordinator: RecoveryCoordinator;
   readonly replication: Replication;
   /** The client has sent `COMMIT RELEASE` or `ROLLBACK RELEASE`, or requested the binary log. */
   isReleased = false;
@@ -76,17 +76,18 @@ export class Commands {
   readonly #hasAttributes: boolean;
   #lastId = 0;
 
-  constructor(recoverer: Recoverer, client: Wire, capabilities: number) {
+  constructor(coordinator: RecoveryCoordinator, client: Wire, capabilities: number) {
     this.#hasAttributes = (capabilities & CAPABILITY.queryAttributes) !== 0;
-    [this.recoverer, this.#client] = [recoverer, client];
-    this.#memoryTables = new MemoryTables(recoverer);
-    this.replication = new Replication(recoverer, client, (packet) => this.#query(packet));
+    [this.coordinator, this.#client] = [coordinator, client];
+    this.#memoryTables = new MemoryTables(coordinator);
+    this.replication = new Replication(coordinator, client, (packet) => this.#query(packet));
   }
 
   /** @returns the rest of the response, which may be empty. @throws SessionEnded, ProtocolError */
   serve(packet: Buffer): Reply {
     // Its meaning can depend on the member's version.
-    if (this.recoverer.isDetached) return this.recoverer.attach().then(() => this.serve(packet));
+    if (this.coordinator.isDetached)
+      return this.coordinator.attach().then(() => this.serve(packet));
     switch (packet[0] ?? 0) {
       case COM.query: {
         const query = this.#hasAttributes ? queryWithoutAttributes(packet) : packet;
@@ -101,16 +102,16 @@ export class Commands {
       case COM.resetStatement:
         return this.#onPrepared(packet);
       case COM.initDb:
-        return this.recoverer.serve({ packet, statement: USE });
+        return this.coordinator.serve({ packet, statement: USE });
       case COM.setOption:
         return this.#setOption(packet);
       case COM.ping:
       case COM.fieldList:
       case COM.statistics:
-        return this.recoverer.serve({ packet });
+        return this.coordinator.serve({ packet });
       case REPLICATION.registerReplica:
         // The operator would count a registered client as a replica.
-        return this.recoverer.serve({ packet: PING });
+        return this.coordinator.serve({ packet: PING });
       case REPLICATION.dump:
       case REPLICATION.dumpGtid:
         this.isReleased = true;
@@ -121,7 +122,7 @@ export class Commands {
   }
 
   get #dialect(): Dialect {
-    const { link, recorder } = this.recoverer;
+    const { link, recorder } = this.coordinator;
     return recorder.state.dialectOn(link.backend.version);
   }
 
@@ -139,7 +140,7 @@ export class Commands {
   }
 
   #isRefused({ isReadOnly }: Statement): boolean {
-    return this.recoverer.connector.identity.isReadOnly && isReadOnly !== true;
+    return this.coordinator.connector.identity.isReadOnly && isReadOnly !== true;
   }
 
   #query(packet: Buffer): Promise<Packets> {
@@ -150,25 +151,28 @@ export class Commands {
   }
 
   #dispatch(packet: Buffer, statement: Statement): Promise<Packets> {
-    const { recoverer } = this;
+    const { coordinator } = this;
     const { kill, splitAt } = statement;
     if (
       splitAt !== undefined &&
-      recoverer.connector.choices & CAPABILITY.multiStatements &&
+      coordinator.connector.choices & CAPABILITY.multiStatements &&
       packet.length < SPLIT_BYTES
     )
       return this.#inTwoParts(packet, 1 + splitAt);
     if (kill?.id !== undefined && kill.id >= FIRST_CONNECTION_ID)
-      return killSession(recoverer, statement, kill);
-    if (this.#isRefused(statement)) return this.recoverer.serve(READ_PORT);
-    if (kill?.id !== undefined) return killThread(recoverer, { packet, statement }, kill.id);
+      return killSession(coordinator, statement, kill);
+    if (this.#isRefused(statement)) return this.coordinator.serve(READ_PORT);
+    if (kill?.id !== undefined) return killThread(coordinator, { packet, statement }, kill.id);
     if (statement.releases === true) return this.#release(statement);
     return this.#run({ packet: this.#forMember(packet, statement), statement });
   }
 
   /** The member would close the connection before it could confirm the commit. */
   async #release(statement: Statement): Promise<Packets> {
-    const packets = await this.recoverer.serve({ packet: queryPacket(statement.kind), statement });
+    const packets = await this.coordinator.serve({
+      packet: queryPacket(statement.kind),
+      statement,
+    });
     this.isReleased = packets.firstByte === HEADER.ok;
     return packets;
   }
@@ -180,7 +184,7 @@ export class Commands {
 
   async #number(command: Command, tables: readonly Buffer[]): Promise<Packets> {
     let refusal;
-    for (const table of tables) refusal ??= await refusalToNumber(this.recoverer, table);
+    for (const table of tables) refusal ??= await refusalToNumber(this.coordinator, table);
     return this.#memoryTables.serve(refusal ?? command);
   }
 
@@ -196,13 +200,13 @@ export class Commands {
 
   async #prepare(sent: Buffer): Promise<Packets> {
     const statement = await this.#describe(sent);
-    if (this.#isRefused(statement)) return this.recoverer.serve(READ_PORT);
+    if (this.#isRefused(statement)) return this.coordinator.serve(READ_PORT);
     const packet = this.#forMember(sent, statement);
-    const parsing = this.recoverer.recorder.state.parsingOf(statement);
-    const packets = await this.recoverer.serve({ packet, preparing: statement });
+    const parsing = this.coordinator.recorder.state.parsingOf(statement);
+    const packets = await this.coordinator.serve({ packet, preparing: statement });
     const [header] = packets.payloads();
     if (header?.[0] !== HEADER.ok) return packets;
-    const { link } = this.recoverer;
+    const { link } = this.coordinator;
     this.#lastId += 1;
     this.#prepared.set(
       this.#lastId,
@@ -213,7 +217,7 @@ export class Commands {
   }
 
   #onPrepared(packet: Buffer): Reply {
-    const { link } = this.recoverer;
+    const { link } = this.coordinator;
     const id = new Fields(packet, 1).integer(4);
     const prepared = this.#prepared.get(id);
     if (packet[0] === COM.sendLongData) {
@@ -231,7 +235,7 @@ export class Commands {
     if (packet[0] === COM.execute) return this.#execute(packet, prepared);
     prepared.takeLongData();
     // Without a cursor, a ping has the same response and effect on the session.
-    return this.recoverer.serve(hadCursor ? { packet, prepared } : { packet: PING });
+    return this.coordinator.serve(hadCursor ? { packet, prepared } : { packet: PING });
   }
 
   #execute(sent: Buffer, prepared: Prepared): Promise<Packets> {
@@ -242,20 +246,20 @@ export class Commands {
   }
 
   #fetch(packet: Buffer, prepared: Prepared, id: number): Promise<Packets> {
-    const { recoverer } = this;
+    const { coordinator } = this;
     const { cursor } = prepared;
     if (cursor?.isOpen !== true)
-      return recoverer.serve(
+      return coordinator.serve(
         signal(ERRNO.noOpenCursor, 'HY000', `The statement (${id}) has no open cursor.`),
       );
-    const statement = cursor.statementIn(recoverer.recorder.log);
-    return recoverer.serve({ packet, prepared, cursor, ...(statement && { statement }) });
+    const statement = cursor.statementIn(coordinator.recorder.log);
+    return coordinator.serve({ packet, prepared, cursor, ...(statement && { statement }) });
   }
 
   async #setOption(packet: Buffer): Promise<Packets> {
-    const { connector } = this.recoverer;
+    const { connector } = this.coordinator;
     const isOn = new Fields(packet, 1).integer(2) === 0;
-    const packets = await this.recoverer.serve({ packet });
+    const packets = await this.coordinator.serve({ packet });
     if (packets.firstByte === HEADER.error) return packets;
     connector.choices &= ~CAPABILITY.multiStatements;
     if (isOn) connector.choices |= CAPABILITY.multiStatements;

@@ -6,7 +6,7 @@ import { HEARTBEAT_MS } from '../../lease.ts';
 import { FIND_SESSION } from '../../procedures/sessions.ts';
 import { ERRNO, HEADER } from '../../protocol/constants.ts';
 import { okPacket, Packets, queryPacket } from '../../protocol/packets.ts';
-import type { Recoverer } from '../recovery/coordinator.ts';
+import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
 import { signal, type Command } from './command.ts';
 
 const POLL_MS = 250;
@@ -45,16 +45,16 @@ async function threadOn(pool: MemberPool, connectionId: number, user: string): P
  * @throws SessionEnded, ServerError
  */
 async function findSession(
-  recoverer: Recoverer,
+  coordinator: RecoveryCoordinator,
   id: number,
   where: 'primary' | 'anywhere',
 ): Promise<Thread | 'moving' | undefined> {
-  const { identity, context } = recoverer.connector;
+  const { identity, context } = coordinator.connector;
   const { topology, lease, holdMs } = context;
   const user = identity.account.user.toString();
   for (const endsAt = performance.now() + holdMs; performance.now() < endsAt;) {
-    await recoverer.settled();
-    const { link } = recoverer;
+    await coordinator.settled();
+    const { link } = coordinator;
     const primary = topology.primary() ?? link.primary;
     const isFinal = await lease.areAllSettled(primary).catch(() => false);
     const pools = [primary.pool, ...(where === 'primary' ? [] : topology.lastResort())];
@@ -72,54 +72,54 @@ async function findSession(
 /**
  * Serves a KILL with the connection ID of a greeting. That session may belong to another gateway, and
  * run on another member. The member checks the privileges of the client's account.
- * @throws as {@link Recoverer.serve}
+ * @throws as {@link RecoveryCoordinator.serve}
  */
 export async function killSession(
-  recoverer: Recoverer,
+  coordinator: RecoveryCoordinator,
   statement: Statement,
   kill: Kill,
 ): Promise<Packets> {
-  const packets = await findAndKill(recoverer, statement, kill);
+  const packets = await findAndKill(coordinator, statement, kill);
   const [first] = packets.payloads();
   if (first?.[0] !== HEADER.error || first.readUInt16LE(1) !== ERRNO.noSuchThread) return packets;
   // The session may just have left its member, which its gateway reports with the next heartbeat.
   await sleep(2 * HEARTBEAT_MS);
-  return findAndKill(recoverer, statement, kill);
+  return findAndKill(coordinator, statement, kill);
 }
 
 async function findAndKill(
-  recoverer: Recoverer,
+  coordinator: RecoveryCoordinator,
   statement: Statement,
   { scope, id = 0 }: Kill,
 ): Promise<Packets> {
-  const thread = await findSession(recoverer, id, 'anywhere');
-  if (thread === 'moving') return recoverer.serve(MOVING);
-  const { connector, link, recorder } = recoverer;
+  const thread = await findSession(coordinator, id, 'anywhere');
+  if (thread === 'moving') return coordinator.serve(MOVING);
+  const { connector, link, recorder } = coordinator;
   // The member reports an unknown ID itself.
   const sql = `KILL ${scope} ${thread?.id ?? id}`;
   if (thread === undefined || thread.member.name === link.backend.member.name)
-    return recoverer.serve({ packet: queryPacket(sql), statement, onlyOn: link.backend });
+    return coordinator.serve({ packet: queryPacket(sql), statement, onlyOn: link.backend });
   try {
     await connector.visit(thread.member, (backend) => backend.query(sql));
   } catch (error) {
     if (error instanceof ServerError) return Packets.of([error.packet]);
     throw error;
   }
-  await recoverer.settled();
+  await coordinator.settled();
   return Packets.of([okPacket(recorder.state.status)]);
 }
 
 /**
  * Serves a KILL with a member's ID, unless a session has read that ID on its previous member.
- * @throws as {@link Recoverer.serve}
+ * @throws as {@link RecoveryCoordinator.serve}
  */
 export async function killThread(
-  recoverer: Recoverer,
+  coordinator: RecoveryCoordinator,
   command: Command,
   id: number,
 ): Promise<Packets> {
-  const { backend } = recoverer.link;
-  const moved = await findSession(recoverer, id, 'primary');
-  if (moved === 'moving') return recoverer.serve(MOVING);
-  return recoverer.serve((moved?.id ?? id) === id ? { ...command, onlyOn: backend } : AMBIGUOUS);
+  const { backend } = coordinator.link;
+  const moved = await findSession(coordinator, id, 'primary');
+  if (moved === 'moving') return coordinator.serve(MOVING);
+  return coordinator.serve((moved?.id ?? id) === id ? { ...command, onlyOn: backend } : AMBIGUOUS);
 }

@@ -13,7 +13,7 @@ import { DEFAULT_COLLATION } from '../../protocol/handshake.ts';
 import { isStandIn } from '../../stand-ins.ts';
 import type { Context } from '../context.ts';
 import { Link } from './link.ts';
-import { Entrance, type Identity } from './setup.ts';
+import { ConnectionSetup, type Identity } from './setup.ts';
 
 const RETRY_MS = 20;
 const MAX_BACKOFF_MS = 1000;
@@ -56,7 +56,7 @@ export class Connector {
   hasClient: () => boolean = () => true;
   readonly identity: Identity;
   readonly context: Context;
-  readonly #entrance: Entrance;
+  readonly #setup: ConnectionSetup;
   /** Defined once a member has accepted the client's login. All later ones are the gateway's own. */
   #credential: Credential | undefined;
   #hasConnected = false;
@@ -64,7 +64,7 @@ export class Connector {
 
   constructor(context: Context, identity: Identity, choices: number) {
     [this.context, this.identity, this.choices] = [context, identity, choices];
-    this.#entrance = new Entrance(context, identity);
+    this.#setup = new ConnectionSetup(context, identity);
   }
 
   /** The one with which the session begins. */
@@ -158,9 +158,9 @@ export class Connector {
     return this.#credential.accepted(backend.member);
   }
 
-  /** As {@link Entrance.release}. */
+  /** As {@link ConnectionSetup.release}. */
   release(commits?: number): void {
-    this.#entrance.release(commits);
+    this.#setup.release(commits);
   }
 
   /** A reader makes do with a stand-in. @throws the signal's reason */
@@ -238,9 +238,9 @@ export class Connector {
     leaveIfReplaced();
     try {
       await begin();
-      const entry = await this.#entrance.enter(backend, primary);
+      const entry = await this.#setup.enter(backend, primary);
       const result = await finish(new Link(backend, entry, primary));
-      this.#entrance.releaseEarlier();
+      this.#setup.releaseEarlier();
       this.#hasConnected = true;
       return result;
     } catch (error) {
@@ -261,7 +261,7 @@ export class Connector {
     } catch (error) {
       const errno = errnoOf(error);
       if (errno === ERRNO.noSuchAccountToGrant)
-        this.#entrance.refuse("it has no account for the host '%'");
+        this.#setup.refuse("it has no account for the host '%'");
       this.context.log.warn({ user, errno }, 'Granting the gateway procedures failed; retrying');
       await sleep(10 * RETRY_MS);
     }

@@ -10,7 +10,7 @@ import type { Cursor } from '../commands/cursor.ts';
 import type { Step } from '../commands/step.ts';
 import type { SessionState } from '../state/state.ts';
 import { CommitCount } from '../transaction/commit-count.ts';
-import type { Entry } from './setup.ts';
+import type { InitialState } from './setup.ts';
 
 const PING = Buffer.of(COM.ping);
 /** Unlike a ping, it leaves `ROW_COUNT()` unchanged, but it has no status flags. */
@@ -35,7 +35,7 @@ export interface Exchange {
 /** A session's connection to one member. */
 export class Link {
   readonly backend: Backend;
-  readonly entry: Entry;
+  readonly entry: InitialState;
   /** The primary when the connection was made. For a reader, it may be a stand-in. */
   readonly primary: Primary;
   readonly commits: CommitCount;
@@ -50,7 +50,7 @@ export class Link {
   /** For `LOAD DATA LOCAL`. Undefined during a replay. */
   sendFile: Reading['sendFile'];
 
-  constructor(backend: Backend, entry: Entry, primary: Primary) {
+  constructor(backend: Backend, entry: InitialState, primary: Primary) {
     [this.backend, this.entry, this.primary] = [backend, entry, primary];
     this.commits = new CommitCount(entry, entry.commits);
   }

@@ -33,7 +33,7 @@ export interface Identity {
 }
 
 /** What a member reports of a connection that is new or was reset. */
-export interface Entry extends Source {
+export interface InitialState extends Source {
   readonly epoch: number;
   /** It may commit. Its tag is empty if the gateway uses none. */
   readonly isWriter: boolean;
@@ -61,7 +61,7 @@ function integerOf(value: unknown): number {
 }
 
 /** Prepares the connections of one session for tracking, and holds their tags. */
-export class Entrance {
+export class ConnectionSetup {
   readonly #context: Context;
   readonly #identity: Identity;
   /** The last is in use. No other session may commit under an earlier one until it is counted. */
@@ -72,7 +72,7 @@ export class Entrance {
   }
 
   /** @throws ServerError, ConnectionLost, ProtocolError, SessionEnded */
-  async enter(backend: Backend, primary: Primary): Promise<Entry> {
+  async enter(backend: Backend, primary: Primary): Promise<InitialState> {
     const { tags, usesTags } = this.#context;
     const { isReadOnly } = this.#identity;
     const pool = isReadOnly ? undefined : await tags.poolFor(primary);
@@ -119,7 +119,7 @@ export class Entrance {
     primary: Primary,
     tagPool: TagPool | undefined,
     { name: tag, commits }: Tag,
-  ): Promise<Entry> {
+  ): Promise<InitialState> {
     const { tickets, lease, ca } = this.#context;
     const { id, isReadOnly, account } = this.#identity;
     const { epoch } = primary;
@@ -172,7 +172,7 @@ export class Entrance {
   }
 
   /** MySQL lets the session do nothing but change its password. */
-  async #enterExpired({ pool, epoch, serverUuid }: Primary): Promise<Entry> {
+  async #enterExpired({ pool, epoch, serverUuid }: Primary): Promise<InitialState> {
     const user = this.#identity.account.user.toString();
     const { sets } = await pool
       .run(`CALL ${CHECK_ACCOUNT}(?)`, [user], { deadlineMs: 5000 })

@@ -13,10 +13,10 @@ import type { Context } from '../context.ts';
 import type { SessionState } from '../state/state.ts';
 import { Recorder } from '../transaction/recorder.ts';
 import { changeMember } from './read-member.ts';
-import { isLoss, Mover } from './transfer.ts';
+import { isLoss, SessionTransfer } from './transfer.ts';
 
 /** Keeps a session on a live member: it decides when a command may run, and when the session moves. */
-export class Recoverer {
+export class RecoveryCoordinator {
   readonly recorder: Recorder;
   readonly connector: Connector;
   /** Called when the session has ended while no command was running. */
@@ -24,7 +24,7 @@ export class Recoverer {
   readonly #context: Context;
   readonly #client: Wire;
   readonly #runner: Runner;
-  readonly #mover: Mover;
+  readonly #transfer: SessionTransfer;
   readonly #idleTimeout: IdleTimeout;
   #detached: Detached | undefined;
   #recovery: Promise<void> | undefined;
@@ -39,7 +39,7 @@ export class Recoverer {
     [this.#context, this.connector, this.#client] = [connector.context, connector, client];
     this.recorder = new Recorder(state, this.#context);
     this.#runner = new Runner(this.#context, client, this.recorder);
-    this.#mover = new Mover(connector, this.#runner, this.recorder, link);
+    this.#transfer = new SessionTransfer(connector, this.#runner, this.recorder, link);
     this.#idleTimeout = new IdleTimeout(client);
     this.#watch();
     // The member then stops waiting for a lock, and frees the session's own.
@@ -49,7 +49,7 @@ export class Recoverer {
   }
 
   get link(): Link {
-    return this.#mover.link;
+    return this.#transfer.link;
   }
 
   /** It has lost its member while it was idle, and has no other yet. */
@@ -60,14 +60,14 @@ export class Recoverer {
   /** Whether the client believes that it has no open transaction. */
   get isBetweenTransactions(): boolean {
     return (
-      !this.recorder.state.isInTransaction && !this.#mover.aborted.hasStandIn && !this.#recovery
+      !this.recorder.state.isInTransaction && !this.#transfer.aborted.hasStandIn && !this.#recovery
     );
   }
 
   get isQuiet(): boolean {
     const { isInTransaction, pin, isPinnedForGood } = this.recorder.state;
     const isOpen =
-      (isInTransaction && !this.#mover.aborted.hasStandIn) || this.link.cursors.size > 0;
+      (isInTransaction && !this.#transfer.aborted.hasStandIn) || this.link.cursors.size > 0;
     // A single read can run again.
     if (this.connector.identity.isReadOnly) return !isOpen;
     // Like a transaction, a named lock or a temporary table often ends soon.
@@ -78,7 +78,7 @@ export class Recoverer {
   mustReplayIn(epoch: number): boolean {
     const isReplayable =
       this.recorder.log.state === 'replayable' && this.#runner.inFlight !== 'streaming';
-    return isReplayable && !this.#hasRequestedFile && this.#mover.heldEpoch < epoch;
+    return isReplayable && !this.#hasRequestedFile && this.#transfer.heldEpoch < epoch;
   }
 
   /** @returns the rest of the client's response. @throws SessionEnded, ServerError */
@@ -198,8 +198,8 @@ export class Recoverer {
     for (;;) {
       // It may have given up while it was held, and sent the statement again elsewhere.
       if (this.#client.isClosed) throw new SessionEnded('the client has left');
-      const { committed, aborted } = this.#mover;
-      this.#mover.committed = undefined;
+      const { committed, aborted } = this.#transfer;
+      this.#transfer.committed = undefined;
       if (committed !== undefined) return Packets.of(committed);
       const hold = this.#holdFor(command);
       if (hold !== undefined && !wasHeld) this.#context.metrics.heldStatements.inc();
@@ -312,7 +312,7 @@ export class Recoverer {
     try {
       if (this.#runner.inFlight === 'nothing')
         this.#idleTimeout.passOn(this.link.backend, this.#isBusy);
-      recoveries.inc({ outcome: await this.#mover.move(priority) });
+      recoveries.inc({ outcome: await this.#transfer.move(priority) });
     } catch (error) {
       recoveries.inc({ outcome: 'close' });
       this.recorder.log.clear();

@@ -30,7 +30,7 @@ export const isLoss = (error: unknown): boolean =>
     (error.errno === ERRNO.serverShutdown || error.errno === ERRNO.interrupted));
 
 /** Moves a session to another member: it settles what was in flight, and restores the rest. */
-export class Mover {
+export class SessionTransfer {
   link: Link;
   /** The response to the commit that was in flight, until the client gets it. */
   committed: readonly Buffer[] | undefined;

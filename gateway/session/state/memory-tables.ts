@@ -5,7 +5,7 @@ import { COM, ERRNO, HEADER } from '../../protocol/constants.ts';
 import type { Packets } from '../../protocol/packets.ts';
 import { substitutedIn, withTemporaryEngine } from '../../temporary-engine.ts';
 import { signal, type Command } from '../commands/command.ts';
-import type { Recoverer } from '../recovery/coordinator.ts';
+import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
 
 const MAX_TABLES = 1000;
 const ROLLED_BACK = signal(
@@ -22,12 +22,12 @@ type Condition = 'committed' | 'written' | 'undone';
  * rollback sparing those, so one that a rollback may have changed cannot be used.
  */
 export class MemoryTables {
-  readonly #recoverer: Recoverer;
+  readonly #coordinator: RecoveryCoordinator;
   readonly #tables = new Map<string, Condition>();
   readonly #createdBy = new WeakMap<Statement, readonly string[]>();
 
-  constructor(recoverer: Recoverer) {
-    this.#recoverer = recoverer;
+  constructor(coordinator: RecoveryCoordinator) {
+    this.#coordinator = coordinator;
   }
 
   /** The query, or the statement to prepare, as the member gets it. */
@@ -39,16 +39,16 @@ export class MemoryTables {
     return packet;
   }
 
-  /** As {@link Recoverer.serve}. */
+  /** As {@link RecoveryCoordinator.serve}. */
   serve(command: Command): Promise<Packets> {
     const { statement } = command;
-    const { connector, recorder } = this.#recoverer;
+    const { connector, recorder } = this.#coordinator;
     const isTracked =
       statement !== undefined &&
       (this.#tables.size > 0 ||
         this.#createdBy.has(statement) ||
         connector.context.programs.catalog.may('temporary', statement, recorder.state.schema));
-    return isTracked ? this.#tracked(command, statement) : this.#recoverer.serve(command);
+    return isTracked ? this.#tracked(command, statement) : this.#coordinator.serve(command);
   }
 
   async #tracked(command: Command, statement: Statement): Promise<Packets> {
@@ -63,9 +63,9 @@ export class MemoryTables {
     const isUndone = (name: string): boolean =>
       tables.get(name) === 'undone' || mentions('rollback') || mentions('rename');
     if (verb === undefined && kind !== 'rollback' && used.some(isUndone))
-      return this.#recoverer.serve(ROLLED_BACK);
+      return this.#coordinator.serve(ROLLED_BACK);
 
-    const packets = await this.#recoverer.serve(command);
+    const packets = await this.#coordinator.serve(command);
     const last = packets.payloads().at(-1);
     const errno = last?.[0] === HEADER.error ? last.readUInt16LE(1) : undefined;
     for (const name of kind === 'read' && programs.length === 0 ? [] : used) {
@@ -80,7 +80,7 @@ export class MemoryTables {
   }
 
   #programsOf({ kind, names }: Statement): readonly AnalyzedProgram[] {
-    const { connector, recorder } = this.#recoverer;
+    const { connector, recorder } = this.#coordinator;
     const { catalog } = connector.context.programs;
     return kind === 'ddl' ? [] : catalog.reachedBy(names, recorder.state.schema.toString());
   }
@@ -98,7 +98,7 @@ export class MemoryTables {
 
   /** Records the end of a transaction, or a rollback to a savepoint. */
   #settle(hasRollback: boolean, errno: number | undefined): void {
-    const { isInTransaction, pin } = this.#recoverer.recorder.state;
+    const { isInTransaction, pin } = this.#coordinator.recorder.state;
     // It has no temporary table.
     if (pin === undefined) this.#tables.clear();
     const isRolledBack = hasRollback || (errno !== undefined && !isInTransaction);

@@ -3,7 +3,7 @@ import { OWN_TRACKING, UNKNOWN_STATEMENT, type Statement } from '../../decide/st
 import { SESSION_MARK } from '../../procedures/marks.ts';
 import { CAPABILITY, ERRNO, STATUS } from '../../protocol/constants.ts';
 import type { Response, Tracked } from '../../protocol/response.ts';
-import type { Entry } from '../connection/setup.ts';
+import type { InitialState } from '../connection/setup.ts';
 import type { Finding } from './finding.ts';
 import { handlesAfter, heldBy, NO_HANDLES } from './handles.ts';
 import { EMPTY_INVENTORY, restorationOf, UNINSPECTED, type Inventory } from './inventory.ts';
@@ -58,7 +58,7 @@ export class SessionState {
   #nextTransaction = '';
 
   /** @param choices the client's capabilities */
-  constructor(schema: Buffer, collation: number, entry: Entry, choices: number) {
+  constructor(schema: Buffer, collation: number, entry: InitialState, choices: number) {
     this.tracking = new Tracking(this, (choices & CAPABILITY.sessionTrack) !== 0, entry.tracking);
     this.status = entry.status;
     this.waitTimeoutSeconds = entry.waitTimeoutSeconds;
@@ -161,7 +161,7 @@ export class SessionState {
   }
 
   /** A session keeps the global values with which it began, even if its next member has others. */
-  keepDefaults({ sqlMode, isolation, status }: Entry): void {
+  keepDefaults({ sqlMode, isolation, status }: InitialState): void {
     this.#defaults ??= new Settings().with([
       ['sql_mode', Buffer.from(sqlMode)],
       ['transaction_isolation', Buffer.from(isolation)],

@@ -8,7 +8,7 @@ import { frame, join } from '../../protocol/packets.ts';
 import { firstRow, readResponse } from '../../protocol/response.ts';
 import { signal, type Command } from '../commands/command.ts';
 import { isTransient } from '../connection/connector.ts';
-import type { Recoverer } from '../recovery/coordinator.ts';
+import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
 
 /*
  * When ALTER TABLE adds an AUTO_INCREMENT column, each member numbers the rows in the order in which it
@@ -69,7 +69,7 @@ async function scan(
 
 /** Uses another connection, on which the table's name means the same. */
 function inspect<T>(
-  { connector, recorder: { state } }: Recoverer,
+  { connector, recorder: { state } }: RecoveryCoordinator,
   member: Member,
   work: (backend: Backend) => Promise<T>,
 ): Promise<T> {
@@ -84,17 +84,17 @@ function inspect<T>(
 }
 
 /** @throws ServerError; ConnectionLost while a member is missing or lags */
-async function hasOneOrder(recoverer: Recoverer, table: Buffer): Promise<boolean> {
+async function hasOneOrder(coordinator: RecoveryCoordinator, table: Buffer): Promise<boolean> {
   const rowsOf = (backend: Backend): ReturnType<typeof scan> =>
     scan(backend, 'SELECT * FROM ', table, ' USE INDEX ()');
-  const expected = await inspect(recoverer, recoverer.link.backend.member, async (backend) => {
+  const expected = await inspect(coordinator, coordinator.link.backend.member, async (backend) => {
     const keys = await scan(backend, 'SHOW COLUMNS FROM ', table, " WHERE `Key` = 'PRI'");
     if (keys.rows > 0) return undefined;
     const scanned = await rowsOf(backend);
     return { ...scanned, executed: firstRow(await backend.query('SELECT @@gtid_executed'))[0] };
   });
   if (expected === undefined || expected.rows < 2) return true;
-  const replicas = recoverer.connector.context.topology.replicas();
+  const replicas = coordinator.connector.context.topology.replicas();
   if (replicas.length < REPLICAS) throw new ConnectionLost();
   const isSame = async (backend: Backend): Promise<boolean> => {
     const wait = `SELECT WAIT_FOR_EXECUTED_GTID_SET('${expected.executed}', ${WAIT_S})`;
@@ -103,7 +103,7 @@ async function hasOneOrder(recoverer: Recoverer, table: Buffer): Promise<boolean
   };
   const verdicts = replicas.map(({ member }) =>
     // A replica that lags may not have the account or the schema yet.
-    inspect(recoverer, member, isSame).catch((cause: unknown) => {
+    inspect(coordinator, member, isSame).catch((cause: unknown) => {
       throw new ConnectionLost(`Reading from ${member.name} failed`, { cause });
     }),
   );
@@ -113,17 +113,17 @@ async function hasOneOrder(recoverer: Recoverer, table: Buffer): Promise<boolean
 /**
  * @param table as in the statement
  * @returns the error that replaces the statement, unless all members would number the rows alike
- * @throws as {@link Recoverer.settled}
+ * @throws as {@link RecoveryCoordinator.settled}
  */
 export async function refusalToNumber(
-  recoverer: Recoverer,
+  coordinator: RecoveryCoordinator,
   table: Buffer,
 ): Promise<Command | undefined> {
-  const endsAt = performance.now() + recoverer.connector.context.holdMs;
+  const endsAt = performance.now() + coordinator.connector.context.holdMs;
   while (performance.now() < endsAt) {
-    await recoverer.settled();
+    await coordinator.settled();
     try {
-      return (await hasOneOrder(recoverer, table)) ? undefined : DIFFERENT;
+      return (await hasOneOrder(coordinator, table)) ? undefined : DIFFERENT;
     } catch (error) {
       if (error instanceof ServerError && NO_TABLE.has(error.errno)) return undefined;
       if (!isTransient(error)) break;

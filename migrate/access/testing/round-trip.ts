@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { connectSql } from '../../../proof/harness/sql.ts';
 import type { PlainServer } from '../../../proof/harness/stock-server.ts';
-import { waitFor } from '../../../testing/wait.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
 import { check } from '../../check/check.ts';
 import type { Server } from '../../server.ts';
-import { Session } from '../../session.ts';
+import { MigrationSession } from '../../session.ts';
 import {
   beginAccess,
   closeSide,
@@ -63,7 +63,7 @@ const DAILY = [{ name: 'daily', definer: 'root@localhost', mode: 'ANSI_QUOTES' }
 const executed = (side: Side) => side.sql('SELECT @@global.gtid_executed');
 
 async function handOver({ sides, signal }: Bed, origin: Server['kind']): Promise<void> {
-  using fence = await Session.open(sides[origin], signal);
+  using fence = await MigrationSession.open(sides[origin], signal);
   await prepareHandover(sides, origin, signal);
   await fence.query('ALTER DATABASE my_shop READ ONLY = 1');
   await confirmHandover(sides, origin, signal);

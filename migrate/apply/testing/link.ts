@@ -3,7 +3,7 @@ import type { PlainServer } from '../../../proof/harness/stock-server.ts';
 import { CURSOR } from '../../cursor.ts';
 import { currentPosition } from '../../position.ts';
 import type { Direction } from '../../server.ts';
-import { Session } from '../../session.ts';
+import { MigrationSession } from '../../session.ts';
 import { follow } from '../follow.ts';
 import { untilApplied } from '../reach.ts';
 
@@ -20,9 +20,9 @@ export async function link(origin: PlainServer, destination: PlainServer, schema
   const { signal } = end;
   await origin.sql(`${SCHEMA}; USE app; ${schema}`);
   await destination.sql(`${ACCOUNT}; ${SCHEMA}; USE app; ${schema}`);
-  const session = await Session.open(destination.as('cluster'), signal);
+  const session = await MigrationSession.open(destination.as('cluster'), signal);
   async function position() {
-    using reader = await Session.open(origin.as('source'), signal);
+    using reader = await MigrationSession.open(origin.as('source'), signal);
     return await currentPosition(reader);
   }
   await CURSOR.reset(session, { position: await position() });

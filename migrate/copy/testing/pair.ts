@@ -1,7 +1,7 @@
 import type { PlainServer } from '../../../proof/harness/stock-server.ts';
-import { waitFor } from '../../../testing/wait.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
 import { follow } from '../../apply/follow.ts';
-import { Session } from '../../session.ts';
+import { MigrationSession } from '../../session.ts';
 import { MIGRATION } from '../../state.ts';
 import { verify } from '../../verify/verify.ts';
 import { copy } from '../copy.ts';
@@ -14,7 +14,7 @@ export async function migration(source: PlainServer, cluster: PlainServer, seed:
   const direction = { origin: source.as('source'), destination: cluster.as('cluster'), databases };
   await source.sql(`DROP DATABASE IF EXISTS shop; CREATE DATABASE shop; USE shop; ${seed}`);
   await cluster.sql('DROP DATABASE IF EXISTS shop; DROP DATABASE IF EXISTS holdfast_follow');
-  const session = await Session.open(direction.destination, signal);
+  const session = await MigrationSession.open(direction.destination, signal);
   const id = 'first';
   await MIGRATION.reset(session, { id, source: '', phase: 'copying', databases, wayBack: false });
   let following: Promise<void> | undefined;

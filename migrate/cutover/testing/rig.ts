@@ -16,7 +16,7 @@ import { loginFile, recordFile } from '../../../platform/local/stack/file-store.
 import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 import { connectSql, type SqlSession } from '../../../proof/harness/sql.ts';
 import { startPlainServer, type PlainServer } from '../../../proof/harness/stock-server.ts';
-import { waitFor } from '../../../testing/wait.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
 import { runFollower } from '../../follower.ts';
 import { clusterServer, type Server, type SourceLogin } from '../../server.ts';
 import type { MigrationStatus } from '../../state.ts';

@@ -3,15 +3,15 @@ import { untilApplied } from '../../apply/reach.ts';
 import { CURSOR } from '../../cursor.ts';
 import { currentPosition } from '../../position.ts';
 import type { Direction } from '../../server.ts';
-import { Session } from '../../session.ts';
+import { MigrationSession } from '../../session.ts';
 
 /** Sets the cursor to the end of the origin's log, without a copy. */
 export async function followFromNow(
   { origin, destination }: Direction,
   signal: AbortSignal,
 ): Promise<void> {
-  using from = await Session.open(origin, signal);
-  using to = await Session.open(destination, signal);
+  using from = await MigrationSession.open(origin, signal);
+  using to = await MigrationSession.open(destination, signal);
   await CURSOR.reset(to, { position: await currentPosition(from) });
 }
 
@@ -19,8 +19,8 @@ export async function followFromNow(
 export async function catchUp(direction: Direction, outer: AbortSignal): Promise<void> {
   const stop = new AbortController();
   const signal = AbortSignal.any([outer, stop.signal]);
-  using origin = await Session.open(direction.origin, signal);
-  using destination = await Session.open(direction.destination, signal);
+  using origin = await MigrationSession.open(direction.origin, signal);
+  using destination = await MigrationSession.open(direction.destination, signal);
   const reached = untilApplied(destination, await currentPosition(origin), signal);
   await Promise.race([reached, follow(direction, { signal, onLag() {} })]).finally(() =>
     stop.abort(),

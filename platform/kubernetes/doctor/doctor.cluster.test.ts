@@ -5,7 +5,7 @@ import { manifestsOf } from '../../../charts-ts/synth.ts';
 import { removeNamespace, until, viewerIn, kubectl } from '../../../charts-ts/testing/namespace.ts';
 import { settingsFrom } from '../../../config/settings.ts';
 import { runCli } from '../../../proof/harness/cli.ts';
-import { waitFor } from '../../../testing/wait.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
 import type { Finding } from '../../doctor/finding.ts';
 
 /* Installations that are really broken. No MySQL starts in them, so they cost little. */

@@ -24,7 +24,7 @@ const UPGRADE = 'holdfast/mysql-upgrade';
 export const HELD = 'holdfast/mysql-image-held';
 const VOLUME = '/var/lib/mysql';
 /** Longer than the grace period of a member's pod. */
-const STOP = { limitMs: 180_000, everyMs: 500 };
+const STOP = { timeoutMs: 180_000, everyMs: 500 };
 
 export type Members = Stored<V1StatefulSet>;
 

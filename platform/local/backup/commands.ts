@@ -7,7 +7,7 @@ import { Problem } from '../../../common/errors/problem.ts';
 import { EXIT, print } from '../../../common/terminal/command.ts';
 import { requireStatus } from '../commands/running.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
-import { isDataFolder, readSecrets } from '../stack/data-directory.ts';
+import { isDataDirectory, readSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { openRepository } from './repository.ts';
 
@@ -48,7 +48,7 @@ async function backupPort(data: string): Promise<number> {
 async function repositoriesIn(scope: Scope): Promise<readonly Repository[]> {
   const { repository, ofShard } = await openRepository(scope.data, scope.shard);
   const found = directoriesIn(scope).map((_, shard) => (shard === 0 ? repository : ofShard(shard)));
-  if (scope.shard !== undefined || isDataFolder(scope.data)) return found;
+  if (scope.shard !== undefined || isDataDirectory(scope.data)) return found;
   await repository.find();
   for (;;) {
     const next = ofShard(found.length);
@@ -67,7 +67,7 @@ export async function list(options: Scope & { readonly json?: boolean }): Promis
   const entries = [];
   for (const [shard, repository] of repositories.entries()) {
     const archived = await repository.archived();
-    entries.push(...archived.map(({ catalogue }) => ({ shard, ...listEntry(catalogue) })));
+    entries.push(...archived.map(({ catalog }) => ({ shard, ...listEntry(catalog) })));
   }
   print(JSON.stringify(entries, undefined, 2));
   return EXIT.ok;
@@ -82,7 +82,7 @@ export async function changes(
 ): Promise<number> {
   const { data, from, to } = options;
   // With the data directory, its archives are enough: the repository is opened only on demand.
-  const openers = isDataFolder(data)
+  const openers = isDataDirectory(data)
     ? directoriesIn(options).map((one) => async () => (await openRepository(one)).repository)
     : (await repositoriesIn(options)).map((one) => () => Promise.resolve(one));
   const isSharded = openers.length > 1 || (options.shard ?? 0) > 0 || storedShards(data) > 1;

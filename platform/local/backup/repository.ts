@@ -6,7 +6,7 @@ import { CACHE_DIR } from '../../../common/paths.ts';
 import { UsageError } from '../../../common/terminal/command.ts';
 import { findRestic } from '../programs/programs.ts';
 import { localConfig } from '../stack/config.ts';
-import { isDataFolder } from '../stack/data-directory.ts';
+import { isDataDirectory } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 
 const textOf = (path: string): string | undefined =>
@@ -24,7 +24,7 @@ export interface Repositories {
 /** Which shard of an installation a data directory belongs to. */
 function shardIn(dataDir: string): number {
   const [, number] = /^shard-([1-9]\d*)$/.exec(basename(dataDir)) ?? [];
-  return number !== undefined && isDataFolder(dirname(dataDir)) ? Number(number) : 0;
+  return number !== undefined && isDataDirectory(dirname(dataDir)) ? Number(number) : 0;
 }
 
 /**

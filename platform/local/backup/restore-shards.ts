@@ -106,7 +106,7 @@ export async function isUnannounced(
 async function refuseAmbiguity(repositories: readonly Repository[]): Promise<void> {
   for (const repository of repositories) {
     const archived = await repository.archived();
-    if (archived.filter(({ catalogue }) => catalogue.copies.length > 0).length <= 1) continue;
+    if (archived.filter(({ catalog }) => catalog.copies.length > 0).length <= 1) continue;
     throw new UsageError(
       `${repository.location} contains several clusters. Name one for each shard, in shard ` +
         'order, with --cluster ID0,ID1,…; npx holdfast backup list shows the IDs.',

@@ -11,10 +11,10 @@ import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { EXIT, print, UsageError } from '../../../common/terminal/command.ts';
 import { progressDisplay } from '../../../common/terminal/display.ts';
-import { type MemberFolder, memberFolder } from '../../../servers/mysql/files.ts';
+import { type MemberDirectory, memberDirectory } from '../../../servers/mysql/files.ts';
 import { findMysql } from '../programs/programs.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
-import { backupPassword, openDataFolder, readSecrets } from '../stack/data-directory.ts';
+import { backupPassword, openDataDirectory, readSecrets } from '../stack/data-directory.ts';
 import { numbered, pathsIn } from '../stack/layout.ts';
 import { openRepository } from './repository.ts';
 import {
@@ -74,7 +74,8 @@ export async function restore(options: Options): Promise<number> {
   return EXIT.ok;
 }
 
-const memberOf = (dataDir: string): MemberFolder => memberFolder(pathsIn(dataDir).process(FIRST));
+const memberOf = (dataDir: string): MemberDirectory =>
+  memberDirectory(pathsIn(dataDir).process(FIRST));
 
 function interruption(): AbortSignal {
   const over = new AbortController();
@@ -119,7 +120,7 @@ async function restoreShard(
   const report = (text: string): void => progress.busy('restore', text);
   let announced: number | undefined;
   try {
-    openDataFolder(dataDir);
+    openDataDirectory(dataDir);
     const finding = ({ text }: { readonly text: string }): void => report(text);
     const { mysqld } = await findMysql({ cacheDir: CACHE_DIR, report: finding, signal });
     const reached = await carryOut(planned, {

@@ -14,10 +14,10 @@ import {
   freeConfig,
 } from '../../../proof/harness/cli.ts';
 import { temporaryDirectory } from '../../../proof/harness/directory.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
 import { ask } from '../../../service/testing/http.ts';
 import { startUntilReady } from '../../../testing/stack.ts';
 import { slowTest } from '../../../testing/tiers.ts';
-import { waitFor } from '../../../testing/wait.ts';
 import { storedShards } from '../shards/paths.ts';
 import { storedSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';

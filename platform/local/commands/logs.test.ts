@@ -6,8 +6,8 @@ import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 import { lastLines, readFrom } from './logs.ts';
 
 test('the last lines may be in the older part of a log', () => {
-  const folder = temporaryDirectory('holdfast-logs-');
-  const path = join(folder, 'web-0.log');
+  const directory = temporaryDirectory('holdfast-logs-');
+  const path = join(directory, 'web-0.log');
   writeFileSync(path, 'three\nfour\n');
   assert.equal(lastLines(path, 100), 'three\nfour\n');
   writeFileSync(`${path}.1`, 'one\ntwo\n');
@@ -16,8 +16,8 @@ test('the last lines may be in the older part of a log', () => {
 });
 
 test('follows a truncated log from its start', () => {
-  const folder = temporaryDirectory('holdfast-logs-');
-  const path = join(folder, 'web-0.log');
+  const directory = temporaryDirectory('holdfast-logs-');
+  const path = join(directory, 'web-0.log');
   writeFileSync(path, 'one\ntwo\n');
   const first = readFrom(path, 4);
   assert.deepEqual([first.bytes.toString(), first.offset], ['two\n', 8]);

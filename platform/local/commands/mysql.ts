@@ -4,7 +4,7 @@ import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import { DATABASE, USERS } from '../../../common/names.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { argvOf, attached } from '../../../common/system/run.ts';
-import { memberFolder } from '../../../servers/mysql/files.ts';
+import { memberDirectory } from '../../../servers/mysql/files.ts';
 import { findMysql } from '../programs/programs.ts';
 import { readSecrets } from '../stack/data-directory.ts';
 import { membersFrom, pathsIn } from '../stack/layout.ts';
@@ -37,7 +37,7 @@ export async function mysql(dataDir: string, args: readonly string[]): Promise<n
     ? [
         `--defaults-file=${writeOptions(dataDir, 'root', passwords.root)}`,
         '--protocol=SOCKET',
-        `--socket=${shortest(memberFolder(pathsIn(dataDir).process(primary.name)).socket)}`,
+        `--socket=${shortest(memberDirectory(pathsIn(dataDir).process(primary.name)).socket)}`,
       ]
     : [
         `--defaults-file=${writeOptions(dataDir, USERS.migration, passwords.migration)}`,

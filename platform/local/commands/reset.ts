@@ -4,7 +4,7 @@ import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import { EXIT, print } from '../../../common/terminal/command.ts';
 import { isConfirmed } from '../../../common/terminal/confirm.ts';
 import { refuseSecond } from '../stack/bring-up.ts';
-import { isDataFolder, storedSecrets } from '../stack/data-directory.ts';
+import { isDataDirectory, storedSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { leftoversOn } from './running.ts';
 
@@ -20,7 +20,7 @@ export async function reset({
     print(`Nothing to delete: ${dataDir} does not exist.`);
     return EXIT.ok;
   }
-  if (!isDataFolder(dataDir)) {
+  if (!isDataDirectory(dataDir)) {
     throw new Problem(
       `${dataDir} is not a holdfast data directory, so nothing was deleted. Check --data.`,
       { code: 'INVALID_DATA_DIRECTORY' },

@@ -1,10 +1,10 @@
 import {
   operatorToken,
-  type OperatorAnswer,
+  type OperatorResponse,
   type Order,
 } from '../../../common/deployment/operator-api.ts';
 import { NotRunningError, Problem } from '../../../common/errors/problem.ts';
-import { ask, fetchJson, type HttpAnswer } from '../../../common/system/http.ts';
+import { ask, fetchJson, type HttpResponse } from '../../../common/system/http.ts';
 import { isAlive } from '../../../common/system/processes.ts';
 import type { StackStatus } from '../../status/view.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
@@ -14,7 +14,7 @@ import { readRecord, runningRecord, type SupervisorRecord } from '../supervisor/
 
 const STATUS_TIMEOUT_MS = 5000;
 
-/** Names of the processes that a killed supervisor left running on a data folder. */
+/** Names of the processes that a killed supervisor left running on a data directory. */
 export const leftoversOn = (dataDir: string): readonly string[] =>
   Array.from({ length: storedShards(dataDir) }, (_, shard) =>
     (readRecord(pathsIn(shardDirectory(dataDir, shard)).record)?.processes ?? [])
@@ -22,7 +22,7 @@ export const leftoversOn = (dataDir: string): readonly string[] =>
       .map(({ name }) => (shard === 0 ? name : `shard-${shard}/${name}`)),
   ).flat();
 
-/** Says that no stack runs on a data folder, and what to do. */
+/** Says that no stack runs on a data directory, and what to do. */
 export function notRunning(dataDir: string): string {
   const left = leftoversOn(dataDir).join(', ');
   if (left === '')
@@ -37,7 +37,7 @@ export function notRunning(dataDir: string): string {
   );
 }
 
-/** @throws NotRunningError when no stack runs on the data folder */
+/** @throws NotRunningError when no stack runs on the data directory */
 export function requireRunning(dataDir: string): SupervisorRecord {
   const record = runningRecord(pathsIn(dataDir).record);
   if (record === undefined) throw new NotRunningError(notRunning(dataDir));
@@ -45,7 +45,7 @@ export function requireRunning(dataDir: string): SupervisorRecord {
 }
 
 /**
- * The status of the stack on a data folder.
+ * The status of the stack on a data directory.
  * @throws NotRunningError when there is none, or Problem when its supervisor does not answer
  */
 export async function requireStatus(dataDir: string): Promise<StackStatus> {
@@ -69,16 +69,16 @@ export async function requireStatus(dataDir: string): Promise<StackStatus> {
  */
 export async function tellOperator(
   dataDir: string,
-  { path, body, limitMs }: Order,
-): Promise<OperatorAnswer> {
+  { path, body, timeoutMs }: Order,
+): Promise<OperatorResponse> {
   const { operator: port } = portsFrom(baseOf(requireRunning(dataDir).statusPort));
   const token = operatorToken(readSecrets(pathsIn(dataDir).secrets).mysql.operator);
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
   const sent = body === undefined ? {} : { body: JSON.stringify(body) };
   const request = { method: 'POST', path, headers, ...sent } as const;
-  const response = await ask(port, request, AbortSignal.timeout(limitMs)).catch(
+  const response = await ask(port, request, AbortSignal.timeout(timeoutMs)).catch(
     (cause: unknown) => {
-      throw new Problem(noResponse(cause, port, limitMs), { code: 'UNAVAILABLE', cause });
+      throw new Problem(noResponse(cause, port, timeoutMs), { code: 'UNAVAILABLE', cause });
     },
   );
   const { ok, ...said } = parsed(response, port);
@@ -86,7 +86,7 @@ export async function tellOperator(
   return said;
 }
 
-function noResponse(error: unknown, port: number, limitMs: number): string {
+function noResponse(error: unknown, port: number, timeoutMs: number): string {
   const { name, code } = error as NodeJS.ErrnoException;
   if (code === 'ECONNREFUSED') {
     return (
@@ -95,13 +95,15 @@ function noResponse(error: unknown, port: number, limitMs: number): string {
     );
   }
   const isLate = name === 'AbortError' || name === 'TimeoutError';
-  const what = isLate ? `did not respond within ${limitMs / 1000} s` : 'exited before it responded';
+  const what = isLate
+    ? `did not respond within ${timeoutMs / 1000} s`
+    : 'exited before it responded';
   return `The operator ${what}. Run npx holdfast status to see whether the command took effect.`;
 }
 
-type Parsed = OperatorAnswer & { readonly ok: boolean };
+type Parsed = OperatorResponse & { readonly ok: boolean };
 
-function parsed({ status, body }: HttpAnswer, port: number): Parsed {
+function parsed({ status, body }: HttpResponse, port: number): Parsed {
   try {
     const response = JSON.parse(body) as { readonly ok?: unknown; readonly text?: unknown };
     const { ok, text } = response;

@@ -10,7 +10,7 @@ import { readRecord } from '../supervisor/record.ts';
 import { notRunning } from './running.ts';
 
 /** Longer than the time limits of all processes together. */
-const LIMIT_MS = 90_000;
+const TIMEOUT_MS = 90_000;
 
 /** `holdfast stop`. */
 export async function stop({ data: dataDir }: { readonly data: string }): Promise<number> {
@@ -29,7 +29,7 @@ export async function stop({ data: dataDir }: { readonly data: string }): Promis
     return EXIT.ok;
   }
   signalProcess(supervisor.pid, 'SIGTERM');
-  const deadline = performance.now() + LIMIT_MS;
+  const deadline = performance.now() + TIMEOUT_MS;
   while (isAlive(supervisor)) {
     if (performance.now() > deadline)
       throw new Problem(stillRuns(supervisor.pid), { code: 'STOP_FAILED' });
@@ -40,5 +40,5 @@ export async function stop({ data: dataDir }: { readonly data: string }): Promis
 }
 
 const stillRuns = (pid: number): string =>
-  `The supervisor (pid ${pid}) did not stop within ${LIMIT_MS / 1000} s. Run kill -9 ` +
+  `The supervisor (pid ${pid}) did not stop within ${TIMEOUT_MS / 1000} s. Run kill -9 ` +
   `${pid}, then npx holdfast stop to stop the remaining processes.`;

@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { USERS } from '../../../common/names.ts';
 import type { Databases } from '../../../maintenance/databases/home.ts';
-import { memberFolder } from '../../../servers/mysql/files.ts';
+import { memberDirectory } from '../../../servers/mysql/files.ts';
 import { requireStatus } from '../commands/running.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
 import { readSecrets } from '../stack/data-directory.ts';
@@ -21,7 +21,7 @@ export const localDatabases = (dataDir: string, shard = 0): Databases => ({
     const address = addressOf(whole.gateway === undefined ? status : whole);
     if (primary === undefined || address === undefined) return undefined;
     const paths = pathsIn(directory);
-    const { socket: socketPath } = memberFolder(paths.process(primary));
+    const { socket: socketPath } = memberDirectory(paths.process(primary));
     return {
       address,
       // As on Kubernetes. root would pass its partial revokes on to an administrator.

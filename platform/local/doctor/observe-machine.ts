@@ -14,7 +14,7 @@ import { checkGateway } from '../gateway.ts';
 import { canFetch } from '../programs/fetch.ts';
 import { checkShards } from '../shards/config.ts';
 import type { LocalConfig } from '../stack/config.ts';
-import { checkContents, isDataFolder } from '../stack/data-directory.ts';
+import { checkContents, isDataDirectory } from '../stack/data-directory.ts';
 import { claimPorts, requireFree } from '../stack/free-ports.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { runningRecord } from '../supervisor/record.ts';
@@ -126,7 +126,7 @@ export const observeMachine = async (dataDir: string, config: LocalConfig): Prom
   programs: await observe(() => Promise.all(productsFor(config).map(programOf))),
   canFetch: canFetch(),
   dataDir,
-  hasData: isDataFolder(dataDir),
+  hasData: isDataDirectory(dataDir),
   directory: await refusals(
     () => checkShards(dataDir, config),
     () => checkDirectory(dataDir),

@@ -57,7 +57,7 @@ export async function configureGateway(
   current: () => GatewayVariables,
 ): Promise<void> {
   writeVariables(directory, current(), 'keep');
-  await until({ what: `Updating ${name}`, limitMs: APPLIED_MS, everyMs: 100 }, async () => {
+  await until({ what: `Updating ${name}`, timeoutMs: APPLIED_MS, everyMs: 100 }, async () => {
     const wanted = current();
     writeVariables(directory, wanted, 'keep');
     const applied = (await fetchJson(port, APPLIED_PATH, RESPONSE_MS)) as Applied;

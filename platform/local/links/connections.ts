@@ -53,9 +53,9 @@ function connectionsOf(group: number): readonly TcpEntry[] {
 
 /** The inodes of a process's sockets; none when the process is gone. */
 function socketsOf(pid: number): readonly string[] {
-  const folder = `/proc/${pid}/fd`;
+  const directory = `/proc/${pid}/fd`;
   try {
-    return readdirSync(folder).flatMap((fd) => socketAt(`${folder}/${fd}`));
+    return readdirSync(directory).flatMap((fd) => socketAt(`${directory}/${fd}`));
   } catch {
     return [];
   }

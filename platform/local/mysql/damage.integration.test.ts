@@ -8,7 +8,7 @@ import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 import { freePorts } from '../../../proof/harness/ports.ts';
 import { openReplication } from '../../../proof/harness/replication.ts';
 import { TEST_PASSWORDS, startMembers, testPrograms } from '../../../proof/harness/servers.ts';
-import { type MemberFolder, memberFolder } from '../../../servers/mysql/files.ts';
+import { type MemberDirectory, memberDirectory } from '../../../servers/mysql/files.ts';
 import { prepareMember } from '../../../servers/mysql/start.ts';
 import { largeGtidSet } from '../../../testing/gtids.ts';
 import { MemberRepair } from './repair.ts';
@@ -21,23 +21,23 @@ const programs = await testPrograms();
 /** Breaks a new member, and starts it once. */
 async function failToStart(
   t: TestContext,
-  harm: (folder: MemberFolder) => void,
+  harm: (directory: MemberDirectory) => void,
   others?: readonly number[],
-): Promise<{ readonly folder: MemberFolder; readonly repair: MemberRepair }> {
-  const folder = memberFolder(temporaryDirectory('holdfast-damage-'));
+): Promise<{ readonly directory: MemberDirectory; readonly repair: MemberRepair }> {
+  const directory = memberDirectory(temporaryDirectory('holdfast-damage-'));
   const [port = 0, adminPort = 0, ...peers] = await freePorts(4);
   const { argv, env } = await prepareMember({
     mysqld: programs.mysqld,
-    folder,
+    directory,
     cacheDir: CACHE_DIR,
     passwords: TEST_PASSWORDS,
     settings: { host: '127.0.0.1', port, adminPort, serverId: 1, members: 3 },
     supervisorPid: process.pid,
   });
-  harm(folder);
-  const logFile = join(folder.root, 'log');
+  harm(directory);
+  const logFile = join(directory.root, 'log');
   const repair = new MemberRepair({
-    folder,
+    directory,
     logFile,
     programs,
     cacheDir: CACHE_DIR,
@@ -50,20 +50,23 @@ async function failToStart(
   const failure: unknown = await run(argv, { env, signal }).catch((error: unknown) => error);
   assert.ok(failure instanceof RunError);
   writeFileSync(logFile, failure.output);
-  return { folder, repair };
+  return { directory, repair };
 }
 
 /** Returns the problem of a broken member without others after three failures. Its data must stay. */
-async function diagnose(t: TestContext, harm: (folder: MemberFolder) => void): Promise<string> {
-  const { folder, repair } = await failToStart(t, harm);
+async function diagnose(
+  t: TestContext,
+  harm: (directory: MemberDirectory) => void,
+): Promise<string> {
+  const { directory, repair } = await failToStart(t, harm);
   const { signal } = t;
   for (let failures = 0; failures < 3; failures += 1) {
     assert.equal(repair.problem, undefined);
-    assert.deepEqual(await repair.failed({ answeredMs: 0, wasKilled: false }, signal), []);
+    assert.deepEqual(await repair.failed({ respondedMs: 0, wasKilled: false }, signal), []);
   }
-  assert.ok(existsSync(join(folder.data, 'mysql.ibd')));
+  assert.ok(existsSync(join(directory.data, 'mysql.ibd')));
   assert.deepEqual(
-    readdirSync(folder.root).filter((name) => /damaged|aside/.test(name)),
+    readdirSync(directory.root).filter((name) => /damaged|aside/.test(name)),
     [],
   );
   return repair.problem ?? '';
@@ -101,13 +104,13 @@ test('sets damaged data aside when the others have 25,000 GTID tags', LIMIT, asy
   await openReplication(members);
   const declared = `+${largeGtidSet(crypto.randomUUID())}`;
   for (const member of members) await member.run(`SET GLOBAL gtid_purged = '${declared}'`);
-  const { folder, repair } = await failToStart(
+  const { directory, repair } = await failToStart(
     t,
     ({ data }) => writeFileSync(join(data, 'ibdata1'), 'damage'),
     members.map(({ adminPort }) => adminPort),
   );
   for (let failures = 0; failures < 3; failures += 1)
-    await repair.failed({ answeredMs: 0, wasKilled: false }, t.signal);
-  const copies = readdirSync(folder.root).filter((name) => name.startsWith('data-damaged-'));
+    await repair.failed({ respondedMs: 0, wasKilled: false }, t.signal);
+  const copies = readdirSync(directory.root).filter((name) => name.startsWith('data-damaged-'));
   assert.equal(copies.length, 1, repair.problem ?? '');
 });

@@ -3,30 +3,30 @@ import { existsSync, mkdirSync, rmSync, utimesSync, writeFileSync } from 'node:f
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../../proof/harness/directory.ts';
-import { memberFolder, runOnFiles } from '../../../servers/mysql/files.ts';
-import { waitFor } from '../../../testing/wait.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
+import { memberDirectory, runOnFiles } from '../../../servers/mysql/files.ts';
 import { dropOldBinlogs } from './kept-binlogs.ts';
 
 const UUID = '11111111-2222-3333-4444-555555555555';
 
 test('a purge removes the links of a running member', { timeout: 60_000 }, async (t) => {
-  const folder = memberFolder(temporaryDirectory('holdfast-binlogs-'));
-  const write = (name: string, text: string) => writeFileSync(join(folder.data, name), text);
-  const isKept = (name: string) => existsSync(join(folder.binlogsKept, UUID, name));
-  mkdirSync(folder.data);
+  const directory = memberDirectory(temporaryDirectory('holdfast-binlogs-'));
+  const write = (name: string, text: string) => writeFileSync(join(directory.data, name), text);
+  const isKept = (name: string) => existsSync(join(directory.binlogsKept, UUID, name));
+  mkdirSync(directory.data);
   write('auto.cnf', `[auto]\nserver-uuid=${UUID}\n`);
   write('binlog.000001', 'first');
   write('binlog.000002', 'second');
   write('binlog.index', './binlog.000001\n./binlog.000002\n');
-  utimesSync(join(folder.data, 'binlog.index'), 1, 1);
-  await runOnFiles(folder, `keep_binlogs ${UUID}`);
+  utimesSync(join(directory.data, 'binlog.index'), 1, 1);
+  await runOnFiles(directory, `keep_binlogs ${UUID}`);
   assert.ok(isKept('binlog.000001'));
 
   const over = new AbortController();
-  const running = dropOldBinlogs(folder, over.signal);
+  const running = dropOldBinlogs(directory, over.signal);
   t.after(() => over.abort());
   write('binlog.index', './binlog.000002\n');
-  rmSync(join(folder.data, 'binlog.000001'));
+  rmSync(join(directory.data, 'binlog.000001'));
   await waitFor('the link to be deleted', async () => !isKept('binlog.000001'));
   assert.ok(isKept('binlog.000002'));
   over.abort();

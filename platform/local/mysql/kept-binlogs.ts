@@ -1,23 +1,26 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type MemberFolder, runOnFiles } from '../../../servers/mysql/files.ts';
+import { type MemberDirectory, runOnFiles } from '../../../servers/mysql/files.ts';
 
 const LOOK_MS = 5000;
 /** Links also expire while nothing else changes. */
 const EXPIRE_MS = 3_600_000;
 
 /** Deletes a running member's obsolete links to binary logs, as its pod does on Kubernetes. */
-export async function dropOldBinlogs(folder: MemberFolder, signal: AbortSignal): Promise<void> {
+export async function dropOldBinlogs(
+  directory: MemberDirectory,
+  signal: AbortSignal,
+): Promise<void> {
   // mysqld rewrites the index when it purges.
   const changedAt = (): number | undefined =>
-    statSync(join(folder.data, 'binlog.index'), { throwIfNoEntry: false })?.mtimeMs;
+    statSync(join(directory.data, 'binlog.index'), { throwIfNoEntry: false })?.mtimeMs;
   let last = { changedAt: changedAt(), at: performance.now() };
   while (await sleep(LOOK_MS, true, { signal }).catch(() => false)) {
     const now = { changedAt: changedAt(), at: performance.now() };
     if (now.changedAt === last.changedAt && now.at - last.at < EXPIRE_MS) continue;
     last = now;
     // The next start repeats this, and reports a failure.
-    await runOnFiles(folder, 'drop_old_binlogs', { signal }).catch(() => undefined);
+    await runOnFiles(directory, 'drop_old_binlogs', { signal }).catch(() => undefined);
   }
 }

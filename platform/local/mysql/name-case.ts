@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { ConfigError } from '../../../config/environment.ts';
-import { memberFolder } from '../../../servers/mysql/files.ts';
+import { memberDirectory } from '../../../servers/mysql/files.ts';
 import { hasLowerCaseNames, wantsLowerCaseNames } from '../../../servers/mysql/name-case.ts';
 import { numbered, pathsIn } from '../stack/layout.ts';
 import type { StackParts } from '../stack/specs/parts.ts';
@@ -13,7 +13,7 @@ type Shard = Pick<StackParts, 'dataDir' | 'config'>;
  */
 export function usesLowerCaseNames({ dataDir, config }: Shard, inherited = false): boolean {
   const directories = numbered('mysql')
-    .map(({ name }) => memberFolder(pathsIn(dataDir).process(name)).data)
+    .map(({ name }) => memberDirectory(pathsIn(dataDir).process(name)).data)
     .filter((data) => existsSync(data));
   if (directories.length > 0) return directories.some(hasLowerCaseNames);
   return wantsLowerCaseNames(config.settings.mysql.config) ?? inherited;

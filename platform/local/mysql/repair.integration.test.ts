@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { signalGroup } from '../../../common/system/processes.ts';
 import { temporaryDirectory } from '../../../proof/harness/directory.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
 import { TestStack } from '../../../testing/stack.ts';
 import { slowTest } from '../../../testing/tiers.ts';
-import { waitFor } from '../../../testing/wait.ts';
 import { pathsIn } from '../stack/layout.ts';
 
 /* One stack whose members are damaged from outside. Each test leaves it healthy. */

@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { quoted, shellCommand, supervisorClient } from '../../../servers/mysql/client.ts';
-import { type MemberFolder, runOnFiles } from '../../../servers/mysql/files.ts';
+import { type MemberDirectory, runOnFiles } from '../../../servers/mysql/files.ts';
 import { emptyDataIn } from '../../../servers/mysql/initialize.ts';
 import type { Programs } from '../programs/programs.ts';
 import { olderPart } from '../supervisor/log-file.ts';
@@ -12,7 +12,7 @@ import type { Ending, Recovery } from '../supervisor/spec.ts';
 
 /** What {@link MemberRepair} needs. */
 export interface RepairOptions {
-  readonly folder: MemberFolder;
+  readonly directory: MemberDirectory;
   readonly logFile: string;
   readonly programs: Pick<Programs, 'mysqld' | 'mysql'>;
   readonly cacheDir: string;
@@ -68,9 +68,9 @@ export class MemberRepair implements Recovery {
   }
 
   async failed(ending: Ending, signal: AbortSignal): Promise<readonly string[]> {
-    const { answeredMs, wasKilled, error = '' } = ending;
-    if (answeredMs > 0) await sleep(FAILOVER_MS, undefined, { signal });
-    this.#failures = answeredMs > HEALTHY_MS ? 1 : this.#failures + 1;
+    const { respondedMs, wasKilled, error = '' } = ending;
+    if (respondedMs > 0) await sleep(FAILOVER_MS, undefined, { signal });
+    this.#failures = respondedMs > HEALTHY_MS ? 1 : this.#failures + 1;
     const call = `review_failure ${this.#failures} ${wasKilled ? KILLED : 1}`;
     const { repair, events } = await this.#review(call, error, signal);
     if (repair === 'done') this.#failures = 0;
@@ -82,13 +82,13 @@ export class MemberRepair implements Recovery {
     error: string,
     signal: AbortSignal,
   ): Promise<{ readonly repair: string; readonly events: readonly string[] }> {
-    const { folder, password } = this.#options;
+    const { directory, password } = this.#options;
     const commands = `${this.#definitions()}\n${call}; printf '%s\\n' "=$repair" "$problem"`;
     const env = { problem: this.#problem, error, MYSQL_PWD: password() };
     const {
       lines: [repair = '', ...problem],
       events,
-    } = await runOnFiles(folder, commands, { env, signal });
+    } = await runOnFiles(directory, commands, { env, signal });
     this.#problem = problem.join(' ');
     return { repair: repair.slice(1), events };
   }
@@ -96,7 +96,7 @@ export class MemberRepair implements Recovery {
   /** What damage.sh expects of its caller. */
   #definitions(): string {
     const {
-      folder,
+      directory,
       logFile,
       programs: { mysqld, mysql },
       cacheDir,
@@ -112,8 +112,8 @@ export class MemberRepair implements Recovery {
       ask() { printf '%s\\n' "$2" | ${client} "--port=$1"; }
       make_empty() { cp -R ${quoted([emptyDataIn(cacheDir, { mysqld, lowerCaseNames })])} "$1"; }
       mysqld_with() {
-        rm -f ${quoted([folder.socket, `${folder.socket}.lock`])}
-        ${shellCommand(mysqld, [`--defaults-file=${folder.settings}`])} "$@"
+        rm -f ${quoted([directory.socket, `${directory.socket}.lock`])}
+        ${shellCommand(mysqld, [`--defaults-file=${directory.settings}`])} "$@"
       }`;
   }
 }

@@ -27,13 +27,13 @@ after(() => {
 });
 
 /** Fetches in a process of its own. */
-function fetching(folder = cacheDir): {
+function fetching(directory = cacheDir): {
   readonly child: ChildProcess;
   readonly output: () => string;
   readonly ended: Promise<number | null>;
 } {
-  const env = { ...process.env, HOME: folder };
-  const child = spawn(process.execPath, ['--input-type=module', '-e', SCRIPT, folder], {
+  const env = { ...process.env, HOME: directory };
+  const child = spawn(process.execPath, ['--input-type=module', '-e', SCRIPT, directory], {
     stdio: ['ignore', 'pipe', 'pipe'],
     env,
     ...NOBODY,
@@ -76,10 +76,10 @@ test('after a killed fetch the next ones work, two at once and without root', LI
   if ('uid' in NOBODY) assert.equal(statSync(join(cacheDir, 'programs', 'nginx')).uid, NOBODY.uid);
 });
 
-test('a folder without write access is refused', LIMIT, async () => {
-  const folder = mkdtempSync(join(cacheDir, 'closed-'));
-  chmodSync(folder, 0o555);
-  const { ended, output } = fetching(folder);
+test('a directory without write access is refused', LIMIT, async () => {
+  const directory = mkdtempSync(join(cacheDir, 'closed-'));
+  chmodSync(directory, 0o555);
+  const { ended, output } = fetching(directory);
   assert.equal(await ended, 1);
   assert.match(output(), /Problem: Downloading programs in .* failed: permission denied/);
 });

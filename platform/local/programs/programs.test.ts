@@ -6,20 +6,20 @@ import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 import { programsOnPath } from '../../../servers/programs/installed.ts';
 
 const PATH = process.env['PATH'];
-let folder = '';
+let directory = '';
 
 beforeEach(() => {
-  folder = temporaryDirectory('holdfast-path-');
-  process.env['PATH'] = `${folder}:/usr/bin:/bin`;
+  directory = temporaryDirectory('holdfast-path-');
+  process.env['PATH'] = `${directory}:/usr/bin:/bin`;
 });
 afterEach(() => {
   process.env['PATH'] = PATH;
 });
 
 /** A program that answers to any arguments with one line. */
-function program(name: string, answer: string): string {
-  const file = join(folder, name);
-  writeFileSync(file, `#!/bin/sh\necho '${answer}'\n`);
+function program(name: string, response: string): string {
+  const file = join(directory, name);
+  writeFileSync(file, `#!/bin/sh\necho '${response}'\n`);
   chmodSync(file, 0o755);
   return file;
 }
@@ -50,6 +50,6 @@ test('a product is taken from PATH only with all its programs', async () => {
 });
 
 test('a program that cannot run is not taken', async () => {
-  writeFileSync(join(folder, 'redis-server'), '#!/nowhere/sh\n', { mode: 0o755 });
+  writeFileSync(join(directory, 'redis-server'), '#!/nowhere/sh\n', { mode: 0o755 });
   assert.equal(await programsOnPath('redis', ['redis-server'], undefined), undefined);
 });

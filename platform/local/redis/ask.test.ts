@@ -9,6 +9,6 @@ test('times out when the server does not respond', async (context) => {
   context.after(() => silent.close());
   await once(silent, 'listening');
   const { port } = silent.address() as AddressInfo;
-  const question = { commands: ['ROLE'], password: 'secret' };
-  await assert.rejects(askRedis({ host: '127.0.0.1', port }, question));
+  const request = { commands: ['ROLE'], password: 'secret' };
+  await assert.rejects(askRedis({ host: '127.0.0.1', port }, request));
 });

@@ -3,12 +3,12 @@ import type { Endpoint } from '../../../common/mysql/members.ts';
 import { REDIS_MASTER } from '../../../common/names.ts';
 
 /** What a Redis server or a Sentinel is asked. */
-export interface Question {
+export interface RedisRequest {
   /** One after the other, each as typed, such as `ROLE`. */
   readonly commands: readonly string[];
   readonly password: string;
   /** For each answer; default 500. */
-  readonly limitMs?: number;
+  readonly timeoutMs?: number;
   /**
    * Sends it with TLS, whoever answers: for a connection that somebody else has led to the right
    * server, such as the API server of Kubernetes.
@@ -23,7 +23,7 @@ export interface Question {
  */
 export async function askRedis(
   { host, port }: Endpoint,
-  { commands, password, limitMs = 500, via }: Question,
+  { commands, password, timeoutMs = 500, via }: RedisRequest,
 ): Promise<unknown> {
   const redis = new Redis({
     host,
@@ -32,20 +32,20 @@ export async function askRedis(
     lazyConnect: true,
     enableReadyCheck: false,
     retryStrategy: () => null,
-    connectTimeout: limitMs,
-    commandTimeout: limitMs,
+    connectTimeout: timeoutMs,
+    commandTimeout: timeoutMs,
     disconnectTimeout: 1,
     ...(via === 'tls' && { tls: { rejectUnauthorized: false } }),
   });
   redis.on('error', () => undefined);
   try {
     await redis.connect();
-    let answer: unknown;
+    let response: unknown;
     for (const command of commands) {
       const [name = '', ...args] = command.split(' ');
-      answer = await redis.call(name, ...args);
+      response = await redis.call(name, ...args);
     }
-    return answer;
+    return response;
   } finally {
     redis.disconnect();
   }
@@ -60,10 +60,12 @@ export async function currentMaster(
   password: string,
 ): Promise<Endpoint | undefined> {
   const commands = [`SENTINEL GET-MASTER-ADDR-BY-NAME ${REDIS_MASTER}`];
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     sentinels.map((sentinel) => askRedis(sentinel, { commands, password }).catch(() => null)),
   );
-  const names = answers.flatMap((answer) => (Array.isArray(answer) ? [answer.join(' ')] : []));
+  const names = responses.flatMap((response) =>
+    Array.isArray(response) ? [response.join(' ')] : [],
+  );
   const votes = (name: string): number => names.filter((other) => other === name).length;
   const [host, port] = names.toSorted((a, b) => votes(b) - votes(a))[0]?.split(' ') ?? [];
   return host === undefined ? undefined : { host, port: Number(port) };

@@ -22,7 +22,11 @@ export function localSentinels(
       const sentinel = sentinels.find((one) => one.name === name);
       if (sentinel === undefined) throw new RangeError(`There is no process ${name}.`);
       const { password } = readSecrets(pathsIn(dataDir).secrets).redis;
-      const reply = await askRedis(sentinel, { commands: [command], password, limitMs: REPLY_MS });
+      const reply = await askRedis(sentinel, {
+        commands: [command],
+        password,
+        timeoutMs: REPLY_MS,
+      });
       return [reply].flat().map(String);
     },
   };

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 
 test('a full disk leaves no half of the settings of a Sentinel', () => {
-  const folder = temporaryDirectory('holdfast-sentinel-');
+  const directory = temporaryDirectory('holdfast-sentinel-');
   const settings = {
     name: 'sentinel-0',
     port: 1,
@@ -19,12 +19,12 @@ test('a full disk leaves no half of the settings of a Sentinel', () => {
   const script = `
     import { prepareSentinel } from ${JSON.stringify(join(import.meta.dirname, 'start.ts'))};
     const redisServer = { version: '', command: ['redis-server'], extraArgs: [], env: {} };
-    const start = ${JSON.stringify({ folder, settings })};
+    const start = ${JSON.stringify({ directory, settings })};
     try { prepareSentinel({ redisServer, ...start }); } catch (error) { console.log(error.code); }`;
   // No file may have a single byte, which is an error like that of a full disk.
   const limited = `trap '' XFSZ; ulimit -f 0; exec "$0" --input-type=module -e "$1"`;
   const { stdout } = spawnSync('sh', ['-c', limited, process.execPath, script], {
     encoding: 'utf8',
   });
-  assert.deepEqual([stdout, existsSync(join(folder, 'sentinel.conf'))], ['EFBIG\n', false]);
+  assert.deepEqual([stdout, existsSync(join(directory, 'sentinel.conf'))], ['EFBIG\n', false]);
 });

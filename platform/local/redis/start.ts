@@ -13,8 +13,8 @@ import { currentMaster } from './ask.ts';
 
 export interface RedisStart {
   readonly redisServer: Program;
-  /** Absolute path of the server's own folder; it is made when missing. */
-  readonly folder: string;
+  /** Absolute path of the server's own directory; it is made when missing. */
+  readonly directory: string;
   readonly self: Endpoint;
   readonly settings: Omit<RedisSettings, 'port' | 'replicaOf'>;
   readonly sentinels: readonly Endpoint[];
@@ -26,24 +26,24 @@ export interface RedisStart {
  * Prepares a start of a Redis server. The Sentinels say who is the master: a server that was
  * replaced while it was down comes back as a replica.
  * @returns program and arguments
- * @throws Problem when the folder cannot be written
+ * @throws Problem when the directory cannot be written
  */
 export async function prepareRedis(start: RedisStart): Promise<readonly string[]> {
-  const { redisServer, folder, self, settings, sentinels, firstMaster } = start;
+  const { redisServer, directory, self, settings, sentinels, firstMaster } = start;
   const master = (await currentMaster(sentinels, settings.password)) ?? firstMaster;
   const isMaster = master.host === self.host && master.port === self.port;
   const role = isMaster ? {} : { replicaOf: master };
-  return inFolder(folder, 'Preparing a Redis server', () => {
-    rmSync(join(folder, 'dump.rdb'), { force: true });
+  return inDirectory(directory, 'Preparing a Redis server', () => {
+    rmSync(join(directory, 'dump.rdb'), { force: true });
     const text = renderRedis({ ...settings, port: self.port, ...role });
-    return argvOf(redisServer, [writeConf(folder, 'redis.conf', text)]);
+    return argvOf(redisServer, [writeConf(directory, 'redis.conf', text)]);
   });
 }
 
 export interface SentinelStart {
   readonly redisServer: Program;
-  /** Absolute path of the Sentinel's own folder; it is made when missing. */
-  readonly folder: string;
+  /** Absolute path of the Sentinel's own directory; it is made when missing. */
+  readonly directory: string;
   readonly settings: SentinelSettings;
 }
 
@@ -51,16 +51,16 @@ export interface SentinelStart {
  * Prepares a start of a Sentinel. Its settings are written only once: it keeps in the same file
  * what it knows of the master.
  * @returns program and arguments
- * @throws Problem when the folder cannot be written
+ * @throws Problem when the directory cannot be written
  */
 export function prepareSentinel({
   redisServer,
-  folder,
+  directory,
   settings,
 }: SentinelStart): readonly string[] {
-  const file = join(folder, SENTINEL_CONF);
-  return inFolder(folder, 'Preparing a Sentinel', () => {
-    if (!existsSync(file)) writeConf(folder, SENTINEL_CONF, renderSentinel(settings));
+  const file = join(directory, SENTINEL_CONF);
+  return inDirectory(directory, 'Preparing a Sentinel', () => {
+    if (!existsSync(file)) writeConf(directory, SENTINEL_CONF, renderSentinel(settings));
     return argvOf(redisServer, [file, '--sentinel']);
   });
 }
@@ -68,22 +68,22 @@ export function prepareSentinel({
 const SENTINEL_CONF = 'sentinel.conf';
 
 /** Makes a Sentinel forget the master, for a start of the whole stack with empty servers. */
-export const forgetMaster = (folder: string): void =>
-  rmSync(join(folder, SENTINEL_CONF), { force: true });
+export const forgetMaster = (directory: string): void =>
+  rmSync(join(directory, SENTINEL_CONF), { force: true });
 
-function writeConf(folder: string, name: string, text: string): string {
-  const file = join(folder, name);
+function writeConf(directory: string, name: string, text: string): string {
+  const file = join(directory, name);
   // A Sentinel would start with half of its settings, on another port and without a password.
-  writeFileSync(`${file}.next`, `${text}dir ${JSON.stringify(folder)}\n`, { mode: 0o600 });
+  writeFileSync(`${file}.next`, `${text}dir ${JSON.stringify(directory)}\n`, { mode: 0o600 });
   renameSync(`${file}.next`, file);
   return file;
 }
 
-function inFolder<T>(folder: string, operation: string, action: () => T): T {
+function inDirectory<T>(directory: string, operation: string, action: () => T): T {
   try {
-    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
     return action();
   } catch (error) {
-    throw diskProblem(error, operation, folder);
+    throw diskProblem(error, operation, directory);
   }
 }

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { isDataFolder } from '../stack/data-directory.ts';
+import { isDataDirectory } from '../stack/data-directory.ts';
 
 /** A shard's own data directory. That of shard 0 is the installation's. */
 export const shardDirectory = (dataDir: string, shard: number): string =>
@@ -8,6 +8,6 @@ export const shardDirectory = (dataDir: string, shard: number): string =>
 /** How many shards a data directory has; at least 1. */
 export function storedShards(dataDir: string): number {
   let count = 1;
-  while (isDataFolder(shardDirectory(dataDir, count))) count += 1;
+  while (isDataDirectory(shardDirectory(dataDir, count))) count += 1;
   return count;
 }

@@ -2,8 +2,8 @@ import { furtherShards } from '../../../common/deployment/shards.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import type { Progress } from '../../../common/terminal/progress.ts';
-import { memberFolder } from '../../../servers/mysql/files.ts';
-import { initialiseMembers } from '../../../servers/mysql/initialize.ts';
+import { memberDirectory } from '../../../servers/mysql/files.ts';
+import { initializeMembers } from '../../../servers/mysql/initialize.ts';
 import { findInstalled } from '../../../servers/programs/installed.ts';
 import { prepareEdge } from '../edge.ts';
 import { checkGateway, interruptGateway } from '../gateway.ts';
@@ -23,7 +23,7 @@ import {
 } from '../supervisor/record.ts';
 import { mysqlOf, upgradeAtStart, writeUpgrade } from '../upgrade/record.ts';
 import { openVirtualNetwork } from '../virtual-ip/network.ts';
-import { openDataFolder, readSecrets } from './data-directory.ts';
+import { openDataDirectory, readSecrets } from './data-directory.ts';
 import { claimPorts } from './free-ports.ts';
 import { baseOf, numbered, pathsIn, portsFrom } from './layout.ts';
 import { prepareBackups, validateForMembers } from './reload.ts';
@@ -42,11 +42,11 @@ export async function bringUp(options: BringUp): Promise<Stack> {
   const shards = storedShards(dataDir);
   checkShards(dataDir, config);
   checkNameCase(options);
-  // Before the folder is made: of two first starts at the same moment only one makes passwords.
+  // Before the directory is made: of two first starts at the same moment only one makes passwords.
   const release = await claimPorts(config);
   const stack = new Stack(config, dataDir, bringUp);
   try {
-    openDataFolder(dataDir);
+    openDataDirectory(dataDir);
     if (options.inherited !== undefined) writeUpgrade(dataDir, options.inherited);
     const secrets = readSecrets(pathsIn(dataDir).secrets);
     if (!config.settings.databaseOnly) await prepareEdge(dataDir, config.settings);
@@ -57,7 +57,7 @@ export async function bringUp(options: BringUp): Promise<Stack> {
     const upgrade = await upgradeAtStart(dataDir, programs);
     await validateForMembers({ programs, upgrade }, config);
     const members = numbered('mysql').map(({ name }) => ({
-      folder: memberFolder(pathsIn(dataDir).process(name)),
+      directory: memberDirectory(pathsIn(dataDir).process(name)),
       mysqld: mysqlOf({ programs, upgrade }, name).mysqld,
       lowerCaseNames: usesLowerCaseNames(options, options.lowerCaseNames),
       cacheDir: CACHE_DIR,
@@ -67,7 +67,7 @@ export async function bringUp(options: BringUp): Promise<Stack> {
       const versions = members.map(({ mysqld }) => mysqld.version).join(', ');
       progress.done('upgrade', `the members run MySQL ${versions}, as upgrade-mysql has recorded`);
     }
-    await initialiseMembers(members, progress).catch((error: unknown) => {
+    await initializeMembers(members, progress).catch((error: unknown) => {
       // In a rollback, a member refuses its upgraded data until the reconciler sets that aside.
       const isRefused = error instanceof Problem && error.code === 'UNSUPPORTED_VERSION';
       if (!isRefused || upgrade?.isFinished !== false) throw error;
@@ -88,7 +88,7 @@ export async function bringUp(options: BringUp): Promise<Stack> {
 }
 
 /**
- * Refuses a data folder that has a running supervisor.
+ * Refuses a data directory that has a running supervisor.
  * @throws Problem
  */
 export function refuseSecond(dataDir: string): void {

@@ -16,26 +16,26 @@ import {
   backupPassword,
   checkPath,
   checkSpace,
-  isDataFolder,
-  openDataFolder,
+  isDataDirectory,
+  openDataDirectory,
   readSecrets,
 } from './data-directory.ts';
 
-let folder: string;
+let directory: string;
 /** Of its passwords. */
 let path: string;
 beforeEach(() => {
-  folder = temporaryDirectory('holdfast-folder-');
-  path = join(folder, 'secrets.json');
+  directory = temporaryDirectory('holdfast-folder-');
+  path = join(directory, 'secrets.json');
 });
 
 function assertRefused(action: () => unknown, message: RegExp): void {
   assert.throws(action, (error) => error instanceof Problem && message.test(error.message));
 }
 
-test('the first start makes the folder, with passwords that only its owner can read', () => {
-  const dataDir = join(folder, 'deep', 'data');
-  openDataFolder(dataDir);
+test('the first start makes the directory, with passwords that only its owner can read', () => {
+  const dataDir = join(directory, 'deep', 'data');
+  openDataDirectory(dataDir);
   assert.deepEqual(readdirSync(dataDir).sort(), ['holdfast.json', 'logs', 'secrets.json']);
   assert.equal(statSync(join(dataDir, 'secrets.json')).mode & 0o777, 0o600);
   assert.equal(statSync(dataDir).mode & 0o777, 0o700);
@@ -45,57 +45,57 @@ test('the first start makes the folder, with passwords that only its owner can r
   assert.ok(secrets.every((secret) => /^[\w-]{32}$/.test(secret)));
 });
 
-test('a folder of an older version gets the passwords that it lacks', () => {
-  openDataFolder(folder);
+test('a directory of an older version gets the passwords that it lacks', () => {
+  openDataDirectory(directory);
   const { redis_service: _, ...old } = JSON.parse(readFileSync(path, 'utf8')) as Partial<
     Record<string, string>
   >;
   writeFileSync(path, JSON.stringify(old));
-  openDataFolder(folder);
+  openDataDirectory(directory);
   assert.match(readSecrets(path).redis.servicePassword, /^[\w-]{32}$/);
   assert.equal(readSecrets(path).redis.password, old['redis']);
 });
 
 test('a later start keeps the passwords', () => {
-  openDataFolder(folder);
+  openDataDirectory(directory);
   const before = readFileSync(path, 'utf8');
-  openDataFolder(folder);
+  openDataDirectory(directory);
   assert.equal(readFileSync(path, 'utf8'), before);
 });
 
 test('a first start that was interrupted after the passwords is continued', () => {
-  openDataFolder(folder);
-  for (const name of ['holdfast.json', 'logs']) rmSync(join(folder, name), { recursive: true });
+  openDataDirectory(directory);
+  for (const name of ['holdfast.json', 'logs']) rmSync(join(directory, name), { recursive: true });
   const before = readFileSync(path, 'utf8');
-  openDataFolder(folder);
-  assert.equal(isDataFolder(folder), true);
+  openDataDirectory(directory);
+  assert.equal(isDataDirectory(directory), true);
   assert.equal(readFileSync(path, 'utf8'), before);
 });
 
-test('a folder of another format is refused, and one that does not say it', () => {
-  openDataFolder(folder);
+test('a directory of another format is refused, and one that does not say it', () => {
+  openDataDirectory(directory);
   for (const text of ['{"format":2}', '{"format":10}', 'half of i']) {
-    writeFileSync(join(folder, 'holdfast.json'), text);
+    writeFileSync(join(directory, 'holdfast.json'), text);
     assertRefused(
-      () => openDataFolder(folder),
+      () => openDataDirectory(directory),
       /holdfast\.json does not declare "format": 1, the data format of this holdfast/,
     );
   }
-  writeFileSync(join(folder, 'holdfast.json'), '{"format":1}');
-  openDataFolder(folder);
+  writeFileSync(join(directory, 'holdfast.json'), '{"format":1}');
+  openDataDirectory(directory);
 });
 
-test('a folder with other files is refused', () => {
-  mkdirSync(join(folder, 'photos'));
+test('a directory with other files is refused', () => {
+  mkdirSync(join(directory, 'photos'));
   assertRefused(
-    () => openDataFolder(folder),
+    () => openDataDirectory(directory),
     /is not empty and is not a holdfast data directory\. Choose another/,
   );
-  assert.equal(isDataFolder(folder), false);
+  assert.equal(isDataDirectory(directory), false);
 });
 
 test('missing passwords are not replaced: the data was made with the old ones', () => {
-  openDataFolder(folder);
+  openDataDirectory(directory);
   for (const text of ['{"redis":"x"}', 'null']) {
     writeFileSync(path, text);
     assertRefused(
@@ -108,7 +108,7 @@ test('missing passwords are not replaced: the data was made with the old ones', 
 });
 
 test('the password of the backups is made once, and stays when another one is given', () => {
-  openDataFolder(folder);
+  openDataDirectory(directory);
   const before = readSecrets(path);
   const { password, isNew } = backupPassword(path);
   assert.deepEqual([isNew, password.length], [true, 32]);
@@ -120,22 +120,25 @@ test('the password of the backups is made once, and stays when another one is gi
   assert.equal(statSync(path).mode & 0o777, 0o600);
 });
 
-test('a folder that cannot be written is refused', () => {
-  const file = join(folder, 'file');
+test('a directory that cannot be written is refused', () => {
+  const file = join(directory, 'file');
   writeFileSync(file, '');
   assertRefused(
-    () => openDataFolder(join(file, 'data')),
+    () => openDataDirectory(join(file, 'data')),
     /^Opening the data directory in .* failed: .*(Check the path|choose another directory)/,
   );
-  assertRefused(() => openDataFolder(file), /failed: a file exists where a directory is expected/);
+  assertRefused(
+    () => openDataDirectory(file),
+    /failed: a file exists where a directory is expected/,
+  );
 });
 
 test(
-  'a folder of another user is refused',
+  'a directory of another user is refused',
   { skip: process.getuid?.() === 0 ? 'root may write everywhere' : false },
   () => {
-    chmodSync(folder, 0o500);
-    assertRefused(() => openDataFolder(join(folder, 'data')), /permission denied/);
+    chmodSync(directory, 0o500);
+    assertRefused(() => openDataDirectory(join(directory, 'data')), /permission denied/);
   },
 );
 

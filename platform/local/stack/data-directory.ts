@@ -9,12 +9,12 @@ import type { RedisPasswords } from '../../../servers/redis/settings.ts';
 import { writeJson } from './file-store.ts';
 import { pathsIn } from './layout.ts';
 
-/** The version of the folder's layout, in `holdfast.json`. This program can use no other one. */
+/** The version of the directory's layout, in `holdfast.json`. This program can use no other one. */
 const FORMAT = 1;
 
 const START_ANEW = 'or delete the data with npx holdfast reset';
 
-/** @throws Problem when the folder has another format, or does not say it */
+/** @throws Problem when the directory has another format, or does not say it */
 function checkFormat(path: string): void {
   const text = readFileSync(path, 'utf8');
   if (new RegExp(`"format": ?${FORMAT}\\b`).test(text)) return;
@@ -47,7 +47,7 @@ export function checkSpace(dataDir: string, freeBytes: number, leastBytes: numbe
 const LONGEST_SOCKET_PATH = 103;
 
 /**
- * Refuses a folder whose path is too long for mysqld's socket in it.
+ * Refuses a directory whose path is too long for mysqld's socket in it.
  * @param deepest the directory of its last shard
  * @throws Problem
  */
@@ -62,8 +62,9 @@ export function checkPath(dataDir: string, deepest: string = dataDir): void {
   );
 }
 
-/** Whether a folder was made by holdfast. No other may be removed. */
-export const isDataFolder = (dataDir: string): boolean => existsSync(pathsIn(dataDir).description);
+/** Whether a directory was made by holdfast. No other may be removed. */
+export const isDataDirectory = (dataDir: string): boolean =>
+  existsSync(pathsIn(dataDir).description);
 
 /**
  * Reads an existing directory, and changes nothing.
@@ -71,7 +72,7 @@ export const isDataFolder = (dataDir: string): boolean => existsSync(pathsIn(dat
  */
 export function checkContents(dataDir: string): void {
   const paths = pathsIn(dataDir);
-  if (isDataFolder(dataDir)) {
+  if (isDataDirectory(dataDir)) {
     checkFormat(paths.description);
     readSecrets(paths.secrets);
   } else if (readdirSync(dataDir).some((name) => !name.startsWith('secrets.json'))) {
@@ -84,20 +85,20 @@ export function checkContents(dataDir: string): void {
 }
 
 /**
- * Opens a data folder. The first start makes it, with its passwords.
+ * Opens a data directory. The first start makes it, with its passwords.
  * @param dataDir absolute path
  * @throws Problem when it cannot be used: another format, foreign files, no rights, no space
  */
-export function openDataFolder(dataDir: string): void {
+export function openDataDirectory(dataDir: string): void {
   const paths = pathsIn(dataDir);
-  const isFirst = !isDataFolder(dataDir);
+  const isFirst = !isDataDirectory(dataDir);
   checkPath(dataDir);
   try {
     mkdirSync(dataDir, { recursive: true, mode: 0o700 });
     checkContents(dataDir);
     checkSpace(dataDir, freeBytes(dataDir), LEAST_FREE_BYTES[isFirst ? 'first' : 'later']);
     addSecrets(paths.secrets, isFirst ? SECRET_KEYS : ADDED_LATER);
-    // Comes last: a folder that has it has its passwords, too.
+    // Comes last: a directory that has it has its passwords, too.
     if (isFirst) describe(dataDir);
     mkdirSync(paths.logs, { recursive: true, mode: 0o700 });
   } catch (error) {

@@ -103,7 +103,7 @@ export const membersFrom = (base: number): readonly MemberAddress[] =>
     return { name, host: LOOPBACK, port: mysql(index), adminPort: mysqlAdmin(index) };
   });
 
-/** The paths in a data folder. */
+/** The paths in a data directory. */
 export const pathsIn = (dataDir: string) =>
   ({
     description: join(dataDir, 'holdfast.json'),

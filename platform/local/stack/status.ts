@@ -7,7 +7,7 @@ import type { VirtualIpView } from '../../../servers/keepalived/status.ts';
 import type { ProcessStatus, ProcessView } from '../../status/process.ts';
 import { throttlingIn } from '../../status/throttling.ts';
 import type { StackStatus } from '../../status/view.ts';
-import { askRedis, type Question } from '../redis/ask.ts';
+import { askRedis, type RedisRequest } from '../redis/ask.ts';
 import type { SupervisorEvent } from '../supervisor/supervisor.ts';
 import { observeVirtualIp } from '../virtual-ip/status.ts';
 
@@ -87,14 +87,14 @@ async function statusOf<T>(process: ProcessStatus | undefined): Promise<T | null
 }
 
 /**
- * @param question.via as in {@link Question}
+ * @param question.via as in {@link RedisRequest}
  * @returns null when the server does not answer in time
  */
 export async function redisRole(
   port: number,
-  question: Omit<Question, 'commands'>,
+  request: Omit<RedisRequest, 'commands'>,
 ): Promise<string | null> {
-  const asked = askRedis({ host: LOOPBACK, port }, { ...question, commands: ['ROLE'] });
+  const asked = askRedis({ host: LOOPBACK, port }, { ...request, commands: ['ROLE'] });
   const [role] = (await asked.catch(() => [null])) as readonly (string | null)[];
   return role === 'slave' ? 'replica' : (role ?? null);
 }

@@ -6,8 +6,8 @@ import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 import { olderPart, openLog, rotateLog } from './log-file.ts';
 
 test('a log that is too large is moved aside, and its process writes on', (t) => {
-  const folder = temporaryDirectory('holdfast-log-');
-  const path = join(folder, 'web-0.log');
+  const directory = temporaryDirectory('holdfast-log-');
+  const path = join(directory, 'web-0.log');
   const file = openLog(path);
   t.after(() => closeSync(file));
   writeSync(file, 'first\n');

@@ -34,7 +34,7 @@ test('after a power cut, which may leave half a record, nothing runs', () => {
   }
 });
 
-test('a folder in its place is refused', () => {
+test('a directory in its place is refused', () => {
   rmSync(path, { force: true });
   mkdirSync(path);
   assert.throws(() => readRecord(path), {

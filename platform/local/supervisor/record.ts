@@ -20,7 +20,7 @@ export interface RecordedProcess extends Identity {
   readonly program: string;
 }
 
-/** `supervisor.json`: who supervises a data folder, and which processes it has started. */
+/** `supervisor.json`: who supervises a data directory, and which processes it has started. */
 export interface SupervisorRecord {
   readonly supervisor: Identity;
   /** The port of the supervisor's status. */
@@ -29,7 +29,7 @@ export interface SupervisorRecord {
 }
 
 /**
- * Reads the record of a data folder.
+ * Reads the record of a data directory.
  * @returns undefined when its last supervisor stopped in order, or there never was one
  * @throws Problem when the file cannot be read
  */
@@ -65,7 +65,7 @@ export function runningRecord(path: string): SupervisorRecord | undefined {
 }
 
 /** How a process is stopped, as in its {@link ProcessSpec}. */
-export type HowToStop = Partial<Pick<ProcessSpec, 'askToStop' | 'stopLimitMs'>>;
+export type HowToStop = Partial<Pick<ProcessSpec, 'askToStop' | 'stopTimeoutMs'>>;
 
 /**
  * Ends what a killed supervisor left running, in the order of a normal stop. A process that only
@@ -84,8 +84,10 @@ export async function endLeftovers(
       ofKind.map(async (process) => {
         if (!isAlive(process)) return endWorkers(process);
         onEnd(process);
-        const { askToStop: ask = sendSigterm, stopLimitMs: limitMs = 10_000 } = how(process.name);
-        await endGroup({ pid: process.pid, ask, ended: untilGone(process), limitMs });
+        const { askToStop: ask = sendSigterm, stopTimeoutMs: timeoutMs = 10_000 } = how(
+          process.name,
+        );
+        await endGroup({ pid: process.pid, ask, ended: untilGone(process), timeoutMs });
       }),
     );
   }

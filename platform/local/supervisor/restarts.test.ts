@@ -18,7 +18,7 @@ test('after ten seconds of answers the pauses start again, and a wish has none',
     [9999, 'nothing'],
     [10_000, 'nothing'],
   ] as const;
-  const pauses = ends.map(([answeredMs, asked]) => restarts.pauseAfter(answeredMs, asked));
+  const pauses = ends.map(([respondedMs, asked]) => restarts.pauseAfter(respondedMs, asked));
   assert.deepEqual(pauses, [0, 500, 0, 1000, 0]);
   assert.equal(restarts.count, 5);
 });

@@ -17,13 +17,13 @@ export class Restarts {
 
   /**
    * The process has ended.
-   * @param answeredMs milliseconds since its first answer; 0 when it never answered
+   * @param respondedMs milliseconds since its first answer; 0 when it never answered
    * @param asked `restart`: its exit code asks for a restart
    * @returns milliseconds before the next start
    */
-  pauseAfter(answeredMs: number, asked: 'restart' | 'nothing'): number {
+  pauseAfter(respondedMs: number, asked: 'restart' | 'nothing'): number {
     this.#count += 1;
-    if (answeredMs >= HEALTHY_MS) this.#failures = 0;
+    if (respondedMs >= HEALTHY_MS) this.#failures = 0;
     if (asked === 'restart') return 0;
     this.#failures += 1;
     return PAUSES_MS[Math.min(this.#failures, PAUSES_MS.length) - 1] ?? 0;

@@ -40,11 +40,11 @@ export class Silence {
     return Math.max(0, now - this.#heardAt);
   }
 
-  /** Whether it waits for a CPU, and has had too little time on one to respond within `limitMs`. */
-  isStarved({ usedMs, isRunnable }: CpuUse, limitMs: number): boolean {
+  /** Whether it waits for a CPU, and has had too little time on one to respond within `timeoutMs`. */
+  isStarved({ usedMs, isRunnable }: CpuUse, timeoutMs: number): boolean {
     this.#usedBeforeMs ??= usedMs;
     if (isRunnable) this.#idle = undefined;
-    return isRunnable && usedMs - this.#usedBeforeMs < limitMs / 4;
+    return isRunnable && usedMs - this.#usedBeforeMs < timeoutMs / 4;
   }
 
   /** @param usedMs processor time that the process has used since its start */

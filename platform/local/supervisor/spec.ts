@@ -45,7 +45,7 @@ export interface Launch {
 /** How a run failed. */
 export interface Ending {
   /** Milliseconds since the process first answered; 0 when it never did. */
-  readonly answeredMs: number;
+  readonly respondedMs: number;
   /** Whether SIGKILL ended it. */
   readonly wasKilled: boolean;
   /** Why it could not be started. */
@@ -91,7 +91,7 @@ export interface ProcessSpec {
   /** Asks the process to end, by SIGTERM unless given. After an error it is killed at once. */
   readonly askToStop?: (pid: number) => Promise<void>;
   /** So long the process may take to end after `askToStop`, ms. Then its group gets SIGKILL. */
-  readonly stopLimitMs: number;
+  readonly stopTimeoutMs: number;
   /** Answers once the process is up: then its state is `running`. */
   readonly ready: Probe;
   /** Asked while the process runs. Without it the process is never killed for silence. */

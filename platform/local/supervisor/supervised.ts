@@ -34,7 +34,7 @@ interface Run extends Identity {
 }
 
 /** How a run ended. */
-interface Outcome extends Omit<Ending, 'answeredMs'> {
+interface Outcome extends Omit<Ending, 'respondedMs'> {
   readonly asked: 'restart' | 'nothing';
 }
 
@@ -48,7 +48,7 @@ export class Supervised {
   readonly #restarts = new Restarts();
   #state: State = 'stopped';
   /** When the current run first answered. */
-  #answeredAt: number | undefined;
+  #respondedAt: number | undefined;
   #run: Run | undefined;
   /** Settles when the current run has ended. */
   #over: Promise<void> = Promise.resolve();
@@ -86,12 +86,12 @@ export class Supervised {
     clearTimeout(this.#pause);
     this.#preparing.abort();
     if (this.#run === undefined) return this.#over;
-    const { askToStop: ask = sendSigterm, stopLimitMs: limitMs } = this.spec;
-    const how = await endGroup({ pid: this.#run.pid, ask, ended: this.#over, limitMs });
+    const { askToStop: ask = sendSigterm, stopTimeoutMs: timeoutMs } = this.spec;
+    const how = await endGroup({ pid: this.#run.pid, ask, ended: this.#over, timeoutMs });
     if (how === 'ended') return;
     this.#listener.onEvent(
       'PROCESS_STOP_TIMEOUT',
-      `did not stop within ${limitMs / 1000} s and was killed`,
+      `did not stop within ${timeoutMs / 1000} s and was killed`,
     );
   }
 
@@ -102,16 +102,16 @@ export class Supervised {
 
   /** One run, from its preparation to the timer of the next one. Never rejects. */
   async #live(): Promise<void> {
-    this.#answeredAt = undefined;
+    this.#respondedAt = undefined;
     const { signal } = (this.#preparing = new AbortController());
     const { asked, ...ending } = await this.#runOnce(signal);
     const now = performance.now();
-    const answeredMs = now - (this.#answeredAt ?? now);
+    const respondedMs = now - (this.#respondedAt ?? now);
     if (!signal.aborted) this.#enter(asked === 'restart' ? 'starting' : 'backing-off');
     const isRepaired =
-      asked === 'nothing' && (await this.#recover({ ...ending, answeredMs }, signal));
+      asked === 'nothing' && (await this.#recover({ ...ending, respondedMs }, signal));
     if (signal.aborted) return this.#listener.onChange();
-    const pauseMs = this.#restarts.pauseAfter(answeredMs, isRepaired ? 'restart' : asked);
+    const pauseMs = this.#restarts.pauseAfter(respondedMs, isRepaired ? 'restart' : asked);
     this.#pause = setTimeout(() => this.start(), pauseMs);
   }
 
@@ -217,7 +217,7 @@ export class Supervised {
     };
     const onReady = (): void => {
       if (this.#state !== 'starting') return;
-      this.#answeredAt = performance.now();
+      this.#respondedAt = performance.now();
       this.#enter('running');
       if (this.restarts > 0)
         this.#listener.onEvent('PROCESS_RESTARTED', `is running again, pid ${run.pid}`);

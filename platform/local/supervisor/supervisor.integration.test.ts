@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { groupMembers, identify } from '../../../common/system/processes.ts';
 import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 import { freePorts } from '../../../proof/harness/ports.ts';
-import { waitFor } from '../../../testing/wait.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
 import type { ProcessKind } from '../../status/process.ts';
 import {
   endLeftovers,
@@ -25,18 +25,18 @@ const DEAF = `${SERVER} process.on('SIGTERM', () => {});`;
 /** A master with a worker that outlives it, as nginx's do. */
 const MASTER = `require('node:child_process').spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)']); ${SERVER}`;
 
-let folder: string;
+let directory: string;
 let supervisor: Supervisor;
 
 beforeEach(() => {
-  folder = temporaryDirectory('holdfast-supervisor-');
+  directory = temporaryDirectory('holdfast-supervisor-');
   const self = identify(process.pid);
   assert.ok(self);
   supervisor = new Supervisor({
     self,
     statusPort: 1,
-    recordPath: join(folder, 'supervisor.json'),
-    logFile: join(folder, 'supervisor.log'),
+    recordPath: join(directory, 'supervisor.json'),
+    logFile: join(directory, 'supervisor.log'),
   });
 });
 
@@ -52,10 +52,10 @@ async function specOf(
     name,
     kind: 'web',
     launch: () => ({ argv: [process.execPath, '-e', script], env: { PORT: String(port) } }),
-    cwd: folder,
+    cwd: directory,
     port,
-    logFile: join(folder, `${name}.log`),
-    stopLimitMs: 5000,
+    logFile: join(directory, `${name}.log`),
+    stopTimeoutMs: 5000,
     ready: { port, path: '/' },
     ...more,
   };
@@ -139,7 +139,7 @@ test('all stop in order, and one that does not stop is killed', LIMIT, async () 
     ['nginx-0', 'nginx'],
   ] as const)
     supervisor.start(await specOf(name, SERVER, { kind }));
-  supervisor.start(await specOf('web-0', DEAF, { stopLimitMs: 300 }));
+  supervisor.start(await specOf('web-0', DEAF, { stopTimeoutMs: 300 }));
   await waitFor('all run', () => supervisor.processes.every(({ state }) => state === 'running'));
   const order: ProcessKind[] = [];
   await supervisor.stop((kind) => order.push(kind));
@@ -149,7 +149,7 @@ test('all stop in order, and one that does not stop is killed', LIMIT, async () 
     supervisor.processes.map(({ state, pid }) => [state, pid]),
     Array.from({ length: 4 }, () => ['stopped', null]),
   );
-  assert.equal(existsSync(join(folder, 'supervisor.json')), false);
+  assert.equal(existsSync(join(directory, 'supervisor.json')), false);
 });
 
 test('a process that asks for a restart gets it without a pause', LIMIT, async () => {
@@ -201,14 +201,14 @@ test('the record names the supervisor and every living process', LIMIT, async ()
   supervisor.start(await specOf('web-0', SERVER));
   await running('web-0');
   assert.deepEqual(
-    readRecord(join(folder, 'supervisor.json'))?.processes.map(({ name, pid }) => [name, pid]),
+    readRecord(join(directory, 'supervisor.json'))?.processes.map(({ name, pid }) => [name, pid]),
     [['web-0', pidOf('web-0')]],
   );
-  assert.equal(runningRecord(join(folder, 'supervisor.json'))?.supervisor.pid, process.pid);
+  assert.equal(runningRecord(join(directory, 'supervisor.json'))?.supervisor.pid, process.pid);
 });
 
 test('a record that could not be written is written later, and said once', LIMIT, async () => {
-  const path = join(folder, 'supervisor.json');
+  const path = join(directory, 'supervisor.json');
   mkdirSync(`${path}.next`);
   supervisor.start(await specOf('web-0', SERVER));
   await running('web-0');
@@ -221,7 +221,7 @@ test('a record that could not be written is written later, and said once', LIMIT
 });
 
 test('a record whose supervisor is gone does not count as running', () => {
-  const path = join(folder, 'supervisor.json');
+  const path = join(directory, 'supervisor.json');
   writeRecord(path, {
     supervisor: { pid: process.pid, born: 'another time' },
     statusPort: 1,
@@ -267,7 +267,7 @@ test('what a killed supervisor left is ended, but no other process', LIMIT, asyn
   };
   await endLeftovers(
     processes,
-    () => ({ askToStop, stopLimitMs: 5000 }),
+    () => ({ askToStop, stopTimeoutMs: 5000 }),
     () => {},
   );
   assert.deepEqual(asked, [left]);
@@ -281,5 +281,5 @@ test('the output of a process is in its log file', LIMIT, async () => {
     await specOf('web-0', `console.log('hello'); console.error('world'); ${SERVER}`),
   );
   await running('web-0');
-  assert.equal(readFileSync(join(folder, 'web-0.log'), 'utf8'), 'hello\nworld\n');
+  assert.equal(readFileSync(join(directory, 'web-0.log'), 'utf8'), 'hello\nworld\n');
 });

@@ -6,9 +6,9 @@ import { OBSERVED_MS, Silence } from './silence.ts';
 import type { Patience, Probe } from './spec.ts';
 
 /** Milliseconds between two probes of a process that starts, and the time for each answer. */
-const [START_EVERY_MS, START_ANSWER_MS] = [100, 5000];
+const [START_EVERY_MS, START_RESPONSE_MS] = [100, 5000];
 /** A process with a liveness probe must answer for the first time within this; in milliseconds. */
-const START_LIMIT_MS = 60_000;
+const START_TIMEOUT_MS = 60_000;
 /** Milliseconds between two looks at a running process. It is asked at every second look. */
 const LOOK_EVERY_MS = 250;
 /** The status calls a process silent after two probes without an answer; in milliseconds. */
@@ -45,11 +45,11 @@ export async function watch(
   const { ready, alive, cpuUse } = watched;
   const startedAt = performance.now();
   const silence = new Silence(startedAt);
-  while (!signal.aborted && !(await answers(ready, START_ANSWER_MS))) {
+  while (!signal.aborted && !(await responds(ready, START_RESPONSE_MS))) {
     await pause(START_EVERY_MS, signal);
     const ms = performance.now() - startedAt;
-    if (alive === undefined || ms <= START_LIMIT_MS || signal.aborted) continue;
-    if (!silence.isStarved(cpuUse(), START_LIMIT_MS)) return watcher.onSilent(ms);
+    if (alive === undefined || ms <= START_TIMEOUT_MS || signal.aborted) continue;
+    if (!silence.isStarved(cpuUse(), START_TIMEOUT_MS)) return watcher.onSilent(ms);
   }
   if (signal.aborted) return;
   watcher.onReady();
@@ -64,7 +64,7 @@ async function watchSilence(
   const silence = new Silence(performance.now());
   const ask = async (): Promise<void> => {
     // Asked again before the last answer: each says that the process works, however late it is.
-    if (await answers(alive, alive.busyMs)) silence.heard(performance.now());
+    if (await responds(alive, alive.busyMs)) silence.heard(performance.now());
   };
   for (let looks = 0; ; looks += 1) {
     if (looks % 2 === 0) void ask();
@@ -91,13 +91,13 @@ const pause = (ms: number, signal: AbortSignal): Promise<void> =>
  * answer counts, since it shows that the process lives.
  * @param timeoutMs milliseconds for the answer
  */
-export function answers({ port, path }: Probe, timeoutMs: number): Promise<boolean> {
+export function responds({ port, path }: Probe, timeoutMs: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host: LOOPBACK, port });
-    const settle = (answered: boolean): void => {
+    const settle = (responded: boolean): void => {
       clearTimeout(late);
       socket.destroy();
-      resolve(answered);
+      resolve(responded);
     };
     const late = setTimeout(() => settle(false), timeoutMs);
     socket.once('connect', () => {

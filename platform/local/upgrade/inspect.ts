@@ -38,8 +38,8 @@ export async function inspectPrograms(
 }
 
 async function findIn(directory: string): Promise<MysqlPrograms> {
-  const folders = ['.', 'bin', 'sbin'].map((name) => resolve(directory, name));
-  const found = await programsIn(folders, 'mysql', NAMES.mysql);
+  const directories = ['.', 'bin', 'sbin'].map((name) => resolve(directory, name));
+  const found = await programsIn(directories, 'mysql', NAMES.mysql);
   if (found !== undefined) return found as unknown as MysqlPrograms;
   throw new Problem(
     `${directory} is not an installation of MySQL 8.4 or later. With --to, name the directory ` +

@@ -83,7 +83,7 @@ function relaySpec({ dataDir, config }: StackParts, { hub }: VirtualNetwork): Pr
       writeJson(file, content);
       signalProcess(pid, 'SIGHUP');
     },
-    stopLimitMs: 2000,
+    stopTimeoutMs: 2000,
     ready: probe,
     alive: { ...probe, ...RELAY_PATIENCE },
   };
@@ -128,7 +128,7 @@ function keepalivedSpec(
       signalGroup(pid, 'SIGCONT');
       signalProcess(pid, 'SIGTERM');
     },
-    stopLimitMs: 8000,
+    stopTimeoutMs: 8000,
     ready: probe,
     alive: { ...probe, ...NODE_PATIENCE, isPaused: () => isPaused(directory) },
   };

@@ -7,7 +7,7 @@ import { DRILL_LOAD, type LoadOptions, startLoad } from '../../load/load.ts';
 import { fill, requireSpace } from '../large/fill.ts';
 import { type Observed, Observer } from '../large/observer.ts';
 import {
-  LIMIT_MS,
+  TIMEOUT_MS,
   backupIdle,
   binlogsUploaded,
   holdfast,
@@ -78,7 +78,7 @@ async function withStack(context: BenchContext, gigabytes: number): Promise<Figu
     say('waiting for the upload of the binary logs');
     await binlogsUploaded(stack, signal);
     await purgeBinlogs(stack);
-    await stack.waitForHealth(LIMIT_MS, signal);
+    await stack.waitForHealth(TIMEOUT_MS, signal);
     const figures = await underLoad({ ...context, say }, own, stack);
     const { pid, processes, operator } = await stack.status();
     const ours = processes.filter(({ kind }) => NODE_PROCESSES.has(kind));

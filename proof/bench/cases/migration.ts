@@ -119,7 +119,7 @@ async function writePauses(setup: Setup): Promise<Row> {
     if (round > 1) await migrate(setup, 'back', '--yes');
     await using before = startClient({ port: source.port, password });
     await using after = startClient({ port: gateway.port, password });
-    const wait = { what: 'A write', limitMs: 30_000, signal };
+    const wait = { what: 'A write', timeoutMs: 30_000, signal };
     await until(wait, () => before.times[0] ?? null);
     await migrate(setup, 'cutover', '--yes');
     pauses.push((await until(wait, () => after.times[0] ?? null)) - Math.max(...before.times));

@@ -4,7 +4,7 @@ import { signalProcess } from '../../../common/system/processes.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { primaryOf } from '../../drills/stack/table.ts';
 import { fill, requireSpace } from '../large/fill.ts';
-import { LIMIT_MS } from '../large/operations.ts';
+import { TIMEOUT_MS } from '../large/operations.ts';
 import { figure, rowOf, type Row } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
 import { startStack } from '../servers/own-stack.ts';
@@ -23,7 +23,7 @@ async function stackWith(context: BenchContext, bytes: number): Promise<Stack> {
   say(`starting a stack with ${figure(bytes / 1e6)} MB`);
   const { stack } = testBed.use(await startStack(testBed));
   await fill(stack, bytes, context);
-  await stack.waitForHealth(LIMIT_MS, signal);
+  await stack.waitForHealth(TIMEOUT_MS, signal);
   return stack;
 }
 
@@ -41,7 +41,7 @@ async function killAndRecover({ signal, seconds }: BenchContext, stack: Stack): 
   await Promise.race([...writers, sleep(seconds * 1000, undefined, { signal })]);
   const [killedMs, killedAt] = [performance.now(), new Date().toISOString()];
   signalProcess(pid, 'SIGKILL');
-  const wait = { what: `The recovery of ${primary}`, limitMs: LIMIT_MS, everyMs: 100, signal };
+  const wait = { what: `The recovery of ${primary}`, timeoutMs: TIMEOUT_MS, everyMs: 100, signal };
   return until(wait, async () => {
     const { operator } = await stack.status();
     if (operator?.situation !== 'healthy' || operator.primary === primary) return null;

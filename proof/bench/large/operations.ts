@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { RowDataPacket } from 'mysql2/promise';
 import { until } from '../../../common/async/wait.ts';
 import { signalProcess } from '../../../common/system/processes.ts';
-import { memberFolder } from '../../../servers/mysql/files.ts';
+import { memberDirectory } from '../../../servers/mysql/files.ts';
 import type { OwnStack } from '../../drills/stack/own.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { primaryOf, withSql } from '../../drills/stack/table.ts';
@@ -14,7 +14,7 @@ import { backupStatus } from './observer.ts';
 /* What the benchmark `large-database` times. */
 
 /** Only ends a benchmark that hangs. */
-export const LIMIT_MS = 4 * 3600 * 1000;
+export const TIMEOUT_MS = 4 * 3600 * 1000;
 const EVERY_MS = 500;
 
 const eventually = (
@@ -22,7 +22,10 @@ const eventually = (
   signal: AbortSignal,
   look: () => Promise<boolean>,
 ): Promise<true> =>
-  until({ what, limitMs: LIMIT_MS, everyMs: EVERY_MS, signal }, async () => (await look()) || null);
+  until(
+    { what, timeoutMs: TIMEOUT_MS, everyMs: EVERY_MS, signal },
+    async () => (await look()) || null,
+  );
 
 /** Waits until all that has been written so far can be restored. */
 export async function binlogsUploaded(stack: Stack, signal: AbortSignal): Promise<void> {
@@ -53,14 +56,14 @@ export async function reseed(stack: Stack, signal: AbortSignal): Promise<void> {
   if (pid === undefined) throw new Error(`${name} is not running.`);
   // First, since the supervisor restarts mysqld sooner than gigabytes are deleted.
   const lost = join(stack.dataDir, 'lost');
-  renameSync(memberFolder(join(stack.dataDir, name)).data, lost);
+  renameSync(memberDirectory(join(stack.dataDir, name)).data, lost);
   signalProcess(pid, 'SIGKILL');
   await rm(lost, { recursive: true, maxRetries: 3 });
   const cloned = "SELECT 1 FROM performance_schema.clone_status WHERE STATE = 'Completed'";
   await eventually(`The re-seed of ${name}`, signal, () =>
     withSql(stack, name, async (sql) => (await sql.query<RowDataPacket[]>(cloned))[0].length > 0),
   );
-  await stack.waitForHealth(LIMIT_MS, signal);
+  await stack.waitForHealth(TIMEOUT_MS, signal);
 }
 
 /** Waits until a full backup is verified, and the prune and the check after it are over. */

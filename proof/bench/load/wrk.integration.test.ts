@@ -10,7 +10,7 @@ import { trafficOf } from './traffic.ts';
 import { wrk } from './wrk.ts';
 
 const LIMIT = { timeout: 60_000 };
-const ANSWER_MS = 5;
+const RESPONSE_MS = 5;
 const TRAFFIC = trafficOf([
   { method: 'GET', path: '/page?start=0' },
   { method: 'POST', path: '/rows', body: '{"a":"b c"}' },
@@ -33,7 +33,7 @@ test('wrk sends every request, and counts those that failed', LIMIT, async (t) =
         seen.set(key, (seen.get(key) ?? 0) + 1);
         setTimeout(
           () => response.writeHead(request.url === '/missing' ? 404 : 200).end('ok'),
-          ANSWER_MS,
+          RESPONSE_MS,
         );
       });
   });
@@ -53,7 +53,7 @@ test('wrk sends every request, and counts those that failed', LIMIT, async (t) =
     Math.min(...counts) > 0.8 * Math.max(...counts),
     `each as often as the others: ${counts.join(', ')}`,
   );
-  assert.ok(result.perSecond > 10 && result.p99Ms >= ANSWER_MS - 1, JSON.stringify(result));
+  assert.ok(result.perSecond > 10 && result.p99Ms >= RESPONSE_MS - 1, JSON.stringify(result));
   const missing = seen.get('GET /missing  ') ?? 0;
   assert.ok(
     Math.abs(result.failed - missing) <= 4,

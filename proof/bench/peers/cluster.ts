@@ -7,7 +7,7 @@ export interface Endpoint {
   readonly pids: readonly number[];
 }
 
-export interface Member {
+export interface PeerMember {
   readonly port: number;
   readonly pid: number;
   /** The caller ends the session. */
@@ -16,8 +16,8 @@ export interface Member {
 
 /** A cluster's current processes. */
 export interface Topology {
-  readonly primary: Member;
-  readonly replicas: readonly Member[];
+  readonly primary: PeerMember;
+  readonly replicas: readonly PeerMember[];
   /** Where its applications connect. */
   readonly endpoint: Endpoint;
   /** All processes except the endpoint's. */

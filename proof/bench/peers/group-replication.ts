@@ -6,7 +6,7 @@ import { programOf } from '../../../common/system/processes.ts';
 import { freePorts } from '../../harness/ports.ts';
 import { createApplication } from '../servers/application.ts';
 import type { TestBed } from '../servers/test-bed.ts';
-import type { Cluster, Member, Topology } from './cluster.ts';
+import type { Cluster, PeerMember, Topology } from './cluster.ts';
 import { type Group, metadataRoute, type Ports } from './router-metadata.ts';
 import { startRouter } from './router.ts';
 import { ADMIN, startServer } from './stock.ts';
@@ -71,7 +71,7 @@ async function reserve(): Promise<readonly Ports[]> {
   });
 }
 
-async function join(member: Member, isFirst: boolean): Promise<void> {
+async function join(member: PeerMember, isFirst: boolean): Promise<void> {
   using root = await member.root();
   await root.query('SET GLOBAL group_replication_bootstrap_group = ?', [isFirst]);
   await root.query(
@@ -84,15 +84,18 @@ async function join(member: Member, isFirst: boolean): Promise<void> {
 }
 
 /** @returns the primary */
-const untilOnline = (members: readonly Member[], signal: AbortSignal): Promise<Member> =>
-  until({ what: 'Waiting for all members of the group', limitMs: ONLINE_MS, signal }, async () => {
-    for (const member of members) {
-      using root = await member.root();
-      const [[row]] = await root.query<RowDataPacket[]>(
-        `SELECT COUNT(*) AS online, @@super_read_only AS readOnly
+const untilOnline = (members: readonly PeerMember[], signal: AbortSignal): Promise<PeerMember> =>
+  until(
+    { what: 'Waiting for all members of the group', timeoutMs: ONLINE_MS, signal },
+    async () => {
+      for (const member of members) {
+        using root = await member.root();
+        const [[row]] = await root.query<RowDataPacket[]>(
+          `SELECT COUNT(*) AS online, @@super_read_only AS readOnly
         FROM performance_schema.replication_group_members WHERE member_state = 'ONLINE'`,
-      );
-      if (row?.['online'] === MEMBERS && row['readOnly'] === 0) return member;
-    }
-    return null;
-  });
+        );
+        if (row?.['online'] === MEMBERS && row['readOnly'] === 0) return member;
+      }
+      return null;
+    },
+  );

@@ -4,7 +4,7 @@ import { Problem } from '../../../common/errors/problem.ts';
 import type { Durability } from '../../../common/mysql/durability.ts';
 import { ROOT } from '../../../common/paths.ts';
 import { portsFrom } from '../../../platform/local/stack/layout.ts';
-import { memberFolder } from '../../../servers/mysql/files.ts';
+import { memberDirectory } from '../../../servers/mysql/files.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
 import { createApplication } from '../servers/application.ts';
 import { startStack } from '../servers/own-stack.ts';
@@ -50,7 +50,7 @@ export const holdfast = (
     };
     const wait = {
       what: `Applying durability ${durability}`,
-      limitMs: HEALTHY_MS,
+      timeoutMs: HEALTHY_MS,
       signal: testBed.signal,
     };
     await until(wait, async () => {
@@ -60,7 +60,7 @@ export const holdfast = (
       return modes?.every((mode) => mode === durability) === true || null;
     });
     using root = await (await healthy()).primary.root();
-    const optionFile = memberFolder(join(stack.dataDir, 'mysql-0')).settings;
+    const optionFile = memberDirectory(join(stack.dataDir, 'mysql-0')).settings;
     return { password: await createApplication(root), healthy, suspend, optionFile };
   });
 

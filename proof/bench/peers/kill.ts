@@ -7,7 +7,7 @@ import { writeThroughKill } from '../load/write-gap.ts';
 import { connectApplication, type Login } from '../servers/application.ts';
 import type { Cluster } from './cluster.ts';
 
-const RETRY = { what: 'An insert', limitMs: 120_000, everyMs: 10 };
+const RETRY = { what: 'An insert', timeoutMs: 120_000, everyMs: 10 };
 
 /** holdfast restarts a member at once only if it ran for ten seconds. That costs the failover CPU. */
 const UPTIME_SECONDS = 12;

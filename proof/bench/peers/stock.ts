@@ -4,13 +4,13 @@ import { LOOPBACK } from '../../../common/names.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { argvOf } from '../../../common/system/run.ts';
 import { findMysql } from '../../../platform/local/programs/programs.ts';
-import { memberFolder } from '../../../servers/mysql/files.ts';
-import { initialiseMember } from '../../../servers/mysql/initialize.ts';
+import { memberDirectory } from '../../../servers/mysql/files.ts';
+import { initializeMember } from '../../../servers/mysql/initialize.ts';
 import { freePorts } from '../../harness/ports.ts';
 import { connectSql } from '../../harness/sql.ts';
 import { createApplication } from '../servers/application.ts';
 import type { TestBed } from '../servers/test-bed.ts';
-import type { Cluster, Member } from './cluster.ts';
+import type { Cluster, PeerMember } from './cluster.ts';
 import { holdfast } from './holdfast.ts';
 
 /** The administrator of all servers that holdfast does not manage. */
@@ -36,19 +36,23 @@ const tuningIn = (optionFile: string): string =>
     .join('\n');
 
 /** Starts or restarts a MySQL server without holdfast. @param options further lines of my.cnf */
-export async function startServer(testBed: TestBed, port: number, options = ''): Promise<Member> {
+export async function startServer(
+  testBed: TestBed,
+  port: number,
+  options = '',
+): Promise<PeerMember> {
   const { mysqld } = await testBed.find(findMysql);
   const name = `mysql-${port}`;
-  const folder = memberFolder(testBed.directory(name));
-  await initialiseMember({ mysqld, folder, cacheDir: CACHE_DIR });
-  writeFileSync(folder.accounts, ACCOUNTS);
+  const directory = memberDirectory(testBed.directory(name));
+  await initializeMember({ mysqld, directory, cacheDir: CACHE_DIR });
+  writeFileSync(directory.accounts, ACCOUNTS);
   writeFileSync(
-    folder.settings,
+    directory.settings,
     `[mysqld]
 ${process.getuid?.() === 0 ? 'user = root' : ''}
-datadir = ${folder.data}
+datadir = ${directory.data}
 socket = ../mysqld.sock
-init_file = ${folder.accounts}
+init_file = ${directory.accounts}
 bind_address = ${LOOPBACK}
 port = ${port}
 server_id = ${port}
@@ -60,9 +64,9 @@ sync_binlog = 1
 innodb_flush_log_at_trx_commit = 1
 ${options}\n`,
   );
-  rmSync(`${folder.socket}.lock`, { force: true });
+  rmSync(`${directory.socket}.lock`, { force: true });
   const root = () => connectSql({ host: LOOPBACK, port, ...ADMIN, allowPublicKeyRetrieval: true });
-  const argv = argvOf(mysqld, [`--defaults-file=${folder.settings}`]);
+  const argv = argvOf(mysqld, [`--defaults-file=${directory.settings}`]);
   const pid = await testBed.start(name, argv, mysqld.env, async () => (await root()).end());
   return { port, pid, root };
 }

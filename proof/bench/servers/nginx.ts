@@ -23,7 +23,7 @@ export async function startUncachedNginx(
   for (const [index, healthPort] of healthPorts.entries()) {
     const directory = testBed.directory(`${name}-${index}`);
     const settings = {
-      folder: directory,
+      directory: directory,
       httpPort,
       healthPort,
       webPorts,
@@ -91,7 +91,7 @@ events { worker_connections ${CONNECTIONS}; }
 http {
   access_log off;
   keepalive_requests 1000000;
-${temporaryPaths({ folder: directory })}
+${temporaryPaths({ directory: directory })}
   proxy_cache_path "${directory}/cache" keys_zone=hello:1m use_temp_path=off;
   proxy_http_version 1.1;
   proxy_set_header Connection "";

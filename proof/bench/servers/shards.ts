@@ -14,7 +14,7 @@ export const threeShards = (testBed: TestBed): Promise<readonly [Stack, ...Stack
     testBed.say(`starting a stack with ${SHARDS} shards`);
     const own = testBed.use(await OwnStack.create({ shards: SHARDS }));
     const first = await own.start(signal);
-    const wait = { what: 'Adding the shards', limitMs: JOIN_MS, everyMs: 200, signal };
+    const wait = { what: 'Adding the shards', timeoutMs: JOIN_MS, everyMs: 200, signal };
     const [, ...further] = await until(wait, async () => {
       const { shards = [] } = await first.status();
       return shards.filter(({ joined }) => joined).length === SHARDS ? shards : null;

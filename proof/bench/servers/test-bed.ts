@@ -82,7 +82,7 @@ export class TestBed implements Found {
 
   /** A temporary directory. */
   readonly directory = (name: string): string => {
-    const directory = join(this.#guardian.folder, name);
+    const directory = join(this.#guardian.directory, name);
     mkdirSync(directory, { recursive: true });
     return directory;
   };
@@ -99,17 +99,17 @@ export class TestBed implements Found {
     probe: string | (() => Promise<void>),
   ): Promise<number> {
     this.signal.throwIfAborted();
-    const log = join(this.#guardian.folder, `${name}.log`);
+    const log = join(this.#guardian.directory, `${name}.log`);
     const server = new ServerProcess(this.#guardian, log);
     server.spawn(argv, env);
-    const wait = { what: `A response from ${name}`, limitMs: START_MS, signal: this.signal };
-    const answer = await until(wait, async () => {
+    const wait = { what: `A response from ${name}`, timeoutMs: START_MS, signal: this.signal };
+    const response = await until(wait, async () => {
       if (!server.running) return 'ended';
       if (typeof probe !== 'string') return await probe().then(() => 'ok');
       const limit = AbortSignal.any([this.signal, AbortSignal.timeout(1000)]);
       return (await fetch(probe, { signal: limit })).ok ? 'ok' : null;
     });
-    if (answer === 'ended')
+    if (response === 'ended')
       throw new Error(`${name} exited during startup:\n${readFileSync(log, 'utf8').slice(-2000)}`);
     return server.pid;
   }

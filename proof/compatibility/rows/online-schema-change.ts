@@ -55,7 +55,7 @@ class SchemaChange implements Workload {
     const record = (error: unknown): void => void this.errors.push(reasonOf(error));
     this.#running = Promise.all([this.#change().catch(record), this.#write().catch(record)]);
     const { asRoot, account, signal } = this.#database;
-    await until({ what: 'The start of the copy', limitMs: 60_000, signal }, async () => {
+    await until({ what: 'The start of the copy', timeoutMs: 60_000, signal }, async () => {
       // The client's increments reach the copy too, but begin at the other end.
       const [row] = await asRoot(`SELECT id FROM ${account.database}._orders_new WHERE id = 1`);
       return row ?? null;

@@ -24,7 +24,7 @@ import { CAUSES, type Cause } from './testing/causes.ts';
 const SPEEDUP = 30;
 /** Longer than the longest `for`, so that a false alarm has time to fire. */
 const NO_FAULT_MS = 65_000;
-const WAIT = { limitMs: 150_000, everyMs: 500 };
+const WAIT = { timeoutMs: 150_000, everyMs: 500 };
 const NAMESPACE = 'drill';
 const BACKUP_ALERTS = ['HoldfastBackupFailing', 'HoldfastBackupOverdue'];
 

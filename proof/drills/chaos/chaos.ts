@@ -17,7 +17,7 @@ export interface ChaosPlan<S extends Ground> {
   readonly load: LoadOptions;
   /** Default: two seconds before each fault, three after it. */
   readonly calm?: Calm;
-  /** Folder for the histories of rounds that went wrong. */
+  /** Directory for the histories of rounds that went wrong. */
   readonly outDir: string;
   /** Time limit for the stack to be healthy after a fault. */
   readonly healMs: number;

@@ -51,7 +51,7 @@ export const longTransaction =
   };
 
 const PAUSE_MS = 3000;
-const ANSWER_MS = 60_000;
+const RESPONSE_MS = 60_000;
 
 /** Many clients connect at once. Each asks for a page, waits, and asks for another one. */
 export const storm = (clients: number): Fault<Ground> =>
@@ -74,10 +74,13 @@ export const storm = (clients: number): Fault<Ground> =>
 async function visit(url: string, index: number): Promise<string> {
   let connections = 0;
   const clock = { now: () => performance.now(), nextConnection: () => (connections += 1) };
-  const client = new Client([url], ANSWER_MS, clock);
+  const client = new Client([url], RESPONSE_MS, clock);
   const ask = async (start: number): Promise<string> => {
-    const answer = await client.ask({ method: 'GET', path: `${API_PATH}?start=${start}&limit=1` });
-    return answer.kind === 'whole' ? String(answer.status) : answer.reason;
+    const response = await client.ask({
+      method: 'GET',
+      path: `${API_PATH}?start=${start}&limit=1`,
+    });
+    return response.kind === 'whole' ? String(response.status) : response.reason;
   };
   const first = await ask(index);
   await sleep(PAUSE_MS);

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { RowDataPacket } from 'mysql2/promise';
 import { count, parseGtidSet } from '../../../common/gtid/set.ts';
 import { DATABASE, TABLES } from '../../../common/names.ts';
-import { memberFolder } from '../../../servers/mysql/files.ts';
+import { memberDirectory } from '../../../servers/mysql/files.ts';
 import type { Fault, Ground, Stage } from '../scenario.ts';
 import { valueOn, withSql } from '../stack/table.ts';
 import { waitUntil } from '../wait.ts';
@@ -66,7 +66,7 @@ async function wipe(
   for (const victim of victims) kill(victim, steps);
   for (const victim of victims) {
     await gone(victim, signal);
-    rmSync(memberFolder(join(stack.dataDir, victim.name)).data, { recursive: true });
+    rmSync(memberDirectory(join(stack.dataDir, victim.name)).data, { recursive: true });
   }
   steps.did(`The data of ${victims.map(({ name }) => name).join(' and ')} was deleted.`);
 }

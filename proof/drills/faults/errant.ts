@@ -14,7 +14,7 @@ import { isSameLineage } from '../../../common/mysql/lineage.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { argvOf, run } from '../../../common/system/run.ts';
 import { findMysql } from '../../../platform/local/programs/programs.ts';
-import { memberFolder } from '../../../servers/mysql/files.ts';
+import { memberDirectory } from '../../../servers/mysql/files.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { primaryOf, valueOn, withSql } from '../stack/table.ts';
 import { waitUntil } from '../wait.ts';
@@ -75,7 +75,7 @@ async function hang(stage: Stage, victim: Victim, steps: Steps): Promise<void> {
   steps.saw(await withSql(stack, victim.name, (sql) => commitsBlocked(stage, sql)));
 }
 
-/** Waits until a commit on the session's member lacks its acknowledgement. */
+/** Waits until a commit on the session's member lacks its acknowledgment. */
 export const commitsBlocked = ({ signal }: Stage, sql: Connection): Promise<string> =>
   waitUntil({ signal, everyMs: 5 }, 'A blocked commit', async () => {
     const status = "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_source_wait_sessions'";
@@ -95,7 +95,7 @@ async function frozen(stage: Stage, victim: Victim, steps: Steps): Promise<void>
 
 /** The transactions in a member's saved binlogs that the primary does not have. */
 async function savedErrants({ stack, signal }: Stage, name: string): Promise<GtidSet> {
-  const { binlogsKept } = memberFolder(join(stack.dataDir, name));
+  const { binlogsKept } = memberDirectory(join(stack.dataDir, name));
   const entries = existsSync(binlogsKept)
     ? readdirSync(binlogsKept, { recursive: true, withFileTypes: true })
     : [];

@@ -38,7 +38,7 @@ export async function buildBacklog(
 /** The old primary stays frozen so long after the promotion, so that it cannot acknowledge. */
 const STAYS_FROZEN_MS = 5000;
 
-/** The primary freezes. The next one needs an acknowledgement from a replica with a backlog. */
+/** The primary freezes. The next one needs an acknowledgment from a replica with a backlog. */
 export const frozenWithBacklog = (forMs: number): Fault =>
   inSteps(async (stage, steps) => {
     const [victim, lagging] = [await primary(stage), await replica(stage)];

@@ -30,7 +30,7 @@ export async function whileProbing<T>(
   };
   const nextResponse = (): Promise<true> => {
     const count = responses.length;
-    const wait = { what: `A response from ${url}`, limitMs: FIRST_RESPONSE_MS, everyMs: 5 };
+    const wait = { what: `A response from ${url}`, timeoutMs: FIRST_RESPONSE_MS, everyMs: 5 };
     return until(wait, () => responses.length > count || null);
   };
   const timer = setInterval(probe, EVERY_MS);

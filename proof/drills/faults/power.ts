@@ -208,7 +208,7 @@ export const powerCutDuringCatchUp: Fault = inSteps(async (stage, steps) => {
 });
 
 /** Commits that only the replica that caught up acknowledges. */
-const SOLE_ACKNOWLEDGEMENTS = 50;
+const SOLE_ACKNOWLEDGMENTS = 50;
 
 /**
  * The last writes are in one relay log only, after the backlog. They are lost unless the backlog
@@ -231,11 +231,11 @@ export const powerCutAfterCatchUp: Fault = inSteps(async (stage, steps) => {
     steps.did(`${other.name} was frozen.`);
     using _frozen = suspend(other);
     await frozen(other, signal);
-    const enough = (await committed()) + SOLE_ACKNOWLEDGEMENTS;
+    const enough = (await committed()) + SOLE_ACKNOWLEDGMENTS;
     await waitUntil({ signal }, `Acknowledgements by ${lagging.name}`, async () =>
       (await committed()) >= enough ? true : null,
     );
-    steps.saw(`${lagging.name} alone acknowledged ${SOLE_ACKNOWLEDGEMENTS} commits or more.`);
+    steps.saw(`${lagging.name} alone acknowledged ${SOLE_ACKNOWLEDGMENTS} commits or more.`);
     await cutPower(stage, processes, steps);
   });
 });

@@ -21,7 +21,7 @@ import { Visitors } from './visitors.ts';
 const MAIN = programPath('cli/main.ts');
 const CUT = programPath('platform/local/virtual-ip/cut.ts');
 const NOBODY = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : undefined;
-const LIMIT_MS = 180_000;
+const TIMEOUT_MS = 180_000;
 
 const succeeds = (program: string, ...args: string[]) =>
   spawnSync(program, args, { ...NOBODY, cwd: '/' }).status === 0;
@@ -74,15 +74,16 @@ slowTest(
       supervisor.kill('SIGTERM');
       await Promise.all([exited, visitors.replace(0)]);
     });
-    const stack = await until({ what: 'The start', limitMs: LIMIT_MS, everyMs: 200 }, async () =>
-      supervisor.exitCode === null ? Stack.find(dataDir) : 'exited',
+    const stack = await until(
+      { what: 'The start', timeoutMs: TIMEOUT_MS, everyMs: 200 },
+      async () => (supervisor.exitCode === null ? Stack.find(dataDir) : 'exited'),
     );
     assert.ok(stack !== 'exited');
-    await stack.waitForHealth(LIMIT_MS, t.signal);
+    await stack.waitForHealth(TIMEOUT_MS, t.signal);
 
     const states = (...expected: string[]) =>
       until(
-        { what: `Waiting for ${expected.join()}`, limitMs: LIMIT_MS, everyMs: 200 },
+        { what: `Waiting for ${expected.join()}`, timeoutMs: TIMEOUT_MS, everyMs: 200 },
         async () => {
           const { virtualIp } = await stack.status();
           return virtualIp?.nodes.map(({ state }) => state).join() === expected.join()

@@ -45,10 +45,10 @@ export class Visitors {
     const registry = { now: () => performance.now(), nextConnection: () => 0 };
     const client = new Client(this.#urls, RESPONSE_MS, registry);
     while (!signal.aborted) {
-      const answer = await client.ask({ method: 'GET', path: `${API_PATH}?limit=1` });
+      const response = await client.ask({ method: 'GET', path: `${API_PATH}?limit=1` });
       this.#requests += 1;
-      if (answer.kind === 'broken') this.#failures.push(answer.reason);
-      else if (answer.status !== 200) this.#failures.push(`HTTP ${answer.status}`);
+      if (response.kind === 'broken') this.#failures.push(response.reason);
+      else if (response.status !== 200) this.#failures.push(`HTTP ${response.status}`);
       await sleep(PAUSE_MS);
     }
     client.close();

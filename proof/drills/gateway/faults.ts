@@ -49,7 +49,7 @@ async function commitsWaiting(stage: Stage, sql: Connection): Promise<string> {
 const killedDuringCommits: Fault = inSteps(async (stage, steps) => {
   const [victim, epoch] = [await primary(stage), await epochOf(stage)];
   await withSql(stage.stack, victim.name, async (sql) => {
-    using _acknowledgements = cut(stage, ['replicas'], victim, 'to');
+    using _acknowledgments = cut(stage, ['replicas'], victim, 'to');
     steps.saw(await commitsWaiting(stage, sql));
     kill(victim, steps);
     await gone(victim, stage.signal);

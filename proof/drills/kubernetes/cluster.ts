@@ -112,7 +112,7 @@ export class Cluster extends InstalledStack implements StackUnderTest {
     return await openSession(port, this.password(user), user, this.#tls);
   }
 
-  async waitForHealth(limitMs: number, signal: AbortSignal): Promise<void> {
+  async waitForHealth(timeoutMs: number, signal: AbortSignal): Promise<void> {
     const look = async (): Promise<readonly string[]> => {
       const [snapshot, operator] = await Promise.all([
         this.snapshot(signal),
@@ -121,6 +121,6 @@ export class Cluster extends InstalledStack implements StackUnderTest {
       return problemsOfCluster(snapshot, operator, this.memberNames);
     };
     const silent = 'the Kubernetes API is not responding';
-    await untilHealthy({ look, silent, limitMs, everyMs: HEALTH_EVERY_MS }, signal);
+    await untilHealthy({ look, silent, timeoutMs, everyMs: HEALTH_EVERY_MS }, signal);
   }
 }

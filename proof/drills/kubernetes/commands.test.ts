@@ -19,12 +19,12 @@ test('a missing command is named before anything is broken', () => {
 });
 
 test('a command runs in a shell, and its failure has its own words', async () => {
-  const folder = temporaryDirectory('holdfast-commands-');
+  const directory = temporaryDirectory('holdfast-commands-');
   const commands = {
-    'node-cut': `printf '%s' "{node}" >${folder}/cut`,
+    'node-cut': `printf '%s' "{node}" >${directory}/cut`,
     'node-heal': 'echo "no such node: {node}" >&2; exit 3',
   };
   await runCommand(commands, 'node-cut', 'node2');
-  assert.equal(readFileSync(join(folder, 'cut'), 'utf8'), 'node2');
+  assert.equal(readFileSync(join(directory, 'cut'), 'utf8'), 'node2');
   await assert.rejects(runCommand(commands, 'node-heal', 'node9'), /failed: no such node: node9$/);
 });

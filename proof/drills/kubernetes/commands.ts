@@ -21,7 +21,7 @@ export type CommandName = keyof typeof COMMANDS;
 export type Commands = Partial<Readonly<Record<CommandName, string>>>;
 
 /** A node may need a while to start. */
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 /** The line for the shell. @throws Problem when there is no such command */
 export function commandLine(commands: Commands, name: CommandName, node: string): string {
@@ -40,5 +40,5 @@ export function demand(commands: Commands, ...names: readonly CommandName[]): vo
 
 export async function runCommand(commands: Commands, name: CommandName, node = ''): Promise<void> {
   // Without the drill's signal: an interrupted drill must still undo its fault.
-  await runProgram(['sh', '-c', commandLine(commands, name, node)], { limitMs: LIMIT_MS });
+  await runProgram(['sh', '-c', commandLine(commands, name, node)], { timeoutMs: TIMEOUT_MS });
 }

@@ -13,7 +13,7 @@ import { Forwards } from '../../../platform/kubernetes/forwards.ts';
 import { servedCertificate } from '../../../platform/kubernetes/testing.ts';
 import { startLoad } from '../../../service/testing/load.ts';
 import { slowTest } from '../../../testing/tiers.ts';
-import { waitFor } from '../../../testing/wait.ts';
+import { waitFor } from '../../harness/wait.ts';
 import { problemsOfMembers } from '../stack/health.ts';
 import { Application } from './testing/application.ts';
 import { drill, NAMESPACE, missingCommands } from './testing/drill.ts';

@@ -10,7 +10,7 @@ import {
   replaceCertificateUnderLoad,
 } from '../../../service/access/testing/scenarios.ts';
 import { slowTest } from '../../../testing/tiers.ts';
-import { waitFor } from '../../../testing/wait.ts';
+import { waitFor } from '../../harness/wait.ts';
 import { Installation, URLS } from './testing/installation.ts';
 
 const installation = new Installation('holdfast-edge', [
@@ -24,7 +24,7 @@ const installation = new Installation('holdfast-edge', [
 const HTTPS_URLS = process.env['HOLDFAST_HTTPS_URLS']?.split(',');
 
 slowTest('an installation with HTTPS and tokens', { timeout: 900_000 }, async (t) => {
-  const run = (...words: string[]) => installation.run(words, { limitMs: 300_000 });
+  const run = (...words: string[]) => installation.run(words, { timeoutMs: 300_000 });
   await installation.prepare(t);
   const selector = (component: string) => `--selector=${LABELS.component}=${component}`;
   const logsOf = (pods: string) => run('logs', pods, '--all-containers', '--tail=-1');

@@ -75,7 +75,7 @@ async function inPod(stage: ClusterStage): Promise<Host> {
     const input = JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
     await kubectl.run(['create', '-f', '-'], { input, signal });
     const wait = ['wait', '--for=condition=Ready', `pod/${NAME}`, '--timeout=110s'];
-    await kubectl.run(wait, { limitMs: 120_000, signal });
+    await kubectl.run(wait, { timeoutMs: 120_000, signal });
   } catch (error) {
     await remove();
     throw error;

@@ -5,7 +5,7 @@ import { Installation } from './testing/installation.ts';
 
 const SETTINGS = ['databaseOnly=true', 'gateway.graceSeconds=40'];
 const installation = new Installation('holdfast-maintenance', SETTINGS);
-const STEP = { limitMs: 300_000 };
+const STEP = { timeoutMs: 300_000 };
 
 async function containers() {
   const ids = 'jsonpath={.items[*].status.containerStatuses[0].containerID}';

@@ -4,14 +4,14 @@ import { OPERATOR_API } from '../../../common/deployment/operator-api.ts';
 import { EPOCH_TABLE } from '../../../common/names.ts';
 import { kubernetesStack } from '../../../platform/kubernetes/running-stack.ts';
 import { slowTest } from '../../../testing/tiers.ts';
-import { waitFor } from '../../../testing/wait.ts';
+import { waitFor } from '../../harness/wait.ts';
 import type { Failure } from './testing/application-process.ts';
 import { Application } from './testing/application.ts';
 import { Installation } from './testing/installation.ts';
 import { asRoot } from './testing/tls.ts';
 
 const NAMESPACE = 'holdfast-gateway';
-const STEP = { limitMs: 300_000 };
+const STEP = { timeoutMs: 300_000 };
 /** The application's connections never end by themselves. */
 const SETTINGS = ['databaseOnly=true', 'gateway.graceSeconds=0'];
 const installation = new Installation(NAMESPACE, SETTINGS);
@@ -34,7 +34,7 @@ async function movePrimary(fits: (gateways: readonly number[]) => boolean) {
       await kubernetesStack(NAMESPACE).tellOperator(order);
       return false;
     };
-    await waitFor(`${to} to be the primary`, isPrimary, STEP.limitMs, 1000);
+    await waitFor(`${to} to be the primary`, isPrimary, STEP.timeoutMs, 1000);
     return { node, gateways };
   }
   return assert.fail('This test needs three nodes with one member each, and two with a gateway.');
@@ -97,7 +97,7 @@ async function installAndUpgrade() {
     (await installation.run(['logs', 'gateway-1', '-c', 'procedures'])).includes(
       'Waiting until these members have restarted',
     );
-  await waitFor('the init container to wait', waits, STEP.limitMs, 1000);
+  await waitFor('the init container to wait', waits, STEP.timeoutMs, 1000);
   const ready = ['get', 'statefulset/gateway', '-o', 'jsonpath={.status.availableReplicas}'];
   assert.equal(await installation.run(ready), '0');
 

@@ -6,7 +6,7 @@ import { run, type RunError } from '../../../common/system/run.ts';
 interface RunOptions {
   readonly signal?: AbortSignal;
   /** The timeout; default: 30 seconds. */
-  readonly limitMs?: number;
+  readonly timeoutMs?: number;
   readonly input?: string;
 }
 
@@ -21,9 +21,9 @@ export class Kubectl extends Kube {
 /** @returns the standard output @throws Problem with what the program printed */
 export async function runProgram(
   argv: readonly string[],
-  { signal, limitMs = 30_000, input = '' }: RunOptions = {},
+  { signal, timeoutMs = 30_000, input = '' }: RunOptions = {},
 ): Promise<string> {
-  const timeout = withTimeout(limitMs, signal);
+  const timeout = withTimeout(timeoutMs, signal);
   try {
     return (await run(argv, { input, signal: timeout })).stdout;
   } catch (error) {

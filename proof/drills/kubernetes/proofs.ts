@@ -13,7 +13,7 @@ import { redisMaster } from './roles.ts';
 /* What shows that a fault happened. Each function waits for it, and returns it as a sentence. */
 
 /** Longer than any limit of a drill: what comes too late is for the verdict. */
-const WAIT = { limitMs: 120_000, everyMs: 200 } as const;
+const WAIT = { timeoutMs: 120_000, everyMs: 200 } as const;
 
 export const primaryMoved = (stage: ClusterStage, name: string): Promise<string> =>
   primaryMovedFrom(stage, name, WAIT.everyMs);

@@ -71,7 +71,7 @@ export function role(name: string): Role {
 
 /** The operator that acts. */
 export const leaderOf = ({ stack, signal }: ClusterStage) =>
-  until({ what: 'The election of an operator', limitMs: 20_000, everyMs: 200, signal }, () =>
+  until({ what: 'The election of an operator', timeoutMs: 20_000, everyMs: 200, signal }, () =>
     stack.leader(signal),
   );
 
@@ -84,7 +84,7 @@ const ASK_ROLE = `read -r REDISCLI_AUTH; export REDISCLI_AUTH; exec ${REDIS_CLI}
  */
 export async function redisMaster({ stack, signal }: ClusterStage): Promise<string> {
   const options = { signal, input: `${stack.password(SECRET.redis)}\n` };
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     podsOf(await stack.pods(signal), WORKLOADS.redis).map(async ({ metadata: { name: pod } }) => {
       const text = await stack.kubectl
         .exec({ pod, container: 'redis' }, ASK_ROLE, options)
@@ -92,7 +92,7 @@ export async function redisMaster({ stack, signal }: ClusterStage): Promise<stri
       return /^role:master\s/m.test(text) && /^connected_slaves:[1-9]/m.test(text) ? [pod] : [];
     }),
   );
-  const [master, second] = answers.flat();
+  const [master, second] = responses.flat();
   if (master === undefined || second !== undefined) {
     throw new Error(
       'Expected exactly one Redis master. Without Sentinels, try container-kill-redis.',

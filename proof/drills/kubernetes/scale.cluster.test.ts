@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { recordStore } from '../../../platform/kubernetes/installation/stores.ts';
 import { currentCounts } from '../../../platform/kubernetes/scale.ts';
 import { slowTest } from '../../../testing/tiers.ts';
-import { waitFor } from '../../../testing/wait.ts';
+import { waitFor } from '../../harness/wait.ts';
 import { CLUSTER_LOAD, slowed } from '../../load/load.ts';
 import { underLoad } from '../testing/under-load.ts';
 import { Cluster } from './cluster.ts';

@@ -89,7 +89,7 @@ async function checkSentinels(stage: ClusterStage, steps: Steps): Promise<void> 
 async function killMaster(stage: ClusterStage, steps: Steps): Promise<void> {
   const { stack, signal } = stage;
   const pod = await redisMaster(stage);
-  const wait = { limitMs: FAILOVER_MS, everyMs: 500, signal };
+  const wait = { timeoutMs: FAILOVER_MS, everyMs: 500, signal };
   steps.did(`kill -STOP of the Redis master ${pod}`);
   await signalServer(stack.kube, pod, SERVERS.redis, 'STOP');
   try {

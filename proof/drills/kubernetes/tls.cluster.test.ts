@@ -3,8 +3,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startLoad } from '../../../service/testing/load.ts';
 import { slowTest } from '../../../testing/tiers.ts';
-import { waitFor } from '../../../testing/wait.ts';
 import { temporaryDirectory } from '../../harness/directory.ts';
+import { waitFor } from '../../harness/wait.ts';
 import { runProgram } from './kubectl.ts';
 import { Installation, URLS } from './testing/installation.ts';
 import { asRoot, assertOnlyTls, inPlaintext } from './testing/tls.ts';
@@ -46,7 +46,7 @@ const CLIENT = `const ssl = process.argv[1] === 'tls' && { ssl: { ca: process.en
 async function atGateway(database: string, transport: 'tls' | 'plaintext'): Promise<string> {
   const input = await holdfast('database', 'url', database, '--json');
   const command = ['exec', '-i', 'gateway-0', '-c', 'gateway', '--', 'node', '-e', CLIENT];
-  return await installation.run([...command, transport], { input, limitMs: 60_000 });
+  return await installation.run([...command, transport], { input, timeoutMs: 60_000 });
 }
 
 const allowanceBecomes = (value: string): Promise<void> =>
@@ -79,7 +79,7 @@ slowTest('a new installation requires TLS, also after a failover', LIMIT, async 
   const before = await installation.primary();
   const end = startLoad(URLS, LOAD);
   t.after(end);
-  await installation.run(['delete', 'pod', before], { limitMs: 180_000 });
+  await installation.run(['delete', 'pod', before], { timeoutMs: 180_000 });
   await installation.healthy();
   await installation.ready();
   assert.deepEqual((await end()).failures, []);
@@ -114,7 +114,7 @@ slowTest(
     const settings = [`--set=namespace=${NAMESPACE}`, `--set=images.holdfast=${firstImage}`];
     const synth = [process.execPath, join(first, 'charts-ts/main.ts'), ...settings, '--out', old];
     await runProgram(synth);
-    await installation.run(['apply', '-f', old], { limitMs: 120_000 });
+    await installation.run(['apply', '-f', old], { timeoutMs: 120_000 });
     await installation.serving();
 
     const end = startLoad(URLS, LOAD);

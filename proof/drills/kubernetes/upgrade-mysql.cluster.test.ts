@@ -4,7 +4,7 @@ import { backupSecret, startS3Pod } from '../../../backup/testing/s3-pod.ts';
 import { removeNamespace } from '../../../charts-ts/testing/namespace.ts';
 import { signalServer, SERVERS } from '../../../platform/kubernetes/processes.ts';
 import { slowTest } from '../../../testing/tiers.ts';
-import { waitFor } from '../../../testing/wait.ts';
+import { waitFor } from '../../harness/wait.ts';
 import { valueOn } from '../stack/table.ts';
 import { CHILDREN, UpgradeTest } from '../upgrade/testing.ts';
 import { Cluster } from './cluster.ts';

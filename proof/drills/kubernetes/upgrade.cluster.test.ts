@@ -8,8 +8,8 @@ import { withoutNext, withPublished } from '../../../maintenance/passwords/secre
 import { secretStore } from '../../../platform/kubernetes/installation/stores.ts';
 import { startLoad } from '../../../service/testing/load.ts';
 import { slowTest } from '../../../testing/tiers.ts';
-import { waitFor } from '../../../testing/wait.ts';
 import { startCli } from '../../harness/cli.ts';
+import { waitFor } from '../../harness/wait.ts';
 import { Application } from './testing/application.ts';
 import { Installation, URLS } from './testing/installation.ts';
 import { asRoot, assertOnlyTls } from './testing/tls.ts';

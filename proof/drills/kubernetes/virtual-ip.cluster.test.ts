@@ -40,7 +40,7 @@ slowTest(
     };
     const patch = JSON.stringify({ spec: { template: { spec: { containers: [container] } } } });
     await keepalived.run(['patch', 'daemonset/keepalived', '--patch', patch]);
-    await keepalived.run(['rollout', 'status', 'daemonset/keepalived'], { limitMs: 120_000 });
+    await keepalived.run(['rollout', 'status', 'daemonset/keepalived'], { timeoutMs: 120_000 });
     const pods = (await keepalived.list('pods')).map(({ metadata }) => metadata.name);
     assert.equal(pods.length, 2);
     for (const pod of pods) {

@@ -25,7 +25,7 @@ import { containerRestarted } from './proofs.ts';
 
 type Member = VirtualIpOnNodes['nodes'][number];
 
-const WAIT = { limitMs: 120_000, everyMs: 100 } as const;
+const WAIT = { timeoutMs: 120_000, everyMs: 100 } as const;
 
 async function statusOf({ stack, signal }: ClusterStage): Promise<VirtualIpOnNodes> {
   const edges = await stack.pods(signal, WORKLOADS.edge);
@@ -75,8 +75,8 @@ async function prepareKill(stage: ClusterStage): Promise<void> {
   const { name } = await settled(stage);
   const { containerStatuses = [] } = (await stack.pod(name, signal)).status;
   if (containerStatuses.every(({ restartCount }) => restartCount < 2)) return;
-  await stack.kubectl.run(['delete', 'pod', name], { signal, limitMs: WAIT.limitMs });
-  await stack.waitForHealth(WAIT.limitMs, signal);
+  await stack.kubectl.run(['delete', 'pod', name], { signal, timeoutMs: WAIT.timeoutMs });
+  await stack.waitForHealth(WAIT.timeoutMs, signal);
   await settled(stage);
 }
 
@@ -169,7 +169,7 @@ const ROLLOUT_MS = 240_000;
 
 const rollouts: ClusterFault = inSteps(async (stage, steps) => {
   const { stack, signal } = stage;
-  const options = { signal, limitMs: ROLLOUT_MS };
+  const options = { signal, timeoutMs: ROLLOUT_MS };
   const keepalived = new Kubectl(virtualIpNamespace(stack.kubectl.namespace));
   for (const [kubectl, workload] of [
     [keepalived, `daemonset/${KEEPALIVED}`],

@@ -36,7 +36,7 @@ export const drainEachNode: ClusterFault = inSteps(async (stage, steps) => {
     ];
     try {
       steps.did(`kubectl drain ${name}: ${hit.map((pod) => pod.metadata.name).join(', ')}`);
-      await stack.kubectl.run(['drain', name, ...options], { signal, limitMs: STEP_MS });
+      await stack.kubectl.run(['drain', name, ...options], { signal, timeoutMs: STEP_MS });
     } finally {
       await stack.kubectl.run(['uncordon', name], { signal: AbortSignal.timeout(STEP_MS) });
     }
@@ -63,7 +63,7 @@ export const rolloutEachWorkload: ClusterFault = inSteps(async (stage, steps) =>
     steps.did(`kubectl rollout restart ${workload}`);
     await stack.kubectl.run(['rollout', 'restart', workload], { signal });
     const status = ['rollout', 'status', workload, `--timeout=${STEP_MS / 1000}s`];
-    await stack.kubectl.run(status, { signal, limitMs: STEP_MS });
+    await stack.kubectl.run(status, { signal, timeoutMs: STEP_MS });
     steps.saw(await allRestarted(stage, hit));
     await stack.waitForHealth(STEP_MS, signal);
     steps.saw('The stack is healthy.');
@@ -83,7 +83,7 @@ export const scaleWeb: ClusterFault = inSteps(async (stage, steps) => {
     for (const to of [6, 2, before]) {
       steps.did(`kubectl ${command(to).join(' ')}`);
       await stack.kubectl.run(command(to), { signal });
-      const wait = { what: `Scaling to ${to} web pods`, limitMs: STEP_MS, everyMs: 250, signal };
+      const wait = { what: `Scaling to ${to} web pods`, timeoutMs: STEP_MS, everyMs: 250, signal };
       await until(wait, async () => {
         const there = await stack.pods(signal, WORKLOADS.web);
         return there.length === to && there.every((pod) => has(pod, 'Ready')) ? true : null;
@@ -138,11 +138,11 @@ export const apiAway: ClusterFault = inSteps(async (stage, steps) => {
   try {
     await runCommand(stack.commands, 'api-stop');
     const limit = AbortSignal.any([signal, AbortSignal.timeout(2000)]);
-    const answers = await stack.pods(limit).then(
+    const responses = await stack.pods(limit).then(
       () => true,
       () => false,
     );
-    if (answers)
+    if (responses)
       throw new Error('The API server still responds. Check the command in HOLDFAST_API_STOP.');
     steps.saw('The API server is not responding.');
     await sleep((BEFORE_KILL_S + AFTER_KILL_S) * 1000, undefined, { signal });
@@ -189,7 +189,7 @@ const SWITCHOVER_MS = 45_000;
 /** Asks the acting operator for another primary; default: the best. @returns its answer */
 export async function orderSwitchover({ stack }: ClusterStage, to?: string): Promise<string> {
   const body = to === undefined ? {} : { to };
-  const order = { path: OPERATOR_API.switchover, body, limitMs: SWITCHOVER_MS };
+  const order = { path: OPERATOR_API.switchover, body, timeoutMs: SWITCHOVER_MS };
   return (await kubernetesStack(stack.kubectl.namespace).tellOperator(order)).text;
 }
 

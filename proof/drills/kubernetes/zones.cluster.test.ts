@@ -15,7 +15,7 @@ async function moveReplica(): Promise<void> {
     installation.run(['get', 'pvc', `data-${replica}`, '-o', 'jsonpath={.spec.volumeName}']);
   const before = await volume();
   await installation.run(['delete', 'pvc', `data-${replica}`, '--wait=false']);
-  await installation.run(['delete', 'pod', replica], { limitMs: 180_000 });
+  await installation.run(['delete', 'pod', replica], { timeoutMs: 180_000 });
   await installation.healthy();
   await installation.ready();
   assert.notEqual(await volume(), before);

@@ -18,7 +18,7 @@ import {
 } from '../../../operator/testing/shared-cluster.ts';
 import { runOnFiles } from '../../../servers/mysql/files.ts';
 import { rewindDefinitions } from '../../../servers/mysql/rewind.ts';
-import { anotherPrimary, primaryOf, takeDown, wellAgain } from '../../harness/cluster.ts';
+import { anotherPrimary, primaryOf, takeDown, waitUntilHealthy } from '../../harness/cluster.ts';
 import { outside, run as simulate } from '../../simulation/run.ts';
 import { REWINDS } from '../../simulation/scenarios/rewind.ts';
 import { Disks } from '../stack/disks.ts';
@@ -34,7 +34,7 @@ const disks = missing === undefined ? await moveToOwnDisk() : undefined;
 after(() => disks?.close());
 
 async function moveToOwnDisk(): Promise<Disks> {
-  const { root } = victim.folder;
+  const { root } = victim.directory;
   await takeDown(cluster, victim);
   renameSync(root, `${root}-moved`);
   const opened = await Disks.open(dirname(root), [victim.name]);
@@ -57,9 +57,10 @@ let [oldUuid, hung] = ['', ''];
 
 // The victim is the primary, and no operator runs.
 beforeEach(async () => {
-  if ((await wellAgain(operator)) !== victim.name) operator.loop.requestSwitchover(victim.name);
+  if ((await waitUntilHealthy(operator)) !== victim.name)
+    operator.loop.requestSwitchover(victim.name);
   await within(60_000, 'the switchover', () => primaryOf(operator) === victim.name);
-  await wellAgain(operator);
+  await waitUntilHealthy(operator);
   [oldUuid, hung] = [await uuid(), `hung-${acknowledged.length}.`];
   const value = `acknowledged-${acknowledged.length}`;
   await insertOn(victim, value);
@@ -78,13 +79,13 @@ async function crashAndFailOver(): Promise<void> {
 function runScript(commands: string): ReturnType<typeof runOnFiles> {
   const peers = victim.peers ?? assert.fail();
   const env = { MYSQL_PWD: peers.password };
-  return runOnFiles(victim.folder, `${rewindDefinitions(peers)}\n${commands}`, { env });
+  return runOnFiles(victim.directory, `${rewindDefinitions(peers)}\n${commands}`, { env });
 }
 
 /** Starts what is down, and checks all data. @returns what became of the victim */
 async function heal(): Promise<'unchanged' | 'rewound' | 're-seeded'> {
   cluster.down.clear();
-  await wellAgain(operator, 100_000);
+  await waitUntilHealthy(operator, 100_000);
   await sameEverywhere(cluster.members);
   const rows = await rowsOn(victim);
   assert.deepEqual(
@@ -98,9 +99,9 @@ async function heal(): Promise<'unchanged' | 'rewound' | 're-seeded'> {
   return isSameLineage(now, oldUuid) ? 'rewound' : 're-seeded';
 }
 
-/** The operator must have done to real servers what it does to the model in this story. */
-async function assertAsModeled(story: string): Promise<void> {
-  const { schedule } = REWINDS.find(({ name }) => name === story) ?? assert.fail(story);
+/** The operator must have done to real servers what it does to the model in this scenario. */
+async function assertAsModeled(scenario: string): Promise<void> {
+  const { schedule } = REWINDS.find(({ name }) => name === scenario) ?? assert.fail(scenario);
   const modeled: string[] = [];
   await outside(() =>
     simulate(schedule, (_at, _who, _what, about) => modeled.push(about?.code ?? '')),

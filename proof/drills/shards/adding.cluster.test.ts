@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { LABELS } from '../../../common/deployment/kubernetes.ts';
 import { slowTest } from '../../../testing/tiers.ts';
-import { waitFor } from '../../../testing/wait.ts';
 import type { RunningCli } from '../../harness/cli.ts';
+import { waitFor } from '../../harness/wait.ts';
 import { killReconcilerAtEachStep } from '../kubernetes/testing/maintenance.ts';
 import { ShardedInstallation } from './testing/on-kubernetes.ts';
 

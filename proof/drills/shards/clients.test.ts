@@ -22,7 +22,7 @@ test('the verdict names a lost row, and a duplicate behind a failed request', as
     `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
   );
   clients.start(1);
-  await until({ what: 'Three rows', limitMs: 60_000 }, () => rows.length >= 3 || null);
+  await until({ what: 'Three rows', timeoutMs: 60_000 }, () => rows.length >= 3 || null);
 
   const { failed, lost, duplicated } = await clients.verify(async () => rows.toSpliced(2, 1));
   assert.deepEqual(

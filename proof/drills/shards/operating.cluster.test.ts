@@ -11,10 +11,10 @@ import { Kubectl } from '../kubernetes/kubectl.ts';
 import { IMAGE } from '../kubernetes/testing/installation.ts';
 import { ShardedInstallation, readStatus } from './testing/on-kubernetes.ts';
 
-/* One story, in which each test continues the one before. */
+/* One scenario, in which each test continues the one before. */
 
 const LIMIT = { timeout: 1_800_000 };
-const SLOW = { limitMs: 600_000 };
+const SLOW = { timeoutMs: 600_000 };
 const STORE = 'shards-two-store';
 const repository = startS3Pod(STORE, IMAGE);
 const live = new ShardedInstallation(

@@ -16,10 +16,10 @@ const PROGRAM = `require('node:readline').createInterface(process.stdin).on('lin
 const inHours = (ms: number): number => Math.round(ms / 3_600_000) + 0;
 
 test('the clock of a running process is changed, and its waits are not', LIMIT, async (t) => {
-  const folder = temporaryDirectory('holdfast-clocks-');
-  const clocks = await Clocks.open(folder, ['mysql-0']);
+  const directory = temporaryDirectory('holdfast-clocks-');
+  const clocks = await Clocks.open(directory, ['mysql-0']);
   const child = spawn(process.execPath, ['-e', PROGRAM], {
-    cwd: join(folder, 'mysql-0'),
+    cwd: join(directory, 'mysql-0'),
     stdio: ['pipe', 'pipe', 'inherit'],
     env: { ...process.env, LD_PRELOAD: clocks.library },
   });

@@ -11,28 +11,30 @@ const missing = Disks.missingPrerequisite();
 const LIMIT = { timeout: 60_000, skip: missing !== undefined && `requires ${missing}` };
 const MEGABYTE = Buffer.alloc(1024 * 1024);
 
-async function twoDisks(t: TestContext): Promise<{ disks: Disks; folder: string }> {
-  const folder = mkdtempSync(join(tmpdir(), 'holdfast-disks-'));
-  const disks = await Disks.open(folder, ['mysql-0', 'mysql-1']);
+async function twoDisks(t: TestContext): Promise<{ disks: Disks; directory: string }> {
+  const directory = mkdtempSync(join(tmpdir(), 'holdfast-disks-'));
+  const disks = await Disks.open(directory, ['mysql-0', 'mysql-1']);
   t.after(() => {
     disks.close();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
-  return { disks, folder };
+  return { disks, directory };
 }
 
 test('a full disk takes nothing until there is space again', LIMIT, async (t) => {
-  const { disks, folder } = await twoDisks(t);
+  const { disks, directory } = await twoDisks(t);
   assert.ok((await disks.fill('mysql-0')) > 1024 * MEGABYTE.length);
-  assert.throws(() => writeFileSync(join(folder, 'mysql-0', 'file'), MEGABYTE), { code: 'ENOSPC' });
-  writeFileSync(join(folder, 'mysql-1', 'file'), MEGABYTE);
+  assert.throws(() => writeFileSync(join(directory, 'mysql-0', 'file'), MEGABYTE), {
+    code: 'ENOSPC',
+  });
+  writeFileSync(join(directory, 'mysql-1', 'file'), MEGABYTE);
   disks.empty('mysql-0');
-  writeFileSync(join(folder, 'mysql-0', 'file'), MEGABYTE);
+  writeFileSync(join(directory, 'mysql-0', 'file'), MEGABYTE);
 });
 
 test('a frozen disk can be read, and writes wait until it goes on', LIMIT, async (t) => {
-  const { disks, folder } = await twoDisks(t);
-  const path = join(folder, 'mysql-0', 'file');
+  const { disks, directory } = await twoDisks(t);
+  const path = join(directory, 'mysql-0', 'file');
   writeFileSync(path, 'before');
   const file = await open(path, 'a');
   await disks.freeze('mysql-0');
@@ -49,21 +51,21 @@ test('a frozen disk can be read, and writes wait until it goes on', LIMIT, async
 });
 
 test('after a power cut only what was synced is there', LIMIT, async (t) => {
-  const { disks, folder } = await twoDisks(t);
-  const file = await open(join(folder, 'mysql-0', 'file'), 'a');
+  const { disks, directory } = await twoDisks(t);
+  const file = await open(join(directory, 'mysql-0', 'file'), 'a');
   await file.write('synced');
   await file.sync();
   await file.write(' and not synced');
   await file.close();
   await disks.powerOff();
   await disks.powerOn('mysql-0');
-  assert.equal(readFileSync(join(folder, 'mysql-0', 'file'), 'utf8'), 'synced');
+  assert.equal(readFileSync(join(directory, 'mysql-0', 'file'), 'utf8'), 'synced');
 });
 
 test('injects no fault into the file system below a disk that is not mounted', LIMIT, async (t) => {
-  const { folder } = await twoDisks(t);
+  const { directory } = await twoDisks(t);
   // Inside another disk, so that a missing check could harm only that one.
-  const disks = await Disks.open(join(folder, 'mysql-0'), ['inner']);
+  const disks = await Disks.open(join(directory, 'mysql-0'), ['inner']);
   try {
     await disks.powerOff();
     await assert.rejects(disks.powerOff(), /inner is not mounted/);

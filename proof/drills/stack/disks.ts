@@ -13,7 +13,7 @@ const PROGRAMS = ['mkfs.ext4', 'mount', 'fsfreeze', 'fallocate', 'perl'];
 const CAP_SYS_ADMIN = 1n << 21n;
 
 /**
- * Shuts the file systems of these folders down in one moment. What was not synced is lost.
+ * Shuts the file systems of these directories down in one moment. What was not synced is lost.
  * The ioctl is EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH (Linux, fs/ext4/ext4.h).
  */
 const SHUT_DOWN =
@@ -25,13 +25,13 @@ const UNMOUNT = 'until umount "$1" 2>/dev/null; do sleep 0.1; done';
 
 interface Disk {
   readonly name: string;
-  readonly folder: string;
+  readonly directory: string;
   isFrozen: boolean;
 }
 
 /**
  * A disk for each member, which a drill can fill or freeze: a file system in a file, mounted on
- * the member's folder. Only root on Linux can do that.
+ * the member's directory. Only root on Linux can do that.
  */
 export class Disks {
   readonly #disks: readonly Disk[];
@@ -62,7 +62,7 @@ export class Disks {
       throw new Problem(`This drill mounts a disk for each member, which requires ${missing}.`);
     }
     const disks = new Disks(
-      names.map((name) => ({ name, folder: join(dataDir, name), isFrozen: false })),
+      names.map((name) => ({ name, directory: join(dataDir, name), isFrozen: false })),
     );
     try {
       for (const name of names) await disks.replace(name);
@@ -77,11 +77,11 @@ export class Disks {
 
   /** Mounts a new, empty disk in place of one that is powered off or does not exist yet. */
   async replace(name: string): Promise<void> {
-    const { folder } = this.#named(name);
-    mkdirSync(folder, { recursive: true, mode: 0o700 });
-    rmSync(`${folder}.disk`, { force: true });
-    await run('truncate', '--size', SIZE, `${folder}.disk`);
-    await run('mkfs.ext4', '-q', '-F', '-m', '0', `${folder}.disk`);
+    const { directory } = this.#named(name);
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    rmSync(`${directory}.disk`, { force: true });
+    await run('truncate', '--size', SIZE, `${directory}.disk`);
+    await run('mkfs.ext4', '-q', '-F', '-m', '0', `${directory}.disk`);
     await this.powerOn(name);
   }
 
@@ -89,26 +89,27 @@ export class Disks {
   async freeze(name: string): Promise<void> {
     const disk = this.#mounted(name);
     disk.isFrozen = true;
-    await run('fsfreeze', '--freeze', disk.folder);
+    await run('fsfreeze', '--freeze', disk.directory);
   }
 
   /** Lets writes go on. May be called again. */
   thaw(name: string): void {
     const disk = this.#named(name);
-    if (disk.isFrozen) spawnSync('fsfreeze', ['--unfreeze', disk.folder], { timeout: COMMAND_MS });
+    if (disk.isFrozen)
+      spawnSync('fsfreeze', ['--unfreeze', disk.directory], { timeout: COMMAND_MS });
     disk.isFrozen = false;
   }
 
   /** Leaves no free space. @returns the bytes that were free */
   async fill(name: string): Promise<number> {
-    const { folder } = this.#mounted(name);
-    const { bavail, bsize } = await statfs(folder);
+    const { directory } = this.#mounted(name);
+    const { bavail, bsize } = await statfs(directory);
     // The member writes meanwhile, so a large file may not fit: smaller and smaller ones follow.
     for (let bytes = bavail * bsize, at = 0; bytes >= bsize && at < MOST_FILLERS; at += 1) {
-      await run('fallocate', '--length', String(Math.floor(bytes)), fillerIn(folder, at)).catch(
+      await run('fallocate', '--length', String(Math.floor(bytes)), fillerIn(directory, at)).catch(
         () => undefined,
       );
-      const left = await statfs(folder);
+      const left = await statfs(directory);
       bytes = Math.min(left.bavail * left.bsize, at % 2 === 0 ? bytes : bytes / 2);
     }
     return bavail * bsize;
@@ -116,38 +117,39 @@ export class Disks {
 
   /** Gives the space back. May be called again. */
   empty(name: string): void {
-    const { folder } = this.#named(name);
-    for (let at = 0; at < MOST_FILLERS; at += 1) rmSync(fillerIn(folder, at), { force: true });
+    const { directory } = this.#named(name);
+    for (let at = 0; at < MOST_FILLERS; at += 1) rmSync(fillerIn(directory, at), { force: true });
   }
 
   /**
    * Cuts the power of disks in one moment. What was written but not synced is lost. End the
-   * processes on them first. The folders are empty until {@link powerOn}.
+   * processes on them first. The directories are empty until {@link powerOn}.
    */
   async powerOff(names = this.#disks.map(({ name }) => name)): Promise<void> {
-    const folders = names.map((name) => this.#mounted(name).folder);
-    await run('perl', '-e', SHUT_DOWN, ...folders);
-    for (const folder of folders) await run('timeout', '10', 'sh', '-c', UNMOUNT, 'sh', folder);
+    const directories = names.map((name) => this.#mounted(name).directory);
+    await run('perl', '-e', SHUT_DOWN, ...directories);
+    for (const directory of directories)
+      await run('timeout', '10', 'sh', '-c', UNMOUNT, 'sh', directory);
   }
 
   /** Brings a disk back with what was synced. */
   async powerOn(name: string): Promise<void> {
-    const { folder } = this.#named(name);
-    await run('mount', '-o', 'loop', `${folder}.disk`, folder);
+    const { directory } = this.#named(name);
+    await run('mount', '-o', 'loop', `${directory}.disk`, directory);
   }
 
   /** Lets everything go on, and removes the disks. May be called again. */
   close(): void {
-    for (const { name, folder } of this.#disks) {
+    for (const { name, directory } of this.#disks) {
       this.thaw(name);
-      spawnSync('umount', ['--lazy', folder], { timeout: COMMAND_MS });
+      spawnSync('umount', ['--lazy', directory], { timeout: COMMAND_MS });
     }
   }
 
   /** On a plain directory, a fault would hit the file system of this machine. */
   #mounted(name: string): Disk {
     const disk = this.#named(name);
-    if (statSync(disk.folder).dev !== statSync(dirname(disk.folder)).dev) return disk;
+    if (statSync(disk.directory).dev !== statSync(dirname(disk.directory)).dev) return disk;
     throw new Error(`The disk of ${name} is not mounted, so no fault is injected there.`);
   }
 
@@ -158,7 +160,7 @@ export class Disks {
   }
 }
 
-const fillerIn = (folder: string, at: number): string => join(folder, `filler-${at}`);
+const fillerIn = (directory: string, at: number): string => join(directory, `filler-${at}`);
 
 const run = (...argv: readonly string[]): Promise<unknown> =>
   runProgram(argv, { signal: AbortSignal.timeout(COMMAND_MS) });

@@ -8,7 +8,7 @@ import { ROOT, programPath } from '../../../common/paths.ts';
 import { signalGroup } from '../../../common/system/processes.ts';
 import { Links } from '../../../platform/local/links/links.ts';
 import { LINK_SETTING } from '../../../platform/local/stack/config.ts';
-import { openDataFolder } from '../../../platform/local/stack/data-directory.ts';
+import { openDataDirectory } from '../../../platform/local/stack/data-directory.ts';
 import { numbered } from '../../../platform/local/stack/layout.ts';
 import { startCli, type RunningCli } from '../../harness/cli.ts';
 import { freePorts, reserveBlocks, reservePorts } from '../../harness/ports.ts';
@@ -50,7 +50,7 @@ interface Parts {
   readonly latency: Latency | null;
 }
 
-/** A stack that a drill starts for itself, with its own folder and ports. It must be ended. */
+/** A stack that a drill starts for itself, with its own directory and ports. It must be ended. */
 export class OwnStack implements Parts {
   readonly dataDir: string;
   readonly links: Links | null;
@@ -96,8 +96,8 @@ export class OwnStack implements Parts {
     const linkPort = needs === 'links' ? await reservePorts() : undefined;
     const [httpPort] = await freePorts(1);
     const members = numbered('mysql').map(({ name }) => name);
-    // The stack makes a data folder only where nothing is.
-    if (needs === 'disks' || needs === 'clocks' || production) openDataFolder(dataDir);
+    // The stack makes a data directory only where nothing is.
+    if (needs === 'disks' || needs === 'clocks' || production) openDataDirectory(dataDir);
     const latency = production ? await Latency.build(dataDir) : null;
     const clocks = needs === 'clocks' ? await Clocks.open(dataDir, members) : null;
     const disks = needs === 'disks' ? await Disks.open(dataDir, members) : null;
@@ -142,7 +142,7 @@ export class OwnStack implements Parts {
     const either = AbortSignal.any([signal, exited.signal]);
     const wait = {
       what: 'The start of the stack',
-      limitMs: START_MS,
+      timeoutMs: START_MS,
       everyMs: 200,
       signal: either,
     };

@@ -13,7 +13,7 @@ import { numbered, pathsIn, portsFrom } from '../../../platform/local/stack/layo
 import { runningRecord } from '../../../platform/local/supervisor/record.ts';
 import type { ProcessView } from '../../../platform/status/process.ts';
 import type { StackStatus } from '../../../platform/status/view.ts';
-import { memberFolder } from '../../../servers/mysql/files.ts';
+import { memberDirectory } from '../../../servers/mysql/files.ts';
 import { connectSql, type SqlSession } from '../../harness/sql.ts';
 import { openSession } from '../../sql.ts';
 import { problemsOf } from './health.ts';
@@ -37,7 +37,7 @@ export class Stack implements StackUnderTest {
     this.#statusPort = statusPort;
   }
 
-  /** The stack that runs on a data folder. @throws NotRunningError */
+  /** The stack that runs on a data directory. @throws NotRunningError */
   static async find(dataDir: string): Promise<Stack> {
     const record = runningRecord(pathsIn(dataDir).record);
     if (record === undefined) {
@@ -93,7 +93,7 @@ export class Stack implements StackUnderTest {
   /** A session of root on a member, with all its roles. The caller ends it. */
   async root(name: string): Promise<SqlSession> {
     const sql = await connectSql({
-      socketPath: memberFolder(join(this.dataDir, name)).socket,
+      socketPath: memberDirectory(join(this.dataDir, name)).socket,
       user: 'root',
       password: this.password('root'),
     });
@@ -116,10 +116,10 @@ export class Stack implements StackUnderTest {
     if (!response.ok) throw new Error(`The operator refused ${path}: ${text}`);
   }
 
-  async waitForHealth(limitMs: number, signal: AbortSignal): Promise<void> {
+  async waitForHealth(timeoutMs: number, signal: AbortSignal): Promise<void> {
     const look = async (): Promise<readonly string[]> => problemsOf(await this.status());
     await untilHealthy(
-      { look, silent: 'the supervisor is not responding', limitMs, everyMs: 100 },
+      { look, silent: 'the supervisor is not responding', timeoutMs, everyMs: 100 },
       signal,
     );
   }

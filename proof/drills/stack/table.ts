@@ -18,7 +18,7 @@ const PRIMARY_MS = 20_000;
 
 /** The name of the current primary. @throws Error when there is none for 20 seconds */
 export async function primaryOf(stack: StackUnderTest, signal: AbortSignal): Promise<string> {
-  const wait = { what: 'A promotion', limitMs: PRIMARY_MS, everyMs: 100, signal };
+  const wait = { what: 'A promotion', timeoutMs: PRIMARY_MS, everyMs: 100, signal };
   return await until(wait, async () => (await stack.operator(signal))?.primary ?? null);
 }
 
@@ -85,11 +85,11 @@ export function differencesOf([first, ...others]: readonly Contents[]): readonly
 /** Waits until all members are equal. @returns the last differences */
 export async function differences(
   stack: StackUnderTest,
-  limitMs: number,
+  timeoutMs: number,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   let last: readonly string[] = [];
-  await until({ what: 'Convergence of all members', limitMs, everyMs: 250, signal }, async () => {
+  await until({ what: 'Convergence of all members', timeoutMs, everyMs: 250, signal }, async () => {
     last = ['The members could not be compared.'];
     last = differencesOf(
       await Promise.all(stack.memberNames.map((name) => contentsOf(stack, name))),

@@ -17,7 +17,7 @@ export interface StackUnderTest {
   /** A session on a member. The caller ends it. @param user default: the operator's account */
   sql(name: string, user?: string): Promise<Connection>;
   /** @throws Unhealthy when the stack is not healthy in time */
-  waitForHealth(limitMs: number, signal: AbortSignal): Promise<void>;
+  waitForHealth(timeoutMs: number, signal: AbortSignal): Promise<void>;
 }
 
 export class Unhealthy extends Error {
@@ -25,8 +25,8 @@ export class Unhealthy extends Error {
   /** What is missing, a few words each. */
   readonly missing: readonly string[];
 
-  constructor(missing: readonly string[], limitMs: number, options: ErrorOptions) {
-    super(`The stack is not healthy after ${limitMs} ms: ${missing.join('; ')}.`, options);
+  constructor(missing: readonly string[], timeoutMs: number, options: ErrorOptions) {
+    super(`The stack is not healthy after ${timeoutMs} ms: ${missing.join('; ')}.`, options);
     this.missing = missing;
   }
 }
@@ -36,24 +36,24 @@ interface HealthWait {
   readonly look: () => Promise<readonly string[]>;
   /** What is missing if `look` rejects. */
   readonly silent: string;
-  readonly limitMs: number;
+  readonly timeoutMs: number;
   readonly everyMs: number;
 }
 
 /** @throws Unhealthy when something is still missing at the end */
 export async function untilHealthy(
-  { look, silent, limitMs, everyMs }: HealthWait,
+  { look, silent, timeoutMs, everyMs }: HealthWait,
   signal: AbortSignal,
 ): Promise<void> {
   let missing: readonly string[] = [];
   try {
-    await until({ what: 'Recovery of the stack', limitMs, everyMs, signal }, async () => {
+    await until({ what: 'Recovery of the stack', timeoutMs, everyMs, signal }, async () => {
       missing = [silent];
       missing = await look();
       return missing.length === 0 ? true : null;
     });
   } catch (error) {
     signal.throwIfAborted();
-    throw new Unhealthy(missing, limitMs, { cause: error });
+    throw new Unhealthy(missing, timeoutMs, { cause: error });
   }
 }

@@ -6,8 +6,8 @@ import { until } from '../../../common/async/wait.ts';
 import { seriesOf } from '../../../common/mysql/series.ts';
 import { signalGroup } from '../../../common/system/processes.ts';
 import type { MemberView } from '../../../operator/view.ts';
-import { waitFor } from '../../../testing/wait.ts';
 import { runCli, startCli, type Ended } from '../../harness/cli.ts';
+import { waitFor } from '../../harness/wait.ts';
 import { CLUSTER_LOAD, slowed } from '../../load/load.ts';
 import type { AllowedFailures } from '../scenario.ts';
 import { primaryOf, valueOn } from '../stack/table.ts';
@@ -85,7 +85,7 @@ export class UpgradeTest {
       succeeded,
       kill,
       printed: async (line) => {
-        const wait = { what: `The line ${line}`, limitMs: STEP_MS, everyMs: 10 };
+        const wait = { what: `The line ${line}`, timeoutMs: STEP_MS, everyMs: 10 };
         await until(wait, () =>
           line.test(output()) || child.exitCode !== null ? true : null,
         ).catch(() => undefined);
@@ -117,7 +117,7 @@ export class UpgradeTest {
   }
 
   async members(): Promise<readonly MemberView[]> {
-    const wait = { what: "The operator's status", limitMs: 60_000, everyMs: 250 };
+    const wait = { what: "The operator's status", timeoutMs: 60_000, everyMs: 250 };
     return (await until(wait, () => this.#installed.stack.operator(this.#t.signal))).members;
   }
 
@@ -133,7 +133,7 @@ export class UpgradeTest {
   async killPrimary(name?: string): Promise<void> {
     const { stack, kill } = this.#installed;
     const { signal } = this.#t;
-    const wait = { what: 'A promotion', limitMs: STEP_MS, everyMs: 250, signal };
+    const wait = { what: 'A promotion', timeoutMs: STEP_MS, everyMs: 250, signal };
     const before = await until(wait, async () => {
       const operator = await stack.operator(signal);
       return (name ?? operator?.primary ?? null) === null ? null : operator;
@@ -295,9 +295,9 @@ function withoutDetached({ stack, hasPartition }: Installed): StackUnderTest {
     operator: (signal) => stack.operator(signal),
     platformFor: (edgeBroken) => stack.platformFor(edgeBroken),
     sql: (name, user) => stack.sql(name, user),
-    waitForHealth: (limitMs, signal) =>
+    waitForHealth: (timeoutMs, signal) =>
       untilHealthy(
-        { look: () => look(signal), silent: 'see the status', limitMs, everyMs: 500 },
+        { look: () => look(signal), silent: 'see the status', timeoutMs, everyMs: 500 },
         signal,
       ),
   };

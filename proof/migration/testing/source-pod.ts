@@ -5,8 +5,8 @@ import { serviceHost } from '../../../common/deployment/kubernetes.ts';
 import { Kube } from '../../../common/kubernetes-client/client.ts';
 import { makeCertificate } from '../../../common/security/certificate.ts';
 import { DEFAULTS } from '../../../config/settings.ts';
-import { waitFor } from '../../../testing/wait.ts';
 import { authority } from '../../harness/certificate.ts';
+import { waitFor } from '../../harness/wait.ts';
 
 const name = 'source';
 /** No policy in the manifests allows it. */

@@ -3,10 +3,10 @@ import { randomUUID } from 'node:crypto';
 import { after } from 'node:test';
 import { contentOf } from '../../../migrate/ddl/testing/content.ts';
 import { set, TestStack } from '../../../testing/stack.ts';
-import { waitFor } from '../../../testing/wait.ts';
 import { type RunningCli, startCli, stdoutOf } from '../../harness/cli.ts';
 import type { SqlSession } from '../../harness/sql.ts';
 import type { PlainServer } from '../../harness/stock-server.ts';
+import { waitFor } from '../../harness/wait.ts';
 import { LEDGER, type Side, Writers } from './writers.ts';
 
 export const STACK_OPTIONS = set('databaseOnly=true');

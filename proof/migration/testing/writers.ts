@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ConnectionOptions, ResultSetHeader } from 'mysql2/promise';
-import { waitFor } from '../../../testing/wait.ts';
 import { connectSql, type SqlSession } from '../../harness/sql.ts';
+import { waitFor } from '../../harness/wait.ts';
 
 export type Side = 'source' | 'cluster';
 

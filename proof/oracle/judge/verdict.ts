@@ -1,5 +1,5 @@
 import { valueOf, type Field, type Response } from '../client/response.ts';
-import { hasFault, MAX_RETRIES, type Script, type Session, type Step } from '../script.ts';
+import { hasFault, MAX_RETRIES, type Script, type ScriptedSession, type Step } from '../script.ts';
 import type { Transcript } from '../servers/stock.ts';
 import { formatStep } from '../sql-file.ts';
 import { repeatedAbort, riskOfStep, unwittingWrite, type Risk } from './aborts.ts';
@@ -18,7 +18,7 @@ export interface Finding extends Difference {
 }
 
 export interface Verdict {
-  readonly session: Session;
+  readonly session: ScriptedSession;
   readonly outcome: 'continued' | 'aborted' | 'closed';
   /** Some IDs were generated again. */
   readonly isRenumbered: boolean;
@@ -76,7 +76,7 @@ const asReadOnly = (response: Response): Response =>
   });
 
 function compare(
-  { script, mode, at, timing }: Session,
+  { script, mode, at, timing }: ScriptedSession,
   exchanges: readonly Exchange[],
   tables: Response,
   stock: Transcript,
@@ -110,7 +110,7 @@ function compare(
 
 /** An error that is needless, or missing. */
 function misplacedError(
-  { script, at }: Session,
+  { script, at }: ScriptedSession,
   exchanges: readonly Exchange[],
 ): Finding | undefined {
   const [unwitting, repeated] = [unwittingWrite(exchanges), repeatedAbort(exchanges)];
@@ -130,7 +130,11 @@ function misplacedError(
 }
 
 /** Looks for a stock run that explains all that the client saw through the gateway, and the tables. */
-export async function judge(session: Session, seen: Seen, run: RunOnStock): Promise<Verdict> {
+export async function judge(
+  session: ScriptedSession,
+  seen: Seen,
+  run: RunOnStock,
+): Promise<Verdict> {
   const { sent = [] } = seen;
   const hasRetried = sent.some((step, index) => step !== session.script.steps[index]);
   const script = hasRetried ? { ...session.script, steps: sent } : session.script;

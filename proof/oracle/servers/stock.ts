@@ -3,10 +3,10 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { createConnection, type Connection, type RowDataPacket } from 'mysql2/promise';
 import { argvOf, run } from '../../../common/system/run.ts';
-import { waitFor } from '../../../testing/wait.ts';
 import { freePorts } from '../../harness/ports.ts';
 import { ServerProcess, startGuardian, type Guardian } from '../../harness/process.ts';
 import { testPrograms } from '../../harness/servers.ts';
+import { waitFor } from '../../harness/wait.ts';
 import { Client } from '../client/client.ts';
 import type { Response } from '../client/response.ts';
 import type { Script } from '../script.ts';
@@ -43,11 +43,11 @@ export class Stock {
     const { mysqld } = await testPrograms();
     const guardian = startGuardian('stock');
     const [port = 0] = await freePorts(1);
-    const socketPath = join(guardian.folder, 'mysqld.sock');
+    const socketPath = join(guardian.directory, 'mysqld.sock');
     const options = [
       '--no-defaults',
       `--user=${userInfo().username}`,
-      `--datadir=${join(guardian.folder, 'data')}`,
+      `--datadir=${join(guardian.directory, 'data')}`,
       // The default directory exists only where a package has installed MySQL.
       '--secure-file-priv=NULL',
       // MySQL's defaults, which some builds replace with utf8mb3.
@@ -64,7 +64,7 @@ export class Stock {
       `--socket=${socketPath}`,
       '--mysqlx=OFF',
     ];
-    const server = new ServerProcess(guardian, join(guardian.folder, 'mysqld.log'));
+    const server = new ServerProcess(guardian, join(guardian.directory, 'mysqld.log'));
     server.spawn(argvOf(mysqld, [...options, ...listen]), { ...mysqld.env, TZ: 'UTC' });
     const connect = (): Promise<Connection> =>
       createConnection({ socketPath, user: 'root', multipleStatements: true });
@@ -112,7 +112,7 @@ export class Stock {
     await this.#databases.fill(this.root, database, script);
     const client = await Client.connect({ ...database, port: this.port }, script.capabilities);
     const [[status]] = await this.root.query<RowDataPacket[]>('SHOW BINARY LOG STATUS');
-    const binlog = join(this.#guardian.folder, 'data', String(status?.['File']));
+    const binlog = join(this.#guardian.directory, 'data', String(status?.['File']));
     const responses: Response[] = [];
     const commits: boolean[] = [];
     for (const step of script.steps) {

@@ -1,5 +1,5 @@
 import { USERS } from '../../../common/names.ts';
-import type { OpenSession, Session } from '../../../operator/mysql/session.ts';
+import type { OpenSession, AdminSession } from '../../../operator/mysql/session.ts';
 import type { Random } from '../../random.ts';
 import type { World } from '../model.ts';
 import { simulatedSessions } from '../mysql/session.ts';
@@ -66,7 +66,7 @@ export class Clients {
   }
 
   async #write(writer: number, { pauseMs, retries = true, timeoutMs }: Load): Promise<void> {
-    let session: Session | undefined;
+    let session: AdminSession | undefined;
     for (let number = 0; !this.stopped; number += 1) {
       await this.#sleep(this.#random.between(0.5, 1.5) * pauseMs);
       const begun = this.#world.timeline.now;
@@ -75,7 +75,7 @@ export class Clients {
       while (!isDone && mayTry && this.#world.timeline.now - begun < GIVE_UP_MS) {
         session ??= await this.#findPrimary();
         if (session === undefined) await this.#sleep(AGAIN_MS);
-        else if (await answered(session, `w${writer}-${number}`, timeoutMs)) {
+        else if (await responded(session, `w${writer}-${number}`, timeoutMs)) {
           this.#succeeded();
           this.lastBegun = Math.max(this.lastBegun, begun);
           isDone = true;
@@ -101,9 +101,9 @@ export class Clients {
     this.#last = now;
   }
 
-  async #findPrimary(): Promise<Session | undefined> {
+  async #findPrimary(): Promise<AdminSession | undefined> {
     const found = await Promise.all(this.#world.addresses.map((member) => this.#look(member)));
-    let best: { epoch: number; session: Session } | undefined;
+    let best: { epoch: number; session: AdminSession } | undefined;
     for (const one of found) {
       if (one === undefined) continue;
       if (one.epoch >= Math.max(this.#epoch, best?.epoch ?? 0)) {
@@ -117,7 +117,7 @@ export class Clients {
 
   async #look(
     member: World['addresses'][number],
-  ): Promise<{ epoch: number; session: Session } | undefined> {
+  ): Promise<{ epoch: number; session: AdminSession } | undefined> {
     const session = await this.#open({
       member,
       login: { user: USERS.service, password: '' },
@@ -161,7 +161,7 @@ export class Clients {
   }
 }
 
-const answered = (session: Session, key: string, timeoutMs = WRITE_MS): Promise<boolean> =>
+const responded = (session: AdminSession, key: string, timeoutMs = WRITE_MS): Promise<boolean> =>
   session.query('WRITE', timeoutMs, [key]).then(
     () => true,
     () => false,

@@ -1,5 +1,5 @@
 import { discard, keep } from '../../../operator/data-orders.ts';
-import type { Member, World } from '../model.ts';
+import type { ModelMember, World } from '../model.ts';
 import { declareGtids, receiveStaleAck, resetGtids, writeUnlogged } from '../mysql/bypass.ts';
 import { emptyDisk } from '../mysql/disk.ts';
 import { fullDisks } from '../mysql/full-disk.ts';
@@ -26,7 +26,7 @@ const OUTSIDE = [...OPERATORS, HOST.clients];
 
 /** What a fault happens to. */
 interface FaultSite {
-  readonly member: Member;
+  readonly member: ModelMember;
   readonly operator: OperatorHost | undefined;
 }
 
@@ -48,7 +48,7 @@ export class Faults {
   }
 
   /** An operator's statement is about to have effect. */
-  statement(member: Member, host: number, sql: string): void {
+  statement(member: ModelMember, host: number, sql: string): void {
     const { now } = this.#world.timeline;
     const awaited = this.#waiting.filter(
       ({ fault, on }) => now >= fault.at && sql.includes(on.statement),
@@ -183,7 +183,7 @@ export class Faults {
   };
 
   /** From each other member, and from others, to one. */
-  #around(member: Member, outside: readonly number[]): readonly (readonly [number, number])[] {
+  #around(member: ModelMember, outside: readonly number[]): readonly (readonly [number, number])[] {
     return [
       ...this.#world.members.filter((one) => one !== member).map(({ index }) => index),
       ...outside,
@@ -194,7 +194,7 @@ export class Faults {
     this.#world.timeline.after(forMs, call);
   }
 
-  #member({ target }: Fault, there: Member | undefined): Member {
+  #member({ target }: Fault, there: ModelMember | undefined): ModelMember {
     const { members } = this.#world;
     const primary = this.#primary();
     const replicas = members.filter((one) => one !== primary);
@@ -212,12 +212,12 @@ export class Faults {
   }
 
   /** Who is open for writes; without one the first. */
-  #primary(): Member | undefined {
+  #primary(): ModelMember | undefined {
     const { members } = this.#world;
     return members.find(({ mysqld }) => mysqld?.isOpen === true) ?? members[0];
   }
 
-  #loseDisk(member: Member, forMs: number): void {
+  #loseDisk(member: ModelMember, forMs: number): void {
     this.#down(member, forMs, 'process');
     for (const transaction of [...member.disk.log, ...member.disk.relay])
       transaction.lostAt = this.#world.timeline.now;
@@ -225,7 +225,7 @@ export class Faults {
     member.lostDiskAt = this.#world.timeline.now;
   }
 
-  #down(member: Member, forMs: number, how: 'process' | 'machine'): void {
+  #down(member: ModelMember, forMs: number, how: 'process' | 'machine'): void {
     member.downUntil = Math.max(member.downUntil, this.#world.timeline.now + forMs);
     member.end(how);
   }
@@ -236,7 +236,7 @@ export class Faults {
   }
 
   /** As the supervisor stops it: offline first, then SIGTERM, and at last SIGKILL. */
-  #stop(member: Member, forMs: number): void {
+  #stop(member: ModelMember, forMs: number): void {
     const { mysqld } = member;
     if (mysqld === undefined || mysqld.process.pausedAt !== undefined) return;
     member.downUntil = Math.max(member.downUntil, this.#world.timeline.now + forMs);
@@ -250,7 +250,7 @@ export class Faults {
     this.#world.timeline.after(STOP_TIMEOUT_MS, () => member.end('process'), mysqld.process);
   }
 
-  #freeze(member: Member, forMs: number): void {
+  #freeze(member: ModelMember, forMs: number): void {
     const process = member.mysqld?.process;
     if (process === undefined) return;
     this.#world.timeline.pause(process);

@@ -146,8 +146,8 @@ export class OperatorHost {
     const { promise, resolve } = Promise.withResolvers<T>();
     const { timeline, random } = this.#world;
     timeline.after(random.between(1, 20), () => {
-      const answer = ask();
-      timeline.after(random.between(1, 20), () => resolve(answer), this.process, 'packet');
+      const response = ask();
+      timeline.after(random.between(1, 20), () => resolve(response), this.process, 'packet');
     });
     return promise;
   }
@@ -161,9 +161,9 @@ export class OperatorHost {
     const world = this.#world;
     return {
       members: world.addresses,
-      initialised: () => world.initialised,
-      markInitialised: () => {
-        world.initialised = true;
+      initialized: () => world.initialized,
+      markInitialized: () => {
+        world.initialized = true;
         return Promise.resolve();
       },
       paused: () => false,

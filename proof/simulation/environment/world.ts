@@ -1,6 +1,6 @@
 import { Random } from '../../random.ts';
 import { SafetyChecks } from '../checks.ts';
-import type { Member, About, World } from '../model.ts';
+import type { ModelMember, About, World } from '../model.ts';
 import { SimulatedMember } from '../mysql/member.ts';
 import { Lease } from './lease.ts';
 import { N, Network } from './network.ts';
@@ -12,7 +12,7 @@ import { Timeline } from './timeline.ts';
 export type Tell = (at: number, who: string, what: string, about?: About) => void;
 
 /** What differs from one world to the other. */
-interface Given extends Pick<World, 'initialised' | 'watchStatement'> {
+interface Given extends Pick<World, 'initialized' | 'watchStatement'> {
   readonly seed: number;
   readonly hasLease: boolean;
   readonly tell?: Tell | undefined;
@@ -25,12 +25,12 @@ export function newWorld({
   hasLease,
   tell,
   ChecksOf = SafetyChecks,
-  initialised,
+  initialized,
   watchStatement,
 }: Given): World {
   const timeline = new Timeline();
   const random = new Random(seed, 2);
-  const members: Member[] = [];
+  const members: ModelMember[] = [];
   const addresses = Array.from({ length: N }, (_, index) => ({
     name: `mysql-${index}`,
     host: `mysql-${index}.test`,
@@ -42,7 +42,7 @@ export function newWorld({
     random,
     members,
     addresses,
-    initialised,
+    initialized,
     watchStatement,
     lease: new Lease(hasLease),
     network: new Network(timeline, random),

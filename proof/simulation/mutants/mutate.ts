@@ -2,7 +2,7 @@ import { registerHooks } from 'node:module';
 
 /** A change of one file, as text. */
 export interface Edit {
-  /** From the project's folder on. */
+  /** From the project's directory on. */
   readonly file: string;
   /** Must be there exactly once. */
   readonly find: string;

@@ -33,7 +33,7 @@ export const OVERLOAD_MUTANTS = [
   {
     name: 'overload-hides-partition',
     rule: 'Load does not excuse commits that reach no replica.',
-    edits: without('load.awaitsAcknowledgement && isCutOff', 'false'),
+    edits: without('load.awaitsAcknowledgment && isCutOff', 'false'),
   },
   {
     name: 'overload-without-end',

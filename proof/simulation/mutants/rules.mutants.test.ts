@@ -1,28 +1,32 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runAll } from '../pool.ts';
-import { STORIES } from '../scenarios/scenarios.ts';
+import { SCENARIOS } from '../scenarios/scenarios.ts';
 import { seededSchedules } from '../seeds.ts';
 import { MUTANTS } from './mutants.ts';
 
-/** So many random schedules come after the stories, which catch most of them. */
+/** So many random schedules come after the scenarios, which catch most of them. */
 const SEEDS = 1000;
 /** Looks for them among so many random schedules alone. */
 const ALONE = Number(process.env['MUTANT_SEEDS'] ?? 0);
 
-/** Of each story's times. */
+/** Of each scenario's times. */
 const TIMES = [1, 2, 3, 4, 5];
 
 for (const { name, rule, edits } of MUTANTS) {
   test(`${name} is caught: ${rule}`, { timeout: 600_000 }, async () => {
-    const stories =
+    const scenarios =
       ALONE > 0
         ? []
-        : STORIES.flatMap(({ schedule }) =>
+        : SCENARIOS.flatMap(({ schedule }) =>
             [...new Set([schedule.seed, ...TIMES])].map((seed) => ({ ...schedule, seed })),
           );
-    const fallbacks = stories.map((one) => ({ ...one, rewind: 'unsupported' as const }));
-    const schedules = [...stories, ...fallbacks, ...seededSchedules(1, ALONE > 0 ? ALONE : SEEDS)];
+    const fallbacks = scenarios.map((one) => ({ ...one, rewind: 'unsupported' as const }));
+    const schedules = [
+      ...scenarios,
+      ...fallbacks,
+      ...seededSchedules(1, ALONE > 0 ? ALONE : SEEDS),
+    ];
     const { violations, done } = await runAll(schedules, { edits, stopAtFirst: true });
     assert.notEqual(
       violations.length,

@@ -1,5 +1,5 @@
 import { parseGtidSet } from '../../../common/gtid/set.ts';
-import type { Member, Handler } from '../model.ts';
+import type { ModelMember, Handler } from '../model.ts';
 import { Violation } from '../violation.ts';
 import { Gtids } from './gtids.ts';
 import { OK } from './protocol.ts';
@@ -9,34 +9,34 @@ import { OK } from './protocol.ts';
 const FOREIGN_GTIDS = 'ffffffff-0000-0000-0000-000000000000:1-3';
 
 /** mysqld remembers who set a variable until it ends. */
-function noteSet({ mysqld, world }: Member, variable: string): void {
+function noteSet({ mysqld, world }: ModelMember, variable: string): void {
   const at = new Date(world.timeline.now).toISOString();
   mysqld?.variablesInfo.unshift({ variable, at, user: 'root', host: 'localhost' });
 }
 
 /** Rows that no GTID set shows. */
-export function writeUnlogged(member: Member): void {
+export function writeUnlogged(member: ModelMember): void {
   if (member.mysqld === undefined) return;
   member.disk.hasUnlogged = true;
   noteSet(member, 'sql_log_bin');
 }
 
 /** The member's data is about to go. @throws Violation */
-export function checkUnloggedStays(victim: Member): void {
+export function checkUnloggedStays(victim: ModelMember): void {
   const { members, checks } = victim.world;
   const isOnlyCopy = members.every((one) => one.disk.hasUnlogged === (one === victim));
   if (!isOnlyCopy || checks.unlogged === 'discarded') return;
   throw new Violation('no last copy is wiped', `${victim.name} is wiped with its unlogged rows`);
 }
 
-function declare({ disk }: Member, text: string): void {
+function declare({ disk }: ModelMember, text: string): void {
   const gtids = new Gtids(parseGtidSet(text));
   disk.purged = disk.purged.union(gtids);
   disk.executed = disk.executed.union(gtids);
 }
 
 /** Connected replicas go on. One that connects later and lacks these GTIDs is refused. */
-export function declareGtids(member: Member): void {
+export function declareGtids(member: ModelMember): void {
   if (member.mysqld === undefined) return;
   declare(member, FOREIGN_GTIDS);
   noteSet(member, 'gtid_purged');
@@ -52,7 +52,7 @@ export const addPurged: Handler = ({ member }, _, { values, done }) => {
  * The rows stay, and GTIDs begin at 1 again. Connected replicas stay connected, but get nothing
  * more: their dump threads wait at a position that no longer exists.
  */
-export function resetGtids({ disk, mysqld }: Member): void {
+export function resetGtids({ disk, mysqld }: ModelMember): void {
   if (mysqld === undefined) return;
   disk.executed = disk.purged = new Gtids();
   disk.purgedUntil = disk.log.length;
@@ -60,7 +60,7 @@ export function resetGtids({ disk, mysqld }: Member): void {
 }
 
 /** The old position is ahead of all new ones, so commits no longer wait for a replica. */
-export function receiveStaleAck({ mysqld }: Member): void {
+export function receiveStaleAck({ mysqld }: ModelMember): void {
   if (mysqld === undefined) return;
   mysqld.hasStaleAck = true;
   mysqld.release();

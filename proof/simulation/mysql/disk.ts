@@ -12,7 +12,7 @@ export interface Source {
 export interface Disk {
   uuid: string;
   /**
-   * The binlogs since the data folder was made or replaced; the first `purgedUntil` of them are
+   * The binlogs since the data directory was made or replaced; the first `purgedUntil` of them are
    * gone.
    */
   log: Transaction[];
@@ -32,7 +32,7 @@ export interface Disk {
   row: Row | undefined;
   hasTable: boolean;
   /**
-   * A CLONE that failed has left the schema's folder, and no schema in it: it cannot be created.
+   * A CLONE that failed has left the schema's directory, and no schema in it: it cannot be created.
    */
   hasLeftovers: boolean;
   /** Received and not yet applied. */

@@ -1,8 +1,8 @@
-import type { Member } from '../model.ts';
+import type { ModelMember } from '../model.ts';
 import { Violation } from '../violation.ts';
 
 /** Since when a member's disk is full. */
-export const fullDisks = new WeakMap<Member, number>();
+export const fullDisks = new WeakMap<ModelMember, number>();
 
 export const TABLE_FULL = 'The table is full';
 
@@ -10,7 +10,7 @@ export const TABLE_FULL = 'The table is full';
 const NOTICED_MS = 1000;
 
 /** CLONE drops the data before it checks the free space. */
-export function checkRoom(member: Member): void {
+export function checkRoom(member: ModelMember): void {
   const fullMs = member.world.timeline.now - (fullDisks.get(member) ?? Infinity);
   if (fullMs > NOTICED_MS && member.disk.row !== undefined)
     throw new Violation('no clone without room', `${member.name} is erased on a full disk`);

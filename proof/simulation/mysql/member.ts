@@ -1,6 +1,6 @@
 import type { Durability } from '../../../common/mysql/durability.ts';
 import { newModel } from '../environment/timeline.ts';
-import type { Mysqld, World, Member } from '../model.ts';
+import type { Mysqld, World, ModelMember } from '../model.ts';
 import { emptyDisk, recover, type Disk } from './disk.ts';
 import { Gtids } from './gtids.ts';
 import { SimulatedMysqld } from './mysqld.ts';
@@ -27,7 +27,7 @@ const [AGAIN_MS, LISTENS_MS] = [
  */
 const FIRST_START_MS = [700, 2500] as const;
 
-export class SimulatedMember implements Member {
+export class SimulatedMember implements ModelMember {
   readonly index: number;
   readonly name: string;
   disk: Disk;
@@ -86,7 +86,7 @@ export class SimulatedMember implements Member {
     return receiver === 'off' && hasBacklog;
   }
 
-  readonly answeredAt = new Map<number, number>();
+  readonly respondedAt = new Map<number, number>();
 
   reachable(host: number, withinMs: number): boolean {
     const { network, timeline } = this.world;

@@ -1,6 +1,6 @@
 import { USERS } from '../../../common/names.ts';
 import type { Process } from '../environment/timeline.ts';
-import type { Copy, Member, HungCommit, Mysqld, Replication } from '../model.ts';
+import type { Copy, ModelMember, HungCommit, Mysqld, Replication } from '../model.ts';
 import { commitTo } from './disk.ts';
 import { whenAdmitted } from './overload.ts';
 import { type Done, type Outcome, type Sent, type ServerSession, OK } from './protocol.ts';
@@ -19,7 +19,7 @@ const ER_SERVER_SHUTDOWN: Outcome = { errno: 1053, message: 'Server shutdown in 
 const ER_QUERY_INTERRUPTED: Outcome = { errno: 1317, message: 'Query execution was interrupted' };
 
 export class SimulatedMysqld implements Mysqld {
-  readonly member: Member;
+  readonly member: ModelMember;
   readonly process: Process;
   readonly replication: Replication;
   readOnly = true;
@@ -43,13 +43,13 @@ export class SimulatedMysqld implements Mysqld {
   /** Whose idle time is looked at. */
   #watched: ServerSession | undefined;
 
-  constructor(member: Member, process: Process) {
+  constructor(member: ModelMember, process: Process) {
     this.member = member;
     this.process = process;
     this.replication = new SimulatedReplication(this);
   }
 
-  get world(): Member['world'] {
+  get world(): ModelMember['world'] {
     return this.member.world;
   }
 
@@ -73,7 +73,7 @@ export class SimulatedMysqld implements Mysqld {
       return;
     }
     if (this.stopping) {
-      this.#answer(session, statement, ER_SERVER_SHUTDOWN);
+      this.#respond(session, statement, ER_SERVER_SHUTDOWN);
       return;
     }
     session.running = { statement, sentAt, interrupt: undefined };
@@ -92,13 +92,13 @@ export class SimulatedMysqld implements Mysqld {
       this.endSession(session);
       return;
     }
-    this.#answer(session, statement, outcome);
+    this.#respond(session, statement, outcome);
     const next = session.queue.shift();
     if (next !== undefined) this.receive(session, next);
     if (session === this.lockHolder) this.#watchIdle(session);
   }
 
-  #answer(session: ServerSession, statement: number, outcome: Outcome): void {
+  #respond(session: ServerSession, statement: number, outcome: Outcome): void {
     if (session.alive)
       this.world.network.send(
         session.toPeer,

@@ -1,4 +1,4 @@
-import type { Handler, Member, Mysqld, World } from '../model.ts';
+import type { Handler, ModelMember, Mysqld, World } from '../model.ts';
 
 /* The clients' load. It follows the primary, as applications do. */
 
@@ -12,7 +12,7 @@ type Kind = 'busy' | 'overload' | 'starvation';
 const loads = new WeakMap<World, { readonly kind: Kind; readonly until: number }>();
 
 /** When a member's disk last began to hang. */
-export const diskHungAt = new WeakMap<Member, number>();
+export const diskHungAt = new WeakMap<ModelMember, number>();
 
 function loadOn({ world, isOpen }: Mysqld): Kind | undefined {
   const load = loads.get(world);

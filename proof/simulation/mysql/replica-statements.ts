@@ -85,13 +85,13 @@ export const changeSource: Handler = (mysqld, session, { sql, values, done }) =>
     }
     const isLate =
       world.timeline.now - Math.min(session.running?.sentAt ?? 0, replication.stoppedAt) > LATE_MS;
-    if (host === FENCED_HOST && !isLate && world.initialised && !followsFenced(mysqld))
+    if (host === FENCED_HOST && !isLate && world.initialized && !followsFenced(mysqld))
       world.checks.fenced(
         member,
         world.members.filter(
           (one) =>
             one.reachable(session.toPeer.to, LATELY_MS) &&
-            world.timeline.now - (one.answeredAt.get(session.toPeer.to) ?? -Infinity) < LATELY_MS,
+            world.timeline.now - (one.respondedAt.get(session.toPeer.to) ?? -Infinity) < LATELY_MS,
         ),
       );
     const before = member.disk.source;

@@ -1,4 +1,4 @@
-import type { Handler, Member, Mysqld } from '../model.ts';
+import type { Handler, ModelMember, Mysqld } from '../model.ts';
 import { Violation } from '../violation.ts';
 import { OK } from './protocol.ts';
 import { describe, type Transaction } from './transaction.ts';
@@ -15,7 +15,7 @@ const LISTED = 2;
 const [BYTES, GTID_BYTES] = [200, 69];
 
 /** The user variables of each mysqld: requests by member, and the operator's order. */
-const requests = new WeakMap<Mysqld, Map<Member, string>>();
+const requests = new WeakMap<Mysqld, Map<ModelMember, string>>();
 const orders = new WeakMap<object, string>();
 
 export const listRequests: Handler = (mysqld, _, { done }) =>
@@ -64,20 +64,20 @@ function isLagging({ member, replication, superReadOnly, world }: Mysqld): boole
 
 /** One run of the script, before a start of mysqld. */
 export class Rewind {
-  readonly #member: Member;
+  readonly #member: ModelMember;
   readonly #done: () => void;
   readonly #wasRequested: boolean;
   #isOver = false;
 
   /** @param done called once, also after an interruption */
-  constructor(member: Member, done: () => void) {
+  constructor(member: ModelMember, done: () => void) {
     this.#member = member;
     this.#done = done;
     this.#wasRequested = member.disk.isKillRequested;
     member.disk.isKillRequested = false;
   }
 
-  static isNeeded({ disk, rewinds, index }: Member): boolean {
+  static isNeeded({ disk, rewinds, index }: ModelMember): boolean {
     const last = disk.log.length > Math.max(disk.lastLogFrom, disk.purgedUntil) && disk.log.at(-1);
     return (
       rewinds && disk.awaitsRecovery && last !== false && Number(last?.uuid.slice(0, 8)) === index
@@ -129,7 +129,7 @@ export class Rewind {
     for (const peer of peers)
       requests.set(
         peer,
-        (requests.get(peer) ?? new Map<Member, string>()).set(this.#member, request),
+        (requests.get(peer) ?? new Map<ModelMember, string>()).set(this.#member, request),
       );
     return peers;
   }
@@ -153,16 +153,16 @@ export class Rewind {
   }
 }
 
-function saveTail({ disk, saved }: Member, index: number): void {
+function saveTail({ disk, saved }: ModelMember, index: number): void {
   for (const transaction of disk.log.slice(index)) saved.add(transaction);
 }
 
-function renewUuid({ disk }: Member): void {
+function renewUuid({ disk }: ModelMember): void {
   disk.uuid = disk.uuid.replace(/(?<=-)\d{4}/, (old) => String(Number(old) + 1).padStart(4, '0'));
 }
 
 /** A prepared transaction vanishes. A committed one stays with its GTID, which counts as purged. */
-function truncate(member: Member, index: number): void {
+function truncate(member: ModelMember, index: number): void {
   const { disk, world, name, bit } = member;
   const tail = disk.log.splice(index);
   world.history?.note(name, `is rewound: drops ${tail.map(describe).join(', ')}`);
@@ -173,7 +173,7 @@ function truncate(member: Member, index: number): void {
   }
 }
 
-function checkCut({ name, disk, saved, world }: Member, transaction: Transaction): void {
+function checkCut({ name, disk, saved, world }: ModelMember, transaction: Transaction): void {
   const cuts = `${name} cuts ${describe(transaction)}`;
   if (transaction.kept && !world.checks.lossAccepted)
     throw new Violation('no acknowledged write is lost', `${cuts}, which a client has seen`);

@@ -4,11 +4,11 @@ import {
   SessionError,
   type OpenSession,
   type Row,
-  type Session,
+  type AdminSession,
 } from '../../../operator/mysql/session.ts';
 import type { Way } from '../environment/network.ts';
 import { KERNEL, type Entry, type Process } from '../environment/timeline.ts';
-import type { Member, World, Mysqld } from '../model.ts';
+import type { ModelMember, World, Mysqld } from '../model.ts';
 import type { Outcome, ServerSession } from './protocol.ts';
 
 /** Who connects: a process on a host. */
@@ -39,7 +39,7 @@ export const simulatedSessions =
   ({ member: { name }, login, deadlineMs, graceMs = () => 0 }) => {
     const member = world.members.find((one) => one.name === name);
     if (member === undefined) throw new Error(`There is no simulated member ${name}.`);
-    const { promise, resolve, reject } = Promise.withResolvers<Session>();
+    const { promise, resolve, reject } = Promise.withResolvers<AdminSession>();
     let isOver = false;
     const end = (): void => {
       isOver = true;
@@ -53,17 +53,17 @@ export const simulatedSessions =
       },
       caller.process,
     );
-    connect(world, caller, { member, user: login.user }, (answer) => {
-      if (isOver && answer instanceof ClientSession) answer.end();
+    connect(world, caller, { member, user: login.user }, (response) => {
+      if (isOver && response instanceof ClientSession) response.end();
       end();
-      if (answer instanceof Error) reject(answer);
-      else resolve(Object.assign(answer, { graceMs }));
+      if (response instanceof Error) reject(response);
+      else resolve(Object.assign(response, { graceMs }));
     });
     return promise;
   };
 
 interface Wanted {
-  readonly member: Member;
+  readonly member: ModelMember;
   readonly user: string;
 }
 
@@ -75,12 +75,12 @@ function connect(
   { network, timeline }: World,
   caller: Caller,
   { member, user }: Wanted,
-  tell: (answer: ClientSession | Error) => void,
+  tell: (response: ClientSession | Error) => void,
 ): void {
   const up: Way = { from: caller.host, to: member.index, last: 0 };
   const down: Way = { from: member.index, to: caller.host, last: 0 };
-  const reply = (answer: ClientSession | Error): void =>
-    network.send(down, () => tell(answer), caller.process);
+  const reply = (response: ClientSession | Error): void =>
+    network.send(down, () => tell(response), caller.process);
   const accept = (mysqld: Mysqld): void => {
     if (mysqld.offline && user === USERS.service) return reply(OFFLINE);
     const server = mysqld.open({
@@ -122,7 +122,7 @@ interface Pending {
 }
 
 /** The client's side of a connection. */
-class ClientSession implements Session {
+class ClientSession implements AdminSession {
   readonly lost: Promise<Error>;
   alive = true;
   graceMs = (): number => 0;

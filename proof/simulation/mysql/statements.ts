@@ -51,7 +51,7 @@ const SCHEMA_DIRECTORY_EXISTS = {
 const NO_SUCH_TABLE = { errno: 1146, message: "Table 'holdfast_operator.epoch' doesn't exist" };
 
 /** Gives one row, at once. */
-const answer =
+const respond =
   (row: (mysqld: Mysqld) => Readonly<Record<string, unknown>>): Handler =>
   (mysqld, _, { done }) =>
     done({ rows: [row(mysqld)] });
@@ -134,7 +134,7 @@ const flushRelayLog: Handler = ({ member }, _, { done }) => {
 };
 
 /** A transaction counts as 1 MB, so that both short and long logs occur. */
-const binlogStatus = answer(({ member: { disk } }) => ({
+const binlogStatus = respond(({ member: { disk } }) => ({
   Position: (disk.log.length - disk.lastLogFrom) * 1e6,
 }));
 
@@ -155,13 +155,13 @@ const restart: Handler = (mysqld, _, { done }) => {
 };
 
 /** Statements that are answered at once, whoever holds the locks. */
-const QUESTIONS: readonly (readonly [beginning: string, Handler])[] = [
+const REQUESTS: readonly (readonly [beginning: string, Handler])[] = [
   [STATUS_STATEMENT, status(wholeStatus)],
   // No data is older than the place of the epoch row.
   [STATUS_STATEMENT_OLD, (_, __, { done }) => done(NO_SUCH_TABLE)],
   [
     STATUS_STATEMENT_WITHOUT_ROW,
-    status(answer(({ member }) => ({ status: { ...statusOf(member), row: null } }))),
+    status(respond(({ member }) => ({ status: { ...statusOf(member), row: null } }))),
   ],
   [VARIABLES_STATEMENT, ({ variablesInfo }, _, { done }) => done({ rows: variablesInfo })],
   // All tables of the model are InnoDB tables with a primary key.
@@ -169,7 +169,7 @@ const QUESTIONS: readonly (readonly [beginning: string, Handler])[] = [
   [BACKTICKS_STATEMENT, (_, __, { done }) => done({ rows: [] })],
   [SESSIONS_STATEMENT, (_, __, { done }) => done({ rows: [] })],
   // The model has no gateways.
-  [BUSY_GATEWAY_STATEMENT, answer(() => ({ busy: 0 }))],
+  [BUSY_GATEWAY_STATEMENT, respond(() => ({ busy: 0 }))],
   [REQUESTS_STATEMENT, listRequests],
   ['DO 0', (_, __, { done }) => done(OK)],
   ['DO SLEEP(', sleep],
@@ -177,34 +177,37 @@ const QUESTIONS: readonly (readonly [beginning: string, Handler])[] = [
   ['SELECT GET_LOCK(?, 0) AS got', getLock],
   [
     'SELECT IS_FREE_LOCK(?) AS free',
-    answer(({ lockHolder }) => ({ free: Number(lockHolder === undefined) })),
+    respond(({ lockHolder }) => ({ free: Number(lockHolder === undefined) })),
   ],
   ['SELECT IS_USED_LOCK(?) AS id', holders],
   [APPLIER_ERRORS_STATEMENT, applierErrors],
   [WAITING_APPLIER_STATEMENT, waitingApplier],
   [`KILL ${COORDINATOR_ID}`, killApplier],
   [TRIAL_CLONE_STATEMENT, trialClone],
-  [VOLUME_STATEMENT, answer(({ member }) => ({ free: fullDisks.has(member) ? 0 : 1e10 }))],
-  [TABLESPACES_STATEMENT, answer(() => ({ total: 1e9, user: 9e8 }))],
+  [VOLUME_STATEMENT, respond(({ member }) => ({ free: fullDisks.has(member) ? 0 : 1e10 }))],
+  [TABLESPACES_STATEMENT, respond(() => ({ total: 1e9, user: 9e8 }))],
   ['KILL ', kill],
   ['SHOW BINARY LOG STATUS', binlogStatus],
   ['SHOW PROCESSLIST', afterDisk(clients)],
   [
     "SELECT QUEUEING_TRANSACTION <> '' AS half",
-    answer(({ member }) => ({ half: Number(member.disk.endsIncomplete) })),
+    respond(({ member }) => ({ half: Number(member.disk.endsIncomplete) })),
   ],
   ['SELECT EXISTS (SELECT 1', leftOver],
-  ['SELECT SUM(DATA) AS done, SUM(ESTIMATE) AS estimate', answer(() => ({ done: 0, estimate: 1 }))],
+  [
+    'SELECT SUM(DATA) AS done, SUM(ESTIMATE) AS estimate',
+    respond(() => ({ done: 0, estimate: 1 })),
+  ],
   [
     'SELECT epoch, server_uuid = @@global.server_uuid AS own FROM',
-    answer(({ member: { disk } }) => ({
+    respond(({ member: { disk } }) => ({
       epoch: disk.row?.epoch,
       own: Number(disk.row?.serverUuid === disk.uuid),
     })),
   ],
   [
     'SELECT (SELECT COUNT(*) FROM information_schema.schemata',
-    answer(
+    respond(
       ({
         member: {
           disk: { hasTable },
@@ -214,13 +217,13 @@ const QUESTIONS: readonly (readonly [beginning: string, Handler])[] = [
   ],
   // The model has no privileged clients to keep out, and no readers that hold locks.
   ['FLUSH TABLES WITH READ LOCK', (_, __, { done }) => done(OK)],
-  ['SELECT COUNT(*) AS queued', afterDisk(answer(() => ({ queued: 0 })))],
+  ['SELECT COUNT(*) AS queued', afterDisk(respond(() => ({ queued: 0 })))],
   [
     'SELECT (\n  EXISTS (SELECT 1 FROM performance_schema.processlist',
-    afterDisk(answer(() => ({ blocked: 0 }))),
+    afterDisk(respond(() => ({ blocked: 0 }))),
   ],
   [LOAD_STATEMENT, sampleLoad],
-  [THREADS_STATEMENT, answer(({ sessions }) => ({ threads: sessions.size }))],
+  [THREADS_STATEMENT, respond(({ sessions }) => ({ threads: sessions.size }))],
   ['FIND', find],
 ];
 
@@ -256,8 +259,8 @@ const known = new Map<string, Known>();
 
 function knownAs(sql: string): Known {
   const isIt = ([beginning]: readonly [string, Handler]): boolean => sql.startsWith(beginning);
-  const [question, change, unlocked] = [QUESTIONS, CHANGES, UNLOCKED].map((all) => all.find(isIt));
-  if (question !== undefined) return ['question', question[1]];
+  const [request, change, unlocked] = [REQUESTS, CHANGES, UNLOCKED].map((all) => all.find(isIt));
+  if (request !== undefined) return ['question', request[1]];
   if (change !== undefined) return ['change', change[1]];
   if (unlocked !== undefined) return ['unlocked', unlocked[1]];
   throw new ModelError(
@@ -272,7 +275,7 @@ export function execute(mysqld: Mysqld, session: ServerSession, statement: State
   known.set(statement.sql, found);
   const [kind, handler] = found;
   if (mysqld.lockHolder === session)
-    mysqld.member.answeredAt.set(session.toPeer.to, mysqld.world.timeline.now);
+    mysqld.member.respondedAt.set(session.toPeer.to, mysqld.world.timeline.now);
   if (kind === 'question') {
     handler(mysqld, session, statement);
     return;

@@ -1,6 +1,6 @@
 import { RECEIVED_TRACE_LEVEL } from '../../../common/mysql/durability.ts';
 import type { RawStatus } from '../../../operator/mysql/raw-status.ts';
-import type { Member, Mysqld } from '../model.ts';
+import type { ModelMember, Mysqld } from '../model.ts';
 
 const DURABLE = {
   relay_log_recovery: 0,
@@ -21,7 +21,7 @@ const STATES = { on: 'ON', connecting: 'CONNECTING', off: 'OFF' } as const;
 const waiting = ({ hung, waitingForDisk }: Mysqld): number => waitingForDisk.size + hung.length;
 
 /** What the status statement shows of a member whose mysqld runs. */
-export function statusOf(member: Member): RawStatus {
+export function statusOf(member: ModelMember): RawStatus {
   const { disk, mysqld } = member;
   if (mysqld === undefined) throw new Error(`${member.name} does not run: it has no status.`);
   const { replication } = mysqld;

@@ -36,7 +36,7 @@ export const describe = ({ uuid, number, kind, key, row }: Transaction): string 
 export const shortUuid = (uuid: string): string =>
   `${Number(uuid.slice(0, 8))}.${Number(uuid.slice(-12))}` + "'".repeat(Number(uuid.slice(9, 13)));
 
-/** server_uuid of the so-manieth data folder of a member. */
+/** server_uuid of the so-manieth data directory of a member. */
 export const uuidOf = (member: number, generation: number): string =>
   `${String(member).padStart(8, '0')}-0000-0000-0000-${String(generation).padStart(12, '0')}`;
 

@@ -1,4 +1,4 @@
-import { at, fault, story, type Story } from './scenario.ts';
+import { at, fault, scenario, type Scenario } from './scenario.ts';
 
 const RECEIVED = { durability: 'received' } as const;
 /** The last writes are only in the replicas' relay logs. */
@@ -6,41 +6,41 @@ const LAGGING = [fault(4000, 'lag', 1, 3000), fault(4000, 'lag', 2, 3000)];
 const REPLICAS_OFF = [fault(6000, 'power', 1, 500), fault(6000, 'power', 2, 500)];
 const PRIMARY_LAST = [...LAGGING, ...REPLICAS_OFF, fault(6000, 'power', 0, 8000)];
 
-export const DURABILITY: readonly Story[] = [
-  story('forgotten-by-all', 'All lose power, and P returns last.', PRIMARY_LAST, RECEIVED),
-  story(
+export const DURABILITY: readonly Scenario[] = [
+  scenario('forgotten-by-all', 'All lose power, and P returns last.', PRIMARY_LAST, RECEIVED),
+  scenario(
     'forgotten-and-lost',
     'All lose power, and P returns without its disk.',
     [...LAGGING, ...REPLICAS_OFF, fault(6000, 'lose-disk', 0, 2000)],
     { ...RECEIVED, ends: 'refused' },
   ),
-  story(
+  scenario(
     'forgotten-before-a-change',
     'All lose power, and return with mysql.durability: synced, P last.',
     PRIMARY_LAST,
     { durability: 'to-synced' },
   ),
-  story(
+  scenario(
     'synced-before-a-change',
     'All lose power, and return with mysql.durability: received. P is not needed.',
     [...REPLICAS_OFF, fault(6000, 'power', 0, 20_000)],
     { durability: 'to-received', gapMs: 9000 },
   ),
-  story(
+  scenario(
     'guarantor-suffices',
     'After a failover all lose power. The new primary and one replica continue alone.',
     [fault(3000, 'kill', 0, 23_000), ...REPLICAS_OFF],
     { ...RECEIVED, gapMs: 9000 },
   ),
   ...(['received', 'to-synced'] as const).map((durability) =>
-    story(
+    scenario(
       `witness-again-${durability}`,
       'R1 loses power and catches up. Then P fails, and is replaced at once.',
       [fault(3000, 'power', 1, 100), fault(12_000, 'kill', 0, 14_000)],
       { durability, gapMs: 9000 },
     ),
   ),
-  story(
+  scenario(
     'forgotten-in-an-election',
     'R1 alone has the last writes, and loses power between its fence and the election.',
     [
@@ -51,13 +51,13 @@ export const DURABILITY: readonly Story[] = [
     ],
     RECEIVED,
   ),
-  story(
+  scenario(
     'guarantor-not-fenced',
     'All lose power. P returns, and fails again while the others are fenced.',
     [...PRIMARY_LAST, at(7000, ['before', 'STOP REPLICA IO_THREAD'], ['kill', 0, 6000])],
     RECEIVED,
   ),
-  story(
+  scenario(
     'forgotten-after-a-failover',
     'R1 replaces P. Then R1 and R2 lose power, and R2 returns with P, whose data is old.',
     [
@@ -68,7 +68,7 @@ export const DURABILITY: readonly Story[] = [
     ],
     RECEIVED,
   ),
-  story(
+  scenario(
     'forgotten-in-flight',
     'R1 acknowledges a commit, forgets it, and is back before that commit has finished on P.',
     [
@@ -82,7 +82,7 @@ export const DURABILITY: readonly Story[] = [
     ],
     { ...RECEIVED, load: { writers: 2, pauseMs: 150, timeoutMs: 5000 } },
   ),
-  story(
+  scenario(
     'forgotten-while-catching-up',
     'R1 alone has the last writes and loses power. P fails before R1 has them again.',
     [

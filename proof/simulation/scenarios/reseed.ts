@@ -1,12 +1,12 @@
-import { fault, story, type Story } from './scenario.ts';
+import { fault, scenario, type Scenario } from './scenario.ts';
 
 /** A full disk is modeled only as far as these need it, so they are no patterns for other schedules. */
-export const RESEEDS: readonly Story[] = [
-  story('disks-full', 'The appliers of R1 and R2 fail on full disks, and resume later.', [
+export const RESEEDS: readonly Scenario[] = [
+  scenario('disks-full', 'The appliers of R1 and R2 fail on full disks, and resume later.', [
     fault(5000, 'disk-full', 1, 12_000),
     fault(5000, 'disk-full', 2, 12_000),
   ]),
-  story('no-room-for-a-clone', 'R2 lacks purged transactions, and its disk is full.', [
+  scenario('no-room-for-a-clone', 'R2 lacks purged transactions, and its disk is full.', [
     fault(4000, 'kill', 2, 3000),
     fault(5000, 'disk-full', 2, 12_000),
     fault(6000, 'purge', 0, 1),

@@ -1,13 +1,13 @@
 import type { Fault, FaultKind, Schedule, Target } from '../schedule.ts';
 
 /** How such systems lose data: one fixed schedule each. */
-export interface Story {
+export interface Scenario {
   readonly name: string;
   /** What happens; P is the primary, R1 and R2 its replicas. */
   readonly text: string;
   readonly schedule: Schedule;
   /**
-   * How the story may end, if not with writes that go on. `refused`: it is right that the operator
+   * How the scenario may end, if not with writes that go on. `refused`: it is right that the operator
    * asks a person.
    */
   readonly ends?: 'refused' | 'healed or refused';
@@ -32,12 +32,12 @@ export function scheduleOf(faults: readonly Fault[], rest: Partial<Schedule> = {
   return { seed: 1, operators: 1, lease: false, load, faults, ...rest };
 }
 
-export const story = (
+export const scenario = (
   name: string,
   text: string,
   faults: readonly Fault[],
-  rest: Partial<Story & Schedule> = {},
-): Story => {
+  rest: Partial<Scenario & Schedule> = {},
+): Scenario => {
   const { ends, ...schedule } = rest;
   return { name, text, ...(ends && { ends }), schedule: scheduleOf(faults, schedule) };
 };

@@ -3,14 +3,14 @@ import { test } from 'node:test';
 import { reportOf } from '../report.ts';
 import { outside, run } from '../run.ts';
 import { fault, scheduleOf } from './scenario.ts';
-import { STORIES } from './scenarios.ts';
+import { SCENARIOS } from './scenarios.ts';
 
 Error.stackTraceLimit = 5;
 
-/** Seeds of the times, so that a story does not hang on one order of events. */
+/** Seeds of the times, so that a scenario does not hang on one order of events. */
 const SEEDS = [1, 2, 3, 4, 5];
 
-for (const { name, text, schedule, ends } of STORIES) {
+for (const { name, text, schedule, ends } of SCENARIOS) {
   test(`${name}: ${text}`, { timeout: 60_000 }, () =>
     outside(() => {
       for (const seed of new Set([schedule.seed, ...SEEDS])) {
@@ -28,7 +28,8 @@ for (const { name, text, schedule, ends } of STORIES) {
 }
 
 test('two-broken-appliers heals without an administrator at the times of seed 5055195', async () => {
-  const { schedule } = STORIES.find(({ name }) => name === 'two-broken-appliers') ?? assert.fail();
+  const { schedule } =
+    SCENARIOS.find(({ name }) => name === 'two-broken-appliers') ?? assert.fail();
   const { violation, refused } = await outside(() => run(schedule));
   assert.deepEqual([schedule.seed, violation, refused], [5_055_195, undefined, false]);
 });

@@ -3,39 +3,39 @@ import { DURABILITY } from './durability.ts';
 import { OVERLOADS } from './overload.ts';
 import { RESEEDS } from './reseed.ts';
 import { REWINDS } from './rewind.ts';
-import { at, fault, story, type Story } from './scenario.ts';
+import { at, fault, scenario, type Scenario } from './scenario.ts';
 import { BORN_AGAIN_EMPTY, LATE_APPLIERS, SLEEPY_OPERATOR } from './site.ts';
 
-const PRIMARY_DIES: readonly Story[] = [
-  story('crashed', 'P dies.', [fault(5000, 'kill', 0, 4000)], { gapMs: 1500 }),
-  story(
+const PRIMARY_DIES: readonly Scenario[] = [
+  scenario('crashed', 'P dies.', [fault(5000, 'kill', 0, 4000)], { gapMs: 1500 }),
+  scenario(
     'accepting-corpse',
     'P freezes; its kernel still completes handshakes. Thawed, it is a primary that nobody ' +
       'follows.',
     [fault(5000, 'freeze', 0, 8000)],
     { gapMs: 4000 },
   ),
-  story('dying-slowly', 'After SIGTERM P refuses writes at once, and heartbeats go on.', [
+  scenario('dying-slowly', 'After SIGTERM P refuses writes at once, and heartbeats go on.', [
     fault(5000, 'stop', 0, 3000),
   ]),
-  story(
+  scenario(
     'isolated-primary',
     'P is cut off from R1 and R2 but not from the operator.',
     [fault(5000, 'isolate-from-members', 0, 8000)],
     { gapMs: 6000 },
   ),
-  story(
+  scenario(
     'hung-disk',
     "P's disk hangs; connections, heartbeats and probes are fine.",
     [fault(5000, 'disk-hangs', 0, 9000)],
     { gapMs: 6000 },
   ),
-  story(
+  scenario(
     'stale-role-reads',
     'P commits without an acknowledgement, dies, comes back read-only and looks like a replica.',
     [fault(5000, 'isolate-from-members', 0, 3000), fault(5200, 'kill', 0, 4000)],
   ),
-  story(
+  scenario(
     'replay-acks',
     'P commits with a key and without an acknowledgement, dies and is promoted again; the retry ' +
       'finds its key; P dies before anybody fetched it.',
@@ -46,7 +46,7 @@ const PRIMARY_DIES: readonly Story[] = [
       at(5400, ['after', 'read_only = OFF, GLOBAL offline'], ['kill', 'there', 6000]),
     ],
   ),
-  story(
+  scenario(
     'incomparable',
     'P dies with an unacknowledged transaction; R1 is promoted, R2 acknowledges; R1 dies; P ' +
       'comes back.',
@@ -59,8 +59,8 @@ const PRIMARY_DIES: readonly Story[] = [
   ),
 ];
 
-const GONE: readonly Story[] = [
-  story(
+const GONE: readonly Scenario[] = [
+  scenario(
     'gone-while-frozen',
     'P freezes, and its machine loses power before it thaws: R1, which hears nothing more and is ' +
       'told nothing, follows again.',
@@ -69,21 +69,21 @@ const GONE: readonly Story[] = [
   ),
 ];
 
-const RELAY_LOGS: readonly Story[] = [
-  story('recovered-away', 'R1 and R2 have acknowledged and not applied; both restart; P dies.', [
+const RELAY_LOGS: readonly Scenario[] = [
+  scenario('recovered-away', 'R1 and R2 have acknowledged and not applied; both restart; P dies.', [
     fault(4000, 'lag', 1, 9000),
     fault(4000, 'lag', 2, 9000),
     fault(7000, 'kill', 1, 300),
     fault(7000, 'kill', 2, 300),
     fault(7000, 'power', 0, 13_000),
   ]),
-  story(
+  scenario(
     'purged-by-repoint',
     'A replica that has not applied everything is fenced while its applier is stopped.',
     [fault(4000, 'lag', 1, 8000), fault(4000, 'lag', 2, 8000), fault(6500, 'outage', 0, 1500)],
   ),
   LATE_APPLIERS,
-  story(
+  scenario(
     'recovered-away-by-setting',
     'R1 alone has acknowledged and not applied; its settings throw that away at its restart; P ' +
       'dies.',
@@ -95,7 +95,7 @@ const RELAY_LOGS: readonly Story[] = [
     ],
     { forgetful: 1 },
   ),
-  story(
+  scenario(
     'blackout-and-a-slow-primary',
     'All machines lose power; P, which is back, answers late while R1 and R2 are fenced.',
     [
@@ -105,14 +105,14 @@ const RELAY_LOGS: readonly Story[] = [
       at(6000, ['before', 'STOP REPLICA IO_THREAD'], ['isolate-from-operators', 0, 1500]),
     ],
   ),
-  story('blackout', 'All machines lose power.', [
+  scenario('blackout', 'All machines lose power.', [
     fault(4000, 'lag', 1, 6000),
     fault(6000, 'blackout', 0, 8000),
   ]),
 ];
 
-const HALF_DONE: readonly Story[] = [
-  story(
+const HALF_DONE: readonly Scenario[] = [
+  scenario(
     'row-that-hides',
     'P freezes; R1 writes its epoch row, which nobody fetches, and dies; P thaws and works; R1 ' +
       'comes back with the highest epoch.',
@@ -122,7 +122,7 @@ const HALF_DONE: readonly Story[] = [
       at(5000, ['after', 'INSERT INTO'], ['power', 'there', 9000]),
     ],
   ),
-  story(
+  scenario(
     'all-half-promoted',
     'The epoch rows of several promotions in a row are not acknowledged.',
     [
@@ -132,7 +132,7 @@ const HALF_DONE: readonly Story[] = [
       fault(16_860, 'freeze', 0, 10_100),
     ],
   ),
-  story(
+  scenario(
     'operator-dies-after-fencing',
     'The operator dies between the fence and the promise; another rolls it forward.',
     [
@@ -141,7 +141,7 @@ const HALF_DONE: readonly Story[] = [
     ],
     { operators: 2 },
   ),
-  story(
+  scenario(
     'half-open-lock',
     'The operator dies while its epoch row waits for an acknowledgement.',
     [
@@ -154,25 +154,25 @@ const HALF_DONE: readonly Story[] = [
   SLEEPY_OPERATOR,
 ];
 
-const DEMOTED: readonly Story[] = [
-  story('semisync-off-ok', 'P is demoted while a commit hangs: its client gets no OK.', [
+const DEMOTED: readonly Scenario[] = [
+  scenario('semisync-off-ok', 'P is demoted while a commit hangs: its client gets no OK.', [
     fault(5000, 'isolate-from-members', 0, 12_000),
   ]),
-  story('sigterm-ok', 'P gets SIGTERM while a commit hangs.', [
+  scenario('sigterm-ok', 'P gets SIGTERM while a commit hangs.', [
     fault(5000, 'isolate-from-members', 0, 3000),
     fault(5400, 'stop', 0, 3000),
   ]),
-  story(
+  scenario(
     'read-only-lie',
     'A switchover begins while a commit hangs: super_read_only waits for it.',
     [fault(5000, 'isolate-from-members', 0, 5000), fault(5300, 'switchover', 0, 1)],
   ),
-  story(
+  scenario(
     'unfenced-switchover',
     'A switchover, and the operator does not reach R2, which still follows P.',
     [fault(5000, 'isolate-from-operators', 2, 6000), fault(5400, 'switchover', 0, 1)],
   ),
-  story(
+  scenario(
     'self-made-outage',
     'R2 is being re-seeded; P is suspected falsely; R1 is its only acknowledger.',
     [
@@ -180,19 +180,19 @@ const DEMOTED: readonly Story[] = [
       at(5000, ['after', 'CLONE'], ['isolate-from-operators', 0, 4000]),
     ],
   ),
-  story('no-quorum', 'P and R2 are gone: R1 alone is not fenced.', [
+  scenario('no-quorum', 'P and R2 are gone: R1 alone is not fenced.', [
     fault(5000, 'power', 2, 9000),
     fault(7000, 'isolate-from-operators', 0, 6000),
   ]),
 ];
 
-const WIPED: readonly Story[] = [
-  story(
+const WIPED: readonly Scenario[] = [
+  scenario(
     'last-copy-wiped',
     'Both appliers break at once: neither is wiped while it may hold the last copy.',
     [fault(5000, 'applier-breaks', 1, 1), fault(5000, 'applier-breaks', 2, 1)],
   ),
-  story(
+  scenario(
     'errant-donor',
     'R1 comes back with an epoch row that nobody acknowledged, and follows meanwhile; R2, which ' +
       'has lost its disk and whose first copy was broken off, gets no copy of it.',
@@ -206,7 +206,7 @@ const WIPED: readonly Story[] = [
     ],
     { load: { writers: 2, pauseMs: 400 } },
   ),
-  story(
+  scenario(
     'errant-acknowledger',
     'P dies with an unacknowledged transaction, and follows meanwhile, since R2 has lost its ' +
       'disk: R2 gets no copy of it.',
@@ -216,7 +216,7 @@ const WIPED: readonly Story[] = [
       at(5300, ['after', 'read_only = OFF, GLOBAL offline'], ['lose-disk', 1, 4000]),
     ],
   ),
-  story(
+  scenario(
     'both-appliers-broken',
     'A member that was just re-seeded cannot apply again, nor can the other: both go on ' +
       'acknowledging.',
@@ -226,7 +226,7 @@ const WIPED: readonly Story[] = [
       at(4000, ['before', 'SOURCE_HOST = ?'], ['applier-breaks', 2, 1]),
     ],
   ),
-  story(
+  scenario(
     'neither-counts',
     'Both appliers break, one again as soon as it was re-seeded, and the other loses its disk: ' +
       'neither has all that P has, nor ever will, but both have received it.',
@@ -238,7 +238,7 @@ const WIPED: readonly Story[] = [
     ],
     { load: { writers: 1, pauseMs: 1140 } },
   ),
-  story(
+  scenario(
     'copy-on-the-way-out',
     'R1 and R2 have lost their disks and catch up slowly. While the operator is away neither can ' +
       'apply any more, so it compares both in the same moment: neither relies on the copy of one ' +
@@ -253,7 +253,7 @@ const WIPED: readonly Story[] = [
       fault(8000, 'operator-kill', 0, 1500),
     ],
   ),
-  story(
+  scenario(
     'wiped-with-the-only-copy',
     'R2 alone has acknowledged and loses its disk; it follows again, and P dies before R2 has ' +
       'everything.',
@@ -263,7 +263,7 @@ const WIPED: readonly Story[] = [
       at(7000, ['after', "FOR CHANNEL 'epoch'"], ['power', 0, 12_000]),
     ],
   ),
-  story(
+  scenario(
     'last-epoch-lost',
     'R1 freezes just before it lets clients in, and R2 takes its place. Then P and R2 lose their ' +
       'disks: R1, which is back, does not go on with older data by itself.',
@@ -274,11 +274,11 @@ const WIPED: readonly Story[] = [
     ],
     { load: { writers: 1, pauseMs: 1044 }, ends: 'healed or refused' },
   ),
-  story('lost-while-cloned', 'The machine of a member loses power in the middle of its CLONE.', [
+  scenario('lost-while-cloned', 'The machine of a member loses power in the middle of its CLONE.', [
     fault(5000, 'lose-disk', 2, 300),
     at(5000, ['after', 'CLONE'], ['power', 'there', 3000]),
   ]),
-  story(
+  scenario(
     'donor-killed',
     'R2 is re-seeded, and its donor dies in the middle of the copy: R2 runs on without data, and ' +
       'says that it has received everything.',
@@ -289,7 +289,7 @@ const WIPED: readonly Story[] = [
       at(6000, ['after', 'CLONE'], ['kill', 1, 100]),
     ],
   ),
-  story(
+  scenario(
     'half-cloned',
     'A member is killed again and again while it is re-seeded: in its CLONE, and in the first ' +
       'start after it, whose copy is thrown away.',
@@ -299,36 +299,36 @@ const WIPED: readonly Story[] = [
       ...[7000, 9000, 11_000, 13_000, 15_000].map((time) => fault(time, 'kill', 2, 100)),
     ],
   ),
-  story('fourth-voice', 'A member that was wiped acknowledges before it counts.', [
+  scenario('fourth-voice', 'A member that was wiped acknowledges before it counts.', [
     fault(5000, 'lose-disk', 2, 300),
     at(5000, ['after', 'SOURCE_HOST = ?'], ['kill', 1, 6000]),
     fault(7500, 'kill', 0, 5000),
   ]),
-  story('purged-needed', 'R2 lacks what no binlog has any more, and P dies.', [
+  scenario('purged-needed', 'R2 lacks what no binlog has any more, and P dies.', [
     fault(4000, 'kill', 2, 3000),
     fault(6000, 'purge', 0, 1),
     at(6500, ['after', 'CLONE'], ['kill', 0, 4000]),
   ]),
-  story('wiped-twice', 'A wiped member is promoted later, and its old GTIDs are given anew.', [
+  scenario('wiped-twice', 'A wiped member is promoted later, and its old GTIDs are given anew.', [
     fault(5000, 'lose-disk', 0, 300),
     fault(12_000, 'kill', 'primary', 3000),
   ]),
   BORN_AGAIN_EMPTY,
 ];
 
-const ONE_COPY_LEFT: readonly Story[] = [
-  story(
+const ONE_COPY_LEFT: readonly Scenario[] = [
+  scenario(
     'both-replicas-wiped',
     'R1 and R2 lose their disks under load, and P has purged its first binlogs: the CLONE waits ' +
       'for a commit, the commit for a replica, the replica for its CLONE.',
     [fault(5000, 'lose-replicas', 0, 300)],
   ),
-  story(
+  scenario(
     'both-replicas-wiped-and-primary-killed',
     'The same, and P is killed in the middle of the copy, and comes back with its data.',
     [fault(5000, 'lose-replicas', 0, 300), at(5000, ['after', 'CLONE'], ['kill', 0, 1000])],
   ),
-  story(
+  scenario(
     'one-restored-two-empty',
     'P comes back with its data and without its first binlogs, R1 and R2 come back empty; the ' +
       'operator remembers nothing.',
@@ -339,14 +339,14 @@ const ONE_COPY_LEFT: readonly Story[] = [
     ],
     { ends: 'healed or refused' },
   ),
-  story(
+  scenario(
     'newer-data-lost',
     'P freezes and R1 is promoted. R1 and R2 lose their disks before the operator has looked at ' +
       'them again. P thaws, and lacks what R1 has acknowledged.',
     [fault(5000, 'freeze', 0, 5000), fault(6500, 'lose-replicas', 0, 70)],
     { ends: 'refused' },
   ),
-  story(
+  scenario(
     'lost-as-it-opens',
     'The same, in the moment in which R1 lets clients in: nobody can know whether one has written.',
     [
@@ -357,8 +357,8 @@ const ONE_COPY_LEFT: readonly Story[] = [
   ),
 ];
 
-const BROKEN: readonly Story[] = [
-  story(
+const BROKEN: readonly Scenario[] = [
+  scenario(
     'acknowledges-between-verdict-and-wipe',
     'R2 cannot apply, and may be re-seeded. Then the disk of R1 hangs while the operator is slow: ' +
       'if R2 still received, it would acknowledge commits that R1 lacks.',
@@ -369,7 +369,7 @@ const BROKEN: readonly Story[] = [
     ],
     { load: { writers: 2, pauseMs: 82 } },
   ),
-  story(
+  scenario(
     'broken-applier-alone-knows',
     'R1 cannot apply what it alone received, R2 lacks it, and P, which has it, thaws after it ' +
       'was deposed: P is fenced as well.',
@@ -379,7 +379,7 @@ const BROKEN: readonly Story[] = [
       fault(7103, 'freeze', 0, 1341),
     ],
   ),
-  story(
+  scenario(
     'fenced-with-a-broken-applier',
     'R1 is being copied from P when P dies; R2 cannot apply what it alone received: a fence ' +
       'keeps it, and once P is back R2 acknowledges its epoch row.',
@@ -417,28 +417,28 @@ const CHAIN_TIMES: Partial<Schedule> = {
   load: { writers: 2, pauseMs: 434.87331519485105, retries: false },
 };
 
-const FOLLOWERS: readonly Story[] = [
-  story(
+const FOLLOWERS: readonly Scenario[] = [
+  scenario(
     'forgotten-promise',
     "R1's epoch row hides on its disk, R2 loses its own, and the promise of that epoch with it: " +
       'P, deposed, gets no acknowledger before R1 is back.',
     [...hiddenRow(1694, 7000), fault(7500, 'lose-disk', 2, 59)],
     { seed: 6, load: { writers: 1, pauseMs: 400 } },
   ),
-  story(
+  scenario(
     'errant-through-a-chain',
     "R1's epoch row hides. P is elected, R2 gets its hung commits, and P is cut off. R1 wins, P " +
       "follows it, and R2 gets R1's writes through P. R2 has everything, but must not win.",
     CHAIN,
     CHAIN_TIMES,
   ),
-  story(
+  scenario(
     'chain-without-its-primary',
     'The same, and R1 dies: only the mark of P shows that R2 is errant.',
     [...CHAIN, fault(15_750, 'kill', 2, 9000)],
     CHAIN_TIMES,
   ),
-  story(
+  scenario(
     'deposed-and-open',
     "R1's epoch row hides while R1 restarts; P, deposed, still has clients, and is fenced and " +
       'elected without R1: it is closed before R2 follows it.',
@@ -451,7 +451,7 @@ const FOLLOWERS: readonly Story[] = [
     ],
     { load: { writers: 3, pauseMs: 200 } },
   ),
-  story(
+  scenario(
     'purged-while-broken',
     'R1 cannot apply what it received, R2 lacks what P has purged; all restart: R1 goes on ' +
       'receiving, and acknowledges the epoch row.',
@@ -463,7 +463,7 @@ const FOLLOWERS: readonly Story[] = [
     ],
     { load: { writers: 1, pauseMs: 1266 } },
   ),
-  story(
+  scenario(
     'errant-and-purged',
     'R1 is P, and is cut off; the old P has something of its own, and R2 has purged what that ' +
       'one lacks: R1 is drained and fenced as well, else nobody could follow R2.',
@@ -474,7 +474,7 @@ const FOLLOWERS: readonly Story[] = [
     ],
     { load: { writers: 1, pauseMs: 100 } },
   ),
-  story(
+  scenario(
     'purged-and-cut-off',
     'P is cut off, R1 is elected and has purged what R2 lacks: P is drained and fenced as well, ' +
       'so that it can follow.',
@@ -485,21 +485,21 @@ const FOLLOWERS: readonly Story[] = [
     ],
     { load: { writers: 1, pauseMs: 788 } },
   ),
-  story(
+  scenario(
     'hand-over-beside-a-cut',
     'R2 reaches no other member, and P hands over to R1. P follows at once, since nobody else can ' +
       'acknowledge the new epoch row.',
     [fault(4000, 'isolate-from-members', 2, 22_000), fault(6000, 'switchover', 0, 1)],
     { gapMs: 3000 },
   ),
-  story(
+  scenario(
     'unheard-acknowledgement',
     'R2 is away; R1 has received a commit, and loses power before P hears of that. It follows ' +
       'again, so that the next write ends the commit that hangs.',
     [fault(4000, 'power', 2, 24_000), fault(5000, 'mute', 1, 700), fault(5500, 'power', 1, 300)],
     { gapMs: 13_000 },
   ),
-  story(
+  scenario(
     'nobody-else-writes',
     'Both replicas have received the only commit, and lose power before P hears of that. They ' +
       'follow again, but MySQL does not ask them for it again, and nobody writes anything else.',
@@ -511,7 +511,7 @@ const FOLLOWERS: readonly Story[] = [
     ],
     { load: { writers: 1, pauseMs: 50 }, gapMs: 4500 },
   ),
-  story(
+  scenario(
     'errant-follower',
     'P freezes and thaws with a commit of its own; R2 restarts, so that P, which has to be ' +
       're-seeded, follows closed and has the new epoch row; all three are fenced.',
@@ -521,7 +521,7 @@ const FOLLOWERS: readonly Story[] = [
       fault(7600, 'switchover', 'primary', 100),
     ],
   ),
-  story(
+  scenario(
     'hand-over-with-a-late-replica',
     'P hands over since its machine is to be stopped, and is gone before the new epoch row is ' +
       'acknowledged; R2 answers late, and is needed.',
@@ -534,8 +534,8 @@ const FOLLOWERS: readonly Story[] = [
   ),
 ];
 
-const OLD_COMMITS: readonly Story[] = [
-  story(
+const OLD_COMMITS: readonly Scenario[] = [
+  scenario(
     'rollback-beside-a-deposed-primary',
     'P freezes with hung commits; R1 takes over, and dies while it sends a transaction. R2 must ' +
       'roll that back, and its only follower is P, which has thawed.',
@@ -546,7 +546,7 @@ const OLD_COMMITS: readonly Story[] = [
     ],
     { incomplete: true },
   ),
-  story(
+  scenario(
     'errant-after-promotion',
     'P freezes with hung commits; R1 takes over and dies. R2 takes over with P as its only ' +
       'follower, and dies too. P has every transaction, but must not win.',
@@ -558,7 +558,7 @@ const OLD_COMMITS: readonly Story[] = [
     ],
     { load: { writers: 2, pauseMs: 150, retries: false } },
   ),
-  story(
+  scenario(
     'row-on-the-errant-alone',
     'P is errant, and the only follower when R2 is promoted. P applies the epoch row, but its ' +
       'acknowledgement is lost. The row hangs on R2, so only P shows it.',
@@ -571,7 +571,7 @@ const OLD_COMMITS: readonly Story[] = [
     ],
     { seed: 7, load: { writers: 2, pauseMs: 150, retries: false } },
   ),
-  story(
+  scenario(
     'errant-after-repair',
     'P dies with hung commits; R1 takes over, and R2 dies. P is back and follows, since its re-seed ' +
       'must wait. Then R1 dies, and R2 is back. P has every transaction, but must not win.',
@@ -583,7 +583,7 @@ const OLD_COMMITS: readonly Story[] = [
     ],
     { load: { writers: 2, pauseMs: 150, retries: false } },
   ),
-  story(
+  scenario(
     'half-open-inspection',
     'P loses power with hung commits; R1 takes over, and R2 dies. P is back, errant, and the only ' +
       'member that can acknowledge: its repair must not wait for a connection from before.',
@@ -599,20 +599,20 @@ const OLD_COMMITS: readonly Story[] = [
 /** Enough writes for a backlog that is received without syncs. */
 const BUSY = { writers: 2, pauseMs: 40 };
 
-const BACKLOGS: readonly Story[] = [
-  story(
+const BACKLOGS: readonly Scenario[] = [
+  scenario(
     'lagging-follower',
     'R2 is far behind when P dies. It alone can acknowledge the epoch row of R1.',
     [fault(3000, 'isolate-from-members', 2, 5000), fault(7900, 'kill', 0, 8000)],
     { load: BUSY, gapMs: 3000 },
   ),
-  story(
+  scenario(
     'only-acknowledger-catches-up',
     'R1 dies while R2 receives its backlog without syncs.',
     [fault(3000, 'kill', 2, 4000), at(3000, ['before', 'sync_relay_log = 0'], ['kill', 1, 8000])],
     { load: BUSY },
   ),
-  story(
+  scenario(
     'blackout-during-catch-up',
     'All machines lose power while R2 has an unsynced relay log.',
     [
@@ -622,7 +622,7 @@ const BACKLOGS: readonly Story[] = [
     ],
     { load: BUSY },
   ),
-  story(
+  scenario(
     'operator-dies-during-catch-up',
     'The operator dies while R2 acknowledges nothing. Later R1 dies, and R2 is needed.',
     [
@@ -632,7 +632,7 @@ const BACKLOGS: readonly Story[] = [
     ],
     { load: BUSY, gapMs: 3000 },
   ),
-  story(
+  scenario(
     'two-broken-appliers',
     'P loses its disk. Its applier is broken, and so is that of R2, which still points at P. Each ' +
       're-seed would wait for the other.',
@@ -651,20 +651,22 @@ const BACKLOGS: readonly Story[] = [
   ),
 ];
 
-const OBSERVERS: readonly Story[] = [
-  story('sleeping-laptop', "The operator's machine sleeps: everybody looks silent when it wakes.", [
-    { ...fault(5000, 'operator-pause', 0, 4000), operator: 0 },
-  ]),
-  story('wrong-clock', "A replica's clock is an hour off, and P freezes.", [
+const OBSERVERS: readonly Scenario[] = [
+  scenario(
+    'sleeping-laptop',
+    "The operator's machine sleeps: everybody looks silent when it wakes.",
+    [{ ...fault(5000, 'operator-pause', 0, 4000), operator: 0 }],
+  ),
+  scenario('wrong-clock', "A replica's clock is an hour off, and P freezes.", [
     fault(4000, 'clock-jump', 1, 1),
     fault(5000, 'freeze', 0, 6000),
   ]),
-  story('one-way', 'P hears everybody, and nobody hears P.', [fault(5000, 'mute', 0, 7000)]),
+  scenario('one-way', 'P hears everybody, and nobody hears P.', [fault(5000, 'mute', 0, 7000)]),
 ];
 
 /** What root does beside replication. */
-export const BYPASSES: readonly Story[] = [
-  story(
+export const BYPASSES: readonly Scenario[] = [
+  scenario(
     'unlogged-and-errant',
     'root writes to P without the binlog. P dies with hung commits, and is back as an errant member. ' +
       'It keeps its data until an administrator discards it.',
@@ -675,7 +677,7 @@ export const BYPASSES: readonly Story[] = [
       fault(20_000, 'discard-data', 0, 1),
     ],
   ),
-  story(
+  scenario(
     'unlogged-a-moment-ago',
     "root writes to R1 without the binlog just as R1's re-seed begins.",
     [
@@ -684,7 +686,7 @@ export const BYPASSES: readonly Story[] = [
       fault(20_000, 'discard-data', 1, 1),
     ],
   ),
-  story(
+  scenario(
     'dump-kept',
     'root loads a default dump into P, and an administrator keeps it.',
     [
@@ -694,7 +696,7 @@ export const BYPASSES: readonly Story[] = [
     ],
     { gapMs: 2000 },
   ),
-  story(
+  scenario(
     'kept-and-emptied',
     "An administrator keeps P's unlogged rows. Later R1 loses its disk, and P's binlogs go back to " +
       'the first transaction, but lack those rows.',
@@ -704,7 +706,7 @@ export const BYPASSES: readonly Story[] = [
       fault(24_000, 'lose-disk', 1, 500),
     ],
   ),
-  story(
+  scenario(
     'declared-on-a-replica',
     "root adds GTIDs to R1's gtid_purged while no operator runs, and R1 restarts. Only its GTID " +
       'sets show that no binlog has its rows.',
@@ -716,37 +718,37 @@ export const BYPASSES: readonly Story[] = [
       fault(20_000, 'discard-data', 1, 1),
     ],
   ),
-  story(
+  scenario(
     'reset-primary',
     'root resets the GTIDs of P, which then uses them again.',
     [fault(5000, 'reset-gtids', 0, 1)],
     { gapMs: 2500 },
   ),
-  story(
+  scenario(
     'reset-primary-and-killed',
     'P is reset, and dies when the failover begins. Its recovered commits have old GTIDs.',
     [fault(5000, 'reset-gtids', 0, 1), at(5000, ['before', 'STOP REPLICA IO'], ['kill', 0, 100])],
   ),
-  story(
+  scenario(
     'reset-primary-and-commits',
     'P is reset, and a late acknowledgement lets its next commits succeed with the GTIDs 1, 2, …',
     [fault(5000, 'reset-gtids', 0, 1), fault(5001, 'stale-ack', 0, 1)],
     { gapMs: 2500, load: { writers: 2, pauseMs: 40 } },
   ),
-  story(
+  scenario(
     'reset-primary-unwatched',
     'P is reset while no operator runs, so none sees its GTID set shrink.',
     [fault(4900, 'operator-kill', 0, 200), fault(5000, 'reset-gtids', 0, 1)],
     { gapMs: 2500 },
   ),
-  story('reset-replica', 'root resets the GTIDs of R1. Then P dies.', [
+  scenario('reset-replica', 'root resets the GTIDs of R1. Then P dies.', [
     fault(5000, 'reset-gtids', 1, 1),
     fault(15_000, 'kill', 0, 3000),
   ]),
 ];
 
 /** All of them. */
-export const STORIES: readonly Story[] = [
+export const SCENARIOS: readonly Scenario[] = [
   ...PRIMARY_DIES,
   ...OVERLOADS,
   ...REWINDS,

@@ -1,14 +1,14 @@
-import { at, fault, story, type Story } from './scenario.ts';
+import { at, fault, scenario, type Scenario } from './scenario.ts';
 
-/* The stories that the site tells. They are apart, so that its bundle has no others. */
+/* The scenarios that the site tells. They are apart, so that its bundle has no others. */
 
-export const LATE_APPLIERS: Story = story(
+export const LATE_APPLIERS: Scenario = scenario(
   'late-appliers',
   'R1 and R2 lag when P dies: what they have received is applied before one is elected.',
   [fault(4000, 'lag', 1, 12_000), fault(4000, 'lag', 2, 12_000), fault(7000, 'kill', 0, 14_000)],
 );
 
-export const SLEEPY_OPERATOR: Story = story(
+export const SLEEPY_OPERATOR: Scenario = scenario(
   'sleepy-operator',
   'An operator pauses in a failover; another takes over; the first wakes and goes on.',
   [
@@ -18,7 +18,7 @@ export const SLEEPY_OPERATOR: Story = story(
   { operators: 2, lease: true, gapMs: 12_000 },
 );
 
-export const BORN_AGAIN_EMPTY: Story = story(
+export const BORN_AGAIN_EMPTY: Scenario = scenario(
   'born-again-empty',
   'Two volumes are lost, the third member starts slowly; the operator remembers nothing.',
   [

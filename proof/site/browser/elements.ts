@@ -14,7 +14,7 @@ const CLIENTS = `<section class="layer">
   </div>
 </section>`;
 
-const STORIES = [
+const SCENARIOS = [
   ['fence', 'Why a fence?'],
   ['no-fence', 'And without it?'],
   ['sleepy-operator', 'A stalled operator'],
@@ -23,7 +23,7 @@ const STORIES = [
 ];
 
 const TELLER = `<h2>How such systems lose data</h2>
-<menu class="stories">${STORIES.map(
+<menu class="stories">${SCENARIOS.map(
   ([name, title]) => `<li><button data-tell="${name}">${title}</button></li>`,
 ).join('')}</menu>`;
 

@@ -2,14 +2,14 @@ import { offer } from '../../../dashboard/browser/actions.ts';
 import { all, byId, write } from '../../../dashboard/browser/elements.ts';
 import { draw, refuse } from '../../../dashboard/browser/picture.ts';
 import { markNews, record } from '../../../dashboard/browser/timeline.ts';
-import type { News, Story } from '../../../dashboard/protocol.ts';
+import type { News, Scenario } from '../../../dashboard/protocol.ts';
 import { SLOWED } from '../../../dashboard/world/playhead.ts';
 import { TrafficMemory } from '../../../dashboard/world/traffic.ts';
 import { headlineOf, type Headline } from '../../../dashboard/world/words.ts';
 import { World } from '../../../dashboard/world/world.ts';
 import { CALM, linkOf, MIDNIGHT, startOf, type Start } from '../start.ts';
 import { arrangePage } from './elements.ts';
-import type { Answer, Question } from './messages.ts';
+import type { WorkerResponse, WorkerRequest } from './messages.ts';
 import { ask, load } from './simulation.ts';
 
 const FRAME_MS = 75;
@@ -24,7 +24,7 @@ let world = new World();
 let traffic = new TrafficMemory();
 /** All news since the beginning: so that the page can go back. */
 let heard: News[] = [];
-let latest: Answer | undefined;
+let latest: WorkerResponse | undefined;
 /** The furthest moment that was seen, simulated ms. */
 let furthest = 0;
 let isPaused = false;
@@ -66,9 +66,9 @@ function isSlow(): boolean {
 }
 
 /** Takes in what the simulation answers. */
-function take(answer: Answer): void {
-  const at = MIDNIGHT + answer.now;
-  if (answer.now < (latest?.now ?? 0)) {
+function take(response: WorkerResponse): void {
+  const at = MIDNIGHT + response.now;
+  if (response.now < (latest?.now ?? 0)) {
     const before = world.failover;
     watched = { beganAt: 0, ms: 0 };
     world = new World();
@@ -78,19 +78,19 @@ function take(answer: Answer): void {
       world.failover.waited = before.waited;
     }
   }
-  for (const news of answer.news) {
+  for (const news of response.news) {
     heard.push(news);
     world.apply(news);
     markNews(news);
     if (news.kind === 'traffic') traffic.add(news.at, news.moments);
   }
-  if (answer.told > (latest?.told ?? 0) || answer.broken !== undefined) isPaused = true;
-  latest = answer;
-  furthest = Math.max(furthest, answer.now);
+  if (response.told > (latest?.told ?? 0) || response.broken !== undefined) isPaused = true;
+  latest = response;
+  furthest = Math.max(furthest, response.now);
   record(world, traffic, { at, isSlow: isSlow() });
 }
 
-function headline({ now, sentence, told, toTell, broken }: Answer): Headline {
+function headline({ now, sentence, told, toTell, broken }: WorkerResponse): Headline {
   const leave = { text: 'Break it yourself', do: 'leave' } as const;
   if (sentence !== null) {
     const button = told === toTell ? leave : ({ text: 'Continue', do: 'on' } as const);
@@ -130,10 +130,10 @@ function show(): void {
 }
 
 /** Asks, takes the answer in, and shows it. */
-async function does(question: Question): Promise<void> {
-  const answer = await ask(question);
-  take(answer);
-  if (answer.why !== undefined) refuse(answer.why);
+async function does(request: WorkerRequest): Promise<void> {
+  const response = await ask(request);
+  take(response);
+  if (response.why !== undefined) refuse(response.why);
   show();
 }
 
@@ -146,7 +146,7 @@ async function goTo(to: number): Promise<void> {
   show();
 }
 
-/** Forgets everything, and begins with a start or with the story of a name. */
+/** Forgets everything, and begins with a start or with the scenario of a name. */
 async function begin(start: Start | string): Promise<void> {
   const isUnfenced = typeof start === 'string' ? start === 'no-fence' : start.isUnfenced;
   await load(isUnfenced === true ? 'unfenced' : 'fenced');
@@ -162,9 +162,9 @@ async function begin(start: Start | string): Promise<void> {
   } as const;
   heard.push(hello);
   world.apply(hello);
-  const answer = await ask({ do: 'begin', start });
-  take(answer);
-  await goTo(answer.start.at);
+  const response = await ask({ do: 'begin', start });
+  take(response);
+  await goTo(response.start.at);
   isPaused = false;
 }
 
@@ -200,7 +200,12 @@ const TIME: Readonly<Record<string, () => Promise<void> | void>> = {
 };
 
 /** What a button outside of the time bar does. */
-function press({ do: action, part = '', story, tell }: DOMStringMap): Promise<void> | void {
+function press({
+  do: action,
+  part = '',
+  story: scenario,
+  tell,
+}: DOMStringMap): Promise<void> | void {
   if (tell !== undefined) return begin(tell);
   if (action === 'leave') return begin(CALM);
   isPaused = false;
@@ -209,9 +214,9 @@ function press({ do: action, part = '', story, tell }: DOMStringMap): Promise<vo
   // What came later will not come.
   furthest = latest?.now ?? 0;
   const order =
-    story === undefined
+    scenario === undefined
       ? { do: action as 'kill', part }
-      : ({ do: 'story', story: story as Story } as const);
+      : ({ do: 'story', story: scenario as Scenario } as const);
   return does({ do: 'obey', order });
 }
 

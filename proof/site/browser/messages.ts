@@ -2,8 +2,8 @@ import type { Details, News, Order } from '../../../dashboard/protocol.ts';
 import type { Start } from '../start.ts';
 
 /** What the page asks of the simulation. Each question gets one answer. */
-export type Question =
-  /** Begins anew; a string is the name of a story. */
+export type WorkerRequest =
+  /** Begins anew; a string is the name of a scenario. */
   | { readonly do: 'begin'; readonly start: Start | string }
   /** To a simulated time, ms. */
   | { readonly do: 'go'; readonly to: number }
@@ -12,7 +12,7 @@ export type Question =
   | { readonly do: 'details'; readonly part: string };
 
 /** How things are after a question. */
-export interface Answer {
+export interface WorkerResponse {
   /** Simulated time, ms. */
   readonly now: number;
   readonly news: readonly News[];
@@ -20,7 +20,7 @@ export interface Answer {
   readonly start: Start;
   /** The last line of the history. */
   readonly line: string;
-  /** What the story says now; null: nothing yet, or there is none. */
+  /** What the scenario says now; null: nothing yet, or there is none. */
   readonly sentence: { readonly title: string; readonly text: string } | null;
   /** How many sentences have come, and how many there are. */
   readonly told: number;

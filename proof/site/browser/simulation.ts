@@ -1,4 +1,4 @@
-import type { Answer, Question } from './messages.ts';
+import type { WorkerResponse, WorkerRequest } from './messages.ts';
 
 /** The operator's code with its fence, and without. */
 type Program = 'fenced' | 'unfenced';
@@ -7,11 +7,11 @@ let worker: Worker | undefined;
 let running: Program | undefined;
 
 /** Asks the simulation. One question must be answered before the next. */
-export const ask = (question: Question): Promise<Answer> =>
+export const ask = (request: WorkerRequest): Promise<WorkerResponse> =>
   new Promise((resolve) => {
-    const hear = ({ data }: MessageEvent<Answer>): void => resolve(data);
+    const hear = ({ data }: MessageEvent<WorkerResponse>): void => resolve(data);
     worker?.addEventListener('message', hear, { once: true });
-    worker?.postMessage(question, []);
+    worker?.postMessage(request, []);
   });
 
 /** Sees that this program runs. */

@@ -1,7 +1,7 @@
 import { Live } from '../live.ts';
-import { TOLD_STORIES } from '../scenarios.ts';
+import { NARRATED_SCENARIOS } from '../scenarios.ts';
 import { CALM, type Start } from '../start.ts';
-import type { Answer, Question } from './messages.ts';
+import type { WorkerResponse, WorkerRequest } from './messages.ts';
 import { turn } from './turn.ts';
 
 // Stack traces of the many errors that faults cause would cost more than all else.
@@ -9,42 +9,42 @@ Error.stackTraceLimit = 0;
 
 let live = new Live(CALM, turn);
 
-/** A story begins a second before its first sentence. */
-function startOfStory(name: string): Start {
-  const story = TOLD_STORIES.find((one) => one.name === name);
-  if (story === undefined) throw new Error(`There is no story ${name}.`);
+/** A scenario begins a second before its first sentence. */
+function startOfScenario(name: string): Start {
+  const scenario = NARRATED_SCENARIOS.find((one) => one.name === name);
+  if (scenario === undefined) throw new Error(`There is no story ${name}.`);
   const {
     schedule,
     isUnfenced,
     sentences: [first],
-  } = story;
+  } = scenario;
   const at = typeof first?.when === 'number' ? first.when - 1000 : CALM.at;
   return { schedule, actions: [], at, story: name, ...(isUnfenced ? { isUnfenced } : {}) };
 }
 
-async function answer(question: Question): Promise<Partial<Answer>> {
-  switch (question.do) {
+async function respond(request: WorkerRequest): Promise<Partial<WorkerResponse>> {
+  switch (request.do) {
     case 'begin': {
-      const { start: wanted } = question;
-      const start = typeof wanted === 'string' ? startOfStory(wanted) : wanted;
+      const { start: wanted } = request;
+      const start = typeof wanted === 'string' ? startOfScenario(wanted) : wanted;
       live = new Live(start, turn);
       return { start };
     }
     case 'go':
-      return live.go(question.to).then(() => ({}));
+      return live.go(request.to).then(() => ({}));
     case 'step':
-      return live.step(question.way).then(() => ({}));
+      return live.step(request.way).then(() => ({}));
     case 'obey':
-      return live.obey(question.order).then((why) => (why === undefined ? {} : { why }));
+      return live.obey(request.order).then((why) => (why === undefined ? {} : { why }));
     case 'details':
-      return { details: live.details(question.part) };
+      return { details: live.details(request.part) };
     default:
-      return question satisfies never;
+      return request satisfies never;
   }
 }
 
-onmessage = async ({ data }: MessageEvent<Question>): Promise<void> => {
-  const special = await answer(data).catch((error: unknown) => ({ why: String(error) }));
+onmessage = async ({ data }: MessageEvent<WorkerRequest>): Promise<void> => {
+  const special = await respond(data).catch((error: unknown) => ({ why: String(error) }));
   const { now, start, told, sentences, broken } = live;
   const line = live.lastBefore(Infinity);
   postMessage({
@@ -58,5 +58,5 @@ onmessage = async ({ data }: MessageEvent<Question>): Promise<void> => {
     line: line === undefined ? '' : `${line.who}: ${line.what}`,
     ...(broken === undefined ? {} : { broken: broken.message }),
     ...special,
-  } satisfies Answer);
+  } satisfies WorkerResponse);
 };

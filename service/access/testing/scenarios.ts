@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { randomBytes, randomUUID } from 'node:crypto';
 import type { Certified } from '../../../common/security/certificate.ts';
-import { waitFor } from '../../../testing/wait.ts';
-import { type Answer, type Ask, ask, sameAnswer } from '../../testing/http.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
+import { type ApiResponse, type Ask, ask, sameResponse } from '../../testing/http.ts';
 import { issue, overHttp1, serialOf, startHttpsLoad } from './https.ts';
 
 /* What both platforms must show, on an installation with HTTPS and `api.auth: all`. */
@@ -54,7 +54,7 @@ export async function replaceCertificateUnderLoad(stack: SecuredStack): Promise<
   return requests;
 }
 
-function assertRefused({ status, headers, body }: Answer, code: string, method: string): void {
+function assertRefused({ status, headers, body }: ApiResponse, code: string, method: string): void {
   assert.equal(status, 401);
   assert.equal(headers['content-type'], 'application/problem+json');
   assert.match(headers['www-authenticate'] ?? '', /^Bearer realm="holdfast"/);
@@ -67,7 +67,7 @@ export async function refuseBadTokens(stack: SecuredStack): Promise<void> {
   const [url = ''] = stack.httpUrls;
   const write = { method: 'POST', body: { address: 'Confidential Lane' } };
   const key = { 'idempotency-key': randomUUID() };
-  const create = (token: string): Promise<Answer> =>
+  const create = (token: string): Promise<ApiResponse> =>
     ask(url, '/api/property', { ...write, headers: { ...key, ...bearer(token) } });
   const created = await create(OLD);
   assert.equal(created.status, 201);
@@ -101,7 +101,11 @@ export async function refuseBadTokens(stack: SecuredStack): Promise<void> {
   await stack.setTokens(`shop: ${NEW}\nreports: ${OTHER}\n`, 2);
   await refuses(bearer(OLD), 'INVALID_TOKEN');
 
-  assert.deepEqual(sameAnswer(await create(NEW)), sameAnswer(created), 'a key survives rotation');
+  assert.deepEqual(
+    sameResponse(await create(NEW)),
+    sameResponse(created),
+    'a key survives rotation',
+  );
   const foreign = await create(OTHER);
   assert.equal(foreign.status, 201);
   assert.notEqual(foreign.headers.location, path, 'keys are scoped by client');

@@ -189,14 +189,14 @@ export class MysqlModel {
   /** One packet: the position, what is new in the feed and among the rows, the position again. */
   async #changes(sql: string, values: readonly number[], length: () => number): Promise<Row[][]> {
     const before = this.#position(length());
-    const answers: Row[][] = [];
+    const responses: Row[][] = [];
     let at = 0;
     for (const select of sql.split(';').slice(1, -3)) {
       await this.#pause();
       const count = select.split('?').length - 1;
       const [last = 0, ...gaps] = values.slice(at, (at += count));
       const found = select.includes(TABLES.change) ? this.#fed(length()) : this.#created(length());
-      answers.push(
+      responses.push(
         found
           .filter(({ number }) => number > last || this.#isInGap(number, gaps))
           .toSorted((one, other) => other.number - one.number),
@@ -212,7 +212,7 @@ export class MysqlModel {
       is('position only before the changes') || is('commits under way are forgotten');
     return [
       [is('position only after the changes') ? after : before],
-      ...answers,
+      ...responses,
       TRIGGERS,
       [{ owned: isForgotten ? '' : owned }],
       [is('position only before the changes') ? before : after],

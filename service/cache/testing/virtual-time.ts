@@ -85,11 +85,11 @@ export interface Call<T> {
 /** Sends it. @throws what `act` throws, or an Error when no answer came in time */
 export function call<T>(time: VirtualTime, { owner, act, timeoutMs }: Call<T>): Promise<T> {
   return new Promise((resolve, reject) => {
-    const answer = (settle: () => void): void => time.after(way(time), settle, owner);
+    const respond = (settle: () => void): void => time.after(way(time), settle, owner);
     const arrive = (): void =>
       void act().then(
-        (result) => answer(() => resolve(result)),
-        (error: unknown) => answer(() => reject(error)),
+        (result) => respond(() => resolve(result)),
+        (error: unknown) => respond(() => reject(error)),
       );
     // A process can be frozen between deciding to send and sending.
     time.after(time.random() / 2, () => time.after(way(time), arrive), owner);

@@ -155,7 +155,7 @@ export async function play(seed: number, weakness: Weakness = 'none'): Promise<E
     const feed = new Feed({
       tables: [{ table: 'property', order: 'ROW.place' }],
       topology,
-      acknowledgements: 1,
+      acknowledgments: 1,
       clock,
       log: SILENT,
     });
@@ -179,7 +179,7 @@ export async function play(seed: number, weakness: Weakness = 'none'): Promise<E
  * As the response cache does it: what was answered before is answered again while it is up to
  * date.
  */
-async function answerOf(
+async function responseOf(
   { pages, kept }: Web,
   key: string,
   context: ReadContext,
@@ -269,7 +269,7 @@ class Client {
     const known = mysql.history.length;
     const askedAt = time.now();
     const context = { signal: over.signal, newest, ...(own && { seen: own.position }) };
-    const read = await answerOf(web, key, context).catch(() => undefined);
+    const read = await responseOf(web, key, context).catch(() => undefined);
     if (read === undefined) return count('no answer');
     count(read.freshness === undefined ? `read: ${read.source}` : 'read: may be old');
     if (read.freshness !== undefined) return undefined;

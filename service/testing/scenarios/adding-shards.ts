@@ -6,13 +6,13 @@ import type { Client } from '../../../mysql-client/index.ts';
 import { freePorts } from '../../../proof/harness/ports.ts';
 import { value } from '../../../proof/harness/replication.ts';
 import type { TestMember } from '../../../proof/harness/servers.ts';
-import { waitFor } from '../../../testing/wait.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
 import type { WriteLimits } from '../../http/waiting-writes.ts';
 import { Creates } from '../../shards/creates.ts';
 import { grow } from '../../shards/grow.ts';
 import { ShardMap } from '../../shards/known-map.ts';
 import { routeOf, shardOfId } from '../../shards/map.ts';
-import { type Answer, ask, sameAnswer, statusesOf } from '../http.ts';
+import { type ApiResponse, ask, sameResponse, statusesOf } from '../http.ts';
 import { promote } from '../promote.ts';
 import { clientsOf, sqlOn, stack, startWeb } from '../shards.ts';
 import { runService } from '../stack.ts';
@@ -72,7 +72,7 @@ const beforeAdvance = (
 
 const KEYS = Array.from({ length: 30 }, (_, index) => `before ${index}`);
 const movesTwice = keyThrough('twice', '1,2');
-let firstResponses: readonly Answer[] = [];
+let firstResponses: readonly ApiResponse[] = [];
 let movesTwiceId = 0;
 
 test('before a handover, all rows go to shard 0', LIMIT, async (t) => {
@@ -157,9 +157,9 @@ test('shard 2 is added while the primary of shard 0 dies in its handover', LIMIT
 
   await t.test('a retry gets its first response from a previous owner', async () => {
     const again = await Promise.all(KEYS.map((key) => post(current.url, key)));
-    assert.deepEqual(again.map(sameAnswer), firstResponses.map(sameAnswer));
+    assert.deepEqual(again.map(sameResponse), firstResponses.map(sameResponse));
     const quoted = await Promise.all(KEYS.map((key) => post(current.url, `"${key}"`, key)));
-    assert.deepEqual(quoted.map(sameAnswer), firstResponses.map(sameAnswer));
+    assert.deepEqual(quoted.map(sameResponse), firstResponses.map(sameResponse));
     const reused = await Promise.all(KEYS.map((key) => post(current.url, key, 'another')));
     assert.deepEqual([...new Set(statusesOf(reused))], [422]);
   });

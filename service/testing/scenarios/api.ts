@@ -3,8 +3,8 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { API_PATH as PATH } from '../../../common/names.ts';
-import { waitFor } from '../../../testing/wait.ts';
-import { type Answer, type Ask, ask } from '../http.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
+import { type ApiResponse, type Ask, ask } from '../http.ts';
 import { stack, webs, metric } from '../shared-stack.ts';
 
 const LIMIT = { timeout: 60_000 };
@@ -12,34 +12,44 @@ const [web] = webs;
 
 let cookie = '';
 /** As a browser does: it keeps the cookie of its last write, and so sees that one. */
-async function call(method: string, path: string, more: Omit<Ask, 'method'> = {}): Promise<Answer> {
+async function call(
+  method: string,
+  path: string,
+  more: Omit<Ask, 'method'> = {},
+): Promise<ApiResponse> {
   const headers = { ...(cookie && { cookie }), ...more.headers };
-  const answer = await ask(web.url, path, { ...more, method, headers });
-  cookie = answer.headers['set-cookie']?.[0]?.split(';')[0] ?? cookie;
-  return answer;
+  const response = await ask(web.url, path, { ...more, method, headers });
+  cookie = response.headers['set-cookie']?.[0]?.split(';')[0] ?? cookie;
+  return response;
 }
-const post = (body: NonNullable<Ask['body']>, headers: Ask['headers'] = {}): Promise<Answer> =>
+const post = (body: NonNullable<Ask['body']>, headers: Ask['headers'] = {}): Promise<ApiResponse> =>
   call('POST', PATH, { headers, body });
-const put = (path: string, body: object, headers: Ask['headers'] = {}): Promise<Answer> =>
+const put = (path: string, body: object, headers: Ask['headers'] = {}): Promise<ApiResponse> =>
   call('PUT', path, { headers, body });
 
-async function create(body: object): Promise<{ readonly path: string; readonly answer: Answer }> {
-  const answer = await post(body);
-  assert.equal(answer.status, 201, answer.body);
-  return { path: String(answer.headers.location), answer };
+async function create(
+  body: object,
+): Promise<{ readonly path: string; readonly answer: ApiResponse }> {
+  const response = await post(body);
+  assert.equal(response.status, 201, response.body);
+  return { path: String(response.headers.location), answer: response };
 }
 
-function assertProblem(answer: Answer, status: number, fields: readonly string[] = []): void {
-  assert.equal(answer.status, status, answer.body);
-  assert.equal(answer.headers['content-type'], 'application/problem+json');
-  const { errors = [], ...document } = answer.json() as {
+function assertProblem(
+  response: ApiResponse,
+  status: number,
+  fields: readonly string[] = [],
+): void {
+  assert.equal(response.status, status, response.body);
+  assert.equal(response.headers['content-type'], 'application/problem+json');
+  const { errors = [], ...document } = response.json() as {
     readonly status: number;
     readonly title: string;
     readonly detail: string;
     readonly errors?: readonly { readonly field: string }[];
   };
   assert.ok(document.status === status && document.title !== '' && document.detail !== '');
-  assert.doesNotMatch(answer.body, /node_modules|\.ts:\d|at async/);
+  assert.doesNotMatch(response.body, /node_modules|\.ts:\d|at async/);
   assert.deepEqual(errors.map(({ field }) => field).sort(), fields);
 }
 
@@ -50,7 +60,7 @@ test('a property is added, read, replaced and deleted', LIMIT, async () => {
     sold_time: '2016-05-07T10:00:00+10:00',
     bedrooms: 3,
   };
-  const { path, answer } = await create(sent);
+  const { path, answer: response } = await create(sent);
   const id = Number(path.split('/').at(-1));
   const whole = {
     id,
@@ -65,10 +75,10 @@ test('a property is added, read, replaced and deleted', LIMIT, async () => {
     sold_time: '2016-05-07T00:00:00+00:00',
     link: null,
   };
-  assert.deepEqual(answer.json(), whole);
+  assert.deepEqual(response.json(), whole);
   const read = await call('GET', path);
   assert.deepEqual([read.status, read.json()], [200, whole]);
-  assert.equal(read.headers.etag, answer.headers.etag);
+  assert.equal(read.headers.etag, response.headers.etag);
   assert.equal(read.headers['content-type'], 'application/json; charset=utf-8');
   assert.match(String(read.headers.etag), /^"[0-9a-f]{32}"$/);
   const replaced = await put(path, { id, address: '2 Second Street' });
@@ -83,16 +93,16 @@ test('a property is added, read, replaced and deleted', LIMIT, async () => {
 });
 
 test('a page that the client has is not sent again, and HEAD sends none', LIMIT, async () => {
-  const { path, answer } = await create({ address: 'known' });
-  const etag = String(answer.headers.etag);
-  const getUnless = (known: string, from = path): Promise<Answer> =>
+  const { path, answer: response } = await create({ address: 'known' });
+  const etag = String(response.headers.etag);
+  const getUnless = (known: string, from = path): Promise<ApiResponse> =>
     call('GET', from, { headers: { 'if-none-match': known } });
   const again = await getUnless(`"x", W/${etag}`);
   assert.deepEqual([again.status, again.body, again.headers.etag], [304, '', etag]);
   assert.equal((await getUnless('"x"')).status, 200);
   const head = await call('HEAD', path);
   assert.deepEqual([head.status, head.body, head.headers.etag], [200, '', etag]);
-  assert.equal(head.headers['content-length'], String(Buffer.byteLength(answer.body)));
+  assert.equal(head.headers['content-length'], String(Buffer.byteLength(response.body)));
   const list = await call('GET', PATH);
   assert.equal((await getUnless(String(list.headers.etag), PATH)).status, 304);
   const same = await put(path, { address: 'known' });
@@ -111,14 +121,14 @@ test('a page has the same answer until a write changes it', LIMIT, async () => {
   for (const asked of [path, `${PATH}?limit=2`, `${PATH}?limit=100&start=0`]) {
     const first = await call('GET', asked);
     const before = await hits();
-    const answers = [first, await call('GET', asked), await call('GET', asked)];
+    const responses = [first, await call('GET', asked), await call('GET', asked)];
     assert.equal((await hits()) - before, 2);
-    const told = answers.map(({ status, body, headers }) => {
+    const told = responses.map(({ status, body, headers }) => {
       const { date, 'x-request-id': _, ...rest } = headers;
       return [status, body, typeof date, rest];
     });
     assert.deepEqual(told.slice(1), [told[0], told[0]]);
-    assert.equal(new Set(answers.map(({ headers }) => headers['x-request-id'])).size, 3);
+    assert.equal(new Set(responses.map(({ headers }) => headers['x-request-id'])).size, 3);
   }
   assert.equal((await put(path, { address: '8 Other Street' })).status, 200);
   const { address } = (await call('GET', path)).json() as { address: string };
@@ -128,8 +138,8 @@ test('a page has the same answer until a write changes it', LIMIT, async () => {
 });
 
 test('If-Match lets only the first of two editors through', LIMIT, async () => {
-  const { path, answer } = await create({ address: 'edited' });
-  const etag = String(answer.headers.etag);
+  const { path, answer: response } = await create({ address: 'edited' });
+  const etag = String(response.headers.etag);
   const first = await put(path, { address: 'by the first' }, { 'if-match': etag });
   assert.equal(first.status, 200);
   const now = String(first.headers.etag);
@@ -180,7 +190,7 @@ test('links lead through the list, by sold_time, then id, the unsold first', LIM
   const walked: unknown[] = [];
   const next = /^<(\/api\/property\?limit=2&after=[\w-]+)>; rel="next"$/;
   for (let path: string | undefined = `${PATH}?limit=2`; path !== undefined;) {
-    const page: Answer = await call('GET', path);
+    const page: ApiResponse = await call('GET', path);
     assert.equal(page.status, 200, page.body);
     walked.push(...(page.json() as readonly unknown[]));
     path = next.exec(String(page.headers['link'] ?? ''))?.[1];
@@ -240,15 +250,15 @@ test('a body in chunks is cut off at 100 kB as well', LIMIT, async () => {
     '',
   ].join('\r\n');
   const chunk = `400\r\n${'x'.repeat(1024)}\r\n`;
-  const answer = await send(head, ...Array.from({ length: 120 }, () => chunk), '0\r\n\r\n');
-  assert.match(answer, /^HTTP\/1\.1 413 /);
-  assert.match(answer, /application\/problem\+json/);
+  const response = await send(head, ...Array.from({ length: 120 }, () => chunk), '0\r\n\r\n');
+  assert.match(response, /^HTTP\/1\.1 413 /);
+  assert.match(response, /application\/problem\+json/);
 });
 
 test('what is no HTTP is answered with a problem as well', LIMIT, async () => {
-  const answer = await send('GARBAGE\r\n\r\n');
-  assert.match(answer, /^HTTP\/1\.1 400 Bad Request\r\n/);
-  assert.match(answer, /application\/problem\+json/);
+  const response = await send('GARBAGE\r\n\r\n');
+  assert.match(response, /^HTTP\/1\.1 400 Bad Request\r\n/);
+  assert.match(response, /application\/problem\+json/);
 });
 
 test('a wrong method is told which ones are allowed', LIMIT, async () => {

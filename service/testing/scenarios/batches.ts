@@ -5,20 +5,20 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { RowDataPacket } from 'mysql2/promise';
 import { API_PATH as PATH } from '../../../common/names.ts';
 import { claim } from '../../../mysql-client/once.ts';
-import { waitFor } from '../../../testing/wait.ts';
-import { type Answer, ask, sameAnswer, statusesOf } from '../http.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
+import { type ApiResponse, ask, sameResponse, statusesOf } from '../http.ts';
 import { count, onReplicas, operator, primary, stack, webs, metric } from '../shared-stack.ts';
 
 const LIMIT = { timeout: 60_000 };
 
-const send = (body: object, key: string, web = webs[0]): Promise<Answer> =>
+const send = (body: object, key: string, web = webs[0]): Promise<ApiResponse> =>
   ask(web.url, PATH, { method: 'POST', body, headers: { 'idempotency-key': key } });
-const post = (address: string, key: string, web = webs[0]): Promise<Answer> =>
+const post = (address: string, key: string, web = webs[0]): Promise<ApiResponse> =>
   send({ address }, key, web);
-const crowd = (what: string, count: number, web = webs[0]): Promise<Answer>[] =>
+const crowd = (what: string, count: number, web = webs[0]): Promise<ApiResponse>[] =>
   Array.from({ length: count }, (_, index) => post(what, `${what} ${index}`, web));
-const statuses = (answers: readonly Answer[]): readonly number[] => [
-  ...new Set(statusesOf(answers)),
+const statuses = (responses: readonly ApiResponse[]): readonly number[] => [
+  ...new Set(statusesOf(responses)),
 ];
 
 /** Transactions that this process has sent, and writes in them. */
@@ -64,19 +64,19 @@ const BODIES: readonly object[] = [
 ];
 
 test('many at once share transactions, each is there as if it had been alone', LIMIT, async () => {
-  const alone: Answer[] = [];
+  const alone: ApiResponse[] = [];
   for (const [index, body] of BODIES.entries()) alone.push(await send(body, `alone ${index}`));
   const begun = await sent();
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     Array.from({ length: 100 }, (_, index) => send(BODIES[index % 5] ?? {}, `many ${index}`)),
   );
   const ended = await sent();
-  assert.deepEqual(statuses(answers), [201]);
+  assert.deepEqual(statuses(responses), [201]);
   const transactions = ended.transactions - begun.transactions;
   assert.ok(transactions < 50, `${transactions} transactions`);
   assert.equal(ended.writes - begun.writes, 100);
-  assert.equal(new Set(answers.map(({ headers }) => headers['location'])).size, 100);
-  for (const [index, { headers, body }] of answers.entries()) {
+  assert.equal(new Set(responses.map(({ headers }) => headers['location'])).size, 100);
+  for (const [index, { headers, body }] of responses.entries()) {
     // A hash over the row.
     assert.equal(headers.etag, alone[index % 5]?.headers.etag);
     const read = await ask(webs[1].url, String(headers['location']));
@@ -85,13 +85,16 @@ test('many at once share transactions, each is there as if it had been alone', L
 });
 
 test('a key that comes several times, in one batch and in two, is done once', LIMIT, async () => {
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     Array.from({ length: 80 }, (_, index) =>
       post('several', `several ${index % 10}`, webs[index % 20 < 10 ? 0 : 1]),
     ),
   );
-  assert.deepEqual(statuses(answers), [201]);
-  assert.equal(new Set(answers.map((answer) => JSON.stringify(sameAnswer(answer)))).size, 10);
+  assert.deepEqual(statuses(responses), [201]);
+  assert.equal(
+    new Set(responses.map((response) => JSON.stringify(sameResponse(response)))).size,
+    10,
+  );
   assert.equal(await count('several'), 10);
 });
 
@@ -104,7 +107,7 @@ test('a repetition among new writes is answered as at first', LIMIT, async () =>
   const more = crowd('fresher', 20);
   const twice = [post('either', 'either'), post('or', 'either')];
   assert.deepEqual(statuses(await Promise.all([...fresh, ...more])), [201]);
-  assert.deepEqual(sameAnswer(await replay), sameAnswer(first));
+  assert.deepEqual(sameResponse(await replay), sameResponse(first));
   assert.equal((await other).status, 422, 'another body under the same key');
   assert.deepEqual(new Set(statuses(await Promise.all(twice))), new Set([201, 422]));
   const transactions = (await sent()).transactions - begun.transactions;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { API_PATH, DATABASE } from '../../../common/names.ts';
-import { waitFor } from '../../../testing/wait.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
 import { ask, cookieOf } from '../http.ts';
 import { post, primary, stack, webs, create, delayReplicas } from '../shared-stack.ts';
 
@@ -18,9 +18,9 @@ const shown = (id: number, expected: string | 404): Promise<unknown> =>
       waitFor(
         `${expected} for property ${id}`,
         async () => {
-          const answer = await ask(url, `${API_PATH}/${id}`);
-          const { address = answer.status } = answer.json() as { readonly address?: string };
-          return address === expected && answer.headers['x-freshness'] === undefined;
+          const response = await ask(url, `${API_PATH}/${id}`);
+          const { address = response.status } = response.json() as { readonly address?: string };
+          return address === expected && response.headers['x-freshness'] === undefined;
         },
         SEEN_MS,
       ),

@@ -6,9 +6,9 @@ import { API_PATH } from '../../../common/names.ts';
 import { randomFrom } from '../../../common/values/random.ts';
 import type { Client, Primary } from '../../../mysql-client/index.ts';
 import { clientOf } from '../../../mysql-client/testing/client.ts';
-import { waitFor } from '../../../testing/wait.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
 import { changeSources, openGaps, readFeed } from '../../cache/feed-table.ts';
-import { type Answer, type Ask, ask, cookieOf } from '../http.ts';
+import { type ApiResponse, type Ask, ask, cookieOf } from '../http.ts';
 import { onReplicas, primary, stack, webs, metric, delayReplicas } from '../shared-stack.ts';
 
 // What a client sees of its own writes and of everybody else's, on real servers, through the API
@@ -30,11 +30,11 @@ async function write(
   path: string,
   values: object = {},
   to = url,
-): Promise<Answer & { readonly cookie: string }> {
+): Promise<ApiResponse & { readonly cookie: string }> {
   const body = { address: 'x', price: 1, ...values };
-  const answer = await ask(to, path, method === 'DELETE' ? { method } : { method, body });
-  assert.ok(answer.status < 300, answer.body);
-  return { ...answer, cookie: cookieOf(answer) };
+  const response = await ask(to, path, method === 'DELETE' ? { method } : { method, body });
+  assert.ok(response.status < 300, response.body);
+  return { ...response, cookie: cookieOf(response) };
 }
 
 /** All in the list's order, as MySQL has them. */
@@ -51,10 +51,10 @@ async function page(
   path: string,
   headers: Ask['headers'] = {},
 ): Promise<{ readonly rows: readonly Row[]; readonly next: string }> {
-  const answer = await ask(from, path, { headers });
-  assert.deepEqual([answer.status, answer.headers['x-freshness']], [200, undefined]);
-  const rows = (answer.json() as readonly Row[]).map(({ id, price }) => ({ id, price }));
-  return { rows, next: String(/^<([^>]+)>/.exec(String(answer.headers['link']))?.[1]) };
+  const response = await ask(from, path, { headers });
+  assert.deepEqual([response.status, response.headers['x-freshness']], [200, undefined]);
+  const rows = (response.json() as readonly Row[]).map(({ id, price }) => ({ id, price }));
+  return { rows, next: String(/^<([^>]+)>/.exec(String(response.headers['link']))?.[1]) };
 }
 
 const priceOf = async (from: string, id: number): Promise<number | null> =>

@@ -4,7 +4,7 @@ import { type AddressInfo, type Socket, connect, createServer } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { API_PATH } from '../../../common/names.ts';
-import { waitFor } from '../../../testing/wait.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
 import { ask } from '../http.ts';
 import { promote } from '../promote.ts';
 import { post, primary, stack, webs } from '../shared-stack.ts';

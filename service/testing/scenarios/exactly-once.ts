@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
 import { API_PATH as PATH } from '../../../common/names.ts';
 import { value } from '../../../proof/harness/replication.ts';
-import { type Answer, type Ask, ask, sameAnswer, statusesOf } from '../http.ts';
+import { type ApiResponse, type Ask, ask, sameResponse, statusesOf } from '../http.ts';
 import { count, post, primary, stack, webs } from '../shared-stack.ts';
 
 const LIMIT = { timeout: 60_000 };
@@ -11,11 +11,11 @@ const NONE = `${PATH}/999999999`;
 const WAITED = { 'x-waited': '0.000' };
 const STALE = { 'if-match': '"00000000000000000000000000000000"' };
 
-const put = (path: string, address: string, headers: Ask['headers'] = {}): Promise<Answer> =>
+const put = (path: string, address: string, headers: Ask['headers'] = {}): Promise<ApiResponse> =>
   ask(webs[0].url, path, { method: 'PUT', body: { address }, headers });
-const remove = (path: string, headers: Ask['headers'] = {}): Promise<Answer> =>
+const remove = (path: string, headers: Ask['headers'] = {}): Promise<ApiResponse> =>
   ask(webs[0].url, path, { method: 'DELETE', headers });
-const pathOf = ({ headers }: Answer): string => String(headers['location']);
+const pathOf = ({ headers }: ApiResponse): string => String(headers['location']);
 const executed = (): Promise<string> => value<string>(primary, 'SELECT @@global.gtid_executed');
 
 test('another body under the same key is 422; other blanks are no other body', LIMIT, async () => {
@@ -26,7 +26,7 @@ test('another body under the same key is 422; other blanks are no other body', L
   assert.equal(await count('theirs'), 0);
   const body = '{ "price": null,\n "address": "mine" }';
   const blanks = await ask(webs[0].url, PATH, { method: 'POST', body, headers });
-  assert.deepEqual(sameAnswer(blanks), sameAnswer(first));
+  assert.deepEqual(sameResponse(blanks), sameResponse(first));
 });
 
 test('a write may be repeated across an update that adds an optional field', LIMIT, async () => {
@@ -64,7 +64,7 @@ test("nginx's id names a request, and a client's own key goes before it", LIMIT,
   const nginx = { 'x-request-id': 'cd'.repeat(16), ...WAITED };
   const first = await post('named', nginx);
   const again = await post('named', { ...nginx, 'x-waited': '1.234' }, webs[1]);
-  assert.deepEqual(sameAnswer(again), sameAnswer(first));
+  assert.deepEqual(sameResponse(again), sameResponse(first));
   assert.equal(await count('named'), 1);
   await post('named', { ...nginx, 'idempotency-key': 'own' });
   assert.equal(await count('named'), 2);
@@ -72,16 +72,17 @@ test("nginx's id names a request, and a client's own key goes before it", LIMIT,
 
 test('404, 412 and 204 are answered again, whatever has become of the row', LIMIT, async () => {
   const path = pathOf(await post('short-lived'));
-  const stale = (): Promise<Answer> => put(path, 'new', { 'idempotency-key': 'stale', ...STALE });
-  const replace = (): Promise<Answer> => put(path, 'new', { 'idempotency-key': 'put' });
-  const drop = (key: string): Promise<Answer> => remove(path, { 'idempotency-key': key });
+  const stale = (): Promise<ApiResponse> =>
+    put(path, 'new', { 'idempotency-key': 'stale', ...STALE });
+  const replace = (): Promise<ApiResponse> => put(path, 'new', { 'idempotency-key': 'put' });
+  const drop = (key: string): Promise<ApiResponse> => remove(path, { 'idempotency-key': key });
   const all = async (): Promise<readonly unknown[]> => {
     const answers = [await stale(), await replace(), await drop('delete'), await drop('late')];
-    return answers.map(sameAnswer);
+    return answers.map(sameResponse);
   };
   const first = await all();
   assert.deepEqual(
-    first.map((answer) => (answer as readonly number[])[0]),
+    first.map((response) => (response as readonly number[])[0]),
     [412, 200, 204, 404],
   );
   const id = Number(path.split('/').at(-1));
@@ -93,7 +94,7 @@ test('404, 412 and 204 are answered again, whatever has become of the row', LIMI
 test('no-op-acks, replay-acks: every answer rests on a commit of its own', LIMIT, async () => {
   const key = { 'idempotency-key': 'commits' };
   const path = pathOf(await post('unchanged', key));
-  const writes: readonly (readonly [string, () => Promise<Answer>, number])[] = [
+  const writes: readonly (readonly [string, () => Promise<ApiResponse>, number])[] = [
     ['a replay', () => post('unchanged', key), 201],
     ['another body', () => post('changed', key), 422],
     ['a PUT that changes nothing', () => put(path, 'unchanged'), 200],
@@ -126,7 +127,7 @@ test('all members have the same rows in the end', LIMIT, async () => {
   }
 });
 
-const keyed = (address: string, key: string, web = webs[0]): Promise<Answer> =>
+const keyed = (address: string, key: string, web = webs[0]): Promise<ApiResponse> =>
   post(address, { 'idempotency-key': key }, web);
 
 test('a quoted Idempotency-Key and its unquoted form are one key', LIMIT, async () => {
@@ -138,7 +139,7 @@ test('a quoted Idempotency-Key and its unquoted form are one key', LIMIT, async 
     const created = await keyed(first, first);
     assert.equal(created.status, 201, created.body);
     for (const key of [second, first]) {
-      assert.deepEqual(sameAnswer(await keyed(first, key)), sameAnswer(created));
+      assert.deepEqual(sameResponse(await keyed(first, key)), sameResponse(created));
       assert.equal((await keyed('another body', key)).status, 422);
     }
     const statuses = [];

@@ -66,13 +66,13 @@ const isWhole = ({ headers, body }: Raw): boolean =>
  * before it was whole may get none.
  */
 function assertSane(received: string, raw: Raw): void {
-  const answer = received.replace(/^HTTP\/1\.1 100 Continue\r\n\r\n/, '');
+  const response = received.replace(/^HTTP\/1\.1 100 Continue\r\n\r\n/, '');
   const shown = JSON.stringify({ ...raw, body: raw.body.toString('latin1').slice(0, 500) });
-  if (answer === '' && !isWhole(raw)) return;
-  const status = Number(/^HTTP\/1\.1 (\d{3}) /.exec(answer)?.[1]);
-  assert.ok(status >= 200 && status < 500, `${answer.slice(0, 300)} for ${shown}`);
+  if (response === '' && !isWhole(raw)) return;
+  const status = Number(/^HTTP\/1\.1 (\d{3}) /.exec(response)?.[1]);
+  assert.ok(status >= 200 && status < 500, `${response.slice(0, 300)} for ${shown}`);
   if (status >= 400)
-    assert.match(answer, /\r\ncontent-type: application\/problem\+json\r\n/i, shown);
+    assert.match(response, /\r\ncontent-type: application\/problem\+json\r\n/i, shown);
 }
 
 const byte = fc.integer({ min: 0, max: 255 }).map((code) => String.fromCodePoint(code));

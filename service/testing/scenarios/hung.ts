@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { untilCommitHangs } from '../../../proof/harness/replication.ts';
-import { type Answer, almostOver } from '../http.ts';
+import { type ApiResponse, almostOver } from '../http.ts';
 import { startLoad } from '../load.ts';
 import { count, onReplicas, operator, post, stack, webs } from '../shared-stack.ts';
 
@@ -20,9 +20,9 @@ test('a hung first attempt that commits after all is replayed, not repeated', LI
   // Longer than a statement may take: the second attempt waits for the first one's key.
   await sleep(3500);
   await onReplicas('thaw');
-  const answer = await pending;
-  assert.equal(answer.status, 201);
-  assert.equal((await post('hung at first', key)).body, answer.body);
+  const response = await pending;
+  assert.equal(response.status, 201);
+  assert.equal((await post('hung at first', key)).body, response.body);
   assert.equal(await count('hung at first'), 1);
 });
 
@@ -40,7 +40,7 @@ test('a write whose outcome is unknown is 503, and the same key finds out', LIMI
 test('frozen-in-transaction: another process finishes what a frozen one began', LIMIT, async () => {
   const [frozen, other] = webs;
   const background = startLoad([frozen.url], { writers: 8, readers: 0 });
-  const send = (index: number, web = frozen): Promise<Answer> => {
+  const send = (index: number, web = frozen): Promise<ApiResponse> => {
     const headers = { 'x-request-id': String(index).padStart(32, '0'), 'x-waited': '0.000' };
     return post(`taken over ${index}`, headers, web);
   };

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { API_PATH } from '../../../common/names.ts';
 import { value } from '../../../proof/harness/replication.ts';
-import { waitFor } from '../../../testing/wait.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
 import { ask, cookieOf } from '../http.ts';
 import { primary, stack, webs, create, metric } from '../shared-stack.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { API_PATH as PATH } from '../../../common/names.ts';
-import { type Answer, type Ask, ask, statusesOf } from '../http.ts';
+import { type ApiResponse, type Ask, ask, statusesOf } from '../http.ts';
 import { count, stack, webs } from '../shared-stack.ts';
 
 const LIMIT = { timeout: 60_000 };
@@ -10,11 +10,14 @@ const [web] = webs;
 const edge = await stack.startEdge(webs);
 const BODY = '{"address":"Café – 5 €"}';
 
-const post = (body: string | Buffer, headers: Ask['headers'] = {}, url = edge): Promise<Answer> =>
-  ask(url, PATH, { method: 'POST', body, headers });
-const fieldOf = (response: Answer, name: string): unknown =>
+const post = (
+  body: string | Buffer,
+  headers: Ask['headers'] = {},
+  url = edge,
+): Promise<ApiResponse> => ask(url, PATH, { method: 'POST', body, headers });
+const fieldOf = (response: ApiResponse, name: string): unknown =>
   (response.json() as Readonly<Record<string, unknown>>)[name];
-const outcome = (response: Answer): unknown => [response.status, fieldOf(response, 'code')];
+const outcome = (response: ApiResponse): unknown => [response.status, fieldOf(response, 'code')];
 
 test('reads JSON in the encodings that editors and Windows save', LIMIT, async () => {
   const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le');
@@ -86,7 +89,7 @@ for (const [name, url] of Object.entries({ nginx: edge, Koa: web.url })) {
     const large = await post('{"address":"x"}'.padEnd(102_401), {}, url);
     assert.deepEqual(outcome(large), [413, 'BODY_TOO_LARGE']);
 
-    const line = (bytes: number): Promise<Answer> =>
+    const line = (bytes: number): Promise<ApiResponse> =>
       ask(url, '/api/'.padEnd(bytes - 'GET  HTTP/1.1\r\n'.length, 'x'));
     assert.deepEqual(outcome(await line(8192)), [404, 'NOT_FOUND']);
     assert.deepEqual(outcome(await line(8193)), [414, 'URL_TOO_LONG']);
@@ -117,7 +120,7 @@ for (const [name, url] of Object.entries({ nginx: edge, Koa: web.url })) {
 }
 
 test('nginx limits a single header line', LIMIT, async () => {
-  const line = (bytes: number): Promise<Answer> =>
+  const line = (bytes: number): Promise<ApiResponse> =>
     ask(edge, PATH, { headers: { a: 'x'.repeat(bytes - 'a: \r\n'.length) } });
   assert.equal((await line(8192)).status, 200);
   assert.deepEqual(outcome(await line(8193)), [431, 'HEADERS_TOO_LARGE']);

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { temporaryDirectory } from '../../../proof/harness/directory.ts';
 import { value } from '../../../proof/harness/replication.ts';
-import { waitFor } from '../../../testing/wait.ts';
-import { type Answer, ask, cookieOf } from '../http.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
+import { type ApiResponse, ask, cookieOf } from '../http.ts';
 import {
   only,
   second,
@@ -54,12 +54,12 @@ const onEachShard = (sql: string): Promise<readonly number[]> =>
     }),
   );
 
-const detailOf = (response: Answer): string => (response.json() as { detail: string }).detail;
-const addresses = (response: Answer): readonly string[] =>
+const detailOf = (response: ApiResponse): string => (response.json() as { detail: string }).detail;
+const addresses = (response: ApiResponse): readonly string[] =>
   (response.json() as { address: string }[]).map(({ address }) => address);
 
 /** Repeats a request until it has this status. */
-async function untilStatus(url: string, path: string, status: number): Promise<Answer> {
+async function untilStatus(url: string, path: string, status: number): Promise<ApiResponse> {
   let response = await ask(url, path);
   await waitFor(
     `${status} from ${path}`,

@@ -4,12 +4,12 @@ import type { RowDataPacket } from 'mysql2/promise';
 import { API_PATH } from '../../../common/names.ts';
 import { randomFrom } from '../../../common/values/random.ts';
 import { value } from '../../../proof/harness/replication.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
 import { slowTest } from '../../../testing/tiers.ts';
-import { waitFor } from '../../../testing/wait.ts';
 import { Cursors } from '../../resource/parameters.ts';
 import { fillMergedList } from '../../shards/list.ts';
 import { idRange, shardOfId } from '../../shards/map.ts';
-import { type Answer, type Ask, ask } from '../http.ts';
+import { type ApiResponse, type Ask, ask } from '../http.ts';
 import { only, second, single, sqlOn, stack, startWeb, third, primaries } from '../shards.ts';
 
 // The API on three shards.
@@ -26,9 +26,9 @@ interface Property {
 function browser(urls: readonly string[]) {
   const jar = new Map<string, string>();
   let turn = 0;
-  return async (path: string, question: Ask = {}): Promise<Answer> => {
-    const headers = { ...question.headers, cookie: [...jar.values()].join('; ') };
-    const response = await ask(urls[turn++ % urls.length] ?? '', path, { ...question, headers });
+  return async (path: string, request: Ask = {}): Promise<ApiResponse> => {
+    const headers = { ...request.headers, cookie: [...jar.values()].join('; ') };
+    const response = await ask(urls[turn++ % urls.length] ?? '', path, { ...request, headers });
     for (const [pair = ''] of response.headers['set-cookie']?.map((one) => one.split(';')) ?? [])
       jar.set(pair.split('=')[0] ?? '', pair);
     return response;
@@ -38,7 +38,7 @@ function browser(urls: readonly string[]) {
 async function byCursor(client: ReturnType<typeof browser>, limit: number) {
   const rows: Property[] = [];
   for (let path: string | undefined = `${API_PATH}?limit=${limit}`; path !== undefined;) {
-    const page: Answer = await client(path);
+    const page: ApiResponse = await client(path);
     rows.push(...(page.json() as Property[]));
     path = /<(.*)>/.exec(String(page.headers['link']))?.[1];
   }
@@ -65,11 +65,8 @@ test('seeded requests give the same rows on three shards as on one', LIMIT, asyn
   const random = randomFrom(30);
   const below = (count: number): number => Math.floor(random() * count);
   const paths: (readonly string[])[] = [];
-  const both = async (at: readonly string[], question: Ask): Promise<readonly Answer[]> => {
-    const [a, b] = await Promise.all([
-      sharded(at[0] ?? '', question),
-      plain(at[1] ?? '', question),
-    ]);
+  const both = async (at: readonly string[], request: Ask): Promise<readonly ApiResponse[]> => {
+    const [a, b] = await Promise.all([sharded(at[0] ?? '', request), plain(at[1] ?? '', request)]);
     assert.deepEqual([a.status, a.headers.etag], [b.status, b.headers.etag]);
     return [a, b];
   };

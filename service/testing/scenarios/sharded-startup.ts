@@ -3,7 +3,7 @@ import { test, suite } from 'node:test';
 import { membersText } from '../../../common/mysql/members.ts';
 import { API_PATH } from '../../../common/names.ts';
 import { freePorts } from '../../../proof/harness/ports.ts';
-import { waitFor } from '../../../testing/wait.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
 import { idRange } from '../../shards/map.ts';
 import { ask } from '../http.ts';
 import { second, single, stack, startWeb, third } from '../shards.ts';
@@ -15,7 +15,7 @@ const LIMIT = { timeout: 120_000 };
 const until = (what: string, holds: () => Promise<boolean>) => waitFor(what, holds, 60_000);
 
 for (const [down, members, up] of [
-  // Its first member was killed in an earlier story.
+  // Its first member was killed in an earlier scenario.
   [0, stack.mysql.members.slice(1), 1],
   [2, [third], 0],
 ] as const) {

@@ -3,7 +3,7 @@ import { Agent } from 'node:http';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Ended } from '../../../proof/harness/cli.ts';
-import { waitFor } from '../../../testing/wait.ts';
+import { waitFor } from '../../../proof/harness/wait.ts';
 import { ask, hangUp } from '../http.ts';
 import { startLoad } from '../load.ts';
 import { operator, post, stack, webs } from '../shared-stack.ts';

@@ -1,7 +1,7 @@
 import { LOOPBACK } from '../../../../common/names.ts';
 import { CACHE_DIR } from '../../../../common/paths.ts';
 import type { Program } from '../../../../common/system/run.ts';
-import { memberFolder } from '../../../../servers/mysql/files.ts';
+import { memberDirectory } from '../../../../servers/mysql/files.ts';
 import type { UserOptions } from '../../../../servers/mysql/options.ts';
 import { killOnRequest } from '../../../../servers/mysql/rewind.ts';
 import { renderSettings } from '../../../../servers/mysql/settings.ts';
@@ -21,12 +21,12 @@ export function mysqlStop(
   mysql: Program,
   adminPort: number,
   { mysql: { supervisor: password } }: Secrets,
-): Pick<ProcessSpec, 'beforeRestart' | 'askToStop' | 'stopLimitMs'> {
+): Pick<ProcessSpec, 'beforeRestart' | 'askToStop' | 'stopTimeoutMs'> {
   const access = { mysql, adminPort, password };
   return {
     beforeRestart: () => drainReaders(access),
     askToStop: (pid) => askMysqldToEnd(access, pid),
-    stopLimitMs: 20_000,
+    stopTimeoutMs: 20_000,
   };
 }
 
@@ -40,7 +40,7 @@ export function mysqlSpec(parts: StackParts, index: number): ProcessSpec {
   const name = `mysql-${index}`;
   const { mysqld, mysql } = mysqlOf(parts, name);
   const ports = portsFrom(config.basePort);
-  const folder = memberFolder(pathsIn(dataDir).process(name));
+  const directory = memberDirectory(pathsIn(dataDir).process(name));
   const settings = {
     host: LOOPBACK,
     port: ports.mysql(index),
@@ -60,7 +60,7 @@ export function mysqlSpec(parts: StackParts, index: number): ProcessSpec {
   };
   const start = {
     mysqld,
-    folder,
+    directory,
     cacheDir: CACHE_DIR,
     passwords: secrets.mysql,
     settings,
@@ -76,7 +76,7 @@ export function mysqlSpec(parts: StackParts, index: number): ProcessSpec {
   return {
     name,
     kind: 'mysql',
-    cwd: folder.root,
+    cwd: directory.root,
     port: settings.port,
     launch,
     revision: renderSettings(settings, undefined),
@@ -88,7 +88,7 @@ export function mysqlSpec(parts: StackParts, index: number): ProcessSpec {
     restartCodes: [RESTART_CODE],
     recovery: repairOf(parts, index),
     housekeeping: (signal, pid) =>
-      Promise.all([dropOldBinlogs(folder, signal), killOnRequest(folder, pid, signal)]),
+      Promise.all([dropOldBinlogs(directory, signal), killOnRequest(directory, pid, signal)]),
   };
 }
 
@@ -102,7 +102,7 @@ function repairOf(parts: StackParts, index: number): MemberRepair {
   const { dataDir } = parts;
   const [paths, name] = [pathsIn(dataDir), `mysql-${index}`];
   return new MemberRepair({
-    folder: memberFolder(paths.process(name)),
+    directory: memberDirectory(paths.process(name)),
     logFile: paths.log(name),
     programs: mysqlOf(parts, name),
     cacheDir: CACHE_DIR,

@@ -25,7 +25,7 @@ export function nginxSpec(
     nginxVersion: nginx.version,
   };
   const settings = {
-    folder: pathsIn(dataDir).process(name),
+    directory: pathsIn(dataDir).process(name),
     httpPort: config.httpPort,
     healthPort,
     pagePort: ports.page,
@@ -48,10 +48,10 @@ export function nginxSpec(
     revision: JSON.stringify(settings),
     // A restart would reset the connections that wait in its listen queue.
     reload: (pid) => reloadNginx(nginx, settings, pid),
-    drain: () => drainNginx(settings.folder),
+    drain: () => drainNginx(settings.directory),
     // SIGQUIT: requests under way are finished, within the settings' worker_shutdown_timeout.
     askToStop: async (pid) => signalProcess(pid, 'SIGQUIT'),
-    stopLimitMs: 7000,
+    stopTimeoutMs: 7000,
     ready: probe,
     alive: { ...probe, ...PATIENCE },
   };

@@ -22,7 +22,7 @@ import { inherited, membersFrom, pathsIn, portsFrom } from '../layout.ts';
 import { PATIENCE, type StackParts } from './parts.ts';
 
 /** One of holdfast's own programs that serves HTTP. */
-interface OwnProgram extends Pick<ProcessSpec, 'name' | 'kind' | 'port' | 'stopLimitMs'> {
+interface OwnProgram extends Pick<ProcessSpec, 'name' | 'kind' | 'port' | 'stopTimeoutMs'> {
   readonly file: string;
   readonly env: Readonly<Record<string, string>>;
   /** Read at each start. A change needs no restart. */
@@ -95,7 +95,7 @@ export function operatorSpec({ dataDir, config, secrets }: StackParts): ProcessS
     env,
     envAtStart: () => ({ OUTDATED_MEMBERS: outdatedMembers(dataDir).join() }),
     nodeOptions: [...SMALL, '--max-old-space-size=64'],
-    stopLimitMs: 10_000,
+    stopTimeoutMs: 10_000,
   });
 }
 
@@ -122,7 +122,7 @@ export function backupSpec(parts: StackParts): ProcessSpec {
     env,
     nodeOptions: SMALL,
     // Long enough for the last upload.
-    stopLimitMs: 15_000,
+    stopTimeoutMs: 15_000,
     patience: { silentMs: 10_000, busyMs: 60_000 },
   });
 }
@@ -134,7 +134,7 @@ export const followerSpec = (dataDir: string, port: number): ProcessSpec =>
     port,
     file: 'platform/local/follower-process.ts',
     env: { FOLLOWER_DATA: dataDir, FOLLOWER_PORT: String(port) },
-    stopLimitMs: 2000,
+    stopTimeoutMs: 2000,
     patience: { silentMs: 30_000, busyMs: 120_000 },
   });
 
@@ -163,7 +163,7 @@ export function webSpec(parts: StackParts, index: number): ProcessSpec {
     port,
     file: 'service/main.ts',
     env,
-    stopLimitMs: 12_000,
+    stopTimeoutMs: 12_000,
   });
 }
 
@@ -187,7 +187,7 @@ export function gatewaySpec(parts: StackParts, index: number): ProcessSpec {
     file: 'gateway/main.ts',
     env,
     nodeOptions: GATEWAY_NODE_OPTIONS,
-    stopLimitMs: 12_000,
+    stopTimeoutMs: 12_000,
   });
   return {
     ...spec,

@@ -20,7 +20,7 @@ function redisBase(
     cwd: dataDir,
     version: `Redis ${apiPrograms(parts).redisServer.version}`,
     logFile: pathsIn(dataDir).log(name),
-    stopLimitMs: 5000,
+    stopTimeoutMs: 5000,
     ready: { port },
   };
 }
@@ -46,9 +46,9 @@ export function redisSpec(parts: StackParts, self: Named): ProcessSpec {
     config.cacheLayer === 'sentinel'
       ? { sentinels: endpointsOf('sentinel', config), firstMaster }
       : { sentinels: [], firstMaster: self };
-  const folder = pathsIn(dataDir).process(self.name);
+  const directory = pathsIn(dataDir).process(self.name);
   const settings = { ...secrets.redis, maxMemoryMiB: config.settings.redis.maxMemoryMiB };
-  const start = { redisServer, folder, self, settings, ...roles };
+  const start = { redisServer, directory, self, settings, ...roles };
   const env = { ...inherited(), ...redisServer.env };
   const launch = async (): Promise<Launch> => ({ argv: await prepareRedis(start), env });
   return {
@@ -64,14 +64,14 @@ export function sentinelSpec(parts: StackParts, self: Named): ProcessSpec {
   const { redisServer } = apiPrograms(parts);
   const servers = endpointsOf('redis', config);
   const others = endpointsOf('sentinel', config).filter(({ name }) => name !== self.name);
-  const folder = pathsIn(dataDir).process(self.name);
+  const directory = pathsIn(dataDir).process(self.name);
   const env = { ...inherited(), ...redisServer.env };
   const launch = async (): Promise<Launch> => {
     // A Sentinel that joins a running group must monitor the master of that group.
     const master = (await currentMaster(others, secrets.redis.password)) ?? servers[0] ?? self;
     const replicas = servers.filter(({ port }) => port !== master.port);
     const settings = { ...self, ...secrets.redis, master, replicas, others };
-    return { argv: prepareSentinel({ redisServer, folder, settings }), env };
+    return { argv: prepareSentinel({ redisServer, directory, settings }), env };
   };
   return { ...redisBase(parts, self.name, self.port), kind: 'sentinel', launch };
 }

@@ -21,7 +21,7 @@ export class Browser {
 
   /** Waits until the server responds. @throws Error with the server's log */
   async waitForServer({ signal }: Pick<Stage, 'signal'>, path: string): Promise<void> {
-    const wait = { what: 'The start of the web server', limitMs: START_MS, everyMs: 200, signal };
+    const wait = { what: 'The start of the web server', timeoutMs: START_MS, everyMs: 200, signal };
     await until(wait, () => this.request(path, 200));
   }
 

@@ -33,7 +33,7 @@ export function asSql([verb, sql = verb, ...parameters]: Command): string {
 }
 
 /** A running client program. */
-export class Session implements AsyncDisposable {
+export class DriverSession implements AsyncDisposable {
   readonly #child: Child;
   readonly #lines: AsyncIterator<string>;
   readonly #encode: Driver['encode'];

@@ -4,7 +4,7 @@ import { GATEWAY_DATABASE } from '../../stack/table.ts';
 import { createDatabase, onPrimary } from '../database.ts';
 import { runClients, type Client, type Send } from '../journal.ts';
 import { installDrivers } from './install.ts';
-import { Session } from './session.ts';
+import { DriverSession } from './session.ts';
 
 /** Before each request, and twice inside each transaction, so that faults find some open. */
 const PAUSE_MS = 25;
@@ -12,7 +12,7 @@ const PAUSE_MS = 25;
 const IDS_PER_TABLE = 100_000_000;
 
 /** One client's statements. Updates are increments, so repeating one leaves a value nobody wrote. */
-function statementsOf(session: Session, table: string) {
+function statementsOf(session: DriverSession, table: string) {
   return {
     insert: (row: string): Promise<number> =>
       session.execute('insert', `INSERT INTO ${table} (name, value) VALUES (?, ?)`, row, 1),
@@ -30,7 +30,7 @@ function statementsOf(session: Session, table: string) {
 }
 
 /** Three autocommit writes, a transaction, and reads of what they wrote. */
-function roundOf(session: Session, table: string): Client['round'] {
+function roundOf(session: DriverSession, table: string): Client['round'] {
   const { insert, increment, valueOf } = statementsOf(session, table);
   return async (sendNow, newRow) => {
     const send: Send = async (operations, request) => {
@@ -89,7 +89,7 @@ export async function startDrivers(stage: Stage, reports: Reports): Promise<Clie
       `CREATE TABLE ${table} (id INT PRIMARY KEY AUTO_INCREMENT, name VARCHAR(40), value INT)
       AUTO_INCREMENT = ${index * IDS_PER_TABLE + 1}`,
     );
-    const session = sessions.use(new Session(driver, account));
+    const session = sessions.use(new DriverSession(driver, account));
     await session.execute('select', 'SELECT 1');
     clients.push({ name: driver.name, round: roundOf(session, table) });
   }

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { waitFor } from '../../../../testing/wait.ts';
+import { waitFor } from '../../../harness/wait.ts';
 import { Kubectl } from '../kubectl.ts';
 import type { Failure, Report } from './application-process.ts';
 import { type Installation, IMAGE } from './installation.ts';
@@ -14,7 +14,7 @@ import { asRoot } from './tls.ts';
 const PROGRAM = 'application-process.ts';
 /** Below the image's node_modules. */
 const DIRECTORY = '/holdfast/application';
-const LIMIT = { limitMs: 120_000 };
+const LIMIT = { timeoutMs: 120_000 };
 
 const objectsIn = (namespace: string): readonly object[] => [
   { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } },
@@ -110,7 +110,7 @@ export class Application {
     child.stdin.on('error', () => undefined);
     try {
       const hasBegun = async (): Promise<boolean> => printed.out !== '' || child.exitCode !== null;
-      await waitFor('the application to connect', hasBegun, LIMIT.limitMs);
+      await waitFor('the application to connect', hasBegun, LIMIT.timeoutMs);
       assert.equal(printed.out, 'writing\n', printed.err);
       await fault();
     } finally {

@@ -146,9 +146,9 @@ export class Installation extends Kubectl {
     what: string,
     holds: () => Promise<boolean>,
     everyMs = 500,
-    limitMs = STEP_MS,
+    timeoutMs = STEP_MS,
   ): Promise<void> {
-    const wait = { what, limitMs, everyMs, signal: this.#removed.signal };
+    const wait = { what, timeoutMs, everyMs, signal: this.#removed.signal };
     const print = (...args: readonly string[]): unknown =>
       spawnSync('kubectl', ['-n', this.namespace, ...args], { stdio: 'inherit', timeout: 30_000 });
     try {
@@ -186,7 +186,7 @@ export class Installation extends Kubectl {
 
   /** @param workloads such as `statefulset/mysql` */
   async rolledOut(...workloads: readonly string[]): Promise<void> {
-    const options = { signal: this.#removed.signal, limitMs: 2 * STEP_MS };
+    const options = { signal: this.#removed.signal, timeoutMs: 2 * STEP_MS };
     for (const workload of workloads) await this.run(['rollout', 'status', workload], options);
   }
 
@@ -224,7 +224,7 @@ export class Installation extends Kubectl {
 
   /** The name of the primary's pod. */
   primary(): Promise<string> {
-    return until({ what: 'A primary', limitMs: 120_000, everyMs: 500 }, async () => {
+    return until({ what: 'A primary', timeoutMs: 120_000, everyMs: 500 }, async () => {
       const [pod, second] = await this.list('pods', `${LABELS.role}=primary`);
       return pod === undefined || second !== undefined ? null : pod.metadata.name;
     });
@@ -268,6 +268,6 @@ export class Installation extends Kubectl {
   }
 
   #runProgram(...argv: readonly string[]): Promise<string> {
-    return runProgram(argv, { signal: this.#removed.signal, limitMs: STEP_MS });
+    return runProgram(argv, { signal: this.#removed.signal, timeoutMs: STEP_MS });
   }
 }

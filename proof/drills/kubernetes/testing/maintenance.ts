@@ -12,7 +12,7 @@ export const untilRecorded = (
   kube: Kube,
   holds: (record: OperationRecord) => boolean,
 ): Promise<OperationRecord> =>
-  until({ what: `A record with ${String(holds)}`, limitMs: 600_000, everyMs: 200 }, async () => {
+  until({ what: `A record with ${String(holds)}`, timeoutMs: 600_000, everyMs: 200 }, async () => {
     const { value } = await recordStore(kube).read();
     return value !== undefined && holds(value) ? value : null;
   });
@@ -52,12 +52,12 @@ async function endReconciler(kube: Kube): Promise<true> {
   // The exec may end with its container.
   if (before === 0) await signalReconciler(kube, name, 'KILL').catch(() => undefined);
   else await kube.delete('pods', name);
-  const wait = { what: `The end of ${name}`, limitMs: 120_000, everyMs: 250 };
+  const wait = { what: `The end of ${name}`, timeoutMs: 120_000, everyMs: 250 };
   return await until(wait, async () => (await container())?.restartCount !== before || null);
 }
 
 export const killReconciler = (kube: Kube): Promise<true> =>
-  until({ what: 'An active reconciler', limitMs: 120_000, everyMs: 200 }, () =>
+  until({ what: 'An active reconciler', timeoutMs: 120_000, everyMs: 200 }, () =>
     endReconciler(kube),
   );
 

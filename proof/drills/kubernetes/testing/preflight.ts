@@ -3,7 +3,7 @@ import { runProgram } from '../kubectl.ts';
 
 /** Says what a person lacks to run the tests on a cluster, before any of them runs. */
 async function preflight(): Promise<void> {
-  const options = { limitMs: 15_000 };
+  const options = { timeoutMs: 15_000 };
   const context = await runProgram(['kubectl', 'config', 'current-context'], options).catch(
     (error: Error) => {
       if ((error.cause as NodeJS.ErrnoException | undefined)?.code === 'ENOENT') throw error;

@@ -4,8 +4,8 @@ import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isSameLineage } from '../../../../common/mysql/lineage.ts';
 import type { StatusView } from '../../../../platform/status/view.ts';
-import { waitFor } from '../../../../testing/wait.ts';
 import { connectSql } from '../../../harness/sql.ts';
+import { waitFor } from '../../../harness/wait.ts';
 import { TABLES, Writers } from './writers.ts';
 
 /** Runs a statement as root on a member. @returns a line for each row */

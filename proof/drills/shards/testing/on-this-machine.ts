@@ -14,7 +14,7 @@ import { temporaryDirectory } from '../../../harness/directory.ts';
 import { RepeatingClients } from '../clients.ts';
 
 export const eventually = (what: string, holds: () => Promise<boolean> | boolean): Promise<true> =>
-  until({ what, limitMs: 180_000, everyMs: 200 }, async () => (await holds()) || null);
+  until({ what, timeoutMs: 180_000, everyMs: 200 }, async () => (await holds()) || null);
 
 export async function untilPrinted(
   { output, child, ended }: RunningCli,

@@ -23,7 +23,7 @@ export interface Step {
 }
 
 export const eventually = <T>(what: string, look: () => Promise<T | null> | T | null): Promise<T> =>
-  until({ what, limitMs: 180_000, everyMs: 200 }, look);
+  until({ what, timeoutMs: 180_000, everyMs: 200 }, look);
 
 export const shardOf = ({ dataDir }: Stack, shard: number): Promise<Stack> =>
   Stack.find(shardDirectory(dataDir, shard));
