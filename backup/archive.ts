@@ -39,7 +39,9 @@ import {
   sectionOf,
 } from './catalog.ts';
 
-const [CATALOG, BINLOGS, EXPIRED] = ['archive.json', 'binlogs', 'expired'];
+const CATALOG = 'archive.json';
+const BINLOGS = 'binlogs';
+const EXPIRED = 'expired';
 
 /** What is uploaded of an archive's directory. */
 export const UPLOADED = [CATALOG, BINLOGS] as const;
@@ -257,7 +259,8 @@ export class Archive {
    * @returns whether there was anything
    */
   async catchUp(mostMs = Infinity): Promise<boolean> {
-    const [endMs, isNew] = [performance.now() + mostMs, this.look()];
+    const endMs = performance.now() + mostMs;
+    const isNew = this.look();
     while (this.#isBehind && performance.now() < endMs) {
       await nextTurn();
       this.look();
@@ -270,7 +273,8 @@ export class Archive {
       const reader = new BinlogReader(this.#pathOf(name));
       this.#growing = { name, reader, tally: new GtidTally(), from: 0, to: 0 };
     }
-    const [growing, isUnsure] = [this.#growing, this.#unsure.includes(name)];
+    const growing = this.#growing;
+    const isUnsure = this.#unsure.includes(name);
     const { reader, tally } = growing;
     try {
       for (const transaction of reader.read(SLICE_BYTES)) {

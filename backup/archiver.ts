@@ -33,7 +33,8 @@ const DAY_MS = 24 * 3600 * 1000;
 const COPY_EVERY_MS = DAY_MS;
 const CHECKED_IN_DAYS = 7;
 /** From a failed full copy to the next try, ms. It doubles with each failure, up to the second. */
-const [COPY_AGAIN_MS, COPY_AGAIN_MOST_MS] = [10_000, 10 * 60 * 1000];
+const COPY_AGAIN_MS = 10_000;
+const COPY_AGAIN_MOST_MS = 10 * 60 * 1000;
 const EVENTS_KEPT = 20;
 const OPEN_GAP =
   'New transactions cannot be restored until the next full backup is verified. It starts ' +
@@ -136,7 +137,8 @@ export class Archiver {
   get status(): BackupView {
     const { catalog, currentAt } = this.#uploader;
     const copies = catalog.copies.filter(({ takenAt }) => takenAt > this.#damagedAt);
-    const [copy, range] = [catalog.copies.at(-1), rangesOf({ ...catalog, copies }).at(-1)];
+    const copy = catalog.copies.at(-1);
+    const range = rangesOf({ ...catalog, copies }).at(-1);
     const gaps = gapsOf(catalog);
     const problems = new Set(this.#problems.values());
     if (gaps.at(-1)?.to === null) problems.add(OPEN_GAP);
@@ -227,7 +229,8 @@ export class Archiver {
 
   async #copyWhenDue(): Promise<void> {
     const { copies, sections } = this.#archive.catalog;
-    const [last, section] = [copies.at(-1), sections.at(-1)];
+    const last = copies.at(-1);
+    const section = sections.at(-1);
     if (this.#archive.isRecovering) return;
     if (section === undefined || !this.#follower.isWhole || Date.now() < this.#nextCopyAt) return;
     const isOfSection = last !== undefined && !needsCopy(this.#archive.catalog);
@@ -268,7 +271,8 @@ export class Archiver {
 
   async #makeCopy(): Promise<Copy> {
     const { programs, access, repository } = this.#options;
-    const [archive, { signal }] = [this.#archive, this.#over];
+    const archive = this.#archive;
+    const { signal } = this.#over;
     // One that is away should not cost the members a copy.
     await repository.find();
     await this.#cleared;

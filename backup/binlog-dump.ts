@@ -86,7 +86,8 @@ class BinlogFiles {
   }
 
   async #take(event: Buffer): Promise<void> {
-    const [timestamp, type] = [event.readUInt32LE(0), event[4]];
+    const timestamp = event.readUInt32LE(0);
+    const type = event[4];
     if (type === EVENT.heartbeat || type === EVENT.heartbeatV2) return;
     // A Rotate event without a timestamp is in no file: it announces the next one.
     if (type === EVENT.rotate && timestamp === 0) {

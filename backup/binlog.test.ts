@@ -11,7 +11,9 @@ import { cutBinlogs } from './replay.ts';
 const BINLOG = readFileSync(join(import.meta.dirname, 'testing/three-transactions.binlog'));
 const UUID = 'bacdfb65-fa37-11f1-ad04-02fc00000001';
 /** Where the second and the third transaction begin, and the end. */
-const [SECOND, THIRD, END] = [490, 1161, 1832];
+const SECOND = 490;
+const THIRD = 1161;
+const END = 1832;
 
 let directory: string;
 let path: string;
@@ -106,7 +108,8 @@ test('reports a corrupt tagged GTID event', () => {
 test('cutting a large binlog lets the event loop run', async () => {
   const many = Buffer.concat(Array.from({ length: 10_000 }, () => BINLOG.subarray(SECOND)));
   appendFileSync(path, many);
-  let [turns, isOver] = [0, false];
+  let turns = 0;
+  let isOver = false;
   const turn = (): void => {
     turns += 1;
     if (!isOver) setImmediate(turn);

@@ -124,7 +124,8 @@ const endOf = (catalog: Catalog, copy: Copy): number =>
 export function rangesOf(catalog: Catalog): readonly Range[] {
   const ranges: Range[] = [];
   for (const copy of catalog.copies) {
-    const [range, last] = [{ from: copy.takenAt, to: endOf(catalog, copy) }, ranges.at(-1)];
+    const range = { from: copy.takenAt, to: endOf(catalog, copy) };
+    const last = ranges.at(-1);
     if (last === undefined || last.to < range.from) ranges.push(range);
     else ranges[ranges.length - 1] = { from: last.from, to: Math.max(last.to, range.to) };
   }

@@ -25,7 +25,8 @@ import { Stream } from './stream.ts';
  * A stream that brings nothing of what its member has for so long is replaced, ms. The next one
  * gets twice as long: a compressed transaction is written only once all of it has arrived.
  */
-const [BEHIND_MS, BEHIND_MOST_MS] = [20_000, 640_000];
+const BEHIND_MS = 20_000;
+const BEHIND_MOST_MS = 640_000;
 /** What the primary still lacks after so long was undone, and does not just wait there, ms. */
 const UNDONE_MS = 10_000;
 /** The archive may lack something for so long before a person is told, ms. */
@@ -135,7 +136,8 @@ export class Follower {
   /** Looks at the members and at what has arrived, and sees to the stream. To be called often. */
   async look(): Promise<void> {
     const { archive } = this.#options;
-    const [polledAt, before] = [Date.now(), archive.covered];
+    const polledAt = Date.now();
+    const before = archive.covered;
     this.#open = await openMembers(this.#pools);
     if (await this.#readArrived()) this.#movedAt = performance.now();
     for (const name of archive.splitAtLost()) {
@@ -152,7 +154,10 @@ export class Follower {
     if (isComplete && at !== undefined) archive.wasComplete(at);
     // Without a primary nothing is written that could be missing.
     if (isComplete || primary === undefined) this.#completeAt = performance.now();
-    if (isComplete) [this.#movedAt, this.#patienceMs] = [performance.now(), BEHIND_MS];
+    if (isComplete) {
+      this.#movedAt = performance.now();
+      this.#patienceMs = BEHIND_MS;
+    }
     this.#polled = primary === undefined ? undefined : { executed: primary.executed, at: polledAt };
     if (primary !== undefined) this.#compare(primary, before);
     await this.#keepStream();
@@ -189,7 +194,8 @@ export class Follower {
   #compare({ epoch, executed, uuid }: OpenMember, archived: GtidSet): void {
     const { archive, say } = this.#options;
     const surplus = subtract(archived, executed);
-    const [set, now] = [formatGtidSet(surplus), performance.now()];
+    const set = formatGtidSet(surplus);
+    const now = performance.now();
     if (set !== this.#surplus.set) this.#surplus = { set, since: now };
     const { catalog } = archive;
     const undone = now - this.#surplus.since >= UNDONE_MS ? set : catalog.undone;

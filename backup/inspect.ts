@@ -130,7 +130,8 @@ export async function snapshotOf(
   const read = new Map<string, string>();
   let begun: { readonly executed: GtidSet; readonly tables: readonly string[] } | undefined;
   const readAll = async (query: Query, id: number): Promise<void> => {
-    const [executed, endMs] = [await beginSnapshot(query), performance.now() + SNAPSHOT_MS];
+    const executed = await beginSnapshot(query);
+    const endMs = performance.now() + SNAPSHOT_MS;
     await query('SAVEPOINT unlocked');
     for (const [what, digest] of await catalogFingerprints(query)) read.set(what, digest);
     const all = await tablesOf(query);

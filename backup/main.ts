@@ -22,7 +22,8 @@ async function main(config: BackupConfig): Promise<void> {
   const { servicePassword: service, replicationPassword: replication, ca } = config;
   const log = pino({ name: 'backup' });
   const { restic, ...programs } = await backupPrograms();
-  const [cacheDir, caFile] = [join(directory, 'cache'), join(directory, 'ca.crt')];
+  const cacheDir = join(directory, 'cache');
+  const caFile = join(directory, 'ca.crt');
   const repository = new Repository({ restic, location, password, cacheDir });
   const archiver = new Archiver({
     members,

@@ -79,7 +79,8 @@ const LOCK_WAIT_MS = 120_000;
 /** At most so often the lists of a damaged repository are made anew, ms. */
 const MEND_EVERY_MS = 3600 * 1000;
 /** An upload may be under way: so often the repository is asked for again, and after this, ms. */
-const [LOCK_TRIES, LOCK_AGAIN_MS] = [30, 500];
+const LOCK_TRIES = 30;
+const LOCK_AGAIN_MS = 500;
 
 /** A restic repository. Every method throws a Problem with one sentence that says what to do. */
 export class Repository {

@@ -187,7 +187,8 @@ const ROOM = 1_000_000_000;
 
 function checkRoom({ root }: MemberDirectory, { copy, files }: Plan): void {
   const binlogs = files.reduce((sum, { bytes }) => sum + bytes, 0);
-  const [free, needed] = [freeBytes(root), copy.bytes + binlogs * 2 + ROOM];
+  const free = freeBytes(root);
+  const needed = copy.bytes + binlogs * 2 + ROOM;
   if (free >= needed) return;
   throw new Problem(
     `The restore needs ${mega(needed)}, but ${root} has only ${mega(free)} free. Free ` +

@@ -25,7 +25,8 @@ const root = temporaryDirectory('holdfast-uploader-');
 /** A repository with one upload of an empty archive. */
 async function setUp(name: string, lockWaitMs = 100_000) {
   const directory = join(root, name);
-  const [location, cacheDir] = [join(directory, 'restic'), join(directory, 'cache')];
+  const location = join(directory, 'restic');
+  const cacheDir = join(directory, 'cache');
   const repository = new Repository({ restic, location, password: 'a', cacheDir, lockWaitMs });
   const archive = Archive.open(join(directory, 'archive'), '9.7.4');
   archive.begin(new Map());
@@ -113,7 +114,8 @@ slowTest('a restore waits for a prune, and then reads the latest binlogs', LIMIT
   archive.note({ epoch: 7, undone: '' });
   await uploader.upload(SIGNAL);
   const unlock = await lock(location);
-  const [said, back] = [new Set<string>(), join(directory, 'back')];
+  const said = new Set<string>();
+  const back = join(directory, 'back');
   const report = (text: string): void => {
     if (said.size === 0) void unlock();
     said.add(text);

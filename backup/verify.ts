@@ -67,7 +67,8 @@ interface Remaining {
  */
 export async function verifyBackup(options: VerifyOptions): Promise<void> {
   const equal = new Set<string>();
-  let [fewest, tries] = [Infinity, 0];
+  let fewest = Infinity;
+  let tries = 0;
   for (;;) {
     const remaining = await compare(options, equal);
     const left = remaining === undefined ? Infinity : Object.values(remaining).flat().length;
@@ -99,7 +100,8 @@ async function compare(options: VerifyOptions, equal: Set<string>): Promise<Rema
   const { executed, fingerprints, unread } = await readReplica(options, equal);
   if (!(await catchUp(options, executed))) return undefined;
   const restored = new Map(await catalogFingerprints(server.query));
-  const [tables, postponed] = [await tablesOf(server.query), new Set(unread)];
+  const tables = await tablesOf(server.query);
+  const postponed = new Set(unread);
   for (const table of tables) {
     const what = describe(table);
     if (equal.has(what) || postponed.has(what)) continue;
@@ -146,7 +148,8 @@ async function checkTables({ server: { query }, report }: VerifyOptions): Promis
 
 /** Waits for as long as the archive keeps getting closer to a set. */
 async function archived({ archive, signal }: VerifyOptions, wanted: GtidSet): Promise<void> {
-  let [fewest, movedAt] = [Infinity, 0];
+  let fewest = Infinity;
+  let movedAt = 0;
   for (;;) {
     const missing = subtract(wanted, archive.covered);
     if (missing.size === 0) return;

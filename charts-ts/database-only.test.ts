@@ -8,7 +8,8 @@ import { manifestsOf } from './synth.ts';
 const objects = (...layers: object[]) =>
   Object.values(manifestsOf(settingsFrom(layers))).flat() as readonly Manifest[];
 const nameOf = ({ kind, metadata }: Manifest): string => `${kind}/${metadata?.name}`;
-const [all, only] = [objects(), objects({ databaseOnly: true })];
+const all = objects();
+const only = objects({ databaseOnly: true });
 
 test('no object or policy refers to the API', () => {
   const virtualIp = { enabled: true, address: '192.0.2.200' };

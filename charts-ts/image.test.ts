@@ -19,7 +19,9 @@ function loadedBy(entry: string): {
   readonly files: ReadonlySet<string>;
   readonly packages: ReadonlySet<string>;
 } {
-  const [files, packages, open] = [new Set<string>(), new Set<string>(), [entry]];
+  const files = new Set<string>();
+  const packages = new Set<string>();
+  const open = [entry];
   for (let file = open.pop(); file !== undefined; file = open.pop()) {
     if (files.has(file)) continue;
     files.add(file);

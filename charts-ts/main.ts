@@ -153,7 +153,8 @@ export function forbiddenChanges(
       ({ metadata }) => metadata?.name === name && metadata?.namespace === namespace,
     );
     if (old === undefined) return [];
-    const [were, are] = [fixedIn(old), fixedIn(now)];
+    const were = fixedIn(old);
+    const are = fixedIn(now);
     return Object.keys(are)
       .filter((key) => were[key] !== are[key])
       .map(

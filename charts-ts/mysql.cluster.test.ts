@@ -37,7 +37,8 @@ test('a member starts without clients, transactions and passwords', LIMIT, () =>
 });
 
 test('mysqld is restarted within the container', LIMIT, async () => {
-  const [pid, uuid] = [mysqldPid(), sql('SELECT @@server_uuid')];
+  const pid = mysqldPid();
+  const uuid = sql('SELECT @@server_uuid');
   sh(`kill -9 ${pid}`);
   await until('another mysqld', () => mysqldPid() !== pid && sql('SELECT 1') === '1');
   const second = mysqldPid();
@@ -75,7 +76,8 @@ for (const [client, expected] of [
       });
       t.after(() => [log, hung].forEach((child) => child.kill('SIGKILL')));
       const logged = collected(log.stdout);
-      const [said, error] = [collected(hung.stdout), collected(hung.stderr)];
+      const said = collected(hung.stdout);
+      const error = collected(hung.stderr);
       await until(
         'a commit waits',
         () =>

@@ -131,7 +131,8 @@ test('after the end of all pods there is one master again', LIMIT, async () => {
 
 test('without TLS nobody is answered', LIMIT, () => {
   for (const server of ['redis', 'sentinel'] as const) {
-    const [pod, port] = [`${server}-0`, PORTS[server]];
+    const pod = `${server}-0`;
+    const port = PORTS[server];
     assert.equal(sh(pod, server, `${ASK} -p ${port} PING`), 'PONG');
     const plain = ASK.replace(REDIS_CLI, 'redis-cli');
     assert.doesNotMatch(sh(pod, server, `${plain} -p ${port} PING 2>&1 || :`), /PONG|NOAUTH/);

@@ -57,7 +57,8 @@ async function place(
   layout: readonly string[],
   zones: 'preferred' | 'required',
 ): Promise<string> {
-  const [nodes, members] = [layout.map(nodeOf), membersOf(zones)];
+  const nodes = layout.map(nodeOf);
+  const members = membersOf(zones);
   t.after(() =>
     kubectl(['delete', '--force', '--ignore-not-found', '-f', '-'], [...members, ...nodes]),
   );

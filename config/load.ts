@@ -112,7 +112,8 @@ function assignment(text: string): Layer {
   const at = text.indexOf('=');
   if (at < 1)
     throw new ConfigError([`--set ${text}: expected PATH=VALUE, such as edge.cacheSeconds=5`]);
-  const [path, written] = [text.slice(0, at).trim(), text.slice(at + 1).trim()];
+  const path = text.slice(0, at).trim();
+  const written = text.slice(at + 1).trim();
   try {
     // Only quotes, lists and maps are YAML: any other value may contain "#" or ": ".
     const value = /^(?:["'[{]|null$)/.test(written) ? parseYaml(written) : written;

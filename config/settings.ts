@@ -152,7 +152,8 @@ class Merger {
 }
 
 function deriveBufferPool(given: Map<string, Effective>): void {
-  const [path, source] = ['mysql.bufferPoolMiB', 'mysql.resources.memory'];
+  const path = 'mysql.bufferPoolMiB';
+  const source = 'mysql.resources.memory';
   const memory = given.get(source)?.value;
   if (typeof memory === 'string' && !given.has(path))
     given.set(path, { value: bufferPoolFor(memory), source });

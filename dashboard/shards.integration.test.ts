@@ -9,7 +9,8 @@ import { findChromium, NO_BROWSER, openBrowser, openPage } from './testing/brows
 import { Visitor } from './visitor.ts';
 
 const OPTIONS = { timeout: 300_000, skip: findChromium() === undefined ? NO_BROWSER : false };
-const [WAIT_MS, POLL_MS] = [90_000, 250];
+const WAIT_MS = 90_000;
+const POLL_MS = 250;
 
 let stack: TestStack;
 let browser: Browser;
@@ -79,7 +80,8 @@ slowTest('a click kills the primary of shard 1, and no write is lost', OPTIONS, 
   });
   await load();
   await page.click('[data-shard="1"]');
-  const [first, second] = [await statusOf(0), await statusOf(1)];
+  const first = await statusOf(0);
+  const second = await statusOf(1);
   const primary = second.operator?.primary ?? '';
   const pid = second.processes.find(({ name }) => name === primary)?.pid;
   await page.click(`#${primary}[data-role=primary]`);
@@ -105,7 +107,8 @@ slowTest('a click kills the primary of shard 1, and no write is lost', OPTIONS, 
 
 slowTest('a scenario breaks the selected shard, and the shared parts', OPTIONS, async () => {
   await load();
-  const [first, second] = [await statusOf(0), await statusOf(1)];
+  const first = await statusOf(0);
+  const second = await statusOf(1);
   await page.click('[data-story=one-of-everything]');
   await logged(`Shard 1: ${second.operator?.primary} was killed`);
   await page.waitForSelector('#log span:text-is("web-1 was killed")');

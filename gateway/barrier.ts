@@ -60,7 +60,8 @@ export class ReplayBarrier {
   #advancedAt = 0;
 
   constructor(options: Options, sessions: Replayers) {
-    [this.#options, this.#sessions] = [options, sessions];
+    this.#options = options;
+    this.#sessions = sessions;
   }
 
   isOpen(epoch: number): boolean {

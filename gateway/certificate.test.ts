@@ -25,7 +25,8 @@ test('serves a renewed certificate once its key matches, and warns once before',
   const directory = temporaryDirectory('holdfast-gateway-tls-');
   const files = { certificate: join(directory, 'tls.crt'), key: join(directory, 'tls.key') };
   const issue = (name: string) => makeCertificate(makeAuthority(), { names: [name], days: 1 });
-  const [first, second] = [issue('first'), issue('second')];
+  const first = issue('first');
+  const second = issue('second');
   const warnings: string[] = [];
   writeFileSync(files.certificate, first.certificate);
   writeFileSync(files.key, first.key);

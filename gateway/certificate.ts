@@ -12,7 +12,8 @@ export class ServedCertificate {
 
   /** @throws Problem when the files are not usable */
   constructor(files: PemFiles, log: Log) {
-    [this.#files, this.#log] = [files, log];
+    this.#files = files;
+    this.#log = log;
     this.#pem = readCertificate(files).pem;
     this.#context = createSecureContext({ cert: this.#pem, key: this.#pem });
   }

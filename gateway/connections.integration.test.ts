@@ -301,7 +301,9 @@ for (const fault of ['kill', 'switchover'])
     await allowFiles();
     const names = ['done', 'open', 'alone', 'inside', 'untagged'].map((name) => `${fault}_${name}`);
     const done = await session(...names.map(table));
-    const [open, alone, inside] = [await session('BEGIN'), await session(), await session('BEGIN')];
+    const open = await session('BEGIN');
+    const alone = await session();
+    const inside = await session('BEGIN');
     const infileStreamFactory = fileOf('1\n2\n');
     await done.query({
       sql: `LOAD DATA LOCAL INFILE 'file' INTO TABLE ${fault}_done (@n) SET n = @n`,

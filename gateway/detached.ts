@@ -33,7 +33,8 @@ export class DetachedSessions {
   #reconnecting = 0;
 
   constructor(topology: Topology, isPaused: () => boolean) {
-    [this.#topology, this.#isPaused] = [topology, isPaused];
+    this.#topology = topology;
+    this.#isPaused = isPaused;
   }
 
   /** Whether a `KILL` could miss a session, because no member has its marks. */

@@ -90,7 +90,8 @@ slowTest('commits of failed statements and of functions are counted', OPTIONS, a
   await connection.query(
     'CREATE FUNCTION more() RETURNS INT BEGIN INSERT INTO one VALUES (); RETURN 1; END',
   );
-  const [selecting, failing] = [await bed.connect(), await bed.connect()];
+  const selecting = await bed.connect();
+  const failing = await bed.connect();
   await selecting.query('SELECT more()');
   await failing.query('BEGIN');
   await failing.query('INSERT INTO one VALUES ()');

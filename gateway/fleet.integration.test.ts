@@ -105,7 +105,8 @@ test('a reused tag has the right count, also after unreported commits', OPTIONS,
 });
 
 test('a KILL repeats a lookup that has failed', OPTIONS, async () => {
-  const [killer, victim] = [await session(), await session()];
+  const killer = await session();
+  const victim = await session();
   await bed.asRoot(`REVOKE EXECUTE ON PROCEDURE ${FIND_SESSION} FROM holdfast_service`);
   const kill = outcomeOf(killer.query(`KILL ${victim.threadId}`));
   await sleep(1500);
@@ -119,11 +120,9 @@ test('idle sessions move after those that are waiting', OPTIONS, async (t) => {
   const idle = await times(200, async () =>
     run(await bed.connect({ database: '' }), 'SET @kept = 7'),
   );
-  const [waiting, victim, killed] = [
-    await bed.connectTo(0),
-    await bed.connectTo(1),
-    await session(),
-  ];
+  const waiting = await bed.connectTo(0);
+  const victim = await bed.connectTo(1);
+  const killed = await session();
   await Promise.all([once(killed, 'error'), waiting.query(`KILL ${killed.threadId}`)]);
   const known = await bed.connectTo(1);
   const oldId = await value(known, 'SELECT CONNECTION_ID()');

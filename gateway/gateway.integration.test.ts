@@ -117,7 +117,8 @@ test('COM_RESET_CONNECTION and COM_CHANGE_USER clear the session', async () => {
 });
 
 test('KILL takes the ID from the greeting, and is not undone', async () => {
-  const [victim, killer] = [await bed.connect(), await bed.connect()];
+  const victim = await bed.connect();
+  const killer = await bed.connect();
   const sleeping = value(victim, 'SELECT SLEEP(100)');
   await untilRunning(killer, 'SELECT SLEEP(100)');
   await killer.query(`KILL QUERY ${victim.threadId}`);
@@ -351,7 +352,8 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
 
 test('a switchover holds new transactions, and waits for one that cannot be replayed', async () => {
   const first = await bed.primary();
-  const [other, open] = [await session(), await session('BEGIN', 'SELECT UUID()')];
+  const other = await session();
+  const open = await session('BEGIN', 'SELECT UUID()');
   await open.query("INSERT INTO note (name) VALUES ('finished')");
   const untilHeld = await watchHolds();
   const switchover = bed.switchover();

@@ -51,7 +51,8 @@ export class Lease {
 
   /** Sends heartbeats from now on. */
   constructor(options: Options, detached: DetachedSessions) {
-    [this.#options, this.#detached] = [options, detached];
+    this.#options = options;
+    this.#detached = detached;
     void this.#run();
   }
 

@@ -13,7 +13,8 @@ test('without a shared port, a second gateway takes over when the first stops', 
     createServer((socket) => socket.end(name)),
   );
   assert.ok(first && second);
-  const [stopFirst, stopSecond] = [new AbortController(), new AbortController()];
+  const stopFirst = new AbortController();
+  const stopSecond = new AbortController();
   t.after(() => stopSecond.abort());
   await listenTogether(first, address, stopFirst.signal, false);
   await listenTogether(second, address, stopSecond.signal, false);

@@ -42,7 +42,8 @@ async function main(): Promise<void> {
   const gateway = new Gateway({ index, config: () => config, tls, metrics, log });
 
   const apply = (variables: Variables): void => {
-    const [next, shards] = [gatewayConfig(variables), readShards(variables)];
+    const next = gatewayConfig(variables);
+    const shards = readShards(variables);
     tls?.use(pemFiles(next));
     config = next;
     log.level = next.logLevel;

@@ -127,7 +127,8 @@ test('passwords change reaches the running gateways', () =>
   }));
 
 test('a stopping gateway serves its clients through a failover, until the last has left', async () => {
-  const [idle, open] = [await connectTo(0), await connectTo(0)];
+  const idle = await connectTo(0);
+  const open = await connectTo(0);
   await open.query('CREATE TABLE graced (id INT PRIMARY KEY)');
   await open.query('BEGIN');
   await open.query('INSERT INTO graced VALUES (1)');
@@ -162,10 +163,13 @@ slowTest(
   SLOW,
   async () => {
     await holdfast('reload', ...set('gateway.graceSeconds=1'));
-    const [idle, busy, open] = [await connectTo(0), await connectTo(0), await connectTo(0)];
+    const idle = await connectTo(0);
+    const busy = await connectTo(0);
+    const open = await connectTo(0);
     await open.query('BEGIN');
     await open.query('INSERT INTO graced VALUES (2)');
-    let [isIdleClosed, servedAfterIdle] = [false, 0];
+    let isIdleClosed = false;
+    let servedAfterIdle = 0;
     void once(idle, 'error').then(() => (isIdleClosed = true));
     const isBusyClosed = assert.rejects(async () => {
       for (;;) {

@@ -116,7 +116,8 @@ export class StoredPrograms {
     if (at < this.listedAt) return;
     const digest = hash('sha256', JSON.stringify(sets));
     if (digest !== this.#digest) this.catalog = new Catalog(sets.flat() as unknown as Program[]);
-    [this.#digest, this.listedAt] = [digest, at];
+    this.#digest = digest;
+    this.listedAt = at;
     this.#remember(this.catalog.hazards);
   }
 

@@ -59,13 +59,17 @@ export class ReplayOrder {
   #onChange: (() => void) | undefined;
 
   constructor(topology: Topology, index: number, onProgress: () => void) {
-    [this.#topology, this.#index, this.#onProgress] = [topology, index, onProgress];
+    this.#topology = topology;
+    this.#index = index;
+    this.#onProgress = onProgress;
   }
 
   /** @param statementIds those of a transaction's statements that may take locks */
   join(statementIds: readonly number[]): Place {
     const own: Pending = { position: statementIds[0] ?? END };
-    let [next, attempt, lastResult] = [0, 0, ''];
+    let next = 0;
+    let attempt = 0;
+    let lastResult = '';
     const moveTo = (index: number): void => {
       next = index;
       own.position = Math.min(attempt * ATTEMPT_OFFSET + (statementIds[index] ?? END), END);
@@ -80,7 +84,8 @@ export class ReplayOrder {
       advance: () => moveTo(next + 1),
       retry: (result) => {
         if (this.#round.isOver || result === lastResult || attempt === MAX_ATTEMPTS) return false;
-        [attempt, lastResult] = [attempt + 1, result];
+        attempt = attempt + 1;
+        lastResult = result;
         moveTo(0);
         return true;
       },
@@ -125,7 +130,8 @@ export class ReplayOrder {
 
   /** Tells the other gateways this one's position, and reads theirs, until the replays end or stall. */
   async #exchange(session: Session, round: Round): Promise<void> {
-    let [reached, reachedAt] = [-1, performance.now()];
+    let reached = -1;
+    let reachedAt = performance.now();
     for (let own = 0; own < END && !round.isOver;) {
       own = performance.now() - reachedAt > STALL_MS ? END : this.#lowest();
       const { sets } = await session.send(

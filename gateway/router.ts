@@ -32,7 +32,8 @@ class Accounts {
     const at = primary === undefined ? this.listedAt : performance.now();
     try {
       const { sets } = await pool.run(`CALL ${LIST_ACCOUNTS}()`, [], QUERY);
-      [this.names, this.listedAt] = [new Set(sets[0]?.map((row) => row['name'])), at];
+      this.names = new Set(sets[0]?.map((row) => row['name']));
+      this.listedAt = at;
     } catch {
       // The primary has failed, or the procedures are still being installed.
     }

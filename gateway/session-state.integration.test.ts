@@ -136,7 +136,8 @@ const CLOSED: readonly (readonly string[])[] = [
 test('a session is closed only for what it still holds', async (t) => {
   const continued = [];
   for (const statements of CONTINUED) {
-    const [setup, sql] = [statements.slice(0, -1), statements.at(-1) ?? ''];
+    const setup = statements.slice(0, -1);
+    const sql = statements.at(-1) ?? '';
     const expected = await described(await direct(...setup), sql);
     continued.push({ setup, sql, expected, connection: await session(...setup) });
   }
@@ -157,7 +158,8 @@ test('a session is closed only for what it still holds', async (t) => {
   const warned = await session('BEGIN', 'CALL fills()', 'DROP TEMPORARY TABLE three');
   const prepared = await session();
   await prepared.execute('SET @who = ?', ['a']);
-  const [committing, waiting] = [await session('SET @count = 0'), await session('SET @count = 0')];
+  const committing = await session('SET @count = 0');
+  const waiting = await session('SET @count = 0');
 
   let sent: Promise<unknown> | undefined;
   await bed.killDuringCommit(() => {
@@ -215,7 +217,8 @@ test('a session is closed only for what it still holds', async (t) => {
 
 test('a switchover waits for the release of a named lock', async () => {
   const { port } = await bed.primary();
-  const [other, holder] = [await session(), await session("DO GET_LOCK('job', 0)")];
+  const other = await session();
+  const holder = await session("DO GET_LOCK('job', 0)");
   const untilHeld = await watchHolds();
   const switchover = bed.switchover();
   const moved = waitFor('the move', async () => (await value(other, 'SELECT @@port')) !== port);

@@ -166,7 +166,8 @@ async function servesWithoutShard0(it: Installation): Promise<void> {
     requireRunning(first.dataDir)
       .processes.filter(({ name }) => name.startsWith(prefix))
       .map(({ pid }) => pid);
-  const [frozen, gateways] = [pidsOf('mysql-'), pidsOf('gateway-')];
+  const frozen = pidsOf('mysql-');
+  const gateways = pidsOf('gateway-');
   const before = await connect(it.shop);
   for (const member of MEMBERS) first.signal(member, 'SIGSTOP');
   let held: Promise<Connection>;

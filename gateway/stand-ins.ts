@@ -36,7 +36,8 @@ export class StandIns {
   #turn = 0;
 
   constructor(topology: Topology, maxAgeMs: () => number) {
-    [this.#topology, this.#maxAgeMs] = [topology, maxAgeMs];
+    this.#topology = topology;
+    this.#maxAgeMs = maxAgeMs;
   }
 
   get exist(): boolean {
@@ -99,7 +100,8 @@ export class StandIns {
       this.#known.delete(pool.member.name);
       return;
     }
-    const [epoch, serverUuid] = [Number(row['epoch']), String(row['serverUuid'])];
+    const epoch = Number(row['epoch']);
+    const serverUuid = String(row['serverUuid']);
     const ageMs = Number(row['ageMs']);
     // A fence erases the time of the last heartbeat.
     const earlier = this.#known.get(pool.member.name)?.at ?? -Infinity;

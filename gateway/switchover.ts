@@ -119,7 +119,8 @@ export class SwitchoverDrain {
     this.#release = () => {
       clearTimeout(timer);
       stopWatching();
-      [this.hold, this.#release] = [undefined, undefined];
+      this.hold = undefined;
+      this.#release = undefined;
       resolve();
     };
   }

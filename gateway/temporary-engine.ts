@@ -72,11 +72,16 @@ function* enginesIn(
   engines: ReadonlySet<string>,
 ): Generator<EngineName> {
   const token = new Tokenizer(packet, dialect, 1);
-  let [matched, depth, previous, table] = [0, 0, '', ''];
+  let matched = 0;
+  let depth = 0;
+  let previous = '';
+  let table = '';
   while (token.next() !== 'end' && !isAmbiguous(packet, token)) {
     const word = token.kind === 'word' || token.kind === 'symbol' ? token.name() : '';
-    if (matched < HEAD.length) [matched, depth] = [word === HEAD[matched] ? matched + 1 : 0, 0];
-    else if (word === '(') depth += 1;
+    if (matched < HEAD.length) {
+      matched = word === HEAD[matched] ? matched + 1 : 0;
+      depth = 0;
+    } else if (word === '(') depth += 1;
     else if (word === ')') depth -= 1;
     else if (endsOptions(word, depth)) matched = 0;
     else if (depth === 0 && BEFORE_TABLE.has(previous)) table = token.name();

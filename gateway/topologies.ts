@@ -16,7 +16,8 @@ export class Topologies {
   readonly #log: Logger;
 
   constructor(poolSize: number, log: Logger) {
-    [this.#poolSize, this.#log] = [poolSize, log];
+    this.#poolSize = poolSize;
+    this.#log = log;
   }
 
   /**

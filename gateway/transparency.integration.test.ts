@@ -104,11 +104,9 @@ test('every way to read the results of the previous statement', async () => {
 });
 
 test('a SELECT is retried after a metadata lock deadlock with RENAME', async () => {
-  const [holder, renamer, reader] = [
-    await session('BEGIN', 'TABLE a'),
-    await session(),
-    await session(),
-  ];
+  const holder = await session('BEGIN', 'TABLE a');
+  const renamer = await session();
+  const reader = await session();
   const isWaiting = (count: number) => async () =>
     (await rows(holder, 'SHOW PROCESSLIST')).filter((row) =>
       row.includes('Waiting for table metadata lock'),
@@ -134,7 +132,8 @@ test('a client that vanishes while it waits for a lock frees its others', async 
 test('an autocommit write finishes without its client, unless it is canceled or times out', async () => {
   const holder = await session('BEGIN', 'SELECT * FROM a FOR UPDATE');
   const impatient = await session('SET innodb_lock_wait_timeout = 1');
-  const [leaving, canceled] = [await session(), await session()];
+  const leaving = await session();
+  const canceled = await session();
   const sent = [leaving, canceled, impatient].map((one, id) =>
     outcomeOf(one.query(`INSERT INTO a VALUES (${id})`)),
   );

@@ -126,7 +126,8 @@ export async function inherit(
   const { plan } = dependencies.workspace;
   // An earlier attempt may have added some.
   for (const [key, { line }] of objects) if (line === INHERITED) objects.delete(key);
-  const [own, count] = [[...objects.values()], tables.size];
+  const own = [...objects.values()];
+  const count = tables.size;
   for (const object of database.active) await addWrittenTables(database, object, dependencies);
   const triggers = [...(await inheritTables(database, dependencies))];
   for (const name of tables.keys()) {

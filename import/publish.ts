@@ -62,10 +62,8 @@ export class Publisher {
       return row?.[0];
     };
     for (const { source, target } of this.#workspace.plan.databases.values()) {
-      const [found, wanted] = [
-        await collationOf(target),
-        await collationOf(this.#workspace.staging(source)),
-      ];
+      const found = await collationOf(target);
+      const wanted = await collationOf(this.#workspace.staging(source));
       const verb = found === undefined ? 'CREATE DATABASE IF NOT EXISTS' : 'ALTER DATABASE';
       if (found !== wanted) await session.query(`${verb} ${quoted(target)} COLLATE '${wanted}'`);
     }
@@ -107,7 +105,8 @@ export class Publisher {
       session.query(`SELECT table_name, constraint_type, LOWER(constraint_name)
         FROM information_schema.table_constraints WHERE constraint_schema = ${literal(database)}`);
     for (const [staging, group] of Map.groupBy(moves, (move) => move.staging)) {
-      const [target, names] = [group[0]?.target ?? '', new Set(group.map(({ name }) => name))];
+      const target = group[0]?.target ?? '';
+      const names = new Set(group.map(({ name }) => name));
       const staged = (await constraintsIn(staging)).filter(([table = '']) => names.has(table));
       const taken = new Set(staged.map(([, type, name]) => `${type} ${name}`));
       for (const [table = '', type = '', name] of await constraintsIn(target)) {

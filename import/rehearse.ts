@@ -91,7 +91,8 @@ async function createStandIns(
     for (const [type, , found] of existing.in(target)) {
       const name = storedName(found, workspace.plan.lowerCaseNames);
       if (!named.has(name) || tables.has(name) || objects.has(`${type} ${name}`)) continue;
-      const [standIn, real] = [qualified(workspace.staging(source), name), qualified(target, name)];
+      const standIn = qualified(workspace.staging(source), name);
+      const real = qualified(target, name);
       if (type === 'TABLE') await session.query(`CREATE TABLE ${standIn} LIKE ${real}`);
       if (type === 'VIEW') await session.query(`CREATE VIEW ${standIn} AS SELECT * FROM ${real}`);
       if (type !== 'FUNCTION') continue;

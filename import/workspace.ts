@@ -114,7 +114,9 @@ export class Workspace {
   }
 
   #grants(existing: Existing): readonly Grant[] {
-    const [loader, definer, { plan }] = [this.loader.user, this.definer.user, this];
+    const loader = this.loader.user;
+    const definer = this.definer.user;
+    const { plan } = this;
     const neighbors = [...plan.qualifiers()].filter((name) => existing.find('DATABASE', name));
     for (const name of neighbors)
       plan.notes.add(

@@ -33,18 +33,17 @@ test('a deadline ends in time, or with another signal, until it is disposed of',
 test('a semaphore has so many places, and lets the others in as they came', async () => {
   const semaphore = new Semaphore(2);
   const came: string[] = [];
-  const [leaver, stayer] = [new AbortController(), new AbortController()];
+  const leaver = new AbortController();
+  const stayer = new AbortController();
   const come = async (name: string, signal?: AbortSignal): Promise<void> => {
     await semaphore.acquire(signal);
     came.push(name);
   };
-  const [one, two, three, four, five] = [
-    come('one'),
-    come('two'),
-    come('three', stayer.signal),
-    come('four', leaver.signal),
-    come('five'),
-  ];
+  const one = come('one');
+  const two = come('two');
+  const three = come('three', stayer.signal);
+  const four = come('four', leaver.signal);
+  const five = come('five');
   await Promise.all([one, two]);
   assert.deepEqual(came, ['one', 'two']);
   semaphore.release();

@@ -140,7 +140,8 @@ test('when the member is lost, all writes are told, also those not yet sent', as
 
 test('a write that is given up leaves the queue, and its batch as it is', async () => {
   const { batches, sent, splits } = recorded();
-  const [queued, inBatch] = [new AbortController(), new AbortController()];
+  const queued = new AbortController();
+  const inBatch = new AbortController();
   const responses = [
     batches.add('a', forever),
     batches.add('b', queued.signal),

@@ -40,7 +40,8 @@ const open = (options: Pick<ClientOptions, 'deadlineMs' | 'log'> = {}): Client =
   clientOf(members, { poolSize: 20, events: { sent: (writes) => sent.push(writes) }, ...options });
 
 await openReplication(members);
-const [db, other] = [open(), open()];
+const db = open();
+const other = open();
 await applyMigrations(db, { name: 'test-1', statements: TABLES });
 let primary: Connection = await members[0].connect('operator', { database: 'holdfast' });
 after(async () => {
@@ -82,7 +83,8 @@ test('a write with an alias is a replay under either key', LIMIT, async () => {
   for (const [index, write] of methods.entries()) {
     for (const order of ['both first', 'once first', 'alias first'] as const) {
       const guest = `${index} ${order}`;
-      const [once, alias] = [`${guest} a`, `${guest} b`];
+      const once = `${guest} a`;
+      const alias = `${guest} b`;
       const [first = {}, ...retries] = {
         'both first': [{ once, alias }, { once, alias }, { once }, { once: alias }],
         'once first': [{ once }, { once, alias }],

@@ -72,7 +72,9 @@ export function taggedRanges(set: string, serverUuid: string): TaggedRanges {
 export const countTagged = (ranges: TaggedRanges): number =>
   [...ranges.values()].flat().reduce((sum, [first, last]) => sum + last - first + 1, 0);
 
-const [DASH, ZERO, COLON] = [0x2d, 0x30, 0x3a];
+const DASH = 0x2d;
+const ZERO = 0x30;
+const COLON = 0x3a;
 
 /** Untagged transactions leave this part of a set unchanged. */
 let lastCounted = { text: '', count: 0 };
@@ -93,7 +95,10 @@ export function countTaggedIn(set: string, serverUuid: string): number {
 
 /** @param text such as `a:1-5:7:b:3` */
 function countIn(text: string): number {
-  let [sum, first, number, isTag] = [0, 0, 0, false];
+  let sum = 0;
+  let first = 0;
+  let number = 0;
+  let isTag = false;
   for (let at = 0; at <= text.length; at += 1) {
     const code = at < text.length ? text.charCodeAt(at) : COLON;
     if (code === COLON) {

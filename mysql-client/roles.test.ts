@@ -39,7 +39,9 @@ test("a writable member with a copy of another primary's epoch row is no primary
 });
 
 test('of two that think they are the primary the higher epoch wins, in any order', () => {
-  const [old, next, follower] = [primary('a', 3), primary('b', 4), replica('c', 'b', 4)];
+  const old = primary('a', 3);
+  const next = primary('b', 4);
+  const follower = replica('c', 'b', 4);
   assert.equal(rolesOf([old, next, follower], 0).primary, 'b');
   assert.equal(rolesOf([next, old, follower], 0).primary, 'b');
 });

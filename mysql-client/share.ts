@@ -43,9 +43,12 @@ export class ConnectionShare {
       .lend({ deadlineMs }, (session) => session.ask(CLIENTS).catch(() => undefined))
       .catch(() => undefined);
     if (row === undefined) return undefined;
-    const [clients, now] = [Number(row['clients']), performance.now()];
-    if (clients >= this.#clients || now - this.#countedAt > HOLD_MS)
-      [this.#clients, this.#countedAt] = [clients, now];
+    const clients = Number(row['clients']);
+    const now = performance.now();
+    if (clients >= this.#clients || now - this.#countedAt > HOLD_MS) {
+      this.#clients = clients;
+      this.#countedAt = now;
+    }
     return poolShare(Number(row['maxConnections']), this.#clients);
   }
 }

@@ -34,7 +34,8 @@ const EXCERPT_LENGTH = 60;
 
 /** The beginning of a statement, without strings and comments: they may hold secrets. */
 function excerptOf(sql: Buffer, tokens: Tokenizer): string {
-  let [text, end] = ['', 0];
+  let text = '';
+  let end = 0;
   while (text.length <= EXCERPT_LENGTH && tokens.next() !== 'end') {
     if (sql[tokens.start] === BYTE.semicolon) break;
     if (['string', 'hint', 'invalid'].includes(tokens.kind)) continue;

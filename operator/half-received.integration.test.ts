@@ -60,7 +60,8 @@ async function createTable([primary, ...replicas]: Three<TestMember>): Promise<v
 
 /** Commits a row. The second member receives only the bytes before the text `upTo`. */
 async function sendPart([primary, member]: Three<TestMember>, upTo: string): Promise<void> {
-  const [writer, replica] = [await open(primary), await open(member)];
+  const writer = await open(primary);
+  const replica = await open(member);
   await follow(replica, { host: primary.host, port: await badLink(primary, upTo) });
   await replica.query('STOP REPLICA SQL_THREAD');
   // The link looks for the text. MySQL also sends uncompressed what would not get smaller.

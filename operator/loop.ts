@@ -16,7 +16,8 @@ const SECOND_LOOK_MS = 50;
  * Pause after a change of the primary that failed, ms. It doubles with each further one, up to the
  * longest.
  */
-const [FIRST_PAUSE_MS, LONGEST_PAUSE_MS] = [250, 5000];
+const FIRST_PAUSE_MS = 250;
+const LONGEST_PAUSE_MS = 5000;
 
 /** A decision, and when it was made. */
 export type Decided = Decision & { readonly at: string };

@@ -10,7 +10,8 @@ import { startOperator, type Host } from './operator.ts';
  * How long a stopping operator may take to finish a change of the primary, and how
  * long to stop after that, ms.
  */
-const [FINISH_MS, STOP_MS] = [10_000, 5000];
+const FINISH_MS = 10_000;
+const STOP_MS = 5000;
 
 async function main(config: OperatorConfig): Promise<void> {
   const log = pino({ name: config.name, level: config.logLevel });

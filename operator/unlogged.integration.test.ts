@@ -64,10 +64,8 @@ test('dumps piped into mysql as root replicate or fail, and keep the primary', L
   const load = async (sql: string, ...flags: string[]): Promise<string> =>
     (await clientAsRoot('mysql', primary(), flags, sql)).stderr;
   await asRoot(primary(), 'INSERT INTO shop.item VALUES (1)');
-  const [standard, portable] = [
-    await dump('-B', 'shop'),
-    await dump('-B', 'shop', '--set-gtid-purged=OFF'),
-  ];
+  const standard = await dump('-B', 'shop');
+  const portable = await dump('-B', 'shop', '--set-gtid-purged=OFF');
   const withOtherEpoch = (await dump('-A', '--set-gtid-purged=OFF', '--flush-privileges')).replace(
     /(INSERT INTO `epoch` VALUES \(1,)\d+,'mysql-\d'/,
     "$1999,'mysql-9'",

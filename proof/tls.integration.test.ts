@@ -141,7 +141,8 @@ async function podScript(port: number, variable: string): Promise<void> {
 }
 
 async function gatewayBackend(port: number): Promise<void> {
-  const [user, password] = [Buffer.from(login.user), Buffer.from(login.password)];
+  const user = Buffer.from(login.user);
+  const password = Buffer.from(login.password);
   const account = { user, password, collation: 255, isEncrypted: true };
   const backend = new Backend(at(port));
   await backend
@@ -149,7 +150,8 @@ async function gatewayBackend(port: number): Promise<void> {
     .finally(() => backend.destroy());
 }
 
-const [BY_US, BY_DRIVER] = [/offers no TLS/, /does not support secure connection/];
+const BY_US = /offers no TLS/;
+const BY_DRIVER = /does not support secure connection/;
 const BY_LIBRARY = /SSL is required but the server doesn't support it/;
 const SIGNAL = new AbortController().signal;
 

@@ -74,7 +74,8 @@ export function readCertificate(files: PemFiles): Certificate {
     throw refusal(
       `the key in ${files.key} does not match ${files.certificate}. Use the key that it was issued for`,
     );
-  const [from, until] = [leaf.validFromDate, leaf.validToDate];
+  const from = leaf.validFromDate;
+  const until = leaf.validToDate;
   if (until.getTime() < Date.now())
     throw refusal(`${files.certificate} expired at ${until.toISOString()}. Renew it`);
   if (from.getTime() > Date.now())

@@ -26,7 +26,8 @@ function clearTlsFlag(greeting: Buffer): void {
 /** @param options.hidesTls whether the server's greeting then claims that it has no TLS */
 export async function startProxy(port: number, { hidesTls = false }): Promise<Proxy> {
   const sockets = new Set<Socket>();
-  let [sent, closed] = [0, 0];
+  let sent = 0;
+  let closed = 0;
   const server = createServer((client) => {
     const onward = connect(port, LOOPBACK);
     for (const socket of [client, onward]) sockets.add(socket.on('error', () => undefined));

@@ -17,7 +17,8 @@ createServer((near) => {
 `;
 
 /** Addresses for tests of networks (RFC 2544). */
-const [HERE, THERE] = ['198.18.250.1', '198.18.250.2'];
+const HERE = '198.18.250.1';
+const THERE = '198.18.250.2';
 
 /** Another machine, as far as the network can tell, which forwards to a server of this one. */
 export interface Machine {

@@ -47,7 +47,8 @@ export async function startRedis({
     ports
       .slice(first, first + count)
       .map((port, index) => ({ name: `${kind}-${index}`, host: '127.0.0.1', port }));
-  const [redisAt, sentinelsAt] = [named('redis', 0), named('sentinel', count)];
+  const redisAt = named('redis', 0);
+  const sentinelsAt = named('sentinel', count);
   const [firstMaster, ...replicas] = redisAt;
   if (firstMaster === undefined) throw new Error('Starting Redis needs at least one server');
   const known = { sentinels: sentinelsAt, firstMaster };

@@ -82,7 +82,8 @@ no_accounts="${NO_ACCOUNTS}"
  * Peak memory of a replica for each byte of an incompressible transaction: 200 MiB took 629 MiB
  * (9.7.4). MySQL sends a transaction uncompressed, in small events, if it would exceed 1 GiB.
  */
-const [MEMORY_PER_BYTE, LARGEST_COMPRESSED_MIB] = [3.25, 1024];
+const MEMORY_PER_BYTE = 3.25;
+const LARGEST_COMPRESSED_MIB = 1024;
 
 /** Refuses transactions that could get every replica OOM-killed, again after each restart. */
 function transactionLimit({ mysql }: Settings): string {

@@ -62,7 +62,8 @@ function allPanels(rows: typeof ROWS): readonly object[] {
     const [across, h] = panels.every(({ stat }) => stat !== undefined) ? [4, 4] : [3, 8];
     const w = COLUMNS / across;
     for (const [index, panel] of panels.entries()) {
-      const [x, y] = [(index % across) * w, top + 1 + Math.floor(index / across) * h];
+      const x = (index % across) * w;
+      const y = top + 1 + Math.floor(index / across) * h;
       placed.push({ ...panelOf(panel), gridPos: { x, y, w, h } });
     }
     top += 1 + Math.ceil(panels.length / across) * h;

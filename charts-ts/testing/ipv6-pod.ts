@@ -18,7 +18,8 @@ import { listening } from '../pods.ts';
 const [, , directory = '', nginxVersion = ''] = process.argv;
 const run = promisify(execFile);
 const WEB_PORT = 8090;
-const [AAAA, HEADER_BYTES] = [28, 12];
+const AAAA = 28;
+const HEADER_BYTES = 12;
 
 /** A name server that has fd00:1::a2b for every name, and no IPv4 address. */
 async function startNameServer(): Promise<void> {

@@ -58,7 +58,8 @@ test('runs the scripts and opens the data directory of 0.1.0', requiring(COMMIT)
 
 test('accepts the settings and the output directory of 0.1.0', requiring(COMMIT), async () => {
   const directory = temporaryDirectory('holdfast-release-');
-  const [file, out] = [join(directory, 'settings.yaml'), join(directory, 'dist')];
+  const file = join(directory, 'settings.yaml');
+  const out = join(directory, 'dist');
   const release = await checkOut(COMMIT);
   // Every setting that 0.1.0 has, from its own code.
   const print =

@@ -18,7 +18,8 @@ const COMMIT = '9b3843c';
 test('opens the data directory and restores the backups of 0.2.0', requiring(COMMIT), async (t) => {
   const main = join(await checkOut(COMMIT), 'cli/main.ts');
   const { directory, env, start, stop, healthy, post, rows } = await openWorkspace(t);
-  const [data, restored] = [join(directory, 'data'), join(directory, 'restored')];
+  const data = join(directory, 'data');
+  const restored = join(directory, 'restored');
   Object.assign(env, { BACKUP_REPOSITORY: join(directory, 'backups'), BACKUP_UPLOAD_SECONDS: '1' });
   const json = async (command: string, cli?: string): Promise<string> =>
     (await succeed([...command.split(' '), '--json', '--data', data], env, cli)).stdout;
@@ -54,7 +55,8 @@ test('opens the data directory and restores the backups of 0.2.0', requiring(COM
 test('accepts the settings and the output directory of 0.2.0', requiring(COMMIT), async () => {
   const main = join(await checkOut(COMMIT), 'cli/main.ts');
   const directory = temporaryDirectory('holdfast-release-');
-  const [file, out] = [join(directory, 'holdfast.yaml'), join(directory, 'dist')];
+  const file = join(directory, 'holdfast.yaml');
+  const out = join(directory, 'dist');
   writeFileSync(
     file,
     `namespace: shop

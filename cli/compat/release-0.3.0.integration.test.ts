@@ -54,7 +54,8 @@ slowTest(
   async (t) => {
     const main = join(await checkOut(COMMIT), 'cli/main.ts');
     const { directory, env, start, stop, healthy, post, rows } = await openWorkspace(t);
-    const [data, restored] = [join(directory, 'data'), join(directory, 'restored')];
+    const data = join(directory, 'data');
+    const restored = join(directory, 'restored');
     Object.assign(env, { BACKUP_REPOSITORY: join(directory, 'backups'), INIT_CWD: directory });
     env['BACKUP_UPLOAD_SECONDS'] = '1';
     writeFileSync(join(directory, 'holdfast.yaml'), SETTINGS);

@@ -47,7 +47,8 @@ export async function dashboard(options: Options, file?: string): Promise<number
     show(`http://127.0.0.1:${there}/`);
     return EXIT.ok;
   }
-  const [interrupted, hurried] = [Promise.withResolvers<void>(), new AbortController()];
+  const interrupted = Promise.withResolvers<void>();
+  const hurried = new AbortController();
   const stop = (): void => {
     interrupted.resolve();
     process.once('SIGINT', () => hurried.abort());

@@ -20,7 +20,8 @@ export class ShardsOnKubernetes implements ShardSource {
   readonly #closing = new AbortController();
 
   constructor(first: InstalledStack, cuts: Cuts) {
-    [this.#first, this.#cuts] = [first, cuts];
+    this.#first = first;
+    this.#cuts = cuts;
   }
 
   readonly count = async (): Promise<number> =>
@@ -61,7 +62,8 @@ export async function accessTo(
   platform: () => OnKubernetes | undefined,
 ): Promise<ShardAccess> {
   const { forwards } = stack;
-  const [sqlPassword, sqlTls] = [stack.password(USERS.operator), await memberTls(stack.kube)];
+  const sqlPassword = stack.password(USERS.operator);
+  const sqlTls = await memberTls(stack.kube);
   const members = podNames('mysql').map(async (name) => [
     name,
     await forwards.relay(() => platform()?.podOf(name), PORTS.mysql),

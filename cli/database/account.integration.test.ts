@@ -10,7 +10,8 @@ const LIMIT = { timeout: 300_000 };
 const directory = temporaryDirectory('holdfast-account-');
 const SETTINGS = join(directory, 'holdfast.yaml');
 let stack: TestStack;
-let [shop, ops] = ['', ''];
+let shop = '';
+let ops = '';
 
 const declare = (also: string, readable: string): void =>
   writeFileSync(

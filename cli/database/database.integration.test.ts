@@ -105,7 +105,8 @@ slowTest('accounts survive interruptions, failovers and rotation', LIMIT, async 
   }
 
   // The primary dies after the commit. The retry must not rotate again, or refuse.
-  const [password, victim] = ['set-before-the-failover', await stack.primary()];
+  const password = 'set-before-the-failover';
+  const victim = await stack.primary();
   let attempts = 0;
   await onPrimary(home, 'Rotating', async (primary) => {
     await rotatePassword(primary, { user: 'my_shop', password }, false);

@@ -13,7 +13,8 @@ test('an invalid time is a usage error that names the cause', () => {
 });
 
 test('accepts numbers as people type them, and rejects ambiguous ones', () => {
-  const [count, factor] = [whole(0, 10_000_000), decimal(0.1, 10_000)];
+  const count = whole(0, 10_000_000);
+  const factor = decimal(0.1, 10_000);
   for (const text of ['1000000', '1,000,000', '1_000_000', '1 000 000', '1e6', ' +1000000.0\r'])
     assert.equal(count(text), 1_000_000, text);
   assert.equal(count('1,500'), 1500);

@@ -7,7 +7,8 @@ import type { Connection } from 'mysql2';
 export const FULL_PACKET = 0xff_ff_ff;
 const PACKET_HEADER = 4;
 /** The first byte of a packet. */
-export const [OK, ERR] = [0, 0xff];
+export const OK = 0;
+export const ERR = 0xff;
 /** The offset of the message in an error packet. */
 export const MESSAGE_AT = 9;
 

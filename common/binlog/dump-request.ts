@@ -2,7 +2,8 @@ import type { GtidSet, Interval } from '../gtid/set.ts';
 
 /* Encodes the commands with which a replica requests the transactions that it lacks. */
 
-const [COM_BINLOG_DUMP, COM_BINLOG_DUMP_GTID] = [0x12, 0x1e];
+const COM_BINLOG_DUMP = 0x12;
+const COM_BINLOG_DUMP_GTID = 0x1e;
 /** The binary format of a GTID set that has tags. */
 const TAGGED_FORMAT = 1;
 /** The offset of a binary log's first event. */
@@ -51,7 +52,8 @@ export function fileDumpRequest(serverId: number, file: string, offset: number):
 /** The command's payload. It names no file, so the source fails if it has purged what is missing. */
 export function dumpRequest(serverId: number, without: GtidSet): Buffer {
   const set = encodeSet(without);
-  const [flags, nameLength] = [0, 0];
+  const flags = 0;
+  const nameLength = 0;
   return Buffer.concat([
     littleEndian(COM_BINLOG_DUMP_GTID, 1),
     littleEndian(flags, 2),

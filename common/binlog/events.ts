@@ -5,7 +5,9 @@ import { crc32, createZstdDecompress } from 'node:zlib';
 /* The binary log's event format. Memory use does not depend on the size of an event. */
 
 /** Bytes of the file's magic number, of an event's header, and of its checksum. */
-export const [MAGIC, HEADER, CHECKSUM] = [4, 19, 4];
+export const MAGIC = 4;
+export const HEADER = 19;
+export const CHECKSUM = 4;
 
 /** The event types that are used here. */
 export const EVENT = {
@@ -48,7 +50,8 @@ const CHUNK = 64 * 1024;
 /** Most events have under 100 bytes, and a system call costs more than parsing one. */
 export function buffered(file: number): ReadAt {
   const buffer = Buffer.allocUnsafe(CHUNK);
-  let [start, filled] = [0, 0];
+  let start = 0;
+  let filled = 0;
   return (from, length) => {
     if (from < start || from + length > start + filled) {
       [start, filled] = [from, readSync(file, buffer, 0, CHUNK, from)];
@@ -111,7 +114,8 @@ export function payloadOf({ at, length, body }: Omit<Event, 'serverId'>): Payloa
     fields.set(type, packedAt(bytes, valueAt)[0]);
     [type, next] = packedAt(bytes, valueAt + size);
   }
-  const [from, to] = [at + HEADER + next, at + length - CHECKSUM];
+  const from = at + HEADER + next;
+  const to = at + length - CHECKSUM;
   return {
     from,
     to,

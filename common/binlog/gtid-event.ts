@@ -23,7 +23,8 @@ const uuidOf = (bytes: Buffer): string =>
 export function decodeGtidEvent(type: number, body: Buffer): GtidEvent {
   if (type === EVENT.taggedGtid) {
     const { uuid, tag, number, committedAtUs, loggedAtUs } = decodeTaggedGtid(body);
-    const [committedAt, loggedAt] = [committedAtUs / 1000, loggedAtUs / 1000];
+    const committedAt = committedAtUs / 1000;
+    const loggedAt = loggedAtUs / 1000;
     return { uuid: uuidOf(uuid), tag, number, committedAt, loggedAt };
   }
   // A replica's binlog has its own time, followed by that of the primary.

@@ -19,7 +19,8 @@ export function firstBlockOf(event: Uint8Array): FirstBlock {
   from += 1;
   if (bytes.readUInt32LE(from) !== ZSTD_MAGIC) throw new Error('The payload is not compressed');
   const descriptor = bytes.readUInt8(from + 4);
-  const [sizeFlag, isSingleSegment] = [descriptor >> 6, (descriptor >> 5) & 1];
+  const sizeFlag = descriptor >> 6;
+  const isSingleSegment = (descriptor >> 5) & 1;
   const sizeBytes = sizeFlag === 0 ? isSingleSegment : 2 ** sizeFlag;
   const block = from + 5 + (1 - isSingleSegment) + sizeBytes;
   return { from, to: block + 3 + (bytes.readUIntLE(block, 3) >> 3) };

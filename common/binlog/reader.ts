@@ -17,7 +17,8 @@ import { decodeGtidEvent } from './gtid-event.ts';
 /* Finds the transactions in a binlog, compressed or not, also while it is being written. */
 
 /** Bytes that are read of a statement, and of a GTID event. */
-const [TEXT, GTID] = [4096, 256];
+const TEXT = 4096;
+const GTID = 256;
 
 /**
  * Bytes of binlogs to parse between two turns of the event loop, which also serves the liveness
@@ -107,7 +108,9 @@ export class BinlogReader {
   *read(mostBytes = Infinity): Generator<Transaction> {
     const file = openSync(this.#path, 'r');
     try {
-      const [{ size }, read, limit] = [fstatSync(file), buffered(file), this.#at + mostBytes];
+      const { size } = fstatSync(file);
+      const read = buffered(file);
+      const limit = this.#at + mostBytes;
       this.#hasMore = false;
       while (this.#at + HEADER <= size) {
         this.#hasMore = this.#at >= limit;
@@ -180,7 +183,8 @@ interface Query {
 function statementOf({ body }: Event): Query {
   const bytes = body(TEXT);
   const [database = 0, status] = [bytes[8], bytes.readUInt16LE(11)];
-  const [from, to] = [13 + status, 13 + status + database];
+  const from = 13 + status;
+  const to = 13 + status + database;
   return { database: bytes.toString('utf8', from, to), statement: bytes.toString('utf8', to + 1) };
 }
 
@@ -202,7 +206,8 @@ export class GtidTally {
   }
 
   add(named: Named): void {
-    const [key, number] = [keyOf(named), named.number];
+    const key = keyOf(named);
+    const number = named.number;
     const intervals = this.#added.get(key);
     const last = intervals?.at(-1);
     if (last?.last === number - 1) last.last = number;

@@ -190,7 +190,8 @@ export class BlockSet implements GtidSet {
 
   /** The last block that starts at or before a key, or else the first one. */
   #indexOf(key: string): number {
-    let [low, high] = [0, this.#blocks.length - 1];
+    let low = 0;
+    let high = this.#blocks.length - 1;
     while (low < high) {
       const middle = Math.ceil((low + high) / 2);
       if ((this.#blocks[middle]?.firstKey ?? '') <= key) low = middle;

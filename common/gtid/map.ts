@@ -44,7 +44,8 @@ export function readSet(text: string): GtidSet {
 
 function readInterval(piece: string): Interval {
   const [, from, to = from] = NUMBERS.exec(piece) ?? [];
-  const [first, last] = [Number(from), Number(to)];
+  const first = Number(from);
+  const last = Number(to);
   if (first >= 1 && last >= first && Number.isSafeInteger(last)) return { first, last };
   const wanted =
     from === undefined

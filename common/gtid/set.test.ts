@@ -36,7 +36,8 @@ test('a wrong part is named', () => {
 });
 
 test('a tagged transaction differs from the untagged one with its number', () => {
-  const [plain, tagged] = [parseGtidSet(`${A}:1-3`), parseGtidSet(`${A}:t:1-3`)];
+  const plain = parseGtidSet(`${A}:1-3`);
+  const tagged = parseGtidSet(`${A}:t:1-3`);
   assert.equal(contains(plain, tagged), false);
   assert.equal(sameGtidSet(plain, tagged), false);
   assert.equal(highest(tagged, A), 0);

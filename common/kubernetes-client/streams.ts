@@ -44,8 +44,10 @@ export async function exec(
   { args = [], input, timeoutMs, ...options }: ExecOptions,
 ): Promise<string> {
   const signal = withTimeout(timeoutMs, options.signal);
-  const [stdout, stderr] = [new PassThrough(), new PassThrough()];
-  const [output, errors] = [text(stdout), text(stderr)];
+  const stdout = new PassThrough();
+  const stderr = new PassThrough();
+  const output = text(stdout);
+  const errors = text(stderr);
   const stdin = input === undefined ? null : new PassThrough();
   stdin?.write(input);
   // Before Kubernetes 1.30, a WebSocket cannot signal the end of the input.

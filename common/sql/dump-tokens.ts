@@ -76,7 +76,8 @@ export const removal = (tokens: readonly Token[]): readonly Edit[] =>
 
 /** @param edits must not overlap */
 export function edited(sql: string, edits: readonly Edit[]): string {
-  let [result, position] = ['', 0];
+  let result = '';
+  let position = 0;
   for (const { start, end, text } of edits.toSorted((one, other) => one.start - other.start)) {
     result += sql.slice(position, start) + text;
     position = end;

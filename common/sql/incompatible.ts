@@ -53,7 +53,8 @@ function unescaped(sql: string): Buffer {
 
 /** The unquoted words that are no part of a qualified name, and those of them that are called. */
 function wordsIn(sql: Buffer): Readonly<Record<'words' | 'calls', ReadonlySet<string>>> {
-  const [words, calls] = [new Set<string>(), new Set<string>()];
+  const words = new Set<string>();
+  const calls = new Set<string>();
   const tokens = new Tokenizer(sql, DEFAULT_DIALECT);
   let word: string | undefined;
   while (tokens.next() !== 'end') {

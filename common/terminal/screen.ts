@@ -3,8 +3,10 @@ import { stripVTControlCharacters } from 'node:util';
 
 const ESCAPE = '\u001B[';
 /** A terminal shows everything between these two at once, or ignores them. */
-const [BEGIN_FRAME, END_FRAME] = [`${ESCAPE}?2026h`, `${ESCAPE}?2026l`];
-const [HIDE_CURSOR, SHOW_CURSOR] = [`${ESCAPE}?25l`, `${ESCAPE}?25h`];
+const BEGIN_FRAME = `${ESCAPE}?2026h`;
+const END_FRAME = `${ESCAPE}?2026l`;
+const HIDE_CURSOR = `${ESCAPE}?25l`;
+const SHOW_CURSOR = `${ESCAPE}?25h`;
 
 /** The last lines of a terminal, which are drawn again and again. Others scroll above them. */
 export class Screen {

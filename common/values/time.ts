@@ -10,7 +10,8 @@ const CLOCK =
   String.raw`(?: ?(?<half>[ap])\.?m\.?)?`;
 const ZONE = String.raw`(?: ?(?<zone>[a-z][a-z_/]*(?: ?[+-][\d:]+)?|[+-][\d:]+(?: \(?[a-z]+\)?)?))?`;
 const WEEKDAY = String.raw`(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?`;
-const [YEAR, DAY] = [String.raw`(?<year>\d{4})`, String.raw`(?<day>\d\d?)`];
+const YEAR = String.raw`(?<year>\d{4})`;
+const DAY = String.raw`(?<day>\d\d?)`;
 const MONTH_NAME = String.raw`(?<month>[a-z]{3,9})\.?`;
 const AND_CLOCK = `(?:(?:t|_|,? )${CLOCK})?${ZONE}`;
 
@@ -25,7 +26,8 @@ const FORMATS = [
 ].map((format) => new RegExp(`^${format}$`));
 
 const MAX_LENGTH = 100;
-const [MINUTE_MS, DAY_MS] = [60_000, 86_400_000];
+const MINUTE_MS = 60_000;
+const DAY_MS = 86_400_000;
 
 type Fields = Readonly<Partial<Record<string, string>>>;
 
@@ -106,7 +108,9 @@ function timeOfDay({
   fraction = '',
   half,
 }: Fields): number {
-  const [hours, minutes, seconds] = [Number(hour), Number(minute), Number(second)];
+  const hours = Number(hour);
+  const minutes = Number(minute);
+  const seconds = Number(second);
   const clockHours = half === undefined ? hours : (hours % 12) + (half === 'p' ? 12 : 0);
   const wholeMs = ((clockHours * 60 + minutes) * 60 + seconds) * 1000;
   const ms = wholeMs + Number(fraction.slice(0, 3).padEnd(3, '0'));

@@ -139,10 +139,8 @@ export function parseCounts(
       throw new UsageError(
         `"${printable(word)}" is not TIER=COUNT with a whole number, such as web=5.`,
       );
-    const [name, count] = [
-      ALIASES.get(written.toLowerCase()) ?? written.toLowerCase(),
-      Number(digits),
-    ];
+    const name = ALIASES.get(written.toLowerCase()) ?? written.toLowerCase();
+    const count = Number(digits);
     if (name === 'mysql') {
       if (count === MYSQL_MEMBERS) continue;
       throw new UsageError(

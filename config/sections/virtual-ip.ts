@@ -3,7 +3,8 @@ import { Type, type Static } from '@sinclair/typebox';
 import { flag, integer, section, text, type Platform } from '../kinds.ts';
 
 /** VRRP reserves 255 for the owner of an address, and a node that is stopping uses 1. */
-const [MIN_PRIORITY, MAX_PRIORITY] = [2, 254];
+const MIN_PRIORITY = 2;
+const MAX_PRIORITY = 254;
 
 /** From a range for documentation. It exists only inside the stack's network namespaces. */
 const LOCAL_ADDRESS = '198.51.100.200';

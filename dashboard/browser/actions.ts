@@ -57,7 +57,8 @@ export type Ask = (part: string) => Promise<Details | null>;
 export function offer(world: World, name: string, detailsOf: Ask): void {
   const part = world.parts.get(name);
   if (part === undefined) return;
-  const [actions, { hint }] = [byId('actions'), world.homeOf(name)];
+  const actions = byId('actions');
+  const { hint } = world.homeOf(name);
   actions.innerHTML = `<h2 id="actions-title">${world.withShard(name)} <small id="actions-state"></small></h2>
     <p id="actions-promise"></p>
     <menu id="actions-menu"></menu>
@@ -104,7 +105,8 @@ function drawDetails(details: Details | null): void {
 
 /** Beside the card, else below it, and always inside the window. */
 function place(actions: HTMLElement, card: HTMLElement): void {
-  const [at, { width, height }] = [card.getBoundingClientRect(), actions.getBoundingClientRect()];
+  const at = card.getBoundingClientRect();
+  const { width, height } = actions.getBoundingClientRect();
   const within = (value: number, size: number, room: number): number =>
     Math.max(8, Math.min(value, room - size - 8));
   const beside = at.right + 10 + width < innerWidth ? at.right + 10 : at.left - 10 - width;

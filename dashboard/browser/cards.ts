@@ -185,7 +185,8 @@ function drawPart(world: World, card: HTMLElement): void {
   const use = card.querySelector('use');
   const icon = `#sign-${ICONS[state] ?? state}`;
   if (use !== null && use.getAttribute('href') !== icon) use.setAttribute('href', icon);
-  const [roleAt, factAt] = [card.querySelector('.role'), card.querySelector('.fact')];
+  const roleAt = card.querySelector('.role');
+  const factAt = card.querySelector('.fact');
   if (roleAt !== null) fill(roleAt, says);
   if (factAt === null) return;
   if (name.startsWith('mysql')) fill(factAt, lagOf(part));
@@ -241,7 +242,8 @@ function drawSteps({ failover: run }: World): void {
     byId('steps'),
     steps
       .map((name, index) => {
-        const [before, ms] = [times[steps[index - 1] ?? name], times[name]];
+        const before = times[steps[index - 1] ?? name];
+        const ms = times[name];
         return ms === undefined
           ? open(name)
           : done(name, index === 0 ? first : (before ?? first), ms);

@@ -54,7 +54,8 @@ function flowsOf(world: World): readonly Flow[] {
   const up = (kind: string): readonly string[] =>
     world.names(kind).filter((name) => world.is(name, 'up'));
   // In a simulation the clients do what a web process does.
-  const [edges, webs] = [ends(entrances(world)), ends(up(world.isSimulated ? 'clients' : 'web'))];
+  const edges = ends(entrances(world));
+  const webs = ends(up(world.isSimulated ? 'clients' : 'web'));
   const targets = edges.length + webs.length === 4 ? webs.toReversed() : webs;
   const toWebs = [reads, writes].flatMap((kind) => [
     ...join(['clients'], edges, kind),
@@ -135,7 +136,8 @@ export function drawFlows(world: World): void {
   const box = svg.getBoundingClientRect();
   const place = (id: string): Bounds => {
     const { left, top, width, height } = byId(id).getBoundingClientRect();
-    const [x, y] = [left - box.left, top - box.top];
+    const x = left - box.left;
+    const y = top - box.top;
     return {
       left: x,
       right: x + width,

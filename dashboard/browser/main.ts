@@ -44,7 +44,8 @@ function hear(news: News): void {
 
 function drawNow(): void {
   const { at, isSlow } = playhead;
-  const [world, since] = [shards.view, deafSince()];
+  const world = shards.view;
+  const since = deafSince();
   draw(world, {
     at,
     isSlow,

@@ -8,7 +8,8 @@ import { byId } from './elements.ts';
 /** There is one column for each frame, so that slow motion stretches the timeline. */
 const KEPT = 600;
 /** Rates are those of so many milliseconds. */
-const [SPAN_MS, SLOW_SPAN_MS] = [500, 40];
+const SPAN_MS = 500;
+const SLOW_SPAN_MS = 40;
 const TICK_MS = 5000;
 
 const columns: Column[] = [];

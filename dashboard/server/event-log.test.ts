@@ -29,7 +29,8 @@ function hear(eventLog: EventLog, steps: readonly FailoverStep[]): readonly Step
 }
 
 test('steps of the same millisecond are all told, each once', () => {
-  const [eventLog, steps] = [new EventLog(() => undefined), failoverAt(1000)];
+  const eventLog = new EventLog(() => undefined);
+  const steps = failoverAt(1000);
   assert.deepEqual(hear(eventLog, steps.slice(0, 4)), ['notice', 'fence', 'elect', 'promote']);
   assert.deepEqual(hear(eventLog, steps), ['release']);
   assert.deepEqual(hear(eventLog, steps), []);

@@ -51,7 +51,8 @@ export class GatewayWatch {
   update(seen: SeenGateway | null, at: number): (News & { kind: 'gateway' }) | undefined {
     const before = JSON.stringify(this.#view);
     const connections: Record<string, number> = {};
-    let [waiting, increase] = [0, NONE];
+    let waiting = 0;
+    let increase = NONE;
     for (const { name, start, metrics } of seen?.processes ?? []) {
       if (metrics === null) continue;
       const reading = readGatewayMetrics(metrics);
@@ -74,7 +75,8 @@ export class GatewayWatch {
 
   /** Of one process; none for any other part. */
   factsOf(name: string): readonly Fact[] {
-    const [view, counts] = [this.#view, this.#last.get(name)?.counts];
+    const view = this.#view;
+    const counts = this.#last.get(name)?.counts;
     const connections = view?.connections[name];
     if (view === null || counts === undefined || connections === undefined) return [];
     return [

@@ -183,7 +183,8 @@ export class OnKubernetes implements Platform {
       await this.#options.cuts.cut(pod, AbortSignal.timeout(STRIKE_MS));
       return Date.now();
     }
-    const [{ virtualUrl }, fromMs] = [this.#options, sharedNow()];
+    const { virtualUrl } = this.#options;
+    const fromMs = sharedNow();
     const broken =
       server !== 'edge'
         ? undefined
@@ -302,7 +303,8 @@ export class OnKubernetes implements Platform {
   #processOf(slot: Slot): Seen['process'] {
     const { name, pod } = slot;
     if (pod === undefined) return 'gone';
-    const [container, struck] = [containerOf(slot), this.#struck.get(name)];
+    const container = containerOf(slot);
+    const struck = this.#struck.get(name);
     if (struck?.start === startOf(slot)) {
       const forMs = performance.now() - struck.atMs;
       const isAwake = forMs > THAWED_MS && container?.ready === true;

@@ -36,7 +36,8 @@ export async function openDashboard(
     if (news.kind === 'parts') followEdge();
     for (const listen of listeners) listen(news);
   };
-  let [isWatched, isLoaded] = [false, false];
+  let isWatched = false;
+  let isLoaded = false;
   /** The test clients use the HTTP API, which a database-only stack does not have. */
   const followEdge = (): void => {
     const isWanted = isWatched && stack.hasEdge && load.urls.length > 0;

@@ -12,7 +12,8 @@ export interface Known {
 }
 
 /** A replica that lacks more transactions, or is longer behind, has still to catch up. */
-const [CLOSE, CLOSE_SECONDS] = [500, 3];
+const CLOSE = 500;
+const CLOSE_SECONDS = 3;
 
 /** On a busy machine a member may be silent for so long, in milliseconds, and nothing is wrong. */
 const PATIENCE_MS = 1000;

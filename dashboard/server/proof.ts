@@ -112,7 +112,8 @@ export class Proof {
   }
 
   choose(load: Load): void {
-    [this.#load, this.#refusal] = [load, undefined];
+    this.#load = load;
+    this.#refusal = undefined;
     if (this.#isWanted) this.#order({ kind: 'load', load });
   }
 

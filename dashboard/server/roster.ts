@@ -7,7 +7,8 @@ export class Roster {
 
   /** @returns the differences from the last call. The parts of the first call are not `added`. */
   update(parts: readonly Seen[]): { readonly added: string[]; readonly gone: string[] } {
-    const [before, names] = [this.#names, new Set(parts.map(({ name }) => name))];
+    const before = this.#names;
+    const names = new Set(parts.map(({ name }) => name));
     this.#names = names;
     const added = before.size === 0 ? [] : [...names].filter((name) => !before.has(name));
     const gone = [...before].filter((name) => !names.has(name));

@@ -26,7 +26,8 @@ export function actionsOf(
 ): readonly Action[] | string {
   const up = parts.filter(({ state }) => state === 'up');
   const nameOf = (role: string): string | undefined => up.find((part) => part.role === role)?.name;
-  const [primary, master] = [nameOf('primary'), nameOf('master')];
+  const primary = nameOf('primary');
+  const master = nameOf('master');
   const noPrimary = 'There is no primary now. Wait until one has taken over.';
   const noMaster = 'There is no Redis master now. Wait until one is elected.';
   switch (scenario) {

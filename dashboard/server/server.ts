@@ -26,7 +26,8 @@ export interface World {
 }
 
 /** Of an order, and of news that a dashboard has not yet read. */
-const [MOST_BYTES, MOST_UNREAD_BYTES] = [1000, 1_000_000];
+const MOST_BYTES = 1000;
+const MOST_UNREAD_BYTES = 1_000_000;
 
 const BEAT_MS = 500;
 

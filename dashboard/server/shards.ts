@@ -109,7 +109,8 @@ export class WatchedShards {
   }
 
   #grow(count: number): void {
-    const [before, at] = [this.#count, Date.now()];
+    const before = this.#count;
+    const at = Date.now();
     this.#count = Math.max(count, before ?? 1);
     if (count <= (before ?? 1)) return;
     this.#options.tell({ kind: 'shards', at, count });

@@ -53,7 +53,8 @@ export class WatchedStack {
 
   /** @param tell called with everything that happens */
   constructor(platform: Platform, tell: (news: News) => void) {
-    [this.#platform, this.#tell] = [platform, tell];
+    this.#platform = platform;
+    this.#tell = tell;
     this.#eventLog = new EventLog(({ at, sign, text, more }) =>
       tell({ kind: 'said', at, sign, text, more }),
     );
@@ -68,7 +69,8 @@ export class WatchedStack {
   /** Everything that a dashboard must know to begin with. */
   news(): readonly News[] {
     const { where, faults, hint } = this.#platform;
-    const [at, log] = [Date.now(), [...this.#eventLog.said]];
+    const at = Date.now();
+    const log = [...this.#eventLog.said];
     return [
       { kind: 'hello', at, where, faults, hint, log },
       { kind: 'parts', at, parts: this.parts },
@@ -196,7 +198,8 @@ export class WatchedStack {
   }
 
   #compareVirtualIp(): void {
-    const [virtualIp, at] = [this.#platform.virtualIp(), Date.now()];
+    const virtualIp = this.#platform.virtualIp();
+    const at = Date.now();
     if (JSON.stringify(virtualIp) === JSON.stringify(this.#virtualIp)) return;
     this.#virtualIp = virtualIp;
     this.#livelyUntil = performance.now() + LIVELY_MS;

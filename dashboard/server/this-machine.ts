@@ -223,7 +223,8 @@ export class ThisMachine implements Platform {
     if (this.#virtualIp !== null) {
       return this.#options.edgeBroken(behindVirtualIp(this.#url, sharedNow()));
     }
-    const [fromMs, ports] = [sharedNow(), clientPortsOf(pid)];
+    const fromMs = sharedNow();
+    const ports = clientPortsOf(pid);
     const broken = { fromMs, untilMs: fault === 'freeze' ? Infinity : fromMs, ports };
     if (fault === 'freeze' && !this.#frozen.has(name)) this.#frozen.set(name, broken);
     this.#options.edgeBroken(this.#frozen.get(name) ?? broken);

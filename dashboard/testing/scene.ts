@@ -102,7 +102,8 @@ export async function openScene(): Promise<Scene> {
   });
   let names: readonly string[] = [];
   const scale = (counts: Counts): void => {
-    const [before, parts] = [names, partsOf(counts)];
+    const before = names;
+    const parts = partsOf(counts);
     names = parts.map(({ name }) => name);
     tell({
       kind: 'parts',

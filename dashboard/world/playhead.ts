@@ -11,9 +11,11 @@ const HURRY = 10;
  * Slow motion begins with the fault, if the operator noticed it within the first time; else it
  * begins the second time before that. Milliseconds.
  */
-const [NOTICED_MS, BEFORE_NOTICE_MS] = [150, 25];
+const NOTICED_MS = 150;
+const BEFORE_NOTICE_MS = 25;
 /** How long the last step is shown, and the longest time that somebody wants to watch; ms. */
-const [AFTERMATH_MS, PATIENCE_MS] = [40, 12_000];
+const AFTERMATH_MS = 40;
+const PATIENCE_MS = 12_000;
 
 /** Shown at once, whatever moment the picture is at. */
 const LIVE: ReadonlySet<News['kind']> = new Set(['hello', 'beat', 'load', 'verdict']);

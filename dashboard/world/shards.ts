@@ -20,7 +20,8 @@ export class Shards {
 
   /** The installation with the database of the selected shard. It is only for reading. */
   get view(): World {
-    const [first, own] = [this.#first, this.#all[this.selected]];
+    const first = this.#first;
+    const own = this.#all[this.selected];
     if (own === undefined || this.#all.length === 1) return first;
     const view = Object.assign(new World(), first, { shards: this.#all, shard: this.selected });
     if (own === first) return view;

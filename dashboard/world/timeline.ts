@@ -7,7 +7,8 @@ import type { World } from './world.ts';
 /* The timeline, as SVG: of the dashboard, and of the reports of drills. */
 
 /** The width of a column and of a letter, in pixels. */
-const [COLUMN, LETTER] = [3, 7.5];
+const COLUMN = 3;
+const LETTER = 7.5;
 /** The height of a member's row, in pixels. */
 const ROW = 16;
 /** The height of everything below those rows, in pixels. */
@@ -193,7 +194,8 @@ function stretches<T>(
 ): readonly { readonly value: T; readonly from: number; readonly to: number }[] {
   const found: { value: T; from: number; to: number }[] = [];
   shown.forEach((column, index) => {
-    const [last, value] = [found.at(-1), of(column)];
+    const last = found.at(-1);
+    const value = of(column);
     if (last !== undefined && last.value === value) last.to = index;
     else found.push({ value, from: index, to: index });
   });
@@ -242,7 +244,8 @@ function drawRails({ drawing, frame, shown, x }: Sheet): void {
   if (frame.shard !== undefined)
     drawing.labelIfFree(0, 13, { text: `Shard ${frame.shard}`, name: 'said' });
   frame.names.forEach((name, row) => {
-    const [y, rail] = [30 + row * ROW, railOf(name, frame.shard)];
+    const y = 30 + row * ROW;
+    const rail = railOf(name, frame.shard);
     for (const { value, from, to } of stretches(shown, ({ rails }) => rails[rail] ?? '')) {
       drawing.path(`rail ${value}`, `M${x(from)} ${y}H${x(Math.min(to + 1, shown.length - 1))}`);
     }
@@ -296,7 +299,8 @@ function lane(
     drawing.path(`area ${kind}`, `M${line}V${base}H${x(from)}Z`);
     drawing.path(`line ${kind}`, `M${line}`);
   }
-  const [middle, last] = [(top + base) / 2 + 5, shown.at(-1)];
+  const middle = (top + base) / 2 + 5;
+  const last = shown.at(-1);
   const text = last === undefined || last.isBlank ? '–' : number(last[field]);
   drawing.label(0, middle, { text: words, name: `over ${kind}` });
   drawing.label(right + 8, middle, { text, name: kind });
@@ -305,9 +309,11 @@ function lane(
 /** The time without an answer to any write, where slow motion makes it visible. */
 function drawPauses({ drawing, shown, top, x }: Sheet): void {
   for (const { value, from, to } of stretches(shown, ({ held, isSlow }) => isSlow && held > 0)) {
-    const [first, last] = [shown[from], shown[to]];
+    const first = shown[from];
+    const last = shown[to];
     if (!value || to - from < 20 || first === undefined || last === undefined) continue;
-    const [start, y] = [x(from) + 4, top + 64];
+    const start = x(from) + 4;
+    const y = top + 64;
     const heads = `m-5 -3l5 3l-5 3M${start + 5} ${y - 3}l-5 3l5 3`;
     drawing.path('measure', `M${start} ${y}H${x(to) - 2}${heads}`);
     const label = { text: lasting(last.at - first.at), name: 'writes', anchor: 'middle' } as const;

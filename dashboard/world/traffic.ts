@@ -32,7 +32,8 @@ export class TrafficMemory {
    * @returns null when nothing is known of most of it
    */
   sample(at: number, forMs: number): Sample | null {
-    const [last, count] = [Math.floor(at / MOMENT_MS), Math.max(1, Math.round(forMs / MOMENT_MS))];
+    const last = Math.floor(at / MOMENT_MS);
+    const count = Math.max(1, Math.round(forMs / MOMENT_MS));
     const known = Array.from({ length: count }, (_, index) =>
       this.#moments.get(last - index),
     ).filter((moment) => moment !== undefined);

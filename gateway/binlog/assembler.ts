@@ -65,9 +65,13 @@ export class Assembler {
     const next = gtidIn(event);
     if (next !== undefined) {
       if (this.#gtid !== undefined) throw new ProtocolError('A transaction has no end');
-      [this.#gtid, this.#isFirst, this.#hasBegun] = [next, true, false];
+      this.#gtid = next;
+      this.#isFirst = true;
+      this.#hasBegun = false;
     }
-    const [gtid, file, isFirst] = [this.#gtid, this.#file, this.#isFirst];
+    const gtid = this.#gtid;
+    const file = this.#file;
+    const isFirst = this.#isFirst;
     if (gtid === undefined || file === undefined)
       throw new ProtocolError(`An event of type ${typeOf(event)} has no GTID`);
     this.#events.push(event);
@@ -75,7 +79,8 @@ export class Assembler {
     const isLast = this.#ends(event);
     if (isLast) this.#gtid = undefined;
     else if (this.#bytes < PART_BYTES || typeOf(event) === TYPE.tableMap) return undefined;
-    [this.#isFirst, this.#bytes] = [false, 0];
+    this.#isFirst = false;
+    this.#bytes = 0;
     return { gtid, file, events: this.#events.splice(0), isFirst, isLast };
   }
 

@@ -116,7 +116,8 @@ test('a client with the identity of a replica does not become one', OPTIONS, asy
     acknowledging: await rows(root, "SHOW STATUS LIKE 'Rpl_semi_sync_source_clients'"),
   });
   const earlier = await observe();
-  const [id, uuid] = [Number(earlier.registered[0]?.[0]), String(earlier.registered[0]?.[4])];
+  const id = Number(earlier.registered[0]?.[0]);
+  const uuid = String(earlier.registered[0]?.[4]);
   const client = await connect(t);
   await client.query(
     `SELECT 1, 1, '${uuid}' INTO @rpl_semi_sync_replica, @rpl_semi_sync_slave, @replica_uuid`,
@@ -136,7 +137,8 @@ test('a client with the identity of a replica does not become one', OPTIONS, asy
 async function inLargeTransaction(t: TestContext, setup: string): Promise<BinlogClient> {
   const root = await rootOn(t, await bed.primary());
   await root.query(`USE shop; TRUNCATE entry; SET binlog_transaction_compression = OFF; ${setup}`);
-  const [client, start] = [await connect(t), await executed()];
+  const client = await connect(t);
+  const start = await executed();
   await root.query(`INSERT INTO entry
     WITH RECURSIVE n (i) AS (SELECT 0 UNION SELECT i + 1 FROM n WHERE i < 299)
     SELECT CONCAT('<<', i, '>>'), REPEAT('x', IF(i = 298, 17e6, IF(i % 3, 10, 2e5))) FROM n`);
@@ -165,7 +167,8 @@ async function undoCommit(
 ): Promise<void> {
   const primary = await bed.primary();
   const replicas = bed.cluster.members.filter((one) => one !== primary);
-  const [root, writer] = [await rootOn(t, primary), await rootOn(t, primary)];
+  const root = await rootOn(t, primary);
+  const writer = await rootOn(t, primary);
   const direct = (await connect(t, primary.port)).after(await executed());
   await Promise.all(replicas.map((one) => one.freeze()));
   for (const id of await dumpsOf(root, USERS.replication)) await root.query('KILL ?', [id]);
@@ -183,7 +186,8 @@ async function undoCommit(
 }
 
 test('a stream survives a failover, without the commit that it undid', OPTIONS, async (t) => {
-  const [byGtid, byFile] = [await connect(t), await connect(t)];
+  const byGtid = await connect(t);
+  const byFile = await connect(t);
   await byGtid.query('SET @master_heartbeat_period = 50000000');
   byGtid.after(await executed());
   byFile.from(await byFile.status());
@@ -245,7 +249,8 @@ slowTest('a compressed transaction may span several packets', OPTIONS, async (t)
 
 slowTest('a replica supplies what the primary has purged', OPTIONS, async (t) => {
   const purge = async (member: TestMember): Promise<void> => {
-    const [root, gtids] = [await rootOn(t, member), await executed()];
+    const root = await rootOn(t, member);
+    const gtids = await executed();
     await root.query('DO WAIT_FOR_EXECUTED_GTID_SET(?); FLUSH LOCAL BINARY LOGS', [gtids]);
     await waitFor('the purge', async () => {
       await root.query('PURGE BINARY LOGS TO ?', [await value(root, 'SHOW BINARY LOG STATUS')]);

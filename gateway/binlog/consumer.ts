@@ -49,7 +49,9 @@ export class Consumer {
   #isSending = false;
 
   constructor(client: Wire, request: Request, preferences: Preferences) {
-    [this.#client, this.#request, this.#preferences] = [client, request, preferences];
+    this.#client = client;
+    this.#request = request;
+    this.#preferences = preferences;
     this.#position = request;
   }
 
@@ -85,7 +87,8 @@ export class Consumer {
   }
 
   #withRotation({ file, events }: Delivery): readonly Buffer[] {
-    const [first, last] = [events[0], events.at(-1)];
+    const first = events[0];
+    const last = events.at(-1);
     if (first === undefined || last === undefined) return [];
     const rotates = file !== this.#file && gtidIn(first) !== undefined;
     const name = rotates ? this.#nameOf(file) : this.#position.file;
@@ -112,7 +115,8 @@ export class Consumer {
   }
 
   async #write(events: readonly Buffer[]): Promise<void> {
-    const [client, prefix] = [this.#client, this.#prefix];
+    const client = this.#client;
+    const prefix = this.#prefix;
     const packets: Buffer[] = [];
     const room = MAX_PAYLOAD - prefix.length;
     this.#isSending = true;

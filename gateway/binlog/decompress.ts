@@ -17,7 +17,8 @@ async function* stored(
   { from, to }: Payload,
   hasChecksum: boolean,
 ): AsyncGenerator<Buffer> {
-  let [offset, sum] = [0, 0];
+  let offset = 0;
+  let sum = 0;
   let last: Buffer = Buffer.alloc(0);
   for await (const chunk of chunks) {
     if (chunk.length > 0) sum = crc32(chunk, sum);
@@ -52,7 +53,9 @@ export async function* decompressed(
   const length = lengthOf(head) + (hasChecksum ? 0 : CHECKSUM);
   const payload = payloadOf({ type: TYPE.payload, at: 0, length, body });
   const header = Buffer.alloc(HEADER + CHECKSUM);
-  let [event, filled, left] = [header, 0, payload.uncompressedBytes];
+  let event = header;
+  let filled = 0;
+  let left = payload.uncompressedBytes;
   for await (const chunk of contents(stored(chunks, payload, hasChecksum), payload)) {
     for (let offset = 0; offset < chunk.length;) {
       const copied = chunk.copy(event, filled, offset, offset + event.length - CHECKSUM - filled);
@@ -62,7 +65,8 @@ export async function* decompressed(
       if (filled < event.length - CHECKSUM) continue;
       left -= filled;
       yield seal(event, left === 0 ? endOf(head) : startOf(head));
-      [event, filled] = [header, 0];
+      event = header;
+      filled = 0;
     }
   }
   if (left !== 0) throw corrupt();

@@ -62,7 +62,8 @@ export function withOrigin(request: Request, reported: Reported | undefined): Re
  */
 export async function gtidsBefore(dump: Wire, offset: number): Promise<GtidSet> {
   let tally: GtidTally | undefined;
-  let [reached, target] = [0, offset];
+  let reached = 0;
+  let target = offset;
   for (;;) {
     const head = eventIn(await dump.read());
     const type = head === undefined ? TYPE.stop : typeOf(head);

@@ -4,7 +4,8 @@ import { Fields } from '../protocol/packets.ts';
 import { refusal } from './refusal.ts';
 
 /** The range of a heartbeat's period. The upper end is that of a timer. */
-const [MIN_PERIOD_MS, MAX_PERIOD_MS] = [10, 2 ** 31 - 1];
+const MIN_PERIOD_MS = 10;
+const MAX_PERIOD_MS = 2 ** 31 - 1;
 
 /** What a client has told its source in user variables. */
 export interface Preferences {

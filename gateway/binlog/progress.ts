@@ -8,7 +8,8 @@ import { refusal } from './refusal.ts';
 
 const ROWS = new Set<number>([TYPE.write, TYPE.update, TYPE.delete, TYPE.partialUpdate]);
 /** The body of a Table_map or rows event begins with the member's ID for the table, and flags. */
-const [TABLE_ID, FLAGS] = [6, 2];
+const TABLE_ID = 6;
+const FLAGS = 2;
 
 const tableIdOf = (event: Buffer): number => event.readUIntLE(HEADER, TABLE_ID);
 

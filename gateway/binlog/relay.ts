@@ -46,7 +46,9 @@ export class Relay {
   #servedAt = performance.now();
 
   constructor(connector: Connector, request: Request, consumer: Consumer) {
-    [this.#connector, this.#request, this.#consumer] = [connector, request, consumer];
+    this.#connector = connector;
+    this.#request = request;
+    this.#consumer = consumer;
   }
 
   /** Resolves at the end of a non-blocking stream. @throws ServerError, ProtocolError */

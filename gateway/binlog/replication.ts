@@ -23,7 +23,9 @@ export class Replication {
   #isDraining = false;
 
   constructor(coordinator: RecoveryCoordinator, client: Wire, query: Query) {
-    [this.#coordinator, this.#client, this.#query] = [coordinator, client, query];
+    this.#coordinator = coordinator;
+    this.#client = client;
+    this.#query = query;
   }
 
   /** Serves `SHOW BINARY LOG STATUS`, and remembers whose position it is. */

@@ -20,7 +20,8 @@ const long = (fields: Fields): number => Number(fields.bytes(8).readBigUInt64LE(
 function readIntervals(fields: Fields): readonly Interval[] {
   const intervals: Interval[] = [];
   for (let left = long(fields); left > 0; left -= 1) {
-    const [first, end] = [long(fields), long(fields)];
+    const first = long(fields);
+    const end = long(fields);
     if (first < 1 || end <= first || !Number.isSafeInteger(end))
       throw new ProtocolError('A GTID interval is malformed');
     intervals.push({ first, last: end - 1 });
@@ -48,7 +49,8 @@ export function decodeGtidSet(bytes: Buffer): GtidSet {
 }
 
 function readIsBlocking(fields: Fields): boolean {
-  const [flags, serverId] = [fields.integer(2), fields.integer(4)];
+  const flags = fields.integer(2);
+  const serverId = fields.integer(4);
   return (flags & NON_BLOCKING) === 0 && serverId !== 0;
 }
 

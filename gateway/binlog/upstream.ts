@@ -58,7 +58,9 @@ export class Upstream {
   #witness: Backend | undefined;
 
   constructor(connector: Connector, primary: Primary, signal: AbortSignal) {
-    [this.#connector, this.#primary, this.#signal] = [connector, primary, signal];
+    this.#connector = connector;
+    this.#primary = primary;
+    this.#signal = signal;
     this.#stopWatching = connector.context.topology.onChange(this.#closeObsolete);
     signal.addEventListener('abort', this.#closeObsolete);
   }

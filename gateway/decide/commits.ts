@@ -16,6 +16,7 @@ export function intervalOf(gtids: string, { serverUuid, tag }: Source): Interval
   const prefix = `${serverUuid}:${tag}:`;
   if (!gtids.startsWith(prefix)) return undefined;
   const [, from, to = from] = /^(\d+)(?:-(\d+))?$/.exec(gtids.slice(prefix.length)) ?? [];
-  const [first, last] = [Number(from), Number(to)];
+  const first = Number(from);
+  const last = Number(to);
   return first >= 1 && first <= last && Number.isSafeInteger(last) ? { first, last } : undefined;
 }

@@ -47,7 +47,8 @@ function leavesState(tokens: readonly string[]): boolean {
     tokens.includes('values') ||
     tokens.indexOf('table') < tokens.lastIndexOf('table');
   return tokens.some((token, index) => {
-    const [before, after] = [tokens[index - 1], tokens[index + 1]];
+    const before = tokens[index - 1];
+    const after = tokens[index + 1];
     const isArgument = call >= 0 && index > call && (before === '(' || before === ',');
     if (isUserVariable(token)) return isArgument || (after === ':=' && before !== 'set');
     if (token === 'into') return before !== ',' && isIntoUserVariable(tokens, index);

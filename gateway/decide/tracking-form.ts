@@ -34,7 +34,8 @@ export function trackingForm(
   if (outline.length > outline.head.length || !isSelfContained(outline)) return pinned;
   if (assignments.every(([first = '']) => isUserVariable(first))) return { readsTracking: true };
   const ranges: (readonly [number, number])[] = [];
-  let [next, isLast] = [1, false];
+  let next = 1;
+  let isLast = false;
   for (const tokens of assignments) {
     const range = outline.rangeOf(next, next + tokens.length - 1);
     next += tokens.length + 1;

@@ -13,7 +13,8 @@ interface Scenario {
 /** Two minutes of gateways that share one replication queue, with a target of two seconds. */
 function simulate({ demands, speed = () => 50_000, isKnown = () => true }: Scenario) {
   const gateways = demands.map((demand) => ({ demand, cost: 0, limit: new WriteLimit() }));
-  let [received, applied] = [1, 1];
+  let received = 1;
+  let applied = 1;
   return Array.from({ length: 480 }, (_, poll) => {
     const second = poll / 4;
     const rates = gateways.map((gateway) => {

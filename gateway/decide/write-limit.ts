@@ -5,7 +5,8 @@ const STALL_MS = 5000;
 /** The limit is lifted when a replica has kept up for so long. */
 const CALM_MS = 1000;
 /** The period over which the speed of the replicas is measured. */
-const [MIN_WINDOW_MS, WINDOW_MS] = [400, 2000];
+const MIN_WINDOW_MS = 400;
+const WINDOW_MS = 2000;
 /** Above this length, the history keeps every second entry. */
 const MAX_ENTRIES = 2000;
 
@@ -44,7 +45,10 @@ export class WriteLimit {
   #laggedAt = 0;
 
   update({ at, cost, positions }: Sample, targetMs: number): void {
-    if (at - this.#advancedAt > STALL_MS) [this.value, this.#progress] = [undefined, []];
+    if (at - this.#advancedAt > STALL_MS) {
+      this.value = undefined;
+      this.#progress = [];
+    }
     if (positions === undefined) return;
     const { received, applied } = positions;
     const hasAdvanced = applied > this.#applied;
@@ -72,7 +76,8 @@ export class WriteLimit {
   /** When that transaction was first seen, and the cost before it. Prunes the history. */
   #oldestUnapplied(): Total | undefined {
     const index = this.#history.findIndex(({ received }) => received > this.#applied);
-    const [before, after] = [this.#history[index - 1], this.#history[index]];
+    const before = this.#history[index - 1];
+    const after = this.#history[index];
     this.#history = this.#history.slice(index > 0 ? index - 1 : index);
     if (this.#history.length > MAX_ENTRIES)
       this.#history = this.#history.filter((_, place) => place % 2 === 0);

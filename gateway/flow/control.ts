@@ -63,7 +63,8 @@ export class FlowControl {
     const { topology, targetMs } = this.#options;
     this.#isPolling = true;
     while (performance.now() - this.#committedAt < IDLE_MS && targetMs() > 0) {
-      const [limit, target] = [this.#limit, targetMs()];
+      const limit = this.#limit;
+      const target = targetMs();
       const sample = { at: performance.now(), cost: this.#cost };
       limit.update({ ...sample, positions: await readPositions(topology.replicas()) }, target);
       if (this.#limit.value !== undefined && !this.#isThrottling) void this.#throttle();

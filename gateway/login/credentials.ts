@@ -54,7 +54,8 @@ export class Credential {
   #refreshedAt = -Infinity;
 
   constructor(topology: Topology, account: Account) {
-    [this.#topology, this.account] = [topology, account];
+    this.#topology = topology;
+    this.account = account;
   }
 
   /** A member has accepted a client's own login. Never rejects. */

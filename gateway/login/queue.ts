@@ -37,7 +37,10 @@ export class LoginQueue {
       const priority = waiter.priority();
       if (priority >= lowest) continue;
       if (waiter.signal.aborted) this.#waiters.delete(waiter);
-      else [next, lowest] = [waiter, priority];
+      else {
+        next = waiter;
+        lowest = priority;
+      }
     }
     if (next !== undefined) this.#waiters.delete(next);
     return next;

@@ -4,7 +4,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ConnectionLost, SessionEnded } from '../errors.ts';
 import { Budget } from './budget.ts';
 
-const [A, B, C, D] = [{}, {}, {}, {}];
+const A = {};
+const B = {};
+const C = {};
+const D = {};
 
 test('admits each share as soon as it fits', async () => {
   const budget = new Budget(10, 60_000);

@@ -68,7 +68,8 @@ export class Compression {
   #hasReceived = false;
 
   constructor(algorithm: Algorithm, source: ByteSource) {
-    [this.#algorithm, this.#source] = [algorithm, source];
+    this.#algorithm = algorithm;
+    this.#source = source;
   }
 
   get hasUnread(): boolean {
@@ -94,7 +95,8 @@ export class Compression {
       const deflated = plain.length < MIN_COMPRESSED_BYTES ? plain : this.#algorithm.deflate(plain);
       const body = deflated.length < plain.length ? deflated : plain;
       const frame = Buffer.allocUnsafe(HEADER_BYTES + body.length);
-      [this.sequence, this.#hasReceived] = [(this.sequence + 1) & 0xff, false];
+      this.sequence = (this.sequence + 1) & 0xff;
+      this.#hasReceived = false;
       frame.writeUIntLE(body.length, 0, 3);
       frame[3] = this.sequence;
       frame.writeUIntLE(body === plain ? 0 : plain.length, 4, 3);
@@ -106,8 +108,10 @@ export class Compression {
   async *#readFrames(): AsyncGenerator<Buffer> {
     for (;;) {
       const header = await this.#source.readBytes(HEADER_BYTES);
-      const [length, inflatedLength] = [header.readUIntLE(0, 3), header.readUIntLE(4, 3)];
-      [this.sequence, this.#hasReceived] = [header[3] ?? 0, true];
+      const length = header.readUIntLE(0, 3);
+      const inflatedLength = header.readUIntLE(4, 3);
+      this.sequence = header[3] ?? 0;
+      this.#hasReceived = true;
       let missing = inflatedLength === 0 ? length : inflatedLength;
       let last: Buffer | undefined;
       this.#isInFrame = true;

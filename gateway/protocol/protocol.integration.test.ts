@@ -199,7 +199,8 @@ test('session tracking can be set after XA END', async () => {
 });
 
 test("KILL accepts the greeting's ID among other statements", async () => {
-  const [killer, victim] = [await bed.connect({ multipleStatements: true }), await session()];
+  const killer = await bed.connect({ multipleStatements: true });
+  const victim = await session();
   const sleeping = value(victim, 'SELECT SLEEP(60)');
   await untilRunning(killer, 'SELECT SLEEP(60)');
   const results = await rows(killer, `DO 1; SELECT 1; KILL QUERY ${victim.threadId}; SELECT 2`);

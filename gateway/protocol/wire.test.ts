@@ -28,7 +28,8 @@ async function connected(t: TestContext, isEncrypted: boolean) {
   const raw = connect((server.address() as AddressInfo).port, '127.0.0.1');
   let [accepted] = (await once(server, 'connection')) as [Socket];
   server.close();
-  const [sender, receiver] = [new Wire(raw), new Wire(accepted)];
+  const sender = new Wire(raw);
+  const receiver = new Wire(accepted);
   t.after(() => [sender, receiver].forEach((wire) => wire.destroy()));
   if (isEncrypted) {
     sender.upgrade((socket) =>
@@ -128,7 +129,9 @@ for (const isEncrypted of [false, true])
 
     test('a large command waits for the budget, and a small one does not', async (t) => {
       const open = () => connected(t, isEncrypted);
-      const [stalled, waiting, small] = [await open(), await open(), await open()];
+      const stalled = await open();
+      const waiting = await open();
+      const small = await open();
       const command = commandOf(MAX_PAYLOAD);
       stalled.sender.reply([command]);
       await stalled.paused();

@@ -178,7 +178,8 @@ export class GatewaySession {
     const link = await this.#commands?.coordinator.stop();
     await link?.backend.quit();
     this.#connector?.release();
-    [this.#commands, this.#connector] = [undefined, undefined];
+    this.#commands = undefined;
+    this.#connector = undefined;
   }
 
   /** After a login, a client gets no error packet: it could take that for "nothing was written". */

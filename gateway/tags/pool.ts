@@ -30,7 +30,8 @@ export class TagPool {
   #size = 0;
 
   constructor(survey: Survey, takeSurvey: () => Promise<Survey>) {
-    [this.survey, this.#takeSurvey] = [survey, takeSurvey];
+    this.survey = survey;
+    this.#takeSurvey = takeSurvey;
   }
 
   /** Never rejects. @returns {@link NO_TAG} without a lease */
@@ -63,7 +64,8 @@ export class TagPool {
   }
 
   async #countAgain(): Promise<void> {
-    const [names, unsurveyed] = [[...this.#uncounted], this.#unsurveyed];
+    const names = [...this.#uncounted];
+    const unsurveyed = this.#unsurveyed;
     const survey = await this.#takeSurvey().catch(() => undefined);
     this.#unsurveyed -= unsurveyed;
     this.#recount = undefined;

@@ -21,7 +21,8 @@ export class Tags {
   #pool: TagPool | undefined;
 
   constructor(topology: Topology, lease: Lease) {
-    [this.#topology, this.#lease] = [topology, lease];
+    this.#topology = topology;
+    this.#lease = lease;
   }
 
   /** @throws as {@link loginError} */
@@ -46,7 +47,8 @@ export class Tags {
   }
 
   #forget(): void {
-    [this.#opening, this.#pool] = [undefined, undefined];
+    this.#opening = undefined;
+    this.#pool = undefined;
   }
 
   async #openPool(primary: Primary): Promise<TagPool> {

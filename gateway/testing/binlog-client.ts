@@ -78,7 +78,8 @@ export class BinlogClient extends Backend {
   #take(event: Buffer): void {
     assert.equal(lengthOf(event), event.length);
     assert.equal(event.readUInt32LE(event.length - 4), crc32(event.subarray(0, -4)));
-    const [type, body] = [typeOf(event), bodyOf(event)];
+    const type = typeOf(event);
+    const body = bodyOf(event);
     this.types.push(type);
     if (type === TYPE.rotate)
       this.position = { file: body.toString('utf8', 8), offset: body.readUInt32LE() };

@@ -36,7 +36,9 @@ export async function throttlesHeavyWriters(t: TestContext): Promise<void> {
     'CREATE TABLE batch (id INT PRIMARY KEY, n INT)',
     `INSERT INTO batch VALUES ${Array.from({ length: ROWS }, (_, id) => `(${id}, 0)`).join()}`,
   );
-  const [first, killed, leaving] = [await session('BEGIN'), await session(), await session()];
+  const first = await session('BEGIN');
+  const killed = await session();
+  const leaving = await session();
   for (const member of bed.cluster.members.filter((one) => one !== primary)) {
     // With unequal times, one of them is always queued for the lock.
     for (const seconds of [0.2, 0.3]) await slowDown(member, seconds, t);

@@ -2,7 +2,8 @@ import { registerHooks } from 'node:module';
 
 /* A mutant of the gateway, which believes that no commit in flight has succeeded. */
 
-const [ORIGINAL, MUTATED] = ['Math.min(final, current) - commits.value', '0'];
+const ORIGINAL = 'Math.min(final, current) - commits.value';
+const MUTATED = '0';
 
 registerHooks({
   load(url, context, next) {

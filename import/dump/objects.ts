@@ -64,7 +64,8 @@ export function namesIn(object: Pick<StoredObject, 'sql' | 'line' | 'settings'>)
   const tokens = cursor.rest();
   let before = '';
   const qualified = tokens.flatMap((qualifier, at) => {
-    const [previous, name] = [before, tokens[at + 2]];
+    const previous = before;
+    const name = tokens[at + 2];
     if (qualifier.word !== '(') before = qualifier.word;
     if (previous === '.' || tokens[at + 1]?.word !== '.' || name === undefined) return [];
     const isCertain = BEFORE_TABLE.test(previous) || /^[.(]$/.test(tokens[at + 3]?.word ?? '');

@@ -114,7 +114,8 @@ export class SettingsTracker {
   ): void {
     const equals = tokens.findIndex(({ word }) => word === '=' || word === ':=');
     if (equals === -1) return this.#setNames(statement, tokens);
-    const [target, value] = [tokens.slice(0, equals), tokens.slice(equals + 1)];
+    const target = tokens.slice(0, equals);
+    const value = tokens.slice(equals + 1);
     const name = nameIn(target);
     if (target[0]?.word === '@') {
       this.#save(name, value);
@@ -135,7 +136,10 @@ export class SettingsTracker {
     // The first statement of `mysqldump --compact`, whose rows need the header that it leaves out.
     if (name === 'saved_cs_client' && this.current === CLIENT_SETTINGS) this.current = DEFAULTS;
     this.#saved.set(name, this.#evaluate(value));
-    if (RESTORED_IN_FOOTER.test(name)) [this.hasHeader, this.isClosed] = [true, false];
+    if (RESTORED_IN_FOOTER.test(name)) {
+      this.hasHeader = true;
+      this.isClosed = false;
+    }
   }
 
   #setNames(statement: Statement, tokens: readonly Token[]): void {
@@ -147,7 +151,8 @@ export class SettingsTracker {
   }
 
   #evaluate(value: readonly Token[]): Value {
-    const [first, name] = [value[0], nameIn(value)];
+    const first = value[0];
+    const name = nameIn(value);
     if (first === undefined) return undefined;
     if (first.word === '@@') return isSetting(name) ? this.current[name] : undefined;
     if (first.word === '@' && value.length === 2)

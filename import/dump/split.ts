@@ -72,7 +72,8 @@ export class Splitter {
     try {
       while (await this.#skipToStatement()) {
         const end = await this.#statementEnd();
-        const [sql, line] = [this.#bytes.toString('latin1', 0, end), this.#line];
+        const sql = this.#bytes.toString('latin1', 0, end);
+        const line = this.#line;
         this.#consume(end + this.#delimiter.length);
         yield { sql: this.#isCrlf === true ? sql.replaceAll('\r\n', '\n') : sql, line };
       }
@@ -115,7 +116,9 @@ export class Splitter {
 
   /** @returns the position of the delimiter, or where to continue with more text */
   #scan(from: number, limit: number): { readonly position: number; readonly isEnd: boolean } {
-    const [bytes, delimiter, quoting] = [this.#bytes, this.#delimiter, this.#quoting()];
+    const bytes = this.#bytes;
+    const delimiter = this.#delimiter;
+    const quoting = this.#quoting();
     const first = delimiter[0];
     let at = from;
     while (at < limit) {

@@ -54,7 +54,8 @@ export function readCreate(step: TableStep, notes?: Notes): Definition {
   );
   const tokens = query === undefined ? all : all.slice(0, all.indexOf(query));
   const closing = tokens.findIndex(({ word, depth }) => word === ')' && depth === 0);
-  const [list, options] = [tokens.slice(1, Math.max(closing, 0)), tokens.slice(closing + 1)];
+  const list = tokens.slice(1, Math.max(closing, 0));
+  const options = tokens.slice(closing + 1);
   const counter = splitList(list, 1).find((item) => has(item, 'AUTO_INCREMENT'))?.[0];
   const listEnd = tokens[closing]?.start ?? 0;
   return {

@@ -96,7 +96,8 @@ export async function rotatePassword(
     await query(alter, [user, password]);
   }
   if (role !== null) {
-    const [key, database] = [accountKey(user), stored?.database ?? access[0] ?? ''];
+    const key = accountKey(user);
+    const database = stored?.database ?? access[0] ?? '';
     await store({ key, database, user, password });
     return { key, database };
   }

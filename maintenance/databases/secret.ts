@@ -73,7 +73,8 @@ export function credentialsIn(secret: Secret | undefined, key: string): Credenti
       { code: 'SECRET_EXISTS' },
     );
   }
-  const [user, password] = [value('user'), value('password')];
+  const user = value('user');
+  const password = value('password');
   if (user === '' || password === '') return undefined;
   return { ...(kind === 'account' && { key }), database: value('database'), user, password };
 }

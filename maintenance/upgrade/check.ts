@@ -46,7 +46,8 @@ export function refuse(problems: readonly string[]): void {
 
 /** @returns undefined when the members can be upgraded from the one version to the other */
 export function whyUnsupported(from: string, to: string): string | undefined {
-  const [older, newer] = [seriesOf(from), seriesOf(to)];
+  const older = seriesOf(from);
+  const newer = seriesOf(to);
   if (UPGRADES[older] === newer) return undefined;
   if (compareSeries(to, from) < 0) {
     return (

@@ -70,7 +70,8 @@ function nextMember(
   const { operator } = status;
   const series = seriesOf(upgrade.to.version);
   const old = (operator?.members ?? []).filter((member) => !runs(member, series));
-  const [first, last] = [old[0], old.at(-1)];
+  const first = old[0];
+  const last = old.at(-1);
   // It does not replicate from a newer primary, and may have errant transactions. Those are dealt
   // with after its upgrade, when there is a donor for it.
   const isDetached =

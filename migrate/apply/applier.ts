@@ -44,7 +44,9 @@ export class Applier {
     from: MigrationPosition,
     context: Context,
   ) {
-    [this.#session, this.#parts, this.#context] = [session, parts, context];
+    this.#session = session;
+    this.#parts = parts;
+    this.#context = context;
     this.#progress = new Progress(from);
     this.#writer = new RowWriter(session);
   }

@@ -41,7 +41,8 @@ export async function lossyDefaults(schema: Schema): Promise<readonly Finding[]>
   );
   const findings: Finding[] = [];
   for (const { db, owner, name, shown } of columns) {
-    const [table, column] = [qualified(db, owner), quoted(name)];
+    const table = qualified(db, owner);
+    const column = quoted(name);
     // The derived table has the same default, and a row even if the table has none.
     const sql = `SELECT DEFAULT(v) * 1e0 FROM
       (SELECT t.${column} AS v FROM (SELECT 1) AS one LEFT JOIN ${table} AS t ON FALSE LIMIT 1) AS d`;

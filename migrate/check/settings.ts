@@ -3,7 +3,8 @@ import { isInGroup } from '../cutover/replicas.ts';
 import { blocker, found, warning, type Finding } from './finding.ts';
 import type { Inspection, Subject } from './subject.ts';
 
-const [HOUR, DAY] = [3600, 86_400];
+const HOUR = 3600;
+const DAY = 86_400;
 
 export const binaryLog: Inspection = ({ there, wayBack }) => {
   const { log_bin: isOn, binlog_format: format = 'ROW', gtid_mode: mode = '' } = there;

@@ -1,4 +1,5 @@
-const [QUOTE, BACKSLASH] = [0x27, 0x5c];
+const QUOTE = 0x27;
+const BACKSLASH = 0x5c;
 
 /** A string literal. `replaceAll` would allocate for each match. @param bytes one character each */
 export function escaped(bytes: string): string {

@@ -22,7 +22,8 @@ export interface DdlContext {
   readonly signal: AbortSignal;
 }
 
-const [UNKNOWN_DATABASE, LOCK_WAIT_TIMEOUT] = [1049, 1205];
+const UNKNOWN_DATABASE = 1049;
+const LOCK_WAIT_TIMEOUT = 1205;
 
 /** The destination must neither add to a definition, nor refuse one that the origin has accepted. */
 const NEUTRAL = {

@@ -133,7 +133,8 @@ function otherDatabases({ statement, action, target, tail }: Ddl): readonly stri
     );
   if (/^(?:DROP TABLE|DROP VIEW|RENAME TABLE)$/.test(action)) return after(/^(?:,|TO)$/);
   if (action === 'ALTER EVENT') {
-    const [rename, body] = [findWords(tail, 'RENAME TO'), findWords(tail, 'DO')];
+    const rename = findWords(tail, 'RENAME TO');
+    const body = findWords(tail, 'DO');
     return rename === -1 || (body !== -1 && body < rename)
       ? []
       : after(/^TO$/, tail.slice(rename, rename + 5));

@@ -68,7 +68,11 @@ export class Assembler {
       isLast,
     };
     this.#bytes = 0;
-    if (isLast) [this.#transaction, this.#opener, this.#table] = [undefined, undefined, undefined];
+    if (isLast) {
+      this.#transaction = undefined;
+      this.#opener = undefined;
+      this.#table = undefined;
+    }
     return part;
   }
 

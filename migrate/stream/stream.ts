@@ -60,7 +60,8 @@ export async function* stream(
  * @returns all that it has committed
  */
 async function untilCommitted(origin: MigrationSession, transaction: GtidEvent): Promise<GtidSet> {
-  const [{ kind }, gtid] = [origin.server, gtidOf(transaction)];
+  const { kind } = origin.server;
+  const gtid = gtidOf(transaction);
   await origin.query(`DO WAIT_FOR_EXECUTED_GTID_SET(${literal(gtid)}, ${COMMIT_TIMEOUT_SECONDS})`);
   const executed = parseGtidSet((await origin.value('SELECT @@global.gtid_executed')) ?? '');
   // A source may be a read-only replica.

@@ -19,7 +19,8 @@ const STUCK_MS = 10_000;
  * Between two looks at members that apply, ms: often at first, later less, since each
  * look takes time from them.
  */
-const [LOOK_MS, LATER_LOOK_MS] = [5, 25];
+const LOOK_MS = 5;
+const LATER_LOOK_MS = 25;
 /** When the looks become fewer, ms. */
 const LATER_MS = 200;
 /** How often an election that waits looks for what holds it up, ms. */

@@ -284,7 +284,8 @@ async function replaceBroken(
  */
 const followWithoutRelayLog = (context: Context, { member, primary }: Rejoining): Promise<void> =>
   context.wiping.run(async () => {
-    const [control, source] = [controlOf(context, member), controlOf(context, primary)];
+    const control = controlOf(context, member);
+    const source = controlOf(context, primary);
     const { executed: primarySet } = await source.status();
     await context.watch.refresh();
     const request = { members: context.watch.known(), victim: member, primary, primarySet };

@@ -7,7 +7,8 @@ import { rejoin } from './rejoin.ts';
 import { killIfHung } from './rewind.ts';
 
 /** Pause after the first failure, ms. It doubles with each further one, up to the longest. */
-const [FIRST_PAUSE_MS, LONGEST_PAUSE_MS] = [250, 60_000];
+const FIRST_PAUSE_MS = 250;
+const LONGEST_PAUSE_MS = 60_000;
 /** After so long without a failure, earlier ones are forgotten, ms. */
 const FORGET_MS = 120_000;
 

@@ -27,7 +27,8 @@ export async function killIfHung(context: Context, member: string): Promise<bool
   const status = members.find(({ name }) => name === member)?.status;
   if (status?.source !== true || status.superReadOnly || status.isGivenUp) return false;
   if (isHeld(status) || successorOf(members, member) === undefined) return false;
-  const [control, lock] = [controlOf(context, member), context.locks.of(member)];
+  const control = controlOf(context, member);
+  const lock = context.locks.of(member);
   await context.followings.get(member);
   await lock.take();
   await closeClients(context, control);

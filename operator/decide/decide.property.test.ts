@@ -79,7 +79,9 @@ const named = (
 
 /** All combinations of three members, with and without the mark. */
 function* observations(): Generator<ClusterObservation> {
-  const [first, second, third] = [statesOf(0), statesOf(1), statesOf(2)];
+  const first = statesOf(0);
+  const second = statesOf(1);
+  const third = statesOf(2);
   const pairs = second.flatMap((b) => third.map((c) => [b, c] as const));
   for (const a of first) {
     for (const pair of pairs) {

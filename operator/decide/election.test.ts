@@ -175,7 +175,8 @@ for (const [title, members, expected, options] of CASES) {
 }
 
 test('a refusal says what would help, and a wait names the members', () => {
-  const [behind, other] = [fenced(1, { received: '0:11' }), fenced(2)];
+  const behind = fenced(1, { received: '0:11' });
+  const other = fenced(2);
   const refused = chooseWinner([behind, other], { stuck: ['mysql-1'] });
   assert.equal(
     refused.kind === 'refused' && refused.remedy,

@@ -79,7 +79,9 @@ test('there is no hand-over within a series, or when the last series is unknown'
 });
 
 test('an older member follows a new primary only if no other can', () => {
-  const [old, next, other] = [fenced(0, OLD), fenced(1), fenced(2)];
+  const old = fenced(0, OLD);
+  const next = fenced(1);
+  const other = fenced(2);
   const followers = (...known: (typeof old)[]): readonly string[] =>
     followersOf(known, { primary: next, needed: 1, known }).map(({ name }) => name);
   assert.deepEqual(followers(old, next, other), ['mysql-2']);
@@ -87,7 +89,8 @@ test('an older member follows a new primary only if no other can', () => {
 });
 
 test('a switchover to the newer series needs a second upgraded member, and none leads back', () => {
-  const [source, next] = [primary(0, OLD), member(2)];
+  const source = primary(0, OLD);
+  const next = member(2);
   assert.equal(whyNotSwitchTo(next, source, [source, member(1), next]), undefined);
   assert.equal(
     whyNotSwitchTo(next, source, [source, member(1, OLD), next]),

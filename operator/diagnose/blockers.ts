@@ -216,7 +216,8 @@ function connectionLimit(sample: MemberSample): readonly Suspect[] {
   const idle = most
     .filter((one) => one.command === 'Sleep')
     .toSorted((a, b) => b.seconds - a.seconds);
-  const [first, session] = [most[0], idle[0]?.id ?? null];
+  const first = most[0];
+  const session = idle[0]?.id ?? null;
   const who =
     first === undefined
       ? ''

@@ -14,7 +14,8 @@ import type { Sample } from './sample.ts';
 import { takeSample } from './take-sample.ts';
 
 /** Between two samples of a member: normally, and while something may be blocked, ms. */
-const [POLL_MS, SUSPECT_POLL_MS] = [1000, 500];
+const POLL_MS = 1000;
+const SUSPECT_POLL_MS = 500;
 const ER_TABLEACCESS_DENIED = 1142;
 
 /** The control loop has its own events for commits. A dump locks every table that it loads. */

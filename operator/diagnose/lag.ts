@@ -23,7 +23,8 @@ export class PrimaryHistory {
   /** Adds the primary's position. The history begins again with each new primary. */
   record(primary: string, { executed, at }: LagPosition): void {
     if (primary !== this.#primary || !contains(executed, this.#executed)) this.#entries = [];
-    [this.#primary, this.#executed] = [primary, executed];
+    this.#primary = primary;
+    this.#executed = executed;
     const transactions = count(executed);
     if (transactions === this.#entries.at(-1)?.transactions) return;
     this.#entries.push({ transactions, at });

@@ -93,7 +93,8 @@ function flushWaits({ sessions, locks }: Activity): readonly Wait[] {
 function rowLockWaits({ rowLockWaits: waits, transactions }: Activity): readonly Wait[] {
   const sessionOf = new Map(transactions.map(({ id, session }) => [id, session]));
   return waits.flatMap((wait) => {
-    const [waiter, holder] = [sessionOf.get(wait.waiter), sessionOf.get(wait.holder)];
+    const waiter = sessionOf.get(wait.waiter);
+    const holder = sessionOf.get(wait.holder);
     return waiter === undefined || holder === undefined ? [] : { waiter, holder, lock: undefined };
   });
 }

@@ -74,7 +74,8 @@ test('two operators fill an empty Secret with the same passwords', LIMIT, async 
 });
 
 test('a Secret that kubectl applied exposes no password, and survives pruning', LIMIT, async () => {
-  const [data, { name }] = [await readData(secretPath()), namespace];
+  const data = await readData(secretPath());
+  const { name } = namespace;
   const metadata = { name: 'holdfast-passwords', labels: { applied: 'yes' } };
   kubectl(['-n', name, 'apply', '-f', '-'], [{ apiVersion: 'v1', kind: 'Secret', metadata, data }]);
   const annotations = (): string =>

@@ -13,7 +13,8 @@ import { readSecret, writeSecret, type Values } from './secret.ts';
  * How long a certificate is valid, and how long before its end another is made, days. A cluster
  * that was switched off for months must still work when it starts.
  */
-const [VALID_DAYS, EARLY_DAYS] = [365, 180];
+const VALID_DAYS = 365;
+const EARLY_DAYS = 180;
 const DAY_MS = 86_400_000;
 const { ca, caKey } = CERTIFICATE_SECRET;
 
@@ -28,10 +29,8 @@ function isGood(
 ): boolean {
   const { certificate, key } = CERTIFIED[server];
   try {
-    const [own, authority] = [
-      new X509Certificate(stored[certificate] ?? ''),
-      new X509Certificate(stored[ca] ?? ''),
-    ];
+    const own = new X509Certificate(stored[certificate] ?? '');
+    const authority = new X509Certificate(stored[ca] ?? '');
     return (
       own.verify(authority.publicKey) &&
       own.validToDate.getTime() > wanted.now + EARLY_DAYS * DAY_MS &&

@@ -14,7 +14,8 @@ const CHANGED_AT = 'holdfast/redis-changed-at';
 export function changedLists(namespace: string, sets: RedisSets, recorded: Entries): Entries {
   const changed = (['redis', 'sentinel'] as const).flatMap((name) => {
     const count = Math.min(replicasOf(sets[name]), MAX_REDIS_PODS);
-    const [old, list] = [recorded[STATE_KEYS[name]], redisAddresses(namespace, name, count)];
+    const old = recorded[STATE_KEYS[name]];
+    const list = redisAddresses(namespace, name, count);
     const isGrowing = old !== undefined && count > old.split(',').length;
     const isEarly = isGrowing && (sets[name].status?.readyReplicas ?? 0) < count;
     return count === 0 || list === old || isEarly ? [] : [[STATE_KEYS[name], list] as const];

@@ -4,7 +4,8 @@ import type { Pod } from '../../common/kubernetes-client/api.ts';
 import { closed, cluster, gone, member, primary } from '../decide/fixtures.ts';
 import { difference, layerLabels, memberLabels, withdrawnPods, type ProbedPod } from './labels.ts';
 
-const [ROLE, SERVICE] = ['holdfast/role', 'holdfast/in-service'];
+const ROLE = 'holdfast/role';
+const SERVICE = 'holdfast/in-service';
 const probed = (name: string, rest: Partial<ProbedPod> = {}): ProbedPod => ({
   name,
   silentMs: 10,

@@ -26,7 +26,8 @@ const DEADLINE_MS = 800;
 const RECONNECT_MS = 3000;
 /** The same where a person waits for it, ms. */
 const PERSON_MS = 2000;
-const [NOT_FOUND, CONFLICT] = [404, 409];
+const NOT_FOUND = 404;
+const CONFLICT = 409;
 
 interface Lease {
   readonly metadata: Meta;

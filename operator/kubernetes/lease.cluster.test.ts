@@ -42,7 +42,8 @@ const held = (...candidates: readonly Candidate[]): string =>
   candidates.map(({ keeper }) => (keeper.held ? 'yes' : 'no')).join();
 
 test('one of two operators holds the lease, and the other gets it at once', LIMIT, async (t) => {
-  const [a, b] = [candidate('handed-over', 'a'), candidate('handed-over', 'b')];
+  const a = candidate('handed-over', 'a');
+  const b = candidate('handed-over', 'b');
   t.after(() => Promise.all([a.keeper.release(), b.keeper.release()]));
   await eventually('a holder', () => a.keeper.held || b.keeper.held);
   const [first, second] = a.keeper.held ? [a, b] : [b, a];
@@ -56,7 +57,8 @@ test('one of two operators holds the lease, and the other gets it at once', LIMI
 });
 
 test('the operator that acts takes a free lease first', LIMIT, async (t) => {
-  const [a, b] = [candidate('acting', 'a'), candidate('acting', 'b')];
+  const a = candidate('acting', 'a');
+  const b = candidate('acting', 'b');
   t.after(() => Promise.all([a.keeper.release(), b.keeper.release()]));
   b.acts = true;
   await eventually('its lease', () => b.keeper.held);

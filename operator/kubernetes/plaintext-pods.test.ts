@@ -23,7 +23,9 @@ function podOf(name: string): TlsPod {
 }
 
 const old = (pod: TlsPod): TlsPod => ({ ...pod, spec: { containers: [{ name: 'old' }] } });
-const [mysql, web, operator] = [podOf('mysql'), podOf('web'), podOf('operator')];
+const mysql = podOf('mysql');
+const web = podOf('web');
+const operator = podOf('operator');
 const ALL = [mysql, mysql, mysql, web, operator, podOf('edge')];
 
 test('only a member without a certificate allows plaintext', () => {

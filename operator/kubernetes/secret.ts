@@ -2,7 +2,8 @@ import { APP, LABELS, SECRET } from '../../common/deployment/kubernetes.ts';
 import { hasStatus, type Api, type Meta } from '../../common/kubernetes-client/api.ts';
 import { ADDED_LATER, newSecret, SECRET_KEYS } from '../../common/security/secrets.ts';
 
-const [NOT_FOUND, CONFLICT] = [404, 409];
+const NOT_FOUND = 404;
+const CONFLICT = 409;
 
 /** Passwords by key, as far as known. */
 export type Passwords = Readonly<Record<string, string>>;

@@ -15,7 +15,9 @@ import type { Journal } from '../journal.ts';
 
 /* Applies `storage.growTo`, which the manifests carry as an annotation of the StatefulSet. */
 
-const [FORBIDDEN, CONFLICT, INVALID] = [403, 409, 422];
+const FORBIDDEN = 403;
+const CONFLICT = 409;
+const INVALID = 422;
 
 /**
  * Whether to raise a claim's request to a size. Kubernetes expands only bound claims, so a new one

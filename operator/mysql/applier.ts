@@ -25,7 +25,8 @@ export const WAITING_APPLIER_STATEMENT = `SELECT PROCESSLIST_ID AS id
     JOIN performance_schema.replication_connection_status USING (CHANNEL_NAME)
   WHERE CHANNEL_NAME = '' AND (QUEUEING_TRANSACTION <> '' OR PROCESSING_TRANSACTION <> '')`;
 
-const [WAIT_MS, POLL_MS] = [5000, 20];
+const WAIT_MS = 5000;
+const POLL_MS = 20;
 const ER_NO_SUCH_THREAD = 1094;
 /** On a member that release 0.1.0 started. */
 const ER_KILL_DENIED = 1095;

@@ -25,7 +25,8 @@ import { askStatus, errantPromiserOf, GIVEN_UP, promiserOf, WROTE } from './stat
  * How long a statement may take, ms: one that only sets variables, and one that stops
  * threads or writes to disk.
  */
-const [QUICK_MS, SLOW_MS] = [2000, 5000];
+const QUICK_MS = 2000;
+const SLOW_MS = 5000;
 /** Ten years, ms: MySQL must never stop waiting for an acknowledgment. */
 const TIMEOUT_MS = 315_360_000_000;
 /** How long mysqld may take to end by itself, ms. */
@@ -36,7 +37,8 @@ const ENDS_MS = 10_000;
  */
 const APPLIER_LOOKS = 20;
 /** A receiver connects again after so long, and expects a heartbeat so often, s. */
-const [RETRY_S, HEARTBEAT_S] = [1, 0.5];
+const RETRY_S = 1;
+const HEARTBEAT_S = 0.5;
 
 /**
  * Records that the member may write from now on. While that is not recorded, all its transactions

@@ -2,7 +2,8 @@ import type { Platform } from '../ports.ts';
 import type { AdminSession } from './session.ts';
 
 /** The second one opens every tablespace. */
-const [QUICK_MS, SLOW_MS] = [5000, 120_000];
+const QUICK_MS = 5000;
+const SLOW_MS = 120_000;
 
 /**
  * MySQL cannot report free space. A pod's readiness probe stores it in this variable, which is

@@ -68,7 +68,8 @@ export async function createEpochTable(run: Run): Promise<void> {
  * where it is until the next promotion. This can go, with the view, when updates from 0.1.0 are not
  * supported any more.
  */
-const [NEXT_VIEW, EMPTY_TABLE] = [`${DATABASE}.epoch_next`, `${OPERATOR_DATABASE}.epoch_empty`];
+const NEXT_VIEW = `${DATABASE}.epoch_next`;
+const EMPTY_TABLE = `${OPERATOR_DATABASE}.epoch_empty`;
 const MOVE: readonly string[] = [
   `GRANT ALL ON ${OPERATOR_DATABASE}.* TO '${USERS.operator}'@'%' WITH GRANT OPTION`,
   `GRANT SELECT ON ${OPERATOR_DATABASE}.* TO '${USERS.service}'@'%', '${USERS.migration}'@'%'`,

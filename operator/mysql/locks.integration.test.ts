@@ -59,7 +59,8 @@ const leadAll = (locks: Locks): Promise<void> =>
   });
 
 test('only one of two operators leads, and the other keeps no lock', LIMIT, async () => {
-  const [first, second] = [operatorLocks(), operatorLocks()];
+  const first = operatorLocks();
+  const second = operatorLocks();
   await leadAll(first);
   await second.maintain();
   assert.deepEqual([first.leads, second.leads], [true, false]);
@@ -70,10 +71,8 @@ test('only one of two operators leads, and the other keeps no lock', LIMIT, asyn
 });
 
 test('an operator with the lease can take the locks of one that is gone', LIMIT, async () => {
-  const [first, second] = [
-    operatorLocks(),
-    operatorLocks({ mayTakeLocks: () => Promise.resolve(true), yields: () => false }),
-  ];
+  const first = operatorLocks();
+  const second = operatorLocks({ mayTakeLocks: () => Promise.resolve(true), yields: () => false });
   await leadAll(first);
   await lead(second);
   await eventually('the first to notice', () => !first.leads);
@@ -91,7 +90,8 @@ test('an operator without the lease lets another take free locks first', LIMIT, 
 });
 
 test('an operator gives back a minority of the locks', LIMIT, async () => {
-  const [first, second] = [operatorLocks(), operatorLocks()];
+  const first = operatorLocks();
+  const second = operatorLocks();
   const taken = async (index: number): Promise<boolean> =>
     (await first.all[index]?.take()) === true;
   await eventually('two locks of the first', async () => (await taken(0)) && taken(1));

@@ -15,7 +15,8 @@ const CONNECT_MS = 1000;
 /** A statement with a longer deadline keeps its session busy, ms. */
 const LONG_MS = 60_000;
 /** How long a session that was ended may keep its lock, and the pause between two attempts, ms. */
-const [ENDED_MS, ENDED_LOOK_MS] = [500, 10];
+const ENDED_MS = 500;
+const ENDED_LOOK_MS = 10;
 
 /** This operator does not hold the locks that a statement needs. */
 export class NotLeadingError extends Error {

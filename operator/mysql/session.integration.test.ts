@@ -40,7 +40,8 @@ test('a slow member gets extra time for a statement', LIMIT, async () => {
 
 test('the status is of now, however often it was asked for', LIMIT, async () => {
   await openReplication(servers.members);
-  const [{ session }, { session: other }] = [await open(), await open()];
+  const { session } = await open();
+  const { session: other } = await open();
   const status = async (): Promise<readonly unknown[]> => {
     const { readOnly, offline, source, row, executed } = await askStatus(
       (sql) => session.query(sql, 5000),
@@ -76,11 +77,9 @@ test('a session that is ended leaves no socket, even to a frozen member', LIMIT,
 });
 
 test('a session notices that its member is gone, whatever it is doing', LIMIT, async () => {
-  const [{ session: idle, member }, { session: busy }, { session: unread }] = [
-    await open(),
-    await open(),
-    await open(),
-  ];
+  const { session: idle, member } = await open();
+  const { session: busy } = await open();
+  const { session: unread } = await open();
   const hanging = assert.rejects(busy.query('DO SLEEP(30)', 30_000), SessionError);
   await sleep(100);
   // If mysqld has not read what was sent, the connection ends with a reset when it is killed.

@@ -308,7 +308,8 @@ export class ClusterWatch {
 
   /** For how long a replica has had transactions that the primary lacks, ms. */
   #errantMs({ name, status }: MemberObservation, primary: string | undefined, now: number): number {
-    const [source, watcher] = [this.#watcherOf(primary), this.#watcherOf(name)];
+    const source = this.#watcherOf(primary);
+    const watcher = this.#watcherOf(name);
     if (
       source?.status === undefined ||
       status === undefined ||

@@ -4,7 +4,8 @@ import { parseGtidSet } from '../../common/gtid/set.ts';
 import { HungDisk, type PrimaryView } from './hung-disk.ts';
 
 const UUID = '3e11fa47-71ca-11e1-9e33-c80aa9429562';
-const [TEN, ELEVEN] = [parseGtidSet(`${UUID}:1-10`), parseGtidSet(`${UUID}:1-11`)];
+const TEN = parseGtidSet(`${UUID}:1-10`);
+const ELEVEN = parseGtidSet(`${UUID}:1-11`);
 const view = (now: number, more: Partial<PrimaryView> = {}): PrimaryView => ({
   primary: 'mysql-0',
   respondedAt: 0,

@@ -4,9 +4,11 @@ import type { AdminSession } from '../mysql/session.ts';
 import type { WatcherOptions } from './watcher.ts';
 
 /** Between two reads of the variables, and of the catalog, ms. */
-const [VARIABLES_MS, CATALOG_MS] = [1000, 10_000];
+const VARIABLES_MS = 1000;
+const CATALOG_MS = 10_000;
 /** Timeouts of the login and of each statement, ms. A catalog may have many thousand tables. */
-const [CONNECT_MS, STATEMENT_MS] = [2000, 20_000];
+const CONNECT_MS = 2000;
+const STATEMENT_MS = 20_000;
 
 /**
  * Looks for unlogged data on one member. It has a connection of its own, so that a slow inspection

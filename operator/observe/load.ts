@@ -8,7 +8,8 @@ import type { AdminSession } from '../mysql/session.ts';
 import type { Platform } from '../ports.ts';
 
 /** The least time between two samples: normally, and while the primary is slow. */
-const [CALM_MS, SUSPECT_MS] = [900, 200];
+const CALM_MS = 900;
+const SUSPECT_MS = 200;
 /** Long, because a new login would wait in the same queue. */
 const TIMEOUT_MS = 10_000;
 /** When a load ends, the commits and polls that have queued behind it need time to finish. */

@@ -57,7 +57,9 @@ class EventKeeper {
   #hasRecords = true;
 
   constructor(context: Context, loop: ControlLoop, member: string) {
-    [this.#context, this.#loop, this.#member] = [context, loop, member];
+    this.#context = context;
+    this.#loop = loop;
+    this.#member = member;
   }
 
   get #mayAct(): boolean {

@@ -19,7 +19,8 @@ const TABLE = `${DATABASE}.probe`;
 /**
  * Between two writes, and between two looks for a primary; ms. Members that start need the cores.
  */
-const [PAUSE_MS, LOOK_MS] = [5, 50];
+const PAUSE_MS = 5;
+const LOOK_MS = 50;
 
 /** What writers were told. */
 export interface Load {

@@ -23,7 +23,8 @@ export interface VrrpMember {
 }
 
 /** As for `edge.virtualIp.priorities`. */
-const [LOWEST, HIGHEST] = [2, 254];
+const LOWEST = 2;
+const HIGHEST = 254;
 
 /** Lists the edge nodes from the API server's cache. */
 export const EDGE_NODES_PATH = `/api/v1/nodes?${String(

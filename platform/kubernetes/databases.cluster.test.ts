@@ -21,7 +21,9 @@ import { secretValues } from './objects.ts';
  */
 
 const LIMIT = { timeout: 900_000 };
-const [OLD, NEW, APP] = ['databases-test-old', 'databases-test-new', 'databases-test-app'];
+const OLD = 'databases-test-old';
+const NEW = 'databases-test-new';
+const APP = 'databases-test-app';
 const REPOSITORY = `s3:http://app.${APP}.svc.cluster.local:9000/backups`;
 const SECRET = 'database-my-shop';
 const ROWS = '[{"id":7}]';

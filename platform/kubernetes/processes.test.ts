@@ -28,10 +28,8 @@ test('a server is found by the first word of its command line only', LIMIT, asyn
 });
 
 test('a server is killed, at once or later', LIMIT, async (t) => {
-  const [now, later] = [
-    await victim(t, 'holdfast-test-now'),
-    await victim(t, 'holdfast-test-later'),
-  ];
+  const now = await victim(t, 'holdfast-test-now');
+  const later = await victim(t, 'holdfast-test-later');
   const ended = [now, later].map((child) => once(child, 'exit'));
   sh(killScript('holdfast-test-now'));
   assert.deepEqual(await ended[0], [null, 'SIGKILL']);

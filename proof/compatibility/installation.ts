@@ -48,7 +48,8 @@ export class Installation {
 
   /** Resolves when the stack is healthy again. @param ready is awaited just before the fault */
   async inject(fault: FaultKind, ready: () => Promise<void>): Promise<void> {
-    const [stack, { signal }] = [this.#stack, this.#context];
+    const stack = this.#stack;
+    const { signal } = this.#context;
     const primary = await stack.process(await primaryOf(stack, signal));
     if (primary === null) throw new Error(`The primary was not running before the ${fault}`);
     await ready();

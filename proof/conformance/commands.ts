@@ -24,7 +24,8 @@ const WRITE_MS = 1500;
 const CONNECT_MS = 1000;
 const SLOW_MS = 5000;
 /** So many times the members' locks are asked for, with a pause of so many ms after each. */
-const [TAKES, TAKE_AGAIN_MS] = [50, 100];
+const TAKES = 50;
+const TAKE_AGAIN_MS = 100;
 
 export const keyOf = (number: number, member: number): string => `k${number}-${member}`;
 

@@ -50,7 +50,8 @@ export async function compareSequence(sequence: Sequence): Promise<Agreement> {
 
 async function compare(real: RealStage, { seed, count, states }: Sequence): Promise<Agreement> {
   const model = new ModelStage(seed);
-  const [realViewer, modelViewer] = [new Viewer(real), new Viewer(model)];
+  const realViewer = new Viewer(real);
+  const modelViewer = new Viewer(model);
   await outside(() => {
     model.pass(3000);
     model.finish(() => begin(model));

@@ -77,10 +77,8 @@ export class Viewer {
   }
 
   #view(raw: RawStatus): View {
-    const [executed, received] = [
-      parseGtidSet(raw.executed),
-      parseGtidSet(raw.receiver?.received ?? ''),
-    ];
+    const executed = parseGtidSet(raw.executed);
+    const received = parseGtidSet(raw.receiver?.received ?? '');
     const { receiver, applier, promise, row } = raw;
     const backlog = subtract(received, executed);
     const waiting = raw.sessions?.waiting ?? 0;

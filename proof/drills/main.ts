@@ -137,7 +137,8 @@ export async function runOne<S extends Ground>(
 ): Promise<Outcome> {
   const stage = { ...(await stages.stageFor(scenario)), minutes, slowdown };
   say(`${scenario.name}, run ${run} of ${runs}: ${scenario.says} …`);
-  const [marker, file] = [newMarker(), join(out, `${scenario.name}-${stampNow()}.jsonl`)];
+  const marker = newMarker();
+  const file = join(out, `${scenario.name}-${stampNow()}.jsonl`);
   try {
     const { outcome } = await runOnce(scenario, stage, { run, marker, file });
     stages.went(isPassed(outcome) ? 'well' : 'badly');

@@ -81,7 +81,8 @@ export class OwnStages implements Stages {
     this.#isGood = false;
     this.#stage = { ...this.#common, own: this.#own, stack: await this.#own.start(signal) };
     if (this.#own.latency !== null) await applyConditions(this.#stage, this.#own.latency);
-    [this.#madeFor, this.#isGood] = [madeFor, true];
+    this.#madeFor = madeFor;
+    this.#isGood = true;
     return this.#stage;
   };
 
@@ -91,7 +92,8 @@ export class OwnStages implements Stages {
 
   readonly end = async (): Promise<void> => {
     const own = this.#own;
-    [this.#own, this.#stage] = [undefined, undefined];
+    this.#own = undefined;
+    this.#stage = undefined;
     await own?.end();
     if (this.#isGood) own?.remove();
     else if (own !== undefined) this.#common.note(`The data and logs are kept in ${own.dataDir}.`);

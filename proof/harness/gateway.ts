@@ -57,7 +57,9 @@ export class GatewayBed {
   ) {
     this.cluster = cluster;
     this.operator = cluster.operate();
-    [this.port, this.readPort, this.#metricsPorts] = [port, readPort, others];
+    this.port = port;
+    this.readPort = readPort;
+    this.#metricsPorts = others;
   }
 
   /** With the database and the account {@link SHOP}, and no gateway yet. */

@@ -2,7 +2,9 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
 
 /** Blocks of a hundred, below the range in which systems choose ports for outgoing connections. */
-const [FIRST, SIZE, BLOCKS] = [20_000, 100, 120];
+const FIRST = 20_000;
+const SIZE = 100;
+const BLOCKS = 120;
 
 /** Listens on a port; undefined when it is taken. */
 async function hold(port: number): Promise<Server | undefined> {

@@ -49,8 +49,10 @@ export function actionOf({ method, path }: LoadRequest): Action {
 /** The line of a request. */
 export function invocationOf(marker: string, stamp: Stamp, request: LoadRequest): Invocation {
   const { path, body, headers = {} } = request;
-  const [action, id] = [actionOf(request), idInPath(path)];
-  const [key, ifMatch] = [headers[HTTP.idempotencyKey], headers['if-match']];
+  const action = actionOf(request);
+  const id = idInPath(path);
+  const key = headers[HTTP.idempotencyKey];
+  const ifMatch = headers['if-match'];
   const seen = positionIn(headers['cookie']);
   return {
     type: 'invoke',

@@ -119,7 +119,8 @@ class Names {
 
   #learn(id: number, row: string | null): void {
     if (row === null) return;
-    const [knownRow, knownId] = [this.#rows.get(id) ?? row, this.#ids.get(row) ?? id];
+    const knownRow = this.#rows.get(id) ?? row;
+    const knownId = this.#ids.get(row) ?? id;
     if (knownRow !== row)
       this.#contradictions.add(`Id ${id} was returned for both row ${knownRow} and row ${row}.`);
     if (knownId !== id) this.#contradictions.add(`Row ${row} has the ids ${knownId} and ${id}.`);

@@ -134,7 +134,8 @@ class List {
   }
 
   #between(from: string, to: string): readonly ListedRow[] {
-    let [low, high] = [0, this.#rows.length];
+    let low = 0;
+    let high = this.#rows.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if ((this.#rows[middle]?.sold ?? '') < from) low = middle + 1;

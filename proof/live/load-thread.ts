@@ -11,7 +11,8 @@ import { Traffic } from './traffic.ts';
 
 const EVERY_MS = 100;
 /** Every so many reports one with the verdict. While nothing is asked, there are no others. */
-const [VERDICT_EVERY, IDLE_EVERY] = [2, 10];
+const VERDICT_EVERY = 2;
+const IDLE_EVERY = 10;
 
 const data = workerData as LoadData;
 const traffic = new Traffic(sharedNow);

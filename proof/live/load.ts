@@ -58,7 +58,9 @@ export class PageLoad {
   #unfinished = 0;
 
   constructor(data: Clients, traffic: Traffic, check: (order: CheckOrder) => void) {
-    [this.#data, this.#traffic, this.#check] = [data, traffic, check];
+    this.#data = data;
+    this.#traffic = traffic;
+    this.#check = check;
   }
 
   get load(): Load {

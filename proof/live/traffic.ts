@@ -75,7 +75,8 @@ export class Traffic {
       this.#failures.push(request);
       return;
     }
-    const [tally, tookMs] = [this.#tallyAt(endedMs), endedMs - startedMs];
+    const tally = this.#tallyAt(endedMs);
+    const tookMs = endedMs - startedMs;
     if (!isWrite(request)) {
       tally.reads += 1;
       tally.slowestRead = Math.max(tally.slowestRead, tookMs);
@@ -99,7 +100,8 @@ export class Traffic {
 
   /** The moments that have become final since the last call, and when the first of them began. */
   take(): { readonly fromMs: number; readonly moments: readonly Moment[] } {
-    const [from, to] = [this.#next, Math.floor((this.#now() - LATE_MS) / MOMENT_MS)];
+    const from = this.#next;
+    const to = Math.floor((this.#now() - LATE_MS) / MOMENT_MS);
     const moments: Moment[] = [];
     for (; this.#next < to; this.#next += 1) {
       const tally = this.#tallies.get(this.#next) ?? newTally();

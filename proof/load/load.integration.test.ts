@@ -145,8 +145,10 @@ test('a service that is not there fails every request', LIMIT, async () => {
 });
 
 test('two addresses share the clients; one that ends costs only what it held', LIMIT, async () => {
-  const [there, gone] = [await MemoryService.start(), await MemoryService.start()];
-  const [thereUrl, goneUrl] = [there.url, gone.url];
+  const there = await MemoryService.start();
+  const gone = await MemoryService.start();
+  const thereUrl = there.url;
+  const goneUrl = gone.url;
   const load = startLoad({ ...silent, urls: [thereUrl, goneUrl], random: creating }, PLAIN);
   await ended(load, 200);
   await gone.stop();

@@ -75,7 +75,9 @@ export interface Load {
 export function startLoad(context: LoadContext, options: LoadOptions): Load {
   const { marker, now, random, onEnd } = context;
   const workload = new Workload(marker, random);
-  const [all, startedMs, stopping] = [[] as TimedRequest[], now(), new AbortController()];
+  const all = [] as TimedRequest[];
+  const startedMs = now();
+  const stopping = new AbortController();
   let connections = 0;
   const registry: Registry = { now, nextConnection: () => (connections += 1) };
   const { writers, readers, contenders, writePauseMs, readPauseMs, timeoutMs } = options;

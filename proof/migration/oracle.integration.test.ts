@@ -27,7 +27,8 @@ import { Random } from '../random.ts';
 import { FIXED_SCRIPTS } from './oracle-scripts.ts';
 
 const SEED = Number(process.env['SEED'] ?? 1);
-const [ROUNDS, SCRIPTS_PER_ROUND] = [4, 20];
+const ROUNDS = 4;
+const SCRIPTS_PER_ROUND = 20;
 
 /** Every other script must end with equal sides. */
 const STOPS: Readonly<Record<string, RegExp>> = {

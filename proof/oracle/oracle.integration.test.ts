@@ -28,7 +28,8 @@ for (const [index, mode] of MODES.entries())
   });
 
 test('an error excuses only the tables that it can explain', async () => {
-  const [one, two] = ['INSERT INTO t VALUES (1)', 'INSERT INTO t VALUES (2)'];
+  const one = 'INSERT INTO t VALUES (1)';
+  const two = 'INSERT INTO t VALUES (2)';
   const file = `-- SCHEMA\nCREATE TABLE t (n INT)\n-- ROWS\n-- SESSION kill MULTI_STATEMENTS\n-- FAULT replicated\n${one}\n; ${two}`;
   const session = parseSession('two inserts', file);
   const findingAfter = async (response: Response, ...applied: string[]) => {
@@ -50,7 +51,8 @@ test('an error excuses only the tables that it can explain', async () => {
 });
 
 test('error 1213 excuses a rollback only if the client must take it for one', async () => {
-  const [one, two] = ['INSERT INTO t VALUES (1)', 'INSERT INTO t VALUES (2)'];
+  const one = 'INSERT INTO t VALUES (1)';
+  const two = 'INSERT INTO t VALUES (2)';
   const deadlock: Response = [['error', '1213 #40001Rolled back']];
   /** Judges a server that rolls back at each statement with a `!`. */
   const findingOf = async (client: string, ...rest: string[]) => {

@@ -71,7 +71,8 @@ async function stillFailing(
     valid.map(({ session }) => session),
   );
   return valid.flatMap((candidate, index) => {
-    const [verdict, { finding }] = [verdicts[index], candidate.original];
+    const verdict = verdicts[index];
+    const { finding } = candidate.original;
     const isSame =
       verdict?.finding?.kind === finding?.kind && verdict?.finding?.field === finding?.field;
     return verdict !== undefined && isSame ? [{ ...candidate, verdict }] : [];

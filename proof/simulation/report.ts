@@ -38,7 +38,8 @@ const TRIES = 400;
  * one operator, no lease, fewer writes, shorter and plainer faults.
  */
 export function shrink(schedule: Schedule, rule: Rule): Schedule {
-  let [best, tries] = [schedule, 0];
+  let best = schedule;
+  let tries = 0;
   for (let smaller: Schedule | undefined = best; smaller !== undefined && tries < TRIES;) {
     smaller = undefined;
     for (const candidate of candidates(best)) {

@@ -15,7 +15,8 @@ import { type Schedule, HEALED_MS } from './schedule.ts';
 import { Violation, type Rule } from './violation.ts';
 
 /** Without faults, writes must come back and members be equal within these times, ms. */
-const [RESUME_MS, EQUAL_MS] = [40_000, 150_000];
+const RESUME_MS = 40_000;
+const EQUAL_MS = 150_000;
 const LOOK_MS = 100;
 /** How often a person tries to accept a loss, ms. */
 const PERSON_MS = 5000;

@@ -12,7 +12,8 @@ import {
 } from './schedule.ts';
 
 /** When the first fault may come, and the last, ms. */
-const [FIRST_MS, LAST_MS] = [2500, 20_000];
+const FIRST_MS = 2500;
+const LAST_MS = 20_000;
 
 /** A scenario's shorter bounds hold at its own times alone, ms. */
 const LONG_GAP_MS = 10_000;
@@ -76,7 +77,8 @@ const NO_RETRIES = 0.3;
 /** The share without rewinds, in which more old primaries are demoted and re-seeded. */
 const NO_REWINDS = 0.25;
 /** The share with `mysql.durability: received`, and the share of those that are near to its scenarios. */
-const [RECEIVED, NEAR_DURABILITY] = [0.3, 0.15];
+const RECEIVED = 0.3;
+const NEAR_DURABILITY = 0.15;
 
 /** What stays broken when two disks are lost is no pattern for a schedule that must end well. */
 const PATTERNS = SCENARIOS

@@ -85,7 +85,8 @@ const histories = new WeakMap<Context, PrimaryHistory>();
 function lagOnly(context: Context, members: readonly MemberObservation[]): Diagnosis {
   const history = histories.get(context) ?? new PrimaryHistory();
   histories.set(context, history);
-  const [primary, at] = [servingPrimary(members), context.clock.now()];
+  const primary = servingPrimary(members);
+  const at = context.clock.now();
   if (primary) history.record(primary.name, { executed: primary.status.executed, at });
   return new Map(
     members.map(({ name, status }) => [

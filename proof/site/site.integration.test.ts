@@ -159,7 +159,8 @@ test('the site is usable by keyboard, on a phone and by night', OPTIONS, async (
 
 test('100 seeds give the same histories in Node and in Chromium', OPTIONS, async () => {
   // By then most faults have come, and the simulation has healed none.
-  const [seeds, until] = [100, 12_000];
+  const seeds = 100;
+  const until = 12_000;
   const one = await newPage();
   await one.addScriptTag({ content: await bundle('proof/site/browser/testing/histories.ts') });
   const there = one.evaluate<readonly string[]>(`historiesOf(${seeds}, ${until})`);

@@ -28,7 +28,8 @@ async function needing(...toolchains: readonly Toolchain[]) {
   const missing = await missingToolchains(toolchains);
   return { timeout: 600_000, skip: missing.length > 0 && `needs ${missing.join('; ')}` };
 }
-const [withGo, withJava] = [await needing(GO), await needing(JDK, MAVEN)];
+const withGo = await needing(GO);
+const withJava = await needing(JDK, MAVEN);
 
 const install = (t: TestContext, ...commands: readonly (readonly string[])[]): Promise<string> =>
   installed({ note: (text) => t.diagnostic(text), signal: t.signal }, { title: t.name, commands });
@@ -57,7 +58,8 @@ test("go-sql-driver's tests", withGo, async (t) => {
     assert.match(output, /^(?:PASS|FAIL)$/m);
     return output;
   });
-  const [stock, gateway] = [resultsIn(outputs.stock), resultsIn(outputs.gateway)];
+  const stock = resultsIn(outputs.stock);
+  const gateway = resultsIn(outputs.gateway);
   const others = stock.filter((line) => !line.includes('PASS:'));
   t.diagnostic(
     `${stock.length - others.length} pass on the stock server. Others: ${others.join(' ')}`,

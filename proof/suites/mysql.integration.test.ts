@@ -74,7 +74,8 @@ for (const name of namesIn('mysql-test.txt'))
     assert.ok(stock.hasPassed, `On the stock server: ${stock.output.slice(0, 500)}`);
     assert.ok(gateway.hasPassed, gateway.output.slice(0, 500));
     assert.deepEqual(gateway.output.match(LOST), stock.output.match(LOST));
-    const [actual, expected] = [linesOf(gateway.output), linesOf(stock.output)];
+    const actual = linesOf(gateway.output);
+    const expected = linesOf(stock.output);
     const [reason, sign] = DIFFERENCES[name] ?? [];
     if (sign === undefined) assert.deepEqual(actual, expected);
     else {

@@ -62,7 +62,8 @@ export class Servers {
   readonly #bed: GatewayBed;
 
   private constructor(stock: Stock, bed: GatewayBed) {
-    [this.#stock, this.#bed] = [stock, bed];
+    this.#stock = stock;
+    this.#bed = bed;
   }
 
   static async start(): Promise<Servers> {

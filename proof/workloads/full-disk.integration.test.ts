@@ -67,7 +67,8 @@ async function freeSpace(): Promise<void> {
 const identities = () => valueOnEach(both, 'SELECT @@server_uuid');
 
 test('appliers that fail on full disks resume without a re-seed', OPTIONS, async () => {
-  const [before, events] = [await identities(), watchEvents()];
+  const before = await identities();
+  const events = watchEvents();
   await primary().run('CREATE TABLE holdfast.large (id INT PRIMARY KEY, body LONGBLOB)');
   await sameEverywhere(cluster.members);
   for (const member of both) await fill(member, 3);

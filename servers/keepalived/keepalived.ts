@@ -32,7 +32,8 @@ export class Keepalived {
     this.#write(CONF, keepalivedConf(node, directory));
     this.setHealthy(false);
     this.setPenalty(0);
-    const [pid, vrrpPid] = [join(directory, 'keepalived.pid'), join(directory, 'vrrp.pid')];
+    const pid = join(directory, 'keepalived.pid');
+    const vrrpPid = join(directory, 'vrrp.pid');
     // After a kill, these could name an unrelated process, and keepalived would refuse to start.
     for (const file of [pid, vrrpPid]) rmSync(file, { force: true });
     // Without --dont-respawn, the parent process would hide a crash of the VRRP process.

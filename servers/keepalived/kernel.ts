@@ -32,7 +32,8 @@ export class KernelState {
    * @throws Problem when the kernel rejects them
    */
   async applyRules(node: NodeSettings, responding: readonly string[]): Promise<void> {
-    const [base, relay] = [nodeRules(node), relayRules(node, responding)];
+    const base = nodeRules(node);
+    const relay = relayRules(node, responding);
     if (base !== this.#applied.base) await this.#nft(base + relay);
     else if (relay !== this.#applied.relay) await this.#nft(relay);
     this.#applied = { base, relay };

@@ -91,7 +91,8 @@ test('a REPLACE has the same foreign key actions on every member', async () => {
 });
 
 test('INSERT … VALUES gets consecutive IDs while an INSERT … SELECT runs', async () => {
-  const [bulk, app] = [await bed.connect(), await bed.connect()];
+  const bulk = await bed.connect();
+  const app = await bed.connect();
   await app.query('CREATE TABLE line (id INT AUTO_INCREMENT PRIMARY KEY, batch INT)');
   await app.query("DO GET_LOCK('third row', 0)");
   const copying =
@@ -188,7 +189,8 @@ test('the victim of a deadlock cannot use its temporary MEMORY table', async () 
 });
 
 test('the locks of a dump cause no failover, and no query of holdfast lasts', async (t) => {
-  const [primary, app] = [await bed.primary(), await bed.connect()];
+  const primary = await bed.primary();
+  const app = await bed.connect();
   const epoch = epochOf(bed.operator);
   const dump = await primary.connectAsRoot();
   t.after(() => dump.destroy());

@@ -78,7 +78,7 @@ export const emptyDataIn = (cacheDir: string, { mysqld, lowerCaseNames }: DataMa
  * second or two.
  * @returns its path
  */
-async function firstData({ cacheDir, ...making }: Omit<Initialization, 'folder'>): Promise<string> {
+async function firstData({ cacheDir, ...making }: Omit<Initialization, 'directory'>): Promise<string> {
   const place = emptyDataIn(cacheDir, making);
   if (existsSync(place)) return place;
   // Others may make the same now, also in this process.

@@ -63,7 +63,8 @@ async function startPod(volume: MemberDirectory, wanted?: number, peer?: number)
 }
 
 test('a pod refuses to change the lower_case_table_names of its data', async () => {
-  const [plain, lower] = [newVolume('plain'), newVolume('lower')];
+  const plain = newVolume('plain');
+  const lower = newVolume('lower');
   assert.deepEqual([await startPod(plain), await startPod(lower, 1)], ['0', '1']);
   await assert.rejects(startPod(plain, 1), /cannot change.* Set mysql.config.\w+ to 0/);
   for (const wanted of [0, undefined])

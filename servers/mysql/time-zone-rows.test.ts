@@ -6,7 +6,8 @@ const { zones, names, transitions, types } = timeZoneRows();
 const idOf = (name: string) => names.find(([one]) => one === name)?.[1] ?? assert.fail(name);
 
 function offsetAt(name: string, time: string): unknown {
-  const [id, seconds] = [idOf(name), Date.parse(time) / 1000];
+  const id = idOf(name);
+  const seconds = Date.parse(time) / 1000;
   const type = transitions.findLast(([zone, at]) => zone === id && Number(at) <= seconds)?.[2] ?? 0;
   return types.find(([zone, one]) => zone === id && one === type)?.[2];
 }

@@ -1,7 +1,8 @@
 import moment from 'moment-timezone';
 
 /** MySQL converts no earlier time. Zoneinfo files end at the same moment. Seconds since 1970. */
-const [FIRST, LAST] = [0, 2 ** 31];
+const FIRST = 0;
+const LAST = 2 ** 31;
 
 type Row = readonly (string | number)[];
 

@@ -153,10 +153,8 @@ suite('the cache of nginx', { concurrency: true }, () => {
 
   test('only pages of the API are cached, and none when the cache is off', LIMIT, async () => {
     const upstream = await startUpstream();
-    const [cached, uncached] = [
-      await startNginx([upstream]),
-      await startNginx([upstream], { cacheSeconds: 0 }),
-    ];
+    const cached = await startNginx([upstream]);
+    const uncached = await startNginx([upstream], { cacheSeconds: 0 });
     for (const round of [1, 2]) {
       assert.equal(
         (await ask(cached.port, { path: '/readyz' })).headers['x-cache'],

@@ -70,7 +70,8 @@ export class CertificateStore {
 
   /** Installs each valid renewal, until the signal aborts. Never rejects. */
   async follow({ files, report, signal }: Following): Promise<void> {
-    let [previous, repeats] = ['', 0];
+    let previous = '';
+    let repeats = 0;
     const countRepeats = (outcome: string): number => {
       repeats = outcome === previous ? repeats + 1 : 0;
       previous = outcome;

@@ -17,7 +17,8 @@ function assertOneRequest(attempts: readonly Seen[], expected: string): void {
 // They mostly wait for nginx's time limits, so they run at once.
 suite('nginx', { concurrency: true }, () => {
   test('after two seconds with a frozen Koa, a request goes to the other one', LIMIT, async () => {
-    const [frozen, well] = [await startUpstream(), await startUpstream()];
+    const frozen = await startUpstream();
+    const well = await startUpstream();
     frozen.answer = () => {};
     well.answer = (_seen, response) => response.writeHead(201).end();
     const { port } = await startNginx([frozen, well]);
@@ -139,7 +140,8 @@ suite('nginx', { concurrency: true }, () => {
   });
 
   test('a write whose connection to Koa is closed is sent again', LIMIT, async () => {
-    const [dying, well] = [await startUpstream(), await startUpstream()];
+    const dying = await startUpstream();
+    const well = await startUpstream();
     const { port } = await startNginx([dying, well]);
     await Promise.all(Array.from({ length: 8 }, () => ask(port, { path: '/warm' })));
     // It takes the request and breaks the connection without an answer, as a process does that is

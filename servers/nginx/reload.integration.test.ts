@@ -9,7 +9,8 @@ const post = (port: number, agent: Agent): Promise<string> =>
   ask(port, { ...WRITE, agent }).then(({ status }) => `${status}`, String);
 
 test('a reload changes the upstreams without failing a request on a keep-alive connection', async () => {
-  const [first, second] = [await startUpstream(), await startUpstream()];
+  const first = await startUpstream();
+  const second = await startUpstream();
   const { port, reload } = await startNginx([first]);
   const agent = new Agent({ keepAlive: true });
   const outcomes = new Set<string>();

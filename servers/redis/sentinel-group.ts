@@ -103,7 +103,8 @@ export async function handOver(group: SentinelGroup): Promise<void> {
 export async function reconcileSentinels(group: SentinelGroup): Promise<void> {
   const { sentinels, servers, ask, report } = group;
   const quorum = quorumOf(sentinels.length);
-  const [replicas, others] = [servers.length - 1, sentinels.length - 1];
+  const replicas = servers.length - 1;
+  const others = sentinels.length - 1;
   // One at a time: after a reset, a Sentinel cannot lead a failover until it has found its peers.
   for (const name of sentinels) {
     await repeat(`Updating ${name}`, group, async () => {

@@ -13,7 +13,8 @@ import { ask, listen } from '../testing/http.ts';
 import { createAccess } from './access.ts';
 import { parseTokenFile } from './token-file.ts';
 
-const [A, B] = ['a'.repeat(32), `${'b/+'.repeat(10)}==`];
+const A = 'a'.repeat(32);
+const B = `${'b/+'.repeat(10)}==`;
 
 /** Responds with the idempotency key that a write would use. */
 async function serve(t: TestContext, given: Partial<Parameters<typeof createAccess>[0]>) {

@@ -28,7 +28,8 @@ test('a change that does not affect a page, as far as its extent goes, leaves it
   check(
     property(chances, constantFrom(...KEYS), (drawn, key) => {
       for (const { before, change, after } of history(drawn)) {
-        const [page, next] = [pageOf(key, before), pageOf(key, after)];
+        const page = pageOf(key, before);
+        const next = pageOf(key, after);
         const isOther = page.shows !== next.shows;
         const isAffected = affects(change, page.extent);
         const shown = `${next.shows} of ${page.shows}`;

@@ -53,7 +53,8 @@ test('of very many changes the oldest are forgotten, with the pages before them'
 });
 
 test('a page that is read often outlives forgotten changes, but not a new beginning', () => {
-  const [often, once] = [pageOf(1, at(10)), pageOf(11, at(10))];
+  const often = pageOf(1, at(10));
+  const once = pageOf(11, at(10));
   assert.equal(changes.isUpToDate(once), true);
   for (let n = 11; n <= 100_000; n += 1) {
     changes.learn([change(n)], at(n));

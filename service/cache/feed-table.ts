@@ -42,7 +42,8 @@ export const FEED_TABLE = `CREATE TABLE IF NOT EXISTS ${TABLES.change} (
  * once stays as fast as without triggers.
  */
 export function feedTriggers({ table, order }: FollowedTable): readonly string[] {
-  const [before, after] = [order.replaceAll('ROW.', 'OLD.'), order.replaceAll('ROW.', 'NEW.')];
+  const before = order.replaceAll('ROW.', 'OLD.');
+  const after = order.replaceAll('ROW.', 'NEW.');
   const insert = (values: string): string =>
     `INSERT INTO ${TABLES.change} (table_name, id, was, becomes) VALUES ('${table}', ${values});`;
   const created = insert(`NEW.id, NULL, ${after}`);

@@ -14,10 +14,14 @@ function mixed(value: number): number {
  */
 export function shardOf(key: string, shards: number): number {
   const hash = crc32(key);
-  let [best, bestScore] = [0, -1];
+  let best = 0;
+  let bestScore = -1;
   for (let shard = 0; shard < shards; shard += 1) {
     const score = mixed(hash ^ mixed(shard + 1));
-    if (score > bestScore) [best, bestScore] = [shard, score];
+    if (score > bestScore) {
+      best = shard;
+      bestScore = score;
+    }
   }
   return best;
 }

@@ -54,7 +54,8 @@ async function serve(t: TestContext, cache: Partial<PageCache>) {
 }
 
 test('an answer is given again while its page is up to date', LIMIT, async (t) => {
-  let [reads, state] = [0, 'current' as Awaited<ReturnType<PageCache['check']>>];
+  let reads = 0;
+  let state = 'current' as Awaited<ReturnType<PageCache['check']>>;
   const { get } = await serve(t, {
     read: () => Promise.resolve(pageOf(`[${(reads += 1)}]`)),
     check: () => Promise.resolve(state),

@@ -56,7 +56,8 @@ function describe(text: string, message: string): string {
 
 /** V8 reports no position for an unexpected token, so this bisects for the shortest bad prefix. */
 function firstInvalid(text: string): number {
-  let [valid, bad] = [0, text.length + 1];
+  let valid = 0;
+  let bad = text.length + 1;
   while (bad - valid > 1) {
     const middle = Math.floor((valid + bad) / 2);
     if (hasUnexpectedToken(text.slice(0, middle))) bad = middle;

@@ -54,7 +54,9 @@ const told = ({ status, headers }: ApiResponse): unknown => [status, headers['x-
 
 test('a waiting write goes back to nginx after a second, if there is time', LIMIT, async (t) => {
   const post = await serve(t, new AbortController().signal);
-  const [early, late, over] = [await post('0.000'), await post('9.900'), await post('12.000')];
+  const early = await post('0.000');
+  const late = await post('9.900');
+  const over = await post('12.000');
   t.mock.timers.tick(999);
   for (const { response } of [late, over]) assert.deepEqual(told(await response), [503, undefined]);
   assert.equal(early.signal.aborted, false);
@@ -65,7 +67,8 @@ test('a waiting write goes back to nginx after a second, if there is time', LIMI
 test("a stopping process hands back nginx's writes, but none that still come", LIMIT, async (t) => {
   const stopping = new AbortController();
   const post = await serve(t, stopping.signal);
-  const [held, own] = [await post('0.000'), await post()];
+  const held = await post('0.000');
+  const own = await post();
   stopping.abort();
   assert.deepEqual(told(await held.response), [503, '@again']);
   const late = await post('0.000');

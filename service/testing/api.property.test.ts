@@ -54,7 +54,8 @@ test('every time is the same moment when it is answered, cut to the second', () 
 });
 
 test('every cursor comes back, and none that was changed', () => {
-  const [min, max] = [new Date('1000-01-01T00:00:00Z'), new Date('9999-12-31T23:59:59Z')];
+  const min = new Date('1000-01-01T00:00:00Z');
+  const max = new Date('9999-12-31T23:59:59Z');
   const date = fc.option(fc.date({ min, max, noInvalidDate: true }));
   fc.assert(
     fc.property(date, id, fc.nat(), (sold, number, place) => {

@@ -43,7 +43,8 @@ async function replaceOld(): Promise<void> {
   await old.kill('SIGKILL');
   rmSync(old.dataDir, { recursive: true });
   await old.start();
-  const [replica, source] = [await operator(old, 'mysql'), await operator(primary)];
+  const replica = await operator(old, 'mysql');
+  const source = await operator(primary);
   await follow(replica, primary);
   const executed = await value<string>(source, 'SELECT @@global.gtid_executed');
   await replica.query('SELECT WAIT_FOR_EXECUTED_GTID_SET(?, 30)', [executed]);

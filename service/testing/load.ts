@@ -36,7 +36,10 @@ export function startLoad(
   const acknowledged: string[] = [];
   const failures: string[] = [];
   const over = new AbortController();
-  let [reads, olderReads, slowestWrite, turn] = [0, 0, 0, 0];
+  let reads = 0;
+  let olderReads = 0;
+  let slowestWrite = 0;
+  let turn = 0;
   const next = (): string => urls[turn++ % urls.length] ?? '';
 
   const write = async (): Promise<void> => {

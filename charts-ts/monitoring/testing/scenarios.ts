@@ -14,9 +14,12 @@ export interface Scenario {
   readonly firing: Readonly<Record<string, readonly string[]>>;
 }
 
-const [ZERO, ONE] = ['0x60', '1x60'];
+const ZERO = '0x60';
+const ONE = '1x60';
 /** Changes at minute 10. */
-const [RISES, FALLS, ENDS] = ['0x9 1x50', '1x9 0x50', '1x9 stale'];
+const RISES = '0x9 1x50';
+const FALLS = '1x9 0x50';
+const ENDS = '1x9 stale';
 const COUNTS_SECONDS = '0x9 0+60x50';
 
 const on = (instance: string, metric: string, more = ''): string =>

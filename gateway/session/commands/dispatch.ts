@@ -78,7 +78,8 @@ export class Commands {
 
   constructor(coordinator: RecoveryCoordinator, client: Wire, capabilities: number) {
     this.#hasAttributes = (capabilities & CAPABILITY.queryAttributes) !== 0;
-    [this.coordinator, this.#client] = [coordinator, client];
+    this.coordinator = coordinator;
+    this.#client = client;
     this.#memoryTables = new MemoryTables(coordinator);
     this.replication = new Replication(coordinator, client, (packet) => this.#query(packet));
   }

@@ -37,7 +37,8 @@ export class Prelude {
   readonly #recorder: Recorder;
 
   constructor(programs: StoredPrograms, recorder: Recorder) {
-    [this.#programs, this.#recorder] = [programs, recorder];
+    this.#programs = programs;
+    this.#recorder = recorder;
   }
 
   /**

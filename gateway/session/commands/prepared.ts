@@ -46,7 +46,9 @@ export class Prepared {
   #longDataBytes = 0;
 
   constructor({ packet, statement, parsing, backend, header }: Preparation) {
-    [this.#packet, this.#statement, this.#parsing] = [packet, statement, parsing];
+    this.#packet = packet;
+    this.#statement = statement;
+    this.#parsing = parsing;
     this.#backend = backend;
     this.#id = header.readUInt32LE(1);
     this.parameters = header.readUInt16LE(7);

@@ -75,7 +75,9 @@ export class Runner {
   readonly #inspector: Inspector;
 
   constructor(context: Context, client: Wire, recorder: Recorder) {
-    [this.#context, this.#client, this.#recorder] = [context, client, recorder];
+    this.#context = context;
+    this.#client = client;
+    this.#recorder = recorder;
     this.meter = new WriteMeter((cost) => context.flow.record(cost));
     this.#prelude = new Prelude(context.programs, recorder);
     this.#inspector = new Inspector(recorder.state, recorder.log);

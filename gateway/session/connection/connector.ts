@@ -63,7 +63,9 @@ export class Connector {
   #wasReset = false;
 
   constructor(context: Context, identity: Identity, choices: number) {
-    [this.context, this.identity, this.choices] = [context, identity, choices];
+    this.context = context;
+    this.identity = identity;
+    this.choices = choices;
     this.#setup = new ConnectionSetup(context, identity);
   }
 

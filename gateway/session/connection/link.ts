@@ -51,7 +51,9 @@ export class Link {
   sendFile: Reading['sendFile'];
 
   constructor(backend: Backend, entry: InitialState, primary: Primary) {
-    [this.backend, this.entry, this.primary] = [backend, entry, primary];
+    this.backend = backend;
+    this.entry = entry;
+    this.primary = primary;
     this.commits = new CommitCount(entry, entry.commits);
   }
 

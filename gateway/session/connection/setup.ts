@@ -68,7 +68,8 @@ export class ConnectionSetup {
   readonly #held: { readonly pool: TagPool; readonly tag: Tag }[] = [];
 
   constructor(context: Context, identity: Identity) {
-    [this.#context, this.#identity] = [context, identity];
+    this.#context = context;
+    this.#identity = identity;
   }
 
   /** @throws ServerError, ConnectionLost, ProtocolError, SessionEnded */

@@ -36,7 +36,9 @@ export class RecoveryCoordinator {
   #hasRequestedFile = false;
 
   constructor(connector: Connector, client: Wire, state: SessionState, link: Link) {
-    [this.#context, this.connector, this.#client] = [connector.context, connector, client];
+    this.#context = connector.context;
+    this.connector = connector;
+    this.#client = client;
     this.recorder = new Recorder(state, this.#context);
     this.#runner = new Runner(this.#context, client, this.recorder);
     this.#transfer = new SessionTransfer(connector, this.#runner, this.recorder, link);
@@ -149,7 +151,8 @@ export class RecoveryCoordinator {
 
   /** Ends the session, and hands over its connection. */
   async stop(): Promise<Link> {
-    [this.#isStopped, this.#isAwaited] = [true, true];
+    this.#isStopped = true;
+    this.#isAwaited = true;
     this.#idleTimeout.cancel();
     await this.#recovery?.catch(() => undefined);
     this.#endDetachment();

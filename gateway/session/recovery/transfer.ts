@@ -42,7 +42,9 @@ export class SessionTransfer {
   readonly #recorder: Recorder;
 
   constructor(connector: Connector, runner: Runner, recorder: Recorder, link: Link) {
-    [this.#connector, this.#runner, this.#recorder] = [connector, runner, recorder];
+    this.#connector = connector;
+    this.#runner = runner;
+    this.#recorder = recorder;
     [this.link, this.heldEpoch] = [link, link.entry.epoch];
     this.aborted = new AbortedTransaction(connector.context, runner, recorder);
   }
@@ -79,7 +81,9 @@ export class SessionTransfer {
   }
 
   async #reconnect(priority: Priority): Promise<Recovery['kind']> {
-    const [connector, runner, old] = [this.#connector, this.#runner, this.link];
+    const connector = this.#connector;
+    const runner = this.#runner;
+    const old = this.link;
     const { topology, programs, barrier } = connector.context;
     const { state, previous, usedNames, clock } = this.#recorder;
     old.backend.onClose = undefined;
@@ -158,7 +162,8 @@ export class SessionTransfer {
     const isAlive = successor.serverUuid === old.serverUuid && successor.marked.has(old.tag);
     if (isAlive && this.#runner.inFlight !== 'nothing')
       throw new SessionEnded('its statement may still be running', 'response_lost');
-    const [final, current] = [commitsIn(successor, old), commitsIn(entry.tagPool.survey, old)];
+    const final = commitsIn(successor, old);
+    const current = commitsIn(entry.tagPool.survey, old);
     if (final === undefined || current === undefined)
       throw new SessionEnded('its GTIDs are not consecutive');
     // A forced failover since may have lost some.

@@ -25,7 +25,8 @@ export class Inspector {
   readonly #log: TransactionLog;
 
   constructor(state: SessionState, log: TransactionLog) {
-    [this.#state, this.#log] = [state, log];
+    this.#state = state;
+    this.#log = log;
   }
 
   isNeededAfter(command: Command, response: Response, catalog: Catalog): boolean {

@@ -152,13 +152,15 @@ export class PreviousResults {
 
   /** The session is on another member. */
   moved(): void {
-    [this.#actualRowCount, this.isFoundRowsLost] = [undefined, true];
+    this.#actualRowCount = undefined;
+    this.isFoundRowsLost = true;
     if (this.#warnings === 'onMember' && hasWarnings(this.#reported)) this.#warnings = 'lost';
   }
 
   /** The response of the previous statement is unknown. */
   forget(): void {
-    [this.rowCount, this.#warnings] = [undefined, 'lost'];
+    this.rowCount = undefined;
+    this.#warnings = 'lost';
   }
 
   /** Continues with what a replay has left on the member. */
@@ -203,7 +205,8 @@ export class PreviousResults {
         : { setup: this.#settingRowCount(rowCount, 0) };
 
     if (statement.listing !== undefined) {
-      [this.rowCount, this.#lastCount] = [-1n, 0];
+      this.rowCount = -1n;
+      this.#lastCount = 0;
       return { respond: kept.list(statement.listing, state.status) };
     }
     if (uses.includes('conditionDetails')) return UNSUPPORTED;

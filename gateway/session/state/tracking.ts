@@ -51,7 +51,9 @@ export class Tracking {
   #characteristics = NO_CHARACTERISTICS;
 
   constructor(session: Session, isCapable: boolean, variables: TrackingVariables | undefined) {
-    [this.#session, this.#isCapable, this.#variables] = [session, isCapable, variables];
+    this.#session = session;
+    this.#isCapable = isCapable;
+    this.#variables = variables;
   }
 
   /** What it needs of a response. */

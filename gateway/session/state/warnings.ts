@@ -21,7 +21,8 @@ interface Condition {
 
 function conditionOf(row: Buffer): Condition {
   const fields = new Fields(row);
-  const [level, code] = [fields.string().toString(), fields.string().toString()];
+  const level = fields.string().toString();
+  const code = fields.string().toString();
   return { level, code: Number(code), message: fields.string() };
 }
 
@@ -57,7 +58,8 @@ export class Warnings {
     const packets = list.packets.payloads();
     this.#header = packets.slice(0, HEADER_PACKETS - 1);
     this.#rows = packets.slice(HEADER_PACKETS, -1);
-    [this.count, this.#error] = [Math.max(count, this.#rows.length), error];
+    this.count = Math.max(count, this.#rows.length);
+    this.#error = error;
   }
 
   /** @returns undefined if the response has none. @throws ServerError, ConnectionLost */

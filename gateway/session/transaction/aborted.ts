@@ -23,7 +23,9 @@ export class AbortedTransaction {
   #abort: Abort | undefined;
 
   constructor({ programs }: Context, runner: Runner, recorder: Recorder) {
-    [this.#programs, this.#runner, this.#recorder] = [programs, runner, recorder];
+    this.#programs = programs;
+    this.#runner = runner;
+    this.#recorder = recorder;
   }
 
   get exists(): boolean {
@@ -55,7 +57,8 @@ export class AbortedTransaction {
 
   /** As {@link Runner.run}. The abort changes only with a response, so a lost command can run again. */
   async run(link: Link, command: Command): Promise<Packets> {
-    const [abort, recorder] = [this.#abort, this.#recorder];
+    const abort = this.#abort;
+    const recorder = this.#recorder;
     const { statement } = command;
     if (abort === undefined || statement === undefined) return this.#send(link, command);
     const step = stepAfterAbort(abort, statement, {

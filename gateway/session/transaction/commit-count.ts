@@ -37,7 +37,8 @@ export class CommitCount {
   readonly #source: Counted;
 
   constructor(source: Counted, value: number) {
-    [this.#source, this.value] = [source, value];
+    this.#source = source;
+    this.value = value;
   }
 
   /** @returns false if the reported GTIDs do not continue the count */
@@ -50,7 +51,8 @@ export class CommitCount {
     const interval = intervalOf(gtids, this.#source);
     if (interval === undefined || interval.last < this.value) return false;
     if (this.isExact && interval.first > this.value + 1) return false;
-    [this.value, this.isExact] = [interval.last, true];
+    this.value = interval.last;
+    this.isExact = true;
     return true;
   }
 }

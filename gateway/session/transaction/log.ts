@@ -165,6 +165,8 @@ export class TransactionLog {
   clear(): void {
     if (this.#state === 'none') return;
     this.#memory.release(this.#bytes);
-    [this.#entries, this.#bytes, this.#state] = [[], 0, 'none'];
+    this.#entries = [];
+    this.#bytes = 0;
+    this.#state = 'none';
   }
 }

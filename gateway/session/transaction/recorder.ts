@@ -201,8 +201,10 @@ export class Recorder {
       error?.errno === ERRNO.deadlock;
     const mayHaveInserted =
       kind === 'other' || ((kind === 'write' || kind === 'batch') && hasBegun);
-    if (insertId !== 0n || setsLastInsertId === true || (error !== undefined && mayHaveInserted))
-      [this.#hasInserted, this.#reportedInsertId] = [true, undefined];
+    if (insertId !== 0n || setsLastInsertId === true || (error !== undefined && mayHaveInserted)) {
+      this.#hasInserted = true;
+      this.#reportedInsertId = undefined;
+    }
   }
 
   #updateLastInsertId(): void {

@@ -84,11 +84,9 @@ export function checkCapacity(
   const room = new Map(nodes.map((node) => [node, roomOn(node, byNode.get(nameOf(node)))]));
   const largestFirst = workloads.toSorted((a, b) => requestsOf(b).memory - requestsOf(a).memory);
   const problems = largestFirst.flatMap((workload) => {
-    const [name, wanted, usable] = [
-      nameOf(workload),
-      requestsOf(workload),
-      nodesFor(workload, nodes),
-    ];
+    const name = nameOf(workload);
+    const wanted = requestsOf(workload);
+    const usable = nodesFor(workload, nodes);
     // The check of the nodes reports that.
     if (usable.length === 0) return [];
     const requests = `A ${name} pod requests ${textOf(wanted)}`;

@@ -54,7 +54,8 @@ export const nodesFor = ({ spec }: Workload, nodes: readonly V1Node[]): readonly
   nodes.filter((node) => whyExcluded(node, spec.template.spec) === undefined);
 
 function shortage(workload: Workload, nodes: readonly V1Node[]): readonly Finding[] {
-  const [name, pod] = [nameOf(workload), workload.spec.template.spec];
+  const name = nameOf(workload);
+  const pod = workload.spec.template.spec;
   const isOnEdgeNodes = requiredLabels(pod).some(([key]) => key === EDGE_NODE_LABEL.key);
   const usable = nodesFor(workload, nodes).length;
   const wanted = name === WORKLOADS.mysql || isOnEdgeNodes ? replicasOf(workload) : 1;

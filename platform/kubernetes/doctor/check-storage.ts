@@ -46,7 +46,8 @@ function checkClass(
   classes: readonly V1StorageClass[],
   claims: readonly Claim[],
 ): readonly Finding[] {
-  const [name, template] = [nameOf(workload), workload.spec.volumeClaimTemplates?.[0]];
+  const name = nameOf(workload);
+  const template = workload.spec.volumeClaimTemplates?.[0];
   if (template === undefined) return [];
   // A bound claim keeps its class, whatever the default is now.
   const bound = claims.find((one) => componentOf(one) === name && one.status?.phase === 'Bound');
@@ -90,11 +91,9 @@ export const checkStorageClasses = (
 ): readonly Finding[] => workloads.flatMap((workload) => checkClass(workload, classes, claims));
 
 function checkExpansion(claim: Claim, growTo: string, event: string): readonly Finding[] {
-  const [name, requested, capacity] = [
-    nameOf(claim),
-    requestOf(claim),
-    claim.status?.capacity?.['storage'] ?? '0',
-  ];
+  const name = nameOf(claim);
+  const requested = requestOf(claim);
+  const capacity = claim.status?.capacity?.['storage'] ?? '0';
   if (mebibytes(requested) < mebibytes(growTo)) {
     const cause = `${name} requests ${requested}, less than ${componentOf(claim)}.storage.growTo (${growTo}).`;
     const remedy =

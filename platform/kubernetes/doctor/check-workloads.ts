@@ -42,7 +42,8 @@ export function checkWorkloads(
       ),
     );
   const short = workloads.flatMap((workload) => {
-    const [has, wanted] = [workload.status?.replicas ?? 0, replicasOf(workload)];
+    const has = workload.status?.replicas ?? 0;
+    const wanted = replicasOf(workload);
     const isRefusedRollout =
       workload.status?.conditions?.some(({ reason }) => reason === 'FailedCreate') ?? false;
     if (has >= wanted && !isRefusedRollout) return [];

@@ -39,7 +39,8 @@ function checkFit(cluster: Cluster, namespace: string): readonly Finding[] {
   const objects = cluster.objects.filter(
     (one) => one.metadata?.labels?.[SHARD_OF_LABEL] !== namespace,
   );
-  const [workloads, withShards] = [workloadsIn(objects), workloadsIn(cluster.objects)];
+  const workloads = workloadsIn(objects);
+  const withShards = workloadsIn(cluster.objects);
   const namespaces = new Set([namespace, ...withShards.map(({ metadata }) => metadata?.namespace)]);
   const named = (name: string) => workloads.filter((one) => nameOf(one) === name);
   const installation = valueOr(cluster.installation, undefined);
@@ -81,7 +82,8 @@ function checkFit(cluster: Cluster, namespace: string): readonly Finding[] {
 
 function checkInstallation(installation: Installation, { denied }: Cluster): readonly Finding[] {
   const { objects, logs } = installation;
-  const [workloads, events] = [workloadsIn(objects), valueOr(installation.events, [])];
+  const workloads = workloadsIn(objects);
+  const events = valueOr(installation.events, []);
   // Without these, the status looks as if no operator responded.
   const isBlind = valueOr(denied, undefined)?.operate.some(
     ({ resource, subresource }) => subresource === 'exec' || resource === 'leases',

@@ -92,7 +92,8 @@ async function tenantsOf(kube: Kube): Promise<readonly Tenant[]> {
     if (isOver(pod)) continue;
     const requests = (name: string): string[] =>
       pod.spec.containers.flatMap(({ resources }) => resources?.requests?.[name] ?? []);
-    const [node, namespace] = [pod.spec.nodeName ?? '', pod.metadata.namespace ?? ''];
+    const node = pod.spec.nodeName ?? '';
+    const namespace = pod.metadata.namespace ?? '';
     tenants.push({ node, namespace, cpu: requests('cpu'), memory: requests('memory') });
   }
   return tenants;

@@ -68,7 +68,8 @@ export class Leadership {
 
   /** @returns false while another pod holds the Lease */
   async #assign(holderIdentity: string): Promise<boolean> {
-    const [name, options] = [MAINTENANCE_LEASE, { timeoutMs: 5000 }];
+    const name = MAINTENANCE_LEASE;
+    const options = { timeoutMs: 5000 };
     const { metadata, spec } =
       (await this.#kube.find('leases', name, options)) ??
       (await this.#kube.create('leases', { metadata: { name } }, options));

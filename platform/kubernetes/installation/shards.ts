@@ -23,7 +23,8 @@ import { ShardLinks } from './shard-links.ts';
 import { observeRollout } from './web-rollout.ts';
 
 /** What has not ended by then is repeated. */
-const [RESPONSE_MS, GROW_MS] = [5000, 30_000];
+const RESPONSE_MS = 5000;
+const GROW_MS = 30_000;
 
 /** The manifests start and migrate the shards, and roll the web pods out. */
 export class KubernetesShards implements Shards {

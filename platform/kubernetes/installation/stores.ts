@@ -78,7 +78,8 @@ export const loginStore = (kube: Kube): Store<Logins> => ({
     return { value, version: found?.metadata.resourceVersion ?? '' };
   },
   async write(value, resourceVersion) {
-    const [name, json] = [MIGRATION_SECRET, JSON.stringify(value)];
+    const name = MIGRATION_SECRET;
+    const json = JSON.stringify(value);
     const data = { logins: Buffer.from(json).toString('base64') };
     if (resourceVersion === '') {
       if (json === '{}') return (await kube.find('secrets', name)) === undefined;

@@ -61,7 +61,8 @@ export function refuseGtid(target: Target, shards: number): void {
  */
 export async function planShard(shard: number, source: ShardSource): Promise<PlannedRestore> {
   const { repositories, target, clusters } = source;
-  const [repository, cluster] = [repositories.ofShard(shard), clusters[shard]];
+  const repository = repositories.ofShard(shard);
+  const cluster = clusters[shard];
   try {
     if (cluster === undefined) await refuseAmbiguity([repositories.repository, repository]);
     return await findRestore(repository, target, cluster);

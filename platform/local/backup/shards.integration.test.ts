@@ -55,7 +55,8 @@ async function momentAmidWrites(url: string, writes: Write[]): Promise<number> {
   const first = writes.length;
   const client = async (): Promise<void> => {
     for (let count = 0; count < 30; count += 1) {
-      const [address, startedAt] = [randomUUID(), Date.now()];
+      const address = randomUUID();
+      const startedAt = Date.now();
       const { status } = await ask(url, API_PATH, { method: 'POST', body: { address } });
       // Date.now() rounds down, and commit times have microseconds.
       writes.push({
@@ -100,7 +101,8 @@ async function checkRows(url: string, writes: readonly Write[], at: number): Pro
 
 slowTest('restores all shards to one time, or refuses', { timeout: 900_000 }, async (t) => {
   const directory = temporaryDirectory('holdfast-');
-  const [old, data] = [join(directory, 'old'), join(directory, 'new')];
+  const old = join(directory, 'old');
+  const data = join(directory, 'new');
   const repository = join(directory, 'backups');
   const outdated = temporaryDirectory('holdfast-');
   const config = await freeConfig(3);

@@ -7,7 +7,8 @@ import { pathsIn } from '../stack/layout.ts';
 import { gatewayInstallLaunch } from '../stack/specs/programs.ts';
 import { runStep } from '../stack/step.ts';
 
-const [RESPONSE_MS, INSTALL_MS] = [5000, 30_000];
+const RESPONSE_MS = 5000;
+const INSTALL_MS = 30_000;
 const REMEDY = 'Stop and start the stack to complete the upgrade.';
 
 /** Whether a gateway reads settings only at its start, as under a supervisor of release 0.3.0. */

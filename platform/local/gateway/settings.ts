@@ -11,7 +11,8 @@ import {
 import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import { fetchJson } from '../../../common/system/http.ts';
 
-const [RESPONSE_MS, APPLIED_MS] = [5000, 60_000];
+const RESPONSE_MS = 5000;
+const APPLIED_MS = 60_000;
 
 export interface LocalGateway {
   readonly name: string;

@@ -9,10 +9,8 @@ import { prepareGatewayTls } from './tls.ts';
 
 test('the generated certificate is kept, unless it is damaged or its CA is missing', () => {
   const dataDir = temporaryDirectory('holdfast-');
-  const [ca, server] = [
-    join(dataDir, 'gateway-tls/ca.pem'),
-    join(dataDir, 'gateway-tls/server.pem'),
-  ];
+  const ca = join(dataDir, 'gateway-tls/ca.pem');
+  const server = join(dataDir, 'gateway-tls/server.pem');
   const prepare = () => {
     prepareGatewayTls(dataDir, settingsFrom([]));
     const served = new X509Certificate(readFileSync(server));

@@ -71,7 +71,8 @@ export function redisSettings(
   const sentinels = { REDIS_SENTINELS: list, REDIS_SENTINELS_FILE: file };
   if (!isLinked) return sentinels;
   // The Sentinels name the real ports.
-  const [real, reached] = [portsFrom(basePort), portsFrom(linkPort)];
+  const real = portsFrom(basePort);
+  const reached = portsFrom(linkPort);
   const nat = numbered('redis', MAX_COUNTS.local).map(
     ({ index }) => `${LOOPBACK}:${real.redis(index)}=${LOOPBACK}:${reached.redis(index)}`,
   );

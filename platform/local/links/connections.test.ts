@@ -27,10 +27,8 @@ test(
     });
     try {
       const [line] = (await once(server.stdout, 'data')) as [Buffer];
-      const [client, other] = [
-        connect(Number(String(line)), '127.0.0.1'),
-        createServer().listen(0, '127.0.0.1'),
-      ];
+      const client = connect(Number(String(line)), '127.0.0.1');
+      const other = createServer().listen(0, '127.0.0.1');
       await Promise.all([once(client, 'connect'), once(other, 'listening')]);
       // The server's process may need a moment to accept it.
       while (clientPortsOf(server.pid ?? 0)?.size === 0) await setTimeout(5);

@@ -9,7 +9,8 @@ export type Side = 'both' | 'from' | 'to';
 /** Milliseconds between two looks for a server that is gone. */
 const LOOK_EVERY_MS = 20;
 /** A server that is gone for this long was probably removed, and is looked for less often; ms. */
-const [REMOVED_AFTER_MS, LOOK_RARELY_MS] = [60_000, 500];
+const REMOVED_AFTER_MS = 60_000;
+const LOOK_RARELY_MS = 500;
 
 /** One connection through a link. */
 interface Pair {

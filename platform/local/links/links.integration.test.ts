@@ -21,8 +21,10 @@ const ECHO = `
   });`;
 
 test('links run in a thread of their own, which counts connections and obeys', LIMIT, async (t) => {
-  const [base, linkBase] = [await reservePorts(), await reservePorts()];
-  const [port, linkPort] = [portsFrom(base).mysql(1), portsFrom(linkBase).mysql(1)];
+  const base = await reservePorts();
+  const linkBase = await reservePorts();
+  const port = portsFrom(base).mysql(1);
+  const linkPort = portsFrom(linkBase).mysql(1);
   const links = await Links.open(linkBase, base);
   t.after(() => links.close());
   // Meanwhile this thread does nothing else.

@@ -19,7 +19,8 @@ interface Way {
 
 /** Every link of a stack, also for the processes that scaling may add. */
 function waysOf(linkBase: number, basePort: number): readonly Way[] {
-  const [here, there] = [portsFrom(linkBase), portsFrom(basePort)];
+  const here = portsFrom(linkBase);
+  const there = portsFrom(basePort);
   const to = (from: Traveller, kind: 'redis' | 'sentinel' | 'web'): readonly Way[] =>
     numbered(kind, MAX_COUNTS.local).map(({ name, index }) => ({
       from,

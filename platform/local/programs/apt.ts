@@ -165,7 +165,9 @@ export function parseDeb822(text: string): readonly Source[] {
     const known = ['types', 'enabled', 'uris', 'suites', 'components'];
     const others = [...fields].filter(([name]) => !known.includes(name));
     const options = Object.fromEntries(others.map(([name, value]) => [capitalised(name), value]));
-    const [uris, suites, components] = [words('uris'), words('suites'), words('components')];
+    const uris = words('uris');
+    const suites = words('suites');
+    const components = words('components');
     return [{ uris, suites, components, options }];
   });
 }

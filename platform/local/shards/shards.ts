@@ -46,7 +46,9 @@ export class ShardStacks {
 
   /** @param signal aborts when the installation stops */
   constructor(dataDir: string, bringUp: (options: BringUp) => Promise<Stack>, signal: AbortSignal) {
-    [this.#dataDir, this.#bringUp, this.#signal] = [dataDir, bringUp, signal];
+    this.#dataDir = dataDir;
+    this.#bringUp = bringUp;
+    this.#signal = signal;
   }
 
   stack(shard: number): Stack | undefined {

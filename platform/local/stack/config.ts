@@ -61,10 +61,8 @@ function repositoryAt(written: string, warnings: string[]): string | undefined {
   if (written === '') return undefined;
   if (/^[a-z0-9]+:/.test(written)) return written;
   if (!HOME.test(written)) return directoryAt(written);
-  const [expanded, literal] = [
-    resolve(written.replace(HOME, homedir)),
-    resolve(pathFrom('.'), written),
-  ];
+  const expanded = resolve(written.replace(HOME, homedir));
+  const literal = resolve(pathFrom('.'), written);
   if (existsSync(literal)) {
     warnings.push(
       `An earlier release stored backups in ${literal}, but backup.repository now means ${expanded}. ` +

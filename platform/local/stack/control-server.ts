@@ -50,10 +50,8 @@ function reply(response: ServerResponse, status: number, body: object): void {
 }
 
 function isAuthorized({ headers }: IncomingMessage, token: string): boolean {
-  const [given, expected] = [
-    Buffer.from(headers.authorization ?? ''),
-    Buffer.from(`Bearer ${token}`),
-  ];
+  const given = Buffer.from(headers.authorization ?? '');
+  const expected = Buffer.from(`Bearer ${token}`);
   return given.length === expected.length && timingSafeEqual(given, expected);
 }
 

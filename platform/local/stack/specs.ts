@@ -28,7 +28,8 @@ function withPasswordsOfNow(
 /** Every process of the stack. */
 export function stackSpecs(parts: StackParts): readonly ProcessSpec[] {
   const { config } = parts;
-  const [servers, sentinels] = [endpointsOf('redis', config), endpointsOf('sentinel', config)];
+  const servers = endpointsOf('redis', config);
+  const sentinels = endpointsOf('sentinel', config);
   const all: readonly ((now: StackParts) => ProcessSpec)[] = [
     ...numbered('mysql').map(
       ({ index }) =>

@@ -192,7 +192,8 @@ export class Stack {
   }
 
   get #running(): Running {
-    const [supervisor, parts] = [this.#supervisor, this.#parts];
+    const supervisor = this.#supervisor;
+    const parts = this.#parts;
     if (!parts || !supervisor) throw new Error('The stack has not been started.');
     return { supervisor, parts };
   }

@@ -6,7 +6,8 @@ import { OBSERVED_MS, Silence } from './silence.ts';
 import type { Patience, Probe } from './spec.ts';
 
 /** Milliseconds between two probes of a process that starts, and the time for each answer. */
-const [START_EVERY_MS, START_RESPONSE_MS] = [100, 5000];
+const START_EVERY_MS = 100;
+const START_RESPONSE_MS = 5000;
 /** A process with a liveness probe must answer for the first time within this; in milliseconds. */
 const START_TIMEOUT_MS = 60_000;
 /** Milliseconds between two looks at a running process. It is asked at every second look. */

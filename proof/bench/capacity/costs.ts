@@ -29,9 +29,11 @@ interface Usage<T> {
 }
 
 async function during<T>(meter: Meter, work: () => Promise<T>): Promise<Usage<T>> {
-  const [before, startedAt] = [await meter.read(), performance.now()];
+  const before = await meter.read();
+  const startedAt = performance.now();
   const result = await work();
-  const [after, ms] = [await meter.read(), performance.now() - startedAt];
+  const after = await meter.read();
+  const ms = performance.now() - startedAt;
   const used: Totals = new Map(
     [...after].map(([name, total]) => [name, total - (before.get(name) ?? NaN)]),
   );

@@ -33,7 +33,8 @@ export class Meter {
   readonly #shards: readonly (readonly Member[])[];
 
   private constructor(processes: readonly ProcessView[], shards: readonly (readonly Member[])[]) {
-    [this.#processes, this.#shards] = [processes, shards];
+    this.#processes = processes;
+    this.#shards = shards;
   }
 
   static async open(shards: readonly [Stack, ...Stack[]]): Promise<Meter> {

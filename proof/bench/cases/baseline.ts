@@ -18,7 +18,8 @@ async function compare(
   baseline: string,
   request: Asked,
 ) {
-  const [own, other] = [await stack(context.testBed), await stack(context.testBed, baseline)];
+  const own = await stack(context.testBed);
+  const other = await stack(context.testBed, baseline);
   const [measured, results] = await alternate(
     [
       http(context, request.method, own.uncachedUrl, [request]),

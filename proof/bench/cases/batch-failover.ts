@@ -8,7 +8,8 @@ import type { BenchContext, Case } from '../rounds.ts';
 import { APPLICATION, application, startLoneGateway } from '../servers/application.ts';
 import { stack } from '../servers/stack.ts';
 
-const [CLIENTS, ROWS] = [4, 2000];
+const CLIENTS = 4;
+const ROWS = 2000;
 const LIGHT_PAUSE_MS = 20;
 const TARGET_MS = 3000;
 const HEALTHY_MS = 600_000;

@@ -39,7 +39,8 @@ export async function killPrimary(
     note: say,
     recording: new Recording(),
   };
-  const [marker, file] = [newMarker(), join(testBed.directory('failover'), 'history.jsonl')];
+  const marker = newMarker();
+  const file = join(testBed.directory('failover'), 'history.jsonl');
   const { outcome } = await runOnce({ ...scenario, load }, stage, { run: 1, marker, file });
   await removeRowsOf(stage, marker);
   if (outcome.kind === 'broken') throw new Error(outcome.reason);

@@ -35,7 +35,8 @@ const LOAD: LoadOptions = {
 const NODE_PROCESSES = new Set(['operator', 'backup', 'web', 'gateway']);
 
 /** The uploads under the load alone are the baseline for those during an operation. */
-const [LOAD_ONLY, LOAD_ONLY_MS] = ['load only', 20_000];
+const LOAD_ONLY = 'load only';
+const LOAD_ONLY_MS = 20_000;
 
 /** The results for one size. */
 interface Figures {
@@ -107,7 +108,8 @@ async function underLoad(
   const now = (): number => performance.now();
   const notes = () => (): void => undefined;
   const load = startLoad({ urls: stack.urls, marker: newMarker(), now, notes }, LOAD);
-  const [observer, operations] = [new Observer(stack), new Map<string, Observed>()];
+  const observer = new Observer(stack);
+  const operations = new Map<string, Observed>();
   const observe = async (what: string, operation: () => Promise<unknown>): Promise<void> => {
     const observed = await observer.during(operation);
     operations.set(what, observed);
@@ -137,7 +139,8 @@ const progressText = ({ seconds, cpuSeconds, gapSeconds, loadAverage }: Observed
   `${figure(gapSeconds)} s, load average ${figure(loadAverage)}`;
 
 function rowsFor(large: Figures, small: Figures, gigabytes: number): readonly Row[] {
-  const [size, smaller] = [sizeText(gigabytes), sizeText(gigabytes / SCALE)];
+  const size = sizeText(gigabytes);
+  const smaller = sizeText(gigabytes / SCALE);
   const row = (what: string, unit: Unit, of: (one: Figures) => unknown, target?: RatioGoal): Row =>
     rowOf(what, unit, [Number(of(large))], {
       what: smaller,

@@ -52,7 +52,8 @@ export const pageRedis: Case = {
   },
 };
 
-const [FEW, MANY] = [100, 5000];
+const FEW = 100;
+const MANY = 5000;
 
 export const connections = (cache: 'on' | 'off'): Case => ({
   name: `connections-edge-${cache}`,

@@ -53,10 +53,8 @@ export const pageMysql: Case = {
   name: 'page-mysql',
   says: 'uncached GET, compared with the same SQL sent directly through mysql2',
   run: async (context) => {
-    const [{ stack: asked }, url] = [
-      await stack(context.testBed),
-      await withoutCaches(context.testBed),
-    ];
+    const { stack: asked } = await stack(context.testBed);
+    const url = await withoutCaches(context.testBed);
     const paths = await pagesFrom(url, 0, PAGES, context.signal);
     const cursors = new Cursors(asked.password('cookie'));
     const sent = await Promise.all(paths.map((path) => statementOf(path, cursors)));

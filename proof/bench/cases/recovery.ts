@@ -39,7 +39,8 @@ async function killAndRecover({ signal, seconds }: BenchContext, stack: Stack): 
   if (pid === undefined) throw new Error(`${primary} is not running.`);
   const writers = Array.from({ length: WRITERS }, () => write(stack, primary));
   await Promise.race([...writers, sleep(seconds * 1000, undefined, { signal })]);
-  const [killedMs, killedAt] = [performance.now(), new Date().toISOString()];
+  const killedMs = performance.now();
+  const killedAt = new Date().toISOString();
   signalProcess(pid, 'SIGKILL');
   const wait = { what: `The recovery of ${primary}`, timeoutMs: TIMEOUT_MS, everyMs: 100, signal };
   return until(wait, async () => {

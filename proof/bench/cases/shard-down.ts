@@ -52,9 +52,11 @@ interface Load extends LoadResult {
  * @returns the figures of the other shards' rows
  */
 async function load(url: string, ids: readonly number[], seconds: number): Promise<Load> {
-  const [over, startedAt] = [new AbortController(), performance.now()];
+  const over = new AbortController();
+  const startedAt = performance.now();
   const latencies: Promise<number>[] = [];
-  let [failed, acknowledgedWrites] = [0, 0];
+  let failed = 0;
+  let acknowledgedWrites = 0;
   const request = async (id: number, method: string, signal: AbortSignal): Promise<boolean> => {
     const response = await send(`${url}/${id}`, method, signal);
     await response.arrayBuffer();
@@ -118,7 +120,8 @@ export const shardDown: Case = {
   says: "p99 of two shards' rows while all members of a third are down, compared with no fault",
   run: async (context) => {
     const shards = await threeShards(context.testBed);
-    const [url, victim] = [`${shards[0].urls[0]}${API_PATH}`, shards[DOWN]];
+    const url = `${shards[0].urls[0]}${API_PATH}`;
+    const victim = shards[DOWN];
     if (victim === undefined) throw new Error(`There is no shard ${DOWN}.`);
     const ids = await createRows(url, context.signal);
     const { processes } = await shards[0].status();

@@ -36,7 +36,9 @@ export class Observer {
   }
 
   async during(operation: () => Promise<unknown>): Promise<Observed> {
-    const [startMs, cpuBefore, loads] = [performance.now(), cpuSeconds(), [] as number[]];
+    const startMs = performance.now();
+    const cpuBefore = cpuSeconds();
+    const loads = [] as number[];
     const ended = operation().then(() => true);
     // The loop below rethrows it.
     ended.catch(() => undefined);

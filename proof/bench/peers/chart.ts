@@ -20,8 +20,13 @@ const SERIES = [
 ] as const;
 
 /** In pixels. */
-const [LEFT, TOP, PANEL, BAR, LINE] = [200, 54, 165, 105, 24];
-const [WIDTH, HEIGHT] = [LEFT + PANELS.length * PANEL, TOP + SERIES.length * LINE + 8];
+const LEFT = 200;
+const TOP = 54;
+const PANEL = 165;
+const BAR = 105;
+const LINE = 24;
+const WIDTH = LEFT + PANELS.length * PANEL;
+const HEIGHT = TOP + SERIES.length * LINE + 8;
 
 /** The chart has its own background, because a page's theme can differ from the browser's. */
 const STYLE = `<style>
@@ -40,7 +45,8 @@ function barsOf({ rows }: CaseResult, x: number): readonly string[] {
   const values = SERIES.map(({ what }) => rows.find((row) => row.what === what)?.value);
   const largest = Math.max(...values.map((value) => value ?? 0));
   return SERIES.flatMap(({ color }, index) => {
-    const [value, y] = [values[index], TOP + index * LINE];
+    const value = values[index];
+    const y = TOP + index * LINE;
     if (value === undefined) return text(x, y + 13, 'not applicable', 'note');
     const width = Math.ceil((BAR * value) / largest);
     return [

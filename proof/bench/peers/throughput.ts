@@ -75,7 +75,8 @@ async function runOnce(
   const replicas = [];
   for (const { root } of topology.replicas) replicas.push(sessions.use(await root()));
 
-  const [cpu, proxyCpu] = [cpuMeter([...topology.pids, ...pids]), cpuMeter(pids)];
+  const cpu = cpuMeter([...topology.pids, ...pids]);
+  const proxyCpu = cpuMeter(pids);
   const result = await runWorkload(testBed, { port, password }, workload, seconds);
   const endedAt = performance.now();
   await replicated(primary, replicas);

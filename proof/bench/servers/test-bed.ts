@@ -48,8 +48,10 @@ export class TestBed implements Found {
     production: boolean,
   ) {
     this.production = production;
-    [this.nginx, this.wrk] = [nginx, wrk];
-    [this.signal, this.say] = [signal, say];
+    this.nginx = nginx;
+    this.wrk = wrk;
+    this.signal = signal;
+    this.say = say;
   }
 
   /** Finds the programs, or fetches them. @throws Problem that says what to install */

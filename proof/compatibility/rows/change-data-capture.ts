@@ -43,7 +43,8 @@ class Capture implements Workload {
   /** Waits until the consumer has a row that was written after the call. */
   async settle(): Promise<void> {
     const { asRoot, account, signal } = this.#database;
-    const [token, deadline] = [randomUUID(), performance.now() + CATCH_UP_MS];
+    const token = randomUUID();
+    const deadline = performance.now() + CATCH_UP_MS;
     await asRoot(`INSERT INTO ${account.database}.entry VALUES ('${token}')`);
     while (!this.#received.includes(token) && this.errors.length === 0) {
       if (performance.now() > deadline) this.errors.push('It has stopped receiving rows');

@@ -55,7 +55,8 @@ export async function runChaos<S extends Ground>(
   try {
     for (const { number: run, name: says, pauseMs, failures, fault } of schedule(seed, kinds)) {
       await sleep(pauseMs, undefined, { signal: stage.signal });
-      const [name, marker] = [`round ${run}, ${says}`, newMarker()];
+      const name = `round ${run}, ${says}`;
+      const marker = newMarker();
       markers.push(marker);
       const bounds = { ...NOTHING_FAILS, failures, healMs };
       const file = join(outDir, `chaos-seed-${seed}-${marker.split(' ').at(-1)}.jsonl`);

@@ -45,7 +45,8 @@ const kill = ended('kill', 'SIGKILL', anyProcess);
 const terminate = ended('terminate', 'SIGTERM', anyMember);
 
 const pause: Kind = (random) => {
-  const [name, forMs] = [anyProcess(random), between(random, 200, 15_000)];
+  const name = anyProcess(random);
+  const forMs = between(random, 200, 15_000);
   return {
     name: `freeze ${name} for ${forMs} ms`,
     failures: failuresOf(name),
@@ -54,7 +55,8 @@ const pause: Kind = (random) => {
 };
 
 const cut: Kind = (random) => {
-  const [name, forMs] = [anyMember(random), between(random, 500, 15_000)];
+  const name = anyMember(random);
+  const forMs = between(random, 500, 15_000);
   const way = random.pick(['both', 'from', 'to'] as const);
   const fault = cutOff({ from: 'replicas', to: name, way, forMs });
   return { name: `partition ${name} (direction: ${way}) for ${forMs} ms`, failures: 'none', fault };
@@ -111,7 +113,8 @@ export const twoAtRandom =
   async (stage) => {
     const seed = Math.floor(Math.random() * 1_000_000);
     const random = new Random(seed);
-    const [first, second] = [random.pick(kinds)(random), random.pick(kinds)(random)];
+    const first = random.pick(kinds)(random);
+    const second = random.pick(kinds)(random);
     const laterMs = between(random, 50, 6000);
     stage.note(`Seed ${seed}: ${first.name}, and ${laterMs} ms later ${second.name}.`);
     // Both end, whatever happens: each mends what it broke.
@@ -134,7 +137,8 @@ async function attempt<S extends Ground>(
     await sleep(afterMs, undefined, { signal: stage.signal });
     return await fault(stage);
   } catch (error) {
-    const [nowMs, text] = [stage.now(), `${name}: ${(error as Error).message}`];
+    const nowMs = stage.now();
+    const text = `${name}: ${(error as Error).message}`;
     return { evidence: [text], firstMs: nowMs, lastMs: nowMs };
   }
 }

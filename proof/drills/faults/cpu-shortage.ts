@@ -62,7 +62,8 @@ const epochOf = ({ stack, signal }: Ground): Promise<number> =>
 const shortage = <S extends Ground>(platform: CpuShortage<S>, kills: 0 | 1): Fault<S> =>
   inSteps(async (stage, steps) => {
     const { stack, signal, minutes = DEFAULT_MINUTES } = stage;
-    const [epoch, before] = [await epochOf(stage), await platform.starts(stage)];
+    const epoch = await epochOf(stage);
+    const before = await platform.starts(stage);
     const victim = kills === 1 ? await primaryOf(stack, signal) : undefined;
     {
       await using _throttled = await platform.throttle(stage);
@@ -76,7 +77,8 @@ const shortage = <S extends Ground>(platform: CpuShortage<S>, kills: 0 | 1): Fau
       await steps.lasted(minutes * 60_000);
     }
     steps.did('The CPU was given back.');
-    const [failovers, after] = [(await epochOf(stage)) - epoch, await platform.starts(stage)];
+    const failovers = (await epochOf(stage)) - epoch;
+    const after = await platform.starts(stage);
     const restarted = [...before.keys()].filter(
       (name) => name !== victim && after.get(name) !== before.get(name),
     );

@@ -39,7 +39,8 @@ export const killedTwice: Fault = inSteps(async (stage, steps) => {
 const operatorHit = (hit: (stage: Stage, operator: Victim, steps: Steps) => Promise<void>): Fault =>
   inSteps(async (stage, steps) => {
     const { stack, signal } = stage;
-    const [victim, operator] = [await primary(stage), await named('operator')(stage)];
+    const victim = await primary(stage);
+    const operator = await named('operator')(stage);
     const sessions = await Promise.all((await replicaNames(stage)).map((name) => stack.sql(name)));
     try {
       kill(victim, steps);
@@ -86,7 +87,8 @@ export const twoOperators: Fault = inSteps(async (stage, steps) => {
   const second = await startOperator(stage);
   try {
     steps.did('A second operator was started.');
-    const [victim, before] = [await primary(stage), await epochOf(stage)];
+    const victim = await primary(stage);
+    const before = await epochOf(stage);
     await killPrimary(stage, victim, steps);
     if (second.exitCode !== null || second.signalCode !== null) {
       throw new Error('The second operator exited unexpectedly.');
@@ -172,7 +174,8 @@ export const replicasBehind = (forMs: number): Fault =>
   inSteps(async (stage, steps) => {
     const { signal } = stage;
     const names = await replicaNames(stage);
-    const [victim, epoch] = [await primary(stage), await epochOf(stage)];
+    const victim = await primary(stage);
+    const epoch = await epochOf(stage);
     {
       using _locks = await stopApplying(stage, names, steps);
       await sleep(forMs, undefined, { signal });

@@ -41,7 +41,8 @@ const STAYS_FROZEN_MS = 5000;
 /** The primary freezes. The next one needs an acknowledgment from a replica with a backlog. */
 export const frozenWithBacklog = (forMs: number): Fault =>
   inSteps(async (stage, steps) => {
-    const [victim, lagging] = [await primary(stage), await replica(stage)];
+    const victim = await primary(stage);
+    const lagging = await replica(stage);
     try {
       {
         await using _paused = await buildBacklog(

@@ -71,7 +71,8 @@ const CUT_AGAIN_MS = 100;
 /** One replica and the primary cannot reach each other. The other replica can. */
 export const replicaCutOff = (forMs: number): Fault =>
   inSteps(async (stage, steps) => {
-    const [source, victim] = [await primary(stage), await replica(stage)];
+    const source = await primary(stage);
+    const victim = await replica(stage);
     const links = linksBetween(stage, 'replicas', source.name);
     const cut = (): void => {
       const ports = ownPortsOf(victim.pid);

@@ -25,7 +25,8 @@ function clocksOf({ own }: Stage): Clocks {
 /** Writes to the primary's disk hang. It still answers, and its replicas hear its heartbeats. */
 export const diskHung = (forMs: number): Fault =>
   inSteps(async (stage, steps) => {
-    const [disks, victim] = [disksOf(stage), await primary(stage)];
+    const disks = disksOf(stage);
+    const victim = await primary(stage);
     try {
       steps.did(`Writes to the disk of ${victim.name} are blocked.`);
       await disks.freeze(victim.name);
@@ -43,7 +44,8 @@ export const diskHung = (forMs: number): Fault =>
 
 export const diskFull = (forMs: number): Fault =>
   inSteps(async (stage, steps) => {
-    const [disks, victim] = [disksOf(stage), await primary(stage)];
+    const disks = disksOf(stage);
+    const victim = await primary(stage);
     try {
       steps.did(`The disk of ${victim.name} is filled.`);
       steps.saw(`${Math.round((await disks.fill(victim.name)) / 1024 / 1024)} MiB were free.`);
@@ -65,7 +67,8 @@ const BEFORE_KILL_MS = 5000;
 /** The primary's clock is an hour ahead, and then right again. */
 export const clockAhead = (forMs: number): Fault =>
   inSteps(async (stage, steps) => {
-    const [clocks, victim] = [clocksOf(stage), await primary(stage)];
+    const clocks = clocksOf(stage);
+    const victim = await primary(stage);
     try {
       steps.did(`The clock of ${victim.name} is an hour ahead.`);
       clocks.set(victim.name, HOUR_S);
@@ -80,7 +83,9 @@ export const clockAhead = (forMs: number): Fault =>
 
 /** A replica's clock is an hour behind when the primary is killed. */
 export const clockBehind: Fault = inSteps(async (stage, steps) => {
-  const [clocks, { name }, victim] = [clocksOf(stage), await replica(stage), await primary(stage)];
+  const clocks = clocksOf(stage);
+  const { name } = await replica(stage);
+  const victim = await primary(stage);
   try {
     steps.did(`The clock of ${name} is an hour behind.`);
     clocks.set(name, -HOUR_S);

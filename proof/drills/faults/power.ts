@@ -45,7 +45,8 @@ async function cutPower(
   { old, replicas, supervisor }: Processes,
   steps: Steps,
 ): Promise<void> {
-  const [disks, members] = [disksOf(stage), [old, ...replicas]];
+  const disks = disksOf(stage);
+  const members = [old, ...replicas];
   {
     using _supervisor = suspendSupervisor(supervisor);
     for (const member of members) kill(member, steps);
@@ -73,7 +74,8 @@ export const powerCut: Fault = inSteps(async (stage, steps) => {
 
 /** The members lose power, and keep their disks. */
 async function powerCycle(stage: Stage, members: readonly Victim[], steps: Steps): Promise<void> {
-  const [disks, names] = [disksOf(stage), members.map(({ name }) => name)];
+  const disks = disksOf(stage);
+  const names = members.map(({ name }) => name);
   using _supervisor = suspendSupervisor((await stage.stack.status()).pid);
   for (const member of members) kill(member, steps);
   for (const member of members) await gone(member, stage.signal);

@@ -60,7 +60,8 @@ export const end = (
 ): Fault =>
   inSteps(async (stage, steps) => {
     const victim = await choose(stage);
-    const [ports, fromMs] = [clientPortsOf(victim.pid), stage.now()];
+    const ports = clientPortsOf(victim.pid);
+    const fromMs = stage.now();
     steps.did(`${titleOf(victim)} received ${signal}.`);
     signalGroup(victim.pid, signal);
     await gone(victim, stage.signal);
@@ -89,7 +90,8 @@ interface Freeze {
 export const freeze = (choose: Choose, { forMs = 0, meanwhile = [] }: Freeze): Fault =>
   inSteps(async (stage, steps) => {
     const victim = await choose(stage);
-    const [ports, fromMs] = [clientPortsOf(victim.pid), stage.now()];
+    const ports = clientPortsOf(victim.pid);
+    const fromMs = stage.now();
     let goneMs: number | undefined;
     const watching = setInterval(() => {
       if (!isAlive(victim)) goneMs ??= stage.now();

@@ -40,7 +40,8 @@ export class Steps {
   }
 
   damage(broken?: EdgeFault): Damage {
-    const [firstMs, lastMs] = [this.startedMs, this.#lastMs ?? this.#stage.now()];
+    const firstMs = this.startedMs;
+    const lastMs = this.#lastMs ?? this.#stage.now();
     return { evidence: this.#evidence, firstMs, lastMs, ...(broken && { broken }) };
   }
 }

@@ -40,14 +40,13 @@ slowTest(
     await findPrograms(fetching);
     await findVrrpPrograms(fetching);
     const home = temporaryDirectory('holdfast-vip-');
-    const [dataDir, cacheDir] = [join(home, 'data'), join(home, 'cache')];
+    const dataDir = join(home, 'data');
+    const cacheDir = join(home, 'cache');
     // A copy: by default, the cache is in root's home directory, which other users cannot enter.
     mkdirSync(cacheDir);
     for (const product of ['mysql', 'redis', 'nginx', 'keepalived', 'nftables', 'iproute2']) {
-      const [from, to] = [
-        join(CACHE_DIR, 'programs', product),
-        join(cacheDir, 'programs', product),
-      ];
+      const from = join(CACHE_DIR, 'programs', product);
+      const to = join(cacheDir, 'programs', product);
       if (existsSync(from)) cpSync(from, to, { recursive: true, verbatimSymlinks: true });
     }
     if (NOBODY) for (const path of [home, cacheDir]) chownSync(path, NOBODY.uid, NOBODY.gid);

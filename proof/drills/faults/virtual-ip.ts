@@ -81,7 +81,9 @@ const failover =
     await masterHolds(stage);
     steps.saw('nginx-0 holds the virtual IP again.');
     // Every connection that was opened before the takeover belongs to nginx-0.
-    const [fromMs, untilMs, addresses] = [steps.startedMs, probed.result, new Set(stack.urls)];
+    const fromMs = steps.startedMs;
+    const untilMs = probed.result;
+    const addresses = new Set(stack.urls);
     const damage = steps.damage({ fromMs, untilMs, ports: null, ...(!refuses && { addresses }) });
     return { ...damage, outageMs: probed.outageMs };
   };

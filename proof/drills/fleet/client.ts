@@ -24,7 +24,9 @@ export class FleetClient {
   #hasEnded = false;
 
   constructor(name: string, connection: FleetConnection, shared: Shared) {
-    [this.#name, this.#connection, this.#shared] = [name, connection, shared];
+    this.#name = name;
+    this.#connection = connection;
+    this.#shared = shared;
     this.#send = shared.journal.senderFor(name, (error) => this.#excuse(error));
   }
 
@@ -108,7 +110,8 @@ export class FleetClient {
   }
 
   async #run(sql: string, ...values: (string | number)[]): Promise<number> {
-    const [{ tally }, startedMs] = [this.#shared, performance.now()];
+    const { tally } = this.#shared;
+    const startedMs = performance.now();
     try {
       return await this.#connection.run(sql, ...values);
     } catch (error) {

@@ -20,7 +20,8 @@ export class SqlError extends Error {
 
   constructor({ error, errno, isClosed }: Extract<Response, { error: string }>) {
     super(error);
-    [this.errno, this.isClosed] = [errno, isClosed];
+    this.errno = errno;
+    this.isClosed = isClosed;
   }
 }
 
@@ -75,7 +76,8 @@ export class Connections implements AsyncDisposable {
 
   async #send(command: Command): Promise<number> {
     if (this.#exit !== undefined) throw this.#exit;
-    const [id, pending] = [(this.#count += 1), Promise.withResolvers<Response>()];
+    const id = (this.#count += 1);
+    const pending = Promise.withResolvers<Response>();
     this.#pending.set(id, pending);
     const timeout = setTimeout(
       () => pending.reject(new Error(`No response within ${REQUEST_MS / 1000} s`)),

@@ -9,7 +9,8 @@ import { FLEET_DATABASE, primaryOf, withSql } from '../stack/table.ts';
 type Where = Pick<Ground, 'stack' | 'signal'>;
 
 export const FLEET_USER = 'drill_fleet';
-const [ENTRY, COUNTER] = [`${FLEET_DATABASE}.entry`, `${FLEET_DATABASE}.counter`];
+const ENTRY = `${FLEET_DATABASE}.entry`;
+const COUNTER = `${FLEET_DATABASE}.counter`;
 const COUNTERS = 256;
 /** For the API, the operator, and the gateways' own sessions. */
 const OTHER_CONNECTIONS = 200;
@@ -35,7 +36,8 @@ export async function dropFleetDatabase(where: Where): Promise<void> {
 /** @throws Problem when the members do not accept so many clients */
 export async function checkCapacity(where: Where, connections: number): Promise<void> {
   const [row] = await onPrimary(where, 'SELECT @@max_connections AS allowed');
-  const [allowed, needed] = [Number(row?.['allowed']), connections + OTHER_CONNECTIONS];
+  const allowed = Number(row?.['allowed']);
+  const needed = connections + OTHER_CONNECTIONS;
   if (allowed < needed)
     throw new Problem(
       `${connections} SQL clients require max_connections of ${needed}, but the primary has ${allowed}. ` +

@@ -50,7 +50,9 @@ export class Fleet implements Clients, AsyncDisposable {
     connections: Connections,
     resources: AsyncDisposableStack,
   ) {
-    [this.#stage, this.#connections, this.#resources] = [stage, connections, resources];
+    this.#stage = stage;
+    this.#connections = connections;
+    this.#resources = resources;
     [this.#journal, this.#startedMs] = [new Journal(stage.now, reports), stage.now()];
     setMaxListeners(0, this.#stopping.signal);
     resources.use(addAbortListener(stage.signal, () => void connections[Symbol.asyncDispose]()));
@@ -147,7 +149,8 @@ export class Fleet implements Clients, AsyncDisposable {
 
   async #startTransactions(count: number): Promise<void> {
     await this.#times(count, 'Opening connections with a transaction', async (index) => {
-      const [client, counter] = [await this.connect(`transaction-${index}`), index + 1];
+      const client = await this.connect(`transaction-${index}`);
+      const counter = index + 1;
       let commit = await client.begin(counter);
       const loop = async (): Promise<void> => {
         await this.#pause((TRANSACTION_MS * counter) / count);

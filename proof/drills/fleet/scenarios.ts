@@ -9,11 +9,13 @@ import { CONNECTIONS, Fleet } from './fleet.ts';
 import { SHARED_COUNTER } from './tally.ts';
 
 /** The indexes of the gateway that is lost, and of one that remains. */
-export const [LOST, SURVIVOR] = [0, 1];
+export const LOST = 0;
+export const SURVIVOR = 1;
 
 const HEAL_MS = 120_000;
 const IN_TRANSACTION = 200;
-const [LOCKED_ROWS, INCREMENTERS] = [8, 3];
+const LOCKED_ROWS = 8;
+const INCREMENTERS = 3;
 /** Longer than the rows may stay locked. */
 const SILENT_MS = 15_000;
 

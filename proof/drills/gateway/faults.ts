@@ -47,7 +47,8 @@ async function commitsWaiting(stage: Stage, sql: Connection): Promise<string> {
 
 /** The replicas have commits that no client knows of. Repeating them would apply them twice. */
 const killedDuringCommits: Fault = inSteps(async (stage, steps) => {
-  const [victim, epoch] = [await primary(stage), await epochOf(stage)];
+  const victim = await primary(stage);
+  const epoch = await epochOf(stage);
   await withSql(stage.stack, victim.name, async (sql) => {
     using _acknowledgments = cut(stage, ['replicas'], victim, 'to');
     steps.saw(await commitsWaiting(stage, sql));
@@ -60,7 +61,8 @@ const killedDuringCommits: Fault = inSteps(async (stage, steps) => {
 
 /** While it shuts down, MySQL reports commits as successful that no replica has received. */
 const terminatedDuringCommits: Fault = inSteps(async (stage, steps) => {
-  const [victim, epoch] = [await primary(stage), await epochOf(stage)];
+  const victim = await primary(stage);
+  const epoch = await epochOf(stage);
   await withSql(stage.stack, victim.name, async (sql) => {
     using _replication = cut(stage, ['replicas'], victim, 'both');
     steps.saw(await commitsWaiting(stage, sql));

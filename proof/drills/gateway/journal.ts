@@ -47,7 +47,8 @@ export class Journal {
   #operations = 0;
 
   constructor(now: () => number, reports: Reports) {
-    [this.#now, this.#reports] = [now, reports];
+    this.#now = now;
+    this.#reports = reports;
   }
 
   /** @param excuse the outcome of an error that the drill allows. Only the history records those. */
@@ -115,7 +116,8 @@ export class Journal {
 /** Runs the clients until the drill stops them. A client ends at its first error. */
 export function runClients(stage: Stage, reports: Reports, workload: Workload): Clients {
   const { clients, finalRows, resources } = workload;
-  const [journal, startedMs] = [new Journal(stage.now, reports), stage.now()];
+  const journal = new Journal(stage.now, reports);
+  const startedMs = stage.now();
   const stopping = new AbortController();
   const running = clients.map(async ({ name, round }) => {
     const send = journal.senderFor(name);

@@ -68,7 +68,8 @@ export class Cluster extends InstalledStack implements StackUnderTest {
 
   private constructor({ urls, commands }: ClusterOptions, access: Access) {
     super(access);
-    [this.urls, this.commands] = [urls, commands];
+    this.urls = urls;
+    this.commands = commands;
   }
 
   /** It must be closed. @throws Problem when no stack is installed in the namespace */

@@ -40,7 +40,8 @@ export const podDelete = (role: Role, how: keyof typeof DELETION): ClusterFault 
   });
 
 /** Less than the 30 s for which many clusters cache DNS responses. */
-const [DELETIONS, BETWEEN_DELETIONS_MS] = [5, 15_000];
+const DELETIONS = 5;
+const BETWEEN_DELETIONS_MS = 15_000;
 
 /** Deletes the pod of whichever member is the primary, again and again. */
 export const primaryDeletedRepeatedly: ClusterFault = inSteps(async (stage, steps) => {

@@ -121,14 +121,16 @@ export const operatorAndPrimary: ClusterFault = inSteps(async (stage, steps) => 
 });
 
 /** The primary dies so long after the API server, which comes back so long after that. */
-const [BEFORE_KILL_S, AFTER_KILL_S] = [5, 10];
+const BEFORE_KILL_S = 5;
+const AFTER_KILL_S = 10;
 
 /** The API server is away when mysqld of the primary is killed. */
 export const apiAway: ClusterFault = inSteps(async (stage, steps) => {
   const { stack, signal } = stage;
   demand(stack.commands, 'api-stop', 'api-start');
   const primary = role('mysql-primary');
-  const [victim, leader] = [await primary.choose(stage), await leaderOf(stage)];
+  const victim = await primary.choose(stage);
+  const leader = await leaderOf(stage);
   const before = await pidsOf(stage, victim, primary);
   const where = { pod: victim.metadata.name, container: primary.container };
   steps.did(

@@ -38,7 +38,8 @@ test(
   { skip },
   async () => {
     const directory = temporaryDirectory('holdfast-latency-');
-    const [latency, probe] = [await Latency.build(directory), join(directory, 'mysqld')];
+    const latency = await Latency.build(directory);
+    const probe = join(directory, 'mysqld');
     await run(['cc', '-x', 'c', '-o', probe, '-'], { input: PROBE });
     await using echo = createServer((socket) => socket.pipe(socket)).listen(0, '127.0.0.1');
     await once(echo, 'listening');

@@ -53,7 +53,8 @@ async function cutPower(): Promise<void> {
 const uuid = async () => String(await valueOnEach([victim], 'SELECT @@server_uuid'));
 const insert = (value: string) => `INSERT INTO holdfast.probe (value) VALUES ('${value}')`;
 const acknowledged: string[] = [];
-let [oldUuid, hung] = ['', ''];
+let oldUuid = '';
+let hung = '';
 
 // The victim is the primary, and no operator runs.
 beforeEach(async () => {

@@ -60,10 +60,8 @@ const victimsOf = (stack: Stack, step: Step, web: string) =>
     if (operator === null || problemsOfMembers(operator, shard.memberNames).length > 0) return null;
     const webs = processes.filter(({ kind, name }) => kind === 'web' && name !== step.restarting);
     if (webs.some(({ state, health }) => state !== 'running' || health !== 'ok')) return null;
-    const [primary, victim] = [
-      await shard.process(operator.primary ?? ''),
-      await stack.process(web),
-    ];
+    const primary = await shard.process(operator.primary ?? '');
+    const victim = await stack.process(web);
     return primary && victim && { shard, epoch: operator.epoch ?? 0, primary, web: victim };
   });
 

@@ -40,7 +40,8 @@ const pidsIn = (group: string): readonly number[] =>
  * result is disposed.
  */
 export function limitCpu(dataDir: string, cpus: number): Disposable {
-  const [missing, record] = [missingForQuota(), runningRecord(pathsIn(dataDir).record)];
+  const missing = missingForQuota();
+  const record = runningRecord(pathsIn(dataDir).record);
   if (missing !== undefined || record === undefined)
     throw new Problem(`This drill requires ${missing ?? 'a running stack'}.`);
   const { supervisor, processes } = record;

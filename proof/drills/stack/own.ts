@@ -68,7 +68,10 @@ export class OwnStack implements Parts {
     env: Readonly<Record<string, string>>,
     say: (line: string) => void,
   ) {
-    [this.dataDir, this.links, this.disks, this.clocks] = [dataDir, links, disks, clocks];
+    this.dataDir = dataDir;
+    this.links = links;
+    this.disks = disks;
+    this.clocks = clocks;
     this.latency = latency;
     this.env = env;
     this.#say = say;

@@ -18,7 +18,8 @@ const AFTER_COMMIT_MS = 1000;
 
 /** Commits 200 MB in one transaction. That alone must cause no failover. */
 const largeTransaction: Fault = inSteps(async (stage, steps) => {
-  const [name, epoch] = [await primaryOf(stage.stack, stage.signal), await epochOf(stage)];
+  const name = await primaryOf(stage.stack, stage.signal);
+  const epoch = await epochOf(stage);
   steps.did(`A transaction of 200 MB began on ${name}.`);
   await withSession(stage, name, stage.signal, async (sql) => {
     await sql.query('CREATE TABLE large (id INT PRIMARY KEY, body VARBINARY(1000))');
@@ -38,7 +39,8 @@ const largeTransaction: Fault = inSteps(async (stage, steps) => {
 });
 
 const killedAfterLargeCommit: Fault = inSteps(async (stage, steps) => {
-  const [victim, epoch] = [await primary(stage), await epochOf(stage)];
+  const victim = await primary(stage);
+  const epoch = await epochOf(stage);
   for (const text of (await largeTransaction(stage)).evidence) steps.saw(`(${text})`);
   kill(victim, steps);
   steps.saw(await promotedAfter(stage, epoch));

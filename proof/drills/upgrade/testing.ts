@@ -49,7 +49,8 @@ export class UpgradeTest {
   readonly #installed: Installed;
 
   constructor(t: TestContext, installed: Installed) {
-    [this.#t, this.#installed] = [t, installed];
+    this.#t = t;
+    this.#installed = installed;
   }
 
   run(...args: readonly string[]): Promise<Ended> {

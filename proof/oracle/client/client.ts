@@ -13,7 +13,8 @@ const COMMANDS = {
   close: 25,
   reset: 31,
 };
-const [LONG, VAR_STRING] = [3, 253];
+const LONG = 3;
+const VAR_STRING = 253;
 
 /** At most eight values: unsigned integers, and strings of at most 250 bytes. */
 function parameters(values: readonly Parameter[], withTypes: boolean): readonly Buffer[] {

@@ -64,7 +64,8 @@ export async function logIn(
     Buffer.from(`${database}\0caching_sha2_password\0`),
   );
   for (let packet = await read(); packet[0] !== 0; packet = await read()) {
-    const [isSwitch, needsPassword] = [packet[0] === 0xfe, packet[1] === 4];
+    const isSwitch = packet[0] === 0xfe;
+    const needsPassword = packet[1] === 4;
     if (isSwitch) {
       nonce = packet.subarray(packet.indexOf(0) + 1).subarray(0, 20);
       wire.write(scramble(nonce));

@@ -28,7 +28,8 @@ function binaryRow(packet: Buffer, columns: readonly Column[]): readonly unknown
   const nulls = fields.bytes((columns.length + 9) >> 3);
   return columns.map(({ type }, index) => {
     if ((nulls.readUInt8((index + 2) >> 3) >> ((index + 2) % 8)) % 2 === 1) return null;
-    const [integer, float] = [INTEGER_SIZES[type], FLOAT_SIZES[type]];
+    const integer = INTEGER_SIZES[type];
+    const float = FLOAT_SIZES[type];
     if (integer !== undefined) return fields.integer(integer);
     return float === undefined ? fields.text() : fields.bytes(float).toString('hex');
   });

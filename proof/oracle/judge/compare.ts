@@ -53,7 +53,8 @@ export class Comparison {
   #matches([name, value]: Field, actual: Field, isAfterFault: boolean): boolean {
     if (name !== actual[0]) return false;
     if (!FIELDS_WITH_IDS.has(name)) return value === actual[1];
-    const [stock, gateway] = [value.split(ID), actual[1].split(ID)];
+    const stock = value.split(ID);
+    const gateway = actual[1].split(ID);
     return (
       stock.length === gateway.length &&
       stock.every((part, at) =>

@@ -113,7 +113,8 @@ function misplacedError(
   { script, at }: ScriptedSession,
   exchanges: readonly Exchange[],
 ): Finding | undefined {
-  const [unwitting, repeated] = [unwittingWrite(exchanges), repeatedAbort(exchanges)];
+  const unwitting = unwittingWrite(exchanges);
+  const repeated = repeatedAbort(exchanges);
   let aborts = 0;
   for (const [index, { step, response, end }] of exchanges.entries()) {
     const text = `Step ${index + 1}: ${formatStep(step)}\n  gateway: ${response.at(-1)?.join(' ')}`;

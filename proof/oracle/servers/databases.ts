@@ -64,7 +64,8 @@ export class Databases {
     family.idleRounds = 0;
     const free = family.free.pop();
     if (free !== undefined) return free;
-    const [database, { user }] = [this.#name(), family];
+    const database = this.#name();
+    const { user } = family;
     await root.query(`GRANT ALL ON ${database}.* TO ${user}`);
     return { database, user, family };
   }

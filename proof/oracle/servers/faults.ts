@@ -24,7 +24,10 @@ async function waitingCommits(root: Connection, expected: number): Promise<numbe
       (thread) =>
         thread[1]?.startsWith('oracle_') && /handler commit|semi-sync/.test(thread[6] ?? ''),
     );
-    if (waiting.length > count) [count, quietPolls] = [waiting.length, 0];
+    if (waiting.length > count) {
+      count = waiting.length;
+      quietPolls = 0;
+    }
     await sleep(30);
   }
   return count;

@@ -7,7 +7,8 @@ import { HOST } from './network.ts';
 import { newProcess } from './timeline.ts';
 
 /** How long the service waits for one write, and for one look at a member, ms. */
-const [WRITE_MS, LOOK_MS] = [1000, 300];
+const WRITE_MS = 1000;
+const LOOK_MS = 300;
 /** Between two looks for the primary, ms. */
 const AGAIN_MS = 50;
 /** A request is given up after so long, ms. */
@@ -71,7 +72,8 @@ export class Clients {
       await this.#sleep(this.#random.between(0.5, 1.5) * pauseMs);
       const begun = this.#world.timeline.now;
       this.watch?.('begins a write', writer);
-      let [isDone, mayTry] = [false, true];
+      let isDone = false;
+      let mayTry = true;
       while (!isDone && mayTry && this.#world.timeline.now - begun < GIVE_UP_MS) {
         session ??= await this.#findPrimary();
         if (session === undefined) await this.#sleep(AGAIN_MS);

@@ -15,7 +15,9 @@ export interface Way {
 }
 
 /** How long a packet is on its way, ms: nearly always little, now and then much. */
-const [FAST_MS, SLOW_MS, SLOW_CHANCE] = [0.6, 40, 0.004];
+const FAST_MS = 0.6;
+const SLOW_MS = 40;
+const SLOW_CHANCE = 0.004;
 /** After a cut is healed, lost packets are sent again within this, ms. */
 const AGAIN_MS = 250;
 

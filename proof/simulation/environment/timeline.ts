@@ -109,7 +109,8 @@ export class Timeline {
 
   /** After all that comes at the same time. */
   #add(entry: Entry): void {
-    let [low, high] = [0, this.#entries.length];
+    let low = 0;
+    let high = this.#entries.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if ((this.#entries[middle]?.time ?? 0) > entry.time) low = middle + 1;

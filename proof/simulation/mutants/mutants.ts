@@ -367,7 +367,7 @@ const TRUST: readonly Mutant[] = [
         'if (missing.length > 0 || first === undefined)',
         'if (first === undefined)',
       ),
-      decide('decide', 'if (!initialised || wasBegun)', 'if (there.length > 0)'),
+      decide('decide', 'if (!initialized || wasBegun)', 'if (there.length > 0)'),
       act(
         'first-start',
         'platform.members.map(',

@@ -5,7 +5,8 @@ import type { Handler, ModelMember, Mysqld, World } from '../model.ts';
 /** Under `overload`, commits and the status finish only this often, ms. */
 const QUEUE_MS = 4500;
 /** Under `starvation`, mysqld runs and stands still in turn, ms. */
-const [RUNS_MS, STARVES_MS] = [1500, 2500];
+const RUNS_MS = 1500;
+const STARVES_MS = 2500;
 const SESSIONS = 500;
 
 type Kind = 'busy' | 'overload' | 'starvation';

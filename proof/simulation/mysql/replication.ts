@@ -8,7 +8,8 @@ import { lastHeartbeat, MORE_GTIDS, PURGED } from './stream.ts';
 import type { Transaction } from './transaction.ts';
 
 /** SOURCE_CONNECT_RETRY and replica_net_timeout of the members' settings, ms. */
-const [RETRY_MS, NET_TIMEOUT_MS] = [1000, 10_000];
+const RETRY_MS = 1000;
+const NET_TIMEOUT_MS = 10_000;
 
 export class SimulatedReplication implements Replication {
   readonly #mysqld: Mysqld;
@@ -225,7 +226,8 @@ export class SimulatedReplication implements Replication {
   #feed(stream: Stream): void {
     const { disk } = this.#mysqld.member;
     for (; stream.sent < disk.log.length; stream.sent += 1) {
-      const [transaction, index] = [disk.log[stream.sent], stream.sent];
+      const transaction = disk.log[stream.sent];
+      const index = stream.sent;
       if (transaction === undefined) continue;
       // What the replica had when it connected is not sent, and so not acknowledged either before
       // something after it is (tried: conformance).

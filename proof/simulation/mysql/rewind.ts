@@ -12,7 +12,8 @@ const KILL_MS = [1, 1000] as const;
 /** Fewer than the script lists at first, so that the operator has to ask for more. */
 const LISTED = 2;
 /** Of each transaction, and of its GTID event. */
-const [BYTES, GTID_BYTES] = [200, 69];
+const BYTES = 200;
+const GTID_BYTES = 69;
 
 /** The user variables of each mysqld: requests by member, and the operator's order. */
 const requests = new WeakMap<Mysqld, Map<ModelMember, string>>();

@@ -135,7 +135,10 @@ class ClientSession implements AdminSession {
   #statements = 0;
 
   constructor(process: Process, up: Way, mysqld: Mysqld, server: ServerSession) {
-    [this.#process, this.#up, this.#mysqld, this.#server] = [process, up, mysqld, server];
+    this.#process = process;
+    this.#up = up;
+    this.#mysqld = mysqld;
+    this.#server = server;
     const { promise, resolve } = Promise.withResolvers<Error>();
     this.lost = promise;
     this.#tellLost = resolve;

@@ -252,7 +252,7 @@ const UNLOCKED: readonly (readonly [beginning: string, Handler])[] = [
   ['WRITE', write],
 ];
 
-type Known = readonly ['question' | 'change' | 'unlocked', Handler];
+type Known = readonly ['query' | 'change' | 'unlocked', Handler];
 
 /** What each statement is, by its text: the same ones are sent again and again. */
 const known = new Map<string, Known>();
@@ -260,7 +260,7 @@ const known = new Map<string, Known>();
 function knownAs(sql: string): Known {
   const isIt = ([beginning]: readonly [string, Handler]): boolean => sql.startsWith(beginning);
   const [request, change, unlocked] = [REQUESTS, CHANGES, UNLOCKED].map((all) => all.find(isIt));
-  if (request !== undefined) return ['question', request[1]];
+  if (request !== undefined) return ['query', request[1]];
   if (change !== undefined) return ['change', change[1]];
   if (unlocked !== undefined) return ['unlocked', unlocked[1]];
   throw new ModelError(
@@ -276,7 +276,7 @@ export function execute(mysqld: Mysqld, session: ServerSession, statement: State
   const [kind, handler] = found;
   if (mysqld.lockHolder === session)
     mysqld.member.respondedAt.set(session.toPeer.to, mysqld.world.timeline.now);
-  if (kind === 'question') {
+  if (kind === 'query') {
     handler(mysqld, session, statement);
     return;
   }

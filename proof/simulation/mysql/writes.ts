@@ -19,7 +19,8 @@ const MARK: Change = { kind: 'mark', key: undefined, row: undefined };
 
 function newTransaction(mysqld: Mysqld, change: Change): Transaction {
   const { uuid } = mysqld.member.disk;
-  const [number, loggedAt] = [mysqld.nextNumber(), mysqld.world.timeline.now];
+  const number = mysqld.nextNumber();
+  const loggedAt = mysqld.world.timeline.now;
   return { uuid, number, loggedAt, holders: 0, receivers: 0, kept: false, ...change };
 }
 

@@ -112,7 +112,8 @@ function show(): void {
   if (latest === undefined) return;
   const { now, line } = latest;
   const at = MIDNIGHT + now;
-  const [live, sample] = [traffic.sample(at, 500), traffic.sample(at, isSlow() ? 40 : 500)];
+  const live = traffic.sample(at, 500);
+  const sample = traffic.sample(at, isSlow() ? 40 : 500);
   draw(world, {
     at,
     now: at,
@@ -170,7 +171,8 @@ async function begin(start: Start | string): Promise<void> {
 
 async function frame(): Promise<void> {
   if (latest === undefined) return;
-  const [{ failover: run }, slow] = [world, isSlow()];
+  const { failover: run } = world;
+  const slow = isSlow();
   if (slow && run !== null) {
     const ms = watched.beganAt === run.beganAt ? watched.ms : 0;
     watched = { beganAt: run.beganAt, ms: ms + FRAME_MS };

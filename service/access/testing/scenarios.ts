@@ -20,7 +20,10 @@ export interface SecuredStack {
 }
 
 const newToken = (): string => randomBytes(32).toString('hex');
-const [OLD, NEW, OTHER, WRONG] = [newToken(), newToken(), newToken(), newToken()];
+const OLD = newToken();
+const NEW = newToken();
+const OTHER = newToken();
+const WRONG = newToken();
 
 /** The token file to start with. */
 export const FIRST_TOKENS = `shop: ${OLD} ${NEW}\nreports: ${OTHER}\n`;

@@ -29,7 +29,8 @@ export class VirtualTime {
   after(ms: number, act: () => void, owner?: string): void {
     const event = { at: this.#now + Math.max(0, ms), owner, act };
     // Many time-outs lie far ahead: a search from either end took a third of the whole test.
-    let [from, to] = [0, this.#events.length];
+    let from = 0;
+    let to = this.#events.length;
     while (from < to) {
       const middle = (from + to) >> 1;
       if ((this.#events[middle]?.at ?? 0) <= event.at) from = middle + 1;

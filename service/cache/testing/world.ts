@@ -262,7 +262,9 @@ class Client {
     const quiet = webs[Math.floor(time.now() / QUIET_MS) % webs.length];
     const asked = webs.filter((one) => one !== quiet);
     const web = asked[Math.floor(time.random() * asked.length)] as Web;
-    const [key, newest, asks] = [someKey(time.random), time.random() < 0.1, time.random() < 0.5];
+    const key = someKey(time.random);
+    const newest = time.random() < 0.1;
+    const asks = time.random() < 0.5;
     const own = asks ? this.#own : undefined;
     const over = new AbortController();
     time.after(1500, () => over.abort(new Error('too late')));

@@ -84,7 +84,8 @@ test('before a handover, all rows go to shard 0', LIMIT, async (t) => {
 });
 
 test('shard 1 is added while replicas lag and a process is frozen', LIMIT, async (t) => {
-  const [lagging, frozenKey] = [keyThrough('lagging', '1'), keyThrough('frozen', '1')];
+  const lagging = keyThrough('lagging', '1');
+  const frozenKey = keyThrough('frozen', '1');
   using a = await sqlOn(heir);
   using b = await sqlOn(follower);
   const onReplicas = (sql: string) => Promise.all([a.query(sql), b.query(sql)]);
@@ -92,7 +93,8 @@ test('shard 1 is added while replicas lag and a process is frozen', LIMIT, async
   await onReplicas('LOCK TABLES property READ');
   const laggingId = await create(2, lagging);
 
-  const [routed, thawed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const routed = Promise.withResolvers<void>();
+  const thawed = Promise.withResolvers<void>();
   const frozen = create(2, frozenKey, async (db, limits) => {
     routed.resolve();
     await thawed.promise;

@@ -94,7 +94,9 @@ for (const [name, url] of Object.entries({ nginx: edge, Koa: web.url })) {
     assert.deepEqual(outcome(await line(8192)), [404, 'NOT_FOUND']);
     assert.deepEqual(outcome(await line(8193)), [414, 'URL_TOO_LONG']);
 
-    const [a, b, c] = ['a'.repeat(8000), 'b'.repeat(8000), 'c'.repeat(400)];
+    const a = 'a'.repeat(8000);
+    const b = 'b'.repeat(8000);
+    const c = 'c'.repeat(400);
     assert.equal((await ask(url, PATH, { headers: { a, b } })).status, 200);
     const tooMany = await ask(url, PATH, { headers: { a, b, c } });
     assert.deepEqual(outcome(tooMany), [431, 'HEADERS_TOO_LARGE']);

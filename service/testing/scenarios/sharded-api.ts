@@ -61,7 +61,8 @@ test('seeded requests give the same rows on three shards as on one', LIMIT, asyn
   await onAllShards('DELETE FROM property');
   const webs = await Promise.all([startWeb(t, 3), startWeb(t, 3), startWeb(t, 1, only(single))]);
   const urls = webs.map(({ url }) => url);
-  const [sharded, plain] = [browser(urls.slice(0, 2)), browser(urls.slice(2))];
+  const sharded = browser(urls.slice(0, 2));
+  const plain = browser(urls.slice(2));
   const random = randomFrom(30);
   const below = (count: number): number => Math.floor(random() * count);
   const paths: (readonly string[])[] = [];

@@ -21,7 +21,8 @@ async function readiness({ url }: TestWeb, agent: Agent): Promise<readonly unkno
 }
 
 test('SIGTERM under load fails no request through nginx, and ends the process', LIMIT, async () => {
-  const [stopped, other] = [await stack.startWeb('stopped'), await stack.startWeb('other')];
+  const stopped = await stack.startWeb('stopped');
+  const other = await stack.startWeb('other');
   await canWrite(stopped);
   const end = startLoad([await stack.startEdge([stopped, other])], { writers: 4, readers: 8 });
   await sleep(500);

@@ -100,7 +100,8 @@ const peersOf = ({ config }: StackParts, name: string): readonly number[] =>
 
 function repairOf(parts: StackParts, index: number): MemberRepair {
   const { dataDir } = parts;
-  const [paths, name] = [pathsIn(dataDir), `mysql-${index}`];
+  const paths = pathsIn(dataDir);
+  const name = `mysql-${index}`;
   return new MemberRepair({
     directory: memberDirectory(paths.process(name)),
     logFile: paths.log(name),

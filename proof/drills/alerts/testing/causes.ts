@@ -118,7 +118,8 @@ const applierBlocked = (fired: Fired): Fault =>
 
 const receiverStopped = (fired: Fired): Fault =>
   inSteps(async (stage, steps) => {
-    const [source, victim] = [await primary(stage), await replica(stage)];
+    const source = await primary(stage);
+    const victim = await replica(stage);
     const backlog = { replica: victim.name, source: source.name, forMs: 3000 };
     await using _paused = await buildBacklog(stage, backlog, steps);
     steps.saw(await fired());

@@ -15,7 +15,8 @@ export class Browser {
   readonly #cookies = new Map<string, string>();
 
   constructor(origin: string, server: Child) {
-    [this.#origin, this.#server] = [origin, server];
+    this.#origin = origin;
+    this.#server = server;
     server.process.stdout.resume();
   }
 

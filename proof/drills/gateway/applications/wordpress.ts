@@ -48,7 +48,8 @@ export async function findWordpress(): Promise<string> {
 
 /** Runs the web installer, and logs in. @returns the nonce for the REST API */
 async function install(browser: Browser): Promise<string> {
-  const [user, password] = ['drill', randomUUID()];
+  const user = 'drill';
+  const password = randomUUID();
   const page = await browser.request('/wp-admin/install.php?step=2', 200, {
     weblog_title: 'Drill',
     user_name: user,

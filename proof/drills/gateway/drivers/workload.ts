@@ -47,7 +47,9 @@ function roundOf(session: DriverSession, table: string): Client['round'] {
         return [{ rows: value === 0 ? [] : [[id, row, value]] }];
       });
 
-    const [first, second, third] = [newRow(), newRow(), newRow()];
+    const first = newRow();
+    const second = newRow();
+    const third = newRow();
     const firstId = await create(first);
     await send([{ action: 'replace', row: first, id: firstId, value: 2 }], async () => {
       await increment(firstId);

@@ -85,7 +85,8 @@ async function writeAlone(first: Connection): Promise<void> {
 /** One connection of a pool that checks only the age at a checkout. */
 async function writeRecycling(first: Connection, slot: number): Promise<void> {
   const lifetimeMs = 20_000 - slot * 1500;
-  let [connection, openedAt] = [first, performance.now()];
+  let connection = first;
+  let openedAt = performance.now();
   while (!stopping.signal.aborted) {
     if (performance.now() - openedAt > lifetimeMs) {
       connection.destroy();

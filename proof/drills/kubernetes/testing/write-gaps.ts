@@ -30,7 +30,8 @@ async function measure(): Promise<readonly DrillFigures[]> {
 function compare(figures: readonly DrillFigures[], baseline: readonly DrillFigures[]): void {
   for (const drill of DRILLS) {
     const [now, before] = [figures, baseline].map((all) => all.find((one) => one.drill === drill));
-    const [gapMs, baselineMs] = [now?.writeGap[0] ?? NaN, before?.writeGap[0] ?? NaN];
+    const gapMs = now?.writeGap[0] ?? NaN;
+    const baselineMs = before?.writeGap[0] ?? NaN;
     const ratio = gapMs / baselineMs;
     const isPassed = ratio <= MAX_RATIO && now?.failed === 0;
     if (!isPassed) process.exitCode = 1;

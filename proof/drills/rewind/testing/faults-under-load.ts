@@ -29,7 +29,8 @@ export interface Target {
 const MEMBERS = ['mysql-0', 'mysql-1', 'mysql-2'];
 const KINDS = ['kill', 'freeze', 'partition'] as const;
 type Kind = (typeof KINDS)[number];
-const [WAIT_MS, POLL_MS] = [300_000, 250];
+const WAIT_MS = 300_000;
+const POLL_MS = 250;
 /** A supervisor delays the restart of a member that fails again at once. */
 const BETWEEN_FAULTS_MS = 3000;
 
@@ -116,7 +117,8 @@ async function injectAll(
     const enough = writers.acknowledged.length + 200;
     await sleep(BETWEEN_FAULTS_MS);
     await waitFor('more writes', () => writers.acknowledged.length > enough, WAIT_MS);
-    const [primary, began] = [await healthy(target), Date.now()];
+    const primary = await healthy(target);
+    const began = Date.now();
     await inject(target, kind, primary);
     await healthy(target);
     const now = await uuids();

@@ -2,7 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { SqlSession } from '../../../harness/sql.ts';
 
 const WRITERS = 16;
-const [DDL_PAUSE_MS, RECONNECT_MS, STATEMENT_MS] = [100, 200, 60_000];
+const DDL_PAUSE_MS = 100;
+const RECONNECT_MS = 200;
+const STATEMENT_MS = 60_000;
 
 export const TABLES = [
   'CREATE TABLE shop.written (id SERIAL PRIMARY KEY, n INT NOT NULL)',
