@@ -23,7 +23,10 @@ const HARMLESS = {
   'DROP TEMPORARY TABLE IF EXISTS scratch': 1213,
 };
 
-/** What a client sends next without autocommit, if it ignores every error, and the outcomes. */
+/**
+ * Statements that a client without autocommit sends after the abort if it ignores every error, with
+ * the expected outcome of each.
+ */
 const SEQUELS: readonly Readonly<Record<string, number | string>>[] = [
   { 'SELECT LAST_INSERT_ID()': 1213, 'TABLE wallet': 1213, COMMIT: 1213 },
   { 'DROP TEMPORARY TABLE IF EXISTS scratch': 1213, 'TABLE wallet': 1213, COMMIT: 1213 },
@@ -46,7 +49,7 @@ async function outcomes(connection: Connection, statements: readonly string[]) {
   return seen;
 }
 
-test('an aborted transaction never commits in part', async (t) => {
+test('an aborted transaction is never partially committed', async (t) => {
   await bed.startGateway(0);
   const observer = await session(
     'CREATE TABLE wallet (id INT, side INT, PRIMARY KEY (id, side))',
@@ -89,45 +92,54 @@ test('an aborted transaction never commits in part', async (t) => {
   await bed.fail('SIGKILL');
 
   for (const { begin, sql, outcome, ignoring, retrying } of cases) {
-    await t.test(`after ${begin}, if the client ignores the error of ${sql}`, async () => {
-      const { connection, second, sides } = ignoring;
-      const seen = await outcomes(connection, [sql, 'SELECT 1 FROM wallet', second, 'COMMIT']);
-      assert.deepEqual([seen[0], seen[2]], [outcome, 1213]);
-      assert.deepEqual(await sides(), []);
-    });
-    await t.test(`after ${begin}, if it retries at ${sql} without a ROLLBACK`, async () => {
-      const { connection, first, second, sides } = retrying;
-      const rest = [sql, second, 'COMMIT'];
-      let last = await outcomeOf(run(connection, ...rest));
-      for (let retries = 0; last === 1213 && retries < 3; retries += 1)
-        last = await outcomeOf(run(connection, ...first, ...rest));
-      assert.deepEqual([last, await sides()], ['ok', [1, 2]]);
-    });
+    await t.test(
+      `after ${begin}, nothing commits if the client ignores the error of ${sql}`,
+      async () => {
+        const { connection, second, sides } = ignoring;
+        const seen = await outcomes(connection, [sql, 'SELECT 1 FROM wallet', second, 'COMMIT']);
+        assert.deepEqual([seen[0], seen[2]], [outcome, 1213]);
+        assert.deepEqual(await sides(), []);
+      },
+    );
+    await t.test(
+      `after ${begin}, a retry without a ROLLBACK commits all rows of a transaction with ${sql}`,
+      async () => {
+        const { connection, first, second, sides } = retrying;
+        const rest = [sql, second, 'COMMIT'];
+        let last = await outcomeOf(run(connection, ...rest));
+        for (let retries = 0; last === 1213 && retries < 3; retries += 1)
+          last = await outcomeOf(run(connection, ...first, ...rest));
+        assert.deepEqual([last, await sides()], ['ok', [1, 2]]);
+      },
+    );
   }
   for (const { sequel, connection, sides } of sequels)
     await t.test(Object.keys(sequel).join('; '), async () => {
       assert.deepEqual(await outcomes(connection, Object.keys(sequel)), Object.values(sequel));
       assert.deepEqual(await sides(), []);
     });
-  await t.test('error 1213 chains no transaction, which would hold later writes', async () => {
-    const { connection, second, sides } = chaining;
-    const seen = await outcomes(connection, ["SET completion_type = 'CHAIN'", second, second]);
-    assert.deepEqual([seen, await sides()], [['ok', 1213, 'ok'], [2]]);
-  });
-  await t.test('reads from two snapshots do not commit', async () => {
+  await t.test(
+    'with completion_type = CHAIN, error 1213 does not start a new transaction',
+    async () => {
+      const { connection, second, sides } = chaining;
+      const seen = await outcomes(connection, ["SET completion_type = 'CHAIN'", second, second]);
+      assert.deepEqual([seen, await sides()], [['ok', 1213, 'ok'], [2]]);
+    },
+  );
+  await t.test('COMMIT fails if the transaction has read from two snapshots', async () => {
     const seen = await outcomes(reading, ['TABLE wallet', 'TABLE wallet', 'COMMIT']);
     assert.deepEqual(seen, [1213, 'ok', 1213]);
   });
-  await t.test('if a function would write the rest', async () => {
+  await t.test('a SELECT gets error 1213 if it calls a function that writes', async () => {
     const { connection, id, sides } = calling;
     const seen = await outcomes(connection, ['TABLE wallet', `SELECT credit(${id})`]);
     assert.deepEqual([seen, await sides()], [[1213, 1213], []]);
   });
-  await t.test('a ROLLBACK succeeds before other statements in its query', async () => {
+  await t.test('a ROLLBACK at the start of a multi-statement query ends the abort', async () => {
     await outcomes(resetting, ['ROLLBACK; SET autocommit = 1', 'INSERT INTO wallet VALUES (0, 2)']);
     assert.deepEqual(await rows(observer, 'SELECT side FROM wallet WHERE id = 0'), [[2]]);
   });
-  await t.test('after a second failover', async () => {
+  await t.test('COMMIT still gets error 1213 after a second failover', async () => {
     await run(twice[0].connection, 'SELECT UUID()');
     await outcomes(twice[1].connection, ['TABLE wallet', 'SELECT UUID() FROM wallet']);
     await bed.fail('SIGKILL');
@@ -136,7 +148,7 @@ test('an aborted transaction never commits in part', async (t) => {
   });
 });
 
-test('a write that finds a table full continues on the next primary', async () => {
+test('a write that gets a table-full error is retried on the next primary', async () => {
   const [{ uuid }] = (await bed.asRoot('SELECT @@server_uuid AS uuid')) as [{ uuid: string }];
   const alone = await session(
     'CREATE TABLE crate (id INT PRIMARY KEY)',

@@ -8,29 +8,29 @@ import { errorPacket, integer, join, lengthEncoded, queryPacket } from './protoc
 import { readResponse, type Response } from './protocol/response.ts';
 import { Wire } from './protocol/wire.ts';
 
-/** How a client logged in. The password stays in memory. */
+/** A client's login details. The password is kept in memory only. */
 export interface Account {
   readonly user: Buffer;
   readonly password: Buffer;
   readonly collation: number;
   /** Whether the client's own connection is encrypted. */
   readonly isEncrypted: boolean;
-  /** Its connection attributes, as it has sent them. */
+  /** The connection attributes, exactly as the client sent them. */
   readonly attributes?: Buffer | undefined;
 }
 
 export interface BackendLogin {
   readonly account: Account;
-  /** The client's choice of capabilities. */
+  /** The optional capability flags that the client has chosen. */
   readonly choices: number;
   readonly schema: Buffer;
-  /** CA certificates (PEM). With them, TLS is required. */
+  /** CA certificates (PEM). TLS is required unless this is empty. */
   readonly ca: string;
 }
 
 const MAX_PACKET_BYTES = 2 ** 30;
 
-/** By the CA certificates of each shard, which are slow to parse. */
+/** TLS contexts, cached by a shard's CA certificates because those are slow to parse. */
 const secureContexts = new Map<string, SecureContext>();
 
 function trusting(ca: string): SecureContext {
@@ -39,7 +39,10 @@ function trusting(ca: string): SecureContext {
   return context;
 }
 
-/** MySQL also asks for another plugin if the user does not exist: it picks one at random. */
+/**
+ * The error for a member's request to switch the authentication plugin. MySQL also sends that
+ * request for an unknown user, with a random plugin.
+ */
 function otherPlugin(user: Buffer): ServerError {
   const message = `Access denied for user '${user.toString()}' (no such account with ${AUTH_PLUGIN})`;
   return new ServerError(errorPacket(ERRNO.accessDenied, '28000', message));
@@ -48,7 +51,7 @@ function otherPlugin(user: Buffer): ServerError {
 /** One connection to a member, with a client's account. */
 export class Backend extends Wire {
   readonly member: Member;
-  /** From the greeting. The version is a number such as 90704. */
+  /** Both values come from the member's greeting. The version is a number such as 90704. */
   connectionId = 0;
   version = 0;
 
@@ -98,13 +101,19 @@ export class Backend extends Wire {
     if (packet[0] !== HEADER.ok) throw new ProtocolError('The response to a login is malformed');
   }
 
-  /** Runs a statement of the gateway's own. @throws ServerError, ConnectionLost */
+  /**
+   * Runs one of the gateway's own statements.
+   * @throws ServerError, ConnectionLost
+   */
   query(sql: string): Promise<Response> {
     this.send([queryPacket(sql)]);
     return this.succeeded();
   }
 
-  /** Runs several in one round trip. @throws ServerError, ConnectionLost */
+  /**
+   * Runs several statements in one round trip.
+   * @throws ServerError, ConnectionLost
+   */
   async queries(statements: readonly string[]): Promise<readonly Response[]> {
     this.send(statements.map(queryPacket));
     const responses: Response[] = [];
@@ -114,7 +123,10 @@ export class Backend extends Wire {
     return responses;
   }
 
-  /** Reads the response to such a statement. @throws ServerError, ConnectionLost */
+  /**
+   * Reads the next response, and throws if it is an error.
+   * @throws ServerError, ConnectionLost
+   */
   async succeeded(): Promise<Response> {
     const response = await readResponse(this, { type: COM.query, status: 0 });
     if (response.error !== undefined) throw response.error;
@@ -135,7 +147,7 @@ export class Backend extends Wire {
     this.destroy();
   }
 
-  /** @param nonce for RSA; undefined on TLS */
+  /** @param nonce the nonce for RSA encryption, or undefined on a TLS connection */
   async #sendPassword(password: Buffer, nonce: Buffer | undefined): Promise<void> {
     if (nonce === undefined) return this.reply([password]);
     this.reply([Buffer.of(AUTH.requestPublicKey)]);

@@ -9,9 +9,11 @@ import { SessionEnded } from './errors.ts';
 import { isReplaced, runOn } from './primary.ts';
 import { BARRIER_TABLE, OPENED, RECORD_EPOCH, WITHDRAW } from './procedures/barrier.ts';
 
-/** For the replays of all gateways. */
+/** The longest time that the barrier waits for the replays of all gateways. */
 const DEADLINE_MS = 10_000;
-/** The wait ends sooner if no replay advances, or another gateway does not appear, for so long. */
+/**
+ * The wait ends early if no replay makes progress, or another gateway stays absent, for this long.
+ */
 const STALL_MS = 3000;
 const POLL_MS = 5;
 const RETRY_MS = 50;
@@ -30,7 +32,7 @@ interface Row {
 /** The sessions on a gateway's write port. */
 export interface Replayers {
   readonly exist: () => boolean;
-  /** Whether one has a transaction whose locks it has yet to regain. */
+  /** Whether any session has a transaction that has yet to regain its locks in this epoch. */
   readonly mustReplayIn: (epoch: number) => boolean;
 }
 
@@ -45,9 +47,9 @@ const openedIn = (rows: readonly Row[]): number =>
   rows.find(({ gateway }) => gateway === OPENED)?.epoch ?? 0;
 
 /**
- * Lets the replays of all gateways regain their rows and IDs before any gateway admits a statement.
- * The opening is a replicated row, so a late replay always learns that it is late. The timeouts
- * decide only how many are.
+ * After a failover, holds back new statements on all gateways until the replayed transactions have
+ * regained their row locks and AUTO_INCREMENT IDs. Opening the barrier writes a replicated row, so
+ * a late replay always detects that it is late. The timeouts affect only how many replays are late.
  */
 export class ReplayBarrier {
   readonly #options: Options;
@@ -76,7 +78,10 @@ export class ReplayBarrier {
     await unlessAborted(this.#join(primary), hold.signal);
   }
 
-  /** The other gateways wait for this one, even if its clients are idle or gone. */
+  /**
+   * Joins or withdraws from the barrier of a new primary. The other gateways wait for this gateway
+   * even if its clients are idle or gone.
+   */
   followPrimary(): void {
     const primary = this.#options.topology.primary();
     if (primary === undefined || primary.epoch <= this.#followedEpoch) return;
@@ -85,8 +90,8 @@ export class ReplayBarrier {
   }
 
   /**
-   * Spares the other gateways the wait for this one. Never rejects.
-   * @param latest epoch to withdraw from; by default the current one
+   * Deletes this gateway's row, so that the other gateways do not wait for it. Never rejects.
+   * @param latest the latest epoch to withdraw from; by default the current epoch
    */
   async withdraw(latest?: number): Promise<void> {
     const { topology, index } = this.#options;
@@ -96,12 +101,12 @@ export class ReplayBarrier {
     await runOn(topology, primary, sql, WITHDRAW_MS).catch(() => undefined);
   }
 
-  /** A session has made progress in its recovery. */
+  /** Records that a session's recovery has made progress, which restarts the stall timeout. */
   advanced(): void {
     this.#advancedAt = performance.now();
   }
 
-  /** Whether it is proven that no gateway has admitted a statement after the epoch. */
+  /** Whether it is certain that no gateway has admitted a statement in an epoch after `epoch`. */
   async isClosedSince(epoch: number, primary: Primary): Promise<boolean> {
     const endsAt = performance.now() + DEADLINE_MS;
     while (this.#openEpoch <= epoch && performance.now() < endsAt) {
@@ -157,8 +162,9 @@ export class ReplayBarrier {
       elapsedMs < (row.isPresent === 1 ? DEADLINE_MS : STALL_MS);
     const isEnrolled = rows.some((row) => row.gateway === index && row.epoch === epoch);
     if (opened === epoch) {
-      // A dump can hold the global read lock until its other sessions are admitted. Without the
-      // row, the others do not wait for this gateway's next replays, which at worst roll back.
+      // A dump tool can hold the global read lock until its other sessions are admitted, so do not
+      // wait long for this write. Without the row, the other gateways do not wait for this
+      // gateway's next replays, which at worst roll back.
       if (!isEnrolled) await Promise.race([this.#enroll(primary), sleep(ENROLL_MS)]);
       this.#openEpoch = Math.max(this.#openEpoch, epoch);
     } else if (!isEnrolled) await record(index);

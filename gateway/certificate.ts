@@ -2,7 +2,7 @@ import { createSecureContext, type SecureContext } from 'node:tls';
 import type { Log } from '../mysql-client/log.ts';
 import { readCertificate, type PemFiles } from '../servers/certificate.ts';
 
-/** The certificate for clients. New connections get a renewed one, without a restart. */
+/** The TLS certificate for clients. After a renewal, new connections use it without a restart. */
 export class ServedCertificate {
   #files: PemFiles;
   readonly #log: Log;
@@ -22,7 +22,10 @@ export class ServedCertificate {
     return this.#context;
   }
 
-  /** Serves other files from now on. @throws Problem when they are not usable */
+  /**
+   * Switches to other certificate and key files.
+   * @throws Problem when the files are not usable
+   */
   use(files: PemFiles): void {
     if (files.certificate === this.#files.certificate && files.key === this.#files.key) return;
     readCertificate(files);
@@ -30,7 +33,7 @@ export class ServedCertificate {
     this.refresh();
   }
 
-  /** Reads the files again. While they are not usable, the previous certificate stays. */
+  /** Reloads the files. While they are not usable, the previous certificate stays in use. */
   refresh(): void {
     try {
       const { pem, summary } = readCertificate(this.#files);

@@ -1,4 +1,7 @@
-/** Runs one query at a time. Each caller gets the result of one that began after its call. */
+/**
+ * Lets concurrent callers share a query, with one execution at a time. Each caller gets the result
+ * of an execution that began after its call.
+ */
 export function coalesced<T>(query: () => Promise<T>): () => Promise<T> {
   let running: Promise<unknown> = Promise.resolve();
   let next: Promise<T> | undefined;

@@ -52,7 +52,7 @@ async function mysqlClient(options: readonly string[], sql: string): Promise<str
   return (await running).stdout;
 }
 
-/** Resolves when the member has inserted the first rows of a file that has not ended. */
+/** Starts a LOAD DATA LOCAL from an open stream, and waits until the first rows are inserted. */
 async function startLoad(connection: Connection, name: string, prefix = '') {
   const observer = await session('SET SESSION TRANSACTION ISOLATION LEVEL READ UNCOMMITTED');
   const file = new PassThrough();
@@ -138,7 +138,7 @@ for (const algorithm of ['zlib', 'zstd'])
     },
   );
 
-test('files are loaded among several statements', OPTIONS, async () => {
+test('LOAD DATA LOCAL and LOAD XML LOCAL work in a multi-statement query', OPTIONS, async () => {
   await allowFiles();
   await session(table('several'));
   const files: Record<string, string> = { file: '1\nx\n', xml: '<row n="3"/>' };
@@ -155,7 +155,7 @@ test('files are loaded among several statements', OPTIONS, async () => {
 });
 
 test(
-  'nothing is loaded for a client that vanishes in the middle of its file',
+  'no rows are loaded if the client disconnects in the middle of its file',
   OPTIONS,
   async () => {
     await allowFiles();
@@ -228,60 +228,67 @@ test('a switchover after a password change locks no account', OPTIONS, async () 
   }
 });
 
-test('without tags, only a commit in doubt closes its connection', OPTIONS, async (t) => {
-  await bed.primary();
-  const tagged = await session(
-    table('doubt'),
-    table('waited'),
-    'INSERT INTO waited VALUES (1, 0)',
-    'CREATE FUNCTION adds() RETURNS INT BEGIN INSERT INTO doubt (n) VALUES (2); RETURN 1; END',
-    'CREATE VIEW adding AS SELECT adds()',
-  );
-  await withoutTags(t);
-  const idle = await session('INSERT INTO waited VALUES (2, 0)');
-  const open = await session('BEGIN', 'UPDATE waited SET n = n + 1 WHERE id = 1');
-  const waiting = [];
-  for (const sql of [
-    'UPDATE waited SET n = n + 10 WHERE id = 1',
-    'SELECT n FROM waited WHERE id = 1 FOR SHARE',
-  ]) {
-    waiting.push(outcomeOf((await session()).query(sql)));
-    await untilRunning(idle, sql);
-  }
-  const committing = [
-    [await session(), 'INSERT INTO doubt (n) VALUES (1)'],
-    [await session(), 'SELECT * FROM adding'],
-    [await session('BEGIN', 'INSERT INTO doubt (n) VALUES (3)'), 'COMMIT'],
-    [await session('BEGIN', 'INSERT INTO doubt (n) VALUES (4)'), 'BEGIN'],
-    [await session('SET autocommit = 0', 'INSERT INTO doubt (n) VALUES (5)'), 'SET autocommit = 1'],
-    [
-      await run(await bed.connect({ multipleStatements: true }), 'SET autocommit = 0'),
-      'INSERT INTO doubt (n) VALUES (6); SET autocommit = 1',
-    ],
-  ] as const;
-  const primary = await bed.primary();
-  const replicas = bed.cluster.members.filter((one) => one !== primary);
-  const root = await primary.connectAsRoot();
-  let inDoubt: Promise<unknown>[] = [];
-  await bed.fail('SIGKILL', async () => {
-    await Promise.all(replicas.map((one) => one.freeze()));
-    inDoubt = committing.map(([connection, sql]) => outcomeOf(connection.query(sql)));
-    const count = `SELECT COUNT(*) FROM performance_schema.processlist
+test(
+  'without GTID tags, a failover closes a connection only if its commit is in doubt',
+  OPTIONS,
+  async (t) => {
+    await bed.primary();
+    const tagged = await session(
+      table('doubt'),
+      table('waited'),
+      'INSERT INTO waited VALUES (1, 0)',
+      'CREATE FUNCTION adds() RETURNS INT BEGIN INSERT INTO doubt (n) VALUES (2); RETURN 1; END',
+      'CREATE VIEW adding AS SELECT adds()',
+    );
+    await withoutTags(t);
+    const idle = await session('INSERT INTO waited VALUES (2, 0)');
+    const open = await session('BEGIN', 'UPDATE waited SET n = n + 1 WHERE id = 1');
+    const waiting = [];
+    for (const sql of [
+      'UPDATE waited SET n = n + 10 WHERE id = 1',
+      'SELECT n FROM waited WHERE id = 1 FOR SHARE',
+    ]) {
+      waiting.push(outcomeOf((await session()).query(sql)));
+      await untilRunning(idle, sql);
+    }
+    const committing = [
+      [await session(), 'INSERT INTO doubt (n) VALUES (1)'],
+      [await session(), 'SELECT * FROM adding'],
+      [await session('BEGIN', 'INSERT INTO doubt (n) VALUES (3)'), 'COMMIT'],
+      [await session('BEGIN', 'INSERT INTO doubt (n) VALUES (4)'), 'BEGIN'],
+      [
+        await session('SET autocommit = 0', 'INSERT INTO doubt (n) VALUES (5)'),
+        'SET autocommit = 1',
+      ],
+      [
+        await run(await bed.connect({ multipleStatements: true }), 'SET autocommit = 0'),
+        'INSERT INTO doubt (n) VALUES (6); SET autocommit = 1',
+      ],
+    ] as const;
+    const primary = await bed.primary();
+    const replicas = bed.cluster.members.filter((one) => one !== primary);
+    const root = await primary.connectAsRoot();
+    let inDoubt: Promise<unknown>[] = [];
+    await bed.fail('SIGKILL', async () => {
+      await Promise.all(replicas.map((one) => one.freeze()));
+      inDoubt = committing.map(([connection, sql]) => outcomeOf(connection.query(sql)));
+      const count = `SELECT COUNT(*) FROM performance_schema.processlist
       WHERE user = 'shop' AND state RLIKE 'semi-sync ACK|handler commit'`;
-    await waitFor('six waiting commits', async () => Number(await value(root, count)) === 6);
-    await primary.freeze();
-    await Promise.all(replicas.map((one) => one.thaw()));
-  });
-  assert.deepEqual(await Promise.all(inDoubt), Array(6).fill('closed'));
-  await open.query('COMMIT');
-  assert.deepEqual(await Promise.all(waiting), ['ok', 'ok']);
-  assert.deepEqual(await rows(idle, 'SELECT n FROM waited'), [[11], [0]]);
-  assert.deepEqual(await rows(idle, 'SELECT n FROM doubt GROUP BY n HAVING COUNT(*) > 1'), []);
-  assert.equal(await value(tagged, 'SELECT @@gtid_next'), 'AUTOMATIC');
-});
+      await waitFor('six waiting commits', async () => Number(await value(root, count)) === 6);
+      await primary.freeze();
+      await Promise.all(replicas.map((one) => one.thaw()));
+    });
+    assert.deepEqual(await Promise.all(inDoubt), Array(6).fill('closed'));
+    await open.query('COMMIT');
+    assert.deepEqual(await Promise.all(waiting), ['ok', 'ok']);
+    assert.deepEqual(await rows(idle, 'SELECT n FROM waited'), [[11], [0]]);
+    assert.deepEqual(await rows(idle, 'SELECT n FROM doubt GROUP BY n HAVING COUNT(*) > 1'), []);
+    assert.equal(await value(tagged, 'SELECT @@gtid_next'), 'AUTOMATIC');
+  },
+);
 
 slowTest(
-  'without tags, switchovers are invisible and no tagged GTID is added',
+  'without GTID tags, clients do not notice switchovers, and no tagged GTID is written',
   OPTIONS,
   async (t) => {
     await withoutTags(t);
@@ -339,7 +346,7 @@ slowTest('a load whose commit is in flight is not repeated', OPTIONS, async () =
 });
 
 slowTest(
-  'heartbeats keep a replica current only while it has applied everything',
+  'heartbeats show that a replica is current only if it has applied its whole relay log',
   OPTIONS,
   async () => {
     const primary = await bed.primary();
@@ -347,7 +354,7 @@ slowTest(
     await session(table('lagging'));
     await bed.configure({ GATEWAY_STALE_READ_SECONDS: '3' });
     await restartGateways({ MYSQL_MEMBERS: membersText([replica]) });
-    // The last commit becomes older than the limit.
+    // Wait until the last commit is older than the staleness limit.
     await sleep(3000);
     const reader = await bed.connect({ port: bed.readPort });
     const root = await run(await replica.connectAsRoot(), 'LOCK TABLES shop.lagging READ');

@@ -2,32 +2,33 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../mysql-client/connections.ts';
 import type { Topology } from '../mysql-client/topology.ts';
 
-/** Sessions that are waiting have a new primary to themselves for so long. */
+/** Idle sessions stay off a new primary for this long, so that waiting sessions reconnect first. */
 const HEAD_START_MS = 250;
 /** The pause after a move, as a multiple of its duration. The pace thus follows the member's load. */
 const PAUSE_FACTOR = 2;
-/** For a move, and for the pause after it. */
+/** Limits both the wait for one move and the pause after it. */
 const MAX_WAIT_MS = 500;
 
 /** An idle session that has lost its connection to a member. */
 export interface Detached {
-  /** Whether that member still serves clients. Never rejects. */
+  /** Whether the session's old member still serves clients. Never rejects. */
   readonly isMemberServing: () => Promise<boolean>;
-  /** It does not, so it has not closed the connection for a `KILL`. */
+  /** Called if the member no longer serves clients, which means that the session was not killed. */
   readonly memberHasFailed: () => void;
   /** Moves the session, or ends it. Never rejects. */
   readonly move: () => Promise<void>;
 }
 
 /**
- * Moves idle sessions slowly, one after the other, unless their next command does so first. They cannot
- * stay detached: an administrator must see them, and a changed password would close them.
+ * Reconnects idle sessions slowly, one at a time, unless a session's next command reconnects it
+ * first. They cannot stay detached: an administrator must be able to see them, and a password
+ * change would close them.
  */
 export class DetachedSessions {
   readonly #topology: Topology;
   readonly #isPaused: () => boolean;
   readonly #waiting = new Set<Detached>();
-  /** By member, the sessions for its next probe. */
+  /** For each member, the sessions that wait for the next probe to show why they were closed. */
   readonly #unexplained = new Map<string, Detached[]>();
   #isMoving = false;
   #reconnecting = 0;
@@ -37,24 +38,24 @@ export class DetachedSessions {
     this.#isPaused = isPaused;
   }
 
-  /** Whether a `KILL` could miss a session, because no member has its marks. */
+  /** Whether any session is detached or reconnecting, so that a `KILL` could not find it. */
   get exist(): boolean {
     return this.#waiting.size + this.#reconnecting > 0;
   }
 
-  /** Counts a session, idle or not, for as long as it logs in and restores its marks. */
+  /** Counts a session as reconnecting while it logs in and restores its marker variables. */
   reconnecting(): Disposable {
     this.#reconnecting += 1;
     return { [Symbol.dispose]: () => void (this.#reconnecting -= 1) };
   }
 
-  /** They still queue behind all other logins. */
+  /** Moves all detached sessions without pauses. They still queue behind all other logins. */
   moveAtOnce(): void {
     for (const session of this.#waiting) void session.move();
     this.#waiting.clear();
   }
 
-  /** @param closedBy the member, unless the gateway itself has closed the connection */
+  /** @param closedBy the member that closed the connection, or undefined if the gateway did */
   add(session: Detached, closedBy: Member | undefined): void {
     this.#waiting.add(session);
     if (!this.#isMoving) void this.#moveAll();
@@ -64,12 +65,15 @@ export class DetachedSessions {
     else next.push(session);
   }
 
-  /** It has moved or ended. */
+  /** Removes a session that has moved or ended. */
   delete(session: Detached): void {
     this.#waiting.delete(session);
   }
 
-  /** A killed session must end now, or a later failover would revive it. One probe serves many. */
+  /**
+   * Checks whether the member failed or killed the sessions, with one probe for many sessions. A
+   * killed session must end now, or a later failover would revive it.
+   */
   async #probe({ name }: Member, next: Detached[]): Promise<void> {
     this.#unexplained.set(name, next);
     while (next.length > 0) {
@@ -85,7 +89,7 @@ export class DetachedSessions {
   async #moveAll(): Promise<void> {
     this.#isMoving = true;
     let epoch: number | undefined;
-    // The iteration includes what is added meanwhile.
+    // The loop also visits sessions that are added while it runs.
     for (const session of this.#waiting) {
       while (this.#isPaused() || epoch === undefined || epoch !== this.#topology.primary()?.epoch) {
         epoch = this.#topology.primary()?.epoch;

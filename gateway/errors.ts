@@ -5,17 +5,17 @@ export class ConnectionLost extends Error {
   override name = 'ConnectionLost';
 }
 
-/** The peer sent something that the protocol does not allow. The message quotes none of it. */
+/** The peer violated the protocol. The message never quotes the peer's data. */
 export class ProtocolError extends Error {
   override name = 'ProtocolError';
 }
 
-/** The session cannot continue exactly, so its connection is closed. The message is the reason. */
+/** The session cannot continue transparently, so its connection is closed. The message says why. */
 export class SessionEnded extends Error {
   override name = 'SessionEnded';
   readonly label: CloseReason;
 
-  /** @param label for the metric of closed connections */
+  /** @param label the `reason` label in the metric of closed connections */
   constructor(message: string, label: CloseReason = 'other') {
     super(message);
     this.label = label;

@@ -20,7 +20,7 @@ async function start(t: TestContext) {
 }
 
 slowTest(
-  'a killed gateway breaks only its own connections, and a restart no statement in flight',
+  'SIGKILL of a gateway breaks only its own connections, and SIGTERM lets statements finish',
   OPTIONS,
   async (t) => {
     const bed = await start(t);
@@ -66,7 +66,7 @@ slowTest(
       const outcomes = await Promise.all(writes);
       await exit;
       await bed.startGateway(0);
-      // This waits for what the gateway has left on the primary.
+      // The locking read waits for any transactions that the old gateway left on the primary.
       const sql = 'SELECT n FROM cell ORDER BY id FOR UPDATE';
       const [cells] = await (await bed.connectTo(0)).query({ sql, rowsAsArray: true });
       return { outcomes, cells: (cells as unknown[]).flat() };
@@ -121,7 +121,7 @@ async function shutDownDuring(bed: GatewayBed, connection: Connection, sql: stri
   return sent;
 }
 
-slowTest('the OK of a primary that is shutting down is not passed on', OPTIONS, async (t) => {
+slowTest("a commit's OK is not trusted if the primary is shutting down", OPTIONS, async (t) => {
   const bed = await start(t);
   const connection = await run(await bed.connect(), 'CREATE TABLE one (id INT PRIMARY KEY)');
   assert.equal(await shutDownDuring(bed, connection, 'INSERT INTO one VALUES (1)'), 'ok');
@@ -132,22 +132,26 @@ for (const { name, tags, outcome, stored } of [
   { name: 'with tags', tags: 'yes', outcome: 'ok', stored: [[1]] },
   { name: 'without tags', tags: 'no', outcome: 'closed', stored: [] },
 ] as const)
-  slowTest(`${name}, a COMMIT is confirmed if only a view has written`, OPTIONS, async (t) => {
-    const bed = await start(t);
-    await bed.configure({ GATEWAY_GTID_TAGS: tags });
-    await run(
-      await bed.connect(),
-      'CREATE TABLE one (id INT PRIMARY KEY)',
-      'CREATE FUNCTION adds() RETURNS INT BEGIN INSERT INTO one VALUES (1); RETURN 1; END',
-      'CREATE VIEW adding AS SELECT adds()',
-    );
-    const connection = await run(await bed.connect(), 'BEGIN', 'SELECT * FROM adding');
-    assert.equal(await shutDownDuring(bed, connection, 'COMMIT'), outcome);
-    assert.deepEqual(await rows(await bed.connect(), 'TABLE one'), stored);
-  });
+  slowTest(
+    `${name}, a COMMIT is not falsely acknowledged if the only write was through a view`,
+    OPTIONS,
+    async (t) => {
+      const bed = await start(t);
+      await bed.configure({ GATEWAY_GTID_TAGS: tags });
+      await run(
+        await bed.connect(),
+        'CREATE TABLE one (id INT PRIMARY KEY)',
+        'CREATE FUNCTION adds() RETURNS INT BEGIN INSERT INTO one VALUES (1); RETURN 1; END',
+        'CREATE VIEW adding AS SELECT adds()',
+      );
+      const connection = await run(await bed.connect(), 'BEGIN', 'SELECT * FROM adding');
+      assert.equal(await shutDownDuring(bed, connection, 'COMMIT'), outcome);
+      assert.deepEqual(await rows(await bed.connect(), 'TABLE one'), stored);
+    },
+  );
 
 slowTest(
-  'inserts into one table through both gateways see no error in 20 kills',
+  'inserts into one table through both gateways get no errors in 20 kills of the primary',
   OPTIONS,
   async (t) => {
     const bed = await start(t);

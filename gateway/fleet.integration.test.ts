@@ -9,7 +9,9 @@ import { FIND_SESSION } from './procedures/sessions.ts';
 import { outcomeOf, rows, run, value } from './testing/queries.ts';
 import { bed, session } from './testing/shared-bed.ts';
 
-/* Many sessions at one failover: idle ones, and transactions that depend on each other's locks. */
+/*
+ * Failovers with many sessions: idle sessions, and transactions that depend on each other's locks.
+ */
 
 const OPTIONS = { timeout: 600_000 };
 const times = <T>(length: number, make: (index: number) => Promise<T>) =>
@@ -35,19 +37,19 @@ async function holdJobs(table: string, count: number) {
   };
 }
 
-test('transactions are replayed in an order in which they can coexist', OPTIONS, async (t) => {
+test('transactions are replayed in an order that avoids lock conflicts', OPTIONS, async (t) => {
   const checkJobs = await holdJobs('job', 6);
   const observer = await session(
     'CREATE TABLE gap (id INT PRIMARY KEY)',
     'CREATE TABLE race (id INT PRIMARY KEY)',
     'INSERT INTO race VALUES (1), (2), (3)',
   );
-  // The second one's gap lock would cover the first one's row if it came first.
+  // If the second transaction were replayed first, its gap lock would block the first one's insert.
   const gaps = [
     await run(await bed.connectTo(0), 'BEGIN', 'DO SLEEP(0.1)', 'INSERT INTO gap VALUES (1)'),
     await run(await bed.connectTo(1), 'BEGIN', 'DELETE FROM gap WHERE id = 5'),
   ];
-  // The first one skips a row that the second one locks only later.
+  // The first transaction skips a row that the second transaction locks only later.
   const take = ['BEGIN', 'SELECT id FROM race ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED'];
   await run(observer, ...take);
   const racers = [await run(await bed.connectTo(0), ...take)];
@@ -70,41 +72,48 @@ test('transactions are replayed in an order in which they can coexist', OPTIONS,
     assert.equal(await outcomeOf(nested.query('COMMIT')), 'ok');
   });
   await t.test('each SKIP LOCKED worker keeps its job', checkJobs);
-  await t.test('an insert precedes a later gap lock', async () => {
+  await t.test('an insert is replayed before a later gap lock that would block it', async () => {
     assert.deepEqual(await outcomesOf(gaps, 'COMMIT'), OK);
   });
-  await t.test('a replay that finds a row unlocked too early is repeated', async () => {
-    assert.deepEqual(await outcomesOf(racers, 'COMMIT'), OK);
-  });
-  await t.test('one that no order can repeat gets 1213', async () => {
+  await t.test(
+    'a SKIP LOCKED replay is retried if it runs before the skipped row is locked again',
+    async () => {
+      assert.deepEqual(await outcomesOf(racers, 'COMMIT'), OK);
+    },
+  );
+  await t.test('a transaction that no replay order can reproduce gets error 1213', async () => {
     assert.equal(await outcomeOf(overtaken.query('COMMIT')), 1213);
   });
 });
 
-test('a reused tag has the right count, also after unreported commits', OPTIONS, async () => {
-  await bed.primary();
-  const observer = await session(
-    'CREATE TABLE counted (id INT PRIMARY KEY AUTO_INCREMENT, n INT)',
-    'CREATE PROCEDURE fails() BEGIN INSERT INTO counted VALUES (); SELECT unknown; END',
-  );
-  for (let count = 0; count < 150; count += 1) {
-    const connection = await session(count % 9 === 0 ? 'DO 1' : 'SET timestamp = 1');
-    assert.equal(await outcomeOf(connection.query('CALL fails()')), 1054);
-    await connection.end();
-  }
-  const tags = String(await value(observer, 'SELECT @@gtid_executed')).match(/:g\w+/g);
-  assert.ok(new Set(tags).size < 100);
-  const writers = await times(20, () => session('BEGIN', 'INSERT INTO counted (n) VALUES (1)'));
-  const primary = await bed.primary();
-  await primary.freeze();
-  const commits = outcomesOf(writers, 'COMMIT');
-  await sleep(100);
-  await primary.kill('SIGKILL');
-  assert.deepEqual(await commits, OK);
-  assert.deepEqual(await rows(observer, 'SELECT COUNT(*), COUNT(n) FROM counted'), [[170, 20]]);
-});
+test(
+  'a reused GTID tag has the right commit count, even after unreported commits',
+  OPTIONS,
+  async () => {
+    await bed.primary();
+    const observer = await session(
+      'CREATE TABLE counted (id INT PRIMARY KEY AUTO_INCREMENT, n INT)',
+      'CREATE PROCEDURE fails() BEGIN INSERT INTO counted VALUES (); SELECT unknown; END',
+    );
+    for (let count = 0; count < 150; count += 1) {
+      const connection = await session(count % 9 === 0 ? 'DO 1' : 'SET timestamp = 1');
+      assert.equal(await outcomeOf(connection.query('CALL fails()')), 1054);
+      await connection.end();
+    }
+    const tags = String(await value(observer, 'SELECT @@gtid_executed')).match(/:g\w+/g);
+    assert.ok(new Set(tags).size < 100);
+    const writers = await times(20, () => session('BEGIN', 'INSERT INTO counted (n) VALUES (1)'));
+    const primary = await bed.primary();
+    await primary.freeze();
+    const commits = outcomesOf(writers, 'COMMIT');
+    await sleep(100);
+    await primary.kill('SIGKILL');
+    assert.deepEqual(await commits, OK);
+    assert.deepEqual(await rows(observer, 'SELECT COUNT(*), COUNT(n) FROM counted'), [[170, 20]]);
+  },
+);
 
-test('a KILL repeats a lookup that has failed', OPTIONS, async () => {
+test('KILL retries a failed session lookup', OPTIONS, async () => {
   const killer = await session();
   const victim = await session();
   await bed.asRoot(`REVOKE EXECUTE ON PROCEDURE ${FIND_SESSION} FROM holdfast_service`);
@@ -114,63 +123,79 @@ test('a KILL repeats a lookup that has failed', OPTIONS, async () => {
   assert.equal(await kill, 'ok');
 });
 
-test('idle sessions move after those that are waiting', OPTIONS, async (t) => {
-  const primary = await bed.primary();
-  const released = await bed.connectTo(1);
-  const idle = await times(200, async () =>
-    run(await bed.connect({ database: '' }), 'SET @kept = 7'),
-  );
-  const waiting = await bed.connectTo(0);
-  const victim = await bed.connectTo(1);
-  const killed = await session();
-  await Promise.all([once(killed, 'error'), waiting.query(`KILL ${killed.threadId}`)]);
-  const known = await bed.connectTo(1);
-  const oldId = await value(known, 'SELECT CONNECTION_ID()');
-  const expiring = await session('SET wait_timeout = 3');
-  const expired = once(expiring, 'error');
-  const sessions =
-    "SELECT COUNT(*) FROM performance_schema.processlist WHERE db IS NULL AND user = 'shop'";
-
-  await primary.kill('SIGKILL');
-
-  await t.test('a statement does not wait for them', async () => {
-    assert.ok(Number(await value(waiting, sessions)) < idle.length);
-  });
-  await t.test('a KILL through another gateway finds one that has not moved yet', async () => {
-    const byOldId = outcomeOf((await bed.connectTo(0)).query('KILL QUERY ?', [oldId]));
-    await waiting.query(`KILL ${victim.threadId}`);
-    const outcome = await byOldId;
-    assert.equal(outcome, (await value(known, 'SELECT CONNECTION_ID()')) === oldId ? 'ok' : 1235);
-    assert.equal(await outcomeOf(victim.query('DO 1')), 'closed');
-  });
-  await t.test('wait_timeout counts from the last command, not from the move', async () => {
-    assert.match((await expired)[0].message, /inactivity: see wait_timeout/);
-  });
-  await t.test('they leave before a switchover, and then move without a command', async () => {
-    const thread = await value(released, 'SELECT CONNECTION_ID()');
-    await sleep(1000);
-    const { port } = await bed.primary();
-    const observer = await bed.connect({ port });
-    const open = await session('BEGIN');
-    const switchover = bed.switchover();
-    await waitFor(
-      'idle sessions to leave',
-      async () => Number(await value(observer, sessions)) < 200,
+test(
+  'idle sessions reconnect after the sessions that have a waiting statement',
+  OPTIONS,
+  async (t) => {
+    const primary = await bed.primary();
+    const released = await bed.connectTo(1);
+    const idle = await times(200, async () =>
+      run(await bed.connect({ database: '' }), 'SET @kept = 7'),
     );
-    await waitFor('the victim to leave', async () =>
-      (await rows(observer, 'SHOW PROCESSLIST')).every(([id]) => id !== thread),
+    const waiting = await bed.connectTo(0);
+    const victim = await bed.connectTo(1);
+    const killed = await session();
+    await Promise.all([once(killed, 'error'), waiting.query(`KILL ${killed.threadId}`)]);
+    const known = await bed.connectTo(1);
+    const oldId = await value(known, 'SELECT CONNECTION_ID()');
+    const expiring = await session('SET wait_timeout = 3');
+    const expired = once(expiring, 'error');
+    const sessions =
+      "SELECT COUNT(*) FROM performance_schema.processlist WHERE db IS NULL AND user = 'shop'";
+
+    await primary.kill('SIGKILL');
+
+    await t.test('a statement does not wait for the idle sessions to reconnect', async () => {
+      assert.ok(Number(await value(waiting, sessions)) < idle.length);
+    });
+    await t.test(
+      'a KILL through another gateway finds a session that has not reconnected yet',
+      async () => {
+        const byOldId = outcomeOf((await bed.connectTo(0)).query('KILL QUERY ?', [oldId]));
+        await waiting.query(`KILL ${victim.threadId}`);
+        const outcome = await byOldId;
+        assert.equal(
+          outcome,
+          (await value(known, 'SELECT CONNECTION_ID()')) === oldId ? 'ok' : 1235,
+        );
+        assert.equal(await outcomeOf(victim.query('DO 1')), 'closed');
+      },
     );
-    const kill = outcomeOf(waiting.query(`KILL ${released.threadId}`));
-    // A ping is not held, so these return to the old primary.
-    await Promise.all(idle.slice(0, 40).map((one) => one.ping()));
-    await Promise.all([open.query('COMMIT'), switchover]);
-    assert.equal(await kill, 'ok');
-    assert.equal(await outcomeOf(released.query('DO 1')), 'closed');
-    await waitFor('the moves', async () => (await value(waiting, sessions)) === 200, 120_000);
-    for (const one of idle) assert.equal(await value(one, 'SELECT @kept'), 7);
-  });
-  await Promise.all(idle.map((one) => one.end()));
-});
+    await t.test(
+      'wait_timeout counts from the last command, not from the reconnection',
+      async () => {
+        assert.match((await expired)[0].message, /inactivity: see wait_timeout/);
+      },
+    );
+    await t.test(
+      'idle sessions leave the primary before a switchover, and reconnect by themselves',
+      async () => {
+        const thread = await value(released, 'SELECT CONNECTION_ID()');
+        await sleep(1000);
+        const { port } = await bed.primary();
+        const observer = await bed.connect({ port });
+        const open = await session('BEGIN');
+        const switchover = bed.switchover();
+        await waitFor(
+          'idle sessions to leave',
+          async () => Number(await value(observer, sessions)) < 200,
+        );
+        await waitFor('the victim to leave', async () =>
+          (await rows(observer, 'SHOW PROCESSLIST')).every(([id]) => id !== thread),
+        );
+        const kill = outcomeOf(waiting.query(`KILL ${released.threadId}`));
+        // The gateway does not hold pings, so these sessions return to the old primary.
+        await Promise.all(idle.slice(0, 40).map((one) => one.ping()));
+        await Promise.all([open.query('COMMIT'), switchover]);
+        assert.equal(await kill, 'ok');
+        assert.equal(await outcomeOf(released.query('DO 1')), 'closed');
+        await waitFor('the moves', async () => (await value(waiting, sessions)) === 200, 120_000);
+        for (const one of idle) assert.equal(await value(one, 'SELECT @kept'), 7);
+      },
+    );
+    await Promise.all(idle.map((one) => one.end()));
+  },
+);
 
 for (const count of [6, 60])
   slowTest(`${count} SKIP LOCKED workers keep their jobs in ten faults`, OPTIONS, async () => {

@@ -63,7 +63,8 @@ test('statements have the same results as on a direct connection', async () => {
         ({ errno, message }) => ({ errno, message }),
       );
       const shown = JSON.stringify(result, (name, one) => {
-        // Without session tracking, mysql2 takes the length of `info` for its first character.
+        // Without session tracking, mysql2 misreads the length prefix of `info` as its first
+        // character.
         if (name === 'info') return /R.*/.exec(one)?.[0];
         return name === 'serverStatus' ? one & 0b1011 : name === 'stateChanges' ? undefined : one;
       });
@@ -116,7 +117,7 @@ test('COM_RESET_CONNECTION and COM_CHANGE_USER clear the session', async () => {
   await assert.rejects(connection.changeUser({ user: 'shop', password: 'wrong' }), { errno: 1045 });
 });
 
-test('KILL takes the ID from the greeting, and is not undone', async () => {
+test('KILL accepts the connection ID from the greeting, and the session is not recovered', async () => {
   const victim = await bed.connect();
   const killer = await bed.connect();
   const sleeping = value(victim, 'SELECT SLEEP(100)');
@@ -160,7 +161,7 @@ test('an oversized login is refused before its payload arrives', async () => {
   assert.match(Buffer.concat(received).toString(), /exceeds its size limit/);
 });
 
-test('the read port moves to a replica, leaves one that lags, and refuses writes', async () => {
+test('the read port uses a replica, leaves a lagging replica, and refuses writes', async () => {
   const reader = await bed.connect({ port: bed.readPort });
   let port: unknown;
   await waitFor('a replica', async () => {
@@ -179,7 +180,7 @@ test('the read port moves to a replica, leaves one that lags, and refuses writes
   root.destroy();
 });
 
-/** By schema: programs whose effect no statement shows, and a statement that runs one. */
+/** For each schema: stored programs with a hidden effect, and a statement that runs them. */
 const HIDDEN = {
   locking: ["CREATE FUNCTION f() RETURNS INT RETURN GET_LOCK('hidden', 0)", 'SELECT f()'],
   triggering: [
@@ -195,7 +196,7 @@ const HIDDEN = {
   dropped: ["CREATE FUNCTION f() RETURNS INT RETURN GET_LOCK('dropped', 0)", 'SELECT f()'],
 } as const;
 
-test('sessions continue exactly after kill -9 of the primary, or fail', async (t) => {
+test('after kill -9 of the primary, each session either continues unchanged or fails', async (t) => {
   const settings = await session(
     "SET NAMES latin1 COLLATE latin1_german1_ci, time_zone = '+03:00', sql_mode = 'ANSI_QUOTES'",
     'SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED',
@@ -300,13 +301,16 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
     await run(implicit, 'RELEASE SAVEPOINT early', 'COMMIT');
     assert.equal(await value(open, 'SELECT name FROM note'), 'changed');
   });
-  await t.test('one that cannot be replayed gets 1213, and the connection stays', async () => {
-    await assert.rejects(random.query('COMMIT'), { errno: 1213 });
-    assert.equal((await rows(random, 'SHOW WARNINGS'))[0]?.[1], 1213);
-    await assert.rejects(unseen.query('COMMIT'), { errno: 1213 });
-    await assert.rejects(large.query('SELECT 1 FROM item'), { errno: 1213 });
-    assert.equal(await value(random, "SELECT COUNT(*) FROM item WHERE name = 'random'"), 0);
-  });
+  await t.test(
+    'a transaction that cannot be replayed gets error 1213, and its connection stays open',
+    async () => {
+      await assert.rejects(random.query('COMMIT'), { errno: 1213 });
+      assert.equal((await rows(random, 'SHOW WARNINGS'))[0]?.[1], 1213);
+      await assert.rejects(unseen.query('COMMIT'), { errno: 1213 });
+      await assert.rejects(large.query('SELECT 1 FROM item'), { errno: 1213 });
+      assert.equal(await value(random, "SELECT COUNT(*) FROM item WHERE name = 'random'"), 0);
+    },
+  );
   await t.test('FOUND_ROWS() is calculated again', async () => {
     assert.equal(await value(counted, 'SELECT FOUND_ROWS()'), 3);
   });
@@ -322,23 +326,29 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
     const [, [field]] = await settings.query("SELECT 'a'");
     assert.equal(field?.characterSet, 5);
   });
-  await t.test('replaying an explicit ID leaves no trace', async () => {
-    for (const connection of [explicit, computed]) {
-      assert.equal(await value(connection, 'SELECT @@insert_id'), 0);
-      await connection.query('ROLLBACK');
-      assert.deepEqual(await rows(connection, 'SHOW WARNINGS'), []);
-    }
-  });
+  await t.test(
+    'replaying an insert with an explicit ID leaves no pending insert_id and no warning',
+    async () => {
+      for (const connection of [explicit, computed]) {
+        assert.equal(await value(connection, 'SELECT @@insert_id'), 0);
+        await connection.query('ROLLBACK');
+        assert.deepEqual(await rows(connection, 'SHOW WARNINGS'), []);
+      }
+    },
+  );
   await t.test(
     'state that a function, trigger or view may have left ends the connection',
     async () => {
       for (const connection of hidden) await assert.rejects(connection.query('SELECT 1'), isClosed);
     },
   );
-  await t.test('a function reads the right LAST_INSERT_ID(), or none', async () => {
-    assert.equal(await value(knownId, 'SELECT last_id()'), 7);
-    await assert.rejects(lostId.query('SELECT last_id()'), isClosed);
-  });
+  await t.test(
+    'a function reads the correct LAST_INSERT_ID(), or the connection is closed',
+    async () => {
+      assert.equal(await value(knownId, 'SELECT last_id()'), 7);
+      await assert.rejects(lostId.query('SELECT last_id()'), isClosed);
+    },
+  );
   await t.test('a program does not affect sessions that have not named it', async () => {
     assert.equal(await value(bystander, 'SELECT DATABASE()'), 'locking');
   });
@@ -350,7 +360,7 @@ test('sessions continue exactly after kill -9 of the primary, or fail', async (t
   });
 });
 
-test('a switchover holds new transactions, and waits for one that cannot be replayed', async () => {
+test('a switchover holds new transactions, and waits for an open, unreplayable transaction', async () => {
   const first = await bed.primary();
   const other = await session();
   const open = await session('BEGIN', 'SELECT UUID()');

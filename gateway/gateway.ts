@@ -12,15 +12,15 @@ import type { GatewayContext } from './session/gateway-context.ts';
 import { GatewaySession } from './session/session.ts';
 import { Shard, type ShardOptions } from './shard.ts';
 
-/** On each port, including those that have not logged in. */
+/** The connection limit of each port, including clients that have not logged in. */
 const MAX_CONNECTIONS = 10_000;
 const POLL_MS = 50;
-/** For so long after the grace period, only connections without a recent command are closed. */
+/** For this long after the grace period, only connections without a recent command are closed. */
 const IDLE_FIRST_MS = 3000;
 const RECENT_MS = 1000;
 
 export interface GatewayOptions extends Omit<ShardOptions, 'topology' | 'ca'> {
-  /** For clients. */
+  /** The TLS certificate for client connections. */
   readonly tls: ServedCertificate | undefined;
 }
 
@@ -33,7 +33,7 @@ export class Gateway {
   readonly #gatewayContext: GatewayContext;
   readonly #sessions = new Map<number, GatewaySession>();
   readonly #stopping = new AbortController();
-  /** Including those that wait for their greeting. */
+  /** The number of connected clients, including those that are still waiting for the greeting. */
   #clients = 0;
   #lastId = randomInt(IDS);
 
@@ -46,7 +46,7 @@ export class Gateway {
     };
   }
 
-  /** In the order of their numbers, also while clients are served. */
+  /** Adds the next shard, in the order of shard numbers. May be called while clients are served. */
   addShard(own: Pick<ShardOptions, 'topology' | 'ca' | 'log'>): void {
     const count = (): number => this.#shards.length;
     const shard = new Shard({ ...this.#options, ...own }, count(), count);
@@ -116,14 +116,14 @@ export class Gateway {
   }
 
   /**
-   * Drivers choose their SQL by the version in the greeting. It precedes the login that decides the
-   * shard, so it is the lowest known one.
+   * The lowest known MySQL version of all shards. Drivers choose their SQL by the version in the
+   * greeting, which is sent before the login determines the shard.
    */
   #version(): string | undefined {
     return this.#shards.flatMap(({ version }) => version ?? []).toSorted(byVersion)[0];
   }
 
-  /** Waits for the first shard that responds. The others are read when they do. */
+  /** Waits until any shard has reported its version. The others are read in the background. */
   async #readVersion(): Promise<string | undefined> {
     const first = Promise.race(this.#shards.map((shard) => shard.readVersion()));
     const hold = AbortSignal.timeout(this.#options.config().holdSeconds * 1000);

@@ -1,3 +1,8 @@
+/*
+ * Installs the gateway's stored routines (`procedures/`) on each shard with `install.ts`, and
+ * exits. This is a separate program so that the gateway never has the operator's password.
+ */
+
 import { createLog } from '../common/log.ts';
 import { readShards } from '../service/shards/config.ts';
 import { installerConfig } from './config.ts';
@@ -5,11 +10,10 @@ import { installProcedures } from './install.ts';
 import { LiveSettings, shardsIn } from './settings.ts';
 import { Topologies } from './topologies.ts';
 
-/* A program of its own, so that the gateway never has the operator's password. */
-
 /**
- * In a gateway's pod with several shards, an outage of shard 0 must not keep the gateway from serving
- * the others. The operator's pods then install the procedures, too.
+ * With several shards, the installer gives up after this long, so that an outage of shard 0 does
+ * not keep a gateway's pod from serving the other shards. The operator's pods also install the
+ * procedures in that case.
  */
 const SHARDED_TIMEOUT_MS = 10_000;
 
@@ -21,7 +25,7 @@ try {
   if (shardsIn(files) > 1) setTimeout(() => process.exit(0), SHARDED_TIMEOUT_MS);
   const topologies = new Topologies(1, createLog('gateway-procedures', logLevel));
   const shards = topologies.update(readShards(process.env, 'operator'));
-  // Concurrently, so that a shard that is down delays no other.
+  // Install concurrently, so that a shard that is down does not delay the others.
   await Promise.all(
     shards.map(async ({ topology, log }) => {
       await installProcedures(topology, log);

@@ -25,8 +25,9 @@ const mayTag = (pool: MemberPool): Promise<boolean> =>
   );
 
 /**
- * Each member grants the definer's privileges when it starts. During an upgrade, a session could
- * neither begin nor continue on a member that an older release has started.
+ * Waits until the procedures' definer has its privileges on all members. Each member grants them at
+ * startup, so during an upgrade, sessions could neither begin nor continue on a member that an
+ * older release started.
  */
 async function waitForUpgrade(topology: Topology, log: Log): Promise<Primary> {
   const { signal } = new AbortController();
@@ -44,7 +45,10 @@ async function waitForUpgrade(topology: Topology, log: Log): Promise<Primary> {
   }
 }
 
-/** A concurrent installer may have created the key, so it is read from the primary. */
+/**
+ * Inserts the ticket key into a routine's definition. A concurrent installer may have created the
+ * key, so it is read from the primary.
+ */
 async function withKey(create: string, writes: Primary['writes']): Promise<string> {
   if (!create.includes(KEY_PLACEHOLDER)) return create;
   const { sets } = await writes.run(`SELECT ${TICKET_KEY}() AS secret`, [], LIMITS);
@@ -64,7 +68,7 @@ async function createMissing({ writes }: Primary): Promise<void> {
   for (const grant of GRANTS_TO_GATEWAY) await writes.run(grant, [], LIMITS);
 }
 
-/** A member that is being demoted can report a commit that no replica has. */
+/** Confirms the installation: a member that is being demoted can report an unreplicated commit. */
 async function isStillPrimary({ writes, epoch, epochTable }: Primary): Promise<boolean> {
   const sql = `SELECT 1 FROM ${epochTable} WHERE epoch = ? AND NOT @@read_only AND NOT @@offline_mode`;
   return (await writes.run(sql, [epoch], LIMITS)).sets[0]?.length === 1;

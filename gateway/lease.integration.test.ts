@@ -6,7 +6,9 @@ import { slowTest } from '../testing/tiers.ts';
 import { outcomeOf, rows, run, value } from './testing/queries.ts';
 import { bed } from './testing/shared-bed.ts';
 
-/* To the members, a stopped process is a lost machine: it neither sends nor closes anything. */
+/*
+ * SIGSTOP simulates the loss of a gateway's machine: it neither sends data nor closes connections.
+ */
 
 const [port = 0, replacementPort = 0, metricsPort = 0, readPort = 0] = await freePorts(4);
 const gateway = () => bed.gateways[0] ?? assert.fail();
@@ -24,7 +26,7 @@ before(async () => {
   );
 });
 
-test('a silent gateway loses its locks, and serves new sessions when it returns', async () => {
+test('a frozen gateway loses its locks, and serves new sessions when it resumes', async () => {
   const holder = await throughLost('BEGIN', 'UPDATE cell SET n = n + 1');
   await bed.asRoot(
     `SET ROLE ALL; CREATE USER dba IDENTIFIED BY 'dba'; GRANT SYSTEM_USER ON *.* TO dba`,
@@ -57,7 +59,7 @@ test('a silent gateway loses its locks, and serves new sessions when it returns'
   assert.match(String(await value(next, 'SELECT @@gtid_next')), /:g0_/);
 });
 
-slowTest('a silent gateway loses the global read lock', {}, async () => {
+slowTest('a frozen gateway loses the global read lock', {}, async () => {
   await bed.asRoot('GRANT FLUSH_TABLES ON *.* TO shop');
   const other = await bed.connect();
   await other.query('DO 1');
@@ -67,7 +69,7 @@ slowTest('a silent gateway loses the global read lock', {}, async () => {
   gateway().kill('SIGCONT');
 });
 
-test("a gateway that returns does not take its replacement's commit for its own", async (t) => {
+test("a gateway that resumes does not mistake its replacement's commit for its own", async (t) => {
   const lost = gateway();
   t.after(() => lost.kill('SIGKILL'));
   const holder = await throughLost();

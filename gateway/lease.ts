@@ -10,18 +10,27 @@ import { ACQUIRE_LEASE, REVOKE_LEASE } from './procedures/leases.ts';
 import { ERRNO } from './protocol/constants.ts';
 
 export const HEARTBEAT_MS = 500;
-/** The primary then closes the connection, which frees its lock. */
+/** After this long without a heartbeat, the primary closes the connection, which frees its lock. */
 const SILENT_SECONDS = 4;
-/** A process whose lock is free at so many heartbeats in a row is lost. Until then, it can reconnect. */
+/**
+ * A gateway counts as lost when its lock is free at this many consecutive heartbeats. Until then,
+ * it can reconnect.
+ */
 const GRACE_HEARTBEATS = 6;
-/** What has interrupted this gateway, such as a failover, may delay the others too. */
+/**
+ * Absent gateways are ignored for this many heartbeats after connecting. Whatever interrupted this
+ * gateway, such as a failover, may delay the others too.
+ */
 const FIRST_HEARTBEATS = 8;
-/** A busy primary is slow, and giving up frees the lock. */
+/** A long timeout, because a busy primary is slow, and giving up would free this gateway's lock. */
 const QUERY_MS = 30_000;
 
-/** With a process's ID, the named lock that it holds while each of its sessions is on a member. */
+/**
+ * The prefix of the named lock that a process holds while all its sessions are connected to a
+ * member. The process's ID follows it.
+ */
 const SETTLED_LOCK = 'holdfast.settled.';
-/** Held by a gateway in which a `KILL` waits for that. */
+/** The named lock that a gateway holds while a `KILL` waits for all sessions to reconnect. */
 const HURRY_LOCK = 'holdfast.hurry';
 
 const hold = (lock: string, isHeld = true): string =>
@@ -38,25 +47,29 @@ interface Options {
 }
 
 /**
- * Shows the primary that this process is alive, and kills the sessions of gateways that are not. A
- * lost machine closes no connection, so they would keep their locks for hours.
+ * Sends heartbeats to the primary, and kills the sessions of gateways whose heartbeats have
+ * stopped. A lost machine does not close its connections, so its sessions would keep their locks
+ * for hours.
  */
 export class Lease {
-  /** Marks the sessions of this process. */
+  /** A random ID of this process, with which its sessions are marked. */
   readonly process: string = randomBytes(8).toString('hex');
   readonly #options: Options;
   readonly #detached: DetachedSessions;
   #reconnect: (() => void) | undefined;
   #isHurrying = false;
 
-  /** Sends heartbeats from now on. */
+  /** Starts sending heartbeats. */
   constructor(options: Options, detached: DetachedSessions) {
     this.#options = options;
     this.#detached = detached;
     void this.#run();
   }
 
-  /** @returns false while a global read lock prevents it. @throws as {@link runOn} */
+  /**
+   * @returns false while a global read lock blocks writing the lease
+   * @throws as {@link runOn}
+   */
   async acquire(primary: Primary): Promise<boolean> {
     const { topology, index } = this.#options;
     using current = whilePrimary(topology, primary);
@@ -72,7 +85,10 @@ export class Lease {
     }
   }
 
-  /** After a partition, TCP can take minutes to report that the heartbeats' connection is closed. */
+  /**
+   * Reopens the heartbeat connection after the lease was revoked. After a network partition, TCP
+   * can take minutes to report that the old connection is closed.
+   */
   wasRevoked(): void {
     this.#options.log.warn(
       {},
@@ -81,7 +97,10 @@ export class Lease {
     this.#reconnect?.();
   }
 
-  /** Whether the sessions of all gateways are on a member. @throws as {@link runOn} */
+  /**
+   * Whether the sessions of all gateways are connected to a member.
+   * @throws as {@link runOn}
+   */
   async areAllSettled(primary: Primary): Promise<boolean> {
     if (this.#detached.exist) return false;
     const { sets } = await runOn(this.#options.topology, primary, without(SETTLED_LOCK));
@@ -102,7 +121,7 @@ export class Lease {
     }
   }
 
-  /** It always rejects, so the pool closes the connection. */
+  /** Sends heartbeats until an error occurs. Always rejects, so the pool closes the connection. */
   async #connect(primary: Primary): Promise<never> {
     using current = whilePrimary(this.#options.topology, primary);
     using timeout = setTimeout(current.abort, QUERY_MS);
@@ -131,7 +150,7 @@ export class Lease {
     ];
     this.#isHurrying = false;
     const sql = `SELECT ${locks.join()}, IS_FREE_LOCK('${HURRY_LOCK}') AS isCalm; ${without(ALIVE_LOCK)}`;
-    // A lock on the table must not cost this gateway its connection.
+    // A lock wait timeout on the lease table must not close the heartbeat connection.
     const { sets } = await session.send(sql).catch((error: unknown) => {
       if (errnoOf(error) !== ERRNO.lockWaitTimeout) throw error;
       return { sets: [] };
@@ -141,8 +160,8 @@ export class Lease {
   }
 
   /**
-   * Never rejects. The next heartbeat repeats it if necessary.
-   * @param session that of the heartbeats, since the lost sessions may have filled `max_connections`
+   * Revokes a lost gateway's lease. Never rejects: the next heartbeat retries if necessary.
+   * @param session the heartbeat session, since the lost sessions may have filled `max_connections`
    */
   async #revoke(session: Session, { epoch }: Primary, process: string): Promise<void> {
     const { log } = this.#options;

@@ -3,7 +3,7 @@ import type { Server } from 'node:net';
 import type { Endpoint } from '../common/mysql/members.ts';
 
 const RETRY_MS = 100;
-/** For a fleet of clients that connect at once. The kernel lowers it to its own limit. */
+/** Large enough for many clients that connect at once. The kernel caps it at its own limit. */
 const BACKLOG = 10_000;
 
 /**

@@ -1,7 +1,7 @@
-/** For the replay logs of all sessions together, in equal parts for the shards. */
+/** The memory limit for the replay logs of all sessions, divided equally among the shards. */
 const TOTAL_BYTES = 64 * 2 ** 20;
 
-/** The memory that the open transactions on one shard share. */
+/** Accounts for the memory of the replay logs of all open transactions on one shard. */
 export class LogMemory {
   readonly #shards: () => number;
   #usedBytes = 0;

@@ -1,3 +1,16 @@
+/*
+ * The gateway is a MySQL protocol proxy that keeps client sessions alive across failovers. Its write
+ * port leads to the primary, and its read port to the replicas. See docs/internals/gateway.md.
+ *
+ * - `gateway.ts` accepts clients, and `router.ts` finds the shard of each account.
+ * - `session/` runs the commands of a client, records its state, and recovers it after a failover.
+ * - `decide/` classifies statements and makes the recovery decisions, without I/O.
+ * - `protocol/` reads and writes packets, and `login/` handles authentication.
+ * - `tags/` assigns the GTID tags that show whether a commit in flight succeeded.
+ * - `procedures/` defines the stored routines that the gateway calls on the members.
+ * - `flow/` throttles writes while the replicas lag, and `binlog/` streams the binary log.
+ */
+
 import { once } from 'node:events';
 import { setFlagsFromString } from 'node:v8';
 import { createLog } from '../common/log.ts';
@@ -31,8 +44,9 @@ function followCertificate(files: PemFiles, log: Log): ServedCertificate | undef
 async function main(): Promise<void> {
   const settings = new LiveSettings(process.env);
   let config = gatewayConfig(settings.variables);
-  // V8 frees the buffers of a streamed result only when they reach a multiple of this: 90 MB by
-  // default. On the command line, the flag would be fatal for a version of Node that lacks it.
+  // V8 frees the buffers of a streamed result only when their size reaches a multiple of this
+  // capacity (90 MB by default). The flag is set here because on the command line it would be fatal
+  // for a version of Node that lacks it.
   setFlagsFromString('--scavenger-max-new-space-capacity-mb=4');
   const { index, host } = config;
   const log = createLog(`gateway-${index}`, config.logLevel);

@@ -44,7 +44,7 @@ async function unnoticed(table: string, change: () => Promise<unknown>): Promise
   const changed = new AbortController();
   const reads = (await connectToBoth({ port })).map(async (reader) => {
     while (!changed.signal.aborted) {
-      // No replay can repeat it.
+      // UUID() makes this transaction impossible to replay.
       await run(reader, 'BEGIN', 'SELECT UUID()');
       await sleep(20);
       await run(reader, 'SELECT 1', 'COMMIT');
@@ -56,7 +56,10 @@ async function unnoticed(table: string, change: () => Promise<unknown>): Promise
   assert.deepEqual(await pids(), running);
 }
 
-/** Sends SIGTERM to gateway 0. @returns waits until its successor runs */
+/**
+ * Sends SIGTERM to gateway 0.
+ * @returns a function that waits until its replacement is running
+ */
 async function terminate(): Promise<() => Promise<void>> {
   const [old] = await pids();
   const { length } = logOf('gateway-0');
@@ -77,7 +80,7 @@ before(async () => {
 afterEach(() => stack.disconnect());
 after(stack.stop);
 
-test('the mysql client logs in to a cold gateway, and can verify its certificate', async () => {
+test('the mysql client logs in to a newly started gateway, and can verify its certificate', async () => {
   const { mysql } = await findMysql({ cacheDir: CACHE_DIR, report: () => {} });
   const login = [
     '--no-defaults',
@@ -94,7 +97,7 @@ test('the mysql client logs in to a cold gateway, and can verify its certificate
     assert.equal(await client(`-h${host}`, ...verify), 'shop@%\n');
 });
 
-test('a reload reaches the running gateways, unless its certificate is not usable', async () => {
+test('a reload updates the running gateways, unless the new certificate is not usable', async () => {
   const authority = makeAuthority();
   const { certificate, key } = makeCertificate(authority, { names: ['localhost'], days: 1 });
   const ssl = { ca: authority.certificate, verifyIdentity: false };
@@ -119,10 +122,10 @@ test('a gateway keeps its settings while the new ones are invalid', async () => 
   writeFileSync(file, '45');
 });
 
-test('passwords change reaches the running gateways', () =>
+test('holdfast passwords change updates the running gateways without affecting clients', () =>
   unnoticed('rotated', async () => {
     await holdfast('passwords', 'change');
-    // It makes the gateways log in again, now that the old password is refused.
+    // The switchover makes the gateways log in again, now that the old password is refused.
     await holdfast('switchover');
   }));
 
@@ -187,7 +190,7 @@ slowTest(
   },
 );
 
-test('holdfast stop skips the grace period, also one that has begun', async () => {
+test('holdfast stop skips the grace period, even if it has already begun', async () => {
   await connectToBoth();
   await terminate();
   await holdfast('stop');

@@ -9,7 +9,7 @@ const ABORT_REASONS = ['replay_differed', 'not_replayable', 'replay_late'] as co
 /** Why a failover ended a transaction. */
 export type AbortReason = (typeof ABORT_REASONS)[number];
 
-/** `platform/status/metrics-reference.test.ts` describes each. */
+/** Each reason is described in `platform/status/metrics-reference.test.ts`. */
 const CLOSE_REASONS = [
   'response_lost',
   'partial_result',
@@ -26,7 +26,7 @@ export interface GatewayMetrics {
   readonly registry: Registry;
   readonly connections: Gauge;
   readonly held: Gauge;
-  /** A hold is often shorter than a scrape interval, so the gauge misses it. */
+  /** Complements the `held` gauge, which misses holds that are shorter than a scrape interval. */
   readonly heldStatements: Counter;
   readonly recoveries: Counter<'outcome'>;
   readonly abortedTransactions: Counter<'reason'>;

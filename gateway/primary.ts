@@ -7,7 +7,10 @@ import { errorPacket } from './protocol/packets.ts';
 
 /* Queries on the gateway's own connections, which leave the clients' sessions untouched. */
 
-/** For reads, and for writes. The switchover drain and the lease each keep one of the latter. */
+/**
+ * The size of the read pool and of the write pool. The switchover drain and the lease each keep one
+ * write connection.
+ */
 export const POOL_SIZE = 4;
 const QUERY_MS = 5000;
 
@@ -18,15 +21,15 @@ export const errnoOf = (error: unknown): number | undefined =>
   (error as { readonly errno?: number }).errno;
 
 /**
- * For a login that has needed a failed query: ServerError at `max_connections`. Otherwise
- * ConnectionLost, also until the routines are installed.
+ * The error for a login that depended on a failed gateway query: ServerError at `max_connections`,
+ * and otherwise ConnectionLost, including while the routines are not installed yet.
  */
 export const loginError = (cause: unknown): Error =>
   errnoOf(cause) === ERRNO.tooManyConnections
     ? new ServerError(errorPacket(ERRNO.tooManyConnections, '08004', 'Too many connections'))
     : new ConnectionLost('A query of the gateway failed', { cause });
 
-/** Waits for so long, unless the primary or its replicas change first. */
+/** Waits until the primary or its replicas change, or the timeout expires. */
 export async function untilChange(topology: Topology, timeoutMs: number): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   using _ = setTimeout(resolve, timeoutMs);

@@ -11,7 +11,10 @@ import { LIST_PROGRAMS } from './procedures/lists.ts';
 
 const LIST_MS = 30_000;
 const POLL_MS = 1000;
-/** The pause after a list, as a multiple of its duration. It bounds the cost of a large catalog. */
+/**
+ * The pause after listing the programs, as a multiple of the listing's duration. This bounds the
+ * cost of a large catalog.
+ */
 const PAUSE_FACTOR = 50;
 
 interface Options {
@@ -21,22 +24,23 @@ interface Options {
 }
 
 /**
- * Finds the stored programs that a session may have depended on without the gateway's knowledge.
- * It reads them after a failover and in the background, so ordinary statements pay nothing.
+ * Lists a shard's stored programs, to find those that can change a session without the gateway
+ * noticing. Listing runs after a failover and in the background, so it adds no cost to ordinary
+ * statements.
  */
 export class StoredPrograms {
   /** The most recent list, and `performance.now()` before it was read. */
   catalog = new Catalog([]);
   listedAt = -Infinity;
   readonly #options: Options;
-  /** State outlasts the program that left it, so these stay after it is dropped. */
+  /** All hazards seen, including dropped programs, because session state outlasts the program. */
   readonly #seen = new Map<string, { readonly hazard: Hazard; goneAt: number }>();
   #latest: { readonly epoch: number; readonly done: Promise<void> } | undefined;
   /** The epoch in which the last list was requested. */
   #epoch = Infinity;
   #digest = '';
   #isWatching = false;
-  /** This shard's part of the gauge. */
+  /** This shard's contribution to the `stateful_databases` gauge. */
   #stateful = 0;
 
   constructor(options: Options) {
@@ -72,7 +76,8 @@ export class StoredPrograms {
   }
 
   /**
-   * Waits for a list that has all programs of an epoch. One from a later epoch serves all sessions.
+   * Waits for a list that includes all programs of `sinceEpoch`. All sessions share one list from a
+   * later epoch.
    * @throws ConnectionLost
    */
   async listAfter(sinceEpoch: number, primary: Primary): Promise<void> {
@@ -91,13 +96,16 @@ export class StoredPrograms {
     }
   }
 
-  /** Waits for a list that was begun after a `performance.now()`. @throws ConnectionLost */
+  /**
+   * Waits for a listing that began after `time`, a value of `performance.now()`.
+   * @throws ConnectionLost
+   */
   async listSince(time: number): Promise<void> {
     if (this.listedAt <= time) await this.refresh();
     if (this.listedAt <= time) throw new ConnectionLost();
   }
 
-  /** After a failover, every session needs a list. It is read while they log in. */
+  /** Prefetches the list that every session needs after a failover, while the sessions log in. */
   #listAhead(): void {
     const primary = this.#options.topology.primary();
     if (this.#isWatching && primary !== undefined && primary.epoch > this.#epoch)

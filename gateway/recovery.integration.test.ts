@@ -20,7 +20,7 @@ const gateway = (index: number) => bed.gateways[index] ?? assert.fail();
 const times = <T>(length: number, make: (index: number) => Promise<T>) =>
   Promise.all(Array.from({ length }, (_, index) => make(index)));
 
-/** Calls the procedure of a login as a writer, without a valid ticket. */
+/** Calls the login procedure as a writer, without a valid ticket. */
 async function enter(connection: Connection, { tag = '', addsTls = false, epochsAgo = 0 }) {
   using root = await (await bed.primary()).connectAsRoot();
   const epoch = Number(await value(root, `SELECT epoch FROM ${EPOCH_TABLE}`)) - epochsAgo;
@@ -33,7 +33,7 @@ async function enter(connection: Connection, { tag = '', addsTls = false, epochs
 
 before(() => Promise.all([bed.startGateway(0), bed.startGateway(1)]));
 
-test('accounts reuse the same tags, and cannot take one themselves', async () => {
+test('accounts reuse the same GTID tags, and cannot assign themselves a tag', async () => {
   await (await session(table('tagged', 'n INT'))).end();
   const root = await (await bed.primary()).connectAsRoot();
   const tags = [];
@@ -63,7 +63,7 @@ test('accounts reuse the same tags, and cannot take one themselves', async () =>
   assert.equal(await value(intruder, 'SELECT @@gtid_next'), 'AUTOMATIC');
 });
 
-test('a login takes four statements, and leaves no results', async () => {
+test('a login takes four statements, and leaves no warnings or row counts', async () => {
   for (const port of [bed.port, bed.readPort]) {
     // The count includes this statement.
     assert.deepEqual(await rows(await bed.connect({ port }), "SHOW STATUS LIKE 'Questions'"), [
@@ -87,7 +87,7 @@ test("a login is refused in another epoch, or if only the gateway's side has the
 });
 
 test('a restarted gateway kills its old sessions, and skips a tag that is still marked', async () => {
-  // A killed session keeps its mark like this for as long as its commit waits.
+  // This imitates a killed session, which keeps its marker variable while its commit waits.
   const holder = await run(
     await direct(),
     `SET @${TAG_MARK}g0_0 = 1`,
@@ -108,7 +108,7 @@ test('a restarted gateway kills its old sessions, and skips a tag that is still 
   await holder.end();
 });
 
-test('a kill -9 with a replicated commit in flight', async (t) => {
+test('recovery after kill -9 of the primary with a replicated commit in flight', async (t) => {
   const other = await session(
     table('tally', 'n INT'),
     'INSERT INTO tally VALUES (1, 0)',
@@ -186,33 +186,45 @@ test('a kill -9 with a replicated commit in flight', async (t) => {
     await run(manual, ...undo);
     assert.deepEqual(await rows(other, 'TABLE undone'), []);
   });
-  await t.test("a BEFORE trigger does not get the row's ID", async () => {
-    await selling.query('COMMIT');
-    assert.deepEqual(await rows(other, 'SELECT n FROM total ORDER BY k'), [[100], [201]]);
-  });
-  await t.test('rows with an AFTER trigger keep their IDs and their count', async () => {
-    assert.deepEqual(await rows(audited, 'SELECT ROW_COUNT(), LAST_INSERT_ID()'), [[2, 3]]);
-    await audited.query('COMMIT');
-    assert.deepEqual(await rows(other, 'SELECT post FROM audit ORDER BY id'), [[3], [4]]);
-  });
-  await t.test('a ping reports the transaction until the client has got 1213', async () => {
-    pinging.send([Buffer.of(COM.ping)]);
-    assert.equal((await pinging.succeeded()).status, STATUS.autocommit | STATUS.inTransaction);
-    await assert.rejects(pinging.query('COMMIT'), { errno: 1213 });
-  });
-  await t.test('a lost temporary table does not expose the permanent one', async () => {
-    assert.equal(await outcomeOf(shadowing.query('DELETE FROM event')), 'closed');
-    assert.equal(await value(other, 'SELECT COUNT(*) FROM event'), 3);
-  });
-  await t.test('a consistent snapshot does not move', async () => {
-    assert.equal(await outcomeOf(snapshot.query('SELECT COUNT(*) FROM snap')), 1213);
-  });
   await t.test(
-    'a write with a LIMIT does not choose another row under READ COMMITTED',
+    "a replay does not force the row's ID on the insert of a BEFORE trigger",
     async () => {
-      assert.equal(await outcomeOf(popping.query('COMMIT')), 1213);
+      await selling.query('COMMIT');
+      assert.deepEqual(await rows(other, 'SELECT n FROM total ORDER BY k'), [[100], [201]]);
     },
   );
+  await t.test(
+    'a replayed insert with an AFTER trigger keeps its IDs and its row count',
+    async () => {
+      assert.deepEqual(await rows(audited, 'SELECT ROW_COUNT(), LAST_INSERT_ID()'), [[2, 3]]);
+      await audited.query('COMMIT');
+      assert.deepEqual(await rows(other, 'SELECT post FROM audit ORDER BY id'), [[3], [4]]);
+    },
+  );
+  await t.test(
+    'a ping reports an open transaction until the client has received error 1213',
+    async () => {
+      pinging.send([Buffer.of(COM.ping)]);
+      assert.equal((await pinging.succeeded()).status, STATUS.autocommit | STATUS.inTransaction);
+      await assert.rejects(pinging.query('COMMIT'), { errno: 1213 });
+    },
+  );
+  await t.test(
+    'a lost temporary table does not expose the permanent table with the same name',
+    async () => {
+      assert.equal(await outcomeOf(shadowing.query('DELETE FROM event')), 'closed');
+      assert.equal(await value(other, 'SELECT COUNT(*) FROM event'), 3);
+    },
+  );
+  await t.test(
+    'a transaction WITH CONSISTENT SNAPSHOT gets error 1213 instead of a replay',
+    async () => {
+      assert.equal(await outcomeOf(snapshot.query('SELECT COUNT(*) FROM snap')), 1213);
+    },
+  );
+  await t.test('a write with a LIMIT is not replayed under READ COMMITTED', async () => {
+    assert.equal(await outcomeOf(popping.query('COMMIT')), 1213);
+  });
   await t.test('table locks and savepoints are not lost silently', async () => {
     assert.equal(await outcomeOf(locking.query('DO 1')), 'closed');
     assert.equal(await outcomeOf(saving.query('ROLLBACK TO a')), 1213);
@@ -220,29 +232,32 @@ test('a kill -9 with a replicated commit in flight', async (t) => {
   await t.test('a NULL variable keeps its type', async () => {
     assert.equal((await nulled.query('SELECT @a'))[1][0]?.columnType, 8);
   });
-  await t.test('an ID from the previous member kills no other session', async () => {
-    const isUnchanged = (await value(nulled, 'SELECT CONNECTION_ID()')) === thread;
-    assert.equal(await outcomeOf(other.query('KILL ?', [thread])), isUnchanged ? 'ok' : 1235);
-  });
   await t.test(
-    'a connection that was reset does not get the settings of a login again',
+    'KILL with a connection ID from the previous member does not kill another session',
     async () => {
-      assert.equal(await value(pooled, 'SELECT @@collation_connection'), 'utf8mb4_bin');
+      const isUnchanged = (await value(nulled, 'SELECT CONNECTION_ID()')) === thread;
+      assert.equal(await outcomeOf(other.query('KILL ?', [thread])), isUnchanged ? 'ok' : 1235);
     },
   );
-  await t.test('a stored CONNECTION_ID() is not compared with another', async () => {
-    assert.equal(
-      await outcomeOf(claiming.query('DELETE FROM job WHERE owner = CONNECTION_ID()')),
-      'closed',
-    );
+  await t.test('a connection that was reset does not get its login collation back', async () => {
+    assert.equal(await value(pooled, 'SELECT @@collation_connection'), 'utf8mb4_bin');
   });
-  await t.test('FOUND_ROWS() does not repeat a function that writes', async () => {
+  await t.test(
+    'a session that has stored CONNECTION_ID() is closed when it reads the ID again',
+    async () => {
+      assert.equal(
+        await outcomeOf(claiming.query('DELETE FROM job WHERE owner = CONNECTION_ID()')),
+        'closed',
+      );
+    },
+  );
+  await t.test('restoring FOUND_ROWS() does not rerun a function that writes', async () => {
     assert.equal(await outcomeOf(counting.query('SELECT FOUND_ROWS()')), 'closed');
     assert.equal(await value(other, 'SELECT COUNT(*) FROM job WHERE owner = 0'), 1);
   });
 });
 
-test('a replay does not take over a row that a direct client has inserted with its ID', async () => {
+test('a replay does not overwrite a row that a direct client has inserted with the same ID', async () => {
   const other = await session(table('label', 'name CHAR(9) UNIQUE'), table('hit', 'n INT'));
   const upserting = await session(
     'BEGIN',
@@ -265,7 +280,7 @@ test('a replay does not take over a row that a direct client has inserted with i
 
 const lock = (id: number) => `SELECT id FROM mutex WHERE id = ${id} FOR UPDATE`;
 
-test('a switchover keeps row locks and IDs across gateways, and nobody waits for a slow read', async (t) => {
+test('a switchover keeps row locks and IDs across gateways, and no session waits for a slow read', async (t) => {
   const observer = await session(
     table('mutex', 'n INT'),
     `INSERT INTO mutex VALUES ${'(),'.repeat(7)} ()`,
@@ -286,7 +301,7 @@ test('a switchover keeps row locks and IDs across gateways, and nobody waits for
     await untilRunning(observer, lock(index + 1));
     return { holder, insertId, entered: outcomeOf(entered) };
   });
-  // Its replay lasts until the session is killed.
+  // On the new primary, this statement sleeps until the session is killed.
   const slow = `DO SLEEP(IF(@@port = ${(await bed.primary()).port}, 1, 1000))`;
   const reader = await run(await bed.connectTo(0), 'BEGIN', slow);
   const bystander = await bed.connectTo(0);
@@ -322,7 +337,7 @@ test('a replay gets 1213 if another gateway has admitted statements before it', 
   assert.equal(await outcomeOf(reader.query('COMMIT')), 'ok');
 });
 
-test('readers leave the connections of a new primary to the writers', async () => {
+test('readers do not use up max_connections on a new primary', async () => {
   await bed.primary();
   const writers = await times(30, () => session());
   const readers: Connection[] = await times(100, () => bed.connect({ port: bed.readPort }));

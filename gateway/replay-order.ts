@@ -4,29 +4,37 @@ import type { Primary, Topology } from '../mysql-client/topology.ts';
 import { whilePrimary } from './primary.ts';
 import { EXCHANGE_POSITIONS } from './procedures/barrier.ts';
 
-/** The remaining replays then run concurrently, so that they still precede the barrier's deadline. */
+/**
+ * After this long, the remaining replays run concurrently, to finish before the barrier's deadline.
+ */
 const ORDERED_MS = 5000;
-/** The same when one statement or one gateway keeps the others waiting for so long. */
+/** Ordering also ends when one statement or gateway keeps the others waiting for this long. */
 const STALL_MS = 1500;
-/** Each turn takes round trips. With more transactions, only the statements that are likely to need one wait. */
+/**
+ * Ordering costs round trips. Above this number of transactions, only the statements whose order is
+ * likely to matter wait for their turn.
+ */
 const FEW_TRANSACTIONS = 16;
 const POLL_MS = 1;
 const END = Number.MAX_SAFE_INTEGER;
-/** More than any statement ID, so a repeated replay follows all that have had fewer attempts. */
+/**
+ * Greater than any statement ID, so a retried replay sorts after all replays with fewer attempts.
+ */
 const ATTEMPT_OFFSET = 2 ** 46;
 const MAX_ATTEMPTS = 64;
 
-/** A transaction's place among the replays. */
+/** A transaction's place in the replay order. */
 export interface Place extends Disposable {
-  /** That of its next statement that may take locks. */
+  /** The position of the transaction's next statement that may take locks. */
   readonly position: () => number;
-  /** Resolves when that statement may run. Never rejects. */
+  /** Resolves when the transaction's next locking statement may run. Never rejects. */
   readonly turn: (primary: Primary, isSensitive: boolean) => Promise<void>;
   readonly advance: () => void;
   /**
-   * Starts again, after all others. The caller has rolled back.
-   * @param result what has differed. If it stays the same, no other replay has taken those rows
-   * @returns false if another attempt is of no use
+   * Requeues the transaction after all others. The caller must have rolled it back.
+   * @param result the checksum of the result that differed. If it repeats, no other replay has
+   * locked those rows
+   * @returns false if another attempt would not help
    */
   readonly retry: (result: string) => boolean;
 }
@@ -64,7 +72,7 @@ export class ReplayOrder {
     this.#onProgress = onProgress;
   }
 
-  /** @param statementIds those of a transaction's statements that may take locks */
+  /** @param statementIds the IDs of the transaction's statements that may take locks */
   join(statementIds: readonly number[]): Place {
     const own: Pending = { position: statementIds[0] ?? END };
     let next = 0;
@@ -128,7 +136,7 @@ export class ReplayOrder {
     this.#admit();
   }
 
-  /** Tells the other gateways this one's position, and reads theirs, until the replays end or stall. */
+  /** Exchanges replay positions with the other gateways, until the replays end or stall. */
   async #exchange(session: Session, round: Round): Promise<void> {
     let reached = -1;
     let reachedAt = performance.now();
@@ -147,7 +155,10 @@ export class ReplayOrder {
     }
   }
 
-  /** While it is this gateway's turn, the others need to hear only of its progress. */
+  /**
+   * Waits before the next exchange. While it is this gateway's turn, the other gateways need an
+   * update only when its position changes.
+   */
   async #pause(published: number, { others }: Round): Promise<void> {
     if (published === END || this.#lowest() !== published) return;
     const { promise, resolve } = Promise.withResolvers<void>();

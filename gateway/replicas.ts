@@ -12,30 +12,36 @@ import { StandIns } from './stand-ins.ts';
 
 const POLL_MS = 250;
 const QUERY = { deadlineMs: 1500 };
-/** A replica is used while it has every transaction that the primary had so long ago. */
+/** The maximum replication lag: a replica must have all that the primary had this long ago. */
 const MAX_LAG_MS = 2000;
-/** Polling ends when the read port has not been used for so long. */
+/** Polling stops when the read port has been unused for this long. */
 const IDLE_MS = 10_000;
-/** After a failover, readers wait so long for a replica, and leave the primary to the writers. */
+/**
+ * After a failover, readers wait up to this long for a replica, to keep the primary free for
+ * writers.
+ */
 const GRACE_MS = 3000;
 
-/** `servers/mysql/close-clients.sh` takes it before a planned restart. */
+/** The named lock that `servers/mysql/close-clients.sh` takes before a planned restart. */
 const LEAVING_LOCK = 'holdfast.leaving';
-/** From the release of that lock until the replica has closed its connections, at most. */
+/** The longest time from the release of that lock until the replica has closed its connections. */
 const LEAVING_MS = 3000;
 
-/** What a member was last seen to have, and when the primary had no more than that. */
+/** A GTID set that a replica is known to have, and the time at which it was read on the primary. */
 interface Position {
   readonly executed: GtidSet;
   readonly at: number;
 }
 
-/** The replicas that are not lagging, or while there is no primary, not too stale. */
+/**
+ * Tracks the replicas that may serve readers: those that are not lagging or, while there is no
+ * primary, not too stale.
+ */
 export class FreshReplicas {
   readonly standIns: StandIns;
   readonly #topology: Topology;
   readonly #positions = new Map<string, Position>();
-  /** By member, when it last announced its restart. */
+  /** When each member last announced its restart. */
   readonly #leftAt = new Map<string, number>();
   #usedAt = 0;
   #isPolling = false;
@@ -61,7 +67,10 @@ export class FreshReplicas {
     return performance.now() < this.#graceEndsAt;
   }
 
-  /** Keeps the polling on. @returns a promise while the lag is unknown because it had stopped */
+  /**
+   * Starts or continues polling the replicas.
+   * @returns a promise if polling had stopped, which resolves once the lag is known again
+   */
   use(): Promise<void> | undefined {
     this.#usedAt = performance.now();
     if (!this.#isPolling) void this.#pollWhileUsed();
@@ -72,12 +81,12 @@ export class FreshReplicas {
     return this.#isFresh(member) || this.standIns.has(member);
   }
 
-  /** Whether a replica is about to restart. It gets no new reader. */
+  /** Whether a replica is about to restart, and therefore gets no new readers. */
   isLeaving({ name }: Member): boolean {
     return performance.now() - (this.#leftAt.get(name) ?? -Infinity) < LEAVING_MS;
   }
 
-  /** Keeps the polling on during a long statement. See {@link StandIns.watch}. */
+  /** Keeps polling during a long statement. See {@link StandIns.watch}. */
   watch(member: () => Member, leave: () => void): Disposable {
     return this.standIns.watch(() => {
       void this.use();
@@ -85,7 +94,7 @@ export class FreshReplicas {
     }, leave);
   }
 
-  /** One of them, in turn. */
+  /** Returns the next fresh replica, round-robin. */
   next(): Member | undefined {
     const fresh = this.#fresh();
     this.#turn += 1;
@@ -113,7 +122,7 @@ export class FreshReplicas {
   async #pollWhileUsed(): Promise<void> {
     this.#isPolling = true;
     const poll = async (): Promise<void> => {
-      // A member that fails expires.
+      // Errors are ignored: the position of a member that fails becomes stale by itself.
       await this.#poll().catch(() => undefined);
       await this.standIns.poll((member) => this.#currentAt(member));
     };
@@ -136,7 +145,10 @@ export class FreshReplicas {
     await Promise.allSettled(this.#topology.replicas().map((pool) => this.#check(pool, position)));
   }
 
-  /** A GTID set can have megabytes, so a fresh replica is only sent what is new. */
+  /**
+   * Checks whether a replica has reached a position. A GTID set can be megabytes long, so a fresh
+   * replica is sent only the new GTIDs.
+   */
   async #check(pool: MemberPool, position: Position): Promise<void> {
     const known = this.#isFresh(pool.member) ? this.#positions.get(pool.member.name) : undefined;
     const missing = formatGtidSet(subtract(position.executed, known?.executed ?? EMPTY_GTID_SET));

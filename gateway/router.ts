@@ -5,7 +5,7 @@ import { LIST_ACCOUNTS } from './procedures/lists.ts';
 import type { Shard } from './shard.ts';
 
 const POLL_MS = 1000;
-/** Between two looks of a login that waits, and so between the lists that it causes. */
+/** The poll interval of a waiting login, which also limits how often it has the accounts listed. */
 const WAIT_MS = 50;
 const QUERY = { deadlineMs: 2000 };
 
@@ -25,7 +25,8 @@ class Accounts {
   async refresh(): Promise<void> {
     const { topology } = this.shard.context;
     const primary = topology.primary();
-    // A replica's list lets a new gateway route readers. It may be stale, so it rules out no name.
+    // A replica's list lets a new gateway route readers. That list may be stale, so it does not
+    // prove that an account is absent.
     const pool = primary?.pool ?? (this.names.size === 0 ? topology.lastResort()[0] : undefined);
     if (pool === undefined || this.#isListing) return;
     this.#isListing = true;
@@ -42,16 +43,16 @@ class Accounts {
 }
 
 /**
- * Finds the shard of an account by where the account exists. No setting is involved, so none can
- * send an application to a shard without its data.
+ * Routes each account to the shard on which it exists. No setting is involved, so a
+ * misconfiguration cannot send an application to a shard without its data.
  */
 export class Router {
   readonly #lists: Accounts[] = [];
 
-  /** In the order of their numbers. */
+  /** Adds the next shard, in the order of shard numbers. */
   add(shard: Shard): void {
     this.#lists.push(new Accounts(shard));
-    // With one shard, nothing is listed.
+    // Start polling when the second shard is added. A single shard needs no account list.
     if (this.#lists.length !== 2) return;
     setInterval(() => {
       for (const list of this.#lists) void list.refresh();
@@ -65,9 +66,10 @@ export class Router {
   }
 
   /**
-   * A known account waits for no shard. One that exists nowhere gets shard 0, so that MySQL refuses
-   * it as it does with one shard.
-   * @throws ServerError when several shards have it; SessionEnded when one that may have it is down
+   * Finds an account's shard, without waiting if the account is known. An account that exists
+   * nowhere goes to shard 0, so that MySQL refuses it as it would with a single shard.
+   * @throws ServerError if several shards have the account; SessionEnded if a shard that may have
+   * it is down
    */
   async shardOf(user: Buffer): Promise<Shard> {
     if (this.#lists.length === 1) return this.#first;

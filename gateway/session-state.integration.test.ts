@@ -69,7 +69,7 @@ test("the gateway's statements leave the previous results intact", async () => {
   assert.deepEqual(await rows(reader, previous), [[1, 1]]);
 });
 
-test('a read-only transaction has its ROW_COUNT(), and a trace its own statement', async () => {
+test("ROW_COUNT() works in a read-only transaction, and the optimizer trace shows the client's statement", async () => {
   const reader = await session(
     'START TRANSACTION READ ONLY',
     'SELECT SQL_CALC_FOUND_ROWS n INTO @a FROM three LIMIT 1',
@@ -102,7 +102,10 @@ const VALUES = [
   'CAST(NULL AS DOUBLE)',
 ];
 
-/** Statements, and a query that must have the result of a direct connection after a failover. */
+/**
+ * Setup statements, followed by a query that must return the same result after a failover as on a
+ * direct connection.
+ */
 const CONTINUED: readonly (readonly string[])[] = [
   ...VALUES.map((one) => [
     `SET @\`My v\` = ${one}`,
@@ -133,7 +136,7 @@ const CLOSED: readonly (readonly string[])[] = [
   ["SET @large = REPEAT('x', 300000)"],
 ];
 
-test('a session is closed only for what it still holds', async (t) => {
+test('a failover closes a session only if it still holds state that cannot be restored', async (t) => {
   const continued = [];
   for (const statements of CONTINUED) {
     const setup = statements.slice(0, -1);
@@ -178,38 +181,53 @@ test('a session is closed only for what it still holds', async (t) => {
     await t.test(`is closed after ${CLOSED[index]?.join('; ')}`, async () => {
       assert.equal(await outcomeOf(connection.query('DO 1')), 'closed');
     });
-  await t.test('a transaction commits the times that it has read', async () => {
-    await timed.query('COMMIT');
-    assert.deepEqual(await rows(timed, stamps), seen);
-    assert.equal(await value(timed, 'SELECT NOW(6) > MAX(at) FROM stamp'), 1);
-  });
+  await t.test(
+    'a replayed transaction commits the timestamps that it saw before the failover',
+    async () => {
+      await timed.query('COMMIT');
+      assert.deepEqual(await rows(timed, stamps), seen);
+      assert.equal(await value(timed, 'SELECT NOW(6) > MAX(at) FROM stamp'), 1);
+    },
+  );
   await t.test('error 1213 does not undo a SET', async () => {
     assert.equal(await outcomeOf(aborted.query('COMMIT')), 1213);
     assert.deepEqual(await rows(aborted, 'SELECT @a, @@time_zone'), [[7, '+05:00']]);
   });
-  await t.test('a reader whose replay differs can commit, but not continue', async () => {
-    const next = readers.map((one, index) => one.query(index === 0 ? 'COMMIT' : 'TABLE three'));
-    assert.deepEqual(await Promise.all(next.map(outcomeOf)), ['ok', 1213]);
-  });
+  await t.test(
+    'a read-only transaction whose replay differs can commit, but cannot read again',
+    async () => {
+      const next = readers.map((one, index) => one.query(index === 0 ? 'COMMIT' : 'TABLE three'));
+      assert.deepEqual(await Promise.all(next.map(outcomeOf)), ['ok', 1213]);
+    },
+  );
   await t.test('procedures set and read FOUND_ROWS()', async () => {
     assert.equal(await value(await run(paging, 'CALL page()'), 'SELECT FOUND_ROWS()'), 3);
     await counting.query("CALL runs('SET @found = FOUND_ROWS()')");
     assert.equal(await value(counting, 'SELECT @found'), 3);
   });
-  await t.test("a transaction is not replayed without a procedure's savepoint", async () => {
-    assert.equal(await outcomeOf(saving.query('ROLLBACK TO a')), 1213);
-  });
-  await t.test('a replay takes no named lock', async () => {
+  await t.test(
+    "a transaction is not replayed if a procedure's savepoint would be lost",
+    async () => {
+      assert.equal(await outcomeOf(saving.query('ROLLBACK TO a')), 1213);
+    },
+  );
+  await t.test('a transaction that used a named lock is not replayed', async () => {
     assert.equal(await outcomeOf(guarded.query('COMMIT')), 1213);
   });
-  await t.test('a rollback does not succeed without its warnings', async () => {
-    assert.equal(await outcomeOf(warned.query('ROLLBACK')), 1213);
-  });
-  await t.test('an assignment can be prepared again', async () => {
-    await prepared.execute('SET @who = ?', ['b']);
-    assert.equal(await value(prepared, 'SELECT @who'), 'b');
-  });
-  await t.test('a write in flight changes its variable once', async () => {
+  await t.test(
+    'ROLLBACK gets error 1213 if its warnings about temporary tables are lost',
+    async () => {
+      assert.equal(await outcomeOf(warned.query('ROLLBACK')), 1213);
+    },
+  );
+  await t.test(
+    'a prepared statement that assigns a user variable works after the failover',
+    async () => {
+      await prepared.execute('SET @who = ?', ['b']);
+      assert.equal(await value(prepared, 'SELECT @who'), 'b');
+    },
+  );
+  await t.test('a write in flight changes its user variable exactly once', async () => {
     await sent;
     for (const one of [committing, waiting]) assert.equal(await value(one, 'SELECT @count'), 1);
   });

@@ -11,19 +11,19 @@ import type { Variables } from '../config/environment.ts';
 import type { Log } from '../mysql-client/log.ts';
 
 const POLL_MS = 500;
-/** The files of one change appear one after the other. */
+/** The files of one change appear one by one, so they must be unchanged for this long. */
 const SETTLE_MS = 100;
 
-/** A shard counts once its password is there: the platform provides that when the shard is ready. */
+/** Counts the shards that have a password, which the platform provides once a shard is ready. */
 export function shardsIn(variables: Variables): number {
   let count = 1;
   while (variables[passwordVariable(count)] !== undefined) count += 1;
   return count;
 }
 
-/** The environment, and above it the files of the settings directory. */
+/** The environment variables, overridden by the files in the settings directory. */
 export class LiveSettings {
-  /** Those in effect. Undefined: there is no directory. */
+  /** The settings files in effect, or undefined if there is no settings directory. */
   files: GatewayVariables | undefined;
   readonly #env: Variables;
   #problem = '';

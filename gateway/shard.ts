@@ -26,7 +26,7 @@ export interface ShardOptions extends Pick<
   readonly config: () => GatewayConfig;
 }
 
-/** What a shard needs of a session. */
+/** The part of a session that a shard uses. */
 export interface Guest {
   readonly isQuiet: boolean;
   readonly mustReplayIn: (epoch: number) => boolean;
@@ -34,7 +34,7 @@ export interface Guest {
   readonly leaveBefore: (epoch: number) => void;
 }
 
-/** One MySQL cluster behind a gateway. It tells its own sessions, and no others, of each failover. */
+/** One MySQL cluster behind a gateway. A failover affects only the sessions of its own shard. */
 export class Shard {
   readonly context: Context;
   /** The members' MySQL version, once {@link readVersion} has resolved. */
@@ -44,7 +44,7 @@ export class Shard {
   readonly #logins = new Map<string, LoginQueue>();
   #reading: Promise<void> | undefined;
 
-  /** @param count of all shards, which share the memory for replay logs */
+  /** @param count returns the number of shards, which share the memory for replay logs */
   constructor({ config, ...options }: ShardOptions, shard: number, count: () => number) {
     const { topology, index } = options;
     const holdMs = (): number => config().holdSeconds * 1000;
@@ -103,7 +103,7 @@ export class Shard {
     this.#writers.delete(session);
   }
 
-  /** Waits for a member for as long as it takes. Never rejects. */
+  /** Reads the MySQL version, and waits for a member without a timeout. Never rejects. */
   readVersion(): Promise<void> {
     return (this.#reading ??= this.#readVersion());
   }
@@ -116,7 +116,7 @@ export class Shard {
 
   async #readVersion(): Promise<void> {
     const { topology } = this.context;
-    // During an upgrade, a replica can be newer than the primary.
+    // Prefer the primary, because during an upgrade a replica can have a newer version.
     const waitsUntil = performance.now() + PRIMARY_MS;
     while (this.version === undefined) {
       try {

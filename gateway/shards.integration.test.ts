@@ -174,7 +174,7 @@ async function servesWithoutShard0(it: Installation): Promise<void> {
   try {
     assert.equal(await shardOf(it, before), 1);
     assert.equal(await shardOf(it, await connect(it.shop)), 1);
-    // New gateways have never seen shard 0.
+    // The restarted gateways will never have reached shard 0.
     for (const pid of gateways) process.kill(pid, 'SIGKILL');
     await waitFor(
       'a new gateway',
@@ -193,7 +193,7 @@ async function servesWithoutShard0(it: Installation): Promise<void> {
 async function followsPasswords(it: Installation): Promise<void> {
   await Promise.all([it.first.primary(), it.second.primary()]);
   await it.holdfast('passwords', 'change');
-  // The gateway's open connections would outlive its password.
+  // Close the gateway's open connections, which would keep working without the new password.
   const ids = "SELECT id FROM performance_schema.processlist WHERE user = 'holdfast_service'";
   for (const id of await it.second.query(ids))
     await it.second.query(`KILL ${id}`).catch(() => undefined);
@@ -206,7 +206,7 @@ async function followsPasswords(it: Installation): Promise<void> {
 slowTest('a gateway in front of two shards', { timeout: 900_000 }, async (t) => {
   const it = await startInstallation(t);
   await t.test('routes each session to the shard of its account', () => routesByAccount(it));
-  await t.test('refuses an account that exists on both', () => refusesTwoAccounts(it));
+  await t.test('refuses an account that exists on both shards', () => refusesTwoAccounts(it));
   await t.test('imports into the shard that has the database', () => imports(it));
   await t.test('puts an account on the shard of its databases', () => placesAccounts(it));
   await t.test('keeps a database in place when its declaration changes', () => refusesMove(it));
@@ -225,10 +225,10 @@ slowTest('two shards without a gateway', { timeout: 600_000 }, async (t) => {
     );
   });
   await t.test('concurrent commands create a database on only one shard', async () => {
-    const homes = localHomes(it.first.dataDir);
+    const adapters = localHomes(it.first.dataDir);
     const wanted = { database: 'race', user: 'race', isDeclared: false };
     const results = await Promise.allSettled(
-      [0, 1].map((shard) => createOnShard(homes, shard, wanted)),
+      [0, 1].map((shard) => createOnShard(adapters, shard, wanted)),
     );
     assert.deepEqual(results.map(({ status }) => status).toSorted(), ['fulfilled', 'rejected']);
     const found = [

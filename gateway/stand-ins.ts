@@ -7,8 +7,9 @@ const QUERY = { deadlineMs: 1500 };
 const WATCH_MS = 1000;
 
 /**
- * A source sends a heartbeat when it has nothing else to send, so a replica that has applied all that
- * it has received was current then. In any case, it was current when its last transaction committed.
+ * Reads how stale a replica is. A source sends a heartbeat only when it has nothing else to send,
+ * so a replica that has applied its whole relay log was current at the last heartbeat. Any replica
+ * was current when its last applied transaction committed.
  */
 const READ_AGE = `SELECT e.epoch, e.server_uuid AS serverUuid, 1000 * (UNIX_TIMESTAMP(NOW(6)) - GREATEST(
   IFNULL((SELECT UNIX_TIMESTAMP(LAST_HEARTBEAT_TIMESTAMP)
@@ -21,17 +22,20 @@ FROM ${EPOCH_TABLE} e WHERE e.server_uuid <> @@server_uuid`;
 const refuse = (): Promise<never> => Promise.reject(new ConnectionLost('There is no primary'));
 const NO_WRITES: Primary['writes'] = { use: refuse, run: refuse };
 
-/** Whether it describes the last primary, but has the pool of a replica. */
+/** Whether a `Primary` is a stand-in: it describes the last primary, but has a replica's pool. */
 export const isStandIn = ({ writes }: Primary): boolean => writes === NO_WRITES;
 
 /**
- * The replicas that serve readers while there is no primary. They have the last known epoch, and so
- * nothing that a failover could undo. Their staleness is their own report, so it needs no earlier poll.
+ * The replicas that serve readers while there is no primary. They are in the last known epoch, and
+ * so have no data that a failover could undo. Each replica reports its own staleness, so the
+ * gateway need not have polled it before the outage.
  */
 export class StandIns {
   readonly #topology: Topology;
   readonly #maxAgeMs: () => number;
-  /** `at`: `performance.now()` when the primary had no more than this member has. */
+  /**
+   * The stand-ins by member name. `at` is the `performance.now()` when the member was last current.
+   */
   readonly #known = new Map<string, { readonly standIn: Primary; readonly at: number }>();
   #turn = 0;
 
@@ -48,7 +52,7 @@ export class StandIns {
     return this.#usable().some(({ pool }) => pool.member.name === name);
   }
 
-  /** One of them, in turn. */
+  /** Returns the next usable stand-in, round-robin. */
   next(): Primary | undefined {
     const usable = this.#usable();
     this.#turn += 1;
@@ -56,8 +60,9 @@ export class StandIns {
   }
 
   /**
-   * A frozen member closes no connection, and without a failover no new epoch does.
-   * @param leave called when the member does not respond, and another could stand in for it
+   * Watches a reader's member. A frozen member does not close its connections, and without a
+   * failover, no new epoch makes the gateway close them.
+   * @param leave called when the member does not respond, and another member could replace it
    */
   watch(member: () => Member, leave: () => void): Disposable {
     let suspect: string | undefined;
@@ -71,7 +76,10 @@ export class StandIns {
     return { [Symbol.dispose]: () => clearInterval(timer) };
   }
 
-  /** Never rejects. @param seenCurrentAt when the gateway itself last saw that a member had everything */
+  /**
+   * Updates the staleness of each replica. Never rejects.
+   * @param seenCurrentAt when the gateway itself last saw that a member was current
+   */
   async poll(seenCurrentAt: (member: Member) => number): Promise<void> {
     await Promise.allSettled(
       this.#candidates().map((pool) => this.#check(pool, seenCurrentAt(pool.member))),
@@ -93,9 +101,9 @@ export class StandIns {
   }
 
   async #check(pool: MemberPool, seenCurrentAt: number): Promise<void> {
-    const askedAt = performance.now();
+    const queriedAt = performance.now();
     const row = (await pool.run(READ_AGE, [], QUERY)).sets[0]?.[0];
-    // The epoch row names this member, which may open for writes at any moment.
+    // The epoch row names this member as the primary, so it may accept writes at any moment.
     if (row === undefined) {
       this.#known.delete(pool.member.name);
       return;
@@ -103,11 +111,11 @@ export class StandIns {
     const epoch = Number(row['epoch']);
     const serverUuid = String(row['serverUuid']);
     const ageMs = Number(row['ageMs']);
-    // A fence erases the time of the last heartbeat.
+    // Keep the earlier value, because fencing erases the time of the last heartbeat.
     const earlier = this.#known.get(pool.member.name)?.at ?? -Infinity;
     this.#known.set(pool.member.name, {
       standIn: { epoch, serverUuid, epochTable: EPOCH_TABLE, pool, writes: NO_WRITES },
-      at: Math.max(earlier, seenCurrentAt, ageMs >= 0 ? askedAt - ageMs : -Infinity),
+      at: Math.max(earlier, seenCurrentAt, ageMs >= 0 ? queriedAt - ageMs : -Infinity),
     });
   }
 }

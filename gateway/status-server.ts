@@ -4,7 +4,7 @@ import { APPLIED_PATH, digestsOf, type Applied } from '../common/deployment/gate
 import { LOOPBACK } from '../common/names.ts';
 import { shardsIn, type LiveSettings } from './settings.ts';
 
-/** The digest of a password is not for those who scrape metrics. */
+/** Only loopback clients may read the settings, which include password digests. */
 const LOCAL_ADDRESSES: ReadonlySet<unknown> = new Set([LOOPBACK, `::ffff:${LOOPBACK}`]);
 
 /** Serves the health check, the metrics, and which settings are in effect. */

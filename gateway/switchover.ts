@@ -7,15 +7,18 @@ import { isReplaced } from './primary.ts';
 
 const POLL_MS = 100;
 const DRAINING_POLL_MS = 5;
-/** Longer than the operator waits. It ends a hold whose operator or primary is frozen. */
+/**
+ * Ends a hold if the operator or the primary is frozen. It is longer than the operator's own wait.
+ */
 const MAX_HOLD_MS = 5000;
-/** A primary closes so few sessions quickly. */
+/** A primary closes this many sessions quickly, so they need not be released in advance. */
 const FEW_SESSIONS = 50;
 const RELEASED_PER_POLL = 8;
 
 /**
- * Any account can take a lock, so it counts only in the session of the active operator. `offline_mode`
- * closes the connections one after the other, and the hold must last until the last one.
+ * Whether a switchover is in progress. Any account can take a named lock, so the lock counts only
+ * if the active operator's session holds it. `offline_mode` also counts: it closes the connections
+ * one by one, and the hold must last until all are closed.
  */
 const IS_ANNOUNCED = `SELECT IS_USED_LOCK('${SWITCHOVER_LOCK}') = IS_USED_LOCK('${MEMBER_LOCK}')
   OR @@offline_mode AS yes`;
@@ -23,7 +26,7 @@ const IS_ANNOUNCED = `SELECT IS_USED_LOCK('${SWITCHOVER_LOCK}') = IS_USED_LOCK('
 /** The sessions on both ports of a gateway. */
 export interface Sessions {
   readonly exist: () => boolean;
-  /** None has a statement in flight or an open transaction. */
+  /** Whether no session has a statement in flight or an open transaction. */
   readonly areQuiet: () => boolean;
   readonly writers: () => readonly { readonly releaseIfIdle: () => void }[];
 }
@@ -36,7 +39,9 @@ export interface Sessions {
 export class SwitchoverDrain {
   /** Defined while new transactions must wait. */
   hold: Promise<void> | undefined;
-  /** Idle sessions are leaving the primary, and should not return by themselves. */
+  /**
+   * True while idle sessions are leaving the primary, and should not reconnect in the background.
+   */
   isReleasing = false;
   readonly #topology: Topology;
   readonly #lock: string;
@@ -98,7 +103,10 @@ export class SwitchoverDrain {
     return void (await session.send(unlock));
   }
 
-  /** A primary closes its sessions one after the other. The idle ones leave while it still serves. */
+  /**
+   * Disconnects idle sessions while the primary still serves clients, because the primary would
+   * close them one by one during the switchover.
+   */
   async #releaseIdle(isAnnounced: () => Promise<boolean>): Promise<void> {
     const sessions = [...this.#sessions.writers()];
     const endsAt = performance.now() + releaseMs(sessions.length);

@@ -16,7 +16,7 @@ const BEFORE_TABLE: ReadonlySet<string> = new Set(['table', 'exists', '.']);
 /** Reserved words after which `engine = memory` can be a comparison. */
 const QUERY: ReadonlySet<string> = new Set(['select', 'with', 'table', 'values', 'order']);
 const WITHOUT_DDL: ReadonlySet<StatementKind> = new Set(['read', 'write', 'batch']);
-/** Bounds the time for which other sessions wait. */
+/** Larger commands are not rewritten, because scanning them would block other sessions too long. */
 const MAX_BYTES = 256 * 1024;
 
 export interface Substitution {
@@ -32,8 +32,8 @@ interface EngineName {
 }
 
 /**
- * Replaces the MEMORY engine in each `CREATE TEMPORARY TABLE` of a command, also in the body of a
- * stored program. What it leaves, the member refuses.
+ * Replaces the MEMORY engine in each `CREATE TEMPORARY TABLE` of a command, including in the body
+ * of a stored program. The member refuses any MEMORY table that remains.
  * @param packet COM_QUERY or COM_STMT_PREPARE
  */
 export function withTemporaryEngine(
@@ -43,14 +43,14 @@ export function withTemporaryEngine(
 ): Substitution {
   const tables: string[] = [];
   if (WITHOUT_DDL.has(kind) || packet.length > MAX_BYTES) return { packet, tables };
-  // A rollback would not undo the changes to a MEMORY table.
+  // Leave a command with ROLLBACK unchanged: InnoDB would undo changes that MEMORY keeps.
   if (names.has('rollback') || !/memory|heap/i.test(packet.toString('latin1')))
     return { packet, tables };
   const parts: Buffer[] = [];
   let copied = 0;
   for (const { table, start, end } of enginesIn(packet, dialect, MEMORY)) {
     tables.push(table);
-    // A quoted name needs no space beside it.
+    // Keep the quotes, because a quoted name may have no spaces around it.
     const isWord = /\w/.test(packet.toString('latin1', start, start + 1));
     parts.push(packet.subarray(copied, isWord ? start : start + 1), INNODB);
     copied = isWord ? end : end - 1;
@@ -95,8 +95,8 @@ const endsOptions = (word: string, depth: number): boolean =>
   word === ';' || (depth === 0 && QUERY.has(word));
 
 /**
- * Whether its end depends on `sql_mode` or the character set, which an earlier statement of the
- * query may have changed. What follows it could be a client's data.
+ * Whether the token's end depends on `sql_mode` or the character set, which an earlier statement of
+ * the query may have changed. The text after such a token could be the client's data.
  */
 const isAmbiguous = (packet: Buffer, { kind, start, end }: Tokenizer): boolean =>
   kind === 'invalid' || /\\['"]/.test(packet.toString('latin1', start, end));

@@ -21,8 +21,8 @@ export class Topologies {
   }
 
   /**
-   * Gives the known shards their password and the log's level, and begins to watch the others. A
-   * shard keeps its members and its CA, so that no session continues on another cluster.
+   * Updates the password and log level of known shards, and starts watching new shards. A shard
+   * keeps its members and its CA, so that no session continues on another cluster.
    * @returns the new shards
    */
   update(all: readonly ShardAccess[]): readonly WatchedShard[] {

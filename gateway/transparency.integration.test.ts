@@ -26,7 +26,7 @@ before(async () => {
   idle = { reader: await run(await onReplica(), 'SELECT 7 INTO @kept'), done: sleep(14_000) };
 });
 
-test('every way to read the results of the previous statement', async () => {
+test("every way of reading the previous statement's results matches a direct connection", async () => {
   const writes = [
     'INSERT INTO r (n) VALUES (1), (2)',
     'INSERT IGNORE INTO r (n) VALUES (1000), (2000), (3)',
@@ -119,7 +119,7 @@ test('a SELECT is retried after a metadata lock deadlock with RENAME', async () 
   assert.deepEqual([await renamed, await read], ['ok', 'ok']);
 });
 
-test('a client that vanishes while it waits for a lock frees its others', async () => {
+test('a client that disconnects during a lock wait releases the locks that it holds', async () => {
   const holder = await session("DO GET_LOCK('wanted', 0)");
   const waiter = await session("DO GET_LOCK('held', 0)");
   const sql = "DO GET_LOCK('wanted', 1000)";
@@ -129,7 +129,7 @@ test('a client that vanishes while it waits for a lock frees its others', async 
   assert.equal(await value(await session(), "SELECT GET_LOCK('held', 30)"), 1);
 });
 
-test('an autocommit write finishes without its client, unless it is canceled or times out', async () => {
+test('an autocommit write finishes after its client disconnects, unless it is canceled or times out', async () => {
   const holder = await session('BEGIN', 'SELECT * FROM a FOR UPDATE');
   const impatient = await session('SET innodb_lock_wait_timeout = 1');
   const leaving = await session();
@@ -146,7 +146,7 @@ test('an autocommit write finishes without its client, unless it is canceled or 
   assert.deepEqual(await rows(impatient, 'TABLE a'), [[0]]);
 });
 
-test('rows get an AUTO_INCREMENT column only if all members number them alike', async () => {
+test('an AUTO_INCREMENT column is added only if all members would assign the same IDs', async () => {
   const connection = await session(
     'CREATE TABLE serial (n INT)',
     'INSERT INTO serial VALUES (9), (8)',
@@ -204,7 +204,7 @@ test('an idle reader keeps its user variable', async () => {
   assert.equal(await value(idle.reader, 'SELECT @kept'), 7);
 });
 
-test('a reader that cannot move waits for its replica', async () => {
+test('a reader that holds a named lock waits for its lagging replica', async () => {
   const reader = await run(
     await onReplica(),
     'SELECT @@port INTO @port',
@@ -232,15 +232,19 @@ test('the read port runs EXPLAIN ANALYZE and CHECKSUM TABLE', async () => {
   assert.deepEqual(await rows(reader, 'CHECKSUM TABLE b'), [['shop.b', 0]]);
 });
 
-test('a killed reader does not start again', { timeout: 60_000 }, async () => {
-  const reader = await onReplica();
-  const [[port, thread] = []] = await rows(reader, 'SELECT @@port, CONNECTION_ID()');
-  const observer = await bed.connect({ port: Number(port) });
-  const sent = outcomeOf(reader.query('DO SLEEP(20)'));
-  await untilRunning(observer, 'DO SLEEP(20)');
-  await observer.query('KILL ?', [thread]);
-  assert.equal(await sent, 'closed');
-});
+test(
+  'a killed reader is closed, and its statement is not retried',
+  { timeout: 60_000 },
+  async () => {
+    const reader = await onReplica();
+    const [[port, thread] = []] = await rows(reader, 'SELECT @@port, CONNECTION_ID()');
+    const observer = await bed.connect({ port: Number(port) });
+    const sent = outcomeOf(reader.query('DO SLEEP(20)'));
+    await untilRunning(observer, 'DO SLEEP(20)');
+    await observer.query('KILL ?', [thread]);
+    assert.equal(await sent, 'closed');
+  },
+);
 
 test('KILL QUERY reaches a reader on another member', async () => {
   const reader = await onReplica();
@@ -266,7 +270,7 @@ test('a statement with millions of tokens fits a small heap', async () => {
   assert.equal(await value(connection, `SELECT 1${'/**/ '.repeat(6_000_000)}+ 1 AS n`), 2);
 });
 
-// Last, because it adds a second gateway.
+// This test must be the last, because it adds a second gateway.
 test("admits a gateway's first session while another holds the global read lock", async () => {
   await bed.asRoot('GRANT FLUSH_TABLES ON *.* TO shop');
   const holder = await session('FLUSH TABLES WITH READ LOCK');
@@ -282,7 +286,7 @@ test("admits a gateway's first session while another holds the global read lock"
   await holder.query('UNLOCK TABLES');
   const enrolled = `${BARRIER_TABLE} WHERE gateway = 1 AND epoch > 0`;
   await waitFor("the gateway's row", async () => (await count(enrolled)) === 1);
-  // The delayed withdrawal can also be the last to run.
+  // A delayed withdrawal can also run after the gateway has enrolled, and must keep its row.
   await bed.asRoot(`CALL ${WITHDRAW}(1, (SELECT MAX(epoch) - 1 FROM ${EPOCH_TABLE}))`);
   assert.equal(await count(enrolled), 1);
 });

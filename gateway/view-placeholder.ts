@@ -7,8 +7,9 @@ const PLACEHOLDER = new RegExp(
 );
 
 /**
- * myloader creates an empty table in place of each view, and drops it again. The members disable its
- * engine, so the exact text that mydumper writes gets InnoDB. Any other such table is refused.
+ * myloader creates an empty placeholder table for each view, and drops it later. The members
+ * disable that table's engine (MyISAM or MEMORY), so the exact statement that mydumper writes is
+ * changed to InnoDB. Any other table with those engines is refused.
  * @param packet COM_QUERY or COM_STMT_PREPARE
  */
 export function withPlaceholderEngine(packet: Buffer, { kind }: Statement): Buffer {

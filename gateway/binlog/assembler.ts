@@ -7,7 +7,7 @@ const PART_BYTES = 1024 * 1024;
 /** The checksum algorithm in a Format_description event. */
 const CRC32 = 1;
 
-/** They describe one member's files. */
+/** These events describe the files of a single member, so they are not forwarded. */
 const DROPPED = new Set<number>([TYPE.previousGtids, TYPE.stop, TYPE.heartbeat, TYPE.heartbeatV2]);
 const ENDINGS = new Set<number>([TYPE.xid, TYPE.xaPrepare, TYPE.incident]);
 
@@ -15,7 +15,7 @@ const ENDINGS = new Set<number>([TYPE.xid, TYPE.xaPrepare, TYPE.incident]);
 export interface LogFile {
   readonly serverUuid: string;
   readonly name: string;
-  /** Its Format_description event. */
+  /** The file's Format_description event. */
   readonly format: Buffer;
 }
 

@@ -80,22 +80,26 @@ test('mysqlbinlog reads every kind of transaction, decompressed', OPTIONS, async
   assert.doesNotMatch(stdout, /Transaction_Payload/i);
 });
 
-test('a position is accepted only if its member is known', OPTIONS, async (t) => {
-  const first = await connect(t);
-  const reported = await first.status();
-  await run(shop, insert('p1'), insert('p2'));
-  await first.from(reported).until(() => first.tokens.length > 0);
-  const inside = first.position;
-  assert.deepEqual(await first.untilCommitOf('p1'), ['p1']);
-  assert.deepEqual(await (await connect(t)).from(first.position, 0).until(), ['p2']);
-  const unknown = { ...reported, file: `00000000-0000-0000-0000-000000000001-${reported.file}` };
-  for (const [position, message] of [
-    [reported, /does not name its member/],
-    [inside, /not the end of a transaction/],
-    [unknown, /down or was re-seeded/],
-  ] as const)
-    await assert.rejects((await connect(t)).from(position, 0).until(), { errno: 1236, message });
-});
+test(
+  'a file position is accepted only if the gateway knows which member wrote the file',
+  OPTIONS,
+  async (t) => {
+    const first = await connect(t);
+    const reported = await first.status();
+    await run(shop, insert('p1'), insert('p2'));
+    await first.from(reported).until(() => first.tokens.length > 0);
+    const inside = first.position;
+    assert.deepEqual(await first.untilCommitOf('p1'), ['p1']);
+    assert.deepEqual(await (await connect(t)).from(first.position, 0).until(), ['p2']);
+    const unknown = { ...reported, file: `00000000-0000-0000-0000-000000000001-${reported.file}` };
+    for (const [position, message] of [
+      [reported, /does not name its member/],
+      [inside, /not the end of a transaction/],
+      [unknown, /down or was re-seeded/],
+    ] as const)
+      await assert.rejects((await connect(t)).from(position, 0).until(), { errno: 1236, message });
+  },
+);
 
 test('a stream needs the privilege and a valid request, and KILL ends it', OPTIONS, async (t) => {
   await assert.rejects((await connect(t, bed.port, SHOP)).after('').until(), { errno: 1227 });
@@ -108,32 +112,39 @@ test('a stream needs the privilege and a valid request, and KILL ends it', OPTIO
   await assert.rejects(killed.until(), { errno: 1317 });
 });
 
-test('a client with the identity of a replica does not become one', OPTIONS, async (t) => {
-  const root = await rootOn(t, await bed.primary());
-  const observe = async () => ({
-    registered: await rows(root, 'SHOW REPLICAS'),
-    dumps: await dumpsOf(root, USERS.replication),
-    acknowledging: await rows(root, "SHOW STATUS LIKE 'Rpl_semi_sync_source_clients'"),
-  });
-  const earlier = await observe();
-  const id = Number(earlier.registered[0]?.[0]);
-  const uuid = String(earlier.registered[0]?.[4]);
-  const client = await connect(t);
-  await client.query(
-    `SELECT 1, 1, '${uuid}' INTO @rpl_semi_sync_replica, @rpl_semi_sync_slave, @replica_uuid`,
-  );
-  client.send([join([REPLICATION.registerReplica], integer(id, 4), Buffer.alloc(13))]);
-  await client.succeeded();
-  client.prefix = Buffer.of(0, 0xef, 0);
-  client.after(await executed(), id);
-  await shop.query(insert('semi'));
-  assert.deepEqual(await client.untilCommitOf('semi'), ['semi']);
-  assert.deepEqual(await observe(), earlier);
-  client.destroy();
-  await waitFor('its dump to end', async () => (await dumpsOf(root, CDC.user)).length === 0);
-});
+test(
+  "a client that uses a replica's server ID and UUID does not count as a replica",
+  OPTIONS,
+  async (t) => {
+    const root = await rootOn(t, await bed.primary());
+    const observe = async () => ({
+      registered: await rows(root, 'SHOW REPLICAS'),
+      dumps: await dumpsOf(root, USERS.replication),
+      acknowledging: await rows(root, "SHOW STATUS LIKE 'Rpl_semi_sync_source_clients'"),
+    });
+    const earlier = await observe();
+    const id = Number(earlier.registered[0]?.[0]);
+    const uuid = String(earlier.registered[0]?.[4]);
+    const client = await connect(t);
+    await client.query(
+      `SELECT 1, 1, '${uuid}' INTO @rpl_semi_sync_replica, @rpl_semi_sync_slave, @replica_uuid`,
+    );
+    client.send([join([REPLICATION.registerReplica], integer(id, 4), Buffer.alloc(13))]);
+    await client.succeeded();
+    client.prefix = Buffer.of(0, 0xef, 0);
+    client.after(await executed(), id);
+    await shop.query(insert('semi'));
+    assert.deepEqual(await client.untilCommitOf('semi'), ['semi']);
+    assert.deepEqual(await observe(), earlier);
+    client.destroy();
+    await waitFor('its dump to end', async () => (await dumpsOf(root, CDC.user)).length === 0);
+  },
+);
 
-/** Inserts 300 rows that exceed the sockets' buffers. @returns a client that has the first ones */
+/**
+ * Inserts 300 rows in a transaction that exceeds the socket buffers.
+ * @returns a client that has received only the first rows
+ */
 async function inLargeTransaction(t: TestContext, setup: string): Promise<BinlogClient> {
   const root = await rootOn(t, await bed.primary());
   await root.query(`USE shop; TRUNCATE entry; SET binlog_transaction_compression = OFF; ${setup}`);
@@ -147,18 +158,23 @@ async function inLargeTransaction(t: TestContext, setup: string): Promise<Binlog
   return client;
 }
 
-test('a switchover within a large transaction repeats and skips no row', OPTIONS, async (t) => {
-  // Each FLUSH changes the table's ID on this member alone.
-  const flush = 'FLUSH LOCAL TABLES entry; SELECT 1 FROM entry;';
-  const client = await inLargeTransaction(t, flush.repeat(50));
-  await bed.switchover();
-  await shop.query(insert('next'));
-  const numbers = Array.from({ length: 300 }, (_, index) => String(index));
-  assert.deepEqual(await client.untilCommitOf('next'), [...numbers, 'next']);
-});
+test(
+  'a switchover during the streaming of a large transaction neither repeats nor skips rows',
+  OPTIONS,
+  async (t) => {
+    // Each FLUSH changes the table's ID on this member alone.
+    const flush = 'FLUSH LOCAL TABLES entry; SELECT 1 FROM entry;';
+    const client = await inLargeTransaction(t, flush.repeat(50));
+    await bed.switchover();
+    await shop.query(insert('next'));
+    const numbers = Array.from({ length: 300 }, (_, index) => String(index));
+    assert.deepEqual(await client.untilCommitOf('next'), [...numbers, 'next']);
+  },
+);
 
 /**
- * Fails over while only the primary has a commit. It stays frozen until the end of the test.
+ * Fails over while only the primary has a commit. The old primary stays frozen until the end of the
+ * test.
  * @param meanwhile runs while the commit hangs
  */
 async function undoCommit(
@@ -175,7 +191,7 @@ async function undoCommit(
   await waitFor('no replica', async () => (await dumpsOf(root, USERS.replication)).length === 0);
   await writer.query('USE shop; SET binlog_transaction_compression = OFF');
   void outcomeOf(writer.query(insert('undone')));
-  // The primary itself sends it at once.
+  // A client that is connected directly to the primary receives the commit immediately.
   await direct.untilCommitOf('undone');
   await meanwhile?.(root);
   await primary.freeze();
@@ -185,40 +201,48 @@ async function undoCommit(
   assert.equal(await value(shop, "SELECT COUNT(*) FROM entry WHERE token = '<<undone>>'"), 0);
 }
 
-test('a stream survives a failover, without the commit that it undid', OPTIONS, async (t) => {
-  const byGtid = await connect(t);
-  const byFile = await connect(t);
-  await byGtid.query('SET @master_heartbeat_period = 50000000');
-  byGtid.after(await executed());
-  byFile.from(await byFile.status());
-  await shop.query(insert('before'));
-  for (const client of [byGtid, byFile]) await client.untilCommitOf('before');
-  await undoCommit(t);
-  await shop.query(insert('after'));
-  for (const client of [byGtid, byFile])
-    assert.deepEqual(await client.untilCommitOf('after'), ['before', 'after']);
-  assert.ok(byGtid.types.includes(TYPE.heartbeat));
-  await shop.query(insert('later'));
-  assert.deepEqual(await (await connect(t)).from(byFile.position, 0).until(), ['later']);
-});
-
-slowTest('a hung commit that a demotion completes is not delivered', OPTIONS, async (t) => {
-  // `offline_mode` does not disconnect such an account.
-  await bed.asRoot(`SET ROLE ALL; CREATE USER privileged IDENTIFIED BY '${CDC.password}';
-    GRANT REPLICATION SLAVE, CONNECTION_ADMIN ON *.* TO privileged`);
-  const client = await connect(t, bed.port, { ...CDC, user: 'privileged' });
-  await client.after(await executed()).until(() => client.types.length > 0);
-  await undoCommit(t, async (root) => {
-    // The operator notices `offline_mode`, completes the demotion, and ends this session.
-    await root.query('SET GLOBAL offline_mode = ON, GLOBAL rpl_semi_sync_source_enabled = OFF');
-    await sleep(500);
-  });
-  await shop.query(insert('demoted'));
-  assert.deepEqual(await client.untilCommitOf('demoted'), ['demoted']);
-});
+test(
+  'a stream continues after a failover, and omits the commit that the failover discarded',
+  OPTIONS,
+  async (t) => {
+    const byGtid = await connect(t);
+    const byFile = await connect(t);
+    await byGtid.query('SET @master_heartbeat_period = 50000000');
+    byGtid.after(await executed());
+    byFile.from(await byFile.status());
+    await shop.query(insert('before'));
+    for (const client of [byGtid, byFile]) await client.untilCommitOf('before');
+    await undoCommit(t);
+    await shop.query(insert('after'));
+    for (const client of [byGtid, byFile])
+      assert.deepEqual(await client.untilCommitOf('after'), ['before', 'after']);
+    assert.ok(byGtid.types.includes(TYPE.heartbeat));
+    await shop.query(insert('later'));
+    assert.deepEqual(await (await connect(t)).from(byFile.position, 0).until(), ['later']);
+  },
+);
 
 slowTest(
-  'a large transaction that the next member logged differently fails',
+  'an unacknowledged commit that completes when the primary is demoted is not streamed',
+  OPTIONS,
+  async (t) => {
+    // `offline_mode` does not disconnect an account with CONNECTION_ADMIN.
+    await bed.asRoot(`SET ROLE ALL; CREATE USER privileged IDENTIFIED BY '${CDC.password}';
+    GRANT REPLICATION SLAVE, CONNECTION_ADMIN ON *.* TO privileged`);
+    const client = await connect(t, bed.port, { ...CDC, user: 'privileged' });
+    await client.after(await executed()).until(() => client.types.length > 0);
+    await undoCommit(t, async (root) => {
+      // The operator notices `offline_mode`, completes the demotion, and ends this session.
+      await root.query('SET GLOBAL offline_mode = ON, GLOBAL rpl_semi_sync_source_enabled = OFF');
+      await sleep(500);
+    });
+    await shop.query(insert('demoted'));
+    assert.deepEqual(await client.untilCommitOf('demoted'), ['demoted']);
+  },
+);
+
+slowTest(
+  'a stream fails if the next member logged an interrupted large transaction differently',
   OPTIONS,
   async (t) => {
     const client = await inLargeTransaction(t, 'SET binlog_rows_query_log_events = ON');
@@ -247,7 +271,7 @@ slowTest('a compressed transaction may span several packets', OPTIONS, async (t)
   assert.equal(tokens.filter((token) => token.startsWith('random')).length, 18_000);
 });
 
-slowTest('a replica supplies what the primary has purged', OPTIONS, async (t) => {
+slowTest('a replica supplies the binary logs that the primary has purged', OPTIONS, async (t) => {
   const purge = async (member: TestMember): Promise<void> => {
     const root = await rootOn(t, member);
     const gtids = await executed();

@@ -31,13 +31,14 @@ export interface Delivery {
 
 const serverIdOf = ({ format }: LogFile): number => format.readUInt32LE(AT.serverId);
 
-/** As MySQL sends it when a dump starts in the middle of a file. */
+/** The Format_description event as MySQL sends it when a dump starts in the middle of a file. */
 const formatOf = ({ format }: LogFile): Buffer =>
   seal(format.fill(0, CREATED_AT, CREATED_AT + 4), 0);
 
 /**
- * The client's end of a stream. Its rotations and heartbeats are the gateway's own, so that no
- * position that it sees lies before a transaction that it has, or after one that it lacks.
+ * Writes a binary log stream to the client. The gateway generates the Rotate and heartbeat events
+ * itself, so that the client never sees a position before a transaction that it has received, or
+ * after a transaction that it has not.
  */
 export class Consumer {
   readonly #client: Wire;
@@ -55,11 +56,12 @@ export class Consumer {
     this.#position = request;
   }
 
-  /** Sends the events with which every stream begins, unless it has begun. */
+  /** Sends the initial Rotate and Format_description events, unless they were already sent. */
   async begin(file: LogFile): Promise<void> {
     if (this.#file !== undefined) return;
     const { heartbeatMs, checksum } = this.#preferences;
-    // A requested position may be in another member's file, so the first transaction names its own.
+    // The requested position may be in another member's file. Storing a copy forces a Rotate event
+    // before the first transaction.
     this.#file = this.#request.file === '' ? file : { ...file };
     if (this.#request.file === '') this.#position = { file: this.#nameOf(file), offset: MAGIC };
     let first = rotation(serverIdOf(file), this.#position, 0);
@@ -71,7 +73,7 @@ export class Consumer {
     await this.#write([first, formatOf(file)]);
   }
 
-  /** Resolves when the client has accepted them, or is gone. */
+  /** Resolves when the client has accepted the events, or has disconnected. */
   async send(deliveries: readonly Delivery[]): Promise<void> {
     const events = deliveries.flatMap((delivery) => this.#withRotation(delivery));
     if (events.length > 0) await this.#write(events);
@@ -97,7 +99,7 @@ export class Consumer {
     this.#file = file;
     const start = { file: name, offset: startOf(first) };
     return [
-      // Only a rotation with a timestamp makes every client forget its table IDs.
+      // Some clients discard their table IDs only at a Rotate event that has a timestamp.
       rotation(serverIdOf(file), start, first.readUInt32LE(AT.timestamp)),
       rotation(serverIdOf(file), start, 0),
       formatOf(file),

@@ -4,14 +4,17 @@ import { CHECKSUM, HEADER, payloadOf, type Payload } from '../../common/binlog/e
 import { ProtocolError } from '../errors.ts';
 import { endOf, lengthOf, seal, startOf, TYPE } from './events.ts';
 
-/** Up to this size, a stream costs more than the decompression. */
+/** Payloads up to this size are decompressed in one call, because a stream would cost more. */
 const SMALL_BYTES = 256 * 1024;
 /** The CRC32 of any bytes that end with their own CRC32. */
 const RESIDUE = 0x21_44_df_1c;
 
 const corrupt = (): Error => new ProtocolError('A compressed transaction is corrupt');
 
-/** The client gets new checksums, so the original one is verified here, before the last chunk. */
+/**
+ * Yields the payload's bytes as stored. The client gets new checksums, so the original checksum is
+ * verified here, before the last chunk is yielded.
+ */
 async function* stored(
   chunks: AsyncIterable<Buffer>,
   { from, to }: Payload,
@@ -39,10 +42,11 @@ async function* contents(input: AsyncIterable<Buffer>, payload: Payload): AsyncG
 }
 
 /**
- * The events in a Transaction_payload event, which some clients skip without an error. They have no
- * offsets of their own: the last ends where the payload ends, and the others where it starts.
- * @param head the first of the chunks
- * @throws ProtocolError, or what the chunks throw
+ * Yields the events inside a Transaction_payload event, because some clients silently skip that
+ * event type. The inner events have no file offsets, so the last gets the payload's end offset, and
+ * the others get its start offset.
+ * @param head the first chunk
+ * @throws ProtocolError, or any error from reading the chunks
  */
 export async function* decompressed(
   head: Buffer,

@@ -11,10 +11,10 @@ export const TYPE = { ...EVENT, stop: 3, incident: 26, write: 30, previousGtids:
 /** Offsets in the header. */
 export const AT = { timestamp: 0, type: 4, serverId: 5, length: 9, end: 13, flags: 17 } as const;
 
-/** The flag of an event that is in no file. */
+/** The header flag of a generated event, which is not stored in any binary log file. */
 const ARTIFICIAL = 0x20;
 
-/** A place in one member's binary logs. */
+/** A position in one member's binary logs. */
 export interface BinlogPosition {
   readonly file: string;
   readonly offset: number;
@@ -32,7 +32,7 @@ export const startOf = (event: Buffer): number => (endOf(event) - lengthOf(event
 export const uuidOf = (bytes: Buffer): string =>
   bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 
-/** Defined for the first event of a transaction. */
+/** The GTID in a transaction's first event, or undefined for any other event. */
 export function gtidIn(event: Buffer): Gtid | undefined {
   if (typeOf(event) === TYPE.taggedGtid) {
     const { uuid, tag, number } = decodeTaggedGtid(bodyOf(event));

@@ -17,12 +17,15 @@ const QUALIFIED = /^([\da-f-]{36})-(.+)$/;
 const SHOW_STATUS = /^\s*SHOW\s+BINARY\s+LOG\s+STATUS[\s;]*$/i;
 const SHOW_STATUS_BYTES = 32;
 
-/** Before one of these, a client has all rows of every transaction that has begun. */
+/** A stream may start at these event types, because no transaction's rows are split there. */
 const BOUNDARIES = new Set<number>([TYPE.gtid, TYPE.taggedGtid, TYPE.xid, TYPE.rotate, TYPE.stop]);
 
 export const qualify = (serverUuid: string, name: string): string => `${serverUuid}-${name}`;
 
-/** The server UUID and the member's own name for a file; empty if the name is not qualified. */
+/**
+ * Splits a qualified file name into the server UUID and the member's own file name. Returns an
+ * empty array if the name is not qualified.
+ */
 export const originOf = (file: string): readonly string[] => QUALIFIED.exec(file)?.slice(1) ?? [];
 
 /** The position that a session has last read from its member. */
@@ -34,13 +37,16 @@ export interface Reported extends BinlogPosition {
 export const asksForPosition = (packet: Buffer): boolean =>
   packet.length <= SHOW_STATUS_BYTES && SHOW_STATUS.test(packet.toString('latin1', 1));
 
-/** @param packets the response to such a query */
+/** @param packets the response to `SHOW BINARY LOG STATUS` */
 export function reportedIn(packets: readonly Buffer[], serverUuid: string): Reported | undefined {
   const [file, offset] = valuesIn(packets, 2);
   return file === undefined ? undefined : { serverUuid, file, offset: Number(offset) };
 }
 
-/** @returns the request with a qualified file name, or none. @throws ServerError */
+/**
+ * @returns the request, with a file name that is either qualified or empty
+ * @throws ServerError
+ */
 export function withOrigin(request: Request, reported: Reported | undefined): Request {
   const { file, offset, gtids } = request;
   if (file === '' && (offset <= MAGIC || gtids !== undefined)) return request;
@@ -56,8 +62,8 @@ export function withOrigin(request: Request, reported: Reported | undefined): Re
 }
 
 /**
- * The transactions before an offset.
- * @param dump a non-blocking one, from the start of the file
+ * Returns the GTIDs of the transactions before a file offset.
+ * @param dump a connection with a non-blocking dump from the start of the file
  * @throws ServerError, ConnectionLost, ProtocolError
  */
 export async function gtidsBefore(dump: Wire, offset: number): Promise<GtidSet> {

@@ -3,14 +3,16 @@ import { HEADER } from '../protocol/constants.ts';
 import { Fields } from '../protocol/packets.ts';
 import { refusal } from './refusal.ts';
 
-/** The range of a heartbeat's period. The upper end is that of a timer. */
+/**
+ * The allowed range of the heartbeat period. The maximum is the longest delay of a Node.js timer.
+ */
 const MIN_PERIOD_MS = 10;
 const MAX_PERIOD_MS = 2 ** 31 - 1;
 
-/** What a client has told its source in user variables. */
+/** The stream options that a replication client sets in user variables. */
 export interface Preferences {
   readonly checksum: string;
-  /** 0: no heartbeats. */
+  /** The heartbeat period, or 0 for no heartbeats. */
   readonly heartbeatMs: number;
   readonly isSemisynchronous: boolean;
 }
@@ -18,12 +20,12 @@ export interface Preferences {
 const either = (name: string, legacy: string): string =>
   `CAST(COALESCE(@${name}, @${legacy}, '') AS BINARY)`;
 
-/** For the client's own session. */
+/** Reads those user variables. This query must run in the client's own session. */
 export const READ_PREFERENCES = `SELECT ${either('source_binlog_checksum', 'master_binlog_checksum')},
   ${either('source_heartbeat_period', 'master_heartbeat_period')},
   ${either('rpl_semi_sync_replica', 'rpl_semi_sync_slave')} LIMIT 1`;
 
-/** The first values in a response to a client; none if it has no row. */
+/** The first `count` values in the first row of a result, or none if the result has no rows. */
 export function valuesIn(packets: readonly Buffer[], count: number): readonly string[] {
   const columns = packets[0]?.length === 1 ? packets[0].readUInt8() : 0;
   const row = packets[columns + 2];

@@ -16,7 +16,7 @@ const tableIdOf = (event: Buffer): number => event.readUIntLE(HEADER, TABLE_ID);
 /** The events of a transaction so far, as one member has logged them. */
 class Prefix {
   count = 0;
-  /** The tables of the last statement. */
+  /** The table IDs that the most recent statement uses. */
   tableIds: number[] = [];
   readonly #hash: Hash = createHash('sha256');
   #lastType = 0;
@@ -42,9 +42,11 @@ class Prefix {
 class Unfinished {
   readonly #gtid: string;
   readonly #sent = new Prefix();
-  /** Defined while a new dump repeats what was sent. */
+  /** Set while a new dump repeats the events that the client has already received. */
   #repeated: Prefix | undefined;
-  /** From a new dump's table IDs to the client's, for the statement that was cut. */
+  /**
+   * Maps the new dump's table IDs to the IDs that the client knows, for the interrupted statement.
+   */
   #tableIds: Map<number, number | undefined> | undefined;
   #end = 0;
 
@@ -82,7 +84,8 @@ class Unfinished {
     if (typeOf(event) === TYPE.tableMap) this.#tableIds.clear();
     const id = ROWS.has(typeOf(event)) ? this.#tableIds.get(tableIdOf(event)) : undefined;
     if (id !== undefined) event.writeUIntLE(id, HEADER, TABLE_ID);
-    // The client would take this member's offsets for offsets in the previous member's file.
+    // Keep the old offset: the client would misread this member's offsets as offsets in the
+    // previous member's file.
     return seal(event, this.#end);
   }
 
@@ -94,7 +97,7 @@ class Unfinished {
   }
 }
 
-/** What a client has, across the dumps of all members. */
+/** Tracks which transactions and events a client has received, across dumps from all members. */
 export class Progress {
   readonly #complete: GtidTally;
   #unfinished: Unfinished | undefined;
@@ -103,7 +106,7 @@ export class Progress {
     this.#complete = new GtidTally(gtids);
   }
 
-  /** The complete transactions. */
+  /** The transactions that the client has received completely. */
   get gtids(): GtidSet {
     return this.#complete.set;
   }
@@ -113,8 +116,8 @@ export class Progress {
   }
 
   /**
-   * @returns the events that the client lacks. They count as sent
-   * @throws ServerError if they do not continue what it has
+   * @returns the events that the client has not received yet, which now count as sent
+   * @throws ServerError if they do not continue the client's unfinished transaction
    */
   advance(part: Part): readonly Buffer[] {
     if (!part.isLast) this.#unfinished ??= new Unfinished(part);

@@ -6,7 +6,11 @@ import { lengthOf, TYPE, typeOf } from './events.ts';
 
 const BATCH_BYTES = 256 * 1024;
 
-/** @returns the next event, or the start of a long one; undefined at the end. @throws ServerError */
+/**
+ * @returns the event in a packet (only the start of a long event), or undefined at the end of the
+ * dump
+ * @throws ServerError
+ */
 export function eventIn(packet: Buffer): Buffer | undefined {
   if (packet[0] === HEADER.error) throw new ServerError(packet);
   return packet[0] === HEADER.ok ? packet.subarray(1) : undefined;
@@ -31,8 +35,8 @@ async function whole(source: Wire, head: Buffer): Promise<Buffer> {
 }
 
 /**
- * The events of a dump, decompressed, in batches of what has arrived. The member is read no faster
- * than the batches are.
+ * Yields the decompressed events of a dump in batches, as they arrive. A slow consumer applies
+ * backpressure to the member.
  * @throws ServerError, ConnectionLost, ProtocolError
  */
 export async function* batchesOf(source: Wire): AsyncGenerator<readonly Buffer[]> {

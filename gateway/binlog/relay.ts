@@ -14,9 +14,9 @@ import { precedingGtids } from './start.ts';
 import { dumpAfter, Upstream, type Source } from './upstream.ts';
 
 const RETRY_MS = 100;
-/** Between two searches for a member with the requested logs. */
+/** The pause between searches for a member that has the requested binary logs. */
 const SEARCH_MS = 1000;
-/** Of a complete cluster. */
+/** The number of replicas in a healthy cluster. */
 const REPLICAS = 2;
 
 const interruption = (errno: number, reason: string): ServerError =>
@@ -76,7 +76,7 @@ export class Relay {
     if (this.#progress?.isInTransaction !== true) this.stop();
   }
 
-  /** @returns why the stream does not go on; undefined if it is complete */
+  /** @returns why the stream was interrupted, or undefined if it is complete */
   async #attempt(): Promise<ServerError | undefined> {
     const { topology } = this.#connector.context;
     const primary = topology.primary();

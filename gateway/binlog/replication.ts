@@ -28,14 +28,17 @@ export class Replication {
     this.#query = query;
   }
 
-  /** Serves `SHOW BINARY LOG STATUS`, and remembers whose position it is. */
+  /** Serves `SHOW BINARY LOG STATUS`, and remembers which member reported the position. */
   async showPosition(packet: Buffer): Promise<Packets> {
     const packets = await this.#query(packet);
     this.#reported = reportedIn(packets.payloads(), this.#coordinator.link.entry.serverUuid);
     return packets;
   }
 
-  /** Serves a dump, which is a connection's last command. @returns its last packet */
+  /**
+   * Serves a binary log dump, which is always a connection's last command.
+   * @returns the final EOF or error packet
+   */
   async dump(packet: Buffer): Promise<Packets> {
     const { context, identity } = this.#coordinator.connector;
     try {

@@ -8,10 +8,10 @@ export const REPLICATION = { dump: 18, registerReplica: 21, dumpGtid: 30 } as co
 /** The flag of a dump that ends at the end of the log. */
 export const NON_BLOCKING = 1;
 
-/** What a client asks for. The file name may be empty. */
+/** A client's binary log dump request. The file name may be empty. */
 export interface Request extends BinlogPosition {
   readonly isBlocking: boolean;
-  /** The transactions that it has. Absent if it does not use GTIDs. */
+  /** The transactions that the client already has. Absent if the client does not use GTIDs. */
   readonly gtids?: GtidSet;
 }
 
@@ -29,7 +29,10 @@ function readIntervals(fields: Fields): readonly Interval[] {
   return intervals;
 }
 
-/** Reads MySQL's binary form, with or without tags. @throws ProtocolError */
+/**
+ * Decodes MySQL's binary encoding of a GTID set, with or without tags.
+ * @throws ProtocolError
+ */
 export function decodeGtidSet(bytes: Buffer): GtidSet {
   if (bytes.length === 0) return EMPTY_GTID_SET;
   const fields = new Fields(bytes);

@@ -6,8 +6,8 @@ import { dumpFile, type Upstream } from './upstream.ts';
 const taggedIn = (set: GtidSet): GtidSet => new Map([...set].filter(([key]) => key.includes(':')));
 
 /**
- * The transactions that precede a request's starting point.
- * @returns undefined while no member has the file that it names
+ * Returns the GTIDs of the transactions before a request's starting point.
+ * @returns undefined while no member has the requested file
  * @throws ServerError, ConnectionLost, ProtocolError
  */
 export async function precedingGtids(
@@ -23,8 +23,8 @@ export async function precedingGtids(
   }
   const { executed, purged } = await upstream.history();
   if (gtids === undefined) return purged;
-  // Tags stay in `gtid_purged` forever, and some clients cannot name them. One that has a later
-  // transaction is past them.
+  // Tagged GTIDs stay in `gtid_purged` forever, and some clients cannot send them. A client that
+  // has any unpurged transaction is already past the purged ones.
   const isPastPurged = count(intersection(gtids, subtract(executed, purged))) > 0;
   return isPastPurged && taggedIn(gtids).size === 0 ? union(gtids, taggedIn(purged)) : gtids;
 }

@@ -15,9 +15,11 @@ import type { Connector } from '../session/connection/connector.ts';
 import type { Gtid } from './events.ts';
 import { NON_BLOCKING, REPLICATION } from './request.ts';
 
-/** A frozen member accepts connections and never responds. */
+/** The login timeout. A frozen member accepts connections but never responds. */
 const LOGIN_MS = 10_000;
-/** A member compares server IDs only among dumps without a UUID, so all streams can share one. */
+/**
+ * A member compares server IDs only among dumps without a UUID, so all streams can share this ID.
+ */
 const SERVER_ID = 4001;
 
 /** Heartbeats make an idle member notice a closed connection. */
@@ -45,9 +47,9 @@ export function dumpFile({ backend }: Source, name: string): void {
 }
 
 /**
- * A stream's connections during one epoch. They have the client's account, and nothing else of the
- * client's: no user variable, server ID or packet. So it can neither acknowledge a commit nor
- * displace a replica. Every method throws ConnectionLost or ServerError.
+ * A stream's connections to the members during one epoch. They use the client's account, but none
+ * of its user variables, its server ID or its packets. The client can therefore neither acknowledge
+ * a commit nor displace a replica. Every method throws ConnectionLost or ServerError.
  */
 export class Upstream {
   readonly #connector: Connector;
@@ -65,7 +67,7 @@ export class Upstream {
     signal.addEventListener('abort', this.#closeObsolete);
   }
 
-  /** The first member that fits. The primary is tried first. */
+  /** Connects to the first member that satisfies `fits`, starting with the primary. */
   async find(fits: (source: Source) => boolean): Promise<Source | undefined> {
     const { context, identity } = this.#connector;
     for (const pool of [this.#primary.pool, ...context.topology.replicas()]) {
@@ -93,10 +95,11 @@ export class Upstream {
   }
 
   /**
-   * Resolves when no failover can undo these transactions, and the primary is still open.
+   * Resolves when no failover can undo these transactions, and the primary still accepts writes.
    *
-   * An open primary adds a transaction to `gtid_executed` only after its acknowledgment. One that is
-   * demoted, restarted or shutting down also adds hung commits, but fails the second statement.
+   * A writable primary adds a transaction to `gtid_executed` only after a replica has acknowledged
+   * it. A primary that is demoted, restarted or shutting down also adds unacknowledged commits, but
+   * the second query detects that.
    */
   async confirm(gtids: readonly Gtid[], source?: Source): Promise<void> {
     const witness = await this.#onPrimary();
@@ -110,7 +113,8 @@ export class Upstream {
       const [isLate, isClosed] = responses.flatMap(firstRow);
       if (isClosed !== '0') throw new ConnectionLost();
       if (isLate === '0') return;
-      // A replica with an errant transaction is closed for its repair.
+      // The primary never gets an errant transaction. The repair of its replica closes the
+      // connection, which ends this wait.
       if (source?.backend.isClosed === true) throw new ConnectionLost();
     }
   }
@@ -125,7 +129,7 @@ export class Upstream {
     return (this.#witness ??= await this.#connect(this.#primary.pool.member));
   }
 
-  /** A frozen or isolated member closes no connection. */
+  /** Closes obsolete connections, because a frozen or isolated member never closes them itself. */
   readonly #closeObsolete = (): void => {
     const { topology } = this.#connector.context;
     const isOver = this.#signal.aborted || isReplaced(topology, this.#primary.epoch);

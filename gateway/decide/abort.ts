@@ -3,36 +3,39 @@ import type { Reach, Statement } from './statement.ts';
 
 /** A transaction that a failover has rolled back, and that its client may still believe to be open. */
 export interface Abort {
-  /** An empty transaction stands in for it on the member. */
+  /** Whether an empty placeholder transaction (the stand-in) is open on the member. */
   readonly hasStandIn: boolean;
-  /** The client has got error 1213, which it may have ignored. */
+  /** The client has received error 1213, but may have ignored it. */
   readonly isReported: boolean;
-  /** It had neither changes nor locks, so its COMMIT can succeed. */
+  /** The transaction had neither changes nor locks, so its COMMIT can succeed. */
   readonly hadOnlyRead: boolean;
 }
 
 /**
- * - `run`: the statement runs, and the abort lasts.
- * - `try`: the same, with error 1213 in place of the error for a lost savepoint.
- * - `refuse`: it gets error 1213. The stand-in and the abort last.
- * - `report`: it gets error 1213. The stand-in ends, but the abort lasts.
- * - `fail`: it gets error 1213, which ends the abort as it ends a deadlock.
- * - `end`: it runs, and ends the abort.
- * - `close`: no response would be right for every client.
+ * How to handle a statement in an aborted transaction.
+ * - `run`: run the statement. The abort remains.
+ * - `try`: like `run`, but replace the error for a lost savepoint with error 1213.
+ * - `refuse`: return error 1213. The stand-in transaction and the abort remain.
+ * - `report`: return error 1213. The stand-in ends, but the abort remains.
+ * - `fail`: return error 1213 and end the abort, as after a deadlock.
+ * - `end`: run the statement and end the abort.
+ * - `close`: close the connection, because no response is right for every client.
  */
 export type AbortStep = 'run' | 'try' | 'refuse' | 'report' | 'fail' | 'end' | 'close';
 
 interface Circumstances {
-  /** That of the stored programs which the statement may run. */
+  /** The reach of the stored programs that the statement may run. */
   readonly programs: Reach;
   readonly isAutocommit: boolean;
 }
 
 /**
- * Frameworks ignore errors of statements that cannot lose a transaction on a stock server. So an abort
- * lasts until a ROLLBACK, or until a statement that locks rows or commits has reported it. A client
- * that retries without a ROLLBACK must be able to reach such a statement, so each error is a step
- * toward the end, and there are three at most.
+ * Decides how to handle a statement after a failover has rolled back its transaction.
+ *
+ * Frameworks ignore errors of statements that cannot lose a transaction on a stock server. So an
+ * abort lasts until a ROLLBACK, or until a statement that locks rows or commits has reported it. A
+ * client that retries without a ROLLBACK must be able to reach such a statement, so each error
+ * brings the abort closer to its end, and a client gets three errors at most.
  */
 export function stepAfterAbort(
   { hasStandIn, isReported, hadOnlyRead }: Abort,

@@ -19,7 +19,7 @@ export const BUILT_INS = setOf(`
   row_count row_number sha2 sleep substr substring substring_index sum timestampdiff trim unhex
   unix_timestamp upper user utc_timestamp uuid uuid_to_bin version year`);
 
-/** They return the time at which their statement began. */
+/** Functions that return the time at which their statement began. */
 export const TIME_FUNCTIONS = setOf(`curdate current_date current_time current_timestamp curtime
   localtime localtimestamp now unix_timestamp utc_date utc_time utc_timestamp`);
 

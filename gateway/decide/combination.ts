@@ -3,7 +3,7 @@ import { reachOfBoth } from './reach.ts';
 import { namesCharacterSet } from './set-form.ts';
 import { OWN_TRACKING, SCHEMA_COLLATION, type Statement, type Use } from './statement.ts';
 
-/** Unlike the others, these outlast the next statement. */
+/** Results that survive later statements, unlike `ROW_COUNT()` and the warnings. */
 const LASTING = new Set<Use>(['foundRows', 'lastInsertId', 'connectionId']);
 
 const isReplayable = ({ kind, names }: Statement): boolean =>
@@ -11,7 +11,10 @@ const isReplayable = ({ kind, names }: Statement): boolean =>
     ? !names.has('autocommit') && !names.has('sql_mode')
     : kind === 'read' || kind === 'write' || kind === 'batch';
 
-/** Session tracking does not show in which order they have assigned collations. */
+/**
+ * Whether both statements may set the collation. Session tracking does not show the order of the
+ * assignments.
+ */
 function hidesCollation({ collation }: Statement, next: Statement): boolean {
   if (collation === undefined) return false;
   if (next.kind === 'other') return next.callsRoutine === true;
@@ -53,7 +56,7 @@ function combine(before: Statement, next: Statement): Omit<Statement, 'names'> {
   };
 }
 
-/** Describes a query with several statements as one. */
+/** Merges the descriptions of all statements in a multi-statement query into one. */
 export class Combination {
   hasDefinition = false;
   readonly #names = new Set<string>();
@@ -76,7 +79,7 @@ export class Combination {
   whole(sql: Buffer): Statement {
     let { pin } = this.#all;
     if (this.#isFull()) pin = 'a query with too many names';
-    // The rest of the query may have other tokens in the new mode.
+    // The rest of the query may be tokenized differently under the new `sql_mode`.
     if (this.#setsMode && sql.includes('\\')) pin ??= 'a query that changes its own sql_mode';
     return {
       ...this.#all,

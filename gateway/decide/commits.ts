@@ -1,4 +1,4 @@
-/** The GTIDs of a session on one member, without their numbers. */
+/** The server UUID and tag that all GTIDs of a session on one member share. */
 export interface Source {
   readonly serverUuid: string;
   /** Empty for a session whose commits are not counted. */

@@ -59,7 +59,7 @@ for (const [sql, kind, pin] of [
   ['DO 1; SET autocommit = 1', 'other'],
   ["SET sql_mode = ''; DO 'a\\b'", 'other', 'a query that changes its own sql_mode'],
 ] as const)
-  test(`${JSON.stringify(sql)} is ${kind}${pin === undefined ? '' : `, with ${pin}`}`, () => {
+  test(`${JSON.stringify(sql)} is classified as ${kind}${pin === undefined ? '' : `, with ${pin}`}`, () => {
     const statement = described(sql);
     assert.deepEqual(
       [statement.kind, statement.pin ?? (statement.leavesState ? STATE : undefined)],
@@ -84,7 +84,7 @@ test('a collation that session tracking omits is read from the text', () => {
   );
 });
 
-test('a backslash ends no string under NO_BACKSLASH_ESCAPES', () => {
+test('a backslash does not escape a quote under NO_BACKSLASH_ESCAPES', () => {
   const sql = "INSERT INTO t VALUES ('\\'); COMMIT -- ')";
   assert.deepEqual([described(sql).kind, described(sql, false).kind], ['write', 'other']);
 });
@@ -94,7 +94,7 @@ test('ROW_COUNT() depends on an earlier query only in the first statement', () =
   assert.deepEqual(described('DELETE FROM t; SELECT ROW_COUNT()').uses, []);
 });
 
-test('names of columns and tables are not taken for diagnostics', () => {
+test('column and table names such as row_count are not mistaken for diagnostics', () => {
   for (const sql of [
     'UPDATE job SET row_count = 1, error_count = 0',
     'SHOW COLUMNS FROM errors',
@@ -105,7 +105,7 @@ test('names of columns and tables are not taken for diagnostics', () => {
     assert.deepEqual(described(sql).uses, ['warningCount']);
 });
 
-test('the semicolons of a definition may or may not separate statements', () => {
+test('a stored program with semicolons is described both as one statement and as several', () => {
   const { kind, leavesState, ifSingle } = described(
     'CREATE PROCEDURE p() BEGIN DO 1; CALL q(); END',
   );
@@ -115,7 +115,7 @@ test('the semicolons of a definition may or may not separate statements', () => 
   );
 });
 
-test('a long statement is read in slices, up to its end', () => {
+test('a long statement is scanned completely, in slices', () => {
   const sql = `INSERT INTO t VALUES ${"(1, 'a'),".repeat(120_000)} (@n := 1, '')`;
   assert.equal([...slicesOf(sql)].length, 32);
   assert.equal(described(sql).leavesState, true);

@@ -8,9 +8,9 @@ import { reachOf } from './reach.ts';
 import { UNKNOWN_STATEMENT, type Form, type Statement, type Use } from './statement.ts';
 import { readsTracking } from './tracking-form.ts';
 
-/** There is a pause after every 32 KiB. */
+/** Classification yields after every 2^15 bytes (32 KiB). */
 const SLICE_BITS = 15;
-/** A longer query with a definition is not searched for effects, but assumed to have them. */
+/** A longer query that defines a stored program is not analyzed, but assumed to have effects. */
 const MAX_DEFINITION_BYTES = 2 ** 20;
 
 const READS = new Map<string, Use>([
@@ -27,7 +27,7 @@ const READS = new Map<string, Use>([
 const WITH_HIDDEN_SQL = setOf('call prepare execute');
 const CONDITIONS = setOf('where on having');
 const CHOICES = setOf('limit select table');
-/** In these, as in DDL, `@` is part of an account name. */
+/** In these statements, as in DDL, `@` is part of an account name. */
 const WITH_ACCOUNTS = setOf('grant revoke');
 
 function timeOf(outline: Outline, { kind }: Form, callsRoutine: boolean): Statement['time'] {
@@ -75,7 +75,10 @@ function statementOf(outline: Outline, sql: Buffer): Statement {
   };
 }
 
-/** The session could run a program that it defines, and drop it before any gateway has listed it. */
+/**
+ * Adds the effects of a stored program that the query defines. The session could run the program
+ * and drop it before any gateway has listed it.
+ */
 function withDefinition(statement: Statement, sql: Buffer): Statement {
   if (sql.length > MAX_DEFINITION_BYTES)
     return { ...statement, changesCatalog: true, pin: UNKNOWN_STATEMENT };
@@ -90,7 +93,10 @@ function withDefinition(statement: Statement, sql: Buffer): Statement {
   };
 }
 
-/** MySQL strips semicolons and white space. A comment after a semicolon is a statement with an OK. */
+/**
+ * The query's length without trailing semicolons and white space, which MySQL strips. A comment
+ * after a semicolon is a separate statement with its own OK packet.
+ */
 function lengthWithoutTrailer(sql: Buffer): number {
   return sql.findLastIndex((byte) => byte !== 0x3b && byte !== 0x20 && (byte < 9 || byte > 13)) + 1;
 }
@@ -117,7 +123,8 @@ export function* describe(sql: Buffer, dialect: Dialect): Generator<void, Statem
   const tokens = new Tokenizer(sql, dialect);
   const length = lengthWithoutTrailer(sql);
   const first = statementOf(yield* nextOutline(tokens), sql);
-  // The gateway may have the warnings that a first statement lists, or the abort that it ends.
+  // The gateway may have to serve the first statement itself: a SHOW WARNINGS from its saved
+  // warnings, or a ROLLBACK that ends an aborted transaction.
   const mayNeedGateway = first.listing !== undefined || first.kind === 'rollback';
   let splitAt = mayNeedGateway || isServedSeparately(first) ? tokens.end : undefined;
   let combination: Combination | undefined;

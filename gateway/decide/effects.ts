@@ -3,15 +3,15 @@ import { LOCK_FUNCTIONS, TIME_FUNCTIONS } from './built-ins.ts';
 import { isUserVariable, textOf, valueOf } from './outline.ts';
 
 /**
- * What a stored program can do that neither the calling statement nor session tracking shows.
- * - `leavesState`: it uses a named lock, assigns a user variable other than by SET, or fills a new
- *   temporary table.
- * - `prepares`: it has a PREPARE without a DEALLOCATE.
- * - `temporary`: it creates or drops a temporary table.
- * - `savepoint`: it sets one.
- * - `time`: it reads the current time.
- * - `inserts`: it may generate an AUTO_INCREMENT value.
- * - The others: it reads that result of an earlier statement.
+ * An effect of a stored program that neither the calling statement nor session tracking shows.
+ * - `leavesState`: uses a named lock, assigns a user variable other than by SET, or fills a new
+ * temporary table.
+ * - `prepares`: has a PREPARE without a DEALLOCATE.
+ * - `temporary`: creates or drops a temporary table.
+ * - `savepoint`: sets a savepoint.
+ * - `time`: reads the current time.
+ * - `inserts`: may generate an AUTO_INCREMENT value.
+ * - Each of {@link RESULTS}: reads that result of an earlier statement.
  */
 export type Effect =
   | 'leavesState'
@@ -31,7 +31,7 @@ export interface Body {
 
 const OPENERS = ["'", '"', '`', '#', '--', '/*', '$$'];
 
-/** Whether the tokens of a statement, from INTO on, are a list of variables with a user variable. */
+/** Whether the list of variables after the INTO at index `into` contains a user variable. */
 function isIntoUserVariable(tokens: readonly string[], into: number): boolean {
   let index = into + 1;
   while (!isUserVariable(tokens[index] ?? '') && tokens[index + 1] === ',') index += 2;
@@ -121,8 +121,9 @@ function addTo({ effects, names }: Body, text: string, isView: boolean): void {
 }
 
 /**
- * The direct effects of a definition, and its names. MySQL shows a body with its strings unescaped,
- * so they cannot be skipped reliably: a second pass reads strings and comments as code.
+ * Finds the direct effects of a stored program, and the names in its body. MySQL shows a body with
+ * its strings unescaped, so strings cannot be skipped reliably. A second pass therefore reads
+ * strings and comments as code.
  */
 export function effectsOf(text: string, isView = false): Body {
   const body: Body = { effects: new Set(), names: new Set() };

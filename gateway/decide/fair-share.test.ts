@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FairShare } from './fair-share.ts';
 
-/** The delay of each cost at a limit of 10,000 a second. */
+/** The delays (ms) of commits with these costs, at a limit of 10,000 cost units per second. */
 function delays(costs: readonly number[], eachTick?: (share: FairShare<number>) => void) {
   const share = new FairShare<number>();
   const result: number[] = [];
@@ -14,7 +14,7 @@ function delays(costs: readonly number[], eachTick?: (share: FairShare<number>) 
   return result;
 }
 
-test('waiters share the limit equally', () => {
+test('delayed commits share the write limit equally', () => {
   assert.deepEqual(delays([3000, 1000]), [400, 200]);
 });
 

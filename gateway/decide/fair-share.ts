@@ -1,24 +1,29 @@
 /** How often {@link FairShare.advance} is called. */
 export const TICK_MS = 10;
-/** No commit is delayed for longer. */
+/** The maximum delay of a commit. */
 const MAX_DELAY_MS = 5000;
 /** A session that stays below this cost per second is never delayed. */
 const LIGHT_RATE = 100;
-/** The balance can be saved up, or overdrawn by small commits, for so long. */
+/** The token bucket's size, as time at the limit. Small commits may overdraw it by as much. */
 const BURST_MS = 250;
 
 export interface Charge {
   readonly cost: number;
-  /** Since the response to the session's previous commit, or since its login. */
+  /** The time since the response to the session's previous commit, or since its login. */
   readonly sinceMs: number;
 }
 
-/** A token bucket whose waiters get equal shares, so that a delay is proportional to its cost. */
+/**
+ * A token bucket whose waiters get equal shares, so a commit's delay is proportional to its cost.
+ */
 export class FairShare<Waiter> {
   readonly waiting = new Map<Waiter, { owed: number; waitedMs: number }>();
   #balance = 0;
 
-  /** Takes the cost of a commit that need not wait. @param limit cost per second */
+  /**
+   * Whether a commit may proceed without a delay. If so, deducts its cost from the balance.
+   * @param limit the allowed cost per second
+   */
   admits({ cost, sinceMs }: Charge, limit: number): boolean {
     const perMs = limit / 1000;
     const isLight = cost <= (LIGHT_RATE * sinceMs) / 1000;
@@ -35,7 +40,7 @@ export class FairShare<Waiter> {
   /** Removes and returns the waiters whose delay is over. */
   advance(elapsedMs: number, limit: number): readonly Waiter[] {
     const income = (limit * elapsedMs) / 1000;
-    // Small commits cannot take more than half from those that wait.
+    // Waiting commits get at least half of the new tokens, so small commits cannot starve them.
     let available = Math.max(this.#balance + income, income / 2);
     this.#balance += income;
     const queue = [...this.waiting].sort(([, a], [, b]) => a.owed - b.owed);

@@ -3,7 +3,10 @@ import { isUserVariable, valueOf, type Outline } from './outline.ts';
 import { setForm } from './set-form.ts';
 import { UNKNOWN_STATEMENT, type Form, type Insertion, type Use } from './statement.ts';
 
-/* The statements that the gateway knows. Any other pins its session to the member. */
+/*
+ * The statement forms that the gateway recognizes. Any other statement pins its session: the
+ * session can no longer move to another member.
+ */
 
 const READ: Form = { kind: 'read', isReadOnly: true };
 const QUERY: Form = { ...READ, isQuery: true };
@@ -14,11 +17,14 @@ const OTHER_READ: Form = { kind: 'other', isReadOnly: true };
 const STATEFUL: Form = { kind: 'other', leavesState: true };
 const HIDDEN_SQL: Form = { ...STATEFUL, isReadOnly: true };
 const UNKNOWN: Form = { kind: 'other', pin: UNKNOWN_STATEMENT };
-/** The read port leaves the syntax error to the member, where its session is read-only. */
+/**
+ * A statement with an unknown first keyword. The read port forwards it, so that the member reports
+ * the syntax error. That is safe because the session is read-only.
+ */
 const MISSPELLED: Form = { ...UNKNOWN, isReadOnly: true };
 
 const PROGRAMS = ['function', 'procedure', 'trigger', 'event', 'view'] as const;
-/** Their DDL is atomic, and is replicated. */
+/** Object types whose DDL is atomic and replicated. */
 const OBJECTS = setOf(`table tables index database schema user role ${PROGRAMS.join(' ')}`);
 const MODIFIERS = setOf(`or replace algorithm = undefined merge temptable sql security definer
   invoker unique fulltext spatial ( )`);
@@ -74,7 +80,7 @@ function ddlForm(outline: Outline, sql: Buffer): Form {
   if (!OBJECTS.has(object)) return UNKNOWN;
   const defines = PROGRAMS.find((program) => program === object);
   if (defines !== undefined && verb !== 'drop') return { kind: 'ddl', defines };
-  // The responses of these have content: the passwords, or the number of rows.
+  // These statements return more than a plain OK: generated passwords, or a row count.
   if (object === 'user' && words.has('random')) return OTHER;
   const hasRows = words.has('select') || outline.hasSecondTable || outline.calls.has('row');
   if (verb === 'create' && object === 'table' && hasRows) return OTHER;
@@ -121,11 +127,15 @@ function killForm({ head, length }: Outline): Form {
 
 function startForm(outline: Outline): Form {
   if (outline.head[1] !== 'transaction') return UNKNOWN;
-  // Its client relies on the time of the snapshot, which no replay can repeat.
+  // With WITH CONSISTENT SNAPSHOT, the client relies on the time of the snapshot, which a replay
+  // cannot reproduce.
   return outline.words.has('snapshot') ? { ...BEGIN, kind: 'other' } : BEGIN;
 }
 
-/** The gateway has not followed all that the session did meanwhile, so an inspection ends it. */
+/**
+ * The gateway cannot follow all session changes while tables are locked, so it inspects the session
+ * after they are unlocked.
+ */
 const LOCK_TABLES: Form = { ...STATEFUL, locksTables: true };
 
 type Rule = Form | ((outline: Outline, sql: Buffer) => Form);

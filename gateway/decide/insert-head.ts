@@ -1,16 +1,16 @@
-/** One of these follows the table, unless a column list does. */
+/** Keywords that can follow the table name in an INSERT without a column list. */
 const ROW_SOURCES = new Set(['values', 'select', 'table', 'with', 'set', 'partition']);
 
 type Position = 'table' | 'list' | 'columns' | 'source' | 'row' | 'value' | 'default' | 'done';
 
 /** Reads an INSERT from its second token up to its first value. */
 export class InsertHead {
-  /** The token that begins its column list. Empty for `INSERT … SET`. */
+  /** The first token of the column list. Empty for `INSERT … SET`. */
   firstColumn: string | undefined;
   beginsWithDefault = false;
   #position: Position = 'table';
 
-  /** The last token was the parenthesis after the table's name, which is therefore no function. */
+  /** Whether the last token was the `(` after the table name, which is not a function call. */
   get isAfterTable(): boolean {
     return this.#position === 'list';
   }
@@ -25,7 +25,7 @@ export class InsertHead {
         if (token === 'set') this.firstColumn = '';
         if (token === '(') return 'list';
         if (token === 'values') return 'row';
-        // VALUE is not reserved, so it may be the table.
+        // VALUE is not a reserved word, so it may be the table name.
         return ROW_SOURCES.has(token) || token === 'value' ? undefined : 'table';
       case 'list':
         if (ROW_SOURCES.has(token) || token === '(' || token === ')') return undefined;

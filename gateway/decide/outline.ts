@@ -1,21 +1,22 @@
 import type { Tokenizer } from '../../common/sql/tokenizer.ts';
 import { InsertHead } from './insert-head.ts';
 
-/** Enough for the `SET` with which a driver configures its connection. */
+/** The number of tokens kept of a `SET`: enough for the `SET` that a driver sends on connecting. */
 const HEAD_TOKENS = 200;
-/** For statements that are classified by their first words. */
+/** The number of tokens kept of other statements, which are classified by their first words. */
 const SHORT_HEAD_TOKENS = 24;
 const SOURCE_TOKENS = 5;
-/** Of distinct names. It bounds the memory for a statement of any length. */
+/** The maximum number of distinct names, which bounds the memory for a statement of any length. */
 export const MAX_NAMES = 20_000;
 
 const QUERY_VERBS = new Set(['select', 'table', 'values', 'update', 'delete']);
 const SCOPES = new Set(['session', 'local', 'global']);
 
 /**
- * The current token as one string. A keyword or a symbol is itself. A name that cannot be a keyword
- * begins with a backtick, a string with a quote, a number with `#`, and a user variable with `@ `.
- * @param hasValue whether a string or a number includes its text
+ * Encodes the current token as a string. A keyword or a symbol is unchanged. A name that cannot be
+ * a keyword gets a backtick as its prefix, a string a quote, a number `#`, and a user variable `@
+ * `.
+ * @param hasValue whether to include the text of a string or a number
  */
 export function textOf(tokens: Tokenizer, previous: string, hasValue = false): string {
   const { kind } = tokens;
@@ -35,7 +36,10 @@ export function valueOf(text: string): string {
   return first === '`' || first === "'" || first === '#' ? text.slice(1) : text;
 }
 
-/** In latin1 it separates two words. In UTF-8, its byte never follows an ASCII character. */
+/**
+ * In latin1, a no-break space (0xA0) separates two words. In UTF-8, that byte never follows an
+ * ASCII character.
+ */
 const hasNoBreakSpace = (word: string): boolean =>
   word.includes('\u00A0') && /(?:^|[\w$])\u00A0/.test(word);
 
@@ -43,32 +47,34 @@ const hasNoBreakSpace = (word: string): boolean =>
 export class Outline {
   /** The first tokens: see {@link textOf}. */
   readonly head: string[] = [];
-  /** Of all tokens. */
+  /** The total number of tokens. */
   length = 0;
-  /** The byte offsets at which the first tokens start and end, in turn. */
+  /** The start and end byte offsets of the first tokens, alternating. */
   readonly #offsets: number[] = [];
   /** The first keyword. For WITH, the one after the common table expressions. */
   verb = '';
-  /** Unquoted and unqualified, so they may be keywords. */
+  /** The unquoted and unqualified names, which may be keywords. */
   readonly words = new Set<string>();
-  /** The words, and all other names. */
+  /** All names: {@link words}, and the quoted or qualified names. */
   readonly names = new Set<string>();
-  /** The names before a parenthesis. A qualified one begins with a dot. */
+  /** The names that precede a parenthesis. A qualified name gets a dot as its prefix. */
   readonly calls = new Set<string>();
   /** Functions without arguments and system variables, as `name()` and `@@name`. */
   readonly reads = new Set<string>();
-  /** Those that it may read. The host of an account looks like one. */
+  /**
+   * The user variables that the statement may read. The `@host` of an account also ends up here.
+   */
   readonly userVariables = new Set<string>();
-  /** With `SET`, `:=` or `INTO`. */
+  /** Whether the statement assigns a user variable with `SET`, `:=` or `INTO`. */
   assignsUserVariable = false;
   setsLastInsertId = false;
-  /** An optimizer hint may set the time. */
+  /** Whether an optimizer hint may set the `timestamp` variable. */
   hintsTime = false;
-  /** For INSERT and REPLACE. */
+  /** Defined only for INSERT and REPLACE. */
   insert: InsertHead | undefined;
   /** The keyword TABLE occurs twice, as in `CREATE TABLE a AS TABLE b`. */
   hasSecondTable = false;
-  /** It has an invalid token, or too many names. */
+  /** Whether the statement has an invalid token or too many names. */
   isUnreadable = false;
   #previous = '';
   /** The name in the previous token. */
@@ -79,7 +85,10 @@ export class Outline {
   #depth = 0;
   #isInSystemVariable = false;
 
-  /** Adds the current token, unless it is a semicolon. @returns false if it is */
+  /**
+   * Adds the current token.
+   * @returns false for a semicolon, which ends the statement and is not added
+   */
   add(tokens: Tokenizer): boolean {
     const { kind } = tokens;
     if (kind === 'hint') {
@@ -115,7 +124,9 @@ export class Outline {
     return sql.subarray(...this.rangeOf(index, index));
   }
 
-  /** The byte offsets around some of those, or around tokens in the head of a SET. */
+  /**
+   * The byte range of consecutive tokens, which must be among the first five or in a SET's head.
+   */
   rangeOf(first: number, last: number): readonly [start: number, end: number] {
     return [this.#offsets[2 * first] ?? 0, this.#offsets[2 * last + 1] ?? 0];
   }

@@ -29,7 +29,7 @@ const program = (kind: Program['kind'], qualified: string, body: string): Progra
 const hazardsOf = (programs: Program[]) => new Catalog(programs).hazards;
 const LOCKING = program('procedure', 'a.take', "DO GET_LOCK('x', 0)");
 
-test('a procedure that no other program calls is no hazard', () => {
+test('a procedure that takes a named lock is not a hazard if no other program calls it', () => {
   const others = [
     program('function', 'a.f', 'RETURN mistake()'),
     program('function', 'b.f', 'CALL take()'),
@@ -68,7 +68,7 @@ test('reading LAST_INSERT_ID() is an effect, and setting it is one only in a vie
   assert.deepEqual([...effectsOf('select last_insert_id(5)', true).effects], ['leavesState']);
 });
 
-test('a statement names a program of its default schema, or of one that it names', () => {
+test('a name matches a program in the default schema, or in a schema that the statement names', () => {
   const catalog = new Catalog(
     ['a.F', 'b.f', 'a.größe'].map((name) => program('function', name, '')),
   );

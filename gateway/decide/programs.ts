@@ -6,10 +6,10 @@ export interface Program {
   readonly schema: string;
   readonly name: string;
   readonly kind: 'function' | 'procedure' | 'trigger' | 'view';
-  /** The name by which a statement runs it. For a trigger, that of its table. */
+  /** The name by which a statement runs the program. For a trigger, this is its table's name. */
   readonly handle: string;
   readonly body: string;
-  /** Of a trigger, such as `AFTER INSERT`. */
+  /** A trigger's timing and event, such as `AFTER INSERT`. */
   readonly timing?: string;
   /** For an AFTER INSERT trigger, the position and name of the AUTO_INCREMENT column, such as `1 id`. */
   readonly autoColumn?: string | null;
@@ -17,23 +17,29 @@ export interface Program {
 
 export interface AnalyzedProgram extends Program {
   readonly names: ReadonlySet<string>;
-  /** Its own, and those of the programs that it may run, each with the program that has it. */
+  /**
+   * The effects of this program and of all that it may run, each mapped to the program that causes
+   * it.
+   */
   readonly effects: Map<Effect, Program>;
 }
 
 /** A program that can leave state in a session without showing it in session tracking. */
 export interface Hazard extends Pick<Program, 'kind' | 'schema' | 'handle'> {
-  /** The program that does it, such as `trigger shop.audit`. */
+  /** The program that directly changes the session, such as `trigger shop.audit`. */
   readonly source: string;
 }
 
-/** Such a name has one spelling in lower case, whatever the character set and the quoting. */
+/**
+ * Whether a name is a plain ASCII identifier, whose lowercase spelling is the same in every
+ * character set and with any quoting.
+ */
 export const isPlain = (name: string): boolean => /^[a-z_]\w*$/i.test(name);
 
-/** All other names count as equal. */
+/** The lookup key of a name. All names that are not plain share the key `?`. */
 export const keyOf = (name: string): string => (isPlain(name) ? name.toLowerCase() : '?');
 
-/** @param keys of the names in statements, and of their default schemas */
+/** @param keys the lookup keys of the names in some statements, and of their default schemas */
 export const isNamedBy = (
   keys: ReadonlySet<string>,
   { schema, handle }: Pick<Program, 'schema' | 'handle'>,
@@ -44,14 +50,14 @@ const mentions = ({ names, body }: AnalyzedProgram, name: string): boolean =>
     ? names.has(name.toLowerCase())
     : name.split('`').every((part) => body.toLowerCase().includes(part.toLowerCase()));
 
-/** The programs, in any schema, whose handles are among some keys. */
+/** A statement's lookup keys, and the programs in any schema whose handles match them. */
 interface Lookup {
   readonly keys: ReadonlySet<string>;
   readonly programs: readonly AnalyzedProgram[];
 }
 
 const WRITING_WORDS = new Set(['insert', 'replace', 'update', 'delete']);
-/** `INSERT()` and `REPLACE()` are string functions. */
+/** Matches a write, but not the string functions `INSERT()` and `REPLACE()`. */
 const WRITING_STATEMENT = /(?:update|delete)\b|(?:insert|replace)\b(?!\s*\()/i;
 
 const writes = ({ kind, names, body }: AnalyzedProgram): boolean =>
@@ -59,19 +65,25 @@ const writes = ({ kind, names, body }: AnalyzedProgram): boolean =>
 
 const NO_PROGRAMS: Lookup = { keys: new Set(), programs: [] };
 
-/** The stored programs of a shard. It follows references by name, and in doubt assumes one. */
+/**
+ * The stored programs of a shard. References between programs are found by name, and an ambiguous
+ * name counts as a reference.
+ */
 export class Catalog {
   readonly hazards: readonly Hazard[];
   /** The results of earlier statements that any program reads. */
   readonly results: readonly (typeof RESULTS)[number][];
-  /** Those of all programs. */
+  /** The combined effects of all programs. */
   readonly #effects: ReadonlySet<Effect>;
   readonly #byHandle: ReadonlyMap<string, readonly AnalyzedProgram[]>;
-  /** Statements that are prepared, or have one shape, share their set of names. */
+  /**
+   * Cached lookups. Executions of a prepared statement, and queries with the same shape, share one
+   * set of names.
+   */
   readonly #lookups = new WeakMap<ReadonlySet<string>, Lookup>();
 
   constructor(programs: readonly Program[]) {
-    // The schemas of tenants have the same programs.
+    // Analyze each distinct body once, because tenant schemas often have identical programs.
     const bodies = new Map<string, Body>();
     const all = programs.map((program): AnalyzedProgram => {
       const key = `${program.kind} ${program.body}`;
@@ -108,10 +120,10 @@ export class Catalog {
     );
   }
 
-  /** Those, and the programs that they may run. */
+  /** The programs that a statement with these names may run, directly or indirectly. */
   reachedBy(names: ReadonlySet<string>, defaultSchema: string): readonly AnalyzedProgram[] {
     const reached = new Set(this.namedBy(names, defaultSchema));
-    // The iteration includes what it adds.
+    // The loop also visits the programs that it adds.
     for (const caller of reached) for (const callee of this.#calleesOf(caller)) reached.add(callee);
     return [...reached];
   }
@@ -119,7 +131,8 @@ export class Catalog {
   /** Whether a statement that does not write by itself may run a program that does. */
   writesFor({ names }: Pick<Statement, 'names'>, defaultSchema: Buffer): boolean {
     const reached = new Set(this.namedBy(names, defaultSchema.toString()));
-    // The iteration includes what it adds. A trigger runs only after a write.
+    // The loop also visits the programs that it adds. It skips triggers, which run only after a
+    // write.
     for (const program of reached) {
       if (program.kind === 'trigger') continue;
       if (writes(program)) return true;
@@ -148,7 +161,7 @@ export class Catalog {
     );
     const callsOf = Map.groupBy(calls, ({ callee }) => callee);
     const changed = [...all];
-    // The iteration includes what it adds.
+    // The loop also visits the programs that it appends.
     for (const callee of changed)
       for (const { caller } of callsOf.get(callee) ?? []) {
         const inherited = [...callee.effects].filter(([effect]) => !caller.effects.has(effect));

@@ -5,7 +5,10 @@ import { REACHES, UNKNOWN_STATEMENT, type Form, type Reach, type Statement } fro
 const LOCKING_OR_ENDING = setOf(
   'insert replace update delete load binlog call execute begin start commit rollback xa',
 );
-/** Without `LOCK TABLES`, which no session keeps through a failover, `UNLOCK` does not commit. */
+/**
+ * Statements that neither use tables nor commit. `UNLOCK` commits only after `LOCK TABLES`, which
+ * no session keeps through a failover.
+ */
 const WITHOUT_TABLES = setOf('kill unlock');
 const OFF = setOf('0 off false');
 
@@ -33,13 +36,14 @@ function reachOfSet(outline: Outline): Reach {
   const isForNext = outline.head.some(
     (token, at, head) => token.startsWith('transaction_') && head[at - 1] === '@@',
   );
-  // MySQL refuses these in a transaction, so their client believes that it has none.
+  // MySQL rejects setting the next transaction's characteristics inside a transaction, so a client
+  // that does so believes that no transaction is open.
   return isForNext || outline.head[1] === 'transaction' || namesTable(outline)
     ? 'tables'
     : 'nothing';
 }
 
-/** For DDL and `other` statements. In doubt, they commit. */
+/** The reach of DDL and `other` statements. When in doubt, assumes an implicit commit. */
 function reachOfOther({ verb, head, words, hasSecondTable }: Outline, form: Form): Reach {
   if (head[1] === 'temporary' && (verb === 'create' || verb === 'drop'))
     return words.has('from') || words.has('like') || hasSecondTable ? 'tables' : 'session';
@@ -50,13 +54,15 @@ function reachOfOther({ verb, head, words, hasSecondTable }: Outline, form: Form
     : 'commit';
 }
 
-/** What the text shows. Stored programs and earlier results can add to it. */
+/**
+ * The reach according to the statement's text. Stored programs and earlier results can widen it.
+ */
 export function reachOf(outline: Outline, form: Form): Reach {
   const { verb, words } = outline;
   if (outline.isUnreadable) return 'commit';
   if (form.isSavepoint === true || verb === 'show') return 'nothing';
   if (verb === 'xa' && outline.head[1] === 'recover') return 'tables';
-  // Clients ignore a failed rollback, and would take the chained transaction for open.
+  // Clients ignore a failed rollback, and would assume that the chained transaction is open.
   if (verb === 'rollback' && form.kind === 'other' && words.has('chain')) return 'session';
   if (LOCKING_OR_ENDING.has(verb) || (form.isQuery === true && locksRows(outline))) return 'rows';
   if (form.kind === 'read') return namesTable(outline) ? 'tables' : 'nothing';
@@ -66,7 +72,10 @@ export function reachOf(outline: Outline, form: Form): Reach {
 export const widest = (...reaches: readonly Reach[]): Reach =>
   REACHES.findLast((reach) => reaches.includes(reach)) ?? 'nothing';
 
-/** An error for a lost savepoint cannot be replaced after other results. */
+/**
+ * The reach of two statements in one query. A savepoint widens it, because the error for a lost
+ * savepoint cannot be replaced once other results precede it.
+ */
 export const reachOfBoth = (first: Statement, second: Statement): Reach =>
   widest(
     first.reach,

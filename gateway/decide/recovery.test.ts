@@ -34,7 +34,7 @@ for (const [inFlight, transaction, extraCommits, pin, expected] of [
     );
   });
 
-test('an inexact count proves that nothing has committed, but not what has', () => {
+test('an inexact commit count can rule out the commit in flight, but cannot confirm it', () => {
   const decide = (inFlight: 'nothing' | 'commit', extraCommits: number) =>
     decideRecovery({
       inFlight,

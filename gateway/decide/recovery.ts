@@ -2,14 +2,17 @@
 export interface Situation {
   /** Session state that cannot be restored. */
   readonly pin: string | undefined;
-  /** The session's commits that the new primary has, minus those that were confirmed to it. */
+  /**
+   * The number of the session's commits on the new primary, minus those confirmed to the client.
+   */
   readonly extraCommits: number;
   /** False if a finished statement may have committed without being counted. */
   readonly isCountExact: boolean;
   /**
-   * - `commit`: it commits at most once, and its response is known in advance.
-   * - `unrepeatable`: it may have had an effect that no count shows, such as a KILL.
-   * - `streaming`: the client has received a part of the response.
+   * The command that was in flight.
+   * - `commit`: commits at most once, and its response is known in advance.
+   * - `unrepeatable`: may have had an effect that the commit count does not show, such as a KILL.
+   * - `streaming`: the client has received part of the response.
    */
   readonly inFlight: 'nothing' | 'statement' | 'commit' | 'unrepeatable' | 'streaming';
   readonly transaction: 'none' | 'replayable' | 'unreplayable';
@@ -26,7 +29,7 @@ export type Recovery =
   | { readonly kind: 'resume' | 'replay' | 'committed' | 'abort' }
   | { readonly kind: 'close'; readonly reason: string; readonly label: Label };
 
-/** For the metric of closed connections. */
+/** The `reason` label in the metric of closed connections. */
 type Label = 'session_state' | 'partial_result' | 'response_lost' | 'other';
 
 const WITHOUT_COMMIT = { none: 'resume', replayable: 'replay', unreplayable: 'abort' } as const;
@@ -34,9 +37,9 @@ const WITHOUT_COMMIT = { none: 'resume', replayable: 'replay', unreplayable: 'ab
 const close = (reason: string, label: Label): Recovery => ({ kind: 'close', reason, label });
 
 /**
- * Decides how a session continues. A transaction that a primary of a later epoch lacks can never
- * appear, because the failover has fenced the member that might have it. Each way to continue needs
- * its own evidence; without any, the connection is closed.
+ * Decides how a session continues after a failover. A transaction that is missing on a primary of a
+ * later epoch can never appear, because the failover has fenced the member that might have it.
+ * Unless there is evidence that continuing is safe, the connection is closed.
  */
 export function decideRecovery(situation: Situation): Recovery {
   const { pin, extraCommits, isCountExact, inFlight, transaction } = situation;

@@ -6,11 +6,11 @@ export interface Outcome {
   readonly insertId: bigint;
   readonly affectedRows: bigint;
   readonly warnings: number;
-  /** Such as `Records: 2  Duplicates: 0  Warnings: 0`. Empty for a single row. */
+  /** The info string, such as `Records: 2  Duplicates: 0  Warnings: 0`. Empty for a single row. */
   readonly info: string;
 }
 
-/** Whether a replay whose forced ID belongs to an existing row cannot have the same response. */
+/** Whether the replay's response would differ if the forced ID collided with an existing row. */
 function showsCollision({ insertion, setsLastInsertId }: Statement, outcome: Outcome): boolean {
   const { affectedRows, warnings, info } = outcome;
   if (insertion === undefined) return false;
@@ -32,9 +32,12 @@ function showsCollision({ insertion, setsLastInsertId }: Statement, outcome: Out
   return false;
 }
 
-/** `SET insert_id` applies to the first table that generates a value. */
+/**
+ * Whether the statement's own table is the first to generate an AUTO_INCREMENT value. `SET
+ * insert_id` applies to whichever table is first.
+ */
 function isFirstToGenerate(statement: Statement, named: readonly AnalyzedProgram[]): boolean {
-  // No other trigger runs unless a row collides.
+  // UPDATE and DELETE triggers run only if a row collides.
   const programs = named.filter(({ timing }) => timing?.endsWith('INSERT') ?? true);
   const earlier = programs.filter(({ timing }) => timing !== 'AFTER INSERT');
   const isGenerated = (autoColumn: string): boolean => {
@@ -50,10 +53,10 @@ function isFirstToGenerate(statement: Statement, named: readonly AnalyzedProgram
 }
 
 /**
- * Whether a replay may force the statement's first AUTO_INCREMENT value. An equal response does not
- * prove an equal effect, unless only the statement's own table can take the value, and a collision
- * changes the response. Any other statement must generate the same value by itself.
- * @param named the stored programs that it may run
+ * Whether a replay may force the statement's first AUTO_INCREMENT value. An equal response proves
+ * an equal effect only if no other table can take the value, and a collision changes the response.
+ * Any other statement must generate the same value by itself.
+ * @param named the stored programs that the statement may run
  */
 export const mayForceId = (
   statement: Statement,

@@ -59,7 +59,8 @@ export function setForm(outline: Outline, sql: Buffer): Form {
   if (second === 'role') return { kind: 'other', leavesState: true, isReadOnly: true };
   if (second === 'resource') return { kind: 'other', pin: 'a resource group' };
   const { calls, words } = outline;
-  // Session tracking cannot tell what a function, also in a view, has changed from what the SET has.
+  // Session tracking cannot distinguish the SET's own changes from those of a stored function,
+  // which a view may also call.
   const leavesState = !calls.isSubsetOf(BUILT_INS) || words.has('from') || words.has('table');
   const pin = pinOf(outline);
   const form = { ...SET, leavesState, ...(pin === undefined ? collationOf(outline) : { pin }) };

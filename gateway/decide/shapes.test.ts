@@ -15,7 +15,7 @@ test('queries that differ in their values and comments share a description', () 
   );
 });
 
-test('a query never gets the description of one with another meaning', () => {
+test('queries with different meanings never share a cached description', () => {
   const shapes = new Shapes();
   const queries = [
     ['KILL 1', 'KILL 2'],
@@ -35,7 +35,7 @@ test('a query never gets the description of one with another meaning', () => {
       assert.deepEqual(through(shapes, sql, hasEscapes), described(sql, hasEscapes), sql);
 });
 
-test('it forgets descriptions when it is full', () => {
+test('the cache evicts descriptions when it is full', () => {
   const shapes = new Shapes();
   const first = through(shapes, 'SELECT a');
   for (let index = 0; index < 2000; index += 1)

@@ -2,22 +2,24 @@ import { Tokenizer, type Dialect } from '../../common/sql/tokenizer.ts';
 import { describe } from './describe.ts';
 import type { Statement, StatementKind } from './statement.ts';
 
-/** The longest query that has a shape. */
+/** The maximum length of a query whose description is cached. */
 export const SHORT_BYTES = 8192;
-/** For all shapes. Their descriptions take about ten times as much. */
+/** The size limit for all cached shapes. Their descriptions take about ten times as much memory. */
 const CAPACITY_BYTES = 512 * 1024;
 const ENTRY_BYTES = 100;
 
-/** In a shape, each token is one of these, or its length followed by its bytes. */
+/** A shape encodes a literal as one of these bytes, and any other token as its length and bytes. */
 const MARK = { string: 255, number: 254 };
 const MAX_TOKEN_BYTES = 250;
 const SEMICOLON = 0x3b;
 const scratch = Buffer.alloc(2 * SHORT_BYTES);
 
-/** No value in these, or in a query, affects the description. */
+/**
+ * Statement kinds whose description does not depend on literal values, as is also true of SELECT.
+ */
 const WITHOUT_VALUES = new Set<StatementKind>(['write', 'begin', 'commit', 'rollback']);
 
-/** The tokens of a single statement, without the values of its strings and numbers. */
+/** A statement's shape, or cache key: its tokens without the values of strings and numbers. */
 function shapeOf(sql: Buffer, dialect: Dialect): string | undefined {
   const tokens = new Tokenizer(sql, dialect);
   let length = 0;
@@ -37,12 +39,12 @@ function shapeOf(sql: Buffer, dialect: Dialect): string | undefined {
   return tokens.dependsOnVersion ? undefined : scratch.toString('latin1', 0, length);
 }
 
-/** Remembers descriptions, since most of an application's queries differ only in their values. */
+/** Caches statement descriptions, because most queries differ only in their literal values. */
 export class Shapes {
   readonly #statements = new Map<string, Statement>();
   #bytes = 0;
 
-  /** As {@link describe}, without a pause. The result may be shared. */
+  /** Like {@link describe}, but never yields. The result may be shared with other queries. */
   describe(sql: Buffer, dialect: Dialect): Statement {
     const shape = sql.length > SHORT_BYTES ? undefined : shapeOf(sql, dialect);
     const known = shape === undefined ? undefined : this.#statements.get(shape);

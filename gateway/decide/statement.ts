@@ -1,5 +1,7 @@
 /**
- * - `read` and `write` commit nothing inside a transaction. `batch` is several of them, and `SET`.
+ * Classifies a statement by how it can commit.
+ * - `read` and `write` commit nothing inside a transaction.
+ * - `batch` is a multi-statement query of reads, writes and `SET`.
  * - `set` changes only the session.
  * - `ddl` commits once, and responds with a plain OK.
  * - `other` may commit any number of times.
@@ -15,7 +17,10 @@ export type StatementKind =
   | 'ddl'
   | 'other';
 
-/** What a statement reads of the session's past. `conditions` are the levels, codes and messages. */
+/**
+ * A session value that a statement reads, mostly a result of earlier statements. `conditions` are
+ * the levels, codes and messages of warnings and errors.
+ */
 export type Use =
   | 'rowCount'
   | 'warningCount'
@@ -27,24 +32,24 @@ export type Use =
   | 'connectionId';
 
 /**
- * What a statement has to do with the open transaction, in ascending order.
- * - `session`: it may depend on the transaction, but cannot lose it on a stock server.
- * - `tables`: it reads tables, so a deadlock on a metadata lock can roll the transaction back.
- * - `autocommit`: it may enable autocommit, which commits.
- * - `commit`: it may commit implicitly in another way.
- * - `rows`: it may change or lock rows, or it ends the transaction explicitly.
+ * A statement's reach: how far it can affect the open transaction, in ascending order.
+ * - `session`: may depend on the transaction, but cannot roll it back on a stock server.
+ * - `tables`: reads tables, so a deadlock on a metadata lock can roll the transaction back.
+ * - `autocommit`: may enable autocommit, which commits.
+ * - `commit`: may commit implicitly in another way.
+ * - `rows`: may change or lock rows, or ends the transaction explicitly.
  */
 export const REACHES = ['nothing', 'session', 'tables', 'autocommit', 'commit', 'rows'] as const;
 export type Reach = (typeof REACHES)[number];
 
 export interface Insertion {
-  /** What a duplicate key does. */
+  /** How the statement handles a duplicate key. */
   readonly onDuplicate: 'error' | 'ignore' | 'update' | 'replace';
-  /** The first name in its column list. Empty for `INSERT … SET`; undefined without a list. */
+  /** The first name in the column list. Empty for `INSERT … SET`; undefined without a list. */
   readonly firstColumn: string | undefined;
-  /** The first value of its first row is `NULL` or `DEFAULT`. */
+  /** Whether the first value of the first row is `NULL` or `DEFAULT`. */
   readonly beginsWithDefault: boolean;
-  /** Its rows may come from a query. */
+  /** Whether the rows may come from a query, as in `INSERT … SELECT`. */
   readonly hasQuery: boolean;
 }
 
@@ -57,94 +62,121 @@ export interface Listing {
 
 export interface Kill {
   readonly scope: 'CONNECTION' | 'QUERY';
-  /** Undefined for an expression. */
+  /** The connection ID to kill, or undefined if it is given as an expression. */
   readonly id: number | undefined;
 }
 
 /** The assignments to `session_track_*` in a SET. */
 export interface TrackingAssignments {
-  /** A statement with only these. */
+  /** A SET statement with only these assignments. */
   readonly sql: Buffer;
-  /** Their byte offsets in the query. */
+  /** The byte range of each assignment in the original query. */
   readonly ranges: readonly (readonly [start: number, end: number])[];
-  /** No other assignment follows them. */
+  /** Whether the SET ends with one of these assignments. */
   readonly isLast: boolean;
 }
 
-/** What follows from the form of a statement. */
+/** The properties that follow from a statement's syntactic form. */
 export interface Form {
   readonly kind: StatementKind;
-  /** What it leaves in the session that the gateway can neither restore nor see released. */
+  /**
+   * Why the statement pins its session to the member: it leaves state that the gateway cannot
+   * restore, and whose release the gateway cannot detect.
+   */
   readonly pin?: string | undefined;
-  /** It may change what an inspection reads: user variables, locks, temporary tables or roles. */
+  /**
+   * The statement may change user variables, locks, temporary tables or roles, so the session must
+   * be inspected afterward.
+   */
   readonly leavesState?: boolean;
-  /** The read port accepts it. */
+  /** The statement is allowed on the read port. */
   readonly isReadOnly?: boolean;
   readonly uses?: readonly Use[];
-  /** It returns the rows of a query, and so sets `FOUND_ROWS()`. */
+  /** The statement returns the rows of a query, and so sets `FOUND_ROWS()`. */
   readonly isQuery?: boolean;
-  /** It sets, releases or rolls back to a savepoint. */
+  /** The statement sets, releases or rolls back to a savepoint. */
   readonly isSavepoint?: boolean;
-  /** It reads the warnings without clearing them. */
+  /** The statement reads the warnings without clearing them. */
   readonly isDiagnostic?: boolean;
-  /** It defines a stored program or a view, whose body it does not run. */
+  /** The kind of stored program or view that the statement defines. The body does not run. */
   readonly defines?: 'function' | 'procedure' | 'trigger' | 'event' | 'view';
-  /** Whether the session holds `LOCK TABLES` after it. Session tracking forgets that at any DDL. */
+  /**
+   * Whether the session holds `LOCK TABLES` after the statement. Session tracking stops reporting
+   * table locks after any DDL.
+   */
   readonly locksTables?: boolean | undefined;
   /** `COMMIT RELEASE` or `ROLLBACK RELEASE`. */
   readonly releases?: boolean;
-  /** The tables to which it may add an AUTO_INCREMENT column without sorting them, as written. */
+  /**
+   * The tables, as spelled in the SQL, to which the statement may add an AUTO_INCREMENT column
+   * without an ORDER BY.
+   */
   readonly numberedTables?: readonly Buffer[];
   readonly insertion?: Insertion;
   readonly listing?: Listing;
   readonly setsTracking?: TrackingAssignments;
-  /** It reads a `session_track_*` variable, and changes nothing but user variables. */
+  /** The statement reads a `session_track_*` variable, and changes nothing but user variables. */
   readonly readsTracking?: boolean;
   readonly kill?: Kill | undefined;
-  /** The names in its `PREPARE` and `DEALLOCATE`, and whether each exists after it. */
+  /** The names in `PREPARE` and `DEALLOCATE`, and whether each is prepared after the query. */
   readonly preparations?: ReadonlyMap<string, boolean>;
-  /** Its assignment of collations, which session tracking does not report, as SQL for `SET`. */
+  /** A collation assignment that session tracking does not report, as a clause for `SET`. */
   readonly collation?: string | undefined;
 }
 
-/** What the gateway knows of a query before it runs. */
+/** The gateway's description of a query, derived from its text before it runs. */
 export interface Statement extends Form {
   readonly uses: readonly Use[];
-  /** All that could name a schema, a table, a column or a stored program. */
+  /** Every word that could name a schema, a table, a column or a stored program. */
   readonly names: ReadonlySet<string>;
-  /** The user variables that it may read. */
+  /** The user variables that the statement may read. */
   readonly variables?: ReadonlySet<string>;
   readonly assignsVariable?: boolean;
-  /** It takes or releases a named lock. */
+  /** The statement takes or releases a named lock. */
   readonly usesNamedLock?: boolean;
   /**
-   * - `once`: its first statement may read the time, also for a column default or in a trigger.
-   * - `running`: it needs a running clock, as a procedure or a second such statement does.
+   * How the query uses the current time.
+   * - `once`: only its first statement may read the time, perhaps in a column default or trigger.
+   * - `running`: the clock must advance, as in a procedure or if a later statement reads the time.
    */
   readonly time?: 'once' | 'running' | undefined;
-  /** It may run SQL that it does not show: a stored routine, or a prepared statement. */
+  /**
+   * The statement may run SQL that is not in its text: a stored routine or a prepared statement.
+   */
   readonly callsRoutine?: boolean;
   readonly reach: Reach;
   /** `FOR UPDATE` or `FOR SHARE`. */
   readonly hasLockingClause?: boolean;
-  /** It may have `ROW_COUNT()` or `FOUND_ROWS()` in a condition, which MySQL evaluates in a PREPARE. */
+  /**
+   * The statement may use `ROW_COUNT()` or `FOUND_ROWS()` in a condition, where MySQL evaluates
+   * them at prepare time.
+   */
   readonly bindsResults?: boolean;
-  /** It writes with a `LIMIT` or a subquery, so an equal row count does not prove equal rows. */
+  /**
+   * The statement is a write with a `LIMIT` or a subquery, so an equal row count does not prove
+   * that it changed the same rows.
+   */
   readonly choosesRows?: boolean;
   readonly calculatesFoundRows?: boolean;
-  /** It calls `LAST_INSERT_ID()` with an argument. */
+  /** The statement calls `LAST_INSERT_ID()` with an argument. */
   readonly setsLastInsertId?: boolean;
-  /** It has a versioned comment that another MySQL version may read differently. */
+  /** The statement has a versioned comment that another MySQL version may read differently. */
   readonly dependsOnVersion?: boolean;
-  /** It defines a program that the gateway must know of before its first use. */
+  /** The statement defines a stored program that the gateway must list before its first use. */
   readonly changesCatalog?: boolean;
-  /** The gateway serves one of its statements separately, which begins or ends at this byte. */
+  /**
+   * The byte offset at which to split a multi-statement query, so that the gateway can serve one of
+   * the statements separately.
+   */
   readonly splitAt?: number;
-  /** Its meaning if it has one result, which shows that its semicolons were inside a definition. */
+  /**
+   * The description to use if the query returns a single result, which shows that its semicolons
+   * were inside a stored program's body.
+   */
   readonly ifSingle?: Statement;
 }
 
-/** For a statement of the gateway's own, or a command without SQL. */
+/** A minimal description, for the gateway's own statements and for commands without SQL. */
 export const plainStatement = (kind: StatementKind): Statement => ({
   kind,
   uses: [],
@@ -152,22 +184,22 @@ export const plainStatement = (kind: StatementKind): Statement => ({
   reach: 'nothing',
 });
 
-/** The meaning of a statement, once its response has shown how many it was. */
+/** The description that applies once the response has shown how many statements the query had. */
 export const executedForm = (
   statement: Statement,
   { results, error }: { readonly results: number; readonly error?: unknown },
 ): Statement =>
   (results === (error === undefined ? 1 : 0) ? statement.ifSingle : undefined) ?? statement;
 
-/** Whether it may have a `CALL` or an `EXECUTE`. */
+/** Whether the query may contain a `CALL` or an `EXECUTE`. */
 export const runsHiddenSql = ({ kind, names }: Statement): boolean =>
   kind === 'other' && (names.has('call') || names.has('execute'));
 
-/** The pin of a statement that is not on the list of known forms. */
+/** The pin reason for a statement that is not on the list of known forms. */
 export const UNKNOWN_STATEMENT = 'a statement that the gateway does not know';
 
-/** The pin of a session whose member has the client's values of `session_track_*`. */
+/** The pin reason for a session whose member has the client's values of `session_track_*`. */
 export const OWN_TRACKING = 'its own session tracking';
 
-/** What `SET CHARACTER SET` does in addition to what it reports. */
+/** The assignment that `SET CHARACTER SET` makes without reporting it in session tracking. */
 export const SCHEMA_COLLATION = 'collation_connection = @@collation_database';

@@ -2,19 +2,25 @@ import { BUILT_INS } from './built-ins.ts';
 import { isUserVariable, valueOf, type Outline } from './outline.ts';
 import { OWN_TRACKING, type Form } from './statement.ts';
 
-/* Statements on the `session_track_*` variables, whose values on a member are the gateway's. */
+/*
+ * Classifies statements that read or set `session_track_*`. On a member, these variables have the
+ * gateway's values, not the client's.
+ */
 
 const SESSION_SCOPE = new Set(['@@', 'session', 'local', '.']);
-/** These also apply to the assignments that follow. */
+/** Scope keywords that also apply to the later assignments of the same SET. */
 const OTHER_SCOPES = new Set(['global', 'persist', 'persist_only']);
 
 const isTracking = (token: string): boolean => valueOf(token).startsWith('session_track_');
 
-/** It can run no stored program, so it changes nothing that only a tracker would show. */
+/**
+ * Whether the statement cannot run a stored program, and so makes no change that only session
+ * tracking would show.
+ */
 const isSelfContained = ({ calls, words }: Outline): boolean =>
   calls.isSubsetOf(BUILT_INS) && !words.has('from') && !words.has('table');
 
-/** Whether a statement can, and must, run with the client's values. */
+/** Whether a statement reads `session_track_*`, and can safely run with the client's values. */
 export function readsTracking(outline: Outline): boolean {
   const { verb, head, words, reads } = outline;
   const isNamed =
@@ -24,7 +30,10 @@ export function readsTracking(outline: Outline): boolean {
   return isNamed && isSelfContained(outline);
 }
 
-/** For a SET that names one of the variables. @param assignments the tokens of each */
+/**
+ * Classifies a SET that names a `session_track_*` variable.
+ * @param assignments the tokens of each assignment
+ */
 export function trackingForm(
   outline: Outline,
   sql: Buffer,

@@ -3,14 +3,14 @@ import { test } from 'node:test';
 import { WriteLimit } from './write-limit.ts';
 
 interface Scenario {
-  /** Rows a second that the clients of each gateway try to write. */
+  /** The rows per second that the clients of each gateway try to write. */
   readonly demands: readonly number[];
-  /** Rows a second that the best replica can apply at that second. */
+  /** The rows per second that the fastest replica can apply at a given time. */
   readonly speed?: (second: number) => number;
   readonly isKnown?: (second: number) => boolean;
 }
 
-/** Two minutes of gateways that share one replication queue, with a target of two seconds. */
+/** Simulates two minutes in which gateways share one replication queue, with a target of 2 s. */
 function simulate({ demands, speed = () => 50_000, isKnown = () => true }: Scenario) {
   const gateways = demands.map((demand) => ({ demand, cost: 0, limit: new WriteLimit() }));
   let received = 1;

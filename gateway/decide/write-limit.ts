@@ -1,8 +1,11 @@
 /** The limit never falls below this cost per second, whatever causes the lag. */
 const MIN_LIMIT = 500;
-/** Replicas that finish nothing for so long are not slow because of the rate of writes. */
+/**
+ * If the replicas finish no transaction for this long, the write rate is not the cause of their
+ * lag, and the limit is lifted.
+ */
 const STALL_MS = 5000;
-/** The limit is lifted when a replica has kept up for so long. */
+/** The limit is lifted once a replica has kept up for this long. */
 const CALM_MS = 1000;
 /** The period over which the speed of the replicas is measured. */
 const MIN_WINDOW_MS = 400;
@@ -17,14 +20,14 @@ export interface Positions {
 }
 
 interface Total {
-  /** On the gateway's monotonic clock, ms. */
+  /** The time on the gateway's monotonic clock, in ms. */
   readonly at: number;
   /** A running total of the cost of this gateway's commits. */
   readonly cost: number;
 }
 
 export interface Sample extends Total {
-  /** Undefined: no replica has reported. */
+  /** Undefined if no replica has reported its position. */
   readonly positions: Positions | undefined;
 }
 
@@ -34,11 +37,14 @@ export interface Sample extends Total {
  * no coordination, and the unit of cost cancels out.
  */
 export class WriteLimit {
-  /** Cost per second. Undefined: writes are not limited. */
+  /** The allowed cost per second, or undefined if writes are not limited. */
   value: number | undefined;
-  /** What had been committed at each sample, from the last one that a replica has applied. */
+  /**
+   * The total committed cost at each sample, starting at the last sample that a replica has
+   * applied.
+   */
   #history: (Total & { readonly received: number })[] = [];
-  /** What had been applied at each recent sample that showed both lag and progress. */
+  /** The total applied cost at each recent sample that showed both lag and progress. */
   #progress: Total[] = [];
   #applied = 0;
   #advancedAt = 0;
@@ -73,7 +79,10 @@ export class WriteLimit {
       this.value = at - this.#laggedAt < CALM_MS ? this.value * 1.25 : undefined;
   }
 
-  /** When that transaction was first seen, and the cost before it. Prunes the history. */
+  /**
+   * Returns when the oldest unapplied transaction was first seen, and the total cost before it.
+   * Also prunes the history.
+   */
   #oldestUnapplied(): Total | undefined {
     const index = this.#history.findIndex(({ received }) => received > this.#applied);
     const before = this.#history[index - 1];
@@ -86,13 +95,17 @@ export class WriteLimit {
     return { at: after.at, cost: before.cost + part * (after.cost - before.cost) };
   }
 
-  /** Cost per millisecond. Undefined until the replicas have worked on a backlog for long enough. */
+  /**
+   * The replicas' apply rate, in cost per millisecond. Undefined until they have worked on a
+   * backlog for long enough.
+   */
   #speed(latest: Total): number | undefined {
     const start = this.#progress.findLastIndex(({ at }) => latest.at - at >= WINDOW_MS);
     this.#progress = [...this.#progress.slice(Math.max(0, start)), latest];
     const [first = latest] = this.#progress;
     const elapsedMs = latest.at - first.at;
-    // Without a cost, the backlog is older than the history, or belongs to other writers.
+    // If the applied cost has not grown, the backlog is older than the history, or belongs to other
+    // writers.
     if (elapsedMs < MIN_WINDOW_MS || latest.cost <= first.cost) return undefined;
     return (latest.cost - first.cost) / elapsedMs;
   }

@@ -7,7 +7,7 @@ import type { GatewayMetrics } from '../metrics.ts';
 import { readPositions } from './positions.ts';
 
 const POLL_MS = 250;
-/** Polling ends when nothing has been committed for so long. */
+/** Polling stops after this long without a commit. */
 const IDLE_MS = 10_000;
 
 interface Options {
@@ -15,7 +15,7 @@ interface Options {
   readonly topology: Topology;
   readonly metrics: GatewayMetrics;
   readonly log: Log;
-  /** 0: flow control is off. */
+  /** The target time for a replica to take over. 0 turns flow control off. */
   readonly targetMs: () => number;
 }
 
@@ -44,7 +44,7 @@ export class FlowControl {
     this.#report(0);
   }
 
-  /** Counts a commit, and keeps the polling on. */
+  /** Records a commit's cost, and starts or continues polling the replicas. */
   record(cost: number): void {
     this.#cost += cost;
     this.#committedAt = performance.now();

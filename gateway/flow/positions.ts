@@ -1,7 +1,10 @@
 import type { MemberPool } from '../../mysql-client/connections.ts';
 import type { Positions } from '../decide/write-limit.ts';
 
-/** Unlike GTID sets, timestamps have a fixed size. A replica that waits for `SOURCE_DELAY` has no row. */
+/**
+ * Reads a replica's progress as timestamps, which unlike GTID sets have a fixed size. A replica
+ * that is waiting for `SOURCE_DELAY` returns no row.
+ */
 const READ_POSITIONS = `SELECT
   UNIX_TIMESTAMP(LAST_QUEUED_TRANSACTION_IMMEDIATE_COMMIT_TIMESTAMP) AS received,
   (SELECT MAX(UNIX_TIMESTAMP(LAST_APPLIED_TRANSACTION_IMMEDIATE_COMMIT_TIMESTAMP))

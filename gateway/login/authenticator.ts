@@ -25,16 +25,16 @@ import {
 import { errorPacket, join } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
 
-/** For each packet before a client has logged in. MySQL accepts 64 KiB of connection attributes. */
+/** The packet size limit before login. MySQL accepts 64 KiB of connection attributes. */
 const LOGIN_PACKET_BYTES = 65 * 1024;
-/** MySQL's own limit. */
+/** MySQL's limit on the length of a password. */
 const PASSWORD_BYTES = 256;
-/** More than one, since an account has two during a rotation. */
+/** The number of cached passwords per account. An account has two during a rotation. */
 const PASSWORDS_KEPT = 2;
 
 const INTERNAL_USERS: readonly string[] = ['root', FOLLOWER_USER, ...Object.values(USERS)];
 
-/** The same for every cause, as MySQL's. The gateway's log has the cause. */
+/** As in MySQL, the error does not reveal the cause. The gateway's log has the cause. */
 export const accessDenied = (user: Buffer): ServerError =>
   new ServerError(
     errorPacket(ERRNO.accessDenied, '28000', `Access denied for user '${user.toString()}'`),
@@ -50,22 +50,26 @@ export interface Handshake {
 /** A password that no member has verified yet. */
 export interface Claim {
   readonly account: Account;
-  /** Call it when a member has. @returns the packets that precede the OK */
+  /**
+   * Call this once a member has verified the password.
+   * @returns the packets to send before the OK
+   */
   readonly accept: () => readonly Buffer[];
 }
 
 const isEqual = (a: Buffer, b: Buffer): boolean => a.length === b.length && timingSafeEqual(a, b);
 
 /**
- * Learns clients' passwords, which it needs to log in on the next primary. It decides nothing: a
- * member verifies every login. Passwords are cached in memory only to offer fast authentication.
+ * Obtains each client's password, which the gateway needs to log in on the next primary. A member,
+ * not this class, verifies every login. Passwords are cached in memory only to offer fast
+ * authentication.
  */
 export class Authenticator {
   readonly #tls: ServedCertificate | undefined;
   readonly #passwords = new Map<string, readonly Buffer[]>();
   #keys: Promise<{ publicKey: KeyObject; privateKey: KeyObject }> | undefined;
 
-  /** @param tls undefined: clients cannot use TLS */
+  /** @param tls the certificate, or undefined if clients cannot use TLS */
   constructor(tls: ServedCertificate | undefined) {
     this.#tls = tls;
   }
@@ -116,7 +120,7 @@ export class Authenticator {
     return { account: { user, password, collation, isEncrypted, attributes }, accept };
   }
 
-  /** Full authentication. */
+  /** Obtains the password through the full authentication of `caching_sha2_password`. */
   async #readPassword(client: Wire, { request, nonce, isEncrypted }: Handshake): Promise<Buffer> {
     client.reply([Buffer.of(HEADER.moreData, AUTH.fullAuthentication)]);
     let packet = await client.read(LOGIN_PACKET_BYTES);

@@ -8,20 +8,29 @@ import { ERRNO } from '../protocol/constants.ts';
 import { accessDenied } from './authenticator.ts';
 
 const QUERY = { deadlineMs: 1000 };
-/** Clients that connect for each request cause one query in this time. */
+/**
+ * The minimum interval between queries for an account that cannot be locked. It limits the cost of
+ * clients that reconnect for each request.
+ */
 const REFRESH_MS = 1000;
-/** For each account. A session keeps its own for as long as it lasts. */
+/** The number of credentials cached per account. A session keeps its own even after eviction. */
 const KEPT = 4;
 
-/** An account on a member. */
+/** An account's password settings on one member. */
 interface Passwords {
-  /** It has `FAILED_LOGIN_ATTEMPTS`. */
+  /** Whether the account has `FAILED_LOGIN_ATTEMPTS`. */
   readonly canBeLocked: boolean;
-  /** Of its password, and of a retained one. Each `ALTER USER … IDENTIFIED BY` makes a new one. */
+  /**
+   * Fingerprints of the current password and of any retained password. Each `ALTER USER …
+   * IDENTIFIED BY` creates a new fingerprint.
+   */
   readonly fingerprints: readonly string[];
 }
 
-/** Never rejects. @returns undefined if the member does not tell */
+/**
+ * Never rejects.
+ * @returns undefined if the query fails or the member lacks the account
+ */
 async function readPasswords(
   topology: Topology,
   member: string,
@@ -39,16 +48,24 @@ async function readPasswords(
   };
 }
 
-/** A client's password. It keeps the gateway's own logins from locking the account after a change. */
+/**
+ * A client's password. Keeps the gateway's own logins from locking the account after a password
+ * change.
+ */
 export class Credential {
   readonly account: Account;
   readonly #topology: Topology;
-  /** By member. */
+  /** Both maps are keyed by member name. */
   readonly #readers = new Map<string, () => Promise<Passwords | undefined>>();
   readonly #trials = new Map<string, Promise<unknown>>();
-  /** Whether a member accepted the password, by its name and the fingerprints that it had. */
+  /**
+   * Whether a member accepted the password, keyed by member name and the account's fingerprints.
+   */
   readonly #verdicts = new Map<string, boolean>();
-  /** The account's latest one when a client logged in. It is wrong if the client used the retained password. */
+  /**
+   * The fingerprint of the account's current password when a client logged in. This is the wrong
+   * fingerprint if the client used the retained password.
+   */
   #fingerprint: string | undefined;
   #canBeLocked = true;
   #refreshedAt = -Infinity;
@@ -58,7 +75,7 @@ export class Credential {
     this.account = account;
   }
 
-  /** A member has accepted a client's own login. Never rejects. */
+  /** Records that a member has accepted a client's own login. Never rejects. */
   async accepted(member: Member): Promise<void> {
     this.#verdicts.clear();
     if (!this.#canBeLocked && performance.now() - this.#refreshedAt < REFRESH_MS) return;
@@ -69,8 +86,8 @@ export class Credential {
   }
 
   /**
-   * Runs a login of the gateway's own. For an account that can be locked, it sends no password that is
-   * known to be replaced, and one session tries any other on behalf of all.
+   * Runs a login that the gateway initiates. For an account that can be locked, a password that is
+   * known to be replaced is never sent, and one session tries any other password on behalf of all.
    * @throws ServerError, or as `logIn`
    */
   async guard(member: Member, logIn: () => Promise<void>): Promise<void> {
@@ -107,7 +124,7 @@ export class Credential {
       this.#readers.get(name) ??
       coalesced(() => readPasswords(this.#topology, name, this.account.user));
     this.#readers.set(name, read);
-    // A pooled connection may have been closed by the failover.
+    // Retry once, because the failover may have closed the pooled connection.
     const passwords = (await read()) ?? (this.#canBeLocked ? await read() : undefined);
     this.#canBeLocked = passwords?.canBeLocked ?? this.#canBeLocked;
     return passwords;
@@ -123,7 +140,7 @@ export class Credentials {
     this.#topology = topology;
   }
 
-  /** The same for all sessions with this user name and password. */
+  /** Returns the credential that all sessions with this user name and password share. */
   of(account: Account): Credential {
     const user = account.user.toString('latin1');
     const known = this.#byUser.get(user) ?? [];

@@ -1,14 +1,17 @@
 import { unlessAborted } from '../../mysql-client/async.ts';
 
-/** Enough to hide the round trips. More would only compete for the member's CPU. */
+/** Enough concurrent logins to hide network latency. More would compete for the member's CPU. */
 const CONCURRENCY = 8;
-/** MySQL can delay one account's logins, which must not block the others. */
+/**
+ * A login gives up its slot after this long. MySQL can delay one account's logins, and that must
+ * not block other accounts.
+ */
 const TURN_MS = 1000;
 
-/** The lowest goes first. It can change during the wait. */
+/** Returns a login's priority, which can change while it waits. The lowest value goes first. */
 export type Priority = () => number;
 
-/** A transaction's priority is its position in the replay order, which is below these. */
+/** An open transaction precedes all of these: its priority is its position in the replay order. */
 export const PRIORITY = { session: 2 ** 60, login: 2 ** 61, idle: 2 ** 62 } as const;
 
 interface Waiter {
@@ -22,7 +25,10 @@ export class LoginQueue {
   readonly #waiters = new Set<Waiter>();
   #free = CONCURRENCY;
 
-  /** Waits for a turn, which ends when it is disposed of. @throws the signal's reason */
+  /**
+   * Waits for a login slot. Disposing of the result frees the slot.
+   * @throws the signal's reason
+   */
   enter(priority: Priority, signal: AbortSignal): Disposable | Promise<Disposable> {
     if (this.#free > 0) return this.#begin();
     const { promise, resolve } = Promise.withResolvers<Disposable>();

@@ -2,9 +2,9 @@ import { EPOCH_TABLE } from '../../common/names.ts';
 import { MARKS } from './marks.ts';
 import { qualified, type Routines } from './routine.ts';
 
-/** For each gateway with clients, the last epoch in which it has finished its replays. */
+/** Stores, for each gateway with clients, the last epoch in which it finished its replays. */
 export const BARRIER_TABLE = qualified('gateway_barrier');
-/** In place of a gateway's index: the last epoch in which any gateway has admitted statements. */
+/** The `gateway` value of the row with the last epoch in which any gateway admitted statements. */
 export const OPENED = -1;
 export const RECORD_EPOCH = qualified('gateway_record_epoch_2');
 export const WITHDRAW = qualified('gateway_withdraw_1');
@@ -24,7 +24,10 @@ BEGIN
   COMMIT AND NO CHAIN NO RELEASE;
 END`;
 
-/** A call can wait for a lock long after its timeout, so it spares a row of a later epoch. */
+/**
+ * Deletes a gateway's row. The call can wait for a lock long after its caller has timed out, so it
+ * keeps a row of a later epoch.
+ */
 const CREATE_WITHDRAW = `CREATE PROCEDURE ${WITHDRAW}(id SMALLINT, latest BIGINT UNSIGNED)
 BEGIN
   START TRANSACTION READ WRITE;
@@ -36,8 +39,9 @@ const replayLock = (gateway: string): string =>
   `CONCAT_WS('.', 'holdfast.replay', known_epoch, ${gateway})`;
 
 /**
- * Returns the lowest position in the replay order among the gateways that the barrier waits for; -1 for
- * one that has reported none. A variable, which a named lock leads to, spares each step a commit.
+ * Publishes this gateway's position in the replay order, and returns the lowest position of the
+ * other gateways that the barrier waits for (-1 if a gateway has not reported yet). To avoid a
+ * commit at each step, a position is a user variable, in a session that is found by its named lock.
  */
 const CREATE_EXCHANGE_POSITIONS = `CREATE PROCEDURE ${EXCHANGE_POSITIONS}(known_epoch BIGINT UNSIGNED, id SMALLINT, own BIGINT)
 BEGIN

@@ -15,8 +15,9 @@ import {
 } from './sessions.ts';
 
 /*
- * Stored procedures do for an application's account what it has no privilege for. Their definer is
- * the operator's account. Dropping one would revoke its grants, so a changed one gets a new name.
+ * The gateway's stored routines perform operations for which an application's account lacks the
+ * privileges. Their definer is the operator's account. Dropping a routine would revoke its grants,
+ * so a changed routine gets a new name.
  */
 
 export const ADMIT = qualified('gateway_admit_5');
@@ -32,7 +33,10 @@ const FOR_SESSIONS = [
   ...[CLEAR_INSERT_ID, RESTORE_COUNTS, ENTER].map((name) => `PROCEDURE ${name}`),
 ];
 
-/** Lets an account call what its sessions need. The gateway calls it at the account's first login. */
+/**
+ * Grants an account EXECUTE on the routines that its sessions need. The gateway calls this
+ * procedure at the account's first login.
+ */
 const CREATE_ADMIT = `CREATE PROCEDURE ${ADMIT}(account VARCHAR(32) CHARSET utf8mb4)
 BEGIN${FOR_SESSIONS.map(grantTo).join('')}
 END`;
@@ -47,7 +51,10 @@ export const ROUTINES: Routines = {
   [ADMIT]: CREATE_ADMIT,
 };
 
-/** The gateway itself logs in with the service's account. Writers wait for the last grant. */
+/**
+ * Grants to the service account, with which the gateway itself logs in. Logins on the write port
+ * wait for the last grant in this list.
+ */
 export const GRANTS_TO_GATEWAY: readonly string[] = [
   ...[
     LIST_PROGRAMS,

@@ -4,8 +4,9 @@ export const INSPECT = qualified('gateway_inspect_1');
 const HAS_TEMPORARY_TABLES = qualified('gateway_has_temporary_tables_1');
 
 /**
- * No table lists them for all storage engines. This assignment always fails in a function, but with
- * error 1560 only if there is none.
+ * Detects temporary tables, which no system table lists for all storage engines. Setting
+ * `binlog_format` always fails in a function, but with error 1560 only if the session has no
+ * temporary table.
  */
 const CREATE_HAS_TEMPORARY_TABLES = `CREATE FUNCTION ${HAS_TEMPORARY_TABLES}() RETURNS INT NO SQL
 BEGIN

@@ -21,9 +21,10 @@ const IS_PRIMARY = `EXISTS (SELECT 1 FROM ${EPOCH_TABLE}
   WHERE epoch = known_epoch AND server_uuid = @@server_uuid AND NOT @@read_only)`;
 
 /**
- * Deletes the lease of a silent process, and kills its sessions. It finishes without its caller. One of
- * those sessions may hold the global read lock; the lease then stays until the next call.
- * Each index lookup in the Performance Schema visits all threads, so it uses a hash join.
+ * Deletes the lease of a lost gateway process and kills its sessions, even if the caller
+ * disconnects. If one of those sessions holds the global read lock, the lease stays until the next
+ * call. The query uses a hash join, because each index lookup in the Performance Schema scans all
+ * threads.
  */
 const CREATE_REVOKE_LEASE = `CREATE PROCEDURE ${REVOKE_LEASE}(known_epoch BIGINT UNSIGNED, lost CHAR(16) CHARSET ascii)
 IF IS_FREE_LOCK(CONCAT('${ALIVE_LOCK}', lost)) AND ${IS_PRIMARY} THEN
@@ -49,7 +50,9 @@ IF IS_FREE_LOCK(CONCAT('${ALIVE_LOCK}', lost)) AND ${IS_PRIMARY} THEN
   END;
 END IF`;
 
-/** The slot is the gateway's index, unless its predecessor still seems alive. */
+/**
+ * Takes the lease slot at the gateway's index, or a higher slot if its holder still seems alive.
+ */
 const CREATE_ACQUIRE_LEASE = `CREATE PROCEDURE ${ACQUIRE_LEASE}(known_epoch BIGINT UNSIGNED,
   caller CHAR(16) CHARSET ascii, wanted SMALLINT)
 BEGIN
@@ -64,8 +67,9 @@ BEGIN
 END`;
 
 /**
- * The order matters. A tag without a mark has no commit after the GTID set is read, if the lease is
- * the same before and after.
+ * Reads the lease, the tags that sessions are marked with, `gtid_executed`, and the lease again.
+ * This order guarantees that, if the lease is unchanged, an unmarked tag gets no commit after the
+ * GTID set is read.
  */
 const CREATE_SURVEY = `CREATE PROCEDURE ${SURVEY}(known_epoch BIGINT UNSIGNED, caller CHAR(16) CHARSET ascii)
 BEGIN

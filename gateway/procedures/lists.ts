@@ -6,7 +6,10 @@ export const LIST_ACCOUNTS = qualified('gateway_list_accounts_1');
 
 const OF_USERS = `NOT IN ('mysql', 'sys', '${OPERATOR_DATABASE}')`;
 
-/** Results with the columns of `Program`. An account cannot see the text of all that it can run. */
+/**
+ * Lists all stored programs, with the columns of `Program`. An account cannot see the definition of
+ * every program that it can run.
+ */
 const CREATE_LIST_PROGRAMS = `CREATE PROCEDURE ${LIST_PROGRAMS}()
 BEGIN
   SELECT routine_schema AS 'schema', routine_name AS name, LOWER(routine_type) AS kind,

@@ -6,5 +6,5 @@
 export const TAG_MARK = 'holdfast.tag.';
 export const SESSION_MARK = 'holdfast.session.';
 
-/** A search by name visits every session, so no login may need one. */
+/** Searching this table by variable name scans every session, so logins must not do that. */
 export const MARKS = 'performance_schema.user_variables_by_thread';

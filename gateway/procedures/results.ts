@@ -1,19 +1,28 @@
 import { qualified, type Routines } from './routine.ts';
 
-/* These set session state for which MySQL has no statement. Their temporary table is not replicated. */
+/*
+ * Routines that set session state for which MySQL has no statement. Their temporary table,
+ * `gateway_scratch`, is not replicated.
+ */
 
 export const CLEAR_INSERT_ID = qualified('gateway_clear_insert_id_2');
 export const RESTORE_COUNTS = qualified('gateway_restore_counts_1');
 const FILL = qualified('gateway_fill_1');
 
-/** Creates the table. In a transaction, even `IF NOT EXISTS` would add a warning to its ROLLBACK. */
+/**
+ * Creates the temporary table if it is missing. In a transaction, even `IF NOT EXISTS` would add a
+ * warning to the ROLLBACK.
+ */
 export const CREATE_SCRATCH = `CALL ${RESTORE_COUNTS}(0, 0)`;
 
-/** An expression with so many warnings, whose value is 0. */
+/** An SQL expression that raises `count` warnings and evaluates to 0. */
 export const raisingWarnings = (count: string | number): string =>
   `BENCHMARK(${count}, CAST(CONCAT('x', RAND()) AS SIGNED))`;
 
-/** A function, since MySQL restores `FOUND_ROWS()` after one. `DO` would set it to 1. */
+/**
+ * Inserts rows into the temporary table. This is a function because MySQL restores `FOUND_ROWS()`
+ * after a function. Calling it with `DO` would set that value to 1.
+ */
 const CREATE_FILL = `CREATE FUNCTION ${FILL}(missing BIGINT) RETURNS INT DETERMINISTIC
 BEGIN
   DECLARE batch JSON;
@@ -40,7 +49,10 @@ BEGIN
     LIMIT row_total;
 END`;
 
-/** An unused `SET insert_id` would apply to a later INSERT, and only using it clears it. */
+/**
+ * Clears an unused `SET insert_id`, which would apply to a later INSERT. The only way to clear the
+ * value is to insert a row.
+ */
 const CREATE_CLEAR_INSERT_ID = `CREATE PROCEDURE ${CLEAR_INSERT_ID}()
 BEGIN
   DECLARE kept BIGINT UNSIGNED DEFAULT LAST_INSERT_ID();

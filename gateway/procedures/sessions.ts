@@ -19,20 +19,23 @@ const NEEDS_TLS = `@@require_secure_transport
 const CREATE_TICKET_KEY = `CREATE FUNCTION ${TICKET_KEY}() RETURNS CHAR(64) CHARSET ascii NO SQL
   RETURN '${randomBytes(32).toString('hex')}'`;
 
-/** The installer replaces it with the value of {@link TICKET_KEY}, which spares each login a call. */
+/**
+ * The installer replaces this with the value of {@link TICKET_KEY}, to save a call at each login.
+ */
 export const KEY_PLACEHOLDER = '<ticket key>';
 
 /** The error number with which {@link ENTER} refuses a session. The message is the reason. */
 export const REFUSED = 1644;
 
 /**
- * Checks the account and the member, and tags the session's commits. MySQL parses it again in each
- * session, so it has only what needs the definer's privileges.
+ * Checks the account and the member, and tags the session's commits. MySQL parses the procedure
+ * again in each session, so it contains only the steps that need the definer's privileges.
  *
- * All accounts share the tags, so a tag needs a ticket that only a gateway can compute. The key must
- * stay in the condition: the process list shows the text of a statement.
+ * All accounts share the tags, so a tag needs a ticket that only a gateway can compute. The key
+ * must stay in the IF condition, because the process list shows the text of a statement.
  *
- * The caller has marked its session. So whoever revokes its lease afterwards finds that session.
+ * The caller has already marked its session, so any later revocation of its lease finds the
+ * session.
  */
 const CREATE_ENTER = `CREATE PROCEDURE ${ENTER}(known_epoch BIGINT UNSIGNED, is_writer BOOL, adds_tls BOOL,
   tag VARBINARY(32), ticket VARBINARY(64), caller CHAR(16) CHARSET ascii, known_lease VARBINARY(36))
@@ -55,20 +58,26 @@ BEGIN
   END IF;
 END`;
 
-/** For an account whose password has expired, and which can therefore call nothing itself. */
+/** Checks an account whose password has expired, and which therefore cannot call a procedure. */
 const CREATE_CHECK_ACCOUNT = `CREATE PROCEDURE ${CHECK_ACCOUNT}(${ACCOUNT})
   SELECT ${HAS_HOSTS} AS hasHosts, ${NEEDS_TLS} AS needsTls,
     @@max_allowed_packet AS maxPacketBytes
   FROM mysql.user WHERE user = account AND host = '%'`;
 
-/** A fingerprint hides the salt, so it is of no use for guessing a password. */
+/**
+ * Returns fingerprints of an account's password hashes. A fingerprint hides the salt, so it is of
+ * no use for guessing a password.
+ */
 const CREATE_READ_PASSWORDS = `CREATE PROCEDURE ${READ_PASSWORDS}(${ACCOUNT})
   SELECT IFNULL(user_attributes->>'$.Password_locking.failed_login_attempts', 0) > 0 AS canBeLocked,
     SHA2(authentication_string, 256) AS latest,
     SHA2(user_attributes->>'$.additional_password', 256) AS retained
   FROM mysql.user WHERE user = account AND host = '%'`;
 
-/** The member's ID for a gateway's connection ID. Another account can imitate the mark. */
+/**
+ * Finds the member's connection ID for a gateway's connection ID. Also returns the user, because
+ * another account can imitate the marker variable.
+ */
 const CREATE_FIND_SESSION = `CREATE PROCEDURE ${FIND_SESSION}(id BIGINT UNSIGNED)
   SELECT processlist_id AS thread, CONVERT(processlist_user USING utf8mb4) AS user
   FROM ${MARKS} JOIN performance_schema.threads USING (thread_id)

@@ -9,7 +9,7 @@ const B = {};
 const C = {};
 const D = {};
 
-test('admits each share as soon as it fits', async () => {
+test('grants each reservation as soon as it fits in the budget', async () => {
   const budget = new Budget(10, 60_000);
   const admitted: number[] = [];
   for (const [owner, bytes] of [
@@ -43,7 +43,7 @@ test('a wait times out only when the queue does not advance', async ({ mock }) =
   await assert.rejects(last, SessionEnded);
 });
 
-test('a waiter that is released takes no share', async () => {
+test('an owner that is released while it waits reserves no bytes', async () => {
   const budget = new Budget(1, 1000);
   await budget.acquire(A, 1);
   const waiting = budget.acquire(B, 1);

@@ -7,8 +7,9 @@ interface Waiter {
 }
 
 /**
- * Limits the bytes that its owners hold together. Each has at most one share, and never waits while
- * it has one. A holder may itself wait for a lock of a waiter, so every wait has a timeout.
+ * Limits the total bytes that several owners reserve. Each owner has at most one share, and never
+ * waits while it has one. A holder may be blocked by a waiter's database lock, so every wait has a
+ * timeout.
  */
 export class Budget {
   readonly #timeoutMs: number;
@@ -23,7 +24,7 @@ export class Budget {
   }
 
   /**
-   * Waits until the share fits. It may pass larger ones.
+   * Waits until the bytes fit in the budget. A small request may overtake larger requests.
    * @throws SessionEnded after the timeout; ConnectionLost if the owner is released first
    */
   async acquire(owner: object, bytes: number): Promise<void> {
@@ -34,7 +35,7 @@ export class Budget {
     if (error !== undefined) throw error;
   }
 
-  /** Corrects a share that was an estimate. */
+  /** Replaces an owner's estimated share with the actual size. */
   resize(owner: object, bytes: number): void {
     const share = this.#shares.get(owner);
     if (share === undefined) return;

@@ -31,7 +31,7 @@ for (const [name, deflate] of [
   ['zstd', zstdCompressSync],
 ] as const)
   describe(name, { timeout: 60_000 }, () => {
-    test('a response continues the sequence of its command, not of a pipelined one', async (t) => {
+    test('a response continues the sequence IDs of its own command, not those of a pipelined command', async (t) => {
       const packet = frame([Buffer.from('abc')]);
       const split = join(
         frameOf(packet.subarray(0, 2), 0),

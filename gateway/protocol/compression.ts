@@ -9,7 +9,7 @@ import { CAPABILITY } from './constants.ts';
  */
 
 const HEADER_BYTES = 7;
-/** The most that is inflated or deflated in one step. A client's frame can have 16 MiB. */
+/** The maximum number of bytes inflated or deflated in one step. A client's frame can be 16 MiB. */
 export const FRAME_BYTES = 64 * 1024;
 const MIN_COMPRESSED_BYTES = 50;
 
@@ -21,7 +21,7 @@ export interface Algorithm {
 
 /** All sessions share one thread, so the level that a client asks for is ignored. */
 const LEVEL = 1;
-/** No frame needs a window that is larger than itself. */
+/** Limits the zstd window to 16 MiB, the maximum size of a frame. */
 const ZSTD_WINDOW = { [zlib.constants.ZSTD_d_windowLogMax]: 24 };
 const ZSTD_LEVEL = { [zlib.constants.ZSTD_c_compressionLevel]: LEVEL };
 
@@ -38,7 +38,7 @@ const ZSTD: Algorithm = {
   inflater: () => zlib.createZstdDecompress({ chunkSize: FRAME_BYTES, params: ZSTD_WINDOW }),
 };
 
-/** As MySQL, it prefers zlib if a client offers both. */
+/** Like MySQL, prefers zlib if a client offers both algorithms. */
 export function algorithmOf(capabilities: number): Algorithm | undefined {
   if (capabilities & CAPABILITY.zlib) return ZLIB;
   return capabilities & CAPABILITY.zstd ? ZSTD : undefined;
@@ -55,8 +55,8 @@ const malformed = (cause?: unknown): ProtocolError =>
   new ProtocolError('A compressed packet is malformed', { cause });
 
 /**
- * The frames of one connection. It inflates only on demand. That bounds its memory, and keeps a
- * pipelined command from changing the sequence of the previous response.
+ * Reads and writes the compressed frames of one connection. Inflating only on demand bounds the
+ * memory, and keeps a pipelined command from changing the sequence IDs of the previous response.
  */
 export class Compression {
   /** The sequence ID of the last frame in either direction. */
@@ -88,7 +88,7 @@ export class Compression {
     return next.value;
   }
 
-  /** Deflates each frame when it is taken. */
+  /** Splits bytes into frames, and deflates each frame only when the caller requests it. */
   *frames(bytes: Buffer): Generator<Buffer> {
     for (let offset = 0; offset < bytes.length; offset += FRAME_BYTES) {
       const plain = bytes.subarray(offset, offset + FRAME_BYTES);
@@ -118,7 +118,8 @@ export class Compression {
       for await (const piece of this.#readBody(length, inflatedLength)) {
         missing -= piece.length;
         if (missing < 0) throw malformed();
-        // The end of a command waits for the frame's checksum.
+        // Hold back the last piece, so that a command is complete only after the frame's checksum
+        // is verified.
         if (missing === 0) last = piece;
         else yield piece;
       }

@@ -1,4 +1,4 @@
-/* Numbers of the MySQL client/server protocol. */
+/* Constants of the MySQL client/server protocol. */
 
 /** A payload of this length is continued in the next packet. */
 export const MAX_PAYLOAD = 0xff_ff_ff;
@@ -54,7 +54,7 @@ export const CAPABILITY = {
   queryAttributes: 1 << 27,
 } as const;
 
-/** What both sides of the gateway always use. */
+/** The capabilities that the gateway always uses, with clients and with members. */
 export const BASE_CAPABILITIES =
   CAPABILITY.longPassword |
   CAPABILITY.longFlag |
@@ -63,7 +63,7 @@ export const BASE_CAPABILITIES =
   CAPABILITY.secureConnection |
   CAPABILITY.pluginAuth;
 
-/** What a client may choose. The member is told. */
+/** The optional capabilities that a client may choose. The gateway passes them on to the member. */
 export const CLIENT_CHOICES =
   CAPABILITY.foundRows |
   CAPABILITY.localFiles |

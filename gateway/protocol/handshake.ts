@@ -5,7 +5,7 @@ import { Fields, integer, join } from './packets.ts';
 
 export const AUTH_PLUGIN = 'caching_sha2_password';
 
-/** The bytes of caching_sha2_password. */
+/** The single-byte messages of `caching_sha2_password`. */
 export const AUTH = { requestPublicKey: 2, fastSuccess: 3, fullAuthentication: 4 } as const;
 
 /** utf8mb4_0900_ai_ci. */
@@ -27,7 +27,10 @@ export const xor = (bytes: Buffer, mask: Buffer): Buffer =>
 
 const sha256 = (...parts: readonly Buffer[]): Buffer => hash('sha256', join(...parts), 'buffer');
 
-/** Each login needs them twice: for the client's proof, and for the gateway's own. */
+/**
+ * Cached password digests. Each login needs them twice: to check the client's scramble, and to
+ * compute the gateway's.
+ */
 const digests = new WeakMap<Buffer, readonly [once: Buffer, twice: Buffer]>();
 
 /** The proof of a password in fast authentication. */
@@ -82,7 +85,9 @@ export interface LoginRequest {
 const readAttributes = (fields: Fields, capabilities: number): Buffer | undefined =>
   capabilities & CAPABILITY.connectionAttributes && !fields.isAtEnd ? fields.string() : undefined;
 
-/** The length of the fixed part of a handshake response. Alone, it asks for TLS. */
+/**
+ * The length of the fixed part of a handshake response. A packet with only this part requests TLS.
+ */
 export const SSL_REQUEST_BYTES = 32;
 
 /** @throws ProtocolError */
@@ -110,6 +115,6 @@ export function parseChangeUser(packet: Buffer, capabilities: number): LoginRequ
   if (collation > 0xff) throw new ProtocolError('Collation IDs above 255 need SET NAMES');
   fields.terminated();
   const attributes = readAttributes(fields, capabilities);
-  // Clients differ in which nonce the proof is for, so the gateway always asks again.
+  // Clients differ in which nonce they use here, so the empty plugin name forces a new challenge.
   return { capabilities, collation, user, proof, schema, plugin: '', attributes };
 }

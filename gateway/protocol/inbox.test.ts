@@ -9,7 +9,7 @@ const step = fc.record({
   returned: fc.nat(2),
 });
 
-test('bytes that were taken stay as they are until they are given back', () =>
+test('bytes returned by take() are not overwritten until they are given back', () =>
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
       const inbox = new Inbox();
@@ -26,7 +26,7 @@ test('bytes that were taken stay as they are until they are given back', () =>
     }),
   ));
 
-test('a stream whose parts are given back needs no further memory', () => {
+test('a stream reuses one buffer if each chunk is given back', () => {
   const inbox = new Inbox();
   const buffers = new Set<Buffer>();
   inbox.append(Buffer.alloc(1), 1);

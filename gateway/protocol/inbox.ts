@@ -1,12 +1,13 @@
 import { Buffer } from 'node:buffer';
 
 const EMPTY = Buffer.alloc(0);
-/** For the packets that the gateway inserts into a response. */
+/** Extra capacity for the packets that the gateway inserts into a response. */
 const SPARE_BYTES = 24;
 
 /**
- * The unread bytes of a connection, in one piece, so that they can be scanned and edited in place.
- * Bytes that were taken stay as they are until they are given back. An empty inbox holds no memory.
+ * The unread bytes of a connection, in one contiguous buffer, so that they can be scanned and
+ * edited in place. Bytes that were taken are not overwritten until they are given back. An empty
+ * inbox holds no memory.
  */
 export class Inbox {
   /** Has the unread bytes from {@link start} to {@link end}. Every method may change all three. */
@@ -21,7 +22,7 @@ export class Inbox {
     return this.end - this.start;
   }
 
-  /** Appends a chunk that nobody else uses. */
+  /** Appends a chunk and takes ownership of it, which avoids a copy if the inbox is empty. */
   adopt(chunk: Buffer): void {
     if (this.length > 0) return this.append(chunk, chunk.length);
     return this.#use(chunk, chunk.length);
@@ -33,7 +34,10 @@ export class Inbox {
     this.end += source.copy(this.bytes, this.end, 0, length);
   }
 
-  /** Gives a range another length by moving what follows it. @param offset from {@link start} */
+  /**
+   * Grows or shrinks a range by moving the bytes after it.
+   * @param offset the range's position, relative to {@link start}
+   */
   resize(offset: number, length: number, newLength: number): void {
     this.#reserve(newLength - length);
     const at = this.start + offset;
@@ -41,7 +45,10 @@ export class Inbox {
     this.end += newLength - length;
   }
 
-  /** Removes the next bytes. @returns a view of them, without the first `skipped` */
+  /**
+   * Removes the next `length` bytes.
+   * @returns a view of those bytes, without the first `skipped` bytes
+   */
   take(length: number, skipped = 0): Buffer {
     const taken = this.bytes.subarray(this.start + skipped, this.start + length);
     this.start += length;
@@ -51,14 +58,17 @@ export class Inbox {
     return taken;
   }
 
-  /** With this, a long result passes through one buffer. Many would cause full garbage collections. */
+  /**
+   * Allows the memory of the last view to be reused, so that a long result passes through one
+   * buffer. Allocating many buffers would cause full garbage collections.
+   */
   giveBack(view: Buffer): void {
     if (view !== this.#lastView) return;
     this.#views -= 1;
     this.#lastView = undefined;
   }
 
-  /** Doubling keeps the copies of a long packet linear in its length. */
+  /** Makes room for more bytes. Doubling keeps the cost of copying linear in a packet's length. */
   #reserve(more: number): void {
     if (this.end + more <= this.bytes.length) return;
     const { length } = this;

@@ -4,20 +4,24 @@ import { COM } from './constants.ts';
 
 const MIB = 2 ** 20;
 
-/** A longer command counts against the budget, and is never copied whole. */
+/** A command above this size counts against the memory budget, and is never copied whole. */
 export const LARGE_BYTES = MIB;
-/** A longer query or execution is valid only until its connection reads the next command. */
+/** A query or execution above this size is freed when its connection reads the next command. */
 export const KEEPABLE_BYTES = 4 * MIB;
 
 /**
- * Two commands of the default `max_allowed_packet`, and smaller ones beside them. The timeout exceeds
- * the default `innodb_lock_wait_timeout`, which resolves a deadlock without closing a connection.
+ * The budget fits two commands of the default `max_allowed_packet`, plus some smaller commands. The
+ * timeout exceeds the default `innodb_lock_wait_timeout`, which resolves a deadlock without closing
+ * a connection.
  */
 const budget = new Budget(160 * MIB, 60_000);
-/** With a higher `max_allowed_packet`, commands of unknown length are read one at a time. */
+/**
+ * The largest reservation for a command of unknown length. With a higher `max_allowed_packet`, such
+ * commands are read one at a time.
+ */
 const MAX_ESTIMATE_BYTES = 128 * MIB;
 
-/** Before the command, for the types of as many parameters as a statement can have. */
+/** Free space before the command, for inserting the types of the maximum number of parameters. */
 const HEADROOM_BYTES = 2 * 0x1_0000;
 const withHeadroom = new WeakSet<Buffer>();
 
@@ -50,8 +54,9 @@ export class LargeCommand {
   }
 
   /**
-   * Unless the command may be kept, all views of it become empty. Garbage collection would be too
-   * late for the budget, and a suspended function of an idle session can prevent it.
+   * Frees the memory at once, unless the command may be kept. All views of it then become empty.
+   * Garbage collection would be too late for the budget, and a suspended function of an idle
+   * session can prevent it.
    */
   free(): void {
     if (!this.#mayBeKept) this.#memory.transfer(0);

@@ -64,7 +64,7 @@ export class Fields {
     return this.bytes(this.length());
   }
 
-  /** The same, decoded. */
+  /** A length-encoded string, decoded as text. */
   text(encoding: 'latin1' | 'utf8'): string {
     const length = this.length();
     return length === 0 ? '' : this.#bytes.toString(encoding, this.#advance(length), this.offset);
@@ -75,7 +75,7 @@ export class Fields {
     return new Fields(this.#bytes, this.#advance(this.length()), this.offset);
   }
 
-  /** A string that ends with NUL, or with the payload. */
+  /** A string that ends at a NUL byte or at the end of the payload. */
   terminated(): Buffer {
     const end = this.#bytes.subarray(0, this.#end).indexOf(0, this.offset);
     const text = this.bytes(Math.max(0, (end < 0 ? this.#end : end) - this.offset));
@@ -100,7 +100,7 @@ export function integer(value: number, length: number): Buffer {
   return bytes;
 }
 
-/** A string of less than 16 MiB, after its length. */
+/** Encodes a length-encoded string of less than 16 MiB. */
 export function lengthEncoded(bytes: Buffer): Buffer {
   const { length } = bytes;
   if (length < 0xfb) return join([length], bytes);
@@ -108,7 +108,7 @@ export function lengthEncoded(bytes: Buffer): Buffer {
   return join([0xfa + size], integer(length, size), bytes);
 }
 
-/** Where an OK or EOF packet has its status flags. */
+/** The offset of the status flags in an OK or EOF packet. */
 export function statusOffset(payload: Buffer): number {
   if (payload[0] === HEADER.eof) return 3;
   const fields = new Fields(payload, 1);
@@ -159,7 +159,7 @@ export function writeLength(target: Buffer, at: number, length: number): void {
 /**
  * Puts a header with the sequence ID 0 before each payload.
  * @param payloads each at most {@link MAX_PAYLOAD} bytes
- * @throws Error if the memory of one has been freed
+ * @throws Error if a payload's memory has been freed
  */
 export function frame(payloads: readonly Buffer[]): Buffer {
   let length = 0;
@@ -198,7 +198,7 @@ export class Packets {
     return this.bytes[4];
   }
 
-  /** Views, through which they can be changed. */
+  /** Returns views of the payloads. Writing to a view changes the packet. */
   payloads(): Buffer[] {
     const { bytes } = this;
     const payloads: Buffer[] = [];
@@ -207,7 +207,10 @@ export class Packets {
     return payloads;
   }
 
-  /** Gives them the sequence IDs that follow this one. @returns the last */
+  /**
+   * Numbers the packets consecutively, starting after `sequence`.
+   * @returns the last sequence ID
+   */
   numberAfter(sequence: number): number {
     const { bytes } = this;
     let id = sequence;

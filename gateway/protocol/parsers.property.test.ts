@@ -9,7 +9,7 @@ import { frame } from './packets.ts';
 import { readResponse } from './response.ts';
 import { Wire } from './wire.ts';
 
-/** Mostly the bytes that have a meaning in headers and lengths. */
+/** A random byte, biased toward the values that have a meaning in headers and lengths. */
 const byte = fc.oneof(fc.constantFrom(0, 1, 2, 0x40, 0xfb, 0xfc, 0xfe, 0xff), fc.nat(255));
 const payload = fc.array(byte, { maxLength: 80, size: 'max' }).map((bytes) => Buffer.from(bytes));
 

@@ -120,7 +120,10 @@ const READING: Readonly<Record<string, Script>> = {
   ],
 };
 
-/** The read port refuses writes, and flags its transactions as read-only. */
+/**
+ * Scripts for the write port only. The read port refuses writes, and flags its transactions as
+ * read-only.
+ */
 const WRITING: Readonly<Record<string, Script>> = {
   'a write that asks for a cursor': [prepare(WRITE), openCursor(), fetchRows(1)],
   'a cursor that outlasts its transaction': [
@@ -169,22 +172,26 @@ const WRITING: Readonly<Record<string, Script>> = {
 };
 
 for (const [name, script] of Object.entries({ ...READING, ...WRITING }))
-  test(`the same bytes for ${name}`, async () => {
+  test(`returns the same bytes as a direct connection for ${name}`, async () => {
     const expected = await transcript((await bed.primary()).port, script);
     assert.deepEqual(await transcript(bed.port, script), expected);
     if (name in READING) assert.deepEqual(await transcript(bed.readPort, script), expected);
   });
 
-test("an empty result ends after a stored program's cursor", { timeout: 20_000 }, async () => {
-  const open = 'DECLARE ids CURSOR FOR SELECT id FROM five; OPEN ids; CLOSE ids';
-  const connection = await session(
-    `CREATE PROCEDURE scans() BEGIN ${open}; SELECT 1 LIMIT 0; SELECT 2 AS n; END`,
-    `CREATE FUNCTION zero() RETURNS INT READS SQL DATA BEGIN ${open}; RETURN 0; END`,
-  );
-  assert.deepEqual((await rows(connection, 'CALL scans()')).slice(0, 2), [[], [[2]]]);
-  assert.deepEqual(await rows(connection, 'SELECT id FROM five WHERE zero()'), []);
-  assert.deepEqual((await connection.execute('SELECT id FROM five WHERE zero()'))[0], []);
-});
+test(
+  'an empty result is terminated correctly after a stored program has used a cursor',
+  { timeout: 20_000 },
+  async () => {
+    const open = 'DECLARE ids CURSOR FOR SELECT id FROM five; OPEN ids; CLOSE ids';
+    const connection = await session(
+      `CREATE PROCEDURE scans() BEGIN ${open}; SELECT 1 LIMIT 0; SELECT 2 AS n; END`,
+      `CREATE FUNCTION zero() RETURNS INT READS SQL DATA BEGIN ${open}; RETURN 0; END`,
+    );
+    assert.deepEqual((await rows(connection, 'CALL scans()')).slice(0, 2), [[], [[2]]]);
+    assert.deepEqual(await rows(connection, 'SELECT id FROM five WHERE zero()'), []);
+    assert.deepEqual((await connection.execute('SELECT id FROM five WHERE zero()'))[0], []);
+  },
+);
 
 test('session tracking can be set after XA END', async () => {
   const connection = await session(
@@ -198,7 +205,7 @@ test('session tracking can be set after XA END', async () => {
   await connection.end();
 });
 
-test("KILL accepts the greeting's ID among other statements", async () => {
+test("KILL accepts the greeting's connection ID in a multi-statement query", async () => {
   const killer = await bed.connect({ multipleStatements: true });
   const victim = await session();
   const sleeping = value(victim, 'SELECT SLEEP(60)');
@@ -211,7 +218,7 @@ test("KILL accepts the greeting's ID among other statements", async () => {
   assert.equal(await outcomeOf(victim.query('DO 1')), 'closed');
 });
 
-test('query attributes do not change the values of a statement', async () => {
+test('query attributes do not change the parameter values of a statement', async () => {
   const connection = await session();
   const attributes = {
     trace: 'x'.repeat(300),
@@ -280,7 +287,7 @@ const gtidIn = ([response = '']: readonly string[]): string =>
   /[\da-f-]{36}:\w+:\d+$/.exec(response)?.[0] ??
   assert.fail(`No GTID in ${JSON.stringify(response)}`);
 
-test('a failover', async (t) => {
+test('cursors, session tracking and connection attributes across a failover', async (t) => {
   using clients = new DisposableStack();
   const begin = async (script: Script, port = bed.port) => {
     const client = clients.use(await RawClient.connect(port));
@@ -310,7 +317,7 @@ test('a failover', async (t) => {
     await t.test(`keeps ${name}`, async () =>
       assert.deepEqual(await client.run(...rest), expected),
     );
-  await t.test('closes a session at its fetch from a lost cursor', async () => {
+  await t.test('closes a session when it fetches from a lost cursor', async () => {
     for (const client of lost) assert.deepEqual(await client.run(fetchRows(1)), ['closed']);
   });
   await t.test('keeps connection attributes', async () =>
@@ -323,7 +330,7 @@ test('a failover', async (t) => {
   });
 });
 
-test("a reader's cursor outlasts replication lag, but not its replica", async () => {
+test("a reader's cursor survives replication lag, but not the loss of its replica", async () => {
   await bed.primary();
   using reader = await RawClient.connect(bed.readPort);
   const shows = async (sql: string, text: string) =>

@@ -8,12 +8,12 @@ import { Fields } from './packets.ts';
  * would still send those of a prepared statement, and MySQL would misread its parameters.
  */
 
-/** In COM_STMT_EXECUTE. */
+/** Offsets in a COM_STMT_EXECUTE packet. */
 export const FLAGS_OFFSET = 5;
 export const PARAMETERS_OFFSET = 10;
 const HAS_COUNT = 8;
 
-/** By type. A value of any other has a length. */
+/** The size of each fixed-size value, by type code. Values of other types have a length prefix. */
 const FIXED_BYTES: Readonly<Record<number, number>> = {
   1: 1,
   2: 2,
@@ -24,7 +24,10 @@ const FIXED_BYTES: Readonly<Record<number, number>> = {
   244: 1,
 };
 
-/** It edits the packet in place. @throws ProtocolError */
+/**
+ * Removes the attributes from a COM_QUERY, in place.
+ * @throws ProtocolError
+ */
 export function queryWithoutAttributes(packet: Buffer): Buffer {
   const fields = new Fields(packet, 1);
   const count = fields.length();
@@ -49,8 +52,9 @@ function skipAttributes(fields: Fields, count: number): void {
 }
 
 /**
- * The same for an execution. MySQL ignores the values of the attributes, which follow the others.
- * @returns undefined if it has fewer values than its statement has parameters
+ * Removes the attributes from a COM_STMT_EXECUTE, in place. Their values remain after the parameter
+ * values, where MySQL ignores them.
+ * @returns undefined if the packet has fewer values than the statement has parameters
  */
 export function executionWithoutAttributes(packet: Buffer, parameters: number): Buffer | undefined {
   const fields = new Fields(packet);

@@ -15,7 +15,10 @@ export type Sink = (packets: Packets, reports: readonly Report[]) => Promise<boo
 
 export interface Reading extends Request {
   readonly sink?: Sink | undefined;
-  /** Sends the file that a packet requests. The sink has got all earlier results by then. */
+  /**
+   * Sends the file that a `LOAD DATA LOCAL` requests, after the sink has received all earlier
+   * results.
+   */
   readonly sendFile?: ((request: Buffer) => Promise<void>) | undefined;
 }
 
@@ -49,7 +52,7 @@ async function serveFileRequest(wire: Wire, scanner: Scanner, reading: Reading):
   await sendFile(await wire.read());
 }
 
-/** The packets for the client. Take their checksum before. */
+/** Restores the advisory status flags in the packets for the client. Compute the checksum first. */
 export function withAdvisoryFlags({ packets, advisory }: Response): Packets {
   for (const { offset, flags } of advisory)
     packets.bytes.writeUInt16LE(packets.bytes.readUInt16LE(offset) | flags, offset);
@@ -63,7 +66,7 @@ export function setStatus(response: Response, status: number): void {
   packet?.writeUInt16LE(status, statusOffset(packet));
 }
 
-/** The values of the first row of a text result without NULL. */
+/** The values in the first row of a text result, which must not contain NULL. */
 export function firstRow(response: Response): readonly string[] {
   const packets = response.packets.payloads();
   const count = packets[0]?.[0] ?? 0;

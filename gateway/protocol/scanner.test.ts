@@ -10,7 +10,7 @@ const payloadsOf = (text: string): Buffer[] =>
   text.split(' ').map((one) => Buffer.from(one, 'hex'));
 const hexOf = (payloads: Buffer[]): string => payloads.map((one) => one.toString('hex')).join(' ');
 
-/** The response to a pipelined command, which must stay as it is. */
+/** The response to the next pipelined command, which the scanner must not modify. */
 const NEXT = frame(payloadsOf('00000002000000'));
 
 /** @returns the payloads of each flush, and then the rest */
@@ -35,7 +35,7 @@ function scanned(bytes: Buffer, cuts: readonly number[], type: number, limit: nu
   return { response, parts: [...parts, withAdvisoryFlags(response).payloads()] };
 }
 
-/** An empty info, and the tracker of the GTID `g`. */
+/** An empty info string, followed by a session tracker that reports the GTID `g`. */
 const TRACKED = '00050303000167';
 
 const CASES = [
@@ -132,7 +132,7 @@ const CASES = [
 ];
 
 for (const { name, sent, expected, type = COM.query, limit = Infinity, facts = {} } of CASES)
-  test(`at every chunk boundary, ${name}`, () => {
+  test(`${name}, wherever the input is split`, () => {
     const bytes = Buffer.concat([frame(payloadsOf(sent)), NEXT]);
     const offsets = [...bytes.keys()];
     const pairs = offsets.flatMap((first) => offsets.slice(first).map((second) => [first, second]));
@@ -143,7 +143,7 @@ for (const { name, sent, expected, type = COM.query, limit = Infinity, facts = {
     }
   });
 
-test('a row of 16 MiB or more is no end, however its packets begin', () => {
+test('a row of 16 MiB or more does not end the result, even if its packets look like EOF or ERR', () => {
   const full = Buffer.alloc(MAX_PAYLOAD, 0xfe);
   for (const rest of payloadsOf(' fe000002000000 ff2505')) {
     const sent = [...payloadsOf('01 0361'), full, rest, ...payloadsOf('fe000002000000')];

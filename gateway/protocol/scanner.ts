@@ -11,21 +11,21 @@ import {
   type Tracked,
 } from './trackers.ts';
 
-/** What a scan must know of the command. */
+/** Describes the command whose response is scanned. */
 export interface Request {
   /** The command byte. */
   readonly type: number;
   /** The session's status before the command. */
   readonly status: number;
-  /** For {@link Response.reports}. */
+  /** Which session state changes to collect in {@link Response.reports}. */
   readonly detail?: Detail | undefined;
-  /** It requests a cursor, or fetches from one. */
+  /** Whether the command opens a cursor or fetches from one. */
   readonly usesCursor?: boolean;
 }
 
-/** The response to one command. The numbers are those of its last result. */
+/** The response to one command. The status and the counts are those of its last result. */
 export interface Response {
-  /** For the client. Those that the sink has received are missing. */
+  /** The packets for the client, except those already passed to the sink. */
   packets: Packets;
   error?: ServerError;
   status: number;
@@ -34,12 +34,12 @@ export interface Response {
   affectedRows: bigint;
   insertId: bigint;
   info: string;
-  /** How many result sets and OK packets it has. */
+  /** The number of result sets and OK packets in the response. */
   results: number;
-  /** The status flags that its packets lack until their checksum is taken. */
+  /** Advisory status flags, which are left out of the packets until the checksum is computed. */
   readonly advisory: { readonly offset: number; readonly flags: number }[];
   readonly tracked: Tracked;
-  /** For a client with session tracking. Those that the sink has received are missing. */
+  /** State changes for a client with session tracking, except those already passed to the sink. */
   readonly reports: Report[];
   /** The member has kept rows for COM_STMT_FETCH. */
   hasCursor: boolean;
@@ -62,27 +62,31 @@ export const emptyResponse = (status: number): Response => ({
   hasCursor: false,
 });
 
-/** From the start of the packet's header. */
+/** The offset of an EOF packet's status flags, from the start of the packet header. */
 const EOF_STATUS_OFFSET = 7;
 
-/** A row can begin with the byte of EOF only if it fills a packet. */
+/**
+ * Whether a packet ends the rows. A row begins with the EOF byte only if it fills a whole packet.
+ */
 const isEnd = (first: number, length: number): boolean =>
   first === HEADER.error || (first === HEADER.eof && length < MAX_PAYLOAD);
 
 /**
  * Why a scan has stopped.
  * - `starved`: the next packet is incomplete.
- * - `full`: it has reached its limit among rows.
+ * - `full`: the scan reached its byte limit in the middle of the rows.
  * - `file`: the next packet requests a file.
  */
 type Stop = 'done' | 'starved' | 'full' | 'file';
 
 /**
- * Finds the end of a response in an inbox, and translates it there. It reads only the header and the
- * first byte of a row. Where it stops for its limit does not depend on how the bytes have arrived.
+ * Finds the end of a response in an inbox, and converts the response in place. It reads only the
+ * header and the first byte of each row. The point at which it stops for the byte limit does not
+ * depend on how the input was chunked.
  *
  * Members send the current format: without EOF packets, and with session tracking. Clients get the
- * older one, which every driver reads. What they track is added after the checksum.
+ * older format, which every driver reads. The state changes that a client tracks are added after
+ * the checksum is computed.
  */
 export class Scanner {
   readonly response: Response;
@@ -91,14 +95,19 @@ export class Scanner {
   readonly #detail: Detail | undefined;
   readonly #usesCursor: boolean;
   #expects: 'result' | 'definitions' | 'rows' | 'nothing';
-  /** So many bytes at the start of the inbox are ready for the client. */
+  /** The number of bytes at the start of the inbox that are ready for the client. */
   #scanned = 0;
-  /** The number of definitions that are missing in the current group, and in the next. */
+  /**
+   * The number of column or parameter definitions still expected in this group, and in the next.
+   */
   #definitions = 0;
   #laterDefinitions = 0;
   /** The offset of the EOF packet before the current rows, until it is flushed. */
   #afterColumns: number | undefined;
-  /** For the EOF packet after definitions. Only a preparation announces them. */
+  /**
+   * The warning count for the EOF packet after definitions. Only COM_STMT_PREPARE reports it that
+   * early.
+   */
   #earlyWarnings = 0;
   #isRowContinued = false;
 
@@ -111,7 +120,10 @@ export class Scanner {
     this.#expects = type === COM.fieldList || type === COM.fetch ? 'rows' : 'result';
   }
 
-  /** Continues with what has arrived. @throws ProtocolError */
+  /**
+   * Continues the scan with the bytes received so far.
+   * @throws ProtocolError
+   */
   scan(limitBytes: number): Stop {
     while (this.#expects !== 'nothing') {
       const isFull = this.#expects === 'rows' && this.#scanned >= limitBytes && !this.#isBeforeRows;
@@ -145,7 +157,10 @@ export class Scanner {
     return this.#afterColumns === this.#scanned - 4 - EOF_BYTES;
   }
 
-  /** Only their end identifies them, and the EOF packet before their row needs that flag. */
+  /**
+   * Whether this result may hold a procedure's OUT parameters. Only its last packet shows that, but
+   * the EOF packet before the row also needs the flag, so it cannot be flushed yet.
+   */
   get #mayBeOutParameters(): boolean {
     return this.#type === COM.execute && this.#afterColumns !== undefined && !this.#isRowContinued;
   }
@@ -210,13 +225,17 @@ export class Scanner {
     }
     if (length === EOF_BYTES) this.#abandonedResult();
     else this.#ok(length, first === HEADER.eof);
-    // Drivers recognize the OUT parameters of a procedure there.
+    // Drivers recognize a procedure's OUT parameters by the status in the EOF packet after the
+    // columns.
     if (this.#afterColumns !== undefined) this.#putStatus(this.#afterColumns + EOF_STATUS_OFFSET);
     this.#afterColumns = undefined;
     this.#expects = response.status & STATUS.moreResults ? 'result' : 'nothing';
   }
 
-  /** If a stored program handles an error among rows, MySQL ends them in the older format. */
+  /**
+   * If a stored program handles an error in the middle of a result set, MySQL ends the rows with an
+   * EOF packet in the older format.
+   */
   #abandonedResult(): void {
     const { response } = this;
     const fields = this.#fields(EOF_BYTES);
@@ -229,7 +248,7 @@ export class Scanner {
     this.#endRows(EOF_BYTES, status);
   }
 
-  /** Reads the OK packet that ends a result, and leaves what the client gets in its place. */
+  /** Parses the OK packet that ends a result, and replaces it with the packet for the client. */
   #ok(length: number, hasRows: boolean): void {
     const { response } = this;
     const fields = this.#fields(length);
@@ -260,7 +279,10 @@ export class Scanner {
     }
   }
 
-  /** They fill the rest of the packet. @returns those that the client may want */
+  /**
+   * Parses the session trackers, which fill the rest of the packet.
+   * @returns the changes that the client may have requested
+   */
   #trackers(fields: Fields): Report['changes'] {
     const { tracked } = this.response;
     const { offset } = fields;
@@ -289,13 +311,16 @@ export class Scanner {
     if (flags !== 0) this.response.advisory.push({ offset, flags });
   }
 
-  /** Those of the next packet. */
+  /** The fields of the next packet. */
   #fields(length: number): Fields {
     const at = this.#inbox.start + this.#scanned + 4;
     return new Fields(this.#inbox.bytes, at, at + length);
   }
 
-  /** Turns the next bytes into a packet of this length, and passes it. @returns where its payload is */
+  /**
+   * Replaces the next bytes with a packet of this length, and advances past it.
+   * @returns the offset of the payload
+   */
   #put(replacedBytes: number, length: number): number {
     this.#inbox.resize(this.#scanned, replacedBytes, 4 + length);
     const at = this.#inbox.start + this.#scanned;

@@ -2,17 +2,20 @@ import { Buffer } from 'node:buffer';
 import { STATUS } from './constants.ts';
 import { addStatus, Fields, join, lengthEncoded, Packets, statusOffset } from './packets.ts';
 
-/** What a member's session trackers reported. */
+/** The changes that a member's session trackers reported. */
 export interface Tracked {
   readonly variables: [name: string, value: Buffer][];
   schema: Buffer | undefined;
-  /** Also set for what has no tracker of its own, such as a temporary table. */
+  /** Whether any session state changed, even state without a tracker, such as a temporary table. */
   hasChanged: boolean;
-  /** The GTID sets of its commits, in order. */
+  /** The GTID sets of the command's commits, in order. */
   readonly gtids: string[];
   /** Statements that restore the characteristics of the current or next transaction. */
   characteristics: string | undefined;
-  /** A member numbers the commands of all its sessions as they begin. 0: not reported. */
+  /**
+   * The member's sequence number for the start of the command, across all sessions. 0 if it was not
+   * reported.
+   */
   statementId: number;
 }
 
@@ -46,7 +49,7 @@ export const TRACKER = {
 /** Every response reports this variable, and it cannot be set. */
 const STATEMENT_ID = Buffer.from('\u000Cstatement_id');
 
-/** It creates no string, since this runs for each response. */
+/** Parses the ID without allocating a string, because this runs for every response. */
 function statementIdIn(data: Fields): number {
   let id = 0;
   data.skip(STATEMENT_ID.length + 1);
@@ -54,7 +57,10 @@ function statementIdIn(data: Fields): number {
   return id;
 }
 
-/** Reads the rest of an OK packet, and keeps no view of it. @throws ProtocolError */
+/**
+ * Parses the trackers at the end of an OK packet, and keeps no reference to its memory.
+ * @throws ProtocolError
+ */
 export function readTrackers(fields: Fields, tracked: Tracked): void {
   while (!fields.isAtEnd) {
     const type = fields.integer(1);
@@ -76,22 +82,28 @@ export function readTrackers(fields: Fields, tracked: Tracked): void {
 /** One item of an OK packet's session state. */
 export interface Change {
   readonly type: number;
-  /** Empty unless it is a variable's. */
+  /** The name of the system variable, or empty for other types of change. */
   readonly name: string;
   readonly data: Buffer;
 }
 
 /** The changes at the end of one result. */
 export interface Report {
-  /** The offset of its OK packet among the client's packets. Undefined: it has none. */
+  /**
+   * The offset of the result's OK packet in the client's packets, or undefined if there is none.
+   */
   readonly okAt: number | undefined;
   changes: readonly Change[];
 }
 
-/** `settings`: changes are needed only of a response that sets a variable or the schema. */
+/**
+ * Which changes to collect. `settings` skips responses that set neither a variable nor the schema.
+ */
 export type Detail = 'settings' | 'all';
 
-/** For the types that have one string. That of GTIDs follows the number of its encoding. */
+/**
+ * Builds a change whose data is a single string. For GTIDs, an encoding byte precedes the string.
+ */
 export const changeOf = (type: number, value: Buffer | string): Change => ({
   type,
   name: '',
@@ -101,7 +113,10 @@ export const changeOf = (type: number, value: Buffer | string): Change => ({
 export const isOfTransaction = ({ type }: Change): boolean =>
   type === TRACKER.transaction || type === TRACKER.characteristics;
 
-/** As {@link readTrackers}, for passing them on. @throws ProtocolError */
+/**
+ * Like {@link readTrackers}, but returns the raw items for forwarding to the client.
+ * @throws ProtocolError
+ */
 export function readChanges(fields: Fields): readonly Change[] {
   const changes: Change[] = [];
   while (!fields.isAtEnd) {
@@ -116,7 +131,10 @@ export function readChanges(fields: Fields): readonly Change[] {
   return changes;
 }
 
-/** @param additions by the offset of an OK packet that has no session state */
+/**
+ * Appends session state changes to OK packets.
+ * @param additions the changes, keyed by the offset of an OK packet that has no session state
+ */
 export function withChanges(
   packets: Packets,
   additions: ReadonlyMap<number, readonly Change[]>,

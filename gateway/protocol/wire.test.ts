@@ -70,7 +70,7 @@ for (const isEncrypted of [false, true])
     });
 
     for (const [name, compression] of Object.entries({ plain: 0, compressed: CAPABILITY.zstd }))
-      test(`a result waits for a slow client, and arrives whole and numbered: ${name}`, async (t) => {
+      test(`a slow client receives a large result completely, with correct sequence IDs: ${name}`, async (t) => {
         const member = await connected(t, isEncrypted);
         const { sender: gateway, receiver: client } = await connected(t, isEncrypted);
         for (const wire of [gateway, client]) wire.compress(compression);
@@ -100,7 +100,7 @@ for (const isEncrypted of [false, true])
       await assert.rejects(receiver.readCommand(MAX_PAYLOAD + 1), ProtocolError);
     });
 
-    test('frees only the commands that no session keeps, and never sends those', async (t) => {
+    test('frees only the commands that no session keeps, and never sends a freed command', async (t) => {
       const { sender, receiver } = await connected(t, isEncrypted);
       const types = [COM.query, COM.execute, COM.prepare, COM.sendLongData];
       const sent = [
@@ -127,7 +127,7 @@ for (const isEncrypted of [false, true])
       assert.ok(longer.buffer === read.buffer && longer.equals(join('\x03bcXY', sent.subarray(3))));
     });
 
-    test('a large command waits for the budget, and a small one does not', async (t) => {
+    test('a large command waits for the memory budget, but a small command does not', async (t) => {
       const open = () => connected(t, isEncrypted);
       const stalled = await open();
       const waiting = await open();
@@ -147,7 +147,7 @@ for (const isEncrypted of [false, true])
       assert.ok(command.equals(await reading));
     });
 
-    test('reports a FIN or a reset while nobody reads', async (t) => {
+    test('reports a FIN or a reset while no read is pending', async (t) => {
       for (const length of [1, LARGE_BYTES, 2 * LARGE_BYTES])
         for (const isReset of [false, true]) {
           const { raw, sender, receiver, closed } = await connected(t, isEncrypted);
@@ -161,7 +161,7 @@ for (const isEncrypted of [false, true])
     });
   });
 
-test('reports a reset behind unread data, without TLS', async (t) => {
+test('reports a reset that follows unread data on an unencrypted connection', async (t) => {
   const { raw, sender, receiver, paused } = await connected(t, false);
   sender.send([commandOf(LARGE_BYTES)]);
   await paused();

@@ -9,10 +9,12 @@ import { Inbox } from './inbox.ts';
 import { LARGE_BYTES, LargeCommand } from './large-command.ts';
 import { errorPacket, frame, framedPieces, lengthAt, Packets } from './packets.ts';
 
-/** The socket is paused while so many bytes wait to be read. */
+/** The socket is paused while more than this many bytes are unread. */
 const HIGH_WATER_BYTES = 128 * 1024;
 const KEEP_ALIVE_MS = 30_000;
-/** For a client that sends nothing in the middle of a large command, as `net_read_timeout`. */
+/**
+ * The timeout for a client that stalls in the middle of a large command, like `net_read_timeout`.
+ */
 const STALL_MS = 30_000;
 const PROBE_MS = 250;
 const CLOSE_MS = [1000, 3000] as const;
@@ -26,16 +28,16 @@ const TOO_LARGE = errorPacket(
   "Got a packet bigger than 'max_allowed_packet' bytes",
 );
 
-/** The packets of one connection. It has one reader at a time. */
+/** Reads and writes the packets of one connection. Only one read may be pending at a time. */
 export class Wire {
   /** The sequence ID of the last packet in either direction. */
   sequence = -1;
   /**
-   * Also called while nobody reads. Behind more than {@link HIGH_WATER_BYTES} of unread data, only
-   * the reset of an unencrypted connection is noticed before that data is read.
+   * Called when the connection closes, even if no read is pending. While more than {@link
+   * HIGH_WATER_BYTES} are unread, only the reset of an unencrypted connection is detected.
    */
   onClose: (() => void) | undefined;
-  /** Whoever takes bytes from it calls {@link arrival} or {@link resumeIfRead} afterwards. */
+  /** After taking bytes from the inbox, call {@link arrival} or {@link resumeIfRead}. */
   readonly inbox: Inbox = new Inbox();
   #socket: Socket;
   #isReadingLarge = false;
@@ -47,7 +49,7 @@ export class Wire {
   /** The last command that was read, if it is large. */
   #large: LargeCommand | undefined;
   #compression: Compression | undefined;
-  /** What is being sent in pieces: commands, or with compression, framed replies. */
+  /** The queue of data that is being sent in pieces: commands, or replies to be compressed. */
   #outbox: Buffer[] | undefined;
   #wake: (() => void) | undefined;
   readonly #onWake = (resolve: () => void): void => void (this.#wake = resolve);
@@ -119,15 +121,16 @@ export class Wire {
   }
 
   /**
-   * Reads a command, which may span several packets. A large one waits, unread, for the process's
-   * budget. This frees the previous command: see {@link LargeCommand.free}. One over the limit gets error 1153.
+   * Reads a command, which may span several packets, and frees the previous command (see {@link
+   * LargeCommand.free}). A large command stays unread until it fits in the process's memory budget.
+   * A command over the limit gets error 1153.
    * @throws as {@link read}; SessionEnded if the budget stays exhausted
    */
   async readCommand(limit: number): Promise<Buffer> {
     this.#freeCommand();
     for (;;) {
       const length = this.#nextLength() ?? 0;
-      // It fits nowhere, and so is discarded and refused.
+      // With a maximum length of 0, the command is read, discarded and refused.
       if (length > limit) return this.#readLarge(0);
       if (length > LARGE_BYTES) return this.#readLarge(length < MAX_PAYLOAD ? length : limit);
       if (this.#has(4 + length)) return this.#payload(length);
@@ -143,7 +146,7 @@ export class Wire {
     return bytes;
   }
 
-  /** The same in pieces, as they arrive. */
+  /** Like {@link readBytes}, but yields the bytes in pieces as they arrive. */
   async *streamBytes(length: number): AsyncGenerator<Buffer> {
     for (let missing = length; missing > 0;) {
       while (!this.#has(1)) await this.arrival();
@@ -163,7 +166,7 @@ export class Wire {
     }
   }
 
-  /** Sets the sequence ID of the next packet, for one that responds to no command. */
+  /** Sets the sequence ID of the next packet, for a packet that is not a response to a command. */
   startSequence(id: number): void {
     this.sequence = id - 1;
     if (this.#compression !== undefined) this.#compression.sequence = id - 1;
@@ -174,7 +177,7 @@ export class Wire {
     this.forward(Packets.of(payloads));
   }
 
-  /** The same without a copy. They must not change until {@link isFlushed}. */
+  /** Like {@link reply}, without a copy. The packets must not change until {@link isFlushed}. */
   forward(packets: Packets): void {
     if (packets.isEmpty) return;
     const { bytes } = packets;
@@ -189,8 +192,8 @@ export class Wire {
   }
 
   /**
-   * Sends commands in order, without waiting for their responses. Small ones take one write. With a
-   * large one, they must not change until their responses arrive.
+   * Sends commands in order, without waiting for their responses. Small commands share one write.
+   * If any command is large, the buffers must not change until the responses arrive.
    */
   send(commands: readonly Buffer[]): void {
     if (this.#outbox !== undefined) {
@@ -211,17 +214,19 @@ export class Wire {
     return this.#outbox !== undefined || this.#socket.writableNeedDrain;
   }
 
-  /** The kernel has all that was sent. */
+  /** Whether all sent data has been handed to the kernel. */
   get isFlushed(): boolean {
     return this.#outbox === undefined && this.#socket.writableLength === 0;
   }
 
-  /** Resolves when the peer has accepted what was sent, or is gone. */
+  /** Resolves when the peer has accepted the pending data, or has disconnected. */
   async drained(): Promise<void> {
     while (this.isCongested) await new Promise<void>(this.#onWake);
   }
 
-  /** Closes after what was sent, and frees the last command that was read. */
+  /**
+   * Closes the connection after flushing pending data, and frees the last command that was read.
+   */
   end(): void {
     this.#freeCommand();
     this.#isEnding = true;
@@ -250,9 +255,9 @@ export class Wire {
   }
 
   /**
-   * Moves a command into `target` as it arrives. One that does not fit is read to its end, because a
-   * client that is still writing would get a reset instead of the error.
-   * @returns its length
+   * Copies a command into `target` as it arrives. A command that does not fit is still read to its
+   * end, because a client that is still writing would get a reset instead of the error.
+   * @returns the command's length
    * @throws ConnectionLost, ProtocolError
    */
   async #fill(target: Buffer): Promise<number> {
@@ -280,8 +285,8 @@ export class Wire {
   }
 
   /**
-   * TLS would encrypt a whole write into a second copy. The socket never gets the command's own
-   * memory, which can be freed during a write.
+   * Writes in pieces, because TLS would encrypt one large write into a second full copy. The socket
+   * never gets the command's own memory, which can be freed during a write.
    */
   async #sendInPieces(
     outbox: Buffer[],
@@ -319,7 +324,10 @@ export class Wire {
     });
   }
 
-  /** A member that fails ends thousands of connections. Closing their sockets would delay the failover. */
+  /**
+   * Defers closing the socket. A failing member ends thousands of connections, and closing them all
+   * at once would delay the failover.
+   */
   #closeLater(): void {
     if (this.onClose === undefined || !this.isFlushed) this.destroy();
     else setTimeout(() => this.destroy(), between(CLOSE_MS)).unref();
@@ -343,7 +351,7 @@ export class Wire {
   }
 
   #received(): void {
-    // `arrival` resumes it for as long as a packet is incomplete.
+    // `arrival` resumes the socket for as long as a packet is incomplete.
     if (this.inbox.length > HIGH_WATER_BYTES) this.#pause();
     this.#notify();
   }

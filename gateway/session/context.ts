@@ -16,15 +16,15 @@ import type { SwitchoverDrain } from '../switchover.ts';
 import type { Tags } from '../tags/tags.ts';
 import type { Tickets } from '../tags/tickets.ts';
 
-/** What the sessions of one gateway on one shard share. */
+/** The dependencies that all sessions of one gateway on one shard share. */
 export interface Context {
-  /** Unique among the gateways of an installation. */
+  /** This gateway's number, which is unique in the installation. */
   readonly index: number;
-  /** CA certificates (PEM) of the members; empty: no TLS. */
+  /** The members' CA certificates (PEM), or empty without TLS. */
   readonly ca: string;
   /** How long a session waits for a member. */
   readonly holdMs: number;
-  /** Whether a session that enters a member now gets a GTID tag. */
+  /** Whether a session that connects to a member now gets a GTID tag. */
   readonly usesTags: () => boolean;
   readonly topology: Topology;
   readonly replicas: FreshReplicas;

@@ -2,7 +2,7 @@ import type { Authenticator } from '../login/authenticator.ts';
 import type { Router } from '../router.ts';
 import type { Context } from './context.ts';
 
-/** What the sessions of one gateway share, whatever their shard. */
+/** The dependencies that all sessions of one gateway share, regardless of their shard. */
 export interface GatewayContext extends Pick<Context, 'metrics' | 'log'> {
   readonly authenticator: Authenticator;
   readonly router: Router;

@@ -14,9 +14,12 @@ import type { GatewayContext } from './gateway-context.ts';
 import { RecoveryCoordinator } from './recovery/coordinator.ts';
 import { SessionState } from './state/state.ts';
 
-/** For the client's part of a login. */
+/** The timeout for each of the client's steps in a login. */
 const LOGIN_MS = 10_000;
-/** A session with a more recent command is likely to need its connection again at once. */
+/**
+ * The minimum idle time before a switchover releases a session's connection. A more active session
+ * would probably need it again immediately.
+ */
 const RELEASE_AFTER_MS = 1000;
 
 export interface Arrival extends Omit<Identity, 'account'> {
@@ -30,11 +33,11 @@ export class GatewaySession {
   readonly #gatewayContext: GatewayContext;
   readonly #arrival: Arrival;
   readonly #client: Wire;
-  /** That of the last login. */
+  /** The shard of the most recent login. */
   #shard: Shard | undefined;
   #connector: Connector | undefined;
   #commands: Commands | undefined;
-  /** `performance.now()` since which it waits for a command. */
+  /** The `performance.now()` at which the session began to wait for a command. */
   #idleSince: number | undefined;
   #capabilities = 0;
   #isDraining = false;
@@ -89,7 +92,9 @@ export class GatewaySession {
     this.#commands?.coordinator.leaveBefore(epoch);
   }
 
-  /** Before a switchover: closes its connection to the primary, if it can continue on another. */
+  /**
+   * Closes an idle session's connection before a switchover, if it can continue on another member.
+   */
   releaseIfIdle(): void {
     const isIdle = performance.now() - (this.#idleSince ?? Infinity) >= RELEASE_AFTER_MS;
     if (isIdle && this.isQuiet) this.#commands?.coordinator.release();
@@ -107,7 +112,7 @@ export class GatewaySession {
     if (this.#idleSince !== undefined && this.#isDrained()) this.#client.end();
   }
 
-  /** The same, if the client has sent no command for so long. */
+  /** Calls {@link drain} if the client has sent no command for `idleMs`. */
   drainIfIdle(idleMs: number): void {
     if (performance.now() - (this.#idleSince ?? Infinity) >= idleMs) this.drain();
   }
@@ -182,7 +187,10 @@ export class GatewaySession {
     this.#connector = undefined;
   }
 
-  /** After a login, a client gets no error packet: it could take that for "nothing was written". */
+  /**
+   * Reports the error that ends the session. A client that has logged in gets no error packet,
+   * because it could conclude that nothing was written.
+   */
   #fail(error: unknown): void {
     const { log, metrics } = this.#shard?.context ?? this.#gatewayContext;
     const connection = this.#arrival.id;
@@ -198,7 +206,7 @@ export class GatewaySession {
     if (!isExpected)
       log.error({ connection, stack }, 'Closed a connection after an internal error');
     else if (this.#commands !== undefined) {
-      // A member's message can quote a statement.
+      // Log only the error number, because a member's message can quote a statement.
       const reason =
         error instanceof ServerError ? `restoring it failed with error ${error.errno}` : message;
       log.warn({ connection }, `Closed a connection: ${reason}`);

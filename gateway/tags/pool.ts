@@ -1,6 +1,9 @@
 import { commitsIn, type Survey } from './survey.ts';
 
-/** So many tags with an unknown count share a survey, or a part of all tags if that is more. */
+/**
+ * A new survey runs once this many tags have an unknown commit count, or this fraction of all tags
+ * if that is more.
+ */
 const BATCH = { tags: 16, part: 1 / 16 };
 
 /** A GTID tag that no other session can commit with, and the number of its commits on the primary. */
@@ -12,19 +15,20 @@ export interface Tag {
 export const NO_TAG: Tag = { name: '', commits: 0 };
 
 /**
- * The GTID tags of one lease in one epoch. Nobody else uses them, so the pool knows their counts
- * without a query. A tag stays in `gtid_executed` for good, so free ones are reused, whatever the account.
+ * The GTID tags of one lease in one epoch. No other gateway uses them, so the pool knows their
+ * commit counts without a query. A tag stays in `gtid_executed` forever, so free tags are reused,
+ * even for other accounts.
  */
 export class TagPool {
-  /** Taken before any session had a tag of this pool. */
+  /** The survey that was taken before any session had a tag from this pool. */
   readonly survey: Survey;
   /** The first survey of a later epoch. It has the final counts, and precedes any reuse of the tags. */
   successor: Survey | undefined;
   readonly #takeSurvey: () => Promise<Survey>;
   readonly #free: Tag[] = [];
-  /** Their last sessions may have commits that were not reported, or may still commit. */
+  /** Tags whose last session may have unreported commits, or may still commit. */
   readonly #uncounted = new Set<string>();
-  /** How many of them the last survey has not seen. */
+  /** The number of uncounted tags that were released since the last survey. */
   #unsurveyed = 0;
   #recount: Promise<void> | undefined;
   #size = 0;
@@ -48,7 +52,11 @@ export class TagPool {
     }
   }
 
-  /** @param commits undefined unless the count is exact, and the session can commit nothing more */
+  /**
+   * Returns a tag to the pool.
+   * @param commits the tag's commit count, or undefined if it is inexact or the session may still
+   * commit
+   */
   release(name: string, commits: number | undefined): void {
     if (name === '') return;
     if (commits === undefined) {

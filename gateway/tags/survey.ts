@@ -7,13 +7,16 @@ import { SURVEY } from '../procedures/leases.ts';
 
 const QUERY_MS = 30_000;
 
-/** What a primary reports of all GTID tags. Its cost grows with their number, so sessions share it. */
+/**
+ * The state of all GTID tags on a primary. The cost of reading it grows with the number of tags, so
+ * sessions share one survey.
+ */
 export interface Survey {
   readonly serverUuid: string;
-  /** The tags of sessions that may still commit there. */
+  /** The tags of sessions that may still commit on this primary. */
   readonly marked: ReadonlySet<string>;
   readonly executed: GtidSet;
-  /** That of this process. Its ID is never used again once it is revoked. */
+  /** This process's lease. The ID of a revoked lease is never reused. */
   readonly lease: { readonly id: string; readonly slot: number } | undefined;
 }
 

@@ -7,7 +7,9 @@ import { TagPool } from './pool.ts';
 import { takeSurvey, type Survey } from './survey.ts';
 
 const RETRY_MS = 100;
-/** Clients can still read from a primary whose commits hang. */
+/**
+ * Logins wait at most this long for a lease, so clients can read from a primary whose commits hang.
+ */
 const ACQUIRE_MS = 5000;
 
 /** Provides the pool of GTID tags for each epoch. */
@@ -39,7 +41,7 @@ export class Tags {
     }
   }
 
-  /** The primary has refused the lease of a pool. */
+  /** Discards a pool after the primary has refused its lease. */
   wasRevoked(pool: TagPool): void {
     if (pool !== this.#pool) return;
     this.#forget();
@@ -70,7 +72,10 @@ export class Tags {
     return pool;
   }
 
-  /** A dump can hold the global read lock until its other sessions are admitted. Those get no tag. */
+  /**
+   * Acquires the lease in the background. A dump tool can hold the global read lock until its other
+   * sessions are admitted, so those sessions are admitted without a tag.
+   */
   async #acquireLater(pool: TagPool, primary: Primary, first?: Promise<boolean>): Promise<void> {
     await first?.catch(() => false);
     while (pool === this.#pool && !(await this.#lease.acquire(primary).catch(() => false)))

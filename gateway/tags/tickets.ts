@@ -3,7 +3,9 @@ import type { Primary, Topology } from '../../mysql-client/topology.ts';
 import { loginError, runOn } from '../primary.ts';
 import { TICKET_KEY } from '../procedures/sessions.ts';
 
-/** Proves to the primary that a gateway has assigned a tag to one of its connections. */
+/**
+ * Computes a ticket, which proves to the primary that a gateway assigned the tag to the connection.
+ */
 export type Signer = (tag: string, connectionId: number) => string;
 
 /** Signs the tickets without which an account cannot use a GTID tag. */
@@ -22,7 +24,7 @@ export class Tickets {
     return signer;
   }
 
-  /** The primary has refused a ticket. */
+  /** Discards the cached key after the primary has refused a ticket. */
   forgetKey(primary: Primary): void {
     this.#signers.delete(primary);
   }

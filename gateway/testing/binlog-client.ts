@@ -13,13 +13,13 @@ import { integer, join, queryPacket } from '../protocol/packets.ts';
 
 export const CDC = { user: 'capture', password: 'capture-password' };
 
-/** A binary log client that reads only when asked, and cannot read compressed transactions. */
+/** A binary log client that reads only on demand, and cannot read compressed transactions. */
 export class BinlogClient extends Backend {
   /** Each `<<token>>` in the inserted rows. */
   readonly tokens: string[] = [];
   readonly types: number[] = [];
   position: BinlogPosition = { file: '', offset: 0 };
-  /** What precedes each event. */
+  /** The bytes that are expected before each event. */
   prefix: Buffer = Buffer.of(0);
   readonly #tableIds = new Set<number>();
 
@@ -36,7 +36,7 @@ export class BinlogClient extends Backend {
     return client;
   }
 
-  /** Through a gateway. */
+  /** Reads the current position. Works only through a gateway, which sends EOF packets. */
   async status(): Promise<BinlogPosition> {
     this.send([queryPacket('SHOW BINARY LOG STATUS')]);
     const packets: Buffer[] = [];

@@ -15,7 +15,10 @@ const untilDelayed = (sessions: number) =>
     async () => (await throttling())[0]?.sessions === sessions,
   );
 
-/** Readers take turns with the applier at the lock of row 0, so it applies a few updates a second. */
+/**
+ * Slows a replica to a few updates per second, with a reader that competes with the applier for the
+ * lock on row 0.
+ */
 async function slowDown({ port }: TestMember, seconds: number, t: TestContext): Promise<void> {
   const reader = await bed.connect({ port });
   t.after(() => reader.destroy());
@@ -29,7 +32,7 @@ async function slowDown({ port }: TestMember, seconds: number, t: TestContext): 
   read().catch(() => undefined);
 }
 
-/** Needs gateway 0 alone, and leaves flow control off. */
+/** Requires that only gateway 0 is running. Leaves flow control turned off. */
 export async function throttlesHeavyWriters(t: TestContext): Promise<void> {
   const primary = await bed.primary();
   const light = await session(
@@ -40,7 +43,7 @@ export async function throttlesHeavyWriters(t: TestContext): Promise<void> {
   const killed = await session();
   const leaving = await session();
   for (const member of bed.cluster.members.filter((one) => one !== primary)) {
-    // With unequal times, one of them is always queued for the lock.
+    // With unequal sleep times, one of the readers is always queued for the lock.
     for (const seconds of [0.2, 0.3]) await slowDown(member, seconds, t);
   }
   for (let count = 0; count < 150; count += 1) await light.query(updateOf(1));
@@ -57,7 +60,8 @@ export async function throttlesHeavyWriters(t: TestContext): Promise<void> {
   await first.query(updateOf(ROWS));
   assert.deepEqual(await throttling(), [{ shard: 0, sessions: 0 }]);
   const commit = outcomeOf(first.query('COMMIT'));
-  // These get the same row locks. They would finish after the first, if their delays ran to the end.
+  // These writes need the first writer's row locks. They would finish after it if their delays were
+  // not interrupted.
   const write = outcomeOf(killed.query(updateOf(ROWS / 4)));
   void outcomeOf(leaving.query(updateOf(ROWS / 4)));
   await untilDelayed(3);

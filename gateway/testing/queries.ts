@@ -25,7 +25,9 @@ export const outcomeOf = (sent: Promise<unknown>): Promise<string | number | und
     (error: Error & { errno?: number }) => (isClosed(error) ? 'closed' : error.errno),
   );
 
-/** @param observer on the same member, with the same account or the PROCESS privilege */
+/**
+ * @param observer a connection to the same member, with the same account or the PROCESS privilege
+ */
 export const untilRunning = (observer: Connection, sql: string): Promise<unknown> =>
   waitFor(sql, async () =>
     (await rows(observer, 'SHOW FULL PROCESSLIST')).some((row) => row.includes(sql)),

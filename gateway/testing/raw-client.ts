@@ -28,7 +28,7 @@ const has = (end: Buffer, flag: number): boolean =>
 
 /** A client with cursors and session tracking, which shows the bytes of each response. */
 export class RawClient {
-  /** The OK packet. */
+  /** The OK packet of the login, as latin1 text. */
   login = '';
   readonly #wire: Wire;
   #packets: Buffer[] = [];
@@ -37,7 +37,7 @@ export class RawClient {
     this.#wire = new Wire({ host: SHOP.host, port });
   }
 
-  /** It supports only fast authentication, so another client must have logged in before. */
+  /** Supports only fast authentication, so another client must have logged in before. */
   static async connect(port: number): Promise<RawClient> {
     const client = new RawClient(port);
     const wire = client.#wire;
@@ -90,7 +90,8 @@ export class RawClient {
     if (first[0] === HEADER.ok || first[0] === HEADER.error) return first;
     const afterColumns = await this.#readToEnd();
     if (has(afterColumns, STATUS.cursorExists)) return afterColumns;
-    // The gateway cannot know its warning count and flags.
+    // Ignore the EOF packet after the columns, whose warning count and flags the gateway cannot
+    // know.
     this.#packets.pop();
     return this.#readToEnd();
   }

@@ -1,6 +1,6 @@
 import { registerHooks } from 'node:module';
 
-/* A mutant of the gateway, which believes that no commit in flight has succeeded. */
+/* A mutant of the gateway that treats every commit in flight during a failover as failed. */
 
 const ORIGINAL = 'Math.min(final, current) - commits.value';
 const MUTATED = '0';

@@ -20,16 +20,16 @@ const inTransaction: Write = async (connection, table, token) => {
 };
 
 /**
- * Starts clients that never reconnect and never retry. By default, each has a table of its own.
- * @returns stops them, and asserts that none got an error, and that the primary has each write
- * once, under the ID that its client was told
+ * Starts clients that never reconnect and never retry. By default, each has its own table.
+ * @returns a function that stops the clients, and asserts that none got an error and that the
+ * primary has each write exactly once, with the ID that its client received
  */
 export async function startWriters(
   connect: () => Promise<Connection>,
   prefix: string,
   tableCount = Infinity,
 ): Promise<() => Promise<void>> {
-  const told = new Map<string, number>();
+  const reportedIds = new Map<string, number>();
   const errors: string[] = [];
   const stopping = new AbortController();
   const writes = [insert, insert, insert, insert, inTransaction, inTransaction];
@@ -44,7 +44,7 @@ export async function startWriters(
     const loop = async (): Promise<void> => {
       while (!stopping.signal.aborted) {
         const token = randomUUID();
-        told.set(token, await write(connection, table, token));
+        reportedIds.set(token, await write(connection, table, token));
         await sleep(5);
       }
     };
@@ -58,11 +58,11 @@ export async function startWriters(
     const tokens = new Set(rows.map(({ token }) => token));
     const problems = {
       errors,
-      lost: [...told.keys()].filter((token) => !tokens.has(token)).length,
+      lost: [...reportedIds.keys()].filter((token) => !tokens.has(token)).length,
       duplicated: rows.length - tokens.size,
-      wrongIds: rows.filter(({ id, token }) => told.get(token) !== id).length,
+      wrongIds: rows.filter(({ id, token }) => reportedIds.get(token) !== id).length,
     };
     assert.deepEqual(problems, { errors: [], lost: 0, duplicated: 0, wrongIds: 0 });
-    assert.notEqual(told.size, 0);
+    assert.notEqual(reportedIds.size, 0);
   };
 }

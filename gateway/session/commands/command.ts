@@ -10,19 +10,23 @@ export interface Command {
   readonly packet: Buffer;
   /** Absent for a command that runs no SQL, such as COM_PING. */
   readonly statement?: Statement;
-  /** For COM_STMT_PREPARE. */
+  /** For COM_STMT_PREPARE: the statement to prepare. */
   readonly preparing?: Statement;
-  /** It names a thread of this connection's member, and would hit another one elsewhere. */
+  /**
+   * The only connection on which a KILL may run. On another member, its ID would hit another
+   * thread.
+   */
   readonly onlyOn?: Backend;
   /** For COM_STMT_EXECUTE, COM_STMT_FETCH and COM_STMT_RESET. */
   readonly prepared?: Prepared;
-  /** The one that it asks for, or fetches from. */
+  /** The cursor that the command opens or fetches from. */
   readonly cursor?: Cursor | undefined;
   readonly longData?: readonly Buffer[];
 }
 
 /**
- * An error of the gateway. The member raises it, so that `SHOW WARNINGS` and `ROW_COUNT()` agree.
+ * A command that raises one of the gateway's errors on the member, so that `SHOW WARNINGS` and
+ * `ROW_COUNT()` are consistent with the error.
  * @param message at most 128 characters
  */
 export const signal = (errno: number, sqlState: string, message: string): Command => ({
@@ -32,7 +36,7 @@ export const signal = (errno: number, sqlState: string, message: string): Comman
   statement: plainStatement('read'),
 });
 
-/** An error that a part of the client's statement has caused. */
+/** A command that raises the error that a separately run part of the client's statement caused. */
 export const resignal = ({ errno, packet, message }: ServerError): Command =>
   signal(
     errno,

@@ -16,22 +16,26 @@ interface TransactionLog {
 const FETCH: Statement = { ...plainStatement('read'), isReadOnly: true };
 
 /**
- * The server-side cursor of one execution. Its rows are on one member. It continues on another only
- * if a replay has repeated the execution and every fetch there, with the same rows.
+ * The server-side cursor of one execution. Its rows exist on a single member. It continues on
+ * another member only if a replay has repeated the execution and every fetch there, with the same
+ * rows.
  */
 export class Cursor {
-  /** As the client knows it. */
+  /** Whether the cursor is open from the client's point of view. */
   isOpen = false;
   #last: Command | undefined;
-  /** Where the transaction log has {@link #last}, if it has it. */
+  /** The index of {@link #last} in the transaction log, if that command was logged. */
   #logIndex = -1;
 
-  /** What a fetch counts as. It belongs to a transaction only if the execution does. */
+  /**
+   * The statement description for a fetch, which belongs to a transaction only if the execution
+   * does.
+   */
   statementIn({ entries }: TransactionLog): Statement | undefined {
     return entries[this.#logIndex]?.command.cursor === this ? FETCH : undefined;
   }
 
-  /** Takes the response to its execution or to a fetch, after the log has. */
+  /** Records the response to the execution or to a fetch. Call this after updating the log. */
   observe(command: Command, { hasCursor }: Response, link: Link, log: TransactionLog): void {
     [this.#last, this.#logIndex] = [command, log.entries.length - 1];
     this.isOpen = hasCursor;
@@ -39,14 +43,20 @@ export class Cursor {
     else link.cursors.delete(this);
   }
 
-  /** A replay has repeated one of its commands with the same response. @returns whether more follow */
+  /**
+   * Records that a replay has repeated one of the cursor's commands with the same response.
+   * @returns whether more of the cursor's commands follow
+   */
   replayed(command: Command, link: Link): boolean {
     if (command !== this.#last) return true;
     if (this.isOpen) link.cursors.add(this);
     return false;
   }
 
-  /** Its statement is being executed, reset or closed. @returns whether the member has it open */
+  /**
+   * Closes the cursor when its prepared statement is executed again, reset or closed.
+   * @returns whether the cursor was open on the member
+   */
   close(link: Link): boolean {
     this.isOpen = false;
     return link.cursors.delete(this);

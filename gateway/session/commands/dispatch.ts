@@ -30,7 +30,7 @@ import { signal, type Command } from './command.ts';
 import { killSession, killThread } from './kill.ts';
 import { Prepared } from './prepared.ts';
 
-/** Each part of a split query is classified again. */
+/** Only queries below this size are split, because each part is classified again. */
 const SPLIT_BYTES = 4096;
 
 const USE = plainStatement('set');
@@ -55,7 +55,7 @@ type Reply = Packets | Promise<Packets>;
 
 const shapes = new Shapes();
 
-/** Lets other sessions run meanwhile. */
+/** Classifies a long query, and yields to the event loop between slices. */
 async function describeInTurns(sql: Buffer, dialect: Dialect): Promise<Statement> {
   const slices = describe(sql, dialect);
   for (let slice = slices.next(); ; slice = slices.next()) {
@@ -64,7 +64,7 @@ async function describeInTurns(sql: Buffer, dialect: Dialect): Promise<Statement
   }
 }
 
-/** Translates a client's commands. It lasts until the connection is reset. */
+/** Dispatches a client's commands by type. An instance lasts until the connection is reset. */
 export class Commands {
   readonly coordinator: RecoveryCoordinator;
   readonly replication: Replication;
@@ -86,7 +86,7 @@ export class Commands {
 
   /** @returns the rest of the response, which may be empty. @throws SessionEnded, ProtocolError */
   serve(packet: Buffer): Reply {
-    // Its meaning can depend on the member's version.
+    // Reconnect first, because the meaning of a statement can depend on the member's version.
     if (this.coordinator.isDetached)
       return this.coordinator.attach().then(() => this.serve(packet));
     switch (packet[0] ?? 0) {
@@ -111,7 +111,7 @@ export class Commands {
       case COM.statistics:
         return this.coordinator.serve({ packet });
       case REPLICATION.registerReplica:
-        // The operator would count a registered client as a replica.
+        // Send a ping instead, because the operator would count a registered client as a replica.
         return this.coordinator.serve({ packet: PING });
       case REPLICATION.dump:
       case REPLICATION.dumpGtid:
@@ -134,7 +134,7 @@ export class Commands {
       : shapes.describe(sql, this.#dialect);
   }
 
-  /** The command as the member gets it. */
+  /** Applies the gateway's rewrites to a command before it is sent to the member. */
   #forMember(packet: Buffer, statement: Statement): Buffer {
     const sent = withPlaceholderEngine(withoutTracking(packet, statement), statement);
     return this.#memoryTables.substitute(sent, statement, this.#dialect);
@@ -168,7 +168,10 @@ export class Commands {
     return this.#run({ packet: this.#forMember(packet, statement), statement });
   }
 
-  /** The member would close the connection before it could confirm the commit. */
+  /**
+   * Runs `COMMIT RELEASE` or `ROLLBACK RELEASE` without `RELEASE`. Otherwise the member would close
+   * the connection before the gateway could confirm the commit.
+   */
   async #release(statement: Statement): Promise<Packets> {
     const packets = await this.coordinator.serve({
       packet: queryPacket(statement.kind),
@@ -189,7 +192,7 @@ export class Commands {
     return this.#memoryTables.serve(refusal ?? command);
   }
 
-  /** Like MySQL, it stops at the first error. */
+  /** Runs a multi-statement query in two parts. Like MySQL, stops at the first error. */
   async #inTwoParts(packet: Buffer, offset: number): Promise<Packets> {
     const first = await this.#query(packet.subarray(0, offset));
     const end = first.payloads().at(-1);
@@ -235,7 +238,7 @@ export class Commands {
     if (prepared === undefined) return Packets.of(UNKNOWN_STATEMENT);
     if (packet[0] === COM.execute) return this.#execute(packet, prepared);
     prepared.takeLongData();
-    // Without a cursor, a ping has the same response and effect on the session.
+    // Without an open cursor, a ping has the same response and effect as COM_STMT_RESET.
     return this.coordinator.serve(hadCursor ? { packet, prepared } : { packet: PING });
   }
 

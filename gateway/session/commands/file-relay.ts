@@ -1,6 +1,8 @@
 import type { Wire } from '../../protocol/wire.ts';
 
-/** A client that stays silent for so long is closed, once the member has given up on it. */
+/**
+ * A client that sends nothing for this long is closed, once the member has closed its connection.
+ */
 const STALL_MS = 30_000;
 const END_OF_FILE = Buffer.alloc(0);
 
@@ -16,13 +18,15 @@ async function* piecesOfFile(client: Wire): AsyncGenerator<Buffer> {
 }
 
 /**
- * Streams a client's file to the member that has requested it for `LOAD DATA LOCAL`. The member gets
- * the end of the file only from the client, and rolls the statement back without it.
+ * Streams a client's file to the member that has requested it for `LOAD DATA LOCAL`. The
+ * end-of-file packet is sent only if the client sent it. Without that packet, the member rolls the
+ * statement back.
  *
- * After the loss of the member, the rest is discarded: a client reads no response before it has sent all.
+ * If the member is lost, the rest of the file is read and discarded, because a client reads no
+ * response until it has sent the whole file.
  * @param request the member's packet with the name of the file
- * @returns whether the member may have got the end of the file
- * @throws ConnectionLost or ProtocolError, for the client
+ * @returns whether the member may have received the end of the file
+ * @throws ConnectionLost or ProtocolError if the client's connection fails
  */
 export async function relayFile(request: Buffer, client: Wire, backend: Wire): Promise<boolean> {
   const stall = setInterval(() => {

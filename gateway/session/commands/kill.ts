@@ -40,8 +40,9 @@ async function threadOn(pool: MemberPool, connectionId: number, user: string): P
 }
 
 /**
- * Finds the session that is marked with an ID. After a failover, it waits for those that have yet to move.
- * It repeats a failed lookup for as long as that member responds to the topology's polls.
+ * Finds the session that is marked with a connection ID. After a failover, waits for sessions that
+ * have not reconnected yet. Retries a failed lookup for as long as that member responds to the
+ * topology's polls.
  * @throws SessionEnded, ServerError
  */
 async function findSession(
@@ -110,7 +111,8 @@ async function findAndKill(
 }
 
 /**
- * Serves a KILL with a member's ID, unless a session has read that ID on its previous member.
+ * Serves a KILL with a member's own connection ID. Refuses it as ambiguous if another session read
+ * that ID from `CONNECTION_ID()` on its previous member.
  * @throws as {@link RecoveryCoordinator.serve}
  */
 export async function killThread(

@@ -13,9 +13,9 @@ import type { Assignment, Step } from './step.ts';
 
 /** The gateway's statements before a command. */
 export interface Steps {
-  /** These set the clock. */
+  /** Statements that set the session's `timestamp`. */
   readonly clock: readonly Assignment[];
-  /** These restore the previous statement's results, so they come last. */
+  /** Statements that restore the previous statement's results, and therefore run last. */
   readonly setup: readonly Step[];
 }
 
@@ -31,7 +31,10 @@ interface Needs extends Pick<Steps, 'clock'> {
   readonly isUnlisted: boolean;
 }
 
-/** Finds what must precede a statement, so that it sees the time and the results that it expects. */
+/**
+ * Plans the gateway's statements that must run before a client's statement, so that it sees the
+ * correct time and the results of the client's previous statement.
+ */
 export class Prelude {
   readonly #programs: StoredPrograms;
   readonly #recorder: Recorder;
@@ -42,8 +45,8 @@ export class Prelude {
   }
 
   /**
-   * @param statement that the command runs or prepares
-   * @returns a promise only if it may read earlier results
+   * @param statement the statement that the command runs or prepares
+   * @returns a promise only if the statement may read earlier results
    * @throws ConnectionLost, SessionEnded, ServerError
    */
   plan(link: Link, command: Command, statement: Statement): Course | Promise<Course> {
@@ -56,7 +59,7 @@ export class Prelude {
     const { state, foundRowsQuery } = this.#recorder;
     const { catalog } = this.#programs;
     let uses = usesOf(statement, catalog, state.schema);
-    // Dynamic SQL does not show what it reads.
+    // Dynamic SQL may read `FOUND_ROWS()` without showing it in the statement's text.
     if (foundRowsQuery !== undefined && runsHiddenSql(statement)) uses = [...uses, 'foundRows'];
     const runsSql = command.packet[0] === COM.query || command.packet[0] === COM.execute;
     const clock = runsSql ? this.#clockSteps(statement, uses, catalog) : NO_STEPS.clock;
@@ -67,7 +70,9 @@ export class Prelude {
     );
   }
 
-  /** Those that a failover has lost, or that setting the clock would clear. */
+  /**
+   * Fetches the earlier results that a failover has lost, or that setting the clock would clear.
+   */
   async #fetchResults(link: Link, { uses, clock }: Needs): Promise<void> {
     const { state, previous } = this.#recorder;
     if (state.isLastInsertIdLost && uses.includes('lastInsertId'))
@@ -84,7 +89,7 @@ export class Prelude {
       command.statement?.kind === 'write' &&
       state.isPlainAutocommit &&
       (state.pin ?? statement.pin) === undefined &&
-      // BEGIN would clear them.
+      // BEGIN would clear the warnings.
       !readsWarnings(uses);
     if (clock.length > 0 || wraps) previous.overwritten();
     const plan = previous.plan(statement, uses, state, isUnlisted);
@@ -108,7 +113,7 @@ export class Prelude {
       return [];
     let { time } = statement;
     const isBatch = statement.kind === 'batch';
-    // A view can read it too.
+    // A view can also read the current time.
     if (
       (isBatch || time === undefined) &&
       catalog.may('time', { kind: 'read', names: statement.names }, state.schema)

@@ -11,11 +11,11 @@ import { Cursor } from './cursor.ts';
 
 const CURSOR_FLAG = 1;
 
-/** What COM_STMT_PREPARE was sent, and where. */
+/** A COM_STMT_PREPARE command, and the connection on which it succeeded. */
 export interface Preparation {
   readonly packet: Buffer;
   readonly statement: Statement;
-  /** The session settings on which its meaning depends. */
+  /** The session settings on which the statement's meaning depends. */
   readonly parsing: string;
   readonly backend: Backend;
   /** The first packet of the response. */
@@ -30,10 +30,12 @@ interface ExecuteCommand {
   readonly longData: readonly Buffer[];
 }
 
-/** A prepared statement. Its ID changes with the member; the client's does not. */
+/**
+ * A prepared statement. Its ID on the member changes in a failover, but the client's ID does not.
+ */
 export class Prepared {
   isClosed = false;
-  /** That of its last execution. */
+  /** The cursor of the most recent execution. */
   cursor: Cursor | undefined;
   readonly parameters: number;
   readonly #packet: Buffer;
@@ -58,7 +60,10 @@ export class Prepared {
     return this.#packet.length;
   }
 
-  /** Keeps it for the next execution. @throws ProtocolError beyond the limit */
+  /**
+   * Buffers a COM_STMT_SEND_LONG_DATA packet for the next execution.
+   * @throws ProtocolError if the buffered bytes exceed `limit`
+   */
   addLongData(packet: Buffer, limit: number): void {
     this.#longDataBytes += packet.length;
     if (this.#longDataBytes > limit) throw new ProtocolError('Parameters exceed their size limit');
@@ -96,12 +101,15 @@ export class Prepared {
     };
   }
 
-  /** Its ID on a member, if it is prepared there. */
+  /** The statement's ID on a connection, if it is already prepared there. */
   knownIdOn(backend: Backend): number | undefined {
     return backend === this.#backend ? this.#id : undefined;
   }
 
-  /** Its ID on a member, where it is prepared first if necessary. @throws SessionEnded */
+  /**
+   * Returns the statement's ID on a connection, after preparing it there if necessary.
+   * @throws SessionEnded
+   */
   async idOn(backend: Backend, state: SessionState): Promise<number> {
     if (backend === this.#backend) return this.#id;
     if (state.parsingOf(this.#statement) !== this.#parsing)
@@ -118,7 +126,7 @@ export class Prepared {
     return this.#id;
   }
 
-  /** Frees it on its member. A replay can still prepare it again. */
+  /** Deallocates the statement on its member. A replay can still prepare it again. */
   close(): void {
     this.isClosed = true;
     this.#backend?.send([join([COM.closeStatement], integer(this.#id, 4))]);

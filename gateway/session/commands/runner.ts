@@ -41,10 +41,13 @@ const MIXED_TRACKING = signal(
   '42000',
   'The gateway cannot combine session_track variables with ROW_COUNT() or warning counts. Use two statements',
 );
-/** A statement that took so long may have waited for a row lock. */
+/** A statement that took at least this long may have waited for a row lock. */
 const WAITED_MS = 50;
 
-/** Whether it can commit without reporting a GTID, as DDL does that fails after its implicit commit. */
+/**
+ * Whether a statement may have committed without reporting a GTID, like DDL that fails after its
+ * implicit commit.
+ */
 function mayHideCommit({ kind }: Statement, { error, tracked }: Response): boolean {
   if (error !== undefined) return kind !== 'read' && kind !== 'write';
   return (kind === 'ddl' || kind === 'other') && tracked.gtids.length === 0;
@@ -53,7 +56,7 @@ function mayHideCommit({ kind }: Statement, { error, tracked }: Response): boole
 const concernsTracking = ({ setsTracking, readsTracking, pin, ifSingle }: Statement): boolean =>
   (setsTracking ?? readsTracking) !== undefined || (pin === OWN_TRACKING && ifSingle === undefined);
 
-/** That of the next commit. */
+/** The GTID that the session's next commit will get. */
 const nextGtid = ({ entry, commits }: Link): string =>
   `${entry.serverUuid}:${entry.tag}:${commits.value + 1}`;
 
@@ -63,9 +66,12 @@ const nextGtid = ({ entry, commits }: Link): string =>
  */
 export class Runner {
   inFlight: Situation['inFlight'] = 'nothing';
-  /** With a commit in flight: records its success, and returns the client's response. */
+  /** Set while a commit is in flight. Records its success, and returns the client's response. */
   ifCommitted: (() => readonly Buffer[]) | undefined;
-  /** An autocommit write is in flight. As on a direct connection, it finishes without its client. */
+  /**
+   * Whether an autocommit write, wrapped in a transaction, is in flight. As on a direct connection,
+   * it finishes even if its client disconnects.
+   */
   isWrapping = false;
   readonly meter: WriteMeter;
   readonly #context: Context;
@@ -110,21 +116,24 @@ export class Runner {
     return plan.wraps ? this.#wrapped(link, command, plan) : this.#plain(link, command, plan);
   }
 
-  /** Nothing is in flight. */
+  /** Records that no command is in flight. */
   settle(): void {
     this.inFlight = 'nothing';
     this.ifCommitted = undefined;
     this.isWrapping = false;
   }
 
-  /** The read port counts no commits, and on the primary only its session settings prevent them. */
+  /**
+   * Whether a statement may be sent again after a failover. The read port does not count commits,
+   * and on the primary only the session's read-only setting prevents them.
+   */
   #isRepeatable(link: Link, statement: Statement | undefined): boolean {
     if (statement?.kill !== undefined) return false;
     if (link.entry.isWriter || !link.isOnPrimary) return true;
     return !this.#recorder.state.hasRequestedReadWrite && statement?.kind !== 'other';
   }
 
-  /** For a statement that reads or sets the client's values of `session_track_*`. */
+  /** Runs a statement that reads or sets the client's values of `session_track_*`. */
   async #withTracking(
     link: Link,
     command: Command,
@@ -134,7 +143,7 @@ export class Runner {
     const { state } = this.#recorder;
     const { tracking } = state;
     const { setsTracking, readsTracking, pin, uses } = statement;
-    // The gateway's statements would overwrite them.
+    // The gateway's own statements would overwrite the row count and the warnings.
     if (uses.includes('rowCount') || readsWarnings(uses))
       return this.#plain(link, MIXED_TRACKING, NO_STEPS);
     const evaluation = setsTracking && (await tracking.evaluate(link.backend, setsTracking));
@@ -213,7 +222,9 @@ export class Runner {
     ok?.writeUInt16LE(evaluation.response.warnings, statusOffset(ok) + 2);
   }
 
-  /** An autocommit write gets a transaction, so that its response is known before it commits. */
+  /**
+   * Wraps an autocommit write in a transaction, so that its response is known before it commits.
+   */
   async #wrapped(link: Link, command: Command, steps: Steps): Promise<Packets> {
     const recorder = this.#recorder;
     const { state } = recorder;
@@ -291,7 +302,7 @@ export class Runner {
     if (statement === undefined) return undefined;
     const { kind, pin, callsRoutine } = statement;
     if (kind === 'commit') {
-      // If a view has written after all, the reported GTID causes a confirmation.
+      // If a function in a view did write, the commit reports a GTID, and is then confirmed anyway.
       const isEmpty = log.showsOnlyReads && state.pin === undefined;
       return state.isInTransaction && !isEmpty ? 'pipelined' : undefined;
     }
@@ -305,8 +316,8 @@ export class Runner {
   }
 
   /**
-   * A primary closes its connections one after the other. A statement that gets a lock from a closed
-   * one must run again after that transaction's replay.
+   * Whether a statement may have acquired a lock that was freed only because the primary is closing
+   * its connections one by one. Such a statement must run again after the lock holder's replay.
    */
   #mayHaveOvertaken({ entry }: Link, { status, tracked }: Response, elapsedMs: number): boolean {
     if (elapsedMs < WAITED_MS && this.#context.switchover.hold === undefined) return false;
@@ -330,7 +341,10 @@ export class Runner {
       this.#recorder.state.pinTo('commits that the gateway cannot count');
   }
 
-  /** An uncounted commit would be mistaken for a later one in flight. */
+  /**
+   * Reads the session's commit count from the primary. An uncounted commit would be mistaken for a
+   * later commit in flight.
+   */
   async #recount({ commits, entry, primary }: Link): Promise<void> {
     commits.isExact = false;
     const sql = `SELECT ${commitsSql(entry)} AS commits FROM DUAL WHERE @@server_uuid = '${entry.serverUuid}'`;

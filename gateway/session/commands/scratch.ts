@@ -5,9 +5,10 @@ import { COM, ERRNO } from '../../protocol/constants.ts';
 import type { LoggedCommand } from '../transaction/log.ts';
 
 /*
- * A replay needs the gateway's temporary table to restore `ROW_COUNT()`, and to clear a forced ID that
- * its statement has not used. MySQL creates a tablespace for each such session, one at a time and with
- * syncs. Inside the transaction, creating the table also causes a warning that the gateway must hide.
+ * A replay needs the gateway's temporary (scratch) table to restore `ROW_COUNT()`, and to clear a
+ * forced ID that a statement did not use. The table is costly: MySQL creates a tablespace for each
+ * such session, serially and with disk syncs. Creating it inside the transaction also causes a
+ * warning that the gateway must hide.
  */
 
 const readsRowCount = ({ statement: { uses, isReadOnly } }: LoggedCommand): boolean =>
@@ -33,7 +34,10 @@ export const mayNeedScratch = (entry: LoggedCommand): boolean =>
 const isLikelyToNeedScratch = (entry: LoggedCommand): boolean =>
   readsRowCount(entry) || (reportsId(entry) && hasExplicitId(entry));
 
-/** Whether to create it before the transaction. The warning would change a `ROLLBACK TO`'s checksum. */
+/**
+ * Whether to create the temporary table before the transaction. Creating it later causes a warning,
+ * which would change the checksum of a `ROLLBACK TO`.
+ */
 export function needsScratchFirst(entries: readonly LoggedCommand[]): boolean {
   const rollsBack = entries.some(({ statement }) => statement.names.has('rollback'));
   return entries.some(rollsBack ? mayNeedScratch : isLikelyToNeedScratch);

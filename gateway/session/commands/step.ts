@@ -1,20 +1,20 @@
 import { join } from '../../protocol/packets.ts';
 import type { Response } from '../../protocol/response.ts';
 
-/** A statement of the gateway's own that precedes a command. */
+/** A statement that the gateway sends before a client's command. */
 export interface Step {
   readonly packet: Buffer;
-  /** Gets the response. @returns whether it is as intended. Default: it is no error */
+  /** Checks whether the response is as intended. By default, any response but an error is. */
   readonly accepts?: (response: Response) => boolean;
 }
 
 /** A step that is a `SET` of session variables. */
 export type Assignment = Required<Step>;
 
-/** The command byte and the keyword. */
+/** The length of the command byte plus the keyword `SET`. */
 const SET_BYTES = 4;
 
-/** One statement for both. MySQL evaluates all of its values before it assigns any. */
+/** Merges two assignments into one SET. MySQL evaluates all values before it assigns any. */
 export const together = (first: Assignment, second: Assignment): Assignment => ({
   packet: join(first.packet, ',', second.packet.subarray(SET_BYTES)),
   accepts: (response) => first.accepts(response) && second.accepts(response),

@@ -43,7 +43,7 @@ export class WriteMeter {
     this.#mayHoldRowLocks = isOpen && !(hasCommitted && (kind === 'commit' || kind === 'begin'));
   }
 
-  /** What the session has committed since {@link paid}, unless it may hold row locks. */
+  /** The cost of the commits since {@link paid}. Undefined while the session may hold row locks. */
   get due(): Charge | undefined {
     if (this.#committed === 0 || this.#mayHoldRowLocks) return undefined;
     return { cost: this.#committed, sinceMs: performance.now() - this.#paidAt };

@@ -17,11 +17,14 @@ import { ConnectionSetup, type Identity } from './setup.ts';
 
 const RETRY_MS = 20;
 const MAX_BACKOFF_MS = 1000;
-/** For one attempt. A frozen member accepts connections and never responds. */
+/** The timeout of one attempt. A frozen member accepts connections but never responds. */
 const ATTEMPT_MS = 10_000;
 const PROBE_MS = 2000;
 
-/** The member is leaving, or the procedures are still being installed or replicated. */
+/**
+ * Errors to retry: the member is going offline, or the procedures are still being installed or
+ * replicated.
+ */
 const TRANSIENT = new Set<number>([
   ERRNO.serverShutdown,
   ERRNO.offlineMode,
@@ -30,7 +33,7 @@ const TRANSIENT = new Set<number>([
   ERRNO.procedureAccessDenied,
 ]);
 
-/** They refuse a login. A session that was already connected waits for room. */
+/** Connection limit errors. A new login fails with them, but an existing session retries. */
 const FULL = new Set<number>([
   ERRNO.tooManyConnections,
   ERRNO.tooManyUserConnections,
@@ -40,7 +43,7 @@ const FULL = new Set<number>([
 export const isTransient = (error: unknown): boolean =>
   error instanceof ConnectionLost || (error instanceof ServerError && TRANSIENT.has(error.errno));
 
-/** Continues an attempt to connect. It is repeated after ConnectionLost. */
+/** The last step of a connection attempt. After ConnectionLost, the whole attempt is retried. */
 type Finish<T> = (link: Link) => Promise<T> | T;
 
 interface Visit {
@@ -50,14 +53,14 @@ interface Visit {
 
 /** Opens the connections of one logged-in client. */
 export class Connector {
-  /** The client's choice of capabilities. COM_SET_OPTION changes it. */
+  /** The optional capability flags that the client has chosen. COM_SET_OPTION changes them. */
   choices: number;
-  /** No login begins for a client that has left. */
+  /** Whether the client is still connected. If not, no further login is attempted. */
   hasClient: () => boolean = () => true;
   readonly identity: Identity;
   readonly context: Context;
   readonly #setup: ConnectionSetup;
-  /** Defined once a member has accepted the client's login. All later ones are the gateway's own. */
+  /** Set once a member has accepted the client's login. The gateway initiates all later logins. */
   #credential: Credential | undefined;
   #hasConnected = false;
   #wasReset = false;
@@ -69,7 +72,7 @@ export class Connector {
     this.#setup = new ConnectionSetup(context, identity);
   }
 
-  /** The one with which the session begins. */
+  /** The session's initial collation. */
   get collation(): number {
     return this.#wasReset ? DEFAULT_COLLATION : this.identity.account.collation;
   }
@@ -144,7 +147,7 @@ export class Connector {
     }
   }
 
-  /** Whether a member still serves clients. If so, it has closed a connection on purpose. */
+  /** Whether a member still serves clients, in which case it closed the connection on purpose. */
   isServing(member: Member): Promise<boolean> {
     return this.visit(member, () => Promise.resolve(true), { timeoutMs: PROBE_MS }).catch(
       (error: unknown) => !isTransient(error),
@@ -165,7 +168,10 @@ export class Connector {
     this.#setup.release(commits);
   }
 
-  /** A reader makes do with a stand-in. @throws the signal's reason */
+  /**
+   * Without a primary, a reader accepts a stand-in replica.
+   * @throws the signal's reason
+   */
   async #waitForPrimary(signal: AbortSignal): Promise<Primary> {
     const { topology, replicas } = this.context;
     if (!this.identity.isReadOnly) return topology.waitForPrimary(signal);
@@ -178,7 +184,9 @@ export class Connector {
     }
   }
 
-  /** For a login that has waited for its turn. */
+  /**
+   * Checks that the client and the chosen member are still there after the wait in the login queue.
+   */
   #throwIfObsolete({ epoch, pool }: Primary, member: Member): void {
     const { topology, replicas } = this.context;
     const isUsable = member === pool.member || replicas.has(member);
@@ -193,7 +201,7 @@ export class Connector {
     else if (!isTransient(error) && !(this.#hasConnected && FULL.has(errno))) throw error;
   }
 
-  /** @throws ConnectionLost to wait; ServerError */
+  /** @throws ConnectionLost if the caller should retry; ServerError */
   async #choose(primary: Primary): Promise<Member> {
     const { replicas, tags, tickets } = this.context;
     if (!this.identity.isReadOnly) {
@@ -254,7 +262,7 @@ export class Connector {
     }
   }
 
-  /** The member has verified the password, but the account cannot call the procedures yet. */
+  /** Grants the gateway's procedures to an account whose password the member has verified. */
   async #admit(primary: Primary): Promise<void> {
     if (isStandIn(primary)) return sleep(10 * RETRY_MS);
     const user = this.identity.account.user.toString();

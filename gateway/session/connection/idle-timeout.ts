@@ -14,7 +14,10 @@ const TIMED_OUT = errorPacket(
 const ended = (): SessionEnded =>
   new SessionEnded('it was idle for longer than wait_timeout', 'member_closed');
 
-/** A session's `wait_timeout`. Its member enforces it, but the next one would count from the move. */
+/**
+ * Enforces a session's `wait_timeout` across a failover. The member normally enforces it, but a new
+ * member would count from the reconnection.
+ */
 export class IdleTimeout {
   readonly #client: Wire;
   #idleSince = performance.now();
@@ -24,12 +27,12 @@ export class IdleTimeout {
     this.#client = client;
   }
 
-  /** A command has ended. */
+  /** Restarts the idle time at the end of a command. */
   restart(): void {
     this.#idleSince = performance.now();
   }
 
-  /** Enforces it in the gateway, until {@link cancel}. */
+  /** Enforces the timeout in the gateway, until {@link cancel}. */
   takeOver(seconds: number, onEnd: (error: SessionEnded) => void): void {
     const remainingMs = this.#idleSince + seconds * 1000 - performance.now();
     if (remainingMs > MAX_TIMER_MS) return;
@@ -49,8 +52,8 @@ export class IdleTimeout {
 
   /**
    * Forwards the error packet with which a member announces the timeout.
-   * @param isBusy the client waits for a response
-   * @throws SessionEnded if there is one
+   * @param isBusy whether the client is waiting for a response
+   * @throws SessionEnded if the member has sent that packet
    */
   passOn(backend: Backend, isBusy: boolean): void {
     const packet = backend.take();

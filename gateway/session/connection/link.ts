@@ -13,19 +13,19 @@ import { CommitCount } from '../transaction/commit-count.ts';
 import type { InitialState } from './setup.ts';
 
 const PING = Buffer.of(COM.ping);
-/** Unlike a ping, it leaves `ROW_COUNT()` unchanged, but it has no status flags. */
+/** Unlike a ping, COM_STATISTICS keeps `ROW_COUNT()`, but its response has no status flags. */
 const STATISTICS = Buffer.of(COM.statistics);
 const OF_STEP: Reading = { type: COM.query, status: 0 };
 const NONE: readonly never[] = [];
 
 export interface Exchange {
-  /** Sent in the same write as the command, unless there is a setup. */
+  /** Steps that are pipelined in the same write as the command, unless there are `setup` steps. */
   readonly before?: readonly Step[];
-  /** These follow, and must succeed before the command is sent. */
+  /** Steps that run after `before`, and must succeed before the command is sent. */
   readonly setup?: readonly Step[];
   /**
-   * Confirms the response even if it reports no commit. `pipelined` saves a round trip, but the member
-   * cannot notice a closed connection while it has unread data.
+   * Confirms the response with a follow-up command, even if it reports no commit. `pipelined` saves
+   * a round trip, but the member cannot notice a closed connection while it has unread data.
    */
   readonly confirm?: 'pipelined' | 'after' | undefined;
   readonly sink?: Sink;
@@ -36,18 +36,21 @@ export interface Exchange {
 export class Link {
   readonly backend: Backend;
   readonly entry: InitialState;
-  /** The primary when the connection was made. For a reader, it may be a stand-in. */
+  /** The primary when the connection was made. For a reader, this may be a stand-in replica. */
   readonly primary: Primary;
   readonly commits: CommitCount;
-  /** Those that are open here, at the row that the client expects. */
+  /** The cursors that are open on this connection, at the row that the client expects. */
   readonly cursors = new Set<Cursor>();
   /** The gateway, not the member, has closed the connection. */
   isAbandoned = false;
-  /** When it did so with nothing in flight, on a member to which the session may return. */
+  /**
+   * When the gateway closed the idle connection before a switchover. The session may return to the
+   * same member.
+   */
   releasedAt: number | undefined;
   /** The client's most recent statement, unless it is known that the member cannot finish it. */
   started: Command['statement'];
-  /** For `LOAD DATA LOCAL`. Undefined during a replay. */
+  /** Relays a file for `LOAD DATA LOCAL`. Undefined during a replay. */
   sendFile: Reading['sendFile'];
 
   constructor(backend: Backend, entry: InitialState, primary: Primary) {
@@ -68,7 +71,7 @@ export class Link {
   }
 
   abandon(): void {
-    // The socket of a connection that the member has ended is closed after the failover.
+    // If the member has ended the connection, `Wire` closes the socket later, after the failover.
     if (this.backend.isClosed) return;
     this.isAbandoned = true;
     this.backend.destroy();
@@ -77,9 +80,9 @@ export class Link {
   /**
    * Sends a command and reads its response.
    *
-   * A member that is shutting down responds with OK to a commit that no replica has, but to nothing
-   * after it. So a commit counts only when another response has confirmed it. A ping follows every
-   * error, which has no status flags.
+   * A member that is shutting down responds with OK to an unreplicated commit, but does not respond
+   * to any later command. So a commit counts only once a further response has confirmed it. A ping
+   * follows every error, because an error packet has no status flags.
    * @throws ConnectionLost, SessionEnded
    */
   async exchange(command: Command, state: SessionState, options: Exchange = {}): Promise<Response> {

@@ -15,7 +15,10 @@ import { TRACK_ALL, TRACKING_SQL, TrackingVariables } from '../state/tracking-va
 const TRACK = `${TRACK_ALL}, completion_type = NO_CHAIN`;
 const FACTS = `CURRENT_USER(), @@server_uuid, @@max_allowed_packet, @@autocommit, @@sql_mode,
   @@transaction_isolation, @@wait_timeout, ${TRACKING_SQL}`;
-/** A new session has the status flag of autocommit whatever the global value, until it changes its own. */
+/**
+ * A new session reports the autocommit status flag even if autocommit is globally off, until the
+ * session changes the variable.
+ */
 const CLEAR_AUTOCOMMIT_FLAG = 'SET autocommit = ON, autocommit = OFF';
 
 const INTERNAL_ACCOUNTS = new Set(Object.values(USERS).map((user) => `${user}@%`));
@@ -25,19 +28,19 @@ const NO_LEASE =
   'Admitted a session without a lease or a GTID tag, so a failover during a commit will close it. ' +
   'Check the primary for a global read lock or for commits that hang';
 
-/** Who a session is. */
+/** Identifies a client's session. */
 export interface Identity {
   readonly id: number;
   readonly isReadOnly: boolean;
   readonly account: Account;
 }
 
-/** What a member reports of a connection that is new or was reset. */
+/** The state that a member reports for a connection that is new or was reset. */
 export interface InitialState extends Source {
   readonly epoch: number;
-  /** It may commit. Its tag is empty if the gateway uses none. */
+  /** Whether the session may commit. A writer's tag is empty if the gateway uses no GTID tags. */
   readonly isWriter: boolean;
-  /** Where a writer's tag is from. */
+  /** The pool from which a writer's GTID tag was taken. */
   readonly tagPool: TagPool | undefined;
   readonly commits: number;
   readonly waitTimeoutSeconds: number;
@@ -45,13 +48,16 @@ export interface InitialState extends Source {
   readonly maxPacketBytes: number;
   readonly sqlMode: string;
   readonly isolation: string;
-  /** The values that the gateway has replaced with its own. */
+  /** The initial `session_track_*` values, which the gateway has replaced with its own. */
   readonly tracking?: TrackingVariables;
-  /** Such a session is not tagged. */
+  /** A session with an expired password gets no GTID tag. */
   readonly isPasswordExpired: boolean;
 }
 
-/** An argument with this value, which marks the session before the procedure runs. */
+/**
+ * An SQL argument that evaluates to `value`, and also sets a marker variable in the session before
+ * the procedure runs.
+ */
 const marking = (mark: string, value: string): string =>
   value === '' ? "''" : `@${mark}${value} := '${value}'`;
 
@@ -60,11 +66,17 @@ function integerOf(value: unknown): number {
   return Number(value);
 }
 
-/** Prepares the connections of one session for tracking, and holds their tags. */
+/**
+ * Initializes each connection of one session, including session tracking, and holds their GTID
+ * tags.
+ */
 export class ConnectionSetup {
   readonly #context: Context;
   readonly #identity: Identity;
-  /** The last is in use. No other session may commit under an earlier one until it is counted. */
+  /**
+   * The session's tags, of which the last is in use. No other session may use an earlier tag until
+   * its commits are counted.
+   */
   readonly #held: { readonly pool: TagPool; readonly tag: Tag }[] = [];
 
   constructor(context: Context, identity: Identity) {
@@ -100,7 +112,10 @@ export class ConnectionSetup {
       pool.release(tag.name, undefined);
   }
 
-  /** Releases all tags. @param commits of the last, as for {@link TagPool.release} */
+  /**
+   * Releases all tags.
+   * @param commits the commit count of the current tag, as for {@link TagPool.release}
+   */
   release(commits?: number): void {
     this.releaseEarlier();
     const last = this.#held.pop();
@@ -114,7 +129,7 @@ export class ConnectionSetup {
     throw accessDenied(user);
   }
 
-  /** One round trip. */
+  /** Calls the login procedure and initializes the session, in one round trip. */
   async #call(
     backend: Backend,
     primary: Primary,
@@ -126,12 +141,13 @@ export class ConnectionSetup {
     const { epoch } = primary;
     const ticket = tag === '' ? '' : (await tickets.signerFor(primary))(tag, backend.connectionId);
     const owner = `${marking(PROCESS_MARK, lease.process)}, '${tagPool?.survey.lease?.id ?? ''}'`;
-    // Otherwise the member has checked whether the account requires TLS, or the client has it.
+    // The member's own TLS check is insufficient only if the gateway uses TLS and the client does
+    // not.
     const addsTls = ca !== '' && !account.isEncrypted;
     const responses = await backend.queries([
       `CALL ${ENTER}(${epoch}, ${!isReadOnly}, ${addsTls}, ${marking(TAG_MARK, tag)}, '${ticket}', ${owner})`,
       `SELECT ${FACTS} LIMIT 1`,
-      // These reset `FOUND_ROWS()` and `ROW_COUNT()`.
+      // The last two statements reset `FOUND_ROWS()` and `ROW_COUNT()`.
       'SELECT 1 LIMIT 0',
       `SET ${TRACK}, @${SESSION_MARK}${id} = 1${isReadOnly ? ', SESSION transaction_read_only = ON' : ''}`,
     ]);
@@ -172,7 +188,9 @@ export class ConnectionSetup {
     throw new ConnectionLost();
   }
 
-  /** MySQL lets the session do nothing but change its password. */
+  /**
+   * Admits a session whose password has expired. MySQL lets it do nothing but change the password.
+   */
   async #enterExpired({ pool, epoch, serverUuid }: Primary): Promise<InitialState> {
     const user = this.#identity.account.user.toString();
     const { sets } = await pool

@@ -29,7 +29,7 @@ export class RecoveryCoordinator {
   #detached: Detached | undefined;
   #recovery: Promise<void> | undefined;
   #isBusy = false;
-  /** A command that has not begun waits for the recovery. */
+  /** Whether a command that has not started yet is waiting for the recovery. */
   #isAwaited = false;
   #isStopped = false;
   /** The command in flight has asked the client for a file, which the client does not send twice. */
@@ -44,7 +44,7 @@ export class RecoveryCoordinator {
     this.#transfer = new SessionTransfer(connector, this.#runner, this.recorder, link);
     this.#idleTimeout = new IdleTimeout(client);
     this.#watch();
-    // The member then stops waiting for a lock, and frees the session's own.
+    // Closing the member's connection ends any lock wait there, and frees the session's locks.
     client.onClose = () => {
       if (this.#isBusy && !this.#runner.isWrapping) this.link.backend.end();
     };
@@ -54,7 +54,7 @@ export class RecoveryCoordinator {
     return this.#transfer.link;
   }
 
-  /** It has lost its member while it was idle, and has no other yet. */
+  /** Whether the session lost its member while idle, and has not reconnected yet. */
   get isDetached(): boolean {
     return this.#detached !== undefined;
   }
@@ -70,9 +70,9 @@ export class RecoveryCoordinator {
     const { isInTransaction, pin, isPinnedForGood } = this.recorder.state;
     const isOpen =
       (isInTransaction && !this.#transfer.aborted.hasStandIn) || this.link.cursors.size > 0;
-    // A single read can run again.
+    // A read outside a transaction can simply be retried.
     if (this.connector.identity.isReadOnly) return !isOpen;
-    // Like a transaction, a named lock or a temporary table often ends soon.
+    // Wait for a named lock or a temporary table too: like a transaction, it is often short-lived.
     const mayRelease = pin !== undefined && !isPinnedForGood;
     return this.#runner.inFlight === 'nothing' && !isOpen && !mayRelease;
   }
@@ -102,8 +102,8 @@ export class RecoveryCoordinator {
   }
 
   /**
-   * Sends the rest of a response, after the delay that flow control gives to its commit.
-   * @returns undefined if it was sent at once
+   * Sends the rest of a response, after any delay that flow control imposes on its commit.
+   * @returns undefined if the response was sent immediately
    */
   respond(packets: Packets, isDraining: () => boolean): Promise<void> | undefined {
     const { meter } = this.#runner;
@@ -125,7 +125,10 @@ export class RecoveryCoordinator {
     return this.settled();
   }
 
-  /** During a command: resolves when the session is on a member. @throws SessionEnded, ServerError */
+  /**
+   * Waits, on behalf of a command, until the session is connected to a member.
+   * @throws SessionEnded, ServerError
+   */
   async settled(): Promise<void> {
     while (this.#recovery !== undefined || this.isDetached) {
       this.#idleTimeout.cancel();
@@ -135,7 +138,10 @@ export class RecoveryCoordinator {
     this.#isAwaited = false;
   }
 
-  /** A frozen or isolated primary closes no connection. */
+  /**
+   * Closes a connection from an earlier epoch, which a frozen or isolated primary would never
+   * close.
+   */
   leaveBefore(epoch: number): void {
     if (this.link.entry.epoch < epoch) this.link.abandon();
   }
@@ -149,7 +155,7 @@ export class RecoveryCoordinator {
     this.#recoverWhileIdle();
   }
 
-  /** Ends the session, and hands over its connection. */
+  /** Ends the session, and returns its connection to the caller. */
   async stop(): Promise<Link> {
     this.#isStopped = true;
     this.#isAwaited = true;
@@ -162,7 +168,7 @@ export class RecoveryCoordinator {
     return this.link;
   }
 
-  /** The count of the session's tag, if session tracking has reported each commit that it can have. */
+  /** The final commit count of the session's tag, or undefined if a commit may be unreported. */
   #finalCommits(): number | undefined {
     const { commits, backend } = this.link;
     const { state, usedNames } = this.recorder;
@@ -176,7 +182,10 @@ export class RecoveryCoordinator {
     return isLost || this.#client.isClosed || this.#context.switchover.hold !== undefined;
   }
 
-  /** The client learns of its commit before a recovery can close the connection. */
+  /**
+   * Sends a delayed response. The session stays busy meanwhile, so that the client learns of its
+   * commit before a recovery can close the connection.
+   */
   async #respondAfter(delay: Promise<void>, packets: Packets): Promise<void> {
     this.#isBusy = true;
     await delay;
@@ -199,7 +208,7 @@ export class RecoveryCoordinator {
   async #runToEnd(command: Command): Promise<Packets> {
     let wasHeld = false;
     for (;;) {
-      // It may have given up while it was held, and sent the statement again elsewhere.
+      // The client may have given up while the statement was held, and sent it again elsewhere.
       if (this.#client.isClosed) throw new SessionEnded('the client has left');
       const { committed, aborted } = this.#transfer;
       this.#transfer.committed = undefined;
@@ -221,7 +230,8 @@ export class RecoveryCoordinator {
       } catch (error) {
         if (!isLoss(error)) throw error;
         this.link.backend.destroy();
-        // Unless it has committed, the client gets error 1213, also in autocommit mode.
+        // The file cannot be sent again. Unless the load has committed, the client gets error 1213,
+        // even in autocommit mode.
         if (this.#hasRequestedFile) this.recorder.log.abandon();
       } finally {
         this.#hasRequestedFile = false;
@@ -229,10 +239,12 @@ export class RecoveryCoordinator {
     }
   }
 
-  /** A recovery, the drain of a switchover, or replication lag. */
+  /**
+   * Returns a promise if the command must wait for a recovery, a switchover or a lagging replica.
+   */
   #holdFor(command: Command): Promise<void> | undefined {
     const { link } = this;
-    // A member speaks unasked only to announce that it closes the connection.
+    // A member sends unsolicited data only to announce that it is closing the connection.
     if (this.#recovery !== undefined || link.backend.isClosed || link.backend.hasUnread)
       return this.#recover();
     const { hold } = this.#context.switchover;
@@ -251,7 +263,10 @@ export class RecoveryCoordinator {
     return this.#isNewWork(command) ? barrier.wait(primary) : undefined;
   }
 
-  /** A `KILL` or a ping may be what an open transaction waits for. */
+  /**
+   * Whether a command may be held. A `KILL` or a ping is not held, because an open transaction may
+   * be waiting for it.
+   */
   #isNewWork({ statement, onlyOn }: Command): boolean {
     return statement !== undefined && onlyOn === undefined;
   }
@@ -266,8 +281,9 @@ export class RecoveryCoordinator {
   }
 
   /**
-   * An open transaction must be replayed before others take its rows, and a client must learn that it has
-   * lost a lock. Any other session can wait.
+   * Handles the loss of an idle session's connection. An open transaction must be replayed before
+   * other sessions lock its rows, and a client must learn that it has lost a lock. Any other
+   * session is detached, and reconnects later.
    */
   #recoverWhileIdle(): void {
     if (this.#isBusy || this.#isStopped || this.isDetached) return;

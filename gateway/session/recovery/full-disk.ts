@@ -4,7 +4,10 @@ import { ConnectionLost } from '../../errors.ts';
 import { ERRNO } from '../../protocol/constants.ts';
 import type { Response } from '../../protocol/response.ts';
 
-/** The operator replaces a primary about 3 s after its binary log has run out of space too. */
+/**
+ * How long to wait for a failover. The operator replaces a primary about 3 s after its binary log
+ * has also run out of space.
+ */
 const FAILOVER_MS = 8000;
 const POLL_MS = 50;
 
@@ -13,8 +16,8 @@ const FULL = new Set<number | undefined>([ERRNO.diskFull, ERRNO.tableFull]);
 export const reportsFullDisk = ({ error }: Response): boolean => FULL.has(error?.errno);
 
 /**
- * Withholds such an error while a failover may follow. After one, the response counts as lost, and the
- * usual recovery runs the statement on the new primary.
+ * Withholds a disk-full error while a failover may follow. If the primary fails over, the response
+ * counts as lost, and the usual recovery runs the statement on the new primary.
  * @throws ConnectionLost
  */
 export async function awaitFailover(backend: Backend): Promise<void> {

@@ -4,7 +4,7 @@ import type { Link } from '../connection/link.ts';
 import type { Context } from '../context.ts';
 import type { Recorder } from '../transaction/recorder.ts';
 
-/** A reader that cannot move waits so long for its replica. */
+/** How long a reader that cannot move to another member waits for its replica to catch up. */
 const CATCH_UP_MS = 10_000;
 const POLL_MS = 20;
 
@@ -17,9 +17,10 @@ async function waitForReplica({ replicas, holdMs }: Context, link: Link): Promis
 }
 
 /**
- * For a session of the read port, between two transactions. It prefers a fresh replica to the primary,
- * and the primary to a stale one.
- * @returns undefined if the command can run now; otherwise resolves when it can, or the link is abandoned
+ * Moves a read-port session to a better member, between two transactions. Prefers a fresh replica
+ * to the primary, and the primary to a stale replica.
+ * @returns undefined if the command can run now; otherwise a promise that resolves when it can, or
+ * when the connection is abandoned
  */
 export function changeMember(
   context: Context,

@@ -15,7 +15,10 @@ import { PreviousResults, readsWarnings, usesOf } from '../state/previous-result
 import type { SessionState } from '../state/state.ts';
 import { changesIn, Digest, type LoggedCommand } from '../transaction/log.ts';
 
-/** Other sessions do not wait for reads that took longer than this, after the last lock. */
+/**
+ * Other sessions do not wait for the replay of reads that follow a transaction's last lock, if
+ * those reads took longer than this.
+ */
 const SLOW_MS = 500;
 
 /**
@@ -55,28 +58,28 @@ const seesLocks = ({ statement: { names, hasLockingClause } }: LoggedCommand): b
   hasLockingClause === true && (names.has('locked') || names.has('nowait'));
 
 export interface ReplayOptions {
-  /** Undefined for a reader. */
+  /** The transaction's place in the replay order. Undefined on the read port. */
   readonly place: Place | undefined;
   readonly link: Link;
   readonly state: SessionState;
   readonly clock: Clock;
-  /** Listed on the new primary. */
+  /** The stored programs, as listed on the new primary. */
   readonly catalog: Catalog;
   readonly onProgress: () => void;
   /**
-   * Called once, when the rest of the replay needs no precedence over other sessions.
-   * @returns false if one of them may have had the transaction's locks in between
+   * Called once, when the rest of the replay no longer has to precede other sessions.
+   * @returns false if another session may have held the transaction's locks in the meantime
    */
   readonly yieldPrecedence: (hasLocks: boolean) => Promise<boolean>;
 }
 
 /** Runs an open transaction again on a restored session. */
 export class Replay {
-  /** What it leaves on the member. */
+  /** The statement results, such as `ROW_COUNT()`, that the replay leaves on the member. */
   readonly previous = new PreviousResults();
-  /** It may have changed what only an inspection shows. */
+  /** Whether the replay may have changed session state that only an inspection reveals. */
   mayHaveLeftState = false;
-  /** It has no write, no locking read, and no call that could be one. */
+  /** Whether the transaction has no write, no locking read, and no call that could do either. */
   onlyReads = false;
   /** The checksum of a result that has differed, and that depends on other transactions' locks. */
   contested: string | undefined;
@@ -88,7 +91,10 @@ export class Replay {
     this.previous.forget();
   }
 
-  /** @returns why the caller must roll it back, or undefined. @throws as {@link repeat} */
+  /**
+   * @returns why the caller must roll the transaction back, or undefined on success
+   * @throws as {@link repeat}
+   */
   async run(entries: readonly LoggedCommand[]): Promise<AbortReason | undefined> {
     const { state } = this.#options;
     const { snapshot } = state;
@@ -99,7 +105,10 @@ export class Replay {
     return failure ?? (this.mayHaveLeftState ? this.#adoptVariables() : undefined);
   }
 
-  /** Like any value that the client has not seen, that of a user variable may differ this time. */
+  /**
+   * Adopts the user variables that the replay has set. Like any value that the client has not seen,
+   * they may differ from the first execution.
+   */
   async #adoptVariables(): Promise<AbortReason | undefined> {
     const { link, state } = this.#options;
     await this.previous.keep(link.backend);
@@ -143,14 +152,20 @@ export class Replay {
     return undefined;
   }
 
-  /** Whether the order is likely to matter. One row is usually found by its key, without a gap lock. */
+  /**
+   * Whether the replay order is likely to affect a statement. A single row is usually found by its
+   * key, without a gap lock.
+   */
   #isSensitive(entry: LoggedCommand): boolean {
     const { statement, insertId, hasOneRow } = entry;
     if (statement.insertion?.hasQuery !== false) return seesLocks(entry) || !hasOneRow;
     return insertId !== 0n && !mayForceId(statement, entry, this.#programsOf(entry));
   }
 
-  /** After a different result it keeps its turn, since it may hold another transaction's rows. */
+  /**
+   * Replays a statement in the replay order. If the result differs, the transaction keeps its turn,
+   * because it may have locked another transaction's rows.
+   */
   async #inTurn(entry: LoggedCommand, setup: readonly Step[]): ReturnType<typeof repeat> {
     const { link, state } = this.#options;
     const place = isOrdered(entry, state) ? this.#options.place : undefined;

@@ -29,7 +29,10 @@ export const isLoss = (error: unknown): boolean =>
   (error instanceof ServerError &&
     (error.errno === ERRNO.serverShutdown || error.errno === ERRNO.interrupted));
 
-/** Moves a session to another member: it settles what was in flight, and restores the rest. */
+/**
+ * Moves a session to another member: resolves the command in flight, and restores the session's
+ * state and transaction.
+ */
 export class SessionTransfer {
   link: Link;
   /** The response to the commit that was in flight, until the client gets it. */
@@ -49,7 +52,10 @@ export class SessionTransfer {
     this.aborted = new AbortedTransaction(connector.context, runner, recorder);
   }
 
-  /** @param priority of its login. @throws SessionEnded, ServerError */
+  /**
+   * @param priority the session's priority in the login queue
+   * @throws SessionEnded, ServerError
+   */
   async move(priority: Priority): Promise<Recovery['kind']> {
     const { status } = this.#recorder.state;
     for (;;) {
@@ -88,7 +94,7 @@ export class SessionTransfer {
     const { state, previous, usedNames, clock } = this.#recorder;
     old.backend.onClose = undefined;
     old.backend.destroy();
-    // Fails at once where the commits do not matter.
+    // Fail early if the session must be closed regardless of its commit count.
     this.#decide(old, 0);
     if (!connector.identity.isReadOnly) topology.suspect(old.primary, 'slow');
     // Continuing would undo a KILL or `wait_timeout`.
@@ -149,12 +155,13 @@ export class SessionTransfer {
 
   /** The session's commits that the new primary has, minus the confirmed ones. @throws SessionEnded */
   #extraCommits({ entry: old, commits }: Link, { entry }: Link): number {
-    // Only a released session returns in its epoch.
+    // Only a session that was released while idle can reconnect in the same epoch.
     if (old.tagPool === undefined || entry.epoch === old.epoch) return 0;
     const { survey, successor } = old.tagPool;
     if (successor === undefined || entry.tagPool === undefined)
       throw new SessionEnded('its commits cannot be counted', 'response_lost');
-    // Others may have had its locks, and a replacement of this gateway its tag.
+    // The lease was revoked, so other sessions may have held this session's locks, and a
+    // replacement gateway may have used its tag.
     if (survey.lease !== undefined && survey.lease.id !== successor.lease?.id)
       [commits.isExact, this.heldEpoch] = [false, -1];
     if (old.tag === '') return 0;
@@ -166,7 +173,7 @@ export class SessionTransfer {
     const current = commitsIn(entry.tagPool.survey, old);
     if (final === undefined || current === undefined)
       throw new SessionEnded('its GTIDs are not consecutive');
-    // A forced failover since may have lost some.
+    // A later forced failover may have lost some of the commits.
     return Math.min(final, current) - commits.value;
   }
 
@@ -232,7 +239,7 @@ export class SessionTransfer {
       return previous.adopt(replay.previous);
     }
     await link.backend.query('ROLLBACK');
-    // Statements that overlapped may have got their locks in another order than they began.
+    // Overlapping statements may have acquired their locks in a different order than they began.
     const isUnchanged = !replay.mayHaveLeftState && log.entries[0]?.before === state.snapshot;
     if (replay.contested !== undefined && isUnchanged && place?.retry(replay.contested) === true) {
       await this.#restore();

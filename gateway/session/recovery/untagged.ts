@@ -7,13 +7,15 @@ import type { Runner } from '../commands/runner.ts';
 import type { Link } from '../connection/link.ts';
 import type { Recorder } from '../transaction/recorder.ts';
 
-/* Without a tag, no member can tell whether a session's last command has committed. */
+/*
+ * Recovery without GTID tags, where no member can show whether a session's last command committed.
+ */
 
-/** A session at the loss of its member. */
+/** A session at the moment when it lost its member. */
 interface Interrupted {
   readonly runner: Pick<Runner, 'inFlight' | 'isWrapping'>;
   readonly recorder: Pick<Recorder, 'state' | 'log'>;
-  /** Listed after the loss. */
+  /** The stored programs, as listed after the member was lost. */
   readonly catalog: Catalog;
 }
 

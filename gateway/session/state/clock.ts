@@ -9,14 +9,15 @@ const reportedTime = ({ tracked }: Response): string | undefined =>
   tracked.variables.find(([name]) => name === 'timestamp')?.[1].toString();
 
 /**
- * A session's `timestamp` variable. MySQL does not report the time that a statement has used, so the
- * gateway stops the clock just before it, and a replay stops it at the same time.
+ * Manages a session's `timestamp` variable. MySQL does not report the time that a statement used,
+ * so the gateway stops the session's clock just before the statement, and a replay sets the same
+ * time.
  */
 export class Clock {
-  /** In seconds since the epoch. Undefined: it runs, or the client has set it. */
+  /** Unix time in seconds. Undefined if the clock is running, or the client has set it. */
   stoppedAt: string | undefined;
 
-  /** The steps after which it runs. */
+  /** The steps that let the clock run again. */
   resume(): readonly Assignment[] {
     if (this.stoppedAt === undefined) return [];
     const accepts = ({ error }: Response): boolean => {
@@ -26,18 +27,18 @@ export class Clock {
     return [{ packet: RESUME, accepts }];
   }
 
-  /** The steps that stop it at the member's current time. */
+  /** The steps that stop the clock at the member's current time. */
   stop(): readonly Assignment[] {
     return [...this.resume(), this.#stopping(STOP)];
   }
 
-  /** The steps that give it an earlier value of {@link stoppedAt}. */
+  /** The steps that set the clock to an earlier value of {@link stoppedAt}. */
   repeat(time: string | undefined): readonly Assignment[] {
     if (time === undefined) return this.resume();
     return time === this.stoppedAt ? [] : [this.#stopping(queryPacket(`SET timestamp = ${time}`))];
   }
 
-  /** Takes the response to a client's command, which may have set the variable itself. */
+  /** Records the response to a client's command, which may have set `timestamp` itself. */
   observe(response: Response): void {
     if (reportedTime(response) !== undefined) this.stoppedAt = undefined;
   }

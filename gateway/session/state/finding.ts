@@ -1,10 +1,10 @@
 import type { Inspection } from './inspection.ts';
 import type { Warnings } from './warnings.ts';
 
-/** For a command that may have left state which session tracking does not report. */
+/** The result of inspecting a session after a command that may have changed untracked state. */
 export interface Finding {
-  /** Undefined: the state is unknown until a later command. */
+  /** Undefined if the session's state stays unknown until a later command. */
   readonly inspection?: Inspection | undefined;
-  /** The gateway's statements have overwritten the command's results on the member. */
+  /** Set if the gateway's statements have overwritten the command's results on the member. */
   readonly overwritten?: { readonly warnings: Warnings | undefined };
 }

@@ -1,7 +1,10 @@
 import type { Statement } from '../../decide/statement.ts';
 import type { Response } from '../../protocol/response.ts';
 
-/** What a session has opened, as far as only the text of its statements shows it. */
+/**
+ * The table locks and SQL prepared statements of a session, which only the statements' text
+ * reveals.
+ */
 export interface Handles {
   readonly hasLockedTables: boolean;
   /** The names given to `PREPARE`. */
@@ -15,7 +18,10 @@ export function heldBy({ hasLockedTables, prepared }: Handles): string | undefin
   return prepared.size > 0 ? 'a statement from PREPARE' : undefined;
 }
 
-/** A query that fails after its first statement may have opened all that it names, and closed nothing. */
+/**
+ * The handles after a query. If the query fails after its first statement, assumes that it opened
+ * every handle that it names, and closed none.
+ */
 export function handlesAfter(
   before: Handles,
   { locksTables, preparations, names }: Statement,

@@ -12,20 +12,20 @@ import {
   type UserVariable,
 } from './inventory.ts';
 
-/** For the user variables of one session. */
+/** Limits on the user variables that the gateway restores for one session. */
 const MAX_VARIABLES = 256;
 const MAX_BYTES = 256 * 1024;
-/** These mean the same in every character set of a client. */
+/** Printable ASCII names, which mean the same in every client character set. */
 const PLAIN_NAME = /^[ -_a-~]+$/;
 const PLAIN_ROLE = /^[ -~]+$/;
 
 const NULL_VALUE = 0xfb;
 const UNSIGNED_FLAG = 32;
 
-/** What a member reports of a session, between two of its client's commands. */
+/** A session's state, as read from its member between two of the client's commands. */
 export interface Inspection {
   readonly inventory: Inventory;
-  /** Session tracking is as the gateway has set it. */
+  /** Whether the `session_track_*` variables still have the gateway's values. */
   readonly isTracked: boolean;
   readonly lastInsertId: string;
   readonly foundRows: string;
@@ -42,15 +42,18 @@ interface Report {
 
 interface Row {
   readonly definitions: readonly Buffer[];
-  /** Empty if a statement failed. Undefined is NULL. */
+  /** The row's values, with undefined for NULL. Empty if a statement failed. */
   readonly values: readonly (Buffer | undefined)[];
   readonly status: number;
 }
 
-/** It avoids the conversion to `character_set_results`. */
+/** Casts to binary, to avoid the conversion to `character_set_results`. */
 const asBytes = (expression: string): string => `CAST(${expression} AS BINARY)`;
 
-/** The query fails after its first row, because one that ends would change `FOUND_ROWS()`. */
+/**
+ * Selects one row. The query deliberately fails after that row, because a query that completes
+ * would change `FOUND_ROWS()`.
+ */
 function select(backend: Backend, columns: readonly string[], first?: string): Promise<Row> {
   return readRow(backend, columns, [
     ...(first === undefined ? [] : [first]),
@@ -59,14 +62,17 @@ function select(backend: Backend, columns: readonly string[], first?: string): P
   ]);
 }
 
-/** The same without a derived table, which MySQL refuses after `XA END`. A union changes data types. */
+/**
+ * Like {@link select}, but without a derived table, which MySQL refuses after `XA END`. Returns
+ * only bytes, because the UNION changes data types.
+ */
 export async function selectBytes(backend: Backend, column: string): Promise<Buffer | undefined> {
   const sql = `SELECT /*+ SET_VAR(sql_buffer_result = OFF) */ ${column}
     UNION ALL SELECT EXP(1000 + CONNECTION_ID()) LIMIT 2`;
   return (await readRow(backend, [column], [sql])).values[0];
 }
 
-/** @param queries the last one returns the row, and then fails */
+/** @param queries statements of which the last returns the row and then fails */
 async function readRow(
   backend: Backend,
   columns: readonly string[],
@@ -122,7 +128,7 @@ async function readVariables(
 
 async function readInventory(backend: Backend, report: Report, role: string): Promise<Inventory> {
   const holding = (held: string): Inventory => ({ ...EMPTY_INVENTORY, held });
-  // Each session has variables of the gateway.
+  // Every session has the gateway's own user variables, so null means that they are not visible.
   if (report.hasLocks === null || report.variables === null)
     return holding('state that the Performance Schema does not show');
   if (report.hasTemporaryTables !== 0) return holding(TEMPORARY_TABLE);
@@ -139,10 +145,13 @@ async function readInventory(backend: Backend, report: Report, role: string): Pr
 }
 
 /**
- * Reads what a session holds. It clears the warnings, and sets `ROW_COUNT()` to 0.
+ * Reads a session's locks, temporary tables, roles and user variables. This clears the warnings,
+ * and sets `ROW_COUNT()` to 0.
  * @param status the session's status flags
- * @param mayCommit false if it has savepoints or characteristics for a transaction that has not begun
- * @returns undefined if the member refuses. @throws ConnectionLost, ServerError
+ * @param mayCommit false if the session has savepoints or characteristics for a transaction that
+ * has not begun
+ * @returns undefined if the member refuses the inspection
+ * @throws ConnectionLost, ServerError
  */
 export async function inspect(
   backend: Backend,

@@ -12,10 +12,10 @@ import { UNINSPECTED } from './inventory.ts';
 import type { SessionState } from './state.ts';
 import { Warnings } from './warnings.ts';
 
-/** Of the warning count in the response to COM_STMT_PREPARE. */
+/** The offset of the warning count in the response to COM_STMT_PREPARE. */
 const PREPARE_WARNINGS_OFFSET = 10;
 
-/** Whether the state change that a response reports is one of those that it describes. */
+/** Whether the session trackers fully describe any state change that the response reports. */
 export const isExplained = ({ kind }: Statement, { tracked }: Response): boolean =>
   !tracked.hasChanged || kind === 'set' || kind === 'begin';
 
@@ -34,7 +34,7 @@ export class Inspector {
     if (isPinnedForGood) return false;
     // Preparing an assignment creates its variable, whose type then affects other statements.
     if (command.statement === undefined) return command.preparing?.assignsVariable === true;
-    // It runs no SQL, and keeps the previous statement's warnings.
+    // COM_INIT_DB runs no SQL, and keeps the previous statement's warnings.
     if (command.packet[0] === COM.initDb) return false;
     const statement = executedForm(command.statement, response);
     const { kind, leavesState, variables } = statement;
@@ -51,12 +51,16 @@ export class Inspector {
     return createsVariable || catalog.may('leavesState', statement, schema);
   }
 
-  /** Call it before the response is recorded. @throws ConnectionLost, ServerError */
+  /**
+   * Inspects the session after a command. Call this before the response is recorded.
+   * @throws ConnectionLost, ServerError
+   */
   async after({ backend }: Link, command: Command, response: Response): Promise<Finding> {
     const { handles, hasNextTransaction } = this.#state;
     const statement = command.statement && executedForm(command.statement, response);
     const open = statement === undefined ? handles : handlesAfter(handles, statement, response);
-    // The next statement may read more of the same diagnostics area.
+    // Do not inspect after a diagnostic statement, because the next statement may read more of the
+    // same diagnostics area.
     if ((statement?.pin ?? heldBy(open)) !== undefined || statement?.isDiagnostic === true)
       return {};
     const header =

@@ -1,37 +1,37 @@
 /** A user variable's value, as SQL. */
 export interface UserVariable {
-  /** Such as `unsigned`, or the collation of a string. */
+  /** A numeric type such as `unsigned`, or the collation of a string. */
   readonly type: string;
   readonly assignment: string;
 }
 
 /** The session state that session tracking does not report, as a member last described it. */
 export interface Inventory {
-  /** By name, in lower case. */
+  /** The user variables, by lowercase name. */
   readonly variables: ReadonlyMap<string, UserVariable>;
-  /** `CURRENT_ROLE()`. Undefined: the account's default. */
+  /** The value of `CURRENT_ROLE()`, or undefined for the account's default roles. */
   readonly role?: string;
-  /** What cannot be restored on another member. */
+  /** Describes any state that cannot be restored on another member. */
   readonly held?: string | undefined;
 }
 
 export const TEMPORARY_TABLE = 'a temporary table';
 
 export const EMPTY_INVENTORY: Inventory = { variables: new Map() };
-/** A statement may have changed the session since its last inspection. */
+/** The inventory of a session that a statement may have changed since its last inspection. */
 export const UNINSPECTED: Inventory = {
   ...EMPTY_INVENTORY,
   held: 'state that the gateway has not read',
 };
 
-/** What a query reports of a user variable. */
+/** A user variable as a query returns it. */
 export interface Reading {
-  /** The type code of its column. */
+  /** The type code of the result column. */
   readonly column: number;
   readonly isUnsigned: boolean;
   readonly bytes: Buffer | undefined;
   readonly collation: string;
-  /** Its value as a floating-point number, with all digits. */
+  /** The value as a floating-point number, at full precision. */
   readonly double: string;
 }
 
@@ -52,16 +52,16 @@ function literalOf(reading: Reading): readonly [type: string, sql: string] | und
   return column === COLUMN.integer ? [type, `CAST(${number} AS ${type})`] : undefined;
 }
 
-/** @returns undefined if no literal has its type and value */
+/** @returns undefined if no SQL literal can reproduce the variable's type and value */
 export function userVariable(name: string, reading: Reading): UserVariable | undefined {
   const [type, sql] = literalOf(reading) ?? [];
   if (type === undefined) return undefined;
-  // NULL keeps the type of the previous value.
+  // Assigning NULL keeps the variable's type, so assign a value of that type first.
   const values = reading.bytes === undefined ? [sql, 'NULL'] : [sql];
   return { type, assignment: values.map((value) => `@\`${name}\` = ${value}`).join(', ') };
 }
 
-/** The statements that restore it. */
+/** The statements that restore the roles and user variables of an inventory. */
 export const restorationOf = ({ variables, role }: Inventory): readonly string[] => [
   ...(role === undefined ? [] : [`SET ROLE ${role}`]),
   ...variables.values().map(({ assignment }) => `SET ${assignment}`),

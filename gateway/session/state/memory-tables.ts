@@ -14,12 +14,16 @@ const ROLLED_BACK = signal(
   'This temporary MEMORY table is InnoDB here, so errors and rollbacks undo changes. Drop or truncate it, or declare it as InnoDB',
 );
 
-/** `written`: by the open transaction. `undone`: it may lack changes that a MEMORY table would have. */
+/**
+ * - `written`: the open transaction has changed the table.
+ * - `undone`: a rollback may have removed changes that a MEMORY table would have kept.
+ */
 type Condition = 'committed' | 'written' | 'undone';
 
 /**
- * The temporary tables of a session that have InnoDB instead of MEMORY. Applications rely on a
- * rollback sparing those, so one that a rollback may have changed cannot be used.
+ * Tracks the temporary tables of a session that were declared as MEMORY, but created with InnoDB.
+ * Applications rely on rollbacks not affecting MEMORY tables, so the gateway refuses statements on
+ * a table that a rollback may have changed.
  */
 export class MemoryTables {
   readonly #coordinator: RecoveryCoordinator;
@@ -30,7 +34,7 @@ export class MemoryTables {
     this.#coordinator = coordinator;
   }
 
-  /** The query, or the statement to prepare, as the member gets it. */
+  /** Replaces the MEMORY engine in a query or a statement to prepare, and remembers the tables. */
   substitute(sent: Buffer, statement: Statement, dialect: Dialect): Buffer {
     if (this.#tables.size >= MAX_TABLES) return sent;
     const { packet, tables } = withTemporaryEngine(sent, statement, dialect);
@@ -99,7 +103,7 @@ export class MemoryTables {
   /** Records the end of a transaction, or a rollback to a savepoint. */
   #settle(hasRollback: boolean, errno: number | undefined): void {
     const { isInTransaction, pin } = this.#coordinator.recorder.state;
-    // It has no temporary table.
+    // A session that is not pinned has no temporary tables.
     if (pin === undefined) this.#tables.clear();
     const isRolledBack = hasRollback || (errno !== undefined && !isInTransaction);
     if (!isRolledBack && isInTransaction) return;
@@ -108,7 +112,7 @@ export class MemoryTables {
   }
 }
 
-/** For a single `DROP TABLE` or `TRUNCATE`, after which both engines agree. */
+/** Recognizes a single `DROP TABLE` or `TRUNCATE`, whose outcome is the same with both engines. */
 function emptyingVerb(packet: Buffer, { names }: Statement): 'drop' | 'truncate' | undefined {
   const [verb] = names;
   if (verb !== 'truncate' && !(verb === 'drop' && names.has('table'))) return undefined;

@@ -10,14 +10,20 @@ import type { Step } from '../commands/step.ts';
 import type { SessionState } from './state.ts';
 import { hasWarnings, Warnings } from './warnings.ts';
 
-/** Both set `ROW_COUNT()`, to -1 and to 0, and keep the warnings. */
+/** These two steps set `ROW_COUNT()` to -1 and 0 respectively, and keep the warnings. */
 const WITH_ROWS: Step = { packet: queryPacket('SHOW WARNINGS LIMIT 0') };
 const WITHOUT_ROWS: Step = { packet: Buffer.of(COM.ping) };
 
-/** It sets `FOUND_ROWS()` to 1 as well, but needs no table, so it works in a read-only transaction. */
+/**
+ * Sets `ROW_COUNT()` to 1 without a table, so it works in a read-only transaction. It also sets
+ * `FOUND_ROWS()` to 1.
+ */
 const WITH_ONE_ROW: Step = { packet: queryPacket('SELECT 1 LIMIT 1 INTO @holdfast.report') };
 
-/** Session tracking reports the value. An OK packet cannot tell an explicit ID from a generated one. */
+/**
+ * Makes session tracking report `LAST_INSERT_ID()`. The ID in an OK packet is not enough, because
+ * it may be explicit instead of generated.
+ */
 export const REPORT_LAST_INSERT_ID = 'SET last_insert_id = LAST_INSERT_ID()';
 export const reportedInsertId = ({ tracked }: Response): string | undefined =>
   tracked.variables.find(([name]) => name === 'last_insert_id')?.[1].toString();
@@ -27,7 +33,7 @@ export type Plan =
   | { readonly setup: readonly Step[] }
   | { readonly respond: Packets }
   | { readonly instead: Command }
-  /** It reads this result, which a failover has lost. */
+  /** The statement reads the named result, which a failover has lost. */
   | { readonly lost: string };
 
 const NO_SETUP: Plan = { setup: [] };
@@ -48,13 +54,16 @@ const NO_ROW_COUNT: Plan = {
   ),
 };
 
-/** Restoring `ROW_COUNT()` takes time for each row. Beyond this, only a known reader is worth it. */
+/**
+ * Restoring `ROW_COUNT()` takes time for each row. Above this count, it is restored only for a
+ * statement that is known to read it.
+ */
 const MAX_PRECAUTIONARY_ROWS = 1000n;
 
 export const readsWarnings = (uses: readonly Use[]): boolean =>
   uses.includes('warningCount') || uses.includes('conditions');
 
-/** What a statement reads of earlier ones, directly or in a stored program. */
+/** The earlier results that a statement reads, directly or through a stored program. */
 export function usesOf(statement: Statement, catalog: Catalog, schema: Buffer): readonly Use[] {
   const hidden = catalog.results.filter((use) => catalog.may(use, statement, schema));
   return hidden.length === 0 ? statement.uses : [...statement.uses, ...hidden];
@@ -73,18 +82,19 @@ export const mayCallUnlisted = (statement: Statement, catalog: Catalog, schema: 
     .some(({ kind }) => kind === 'function' || kind === 'procedure');
 
 /**
- * What MySQL remembers of the client's previous statement. The gateway's own statements overwrite it,
- * and a failover loses it. It is restored on the member for a statement that may read it.
+ * The results of the client's previous statement, such as `ROW_COUNT()` and the warnings. The
+ * gateway's own statements overwrite them, and a failover loses them. They are restored on the
+ * member before a statement that may read them.
  */
 export class PreviousResults {
-  /** Undefined: unknown. */
+  /** The `ROW_COUNT()` that the client expects, or undefined if it is unknown. */
   rowCount: bigint | undefined = 0n;
   isFoundRowsLost = false;
-  /** Setting `FOUND_ROWS()` to 1 would go unnoticed. */
+  /** Whether the gateway may set `FOUND_ROWS()` to 1 without the client noticing. */
   mayFindOneRow = false;
   /** The gateway may have created its temporary table. */
   hasUsedScratch = false;
-  /** The member's, or undefined. */
+  /** The current `ROW_COUNT()` on the member, or undefined if it is unknown. */
   #actualRowCount: bigint | undefined = 0n;
   /** The command that last cleared the warnings, and what it reported. */
   #source: Command | undefined;
@@ -97,7 +107,7 @@ export class PreviousResults {
     return this.rowCount !== this.#actualRowCount && (this.rowCount ?? 0n) > MAX_PRECAUTIONARY_ROWS;
   }
 
-  /** Corrects the OK of a command that runs no SQL. */
+  /** Corrects the warning count in the OK packet of a command that runs no SQL. */
   repeatWarningCount({ packet }: Command, { packets, error }: Response): void {
     const type = packet[0];
     if (
@@ -125,45 +135,51 @@ export class PreviousResults {
     }
     if (error === undefined && (isPrepare || packet[0] === COM.statistics)) return;
     this.rowCount = affectedRows;
-    // A ping follows each error.
+    // The gateway sends a ping after each error, which sets `ROW_COUNT()` to 0.
     this.#actualRowCount = error === undefined ? affectedRows : 0n;
     if (statement === undefined || error !== undefined) return;
     const hasCalledQuery = runsHiddenSql(statement) && packets.firstByte !== HEADER.ok;
     if (statement.isQuery === true || hasCalledQuery) this.isFoundRowsLost = false;
   }
 
-  /** A statement of the gateway that affects no rows follows the client's. */
+  /** Records that a gateway statement, which affects no rows, overwrites the member's results. */
   overwritten(kept?: Warnings): void {
     this.#actualRowCount = 0n;
     if (kept !== undefined) [this.#warnings, this.#lastCount] = [kept, kept.count];
   }
 
-  /** Reads the warnings before such a statement. @throws ServerError, ConnectionLost */
+  /**
+   * Saves the warnings before a gateway statement clears them.
+   * @throws ServerError, ConnectionLost
+   */
   async keep(backend: Backend): Promise<void> {
     const isOnMember = this.#warnings === 'onMember';
     this.overwritten(isOnMember ? await Warnings.read(backend, this.#reported) : undefined);
   }
 
-  /** Runs such a statement. @throws ServerError, ConnectionLost */
+  /**
+   * Saves the warnings, and then runs a gateway statement that affects no rows.
+   * @throws ServerError, ConnectionLost
+   */
   async interpose(backend: Backend, sql: string): Promise<Response> {
     await this.keep(backend);
     return backend.query(sql);
   }
 
-  /** The session is on another member. */
+  /** Records that the session has moved to another member. */
   moved(): void {
     this.#actualRowCount = undefined;
     this.isFoundRowsLost = true;
     if (this.#warnings === 'onMember' && hasWarnings(this.#reported)) this.#warnings = 'lost';
   }
 
-  /** The response of the previous statement is unknown. */
+  /** Marks the results of the previous statement as unknown. */
   forget(): void {
     this.rowCount = undefined;
     this.#warnings = 'lost';
   }
 
-  /** Continues with what a replay has left on the member. */
+  /** Adopts the results that a replay has left on the member. */
   adopt(replayed: PreviousResults): void {
     this.#actualRowCount = replayed.#actualRowCount;
     this.hasUsedScratch ||= replayed.hasUsedScratch;
@@ -172,7 +188,10 @@ export class PreviousResults {
     else if (hasWarnings(replayed.#reported)) this.#warnings = 'lost';
   }
 
-  /** A lost `LAST_INSERT_ID()` is 0 on the member until a statement sets it. */
+  /**
+   * Checks whether a statement has set a lost `LAST_INSERT_ID()` again. Until then, the value is 0
+   * on the member.
+   */
   async checkLastInsertId(backend: Backend, state: SessionState): Promise<void> {
     const value = reportedInsertId(await this.interpose(backend, REPORT_LAST_INSERT_ID));
     if (value !== undefined && value !== '0') state.isLastInsertIdLost = false;
@@ -228,7 +247,10 @@ export class PreviousResults {
     return rowCount > (this.mayFindOneRow ? 1n : 0n) && rowCount !== this.#actualRowCount;
   }
 
-  /** The write to the temporary table must not begin the client's transaction. */
+  /**
+   * The row count, if it can be restored. Restoring it can write to the temporary table, which must
+   * not begin the client's transaction.
+   */
   #restorableRowCount({ status }: SessionState): bigint | undefined {
     const canWrite =
       (status & (STATUS.autocommit | STATUS.inTransaction)) !== 0 &&

@@ -23,9 +23,12 @@ const isCollation = (name: string): number => Number(name.startsWith('collation_
 
 /** The system variables that a session has set. It is immutable. */
 export class Settings {
-  /** Those on which the meaning of a statement's text depends. */
+  /** The assignments that affect the meaning of a statement's text, joined for comparison. */
   readonly parsing: string;
-  /** By name, in the order of their last change: one can reset another. */
+  /**
+   * The assignments by variable name, in the order of their last change, because one variable can
+   * reset another.
+   */
   readonly #assignments: ReadonlyMap<string, string>;
 
   constructor(assignments: ReadonlyMap<string, string> = new Map()) {
@@ -44,7 +47,8 @@ export class Settings {
       assignments.delete(name);
       assignments.set(name, assignment);
     };
-    // The values are the final ones, in no order, and a character set resets its collation.
+    // MySQL reports the final values in no particular order. Sort collations last, because setting
+    // a character set resets its collation.
     for (const [name, value] of variables.toSorted(([a], [b]) => isCollation(a) - isCollation(b))) {
       // USE reports these two, and they follow from the schema.
       if (name === 'character_set_database' || name === 'collation_database') continue;
@@ -59,7 +63,7 @@ export class Settings {
     return new Settings(assignments);
   }
 
-  /** The statements that restore them. */
+  /** The statements that restore the variables on a new connection. */
   restoration(): readonly string[] {
     return [...this.#assignments.values()].map((assignment) => `SET ${assignment}`);
   }

@@ -10,19 +10,25 @@ import { EMPTY_INVENTORY, restorationOf, UNINSPECTED, type Inventory } from './i
 import { Settings } from './settings.ts';
 import { Tracking } from './tracking.ts';
 
-/** Variables that apply once, that record the gateway's own statements, or on which those depend. */
+/**
+ * Setting one of these variables pins the session. They apply only once, or record the gateway's
+ * own statements, or change how those statements behave.
+ */
 const UNRESTORABLE =
   /^(?:session_track_|gtid_|pseudo_|rand_seed|rbr_)|^(?:timestamp|insert_id|identity|last_insert_id|sql_log_bin|completion_type|resultset_metadata|sql_auto_is_null|optimizer_trace|profiling)$/;
 
-/** Drivers set these to their defaults. */
+/** Exceptions that do not pin the session: drivers set these variables to their defaults. */
 const HARMLESS =
   /^(?:(?:sql_auto_is_null|profiling)=OFF|completion_type=NO_CHAIN|resultset_metadata=FULL)$/;
 
-/** A byte of their characters can look like a backslash, so statements cannot be classified. */
+/**
+ * In these character sets, a byte of a multibyte character can look like a backslash, so statements
+ * cannot be classified.
+ */
 const UNSAFE_CHARACTER_SET = /^(?:big5|cp932|gb18030|gbk|sjis)$/;
 const UNSAFE_COLLATIONS = new Set([1, 13, 28, 84, 87, 88, 95, 96, 248, 249, 250]);
 
-/** What a transaction can change in its session, and a rollback does not undo. */
+/** The session state that a transaction can change, and that a rollback does not undo. */
 export interface Snapshot {
   readonly settings: Settings;
   readonly inventory: Inventory;
@@ -34,16 +40,23 @@ export class SessionState {
   status: number;
   schema: Buffer;
   waitTimeoutSeconds: number;
-  /** Undefined: a statement may have changed it since the gateway last read it. */
+  /**
+   * Undefined if a statement may have changed `LAST_INSERT_ID()` since the gateway last read it.
+   */
   lastInsertId: string | undefined = '0';
-  /** A failover has replaced it with 0, and the session is not known to have changed it since. */
+  /**
+   * A failover has reset `LAST_INSERT_ID()` to 0, and no statement is known to have set it since.
+   */
   isLastInsertIdLost = false;
   snapshot: Snapshot = { settings: new Settings(), inventory: EMPTY_INVENTORY };
   readonly tracking: Tracking;
   handles = NO_HANDLES;
-  /** `stored`: a statement may have written `CONNECTION_ID()`. `lost`: it has changed since. */
+  /**
+   * - `stored`: a statement may have stored the value of `CONNECTION_ID()`.
+   * - `lost`: the ID has changed since it was stored.
+   */
   connectionId: 'unused' | 'stored' | 'lost' = 'unused';
-  /** Each of these stays true for the rest of the session. */
+  /** Once set, each of these flags stays true for the rest of the session. */
   mayBeSerializable = false;
   mayLackGapLocks = false;
   hasRequestedReadWrite = false;
@@ -53,7 +66,7 @@ export class SessionState {
   readonly #threadIds = new Set<number>();
   #sqlMode: string;
   #pin: string | undefined;
-  /** Global values of an earlier member. */
+  /** The global defaults with which the session began, if a later member has different defaults. */
   #defaults: Settings | undefined;
   #nextTransaction = '';
 
@@ -73,7 +86,7 @@ export class SessionState {
     return (this.status & STATUS.inTransaction) !== 0;
   }
 
-  /** Each statement is a transaction of its own, with the session's characteristics. */
+  /** Whether each statement is its own transaction, with no `SET TRANSACTION` pending. */
   get isPlainAutocommit(): boolean {
     const isOn = (this.status & STATUS.autocommit) !== 0;
     return isOn && !this.isInTransaction && this.#nextTransaction === '';
@@ -88,12 +101,12 @@ export class SessionState {
     return this.snapshot.inventory;
   }
 
-  /** What keeps the session from moving to another member now. */
+  /** The reason why the session cannot move to another member now, if any. */
   get pin(): string | undefined {
     return this.#pin ?? heldBy(this.handles) ?? this.inventory.held;
   }
 
-  /** Only a reset can let it move again. */
+  /** Whether the session stays pinned to its member until the connection is reset. */
   get isPinnedForGood(): boolean {
     return this.#pin !== undefined;
   }
@@ -149,7 +162,7 @@ export class SessionState {
     this.#nextTransaction = '';
   }
 
-  /** @param value undefined: it may have changed, and the member has not reported it */
+  /** @param value undefined if the ID may have changed, but the member has not reported it */
   setLastInsertId(value: string | undefined): void {
     if (value !== undefined && value !== '0') this.isLastInsertIdLost = false;
     this.lastInsertId = this.isLastInsertIdLost ? undefined : value;
@@ -169,13 +182,13 @@ export class SessionState {
     ]);
   }
 
-  /** The session is on another member. */
+  /** Records that the session has moved to another member. */
   moved(): void {
     this.isLastInsertIdLost = this.lastInsertId === undefined;
     if (this.connectionId === 'stored') this.connectionId = 'lost';
   }
 
-  /** The statements that restore it on a new connection, which has the schema already. */
+  /** The statements that restore the session on a new connection, which already has the schema. */
   restoration({ settings, inventory }: Snapshot = this.snapshot): readonly string[] {
     return [
       ...(this.#defaults?.restoration() ?? []),

@@ -5,11 +5,11 @@ import { join, queryPacket } from '../../protocol/packets.ts';
 import { TRACKER, type Change } from '../../protocol/trackers.ts';
 import { selectBytes } from './inspection.ts';
 
-/** MySQL refuses to set `session_track_gtids` inside a transaction. */
+/** The gateway's settings without `session_track_gtids`, which cannot be set in a transaction. */
 export const TRACK_IN_TRANSACTION = `session_track_system_variables = '*', session_track_schema = ON,
   session_track_state_change = ON, session_track_transaction_info = CHARACTERISTICS`;
 
-/** The gateway's values, which report all that a client can ask for except `ALL_GTIDS`. */
+/** The gateway's settings, which report everything that a client can request except `ALL_GTIDS`. */
 export const TRACK_ALL = `${TRACK_IN_TRANSACTION}, session_track_gtids = OWN_GTID`;
 
 const NAMES = ['schema', 'state_change', 'gtids', 'transaction_info', 'system_variables'].map(
@@ -24,7 +24,7 @@ export const TRACKING_SQL = `CAST(CONCAT_WS(';', @@${NAMES.join(', @@')}) AS BIN
 
 const NO_ASSIGNMENT = ' @holdfast.report = NULL ';
 
-/** The query, or the statement to prepare, without its assignments to these variables. */
+/** Removes the `session_track_*` assignments from a query or a statement to prepare. */
 export const withoutTracking = (packet: Buffer, { setsTracking }: Statement): Buffer =>
   setsTracking?.ranges.reduceRight(
     (rest, [start, end]) =>
@@ -36,11 +36,11 @@ const isOn = (value: string | undefined): boolean => value !== '0' && value !== 
 
 /** A client's values of `session_track_*`. It is immutable. */
 export class TrackingVariables {
-  /** Nearly all sessions share one. */
+  /** The most recently parsed instance, cached because nearly all sessions have the same values. */
   static #last: TrackingVariables | undefined;
-  /** They ask for more than the schema and the variables that a statement sets. */
+  /** Whether the client tracks more than the schema and the variables that a statement sets. */
   readonly areDetailed: boolean;
-  /** In the order of {@link NAMES}. */
+  /** The values, in the order of {@link NAMES}. */
   readonly #values: readonly string[];
   readonly #tracked: ReadonlySet<string>;
 
@@ -68,7 +68,7 @@ export class TrackingVariables {
     return this.#values[GTIDS] === 'ALL_GTIDS';
   }
 
-  /** The command that sets them. */
+  /** The command that sets these values on a member. */
   packet(isInTransaction: boolean): Buffer {
     const assignments = this.#values.map(
       (value, index) =>
@@ -78,7 +78,10 @@ export class TrackingVariables {
     return queryPacket(`SET ${assignments.join()}`);
   }
 
-  /** After a member has reported an assignment to any variable. */
+  /**
+   * Applies an assignment that a member has reported. Ignores variables other than
+   * `session_track_*`.
+   */
   with(name: string, value: Buffer): TrackingVariables {
     const index = NAMES.indexOf(name);
     return index < 0 ? this : new TrackingVariables(this.#values.with(index, value.toString()));

@@ -18,16 +18,16 @@ import { Warnings } from './warnings.ts';
 const NO_TRANSACTION = changeOf(TRACKER.transaction, '________');
 const NO_CHARACTERISTICS = changeOf(TRACKER.characteristics, '');
 
-/** It sorts as MySQL does, which sends the characteristics last. */
+/** A sort key that gives MySQL's order, in which the transaction characteristics come last. */
 const keyOf = ({ type, name }: Change): string =>
   type === TRACKER.characteristics ? 'last' : `${type}${name}`;
 
 interface Session {
-  /** Before the command in flight. */
+  /** Whether a transaction was open before the command in flight. */
   readonly isInTransaction: boolean;
 }
 
-/** What a client's assignments to `session_track_*` would do. */
+/** The result of a trial run of a client's assignments to `session_track_*`. */
 export interface Evaluation {
   readonly response: Response;
   readonly warnings: Warnings | undefined;
@@ -36,16 +36,18 @@ export interface Evaluation {
 }
 
 /**
- * Session tracking as the client has configured it. The member reports everything to the gateway, and
- * the client gets the part that it has asked for, of its own commands.
+ * Emulates session tracking as the client has configured it. The member reports everything to the
+ * gateway. The client gets only the changes that it has requested, and only for its own commands.
  */
 export class Tracking {
   readonly #session: Session;
   /** Whether the client has CLIENT_SESSION_TRACK. */
   readonly #isCapable: boolean;
-  /** Undefined: the member has the client's values. */
+  /** The client's values, or undefined if they are in effect on the member itself. */
   #variables: TrackingVariables | undefined;
-  /** Only an OK packet can carry a change, so those of a result set or an error wait for the next. */
+  /**
+   * Changes that wait for the next OK packet, because a result set or an error cannot carry them.
+   */
   #pending: Map<string, Change> | undefined;
   #transaction = NO_TRANSACTION;
   #characteristics = NO_CHARACTERISTICS;
@@ -56,13 +58,13 @@ export class Tracking {
     this.#variables = variables;
   }
 
-  /** What it needs of a response. */
+  /** Which changes the scanner must collect from a response for this client. */
   get detail(): Detail | undefined {
     if (!this.#isCapable) return undefined;
     return this.#variables?.areDetailed === false ? 'settings' : 'all';
   }
 
-  /** Adds the changes to the OK packets. Take their checksum before. */
+  /** Adds the changes to the OK packets. Compute the checksum of the packets first. */
   report(packets: Packets, reports: readonly Report[]): Packets {
     let additions: Map<number, readonly Change[]> | undefined;
     for (const { okAt, changes } of reports) {
@@ -78,24 +80,26 @@ export class Tracking {
     return additions === undefined ? packets : withChanges(packets, additions);
   }
 
-  /** An OK of the gateway's own. */
+  /** Builds an OK packet that the gateway itself sends, with any pending changes. */
   ok(status: number, changes: readonly Change[] = []): Buffer[] {
     return this.report(Packets.of([okPacket(status)]), [{ okAt: 0, changes }]).payloads();
   }
 
-  /** The client's command has committed, and its own response does not say so. */
+  /** Reports the GTID of a commit that the response to the client's command does not include. */
   committed(gtid: string): void {
     if (this.detail === 'all') this.#add(changeOf(TRACKER.gtids, gtid));
   }
 
-  /** The same for the end of its transaction. */
+  /**
+   * Reports the end of a transaction that the response to the client's command does not include.
+   */
   endTransaction(): void {
     if (this.detail !== 'all') return;
     if (!this.#transaction.data.equals(NO_TRANSACTION.data)) this.#add(NO_TRANSACTION);
     if (!this.#characteristics.data.equals(NO_CHARACTERISTICS.data)) this.#add(NO_CHARACTERISTICS);
   }
 
-  /** A stored program may have set the variables. */
+  /** Records changes to `session_track_*`, which a stored program may have made. */
   observe({ tracked }: Response): void {
     for (const [name, value] of tracked.variables)
       this.#variables = this.#variables?.with(name, value);
@@ -113,7 +117,7 @@ export class Tracking {
     await backend.query(`SET ${this.#session.isInTransaction ? TRACK_IN_TRANSACTION : TRACK_ALL}`);
   }
 
-  /** As {@link lend}, for the rest of a session that is pinned. */
+  /** Like {@link lend}, but permanent. Only for a pinned session. */
   handOver(variables = this.#variables): readonly Step[] {
     this.#variables = undefined;
     return this.lend(variables);

@@ -3,16 +3,19 @@ import { isNamedBy, keyOf, type Hazard } from '../../decide/programs.ts';
 import type { Statement } from '../../decide/statement.ts';
 import type { StoredPrograms } from '../../programs.ts';
 
-/** A session usually repeats fewer names than this. */
+/** The set of recent names is rotated above this size. Most sessions use fewer distinct names. */
 const GENERATION_NAMES = 500;
 
-/** The names in some statements, and the first hazard among them. */
+/** Collects the names in a session's statements, to find the first hazardous program among them. */
 class Names {
   readonly #programs: StoredPrograms;
   readonly #kinds: readonly Hazard['kind'][];
   readonly #beganAt: number;
   #recent = new Set<string>();
-  /** Kept until the programs have been listed again, since they may name a new one. */
+  /**
+   * Older names are kept until the programs are listed again, since they may refer to a new
+   * program.
+   */
   #older = new Set<string>();
   #rotatedAt = 0;
   #found: string | undefined;
@@ -72,13 +75,16 @@ export class UsedNames {
     (kind === 'read' ? this.#read : this.#written).add(names, schema);
   }
 
-  /** An inspection has read what all earlier statements have left. */
+  /** Records that an inspection has read the state that all earlier statements left. */
   inspected(): void {
     this.#read.clear();
     this.#written.clear();
   }
 
-  /** Such as `trigger shop.audit`, according to the most recent list. */
+  /**
+   * A stored program that may have left state in the session, such as `trigger shop.audit`,
+   * according to the most recent list.
+   */
   statefulProgram(): string | undefined {
     return this.#read.hazard() ?? this.#written.hazard() ?? this.#called.hazard();
   }

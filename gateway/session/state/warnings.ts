@@ -6,11 +6,13 @@ import { eofPacket, Fields, Packets, queryPacket } from '../../protocol/packets.
 import { firstRow, type Response } from '../../protocol/response.ts';
 import type { Step } from '../commands/step.ts';
 
-/** The column count, three definitions and an EOF. */
+/**
+ * The packets before the rows of `SHOW WARNINGS`: the column count, three definitions and an EOF.
+ */
 const HEADER_PACKETS = 5;
-/** The most that an OK packet can report. */
+/** The highest warning count that an OK packet can report. */
 const MAX_REPORTED = 0xff_ff;
-/** The most that SIGNAL accepts. */
+/** The longest message that SIGNAL accepts. */
 const MAX_MESSAGE_LENGTH = 128;
 
 interface Condition {
@@ -36,7 +38,10 @@ const isError = (row: Buffer): boolean => conditionOf(row).level === 'Error';
 /** A rollback warns that it cannot undo the creation or the drop of a temporary table. */
 const TEMPORARY_TABLE_WARNINGS = new Set([1751, 1752]);
 
-/** Removes those warnings from a response and from the member. @throws ServerError, ConnectionLost */
+/**
+ * Removes the warnings about the gateway's temporary table from a response and from the member.
+ * @throws ServerError, ConnectionLost
+ */
 export async function dropScratchWarnings(backend: Backend, response: Response): Promise<void> {
   if (response.results !== 1 || response.error !== undefined) return;
   const rows = (await backend.query('SHOW WARNINGS')).packets.payloads().slice(HEADER_PACKETS, -1);
@@ -46,7 +51,9 @@ export async function dropScratchWarnings(backend: Backend, response: Response):
   response.packets.payloads()[0]?.writeUInt16LE(0, 5);
 }
 
-/** The conditions of a client's statement, read before a statement of the gateway clears them. */
+/**
+ * The warnings and errors of a client's statement, saved before a gateway statement clears them.
+ */
 export class Warnings {
   /** `@@warning_count`, which can exceed the number of listed conditions. */
   readonly count: number;
@@ -62,7 +69,10 @@ export class Warnings {
     this.#error = error;
   }
 
-  /** @returns undefined if the response has none. @throws ServerError, ConnectionLost */
+  /**
+   * @returns undefined if the response has no warnings and no error
+   * @throws ServerError, ConnectionLost
+   */
   static async read(backend: Backend, reported: Reported): Promise<Warnings | undefined> {
     if (!hasWarnings(reported)) return undefined;
     const { warnings, error } = reported;
@@ -73,7 +83,10 @@ export class Warnings {
     return new Warnings(list, Number(count), error);
   }
 
-  /** A stored procedure can pass on no other conditions. */
+  /**
+   * Whether all conditions are listed, and none is an error. A stored procedure can pass only such
+   * conditions to its caller.
+   */
   get areListedWarnings(): boolean {
     return this.count === this.#rows.length && !this.#rows.some(isError);
   }
@@ -85,7 +98,7 @@ export class Warnings {
     return Packets.of([...this.#header, end, ...rows.slice(offset, offset + limit), end]);
   }
 
-  /** A statement with as many warnings and errors, if there is one. */
+  /** A statement that raises the same number of warnings and errors, if that is possible. */
   withSameCounts(): Step | undefined {
     const errors = Math.max(this.#rows.filter(isError).length, this.#error === undefined ? 0 : 1);
     if (errors > 1) return undefined;
@@ -99,8 +112,9 @@ export class Warnings {
   }
 
   /**
-   * A statement with the same condition, if there is one. SIGNAL raises only one, and no note.
-   * @param needsSqlState only an error packet has it
+   * A statement that raises the same condition, if that is possible. SIGNAL can raise only one
+   * condition, and cannot raise a note.
+   * @param needsSqlState whether the SQLSTATE must match. It is known only from an error packet
    */
   withSameConditions(needsSqlState: boolean): Step | undefined {
     const [row] = this.#rows;

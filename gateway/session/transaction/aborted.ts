@@ -15,7 +15,10 @@ const ROLLED_BACK = signal(
   'The transaction was rolled back by a failover; try restarting transaction',
 );
 
-/** Serves a client whose transaction a failover has rolled back, until it must know. */
+/**
+ * Serves a client whose transaction a failover has rolled back, until the client has certainly
+ * learned of the rollback.
+ */
 export class AbortedTransaction {
   readonly #programs: Context['programs'];
   readonly #runner: Runner;
@@ -46,8 +49,9 @@ export class AbortedTransaction {
   }
 
   /**
-   * Some drivers send no COMMIT if the last status flags, such as a ping's, show no transaction.
-   * @param status the session's on its previous member
+   * Opens an empty transaction in place of the aborted one. Some drivers send no COMMIT if the last
+   * status flags, such as a ping's, show no transaction.
+   * @param status the session's status flags on its previous member
    */
   async openStandIn({ backend }: Link, status: number): Promise<void> {
     const mode = status & STATUS.inReadOnlyTransaction ? ' READ ONLY' : '';
@@ -55,7 +59,10 @@ export class AbortedTransaction {
       this.#recorder.state.status = (await backend.query(`START TRANSACTION${mode}`)).status;
   }
 
-  /** As {@link Runner.run}. The abort changes only with a response, so a lost command can run again. */
+  /**
+   * Like {@link Runner.run}. The abort state changes only after a response, so a command can be
+   * retried if the connection is lost.
+   */
   async run(link: Link, command: Command): Promise<Packets> {
     const abort = this.#abort;
     const recorder = this.#recorder;
@@ -80,7 +87,7 @@ export class AbortedTransaction {
     await link.backend.query('ROLLBACK AND NO CHAIN NO RELEASE');
     recorder.endTransaction();
     recorder.state.tracking.endTransaction();
-    // A rollback would have warned of the temporary tables.
+    // A real rollback would have warned about the temporary tables, so a plain OK would be wrong.
     const succeeds = step === 'end' && !recorder.hasTemporaryTables;
     const packets = await this.#send(link, succeeds ? command : ROLLED_BACK);
     const lasts = step === 'report' && link.entry.isWriter;
@@ -90,7 +97,7 @@ export class AbortedTransaction {
 
   async #reachOfPrograms(statement: Statement): Promise<Reach> {
     const { schema } = this.#recorder.state;
-    // SHOW CREATE FUNCTION only names one, and so may an alias.
+    // SHOW CREATE FUNCTION or an alias can name a program without running it.
     if (statement.callsRoutine !== true && statement.reach !== 'tables') return 'nothing';
     if (statement.callsRoutine === true && statement.reach !== 'rows')
       await this.#programs.refresh();

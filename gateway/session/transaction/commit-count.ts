@@ -2,8 +2,9 @@ import { intervalOf, type Source } from '../../decide/commits.ts';
 import { SessionEnded } from '../../errors.ts';
 
 /**
- * An expression for the intervals of a source in `gtid_executed`, and what follows them. It searches
- * the text, since MySQL takes long to parse a set with thousands of tags.
+ * An SQL expression for the text that follows a source's UUID and tag in `gtid_executed`, starting
+ * with its intervals. It uses string functions, because MySQL is slow to parse a set with thousands
+ * of tags.
  */
 export function commitsSql({ serverUuid, tag }: Source): string {
   const after = (text: string, separator: string): string =>
@@ -27,10 +28,10 @@ export function parseCommits(text: unknown): number {
 
 type Counted = Source & { readonly isWriter: boolean };
 
-/** The commits of a session on one member whose responses the client gets. */
+/** Counts a session's commits on one member, as far as their responses go to the client. */
 export class CommitCount {
   value: number;
-  /** False while there may be more. */
+  /** False while the session may have commits that are not counted. */
   isExact = true;
   /** For a writer without a tag, whose count stays 0: the last GTID set that was reported. */
   lastUntagged: string | undefined;

@@ -11,22 +11,24 @@ import type { Command } from '../commands/command.ts';
 import { restorationOf } from '../state/inventory.ts';
 import type { Snapshot } from '../state/state.ts';
 
-/** For the statements of one transaction. */
+/** The size limit for the replay log of one transaction. */
 const LOG_BYTES = KEEPABLE_BYTES;
-/** What an entry costs in addition to its packets. */
+/** The estimated memory overhead of an entry, in addition to its packets. */
 const ENTRY_BYTES = 512;
 const NAME_BYTES = 32;
-/** A shorter response is its own checksum: calling the hash function costs more than keeping it. */
+/** A response up to this size is its own checksum, because hashing costs more than keeping it. */
 const VERBATIM_BYTES = 256;
 
-/** A replay would wait again, and get another result. */
+/**
+ * These errors make a transaction unreplayable: a replay would wait again, with a different result.
+ */
 const TIMEOUTS = new Set<number>([
   ERRNO.lockWaitTimeout,
   ERRNO.interrupted,
   ERRNO.executionTimeout,
 ]);
 
-/** None of these can commit inside a transaction, unless it sets `autocommit`. */
+/** Statement kinds that cannot commit inside a transaction, except by setting `autocommit`. */
 const REPLAYABLE = new Set<StatementKind>(['begin', 'read', 'write', 'batch', 'set']);
 
 const checksumOf = (bytes: Buffer): string =>
@@ -36,7 +38,7 @@ const checksumOf = (bytes: Buffer): string =>
 export class Digest {
   #value = '';
 
-  /** Call it before they are sent: it overwrites their sequence IDs. */
+  /** Call this before the packets are sent, because it overwrites their sequence IDs. */
   add(packets: Packets): this {
     packets.numberAfter(0);
     const own = checksumOf(packets.bytes);
@@ -53,10 +55,10 @@ export class Digest {
 export interface Execution {
   readonly command: Command;
   readonly statement: Statement;
-  /** `ROW_COUNT()` when it began; undefined: unknown. */
+  /** `ROW_COUNT()` before the statement, or undefined if it is unknown. */
   readonly rowCountBefore: bigint | undefined;
   readonly elapsedMs: number;
-  /** The session when it began. */
+  /** The session's state before the statement. */
   readonly before: Snapshot;
   /** The value of the stopped clock, or undefined. */
   readonly time: string | undefined;
@@ -66,9 +68,11 @@ export interface LoggedCommand extends Execution, Outcome {
   readonly digest: string;
   /** See {@link changesIn}. */
   readonly changes: string;
-  /** It has changed one row, or returned one with a locking clause. */
+  /**
+   * Whether the statement changed exactly one row, or returned exactly one with a locking clause.
+   */
   readonly hasOneRow: boolean;
-  /** On the member that ran it last. */
+  /** The `statement_id` on the member that ran the statement most recently. */
   statementId: number;
 }
 
@@ -97,7 +101,7 @@ const bytesOf = ({ command: { packet, prepared, longData = [] }, statement }: Ex
     ENTRY_BYTES + packet.length + (prepared?.bytes ?? NAME_BYTES * statement.names.size),
   );
 
-/** The commands of the open transaction. */
+/** Records the commands of the open transaction, so that they can be replayed after a failover. */
 export class TransactionLog {
   readonly #memory: LogMemory;
   #entries: LoggedCommand[] = [];
@@ -116,14 +120,16 @@ export class TransactionLog {
     return this.#entries;
   }
 
-  /** Whether it has the whole transaction, with neither a write nor a call in its text. */
+  /**
+   * Whether the whole transaction is logged, and its SQL has neither a write nor a routine call.
+   */
   get showsOnlyReads(): boolean {
     const reads = ({ statement: { kind, callsRoutine } }: Execution): boolean =>
       (kind === 'read' || kind === 'begin') && callsRoutine !== true;
     return this.#state === 'replayable' && this.#entries.every(reads);
   }
 
-  /** @param digest has the packets that were sent before the rest of the response */
+  /** @param digest covers the packets of the response that were already streamed to the client */
   add(execution: Execution, response: Response, digest: Digest): void {
     if (this.#state === 'unreplayable') return;
     const { command, statement, rowCountBefore, elapsedMs, before, time } = execution;
@@ -137,7 +143,7 @@ export class TransactionLog {
     }
     this.#bytes += bytes;
     this.#state = 'replayable';
-    // Spreading the two objects would cost more than the checksum.
+    // The fields are listed because object spreading would cost more than computing the checksum.
     this.#entries.push({
       command,
       statement,
@@ -156,7 +162,7 @@ export class TransactionLog {
     });
   }
 
-  /** The open transaction will not be replayed. */
+  /** Discards the log, and marks the open transaction as unreplayable. */
   abandon(): void {
     this.clear();
     this.#state = 'unreplayable';

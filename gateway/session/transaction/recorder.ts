@@ -21,15 +21,15 @@ import { TransactionLog, type Digest, type Execution, type LoggedCommand } from 
 
 const REPORT = queryPacket(REPORT_LAST_INSERT_ID);
 
-/** What the gateway has learned of a command, in addition to its response. */
+/** Facts about a command's execution that are not in its response. */
 export interface Observations {
-  /** It has the packets that were sent before the rest of the response. */
+  /** Covers the packets of the response that were already streamed to the client. */
   readonly digest: Digest;
   readonly elapsedMs: number;
   readonly finding: Finding | undefined;
 }
 
-/** Keeps all that a recovery needs to know of a session's responses. It does no I/O. */
+/** Records everything in a session's responses that a recovery needs. Performs no I/O. */
 export class Recorder {
   readonly state: SessionState;
   readonly log: TransactionLog;
@@ -38,12 +38,15 @@ export class Recorder {
   readonly clock = new Clock();
   /** The previous statement, if it had `SQL_CALC_FOUND_ROWS` and was in no transaction. */
   foundRowsQuery: Pick<LoggedCommand, 'command' | 'digest'> | undefined;
-  /** The client's transaction may have created or dropped one, of which a rollback warns. */
+  /**
+   * Whether the transaction may have created or dropped a temporary table, so a rollback would
+   * warn.
+   */
   hasTemporaryTables = false;
   readonly #programs: Context['programs'];
   /** The open transaction may have changed `LAST_INSERT_ID()`. */
   #hasInserted = false;
-  /** Its value at the end of the transaction, once the member has reported it. */
+  /** `LAST_INSERT_ID()` at the end of the transaction, once the member has reported it. */
   #reportedInsertId: string | undefined;
   readonly #report: Assignment = {
     packet: REPORT,
@@ -90,8 +93,9 @@ export class Recorder {
   }
 
   /**
-   * For a wrapped write. Until it commits, a recovery runs it again, so it has not changed the session.
-   * @returns what records those changes
+   * Records an autocommit write that the gateway has wrapped in a transaction. A recovery would run
+   * the write again until it commits, so its changes to the session are deferred.
+   * @returns a function that records those changes
    */
   recordUncommitted({ statement }: Command, response: Response, finding?: Finding): () => void {
     if (statement !== undefined) this.#noteEffects(statement, response, finding);
@@ -103,14 +107,14 @@ export class Recorder {
     };
   }
 
-  /** For a command whose transaction has ended, and whose results the member does not have. */
+  /** Records a command whose transaction has ended, and whose results the member no longer has. */
   recordEnd(command: Command, response: Response, kept?: Warnings): void {
     this.previous.observe(command, response);
     this.previous.overwritten(kept);
     this.endTransaction();
   }
 
-  /** The transaction has ended, by a commit or a rollback. */
+  /** Records that the transaction has committed or rolled back. */
   endTransaction(): void {
     this.log.clear();
     this.foundRowsQuery = undefined;
@@ -118,18 +122,24 @@ export class Recorder {
     this.#updateLastInsertId();
   }
 
-  /** Whether a statement is a rollback that can warn of no temporary table but the gateway's. */
+  /**
+   * Whether a statement is a rollback whose temporary-table warnings can only be about the
+   * gateway's own table.
+   */
   isWarnedOfScratch(statement: Statement | undefined): boolean {
     const isRollback = statement?.names.values().next().value === 'rollback';
     return isRollback && this.previous.hasUsedScratch && !this.hasTemporaryTables;
   }
 
-  /** A replay may have given `LAST_INSERT_ID()` another value. */
+  /** Discards the reported `LAST_INSERT_ID()`, which a replay may have changed. */
   replayed(): void {
     this.#reportedInsertId = undefined;
   }
 
-  /** What precedes a COMMIT or a ROLLBACK. @param clock the steps that set the clock for it */
+  /**
+   * The steps to send before a COMMIT or a ROLLBACK.
+   * @param clock the steps that set the clock for that statement
+   */
   beforeEnd(clock: readonly Assignment[] = []): readonly Assignment[] {
     this.#reportedInsertId = undefined;
     if (!this.#hasInserted || this.state.pin !== undefined) return clock;
@@ -142,7 +152,7 @@ export class Recorder {
     { tracked }: Response,
   ): boolean {
     if (readsTracking === true) return false;
-    // Other sessions may have changed the rows from which it chose.
+    // Without gap locks, other sessions may have changed the rows from which the statement chose.
     if (choosesRows === true && this.state.mayLackGapLocks) return false;
     return usesNamedLock !== true && !tracked.variables.some(([name]) => name === 'autocommit');
   }
@@ -168,7 +178,10 @@ export class Recorder {
       usedNames.inspected();
   }
 
-  /** Without autocommit, a savepoint can precede the statement that opens its transaction. */
+  /**
+   * Records a statement outside a transaction. Without autocommit, a savepoint can precede the
+   * statement that opens its transaction.
+   */
   #recordOutside(execution: Execution, response: Response, digest: Digest): void {
     const { command, statement } = execution;
     const { kind, isSavepoint, calculatesFoundRows } = statement;

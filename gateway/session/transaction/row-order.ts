@@ -21,7 +21,7 @@ const WAIT_S = 10;
 const RETRY_MS = 250;
 /** A cluster has three members. */
 const REPLICAS = 2;
-/** The ALTER gets the same error, or finds a temporary table. */
+/** After these errors the ALTER may run: it will get the same error, or find a temporary table. */
 const NO_TABLE = new Set<number>([
   ERRNO.noDatabase,
   ERRNO.unknownDatabase,
@@ -49,7 +49,7 @@ async function scan(
   const hash = createHash('sha256');
   let rows: number | undefined;
   const add = (packets: readonly Buffer[]): void => {
-    // The first have the column count, the definitions and an EOF.
+    // The first batch begins with the column count, the definitions and an EOF packet.
     const own = packets.slice(
       rows === undefined ? packets.findIndex(([first]) => first === HEADER.eof) + 1 : 0,
     );
@@ -67,7 +67,10 @@ async function scan(
   return { rows: rows ?? 0, digest: hash.digest('hex') };
 }
 
-/** Uses another connection, on which the table's name means the same. */
+/**
+ * Runs `work` on a new connection with the session's schema and settings, so that the table name
+ * resolves in the same way.
+ */
 function inspect<T>(
   { connector, recorder: { state } }: RecoveryCoordinator,
   member: Member,
@@ -101,18 +104,19 @@ async function hasOneOrder(coordinator: RecoveryCoordinator, table: Buffer): Pro
     if (firstRow(await backend.query(wait))[0] !== '0') throw new ConnectionLost();
     return (await rowsOf(backend)).digest === expected.digest;
   };
-  const verdicts = replicas.map(({ member }) =>
+  const matches = replicas.map(({ member }) =>
     // A replica that lags may not have the account or the schema yet.
     inspect(coordinator, member, isSame).catch((cause: unknown) => {
       throw new ConnectionLost(`Reading from ${member.name} failed`, { cause });
     }),
   );
-  return (await Promise.all(verdicts)).every(Boolean);
+  return (await Promise.all(matches)).every(Boolean);
 }
 
 /**
- * @param table as in the statement
- * @returns the error that replaces the statement, unless all members would number the rows alike
+ * Checks that all members would assign the same AUTO_INCREMENT values to a table's rows.
+ * @param table the name as spelled in the statement
+ * @returns undefined if they would; otherwise the error to raise instead of the statement
  * @throws as {@link RecoveryCoordinator.settled}
  */
 export async function refusalToNumber(
