@@ -15,7 +15,7 @@ test("an aborted wait ends with the signal's reason", async () => {
   await assert.rejects(unlessAborted(Promise.resolve('too late'), controller.signal), /enough/);
 });
 
-test('a deadline ends in time, or with another signal, until it is disposed of', async () => {
+test('a Deadline aborts at its timeout or with its parent signal, unless it was disposed of', async () => {
   const other = new AbortController();
   using late = new Deadline(-5, () => new Error('late'));
   using followed = new Deadline(60_000, () => new Error('late'), other.signal);
@@ -30,7 +30,7 @@ test('a deadline ends in time, or with another signal, until it is disposed of',
   assert.deepEqual(reasons, ['late', 'gone', 'gone', undefined]);
 });
 
-test('a semaphore has so many places, and lets the others in as they came', async () => {
+test('a Semaphore limits concurrency and admits waiters in FIFO order', async () => {
   const semaphore = new Semaphore(2);
   const came: string[] = [];
   const leaver = new AbortController();
@@ -47,7 +47,7 @@ test('a semaphore has so many places, and lets the others in as they came', asyn
   await Promise.all([one, two]);
   assert.deepEqual(came, ['one', 'two']);
   semaphore.release();
-  // Its turn has come in the same moment: it keeps the place, and must give it back.
+  // This waiter is aborted just after it got a permit. It keeps the permit and must release it.
   stayer.abort(new Error('too late'));
   await three;
   leaver.abort(new Error('gone'));

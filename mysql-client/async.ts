@@ -28,11 +28,14 @@ export const endOfTurn = (): Promise<void> =>
     turn = undefined;
   }));
 
-/** A random number of milliseconds, so that many processes do not come at the same moment. */
+/**
+ * Returns a random delay in the given range of milliseconds (jitter), so that processes do not act
+ * in lockstep.
+ */
 export const between = ([least, most]: readonly [number, number]): number =>
   least + Math.random() * (most - least);
 
-/** `Promise.withResolvers()`, which Node 20 lacks. The client runs on its user's Node. */
+/** Replaces `Promise.withResolvers()`, because applications may run this client on Node 20. */
 export function withResolvers<T>(): {
   readonly promise: Promise<T>;
   readonly resolve: (value: T | PromiseLike<T>) => void;
@@ -64,8 +67,8 @@ export async function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal)
 }
 
 /**
- * A signal that is aborted after some time. Dispose of it when the work is done: then it leaves no
- * timer and no listener behind, as `AbortSignal.timeout` would.
+ * An AbortSignal with a timeout. Dispose of it when the work is done: unlike `AbortSignal.timeout`,
+ * it then leaves no timer or listener behind.
  */
 export class Deadline implements Disposable {
   readonly #controller = new AbortController();
@@ -74,9 +77,9 @@ export class Deadline implements Disposable {
   readonly #follow = (): void => this.end(this.#other?.reason);
 
   /**
-   * @param ms milliseconds
-   * @param toReason makes the signal's reason when they are over
-   * @param other ends it earlier, with its own reason
+   * @param ms the timeout in milliseconds
+   * @param toReason creates the abort reason when the timeout expires
+   * @param other a parent signal, which can abort the deadline earlier with its own reason
    */
   constructor(ms: number, toReason: () => Error, other?: AbortSignal) {
     this.#timer = setTimeout(() => this.end(toReason()), Math.max(0, ms));
@@ -107,7 +110,7 @@ interface Waiting {
 /** Limits concurrency. Waiters are admitted in FIFO order. */
 export class Semaphore {
   #places: number;
-  /** Negative while more permits are out than there are, after {@link resize}. */
+  /** The number of free permits. Negative if {@link resize} went below the number in use. */
   #free: number;
   readonly #waiting: Waiting[] = [];
 
@@ -117,7 +120,7 @@ export class Semaphore {
     this.#free = places;
   }
 
-  /** Changes the number of permits. Those that are out stay valid. */
+  /** Changes the number of permits. Permits that are in use stay valid. */
   resize(places: number): void {
     const added = places - this.#places;
     this.#places = places;

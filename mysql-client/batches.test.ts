@@ -10,7 +10,7 @@ interface Sent {
   readonly fail: (error: unknown) => void;
 }
 
-/** Batches whose sender only writes down what it was given, and answers when it is told to. */
+/** Creates a `Batches` with a fake sender, which records each batch and lets the test settle it. */
 function recorded(pace: Partial<BatchPace> = {}) {
   const sent: Sent[] = [];
   const splits: unknown[] = [];
@@ -35,7 +35,7 @@ const writesOf = (sent: readonly Sent[]): readonly (readonly string[])[] =>
 const outcome = (promise: Promise<string>): Promise<string> =>
   promise.catch((error: unknown) => (error instanceof Error ? error.message : 'no error'));
 
-test('a write goes at once when none is under way; the next ones go together', async () => {
+test('sends a write immediately when none is in flight, and batches the writes that follow', async () => {
   const { batches, sent } = recorded();
   const responses = ['a', 'b', 'c', 'd', 'e'].map((write) => batches.add(write, forever));
   assert.deepEqual(writesOf(sent), [['a']]);
@@ -56,7 +56,7 @@ test('a write goes at once when none is under way; the next ones go together', a
   ]);
 });
 
-test('after a shared transaction the next one waits for its callers, briefly', async (t) => {
+test('after a batch commits, the next batch briefly waits for the same callers to write again', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
   t.mock.method(performance, 'now', () => Date.now());
   const { batches, sent } = recorded({ size: 10, gatherMs: 40 });
@@ -89,13 +89,13 @@ test('after a shared transaction the next one waits for its callers, briefly', a
   assert.deepEqual([await lastAfter(39), await lastAfter(1)], ['gh', 'i'], 'the limit');
 });
 
-test('a batch that is slow keeps nobody waiting', async () => {
+test('a slow batch does not block the next batch', async () => {
   const { batches, sent } = recorded({ slowMs: 20 });
   const responses = ['a', 'b', 'c'].map((write) => batches.add(write, forever));
   await sleep(100);
   assert.deepEqual(writesOf(sent), [['a'], ['b', 'c']]);
   const late = batches.add('d', forever);
-  // The end of a batch that was too slow lets no second one go.
+  // When the slow batch finally completes, it must not start a second concurrent batch.
   sent[0]?.end();
   sent[1]?.end();
   await turn();
@@ -107,7 +107,7 @@ test('a batch that is slow keeps nobody waiting', async () => {
   await Promise.all([...responses, late, last]);
 });
 
-test('the writes of a failed batch are tried alone, at once', async () => {
+test('immediately retries the writes of a failed batch individually', async () => {
   const { batches, sent, splits } = recorded();
   const [a, b, c] = ['a', 'b', 'c'].map((write) => outcome(batches.add(write, forever)));
   sent[0]?.end();
@@ -122,15 +122,15 @@ test('the writes of a failed batch are tried alone, at once', async () => {
   assert.deepEqual(await Promise.all([a, b, c]), ['done a', 'bad row', 'done c']);
 });
 
-test('when the member is lost, all writes are told, also those not yet sent', async () => {
+test('rejects both in-flight and queued writes when the member is lost', async () => {
   const { batches, sent, splits } = recorded();
   const responses = ['a', 'b', 'c', 'd', 'e'].map((write) => outcome(batches.add(write, forever)));
   sent[0]?.end();
   await turn();
   const error = new DeadlineError('A statement on mysql-0', 3000);
   sent[1]?.fail(error);
-  const told = Array.from({ length: 4 }, () => error.message);
-  assert.deepEqual(await Promise.all(responses), ['done a', ...told]);
+  const messages = Array.from({ length: 4 }, () => error.message);
+  assert.deepEqual(await Promise.all(responses), ['done a', ...messages]);
   assert.deepEqual(writesOf(sent), [['a'], ['b', 'c', 'd']]);
   assert.deepEqual(splits, []);
   const next = batches.add('f', forever);
@@ -138,7 +138,7 @@ test('when the member is lost, all writes are told, also those not yet sent', as
   assert.equal(await next, 'done f');
 });
 
-test('a write that is given up leaves the queue, and its batch as it is', async () => {
+test('an aborted write is removed from the queue, and does not affect a batch in flight', async () => {
   const { batches, sent, splits } = recorded();
   const queued = new AbortController();
   const inBatch = new AbortController();

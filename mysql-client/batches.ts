@@ -2,21 +2,23 @@ import { unlessAborted, withResolvers } from './async.ts';
 import { classify } from './errors.ts';
 
 export interface BatchPace {
-  /** Writes in one batch at most. */
+  /** Maximum number of writes per batch. */
   readonly size: number;
-  /** Milliseconds after which the next batch no longer waits for this one: it may hang. */
+  /**
+   * Maximum time that a batch in flight, which may hang, delays the next batch, in milliseconds.
+   */
   readonly slowMs: number;
-  /** Milliseconds that a batch waits for more writes at most. */
+  /** Maximum time that a batch waits for more writes, in milliseconds. */
   readonly gatherMs: number;
 }
 
-/** How writes are carried out. */
+/** Executes writes for {@link Batches}. */
 export interface Sender<W, A> {
-  /** One write in a transaction of its own. */
+  /** Executes one write in its own transaction. */
   readonly alone: (write: W, signal: AbortSignal) => Promise<A>;
-  /** Several in one transaction, all of them or none; the answers in the order of the writes. */
+  /** Executes several writes atomically, and returns their results in the same order. */
   readonly together: (writes: readonly W[]) => Promise<readonly (A | Promise<A>)[]>;
-  /** Called with the reason when a batch failed and its writes are tried alone. */
+  /** Called with the error when a batch has failed and its writes are retried individually. */
   readonly onSplit: (error: unknown) => void;
 }
 
@@ -27,15 +29,15 @@ interface Waiting<W, A> {
 }
 
 /**
- * Lets writes share transactions. A write that finds none under way goes at once and alone. Those
- * that come while one is under way wait for its end, and then go together.
+ * Batches concurrent writes into shared transactions. If no batch is in flight, a write is sent
+ * immediately. Otherwise it is queued, and the queued writes form the next batch.
  */
 export class Batches<W, A> {
   readonly #sender: Sender<W, A>;
   readonly #pace: BatchPace;
   #isBusy = false;
   #queue: Waiting<W, A>[] = [];
-  /** Tells {@link #gather} of each new write. */
+  /** Notifies {@link #gather} of each new write. */
   #onAdd: (() => void) | undefined;
 
   constructor(sender: Sender<W, A>, pace: BatchPace) {
@@ -44,10 +46,11 @@ export class Batches<W, A> {
   }
 
   /**
-   * Carries out a write. When a batch fails, each of its writes is tried alone, at once, unless the
-   * member is lost.
-   * @param signal aborted: this write is given up; its neighbours go on
-   * @throws what `alone` threw; when the member is lost, its error, also for writes in the queue
+   * Executes a write. When a batch fails, its writes are immediately retried individually, unless
+   * the member is lost.
+   * @param signal cancels this write without affecting the rest of its batch
+   * @throws the error from `Sender.alone`. If the member is lost, queued writes also fail, with the
+   * error of the batch in flight
    */
   add(write: W, signal: AbortSignal): Promise<A> {
     const response = withResolvers<A>();
@@ -71,8 +74,9 @@ export class Batches<W, A> {
   }
 
   /**
-   * Callers that were just answered often write again at once. Waiting for them makes one large
-   * transaction instead of two small ones. The wait is short where commits are quick.
+   * Callers that have just received a result often write again immediately. Waiting for them
+   * produces one large transaction instead of two small ones. The faster the commit, the shorter
+   * the wait.
    */
   async #gather(responded: number, commitMs: number): Promise<void> {
     const { size, gatherMs } = this.#pace;
@@ -85,7 +89,10 @@ export class Batches<W, A> {
     await atMost(Math.min(gatherMs, 2 * commitMs), all.promise);
   }
 
-  /** Never rejects: each write gets its own answer. @returns whether the batch was committed */
+  /**
+   * Sends a batch and settles the promise of each write. Never rejects.
+   * @returns whether the batch was committed
+   */
   async #send(batch: readonly Waiting<W, A>[]): Promise<boolean> {
     const [first, second] = batch;
     try {
@@ -97,7 +104,8 @@ export class Batches<W, A> {
         response.resolve(responses[index] as A);
       return true;
     } catch (error) {
-      // The queue would only go to the same member.
+      // If the member is lost, fail the queued writes too, because they would go to the same
+      // member.
       const isLost = ['leaving', 'superseded'].includes(classify(error));
       const failed = isLost ? [...batch, ...this.#queue.splice(0)] : batch;
       if (isLost || second === undefined)
@@ -114,7 +122,7 @@ export class Batches<W, A> {
   }
 }
 
-/** The promise's result, or undefined after so many milliseconds. */
+/** Returns the promise's result, or undefined if it takes longer than `ms` milliseconds. */
 async function atMost<T>(ms: number, promise: Promise<T>): Promise<T | undefined> {
   const over = withResolvers<undefined>();
   const timer = setTimeout(over.resolve, ms, undefined);

@@ -58,7 +58,7 @@ const onReplicas = async (change: 'freeze' | 'thaw'): Promise<void> => {
   await Promise.all(members.slice(1).map((member) => member[change]()));
 };
 
-test('a write is done once under its key, by whichever client', LIMIT, async () => {
+test('a write is applied once per idempotency key, even across clients', LIMIT, async () => {
   const write = (client: Client): Promise<Written<Changed>> =>
     client.write(BOOK, ['Ada'], { once: 'ada' });
   const first = await write(db);
@@ -103,33 +103,41 @@ test('a write with an alias is a replay under either key', LIMIT, async () => {
 const TAKE = `UPDATE stock SET pieces = pieces - ? WHERE id = ? AND pieces >= ?;
   SET @taken = ROW_COUNT(); SELECT pieces INTO @left FROM stock WHERE id = ? -- what is left`;
 
-test('a repetition that comes too early gets the first result', LIMIT, async () => {
-  const takeLast = (client: Client): Promise<Written<string>> =>
-    client.transaction(
-      async (tx) => {
-        const [stock] = await tx.query('SELECT pieces FROM stock WHERE id = 3 FOR UPDATE');
-        if (stock?.['pieces'] === 0) throw new Error('sold out');
-        await tx.query('UPDATE stock SET pieces = 0 WHERE id = 3');
-        return 'yours';
-      },
-      { once: 'the last piece' },
+test(
+  'a retry that runs concurrently with the original transaction gets the same result',
+  LIMIT,
+  async () => {
+    const takeLast = (client: Client): Promise<Written<string>> =>
+      client.transaction(
+        async (tx) => {
+          const [stock] = await tx.query('SELECT pieces FROM stock WHERE id = 3 FOR UPDATE');
+          if (stock?.['pieces'] === 0) throw new Error('sold out');
+          await tx.query('UPDATE stock SET pieces = 0 WHERE id = 3');
+          return 'yours';
+        },
+        { once: 'the last piece' },
+      );
+    const both = await Promise.all([takeLast(db), takeLast(other)]);
+    assert.deepEqual(
+      both.map(({ result }) => result),
+      ['yours', 'yours'],
     );
-  const both = await Promise.all([takeLast(db), takeLast(other)]);
-  assert.deepEqual(
-    both.map(({ result }) => result),
-    ['yours', 'yours'],
-  );
-});
+  },
+);
 
-test('several statements are one transaction, and answer as they are asked', LIMIT, async () => {
-  const take = async (id: number): Promise<unknown> =>
-    (await db.write(TAKE, [10, id, 10, id], { returning: { left: '@left', taken: '@taken' } }))
-      .result;
-  assert.deepEqual(await take(1), { left: 90, taken: 1 });
-  assert.deepEqual(await take(2), { left: 0, taken: 0 });
-});
+test(
+  'a multi-statement write is one transaction, and returns the `returning` expressions',
+  LIMIT,
+  async () => {
+    const take = async (id: number): Promise<unknown> =>
+      (await db.write(TAKE, [10, id, 10, id], { returning: { left: '@left', taken: '@taken' } }))
+        .result;
+    assert.deepEqual(await take(1), { left: 90, taken: 1 });
+    assert.deepEqual(await take(2), { left: 0, taken: 0 });
+  },
+);
 
-test('what MySQL refuses changes nothing, and leaves the key free', LIMIT, async () => {
+test('a write that MySQL refuses changes nothing and leaves its key unused', LIMIT, async () => {
   await db.insert('booking', { guest: 'first', day: '2027-01-01' });
   const book = (day: string): Promise<Written<object>> =>
     db.insert('booking', { guest: 'late', day }, { once: 'late' });
@@ -142,7 +150,7 @@ test('what MySQL refuses changes nothing, and leaves the key free', LIMIT, async
   assert.equal(await guests('late'), 1);
 });
 
-test('values may be more than the placeholders, and beyond 2^53', LIMIT, async () => {
+test('accepts more values than placeholders, and integers beyond 2^53', LIMIT, async () => {
   for (const guest of ['one', 'two']) await db.write(BOOK, [guest, 'not used']);
   assert.deepEqual([await guests('one'), await guests('two')], [1, 1]);
   await db.write(BOOK, [2n ** 60n]);
@@ -153,7 +161,7 @@ test('values may be more than the placeholders, and beyond 2^53', LIMIT, async (
 
 type Guest = { readonly id: number; readonly guest: string };
 
-test('inserts of many callers share transactions; each gets its own row', LIMIT, async () => {
+test('concurrent inserts share transactions, and each returns its own row', LIMIT, async () => {
   const insert = async (index: number): Promise<Guest> => {
     const options = { once: `many ${index}`, returning: { id: 'id', guest: 'guest' } };
     const client = index % 2 === 0 ? db : other;
@@ -175,7 +183,7 @@ test('inserts of many callers share transactions; each gets its own row', LIMIT,
   assert.equal(await value(primary, all), 350);
 });
 
-test('retried inserts do not fail the transaction of new ones', LIMIT, async () => {
+test('retried inserts do not fail a batch that also has new inserts', LIMIT, async () => {
   const insert = (length: number, isRetry: boolean) =>
     Promise.all(
       Array.from({ length }, (_, index) =>
@@ -194,7 +202,7 @@ test('retried inserts do not fail the transaction of new ones', LIMIT, async () 
   assert.equal(await guests('retried'), 60);
 });
 
-test('one refused row harms none of its neighbours', LIMIT, async () => {
+test('a refused row does not fail the other inserts in its batch', LIMIT, async () => {
   await db.insert('booking', { guest: 'taken', day: '2029-01-01' });
   const dayOf = (index: number): string | null => (index === 20 ? '2029-01-01' : null);
   const calls = await Promise.allSettled(
@@ -210,7 +218,7 @@ test('one refused row harms none of its neighbours', LIMIT, async () => {
   assert.equal(await guests('neighbour'), 29);
 });
 
-test('a transaction is all or nothing, once', LIMIT, async () => {
+test('a transaction is atomic and is applied once per key', LIMIT, async () => {
   const before = await pieces();
   let runs = 0;
   const order = async (client: Client): Promise<unknown> => {
@@ -237,7 +245,7 @@ test('a transaction is all or nothing, once', LIMIT, async () => {
   assert.equal(await pieces(), before - 1);
 });
 
-test('old keys are deleted, and young ones stay', LIMIT, async () => {
+test('purges expired idempotency keys and keeps recent ones', LIMIT, async () => {
   const count = (): Promise<number> => value(primary, 'SELECT COUNT(*) FROM idempotency_key');
   const young = await count();
   const old = Array.from({ length: 1200 }, (_, index) => [
@@ -257,7 +265,7 @@ test('old keys are deleted, and young ones stay', LIMIT, async () => {
   await Promise.all(purges);
 });
 
-test('of two transactions that block each other one is begun anew', LIMIT, async () => {
+test('retries a transaction that a deadlock rolled back', LIMIT, async () => {
   const before = await pieces();
   const move = (from: number, to: number): Promise<unknown> =>
     db.transaction(async (tx) => {
@@ -284,7 +292,7 @@ test('a client that freezes in a transaction loses its locks', LIMIT, async (t) 
   assert.equal(await pieces(), before - 10);
 });
 
-test('nothing is confirmed that no replica has, no refusal either', LIMIT, async (t) => {
+test('returns neither a result nor a refusal until a replica acknowledges it', LIMIT, async (t) => {
   const known = { guest: 'known', day: '2028-01-01' };
   await db.insert('booking', known, { once: 'known' });
   await onReplicas('freeze');
@@ -318,7 +326,7 @@ test('an aborted write keeps its connection, and a queued one is not sent', LIMI
   assert.deepEqual([await connection(), await guests('queued')], [first, 0]);
 });
 
-test('a call that was repeated in vain says why', LIMIT, async () => {
+test('a call that times out after retries reports the underlying error', LIMIT, async () => {
   const warnings: string[] = [];
   const log = { ...SILENT, warn: (_fields: object, text: string) => void warnings.push(text) };
   const client = open({ deadlineMs: 1000, log });
@@ -342,7 +350,7 @@ const KINDS: readonly ((guest: string, client: Client) => Promise<unknown>)[] = 
   (guest, client) => client.transaction((tx) => tx.query(BOOK, [guest])),
 ];
 
-test('kill -9 of the primary under load: each write is there once', LIMIT, async () => {
+test('applies each write exactly once when the primary is killed under load', LIMIT, async () => {
   const [old, candidate, third] = members;
   const over = new AbortController();
   const done: string[] = [];

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Unavailable, Unconfirmed, connect } from './index.ts';
 
-test('without a cluster a write is unconfirmed and a read unavailable, and both say why', async () => {
-  const nobody = { user: 'x', password: 'x', database: 'x' };
-  const client = connect({ members: ['127.0.0.1:1'], ...nobody, deadlineMs: 200 });
+test('with no reachable member, writes throw Unconfirmed and reads Unavailable, with the cause', async () => {
+  const account = { user: 'x', password: 'x', database: 'x' };
+  const client = connect({ members: ['127.0.0.1:1'], ...account, deadlineMs: 200 });
   const [written, read] = await Promise.allSettled([client.write('DO 0'), client.read('SELECT 1')]);
   await client.close();
   for (const [call, type] of [

@@ -1,3 +1,14 @@
+/*
+ * The Node.js client for a holdfast cluster. It follows the primary through failovers, applies each
+ * write exactly once, and reads from replicas with read-your-writes consistency.
+ *
+ * - topology.ts, status.ts, roles.ts: poll the members to find the primary
+ * - retry.ts, once.ts: retry writes under an idempotency key
+ * - insert.ts, transaction.ts: batched inserts and interactive transactions
+ * - read-routing.ts: chooses the member for a read
+ * - connections.ts: sessions and connection pools
+ * - migrate.ts: schema migrations
+ */
 import { Deadline, systemClock, unlessAborted } from './async.ts';
 import type { Member, Row } from './connections.ts';
 import { type Encryption, encryptionBy } from './encryption.ts';
@@ -78,12 +89,13 @@ export interface WriteOptions extends ReadOptions {
 export interface InsertOptions extends WriteOptions {
   /**
    * Statements without placeholders or result sets that run first, in the insert's transaction. If
-   * MySQL refuses them, so is the insert, unless its idempotency key is already stored.
+   * MySQL refuses them, the insert fails, unless its idempotency key is already stored.
    */
   readonly guard?: string;
   /**
-   * An earlier call with this key may have stored the row. The key is then looked up first, so that it
-   * does not fail a transaction that other inserts share. The result is the same either way.
+   * Set this if an earlier call with the same key may have stored the row. The key is then looked
+   * up first, so that a duplicate key does not fail a batch of other inserts. The result is the
+   * same either way.
    */
   readonly isRetry?: boolean;
 }
@@ -103,7 +115,7 @@ const CHANGED = { affectedRows: 'ROW_COUNT()', insertId: 'LAST_INSERT_ID()' };
  */
 export const connect = (options: ClientOptions): Client => new Client(options);
 
-/** Milliseconds until the members are asked again when none has answered a read. */
+/** Delay before a read is retried when no member has responded, in milliseconds. */
 const READ_PAUSE_MS = 50;
 
 /** Reads from any member that is up to date, and writes to the primary, each write exactly once. */
@@ -279,7 +291,9 @@ export class Client {
     await Promise.all([this.topology.stop(), this.#purge]);
   }
 
-  /** Gives a write the client's deadline, unless the caller has set a limit. */
+  /**
+   * Runs a write with the caller's signal, or with the client's default timeout if there is none.
+   */
   async #confirmed<T>(
     signal: AbortSignal | undefined,
     work: (limit: AbortSignal) => Promise<Written<T>>,
@@ -304,7 +318,7 @@ const MAX_SETTING = 2 ** 31 - 1;
 
 function checkOptions(options: ClientOptions): void {
   const { members, poolSize, deadlineMs, keepKeysHours, allowPlaintext = false } = options;
-  // The text "false" from an environment variable would allow it.
+  // The string "false" from an environment variable is truthy, and would allow plaintext.
   if (typeof allowPlaintext !== 'boolean')
     throw new InvalidInput(
       `allowPlaintext: expected true or false, not ${JSON.stringify(allowPlaintext)}`,

@@ -38,28 +38,32 @@ async function id(): Promise<unknown> {
   return sets[0]?.[0]?.['id'];
 }
 
-test('one packet of several statements gives the rows of each', LIMIT, async () => {
+test('a multi-statement packet returns one result set per SELECT', LIMIT, async () => {
   const sql = 'SELECT ? AS a; DO 0; SELECT ? AS b UNION ALL SELECT ?';
   const { sets } = await pool.run(sql, ["it's", 1, null], { deadlineMs: 2000 });
   assert.deepEqual(sets, [[{ a: "it's" }], [{ b: 1 }, { b: null }]]);
   assert.deepEqual((await run('SELECT 1 AS a WHERE FALSE')).sets, [[]]);
 });
 
-test('a wait for a promotion ends with the epoch row, or at once after it', LIMIT, async () => {
-  const status = await askStatus(pool, 2000);
-  assert.ok(status);
-  await waitForPromotion(pool, status, { waitMs: 10, deadlineMs: 20_000 });
-  const limits = { waitMs: 60_000, deadlineMs: 20_000 };
-  const waiting = waitForPromotion(pool, status, limits);
-  const waiters = "SELECT 1 FROM information_schema.processlist WHERE info LIKE 'DO IF(@epoch%'";
-  await waitFor('the wait', async () => (await run(waiters)).sets[0]?.length === 1);
-  using sql = await member.connect('operator');
-  await sql.query('UPDATE holdfast_operator.epoch SET epoch = epoch + 1');
-  await waiting;
-  await waitForPromotion(pool, status, limits);
-});
+test(
+  'waitForPromotion returns when the epoch changes, or immediately if it already has',
+  LIMIT,
+  async () => {
+    const status = await askStatus(pool, 2000);
+    assert.ok(status);
+    await waitForPromotion(pool, status, { waitMs: 10, deadlineMs: 20_000 });
+    const limits = { waitMs: 60_000, deadlineMs: 20_000 };
+    const waiting = waitForPromotion(pool, status, limits);
+    const waiters = "SELECT 1 FROM information_schema.processlist WHERE info LIKE 'DO IF(@epoch%'";
+    await waitFor('the wait', async () => (await run(waiters)).sets[0]?.length === 1);
+    using sql = await member.connect('operator');
+    await sql.query('UPDATE holdfast_operator.epoch SET epoch = epoch + 1');
+    await waiting;
+    await waitForPromotion(pool, status, limits);
+  },
+);
 
-test('connections use autocommit, whatever its global value', LIMIT, async () => {
+test('connections use autocommit even if it is globally off', LIMIT, async () => {
   using sql = await member.connect('operator');
   await sql.query('SET GLOBAL autocommit = OFF');
   try {
@@ -69,14 +73,14 @@ test('connections use autocommit, whatever its global value', LIMIT, async () =>
   }
 });
 
-test('a connection is used again, but not after an error', LIMIT, async () => {
+test('reuses a connection, except after an error', LIMIT, async () => {
   const first = await id();
   assert.equal(await id(), first);
   await assert.rejects(run("START TRANSACTION; SIGNAL SQLSTATE '45000'"), { errno: 1644 });
   assert.notEqual(await id(), first);
 });
 
-test('a statement that hangs ends at its deadline, and its connection with it', LIMIT, async () => {
+test('a hanging statement times out, and its connection is closed', LIMIT, async () => {
   await assert.rejects(run('SELECT SLEEP(10)', 150), {
     name: 'DeadlineError',
     message: /mysql-0 did not complete within 150 ms; its outcome is unknown/,
@@ -84,7 +88,7 @@ test('a statement that hangs ends at its deadline, and its connection with it', 
   assert.deepEqual((await run('SELECT 1 AS a')).sets, [[{ a: 1 }]]);
 });
 
-test('the server itself ends a SELECT that takes too long', LIMIT, async () => {
+test('the server aborts a SELECT that exceeds selectMs', LIMIT, async () => {
   open({ size: 1 }, 100);
   const all = 'information_schema.collations';
   const long = `SELECT COUNT(*) FROM ${all} a, ${all} b, ${all} c, ${all} d`;
@@ -115,7 +119,7 @@ test('a call that finds no free connection waits for one within its deadline', L
   assert.deepEqual(order, [1, 2, 3, 4]);
 });
 
-test('a frozen member costs a deadline, not more, also for new connections', LIMIT, async () => {
+test('statements to a frozen member time out, on open and on new connections', LIMIT, async () => {
   await run('SELECT 1');
   await member.freeze();
   try {
@@ -127,24 +131,28 @@ test('a frozen member costs a deadline, not more, also for new connections', LIM
   await waitFor('an answer again', async () => (await run('SELECT 1')).sets.length === 1);
 });
 
-test('a login that outlasts its caller serves the next one', LIMIT, async (t) => {
-  const gone = new AbortController();
-  let logins = 0;
-  const relay = createServer((client) => {
-    logins += 1;
-    // The caller gives up when the client has responded to the server's greeting.
-    client.once('data', () => gone.abort(new Error('gone')));
-    pipeline(client, connect(member.port, member.host), client, () => undefined);
-  }).listen(0, '127.0.0.1');
-  t.after(() => relay.close());
-  await once(relay, 'listening');
-  open({ size: 1 }, 0, { host: '127.0.0.1', port: (relay.address() as AddressInfo).port });
-  await assert.rejects(run('DO 0', 20_000, gone.signal), /gone/);
-  await run('DO 0', 20_000);
-  assert.equal(logins, 1);
-});
+test(
+  'a login that completes after its caller aborted is reused by the next caller',
+  LIMIT,
+  async (t) => {
+    const gone = new AbortController();
+    let logins = 0;
+    const relay = createServer((client) => {
+      logins += 1;
+      // The caller gives up when the client has responded to the server's greeting.
+      client.once('data', () => gone.abort(new Error('gone')));
+      pipeline(client, connect(member.port, member.host), client, () => undefined);
+    }).listen(0, '127.0.0.1');
+    t.after(() => relay.close());
+    await once(relay, 'listening');
+    open({ size: 1 }, 0, { host: '127.0.0.1', port: (relay.address() as AddressInfo).port });
+    await assert.rejects(run('DO 0', 20_000, gone.signal), /gone/);
+    await run('DO 0', 20_000);
+    assert.equal(logins, 1);
+  },
+);
 
-test('an idle connection that the server ends is not used again', LIMIT, async () => {
+test('does not reuse an idle connection that the server has closed', LIMIT, async () => {
   let lost = 0;
   open({ size: 2, onLost: () => (lost += 1) });
   const first = await id();
@@ -156,7 +164,10 @@ test('an idle connection that the server ends is not used again', LIMIT, async (
   assert.notEqual(await id(), first);
 });
 
-/** What this machine lacks for a second network namespace. Any other setup error fails the test. */
+/**
+ * Names the missing prerequisite for creating a network namespace, if any. Any other setup error
+ * fails the test.
+ */
 function missingPrerequisite(): string | undefined {
   if (process.platform !== 'linux') return 'needs Linux network namespaces';
   if (process.getuid?.() !== 0) return 'needs root';
@@ -171,8 +182,8 @@ function missingPrerequisite(): string | undefined {
 
 const NAMESPACES = { ...LIMIT, skip: missingPrerequisite() };
 
-// Else a later statement would wait in one.
-test('idle connections to a machine that lost its power are given up', NAMESPACES, async (t) => {
+// Otherwise a later statement would hang on a dead connection.
+test('closes idle connections to a machine that has lost power', NAMESPACES, async (t) => {
   const machine = await startMachine(member.port);
   t.after(machine.end);
   let lost = 0;

@@ -24,7 +24,7 @@ export interface Target {
   /** Default schema. */
   readonly database?: string;
   readonly encryption?: Encryption | undefined;
-  /** Time limit that the server itself sets to each SELECT, in milliseconds. Default: none. */
+  /** Server-side timeout for each SELECT, in milliseconds. Default: none. */
   readonly selectMs?: number;
   /** The server refuses every write in these sessions. */
   readonly readOnly?: boolean;
@@ -45,11 +45,11 @@ const SETTINGS = [
   "transaction_isolation='READ-COMMITTED'",
   "time_zone='+00:00'",
   `sql_mode='${SQL_MODE.join()}'`,
-  // Seconds. After a burst the server closes the connections that are not used any more.
+  // In seconds. Lets the server close connections that stay idle after a burst.
   'wait_timeout=120',
   // Seconds. A client that freezes while it reads a result must not keep its transaction open.
   'net_write_timeout=3',
-  // Seconds. A statement that waits longer for a row waits for a commit that hangs.
+  // In seconds. A longer wait for a row lock means that the lock holder's commit is hanging.
   'innodb_lock_wait_timeout=1',
 ].join(', ');
 
@@ -68,8 +68,9 @@ export class Session {
 
   /**
    * Connects and logs in.
-   * @param onLost called once when the connection ends by itself, not by {@link destroy}
-   * @param lateMs how long a login that the server has begun continues after the signal
+   * @param onLost called once when the connection is lost, but not after {@link destroy}
+   * @param lateMs how long the login may continue after the signal aborts, provided that the server
+   * has sent its greeting
    * @throws the driver's error, or the signal's reason
    */
   static open(
@@ -113,7 +114,7 @@ export class Session {
     }
   }
 
-  /** True once nothing can be sent any more. */
+  /** Whether the connection is lost or closed. */
   get lost(): boolean {
     return this.#lost;
   }
@@ -137,7 +138,10 @@ export class Session {
     return results;
   }
 
-  /** The server closes the connection on a packet that is too large, which looks like a crash. */
+  /**
+   * Fills in the placeholders and checks the size. The server would close the connection on an
+   * oversized packet, which looks like a crash.
+   */
   #format(sql: string, values: readonly unknown[]): string {
     let packet: string;
     try {
@@ -154,7 +158,7 @@ export class Session {
   }
 
   /**
-   * Asks a question that is asked again and again: it is prepared once, which halves its cost.
+   * Runs a frequently repeated query as a prepared statement, which halves its cost.
    * @returns the first row. After {@link destroy} the promise never settles
    * @throws the driver's error
    */
@@ -167,7 +171,7 @@ export class Session {
     });
   }
 
-  /** Closes the connection at once. The server may still carry out what it was sent. */
+  /** Closes the connection immediately. The server may still execute statements already sent. */
   destroy(): void {
     this.#lost = true;
     cutOff(this.#connection);
@@ -189,22 +193,22 @@ const connectTo = ({ member, user, password, database, encryption }: Target): Co
     jsonStrings: true,
     supportBigNumbers: true,
     flags: ['-LOCAL_FILES', '-FOUND_ROWS'],
-    // The limit ends the attempt; the driver's own timer must not come first.
+    // The caller's signal limits the attempt, so the driver's own timeout must not expire first.
     connectTimeout: 60_000,
-    // An idle connection to a machine that is gone is given up after 15 s. Else a later statement
-    // would wait in it.
+    // TCP keepalive closes an idle connection to a dead machine after 15 s. Otherwise a later
+    // statement would hang on that connection.
     enableKeepAlive: true,
     keepAliveInitialDelay: 5000,
   });
 
-/** Limits of one round trip. */
+/** Timeout and cancellation for one round trip. */
 export interface RunOptions {
   /**
    * Timeout in milliseconds, including the wait for a connection. When it expires, the connection
    * is closed.
    */
   readonly deadlineMs: number;
-  /** Aborted: the connection is closed, and the promise rejects with the signal's reason. */
+  /** On abort, the connection is closed and the promise rejects with the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
@@ -217,22 +221,22 @@ export interface MemberPool {
    * @throws the driver's error (`errno`, `code`), DeadlineError, or the signal's reason
    */
   run(sql: string, values: readonly unknown[], options: RunOptions): Promise<Results>;
-  /** The same for work that needs several statements on one connection. */
+  /** Like {@link run}, for work that needs several round trips on one connection. */
   lend<T>(options: RunOptions, work: (session: Pick<Session, 'send'>) => Promise<T>): Promise<T>;
 }
 
 export interface PoolOptions {
-  /** Connections at most. Further round trips wait for one, within their deadline. */
+  /** Maximum number of connections. Further callers wait for a free one until their timeout. */
   readonly size: number;
-  /** Called when the server ends an idle connection: the first sign of a member's death. */
+  /** Called when the server closes an idle connection, often the first sign that it has died. */
   readonly onLost?: () => void;
-  /** Extends each `deadlineMs`. */
+  /** Adds an allowance for network latency to each `deadlineMs`. */
   readonly latency?: Latency;
   /** Called with the duration of each successful login. */
   readonly onLogin?: (ms: number) => void;
 }
 
-/** The connection that was used last is used first, so that the others can time out. */
+/** A connection pool that reuses connections in LIFO order, so that surplus ones can time out. */
 export class Pool implements MemberPool {
   #target: Target;
   readonly #options: PoolOptions;
@@ -240,7 +244,7 @@ export class Pool implements MemberPool {
   #idle: Session[] = [];
   #closed = false;
   #size: number;
-  /** Connections that are lent or being opened. */
+  /** The number of connections that are in use or being opened. */
   #busy = 0;
 
   constructor(target: Target, options: PoolOptions) {
@@ -286,7 +290,10 @@ export class Pool implements MemberPool {
     }
   }
 
-  /** A login that outlasts its caller serves the next one, for whom a new one would be as slow. */
+  /**
+   * Opens a connection. If the caller aborts, the login continues and its connection joins the
+   * pool, because a new login would be just as slow for the next caller.
+   */
   async #open(signal: AbortSignal): Promise<Session> {
     const startedAt = performance.now();
     const login = Session.open(this.#target, signal, (lost) => this.#onLost(lost), LATE_LOGIN_MS);
@@ -311,7 +318,7 @@ export class Pool implements MemberPool {
     this.#places.release();
   }
 
-  /** For new connections. The open ones stay. */
+  /** Sets the password for new connections. Open connections are unaffected. */
   setPassword(password: string): void {
     this.#target = { ...this.#target, password };
   }
@@ -338,6 +345,6 @@ export class Pool implements MemberPool {
   }
 }
 
-/** For one or more statements on a member. */
+/** Creates the timeout for statements on a member. It aborts with a DeadlineError. */
 export const statementDeadline = ({ name }: Member, ms: number, signal?: AbortSignal): Deadline =>
   new Deadline(ms, () => new DeadlineError(`A statement on ${name}`, ms), signal);

@@ -8,8 +8,8 @@ const socketOf = (connection: Connection): Socket =>
 export const wasGreeted = (connection: Connection): boolean => socketOf(connection).bytesRead > 0;
 
 /**
- * Closes a connection and its socket at once. The driver alone says goodbye and goes on reading, so
- * a frozen member would keep the socket open.
+ * Closes a connection and destroys its socket immediately. The driver only half-closes the socket
+ * and keeps reading, so a frozen member would keep it open.
  */
 export function cutOff(connection: Connection): void {
   connection.destroy();

@@ -19,7 +19,7 @@ const clusters = await Promise.all(
 const [plain, secure] = clusters.flatMap(({ members }) => members) as [TestMember, TestMember];
 after(() => Promise.all(clusters.map(({ stop }) => stop())));
 
-/** Connects as the supervisor, whom a closed member lets in. */
+/** Connects with the supervisor account, which can log in while the member is in offline mode. */
 function open(
   { name, adminPort: port }: TestMember,
   host: string,
@@ -37,7 +37,7 @@ async function cipher(session: Session): Promise<unknown> {
   return (await session.ask("SHOW SESSION STATUS LIKE 'Ssl_cipher'"))?.['Value'];
 }
 
-test('connections are encrypted, where the authority is the right one', LIMIT, async () => {
+test('connects with TLS, and rejects a certificate from another CA', LIMIT, async () => {
   const session = await open(secure, 'localhost', authority.certificate);
   assert.match(String(await cipher(session)), /^TLS_AES/);
   session.destroy();
@@ -45,7 +45,7 @@ test('connections are encrypted, where the authority is the right one', LIMIT, a
 });
 
 test(
-  'allowPlaintext accepts a member without TLS only if its host never had any',
+  'allowPlaintext accepts a member without TLS only if its host has never offered TLS',
   LIMIT,
   async () => {
     const allowed = { allowPlaintext: true };
@@ -57,7 +57,7 @@ test(
   },
 );
 
-test('reads and writes name the missing TLS and its remedy', LIMIT, async (t) => {
+test('read and write errors explain that TLS is missing and how to fix it', LIMIT, async (t) => {
   const db = clientOf([`127.0.0.1:${plain.port}`], { ca: authority.certificate, deadlineMs: 500 });
   t.after(() => db.close());
   await waitFor('a failed poll', async () => db.topology.lastError !== undefined);
@@ -66,7 +66,7 @@ test('reads and writes name the missing TLS and its remedy', LIMIT, async (t) =>
   await assert.rejects(db.write('DELETE FROM t'), { code: 'HOLDFAST_WRITE_UNCONFIRMED', message });
 });
 
-test('an idle session notices the end of its member', LIMIT, async () => {
+test('an idle TLS session detects that its member was killed', LIMIT, async () => {
   const { promise: lost, resolve } = Promise.withResolvers<void>();
   const session = await open(secure, 'localhost', authority.certificate, { onLost: resolve });
   await secure.kill('SIGKILL');
@@ -75,13 +75,13 @@ test('an idle session notices the end of its member', LIMIT, async () => {
   await secure.start();
 });
 
-test('another certificate ends no connection, and leaves no transaction', LIMIT, async () => {
+test('reloading the certificate keeps connections open and creates no GTID', LIMIT, async () => {
   const session = await open(secure, 'localhost', authority.certificate);
   renew('elsewhere');
   await session.send('ALTER INSTANCE RELOAD TLS');
   assert.match(String(await cipher(session)), /^TLS_AES/);
   assert.equal((await session.ask('SELECT @@gtid_executed AS executed'))?.['executed'], '');
   session.destroy();
-  // New connections get the new one, whose name is wrong.
+  // New connections get the new certificate, which has the wrong host name.
   await assert.rejects(open(secure, 'localhost', authority.certificate), /altnames/);
 });

@@ -1,17 +1,17 @@
 import type { ConnectionOptions, SslOptions } from 'mysql2';
 import { TlsRequired } from './errors.ts';
 
-/** How connections are encrypted. One object serves all: the driver keeps TLS sessions for it. */
+/** TLS settings. Share one object among connections: the driver caches TLS sessions per object. */
 export interface Encryption {
   readonly ssl: Pick<SslOptions, 'ca' | 'verifyIdentity' | 'ecdhCurve'>;
   /** Accepts a host that offers no TLS, until this process has had a TLS connection to it. */
   readonly allowPlaintext: boolean;
 }
 
-/** mysql2: the server does not offer TLS. It has sent nothing by then. */
+/** mysql2's error code for a server without TLS. At that point the client has sent nothing. */
 export const NO_TLS = 'HANDSHAKE_NO_SSL_SUPPORT';
 
-/** How this process reaches each host. `tls` is final. */
+/** The transport that this process uses for each host. An entry never changes back from `tls`. */
 const transports = new Map<string, 'tls' | 'plaintext'>();
 
 /**
@@ -24,13 +24,13 @@ export function encryptionBy(ca: string, { allowPlaintext = false } = {}): Encry
 }
 
 /**
- * Without TLS, the password is encrypted with a key that the server sends. That hides it from a
- * listener, but not from somebody who can change packets.
+ * Without TLS, the password is encrypted with a public key that the server sends. That protects it
+ * from eavesdropping, but not from an attacker who can alter packets.
  */
 export const driverOptions = (encryption: Encryption | undefined): ConnectionOptions =>
   encryption === undefined ? { allowPublicKeyRetrieval: true } : { ssl: encryption.ssl };
 
-/** What verifies a member that is reached under another address, such as a forwarded port. */
+/** Settings to verify a member that is reached at another address, such as a forwarded port. */
 export interface TlsPeer {
   /** CA certificates (PEM). */
   readonly ca: string;
@@ -39,8 +39,9 @@ export interface TlsPeer {
 }
 
 /**
- * For a connection whose `stream` the caller opens. The driver then only verifies `host`.
- * @param peer undefined: no encryption
+ * Driver options for a connection whose `stream` the caller opens. The driver then uses `host` only
+ * to verify the certificate.
+ * @param peer undefined disables encryption
  */
 export const streamOptions = (peer: TlsPeer | undefined): ConnectionOptions =>
   peer === undefined
@@ -48,10 +49,10 @@ export const streamOptions = (peer: TlsPeer | undefined): ConnectionOptions =>
     : { host: peer.name, ...driverOptions(encryptionBy(peer.ca)) };
 
 /**
- * Connects with TLS. A server's greeting is not authenticated, so its claim to have no TLS counts
- * only where the caller has allowed plaintext.
- * @param connect makes one attempt
- * @throws TlsRequired; what `connect` throws
+ * Connects with TLS. The server greeting is not authenticated, so a greeting without TLS causes a
+ * fallback to plaintext only if the caller has allowed that.
+ * @param connect makes one connection attempt
+ * @throws TlsRequired, or the error from `connect`
  */
 export async function encrypted<T>(
   host: string,

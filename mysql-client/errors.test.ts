@@ -7,7 +7,7 @@ const kinds = (numbers: readonly number[], sqlState = 'HY000'): readonly string[
   ...new Set(numbers.map((errno) => classify(error({ errno, code: 'ER', sqlState })))),
 ];
 
-test('an error says whether to try again, and where', () => {
+test('classifies MySQL errors by whether and where to retry', () => {
   assert.deepEqual(kinds([1205, 1213]), ['contended']);
   assert.deepEqual(kinds([1053, 1290, 1836, 3032, 1792, 3101, 1040]), ['leaving']);
   assert.deepEqual(kinds([1203, 1226], '42000'), ['leaving']);
@@ -25,14 +25,14 @@ test('an error says whether to try again, and where', () => {
   assert.equal(classify('nonsense'), 'unexpected');
 });
 
-test('the refusal of a trigger is final, unlike a key that was deleted meanwhile', () => {
+test("does not retry a trigger's SIGNAL, but retries if the idempotency key was just purged", () => {
   const signalled = (message: string): string =>
     classify(Object.assign(new Error(message), { errno: 1644, sqlState: '45000' }));
   assert.equal(signalled('Sold out'), 'refused');
   assert.equal(signalled('The key was deleted in this moment; try again'), 'contended');
 });
 
-test('a connection that broke, or gave no answer in time, is a member that leaves', () => {
+test("classifies a lost connection or a timeout as 'leaving'", () => {
   assert.equal(classify(error({ code: 'PROTOCOL_CONNECTION_LOST', fatal: true })), 'leaving');
   assert.equal(classify(error({ code: 'ECONNREFUSED', errno: -111 })), 'leaving');
   assert.equal(classify(new DeadlineError('A statement', 10)), 'leaving');

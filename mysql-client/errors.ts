@@ -1,8 +1,11 @@
-/** What an error says about the attempt that it ended. */
+/** The category of an error, which determines whether and where to retry. */
 export type Failure =
-  /** Another transaction was in the way. The member is well. */
+  /** The attempt conflicted with another transaction. The member is healthy. */
   | 'contended'
-  /** The member is shutting down, read-only, offline, full or gone: look for the primary again. */
+  /**
+   * The member is shutting down, read-only, offline, out of connections or unreachable. The client
+   * must find the primary again.
+   */
   | 'leaving'
   /** The member is no longer the primary: another one has been found. */
   | 'superseded'
@@ -13,7 +16,7 @@ export type Failure =
    * duplicate, a foreign key. Trying again is useless.
    */
   | 'refused'
-  /** Nothing that a failover explains. Tried again, and logged as an error. */
+  /** An error that a failover does not explain. It is logged, and the attempt is retried. */
   | 'unexpected';
 
 const CONTENDED = new Set([
@@ -26,7 +29,7 @@ const CONTENDED = new Set([
 
 /** MySQL's error when a trigger or a procedure refuses something with SIGNAL. */
 const ER_SIGNAL_EXCEPTION = 1644;
-/** The message of the only one that asks for another attempt: see once.ts. */
+/** The message of the only SIGNAL error that is retried. See once.ts. */
 export const KEY_DELETED = 'The key was deleted in this moment; try again';
 
 const LEAVING = new Set([
@@ -52,7 +55,7 @@ const LEAVING = new Set([
   2013, // gone away, lost (client library numbers)
   3032, // ER_SERVER_OFFLINE_MODE
   3100,
-  3101, // before_commit hook of a plugin, rolled back by it
+  3101, // a plugin's before_commit hook failed or rolled the transaction back
   3169, // ER_SESSION_WAS_KILLED
   4031, // ER_CLIENT_INTERACTION_TIMEOUT
 ]);
@@ -64,7 +67,7 @@ const UNREADY = new Set([
   1305, // ER_SP_DOES_NOT_EXIST
 ]);
 
-/** The server is in trouble, and the statement is not to blame. */
+/** Error numbers for faults of the server rather than of the statement. */
 const SERVER_FAULTS = new Set([
   1004,
   1005,
@@ -115,7 +118,7 @@ const LOST = new Set([
   'ERR_STREAM_WRITE_AFTER_END',
 ]);
 
-/** What the driver and this package put on their errors. */
+/** The properties that mysql2 and this package set on errors. */
 export interface DriverError extends Error {
   readonly errno?: number;
   readonly code?: string;
@@ -149,7 +152,7 @@ export class InvalidInput extends TypeError {
 export class TlsRequired extends Error {
   override name = 'TlsRequired';
   readonly code = 'HOLDFAST_TLS_REQUIRED';
-  /** The connection is closed, as after the driver's errors with this property. */
+  /** Follows mysql2, where `fatal` means that the connection is closed. */
   readonly fatal = true;
   constructor(host: string, options: ErrorOptions) {
     super(
@@ -161,11 +164,11 @@ export class TlsRequired extends Error {
   }
 }
 
-/** Waiting does not help against this cause, so the message of a timeout includes it. */
+/** Appends a TlsRequired cause to a timeout's message, because a longer timeout would not help. */
 const withRefusal = (message: string, { cause }: ErrorOptions): string =>
   cause instanceof TlsRequired ? `${message}. ${cause.message}` : message;
 
-/** Reads an error of a statement. A member that does not answer in time counts as leaving. */
+/** Classifies a statement's error. A timeout counts as `leaving`. */
 export function classify(error: unknown): Failure {
   if (!(error instanceof Error)) return 'unexpected';
   if (error instanceof Superseded) return 'superseded';
@@ -183,7 +186,9 @@ export function classify(error: unknown): Failure {
   return isAboutStatement && !isServerFault ? 'refused' : 'unexpected';
 }
 
-/** Whether trying the same statement again is useless. Its transaction is still open. */
+/**
+ * Whether retrying the statement is pointless. After such an error the transaction is still open.
+ */
 export const isRefusal = (error: unknown): boolean => classify(error) === 'refused';
 
 /** The idempotency key belongs to a different write. Nothing was changed. */

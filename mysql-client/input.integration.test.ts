@@ -6,8 +6,8 @@ import { type TestMember, startMembers } from '../proof/harness/servers.ts';
 import type { Transaction } from './index.ts';
 import { applyMigrations, clientOf } from './testing/client.ts';
 
-// Unusual tables, values and statements. A call that is retried until its deadline ends with
-// Unconfirmed or Unavailable, so the name of an error shows that it came at once.
+// Tests unusual tables, values and statements. A call that is retried until its timeout fails with
+// Unconfirmed or Unavailable, so any other error shows that the call failed immediately.
 
 const LIMIT = { timeout: 60_000 };
 const INVALID = { name: 'InvalidInput' };
@@ -59,20 +59,27 @@ const inTransaction = (sql: string, values?: readonly unknown[]): Promise<unknow
   db.transaction((tx) => tx.query(sql, values));
 const LETTERS = ['a', 'b', 'c', 'd', 'e'];
 
-test('concurrent inserts get their own ids when some bring one', LIMIT, async () => {
-  assert.equal(await idOf('note', { id: 100, body: 'first' }), 100);
-  const given = [null, null, 50, null, 0, undefined, '60', null];
-  const ids = await Promise.all(
-    given.map((id, index) => idOf('note', { id, body: `row ${index}` })),
-  );
-  assert.deepEqual([ids[2], ids[6]], [50, 60]);
-  for (const [index, id] of ids.entries())
-    assert.equal(await value(operator, 'SELECT body FROM note WHERE id = ?', [id]), `row ${index}`);
-  const again = (): Promise<unknown> =>
-    db.insert('note', { ID: 900 }, { once: '900' }).then(({ result }) => result);
-  assert.deepEqual([await again(), await again()], [{ id: 900 }, { id: 900 }]);
-  await assert.rejects(db.insert('note', { id: 900 }), { errno: 1062 });
-});
+test(
+  'concurrent inserts return the right ids when some specify an explicit id',
+  LIMIT,
+  async () => {
+    assert.equal(await idOf('note', { id: 100, body: 'first' }), 100);
+    const given = [null, null, 50, null, 0, undefined, '60', null];
+    const ids = await Promise.all(
+      given.map((id, index) => idOf('note', { id, body: `row ${index}` })),
+    );
+    assert.deepEqual([ids[2], ids[6]], [50, 60]);
+    for (const [index, id] of ids.entries())
+      assert.equal(
+        await value(operator, 'SELECT body FROM note WHERE id = ?', [id]),
+        `row ${index}`,
+      );
+    const again = (): Promise<unknown> =>
+      db.insert('note', { ID: 900 }, { once: '900' }).then(({ result }) => result);
+    assert.deepEqual([await again(), await again()], [{ id: 900 }, { id: 900 }]);
+    await assert.rejects(db.insert('note', { id: 900 }), { errno: 1062 });
+  },
+);
 
 for (const [table, column] of [
   ['generated_key', 'my_row_id'],
@@ -124,7 +131,7 @@ test('equal inserts into a table without a key return their own rows', LIMIT, as
   assert.equal(tokens.toSorted().join(), stored);
 });
 
-test('ids beyond 2^53 keep their digits', LIMIT, async () => {
+test('ids beyond 2^53 do not lose precision', LIMIT, async () => {
   assert.deepEqual(await Promise.all([idOf('big', {}), idOf('big', {}), idOf('big', {})]), [
     '9007199254740993',
     '9007199254740994',
@@ -136,7 +143,7 @@ test('ids beyond 2^53 keep their digits', LIMIT, async () => {
   assert.deepEqual(result, { affectedRows: 1, insertId: '9007199254741000' });
 });
 
-test('insert refuses a row that it cannot identify, and spares its batch', LIMIT, async () => {
+test('insert refuses a row that it cannot identify, without failing the batch', LIMIT, async () => {
   await assert.rejects(db.insert('token', {}), INVALID);
   const calls = await Promise.allSettled(LETTERS.map((body) => idOf('chosen', { body })));
   const outcomes = await Promise.all(
@@ -151,7 +158,7 @@ test('insert refuses a row that it cannot identify, and spares its batch', LIMIT
   await assert.rejects(db.insert('mysql.user', {}), { errno: 1142 });
 });
 
-test('insert follows a table whose key changes', LIMIT, async () => {
+test("insert adapts when the table's primary key changes", LIMIT, async () => {
   await migrate('create', ['CREATE TABLE evolving (body TEXT)']);
   assert.equal(await idOf('evolving', { body: 'keyless' }), undefined);
   await migrate('add a key', ['ALTER TABLE evolving ADD n INT AUTO_INCREMENT PRIMARY KEY']);
@@ -189,7 +196,7 @@ test('read refuses writes in any form', LIMIT, async () => {
   assert.equal(await total(), 0);
 });
 
-test('read accepts what only looks like a write', LIMIT, async () => {
+test('read accepts read-only statements that resemble writes', LIMIT, async () => {
   interface One {
     readonly one: number;
   }

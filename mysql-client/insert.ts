@@ -39,39 +39,40 @@ export interface Insert {
   readonly claim: Claim;
   /** An SQL condition that finds the new row. Default: by a generated `id`. */
   readonly where?: string | undefined;
-  /** Statements that run before it. */
+  /** Statements that run before the INSERT, in the same transaction. */
   readonly guard?: string | undefined;
 }
 
-/** As the caller asks for it. By default it returns the row's key. */
+/** An insert as the caller passes it. Without `returning`, the result is the row's key. */
 type Requested = Pick<Insert, 'table' | 'row' | 'claim' | 'guard'> & {
   readonly returning: Returning | undefined;
   readonly isRetry?: boolean;
 };
 
-type Answer = Written<unknown>;
+type InsertResult = Written<unknown>;
 
 /**
- * Inserts that come at the same time share a transaction: a commit is expensive, since the replicas
- * must acknowledge it, and a row is cheap. Only inserts do. An UPDATE may have to wait for a row
- * lock, and its neighbours would wait too.
+ * Batches concurrent inserts into shared transactions. A commit is expensive because replicas must
+ * acknowledge it, while an extra row is cheap. Other writes are not batched: an UPDATE may wait for
+ * a row lock, which would delay the whole batch.
  */
 export class Inserts {
   readonly #writer: Writer;
-  readonly #batches = new WeakMap<Primary, Map<string, Batches<Insert, Answer>>>();
-  /** By table. An entry is dropped when an error suggests that the table has changed. */
+  readonly #batches = new WeakMap<Primary, Map<string, Batches<Insert, InsertResult>>>();
+  /** Caches each table's key. An entry is dropped when an error suggests a schema change. */
   readonly #keys = new Map<string, Promise<TableKey>>();
 
   constructor(writer: Writer) {
     this.#writer = writer;
   }
 
-  async insert(requested: Requested, signal: AbortSignal): Promise<Answer> {
+  async insert(requested: Requested, signal: AbortSignal): Promise<InsertResult> {
     const { table, row, claim } = requested;
     let triedIn = 0;
     let misses = 0;
     return this.#writer.untilDone(async (attempt) => {
-      // An attempt that failed may still hold the lock of its key: neighbours would wait for it, too.
+      // A failed attempt on this primary may still lock the idempotency key. Retry outside a batch,
+      // so that other inserts do not wait for that lock.
       const isRetry = triedIn === attempt.primary.epoch;
       triedIn = attempt.primary.epoch;
       const key = await unlessAborted(this.#keyOf(table, attempt.primary), signal).catch(
@@ -87,9 +88,9 @@ export class Inserts {
       const generated = generatedColumn(key, row);
       try {
         if (key.keyless !== undefined) {
-          // No error would reveal that the table has got a key.
+          // Do not cache a keyless table, because no error would reveal that a key was added.
           this.#keys.delete(table);
-          // A miss means that a value was not stored as given.
+          // After a miss, search without the given values, because MySQL stored one differently.
           const write = toKeylessWrite(insert, key.keyless, misses === 0 ? row : {});
           return await this.#writer.execute(write, attempt);
         }
@@ -101,7 +102,8 @@ export class Inserts {
           ? this.#alone(insert, attempt)
           : this.#batchesFor(insert, generated, attempt.primary).add(insert, signal));
       } catch (error) {
-        // Without its row an insert has no result, which the procedure reports as a deleted key.
+        // If the new row is not found, the result is NULL, which the procedure reports as
+        // KEY_DELETED.
         const isMiss = (error as Error | undefined)?.message === KEY_DELETED;
         if (isMiss) misses += 1;
         if (isMiss || classify(error) === 'unready') this.#keys.delete(table);
@@ -135,18 +137,18 @@ export class Inserts {
     return key;
   }
 
-  /** Rows go together when they are for the same columns of the same table. */
+  /** Returns the batcher for inserts with the same table, columns, `returning` and guard. */
   #batchesFor(
     { table, row, returning, guard }: Insert,
     generated: string,
     primary: Primary,
-  ): Batches<Insert, Answer> {
+  ): Batches<Insert, InsertResult> {
     const shape = JSON.stringify([table, generated, Object.keys(row), returning, guard]);
-    const known = this.#batches.get(primary) ?? new Map<string, Batches<Insert, Answer>>();
+    const known = this.#batches.get(primary) ?? new Map<string, Batches<Insert, InsertResult>>();
     this.#batches.set(primary, known);
     const batches =
       known.get(shape) ??
-      new Batches<Insert, Answer>(
+      new Batches<Insert, InsertResult>(
         {
           alone: (one, signal) => this.#alone(one, { primary, signal }),
           together: (inserts) => this.#together(inserts, quoted(generated), { primary }),
@@ -158,17 +160,20 @@ export class Inserts {
     return batches;
   }
 
-  /** In a transaction that it shares with no other. */
-  #alone(insert: Insert, attempt: Attempt): Promise<Answer> {
+  /** Executes an insert in its own transaction. */
+  #alone(insert: Insert, attempt: Attempt): Promise<InsertResult> {
     return this.#writer.execute(toWrite(insert), attempt);
   }
 
-  /** Inserts whose keys are known already are taken out, and answered one by one. */
+  /**
+   * Executes a batch. Inserts whose idempotency key is already stored are taken out of the batch
+   * and replayed individually.
+   */
   async #together(
     inserts: readonly Insert[],
     id: string,
     attempt: Attempt,
-  ): Promise<readonly (Answer | Promise<Answer>)[]> {
+  ): Promise<readonly (InsertResult | Promise<InsertResult>)[]> {
     try {
       return await this.#inOneTransaction(inserts, id, attempt);
     } catch (error) {
@@ -190,29 +195,30 @@ export class Inserts {
     return inserts.filter(({ claim }) => {
       const hexes = keysOf(claim).map((key) => key.toString('hex').toUpperCase());
       const isNew = !hexes.some((hex) => known.has(hex));
-      // The next one with this key repeats this one.
+      // A later insert with the same key in this batch is a replay of this one.
       for (const hex of hexes) known.add(hex);
       return isNew;
     });
   }
 
   /**
-   * Inserts all rows with one statement, and all keys with another. The ids of one `INSERT` follow
-   * each other without a gap (MySQL's manual, "AUTO_INCREMENT Handling in InnoDB"), so each row is
-   * found by its place. If a trigger chose an id instead, a place is empty and the batch fails.
+   * Inserts all rows with one statement, and all idempotency keys with another. One `INSERT`
+   * generates consecutive ids (MySQL manual, "AUTO_INCREMENT Handling in InnoDB"), so each row is
+   * found by its offset from LAST_INSERT_ID(). If a trigger chose an id instead, that row is not
+   * found and the batch fails.
    * @param id the quoted AUTO_INCREMENT column, for which no row has a value
    */
   async #inOneTransaction(
     inserts: readonly Insert[],
     id: string,
     attempt: Attempt,
-  ): Promise<readonly Answer[]> {
+  ): Promise<readonly InsertResult[]> {
     const [first] = inserts;
     if (first === undefined) return [];
     this.#writer.options.events.sent?.(inserts.length);
     const { table, row, returning, guard } = first;
     const result = toJsonObject(returning);
-    // In the order of their keys: two batches that take the same locks must not block each other.
+    // Sort the keys, so that two batches with overlapping keys cannot deadlock.
     const keys = inserts
       .flatMap(({ claim }, place) =>
         keysOf(claim).map((key) => [key, claim.request, place] as const),
@@ -257,7 +263,7 @@ const toKeylessWrite = (
   expected: Insert['row'],
 ): Write => withKeylessResult(toWrite(insert), before(guard), { ...insert, columns, expected });
 
-/** An insert that shares its transaction with no other. */
+/** Converts an insert into a single, unbatched write. */
 export const toWrite = ({
   table,
   row,

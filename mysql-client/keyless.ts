@@ -4,7 +4,7 @@ import { type Returning, toJsonObject } from './once.ts';
 import type { Write } from './retry.ts';
 import { type Column, quoted, valueOf } from './table-key.ts';
 
-/** What is needed to read a new row from a table without a key. */
+/** Describes how to find a newly inserted row in a table without a key. */
 export interface KeylessLookup {
   readonly table: string;
   readonly columns: readonly Column[];
@@ -16,7 +16,7 @@ export interface KeylessLookup {
 /** Replaces the transaction that has just begun with one that does not see concurrent writes. */
 const SNAPSHOT = 'ROLLBACK; SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION';
 
-/** Compares the values that MySQL does not round or convert. */
+/** Builds a WHERE condition from the expected values that MySQL does not round or convert. */
 function narrowing({ columns, expected }: KeylessLookup): string {
   const conditions = columns.flatMap(({ name, type }) => {
     const value = valueOf(expected, name);
@@ -30,12 +30,13 @@ function narrowing({ columns, expected }: KeylessLookup): string {
 }
 
 /**
- * Gives an INSERT into a table without a key its result, which is NULL if the row is not found.
+ * Extends an INSERT into a table without a key so that it returns a result, or NULL if the new row
+ * is not found.
  *
- * The given values do not identify the row: an older one may have them too, with other defaults.
- * But within one snapshot, the XOR of the hashes of all rows changes by the hash of the new row.
- * `SELECT … INTO` takes no locks, unlike a subquery in another statement.
- * @param guard statements that run first, with their semicolon
+ * The inserted values do not identify the row: an older row may have the same values, but differ in
+ * its default columns. Within one snapshot, however, the XOR of all row hashes changes by exactly
+ * the hash of the new row. `SELECT … INTO` takes no locks, unlike a subquery in another statement.
+ * @param guard statements that run first, including their final semicolon
  */
 export function withKeylessResult(insert: Write, guard: string, lookup: KeylessLookup): Write {
   const { table, columns, returning } = lookup;

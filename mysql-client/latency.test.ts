@@ -8,7 +8,7 @@ function graceAfter(...samples: readonly number[]): number {
   return latency.graceMs;
 }
 
-test('prompt responses and a single pause extend no timeout', () => {
+test('fast responses and a single stall do not extend timeouts', () => {
   assert.equal(graceAfter(5, 100, 90, 80), 0);
   assert.equal(graceAfter(5, 900, 60_000, 5), 0);
 });
@@ -18,6 +18,6 @@ test('repeated slow responses extend timeouts, up to a limit', () => {
   assert.equal(graceAfter(5000, 5000, 5000), 8000);
 });
 
-test('timeouts return to normal after 40 prompt responses', () => {
+test('timeouts return to normal after 40 fast responses', () => {
   assert.equal(graceAfter(900, 900, 900, ...Array.from({ length: 40 }, () => 5)), 0);
 });

@@ -1,8 +1,11 @@
 /** About ten seconds of polls. */
 const SAMPLES = 40;
-/** One pause of either side delays a poll and a login, and says nothing about the next ones. */
+/**
+ * The number of slowest samples to ignore. A single stall of the client or the server delays one
+ * poll and one login, but does not predict further delays.
+ */
 const OUTLIERS = 2;
-/** Polls and logins are faster on a machine that has enough CPU. */
+/** On a machine with enough CPU, polls and logins take less time than this. */
 const HEALTHY_MS = 100;
 /** A statement, or the burst of work in a failover, costs several times as much as a poll. */
 const FACTOR = 8;
@@ -19,7 +22,7 @@ export class Latency {
   readonly #samples: number[] = [];
   #graceMs = 0;
 
-  /** To be added to a timeout. It is 0 for a member that responds promptly. */
+  /** The extra time to add to a timeout. It is 0 for a member that responds promptly. */
   get graceMs(): number {
     return this.#graceMs;
   }

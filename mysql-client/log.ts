@@ -22,16 +22,16 @@ export const SILENT: Log = {
 };
 
 /**
- * Logs each missing table or column, once. A call that needs one is repeated, since a migration may
- * be about to make it. Without this warning a misspelled name would look like a slow database.
+ * Warns once about each missing table or column. Such calls are retried, because a migration may be
+ * about to create it. Without the warning, a misspelled name would look like a slow database.
  */
 export function warnOfMissing(log: Log): (error: unknown) => void {
-  const said = new Set<string>();
+  const logged = new Set<string>();
   return (error) => {
     if (classify(error) !== 'unready') return;
     const { message } = error as Error;
-    if (said.has(message)) return;
-    said.add(message);
+    if (logged.has(message)) return;
+    logged.add(message);
     log.warn({ err: error }, `${message}. Retrying, because a migration may be pending`);
   };
 }

@@ -21,7 +21,7 @@ const { members, stop } = await startMembers({ count: 3 });
 after(stop);
 const [first, second, third] = members as readonly [TestMember, TestMember, TestMember];
 
-/** Migrates as one of several processes does. */
+/** Runs the migrations with a new client, as a separate process would. */
 async function run(migrations = MIGRATIONS): Promise<void> {
   const db = clientOf(members);
   try {
@@ -38,29 +38,33 @@ async function history(member: TestMember): Promise<readonly string[]> {
   return rows.map(({ name }) => String(name));
 }
 
-test('of several processes one migrates, as soon as there is a primary', LIMIT, async () => {
-  const all = Promise.all([run(), run(), run()]);
-  await openReplication(members);
-  await all;
-  assert.deepEqual(await history(first), NAMES);
-  await run();
-  assert.deepEqual(await history(first), NAMES);
-  // As after a failover between the last statement and the note that it is done.
-  await first.run(`DELETE FROM ${database}.migration WHERE name = 'one'`);
-  await run();
-  assert.deepEqual(await history(first), NAMES);
-  const mistake = [{ name: 'three', statements: ['ALTER TABLE oen ADD COLUMN three INT NULL'] }];
-  await assert.rejects(run(mistake), {
-    code: 'HOLDFAST_MIGRATION_FAILED',
-    message: /^The migration three failed: .*oen' doesn't/,
-  });
-});
+test(
+  'concurrent clients apply each migration once, as soon as there is a primary',
+  LIMIT,
+  async () => {
+    const all = Promise.all([run(), run(), run()]);
+    await openReplication(members);
+    await all;
+    assert.deepEqual(await history(first), NAMES);
+    await run();
+    assert.deepEqual(await history(first), NAMES);
+    // Simulate a failover after the migration's last statement but before it was recorded.
+    await first.run(`DELETE FROM ${database}.migration WHERE name = 'one'`);
+    await run();
+    assert.deepEqual(await history(first), NAMES);
+    const mistake = [{ name: 'three', statements: ['ALTER TABLE oen ADD COLUMN three INT NULL'] }];
+    await assert.rejects(run(mistake), {
+      code: 'HOLDFAST_MIGRATION_FAILED',
+      message: /^The migration three failed: .*oen' doesn't/,
+    });
+  },
+);
 
-test('a failover in the middle of the migrations is gone through', LIMIT, async () => {
+test('migrations resume on the new primary after a failover', LIMIT, async () => {
   const replicas = await Promise.all([second, third].map((member) => member.connect('operator')));
   const statements = Array.from({ length: 20 }, (_, index) => create(`two_${index}`));
   const migrated = run([...MIGRATIONS, { name: 'two', statements }]);
-  // The third statement or so hangs: nobody acknowledges any more.
+  // With no replica to acknowledge commits, the migration hangs at about its third statement.
   await Promise.all(replicas.map((replica) => replica.query('STOP REPLICA IO_THREAD')));
   await first.kill('SIGKILL');
   await promote(second, [third], 2);

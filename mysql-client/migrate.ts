@@ -24,19 +24,19 @@ export interface MigrateOptions {
   readonly signal: AbortSignal;
 }
 
-/** Milliseconds for connecting. */
+/** Connection timeout. */
 const CONNECT_MS = 2000;
-/** Milliseconds for the list of migrations that are done. */
+/** Timeout for listing the applied migrations. */
 const LIST_MS = 1000;
 const NO_SUCH_TABLE = 1146;
 
 const DONE = new Set([
-  1060, // ER_DUP_FIELDNAME: the column is there
-  1061, // ER_DUP_KEYNAME: the index is there
-  1091, // ER_CANT_DROP_FIELD_OR_KEY: it is gone
+  1060, // ER_DUP_FIELDNAME: the column already exists
+  1061, // ER_DUP_KEYNAME: the index already exists
+  1091, // ER_CANT_DROP_FIELD_OR_KEY: the column or index is already dropped
 ]);
 
-/** What this package needs in the database. */
+/** The client's own migration, which creates the idempotency key table and the procedure. */
 const OWN: Migration = { name: 'mysql-client-2', statements: SCHEMA };
 
 const HISTORY = `CREATE TABLE IF NOT EXISTS migration (
@@ -58,8 +58,8 @@ const left = (
 };
 
 /**
- * Whether all migrations are done, by whichever process. Needs only the SELECT privilege.
- * @returns undefined when no primary says so within a second
+ * Whether all migrations are applied, by any process. Needs only the SELECT privilege.
+ * @returns undefined when no primary responds within one second
  */
 export async function isMigrated(
   migrations: readonly Migration[],
@@ -76,9 +76,9 @@ export async function isMigrated(
 }
 
 /**
- * Brings the schema up to date through the current primary. The first process does it; others
- * wait and find nothing to do. After a failover it goes on where it was.
- * @throws Error that names the migration that cannot be done; the signal's reason
+ * Applies pending migrations on the current primary. A lock lets one process migrate while the
+ * others wait. After a failover, the work resumes on the new primary.
+ * @throws MigrationFailed, which names the migration; the signal's reason
  */
 export const migrate = (migrations: readonly Migration[], options: MigrateOptions): Promise<void> =>
   options.writer.untilDone(
@@ -129,7 +129,7 @@ async function migrateOn(
   ): Promise<readonly Row[]> => {
     const results = await unlessAborted(session.send(sql, values), superseded).catch(
       (error: DriverError) =>
-        // A failover came before the note that the migration is done.
+        // The statement already ran, but a failover occurred before the migration was recorded.
         DONE.has(error.errno ?? 0) ? undefined : failed(what, error, signal),
     );
     return results?.sets[0] ?? [];
@@ -149,15 +149,18 @@ async function migrateOn(
       log.info({ migration: name, member: member.name }, 'Migration applied');
     }
   } finally {
-    // Ends the session, and the lock with it.
+    // Closing the session releases the migration lock.
     session.destroy();
   }
 }
 
-/** After these another attempt may succeed. */
+/** Transient failures, after which a retry may succeed. */
 const PASSING: readonly Failure[] = ['contended', 'leaving', 'superseded'];
 
-/** @throws Final when another attempt would fail, too */
+/**
+ * Rethrows a transient error unchanged.
+ * @throws Final when a retry would also fail
+ */
 function failed(what: string, error: unknown, signal: AbortSignal): never {
   signal.throwIfAborted();
   if (PASSING.includes(classify(error))) throw error;

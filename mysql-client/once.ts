@@ -9,17 +9,17 @@ import type { Primary, Topology } from './topology.ts';
 import { isRawSql } from './values.ts';
 
 /**
- * How a write is done exactly once.
+ * Exactly-once writes.
  *
- * Each write is one transaction that ends with {@link commitOnce}. Its procedure claims the key and
- * commits. When the key is taken, it rolls everything back and answers with the result of the first
- * attempt.
+ * Each write is one transaction that ends with {@link commitOnce}, whose stored procedure inserts
+ * the idempotency key and commits. If the key already exists, the procedure rolls everything back
+ * and returns the result of the first attempt.
  *
- * Each outcome commits something of its own: a repeated write counts its repetitions. So no answer
- * is given before the replicas have acknowledged a commit, and a deposed primary gives none.
+ * Every outcome commits a change: a replay increments a counter. So no result is returned before
+ * the replicas have acknowledged a commit, and a deposed primary cannot return one.
  */
 
-/** Creates the table of keys and the procedure. Every statement may run again. */
+/** Creates the idempotency key table and the procedure. Every statement is idempotent. */
 export const SCHEMA: readonly string[] = [
   `CREATE TABLE IF NOT EXISTS idempotency_key (
     key_hash BINARY(32) NOT NULL PRIMARY KEY,
@@ -69,14 +69,15 @@ export const SCHEMA: readonly string[] = [
 ];
 
 /**
- * Begins a transaction. When the client freezes, the server ends the connection after three
- * seconds of silence, and the row locks with it.
+ * Begins a transaction. If the client freezes, the server closes the connection after three idle
+ * seconds, which releases the row locks.
  */
 export const BEGIN = 'SET wait_timeout = 3, last_insert_id = 0; START TRANSACTION';
 
 /**
- * The last statement of a packet that commits. Its success is part of the confirmation: a server
- * that is being stopped reports a commit that no replica has, but executes nothing after it.
+ * The last statement of a packet that commits. The write is confirmed only if this also succeeds: a
+ * server that is shutting down can report success for a commit that no replica has, but it executes
+ * nothing after that commit.
  */
 const END = 'SET wait_timeout = 120';
 
@@ -88,7 +89,7 @@ export const commitOnce = ({ epochTable }: Pick<Primary, 'epochTable'>, values: 
   `CALL commit_once_v2(${values}, (
     SELECT epoch FROM ${epochTable} WHERE id = 1 AND server_uuid = @@server_uuid)); ${END}`;
 
-/** Names a write and what it asks for, 32 bytes each. */
+/** The SHA-256 hashes of a write's idempotency key and of its request fingerprint. */
 export interface Claim {
   readonly key: Buffer;
   /** A second key, claimed in the same transaction. */
@@ -98,7 +99,10 @@ export interface Claim {
 
 const sha256 = (text: string): Buffer => hash('sha256', text, 'buffer');
 
-/** JSON has no BigInt, and writes every Set, Map and piece of raw SQL as `{}`. */
+/**
+ * A JSON replacer for fingerprints. Plain JSON rejects a BigInt, and serializes every Set, Map and
+ * raw SQL fragment as `{}`.
+ */
 function distinguishable(_: string, value: unknown): unknown {
   if (typeof value === 'bigint') return `${value}`;
   if (value instanceof Set || value instanceof Map) return [...value];
@@ -106,9 +110,9 @@ function distinguishable(_: string, value: unknown): unknown {
 }
 
 /**
- * @param once the caller's key; without one the write gets a key of its own
- * @param request all that must be the same when the key is
- * @throws InvalidInput for a key that different writes would share by accident
+ * @param once the caller's idempotency key. Default: a random key
+ * @param request the fingerprint, which must be identical whenever the key is reused
+ * @throws InvalidInput for a key that different writes could share by accident
  */
 export function claim(once: string | undefined, request: unknown, alias?: string): Claim {
   return {
@@ -126,7 +130,7 @@ function hashKey(key: unknown, option: string): Buffer {
   );
 }
 
-/** The keys that a write claims. If both are stored already, the first one's result counts. */
+/** The keys that a write claims. If both are already stored, the result of the first key wins. */
 export const keysOf = ({ key, alias }: Claim): readonly Buffer[] => (alias ? [key, alias] : [key]);
 
 /** A literal instead of a placeholder: the caller may have passed more values than it uses. */
@@ -159,10 +163,10 @@ export interface Written<T> {
   readonly position: Position;
 }
 
-/** What a packet gave that ended with {@link commitOnce}. */
+/** The results of a packet that ended with {@link commitOnce}. */
 export interface Commit {
   readonly sets: Results['sets'];
-  /** The procedure's answer. */
+  /** The row that the stored procedure returned. */
   readonly row: Row;
   readonly position: Position;
 }
@@ -179,7 +183,7 @@ export function readCommit({ sets, gtid }: Results, { serverUuid, pool }: Primar
   return { sets, row, position: { epoch: Number(row['epoch']), serverUuid, n } };
 }
 
-/** SQL expressions by the names under which the result has their values. */
+/** Maps each property name of the result to an SQL expression. */
 export type Returning = Readonly<Record<string, string>>;
 
 /** `{ id: 'id' }` → `JSON_OBJECT('id', id)`. */
@@ -188,21 +192,23 @@ export const toJsonObject = (returning: Returning): string =>
     .map(([name, sql]) => `${escape(name)}, ${sql}`)
     .join(', ')})`;
 
-/** Keys that are deleted in one transaction: few, so that no writer waits. */
+/** Maximum number of keys deleted per transaction. It is small, so that writers are not blocked. */
 const PURGED_AT_ONCE = 500;
-/** Milliseconds until the next ones are, when there may be more and when there are none. */
+/** Delay before the next purge, depending on whether more expired keys may remain. */
 const PURGE_PAUSE_MS = { more: 50, none: 60_000 };
 
 export interface PurgeOptions {
   readonly topology: Topology;
-  /** Hours for which a key is kept. */
+  /** Retention of idempotency keys, in hours. */
   readonly keepHours: number;
   readonly log: Log;
-  /** Aborted: the purge ends. */
+  /** Stops the purge loop. */
   readonly signal: AbortSignal;
 }
 
-/** Deletes old keys until the signal is aborted. What fails is left to the next time. */
+/**
+ * Deletes expired keys until the signal is aborted. A failed DELETE is retried in the next round.
+ */
 export async function purgeKeys({ topology, keepHours, log, signal }: PurgeOptions): Promise<void> {
   const sql = `DELETE FROM idempotency_key WHERE created_at < NOW() - INTERVAL ? HOUR
     ORDER BY created_at LIMIT ${PURGED_AT_ONCE}`;

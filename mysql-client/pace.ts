@@ -1,31 +1,38 @@
 /** How often a client polls the members, in milliseconds. */
 export const PACE = {
-  /** Between two questions to a member while all is well. */
+  /** Poll interval while the cluster is healthy. */
   calm: 250,
-  /** The same while nobody reads. An answer counts for a second, so the next read need not wait. */
+  /**
+   * Poll interval while there are no reads. A poll result is valid for one second, so the next read
+   * still does not have to wait.
+   */
   idle: 500,
-  /** The same while the primary is slow: it may be lost, or the machine may just be busy. */
+  /** Poll interval while the primary is slow, because it has failed or is merely busy. */
   slow: 100,
   /**
-   * Shortest and longest pause while there is no primary. Random in between, so that many
-   * processes do not ask at the same moment.
+   * Minimum and maximum poll interval while there is no primary. The jitter keeps processes from
+   * polling in lockstep.
    */
   hurry: [25, 50],
-  /** One wait on a replica for its promotion, which replaces the pause. */
+  /** Duration of one long poll that waits for a replica's promotion, in place of the interval. */
   promotion: 100,
-  /** First pause for a member that has committed its epoch row and is about to accept writes. */
+  /**
+   * Initial poll interval for a member that has committed its epoch row and is about to accept
+   * writes.
+   */
   opening: 2,
   /**
-   * Least pause after a failed poll, as a multiple of its duration. Each one costs a new login, and
-   * on an overloaded machine the handshakes of all clients would starve the failover.
+   * Minimum delay after a failed poll, as a multiple of that poll's duration. Each failure costs a
+   * new login, and on an overloaded machine the handshakes of all clients would starve the failover
+   * of CPU.
    */
   backoff: 2,
-  /** For one answer. */
+  /** Timeout of one poll. */
   answer: 1000,
-  /** How long a suspicion keeps the pace up. */
+  /** How long faster polling continues after a member was reported slow or failed. */
   suspicion: 2000,
-  /** How long after the last read the pace stays calm. */
+  /** How long after the last read the interval changes from `calm` to `idle`. */
   reading: 5000,
-  /** Between two counts of the clients that share a member. */
+  /** Interval for counting the clients that share a member's `max_connections`. */
   share: 2000,
 } as const;

@@ -23,7 +23,7 @@ test('positions are ordered by epoch, then by number', () => {
   assert.deepEqual(ordered.toReversed().sort(comparePositions), ordered);
 });
 
-test('the highest number of a server is found in a GTID set as MySQL writes it', () => {
+test("finds a server's highest untagged transaction number in a GTID set", () => {
   const set = `${A}:1-5:11-18:27,\n${B}:1-3:9`;
   assert.equal(highestNumber(set, A), 27);
   assert.equal(highestNumber(set, B), 9);
@@ -35,12 +35,12 @@ test('the highest number of a server is found in a GTID set as MySQL writes it',
   assert.equal(highestNumber('', A), 0);
 });
 
-test('a position names the GTID of its write; before the first there is none', () => {
+test("gtidOf returns a position's GTID, or an empty string before the first write", () => {
   assert.equal(gtidOf({ epoch: 7, serverUuid: A, n: 0 }), '');
   assert.equal(gtidOf({ epoch: 7, serverUuid: A, n: 12 }), `${A}:12`);
 });
 
-test('tagged transactions order positions that have the same number', () => {
+test('positions with the same number are ordered by their count of tagged transactions', () => {
   const at = { epoch: 1, serverUuid: A, n: 5 };
   assert.ok(comparePositions({ ...at, tagged: 1 }, at) > 0);
   assert.ok(comparePositions({ ...at, tagged: 900 }, { ...at, n: 6 }) < 0);

@@ -12,7 +12,7 @@ export interface Position {
   readonly tagged?: number;
 }
 
-/** Before every write. */
+/** A position that precedes every write. */
 export const LOWEST: Position = { epoch: 0, serverUuid: '', n: 0 };
 
 /** @returns negative when a precedes b, 0 when they are equal, positive when a follows b */
@@ -23,7 +23,7 @@ export const comparePositions = (a: Position, b: Position): number =>
 export const withTagged = (position: Position, tagged: number): Position =>
   tagged === 0 ? position : { ...position, tagged };
 
-/** What a member that has this write has, as `WAIT_FOR_EXECUTED_GTID_SET` takes it. */
+/** The position's GTID, for `WAIT_FOR_EXECUTED_GTID_SET`. Empty before the first write. */
 export const gtidOf = ({ serverUuid, n }: Position): string =>
   n === 0 ? '' : `${serverUuid}:${n}`;
 
@@ -37,7 +37,7 @@ export function highestNumber(set: string, serverUuid: string): number {
   return Number(numbers.split(/[:-]/).at(-1));
 }
 
-/** What follows a server's UUID in a GTID set. */
+/** Returns the text that follows a server's UUID in a GTID set. */
 const partOf = (set: string, serverUuid: string): string =>
   set
     .split(',')
@@ -76,7 +76,7 @@ const DASH = 0x2d;
 const ZERO = 0x30;
 const COLON = 0x3a;
 
-/** Untagged transactions leave this part of a set unchanged. */
+/** Memoizes the last count. Untagged transactions do not change the tagged part of a GTID set. */
 let lastCounted = { text: '', count: 0 };
 
 /**

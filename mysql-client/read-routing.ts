@@ -15,9 +15,9 @@ import { READ_MS, type Topology } from './topology.ts';
 
 /** Seconds that a member may take to catch up with a position. */
 const CATCH_UP_S = 0.1;
-/** Milliseconds after which the next member is asked too: the first may hang. */
+/** Delay before a read is also sent to the next member (a hedged read), in case the first hangs. */
 const HEAD_START_MS = 500;
-/** The same when no primary has answered for a while. */
+/** The hedging delay when no primary has responded for a while. */
 const SHORT_HEAD_START_MS = 50;
 
 const ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION = 1792;
@@ -62,7 +62,7 @@ export class Reader {
    * @param latest skips the position check on a member that is known to have reached this one
    * @throws Unavailable when no member responds in time; the driver's error for invalid SQL
    */
-  upTo(position: Position, request: Question, latest = position): Promise<Found> {
+  upTo(position: Position, query: Question, latest = position): Promise<Found> {
     const primary = this.#topology.primary()?.pool;
     const others = primary ? this.#topology.replicas() : this.#topology.lastResort();
     this.#turn += 1;
@@ -70,7 +70,7 @@ export class Reader {
     const members = [other, primary].filter((member) => member !== undefined);
     const attempts = members.map((member) => () => {
       const source = member === primary ? 'primary' : 'replica';
-      return ask(member, request, { position, latest, isNeeded: true, source });
+      return readFrom(member, query, { position, latest, isNeeded: true, source });
     });
     return this.#firstOf(attempts, HEAD_START_MS);
   }
@@ -80,19 +80,19 @@ export class Reader {
    * `position`. The rows may be stale.
    * @throws as {@link upTo}
    */
-  anyhow(position: Position, request: Question): Promise<Found> {
+  anyhow(position: Position, query: Question): Promise<Found> {
     const primary = this.#topology.primary()?.pool;
     const members = [...this.#topology.lastResort(), ...(primary ? [primary] : [])];
     const attempts = [true, false].flatMap((isNeeded) =>
       members.map(
         (member) => () =>
-          ask(member, request, { position, latest: position, isNeeded, source: 'replica' }),
+          readFrom(member, query, { position, latest: position, isNeeded, source: 'replica' }),
       ),
     );
     return this.#firstOf(attempts, SHORT_HEAD_START_MS);
   }
 
-  /** Gives the first answer. The next attempt begins when one fails or is slow. */
+  /** Returns the first successful result. Starts the next attempt when one fails or is slow. */
   async #firstOf(attempts: readonly (() => Promise<Found>)[], headStartMs: number): Promise<Found> {
     const begun: Promise<Found>[] = [];
     for (const attempt of attempts) {
@@ -124,13 +124,16 @@ const POSITION = `SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ${CATCH_UP_S}) AS isLate,
   @@global.gtid_executed AS executed`;
 
 /**
- * The last position that each connection has reported. It holds for the connection, not for the
- * member: a member may come back with less data, but no connection survives that.
+ * The last position that each connection has reported. It is tracked per connection, not per
+ * member, because a member can restart with less data, and a restart closes all connections.
  */
 const reported = new WeakMap<object, Position>();
 
-/** The member's position is read before the rows, so that these never lack anything before it. */
-async function ask(
+/**
+ * Runs a query on one member. The member's position is read first, so the rows reflect every write
+ * up to that position.
+ */
+async function readFrom(
   pool: MemberPool,
   { sql, values, signal }: Question,
   { position, latest, isNeeded, source }: AsOf,
@@ -148,12 +151,13 @@ async function ask(
     const n = Math.max(position.n, highestNumber(String(executed), serverUuid));
     const tagged = countTaggedIn(String(executed), serverUuid);
     const reached = withTagged({ epoch, serverUuid, n }, tagged);
-    // A count names no GTID to wait for, so a member that lacks tagged transactions fails at once.
+    // Tagged transactions are only counted, so there is no GTID to wait for. A member that lacks
+    // some of them fails immediately.
     if (Number(isLate) === 0 && tagged >= (position.tagged ?? 0)) reported.set(session, reached);
     else if (isNeeded) return undefined;
     return { rows: sets.slice(1).at(-1) ?? [], position: reached, source };
   });
-  // An error inside `lend` would close a good connection.
+  // Thrown here, because an error inside `lend` would close a healthy connection.
   if (!found) throw new Error(`${pool.member.name} has not applied ${gtidOf(position)} yet`);
   return found;
 }

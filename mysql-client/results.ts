@@ -10,7 +10,7 @@ export type Row = Readonly<Record<string, unknown>>;
 export interface Results {
   /** The rows of every statement that returns rows, in order. */
   readonly sets: readonly (readonly Row[])[];
-  /** Rows that the last statement without rows changed. */
+  /** The number of rows changed by the last statement that has no result set. */
   readonly affectedRows: number;
   /** `uuid:n` of the transaction that the packet committed; absent when it committed none. */
   readonly gtid?: string;
@@ -22,8 +22,9 @@ interface Header {
 }
 
 /**
- * mysql2 gives one result as it is. It gives several as an array, beside an array of their fields,
- * in which a statement without rows has none.
+ * Normalizes mysql2's results. The driver returns a single result directly, and several results as
+ * an array. In that case `fields` is a parallel array, with undefined for each statement that has
+ * no result set.
  */
 export function readResults(result: unknown, fields: unknown): Results {
   const several =

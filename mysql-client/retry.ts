@@ -17,13 +17,13 @@ import {
 import type { Primary, Topology } from './topology.ts';
 import { fromJson } from './values.ts';
 
-/** Milliseconds for one statement on the primary. */
+/** Timeout for one statement on the primary. */
 export const STATEMENT_MS = 3000;
-/** Milliseconds after which the other members are asked whether one of them is the primary now. */
+/** When a statement takes longer than this, all members are polled to detect a new primary. */
 const SLOW_MS = 200;
 /**
- * Shortest and longest pause between two attempts, in milliseconds. The second attempt comes at
- * once, since there is often another primary already.
+ * Minimum and maximum delay between attempts. The first retry is immediate, because a new primary
+ * often exists already.
  */
 const PAUSE_MS = [25, 50] as const;
 
@@ -43,19 +43,19 @@ export interface WriterOptions {
   readonly events: WriteEvents;
 }
 
-/** One try. */
+/** One attempt at a write, on a specific primary. */
 export interface Attempt {
   readonly primary: Primary;
   /** Aborted when the caller gives up. */
   readonly signal?: AbortSignal;
 }
 
-/** The error is the write's outcome: no further attempt can change it. */
+/** Wraps an error that must not be retried. Its `cause` is thrown to the caller. */
 export class Final extends Error {
   override name = 'Final';
 }
 
-/** Takes writes to the primary until one has confirmed them. */
+/** Sends writes to the current primary, and retries them until a primary confirms them. */
 export class Writer {
   readonly options: WriterOptions;
   readonly #warnOfMissing: (error: unknown) => void;
@@ -77,7 +77,7 @@ export class Writer {
     let failure: unknown;
     try {
       for (let attempts = 0; ; attempts += 1) {
-        // The first failure is mostly a dead primary: its successor is tried without a pause.
+        // The first failure usually means a dead primary, so try its successor without delay.
         if (attempts > 1) await systemClock.sleep(between(PAUSE_MS), signal);
         const attempt = { primary: await topology.waitForPrimary(signal), signal };
         const done = await work(attempt).then(
@@ -98,7 +98,10 @@ export class Writer {
     }
   }
 
-  /** @throws unless another attempt may succeed */
+  /**
+   * Records a retryable failure.
+   * @throws if the error is final or the caller has aborted
+   */
   #checkRetry(error: unknown, { primary, signal }: Attempt): void {
     if (error instanceof Final) throw error.cause;
     signal?.throwIfAborted();
@@ -106,9 +109,9 @@ export class Writer {
   }
 
   /**
-   * Lends `work` a connection to the primary, and takes it back when a newer primary is found: the
-   * search goes on while a statement hangs, not after it.
-   * @param deadlineMs for all of it
+   * Runs `work` on a connection to the primary, and aborts it when a newer primary is found.
+   * Primary discovery continues while a statement hangs, instead of waiting for its timeout.
+   * @param deadlineMs timeout for the whole call
    */
   async onPrimary<T>(
     { primary, signal }: Attempt,
@@ -132,9 +135,9 @@ export class Writer {
   }
 
   /**
-   * Sends one packet that ends with {@link commitOnce}. A connection without a commit is closed.
-   * It is kept if only the caller gives up: closing it cannot recall the packet, and on a busy
-   * server the next login would make the retry time out too.
+   * Sends one packet that ends with {@link commitOnce}, and closes the connection if it does not
+   * commit. If the caller merely aborts, the connection stays open: closing it cannot recall the
+   * packet, and on a busy server the new login would make the retry time out too.
    */
   async commit(
     { primary, signal }: Attempt,
@@ -166,14 +169,15 @@ export class Writer {
   }
 
   /**
-   * Makes an error the outcome of a write, unless an earlier attempt was done: its own row may be
-   * what is in the way now, and its result counts. The error may also rest on rows that no replica
-   * has, so it counts only after a commit on the same primary was acknowledged.
+   * Confirms an error as the final outcome of a write. If an earlier attempt committed, this
+   * returns that attempt's result instead, because its row may be the cause of the error. The error
+   * may also depend on rows that no replica has, so it is reported only after a commit on the same
+   * primary was acknowledged.
    * @throws Final
    */
   async confirmRefusal<T>(error: unknown, attempt: Attempt, claim: Claim): Promise<Written<T>> {
-    // If an earlier attempt was done, this finds its result. If not, it inserts a row under a random
-    // key, only to have a commit that a replica acknowledges.
+    // If an earlier attempt committed, this finds its result. Otherwise it inserts a row with a
+    // random key, only to produce a commit that a replica must acknowledge.
     const first = `SELECT key_hash FROM idempotency_key
       WHERE key_hash IN (${keysOf(claim).map(hexLiteral).join(', ')})
       ORDER BY key_hash = ${hexLiteral(claim.key)} DESC LIMIT 1`;
@@ -187,7 +191,7 @@ export class Writer {
     throw new Final('The write failed permanently', { cause: error });
   }
 
-  /** Says that an attempt failed, and has the primary looked at when that may be the reason. */
+  /** Logs and counts a failed attempt, and triggers a poll if the primary may have failed. */
   note(error: unknown, primary: Primary): void {
     const { log, topology, events } = this.options;
     const reason = classify(error);
@@ -201,7 +205,7 @@ export class Writer {
   }
 }
 
-/** Statements that are done once. */
+/** Statements to be applied exactly once. */
 export interface Write {
   readonly sql: string;
   readonly values: readonly unknown[];
@@ -210,13 +214,13 @@ export interface Write {
   readonly claim: Claim;
 }
 
-/** A write with all that makes it a transaction, done once. */
+/** Wraps a write in a transaction that claims its idempotency key and commits. */
 export const toPacket = (
   { sql, values, result, claim }: Write,
   primary: Pick<Primary, 'epochTable'>,
 ): Pick<Write, 'sql' | 'values'> => {
   const end = commitClaim(primary, claim, result);
-  // Lines of their own: the statements may end with a comment.
+  // The line breaks are needed because the caller's SQL may end with a comment.
   return { sql: `${BEGIN};\n${sql.replace(/;\s*$/, '')}\n; ${end}`, values };
 };
 

@@ -6,8 +6,8 @@ import type { Status } from './status.ts';
 const primary = (name: string, epoch: number, change: Partial<Status> = {}): KnownMember => {
   const serverUuid = `uuid-${name}`;
   const row = { number: epoch, serverUuid };
-  const told = { answeredAt: 1000, serverUuid, epochTable: 'epoch', writable: true, epoch: row };
-  return { name, last: { ...told, ...change } };
+  const polled = { answeredAt: 1000, serverUuid, epochTable: 'epoch', writable: true, epoch: row };
+  return { name, last: { ...polled, ...change } };
 };
 const replica = (
   name: string,
@@ -23,7 +23,7 @@ const replica = (
   });
 const silent = (name: string): KnownMember => ({ name });
 
-test('the writable member that its own epoch row names is the primary', () => {
+test('a writable member is the primary if its epoch row has its own server UUID', () => {
   assert.deepEqual(rolesOf([primary('a', 3), replica('b', 'a', 3), replica('c', 'a', 3)], 0), {
     epoch: 3,
     primary: 'a',
@@ -33,12 +33,12 @@ test('the writable member that its own epoch row names is the primary', () => {
   });
 });
 
-test("a writable member with a copy of another primary's epoch row is no primary", () => {
+test("a writable member with a copy of another primary's epoch row is not the primary", () => {
   const copy = primary('b', 3, { epoch: { number: 3, serverUuid: 'uuid-a' } });
   assert.equal(rolesOf([silent('a'), copy, silent('c')], 0).primary, undefined);
 });
 
-test('of two that think they are the primary the higher epoch wins, in any order', () => {
+test('if two members claim to be the primary, the higher epoch wins regardless of their order', () => {
   const old = primary('a', 3);
   const next = primary('b', 4);
   const follower = replica('c', 'b', 4);
@@ -46,7 +46,7 @@ test('of two that think they are the primary the higher epoch wins, in any order
   assert.equal(rolesOf([next, old, follower], 0).primary, 'b');
 });
 
-test('a lower epoch than the highest ever seen is never gone back to', () => {
+test('never accepts a primary whose epoch is below the highest epoch seen', () => {
   const later = rolesOf([primary('a', 3), silent('b'), silent('c')], 4);
   assert.deepEqual([later.primary, later.epoch], [undefined, 4]);
 });
@@ -56,7 +56,7 @@ test('a replica that shows a higher epoch deposes the old primary', () => {
   assert.deepEqual([seen.primary, seen.epoch], [undefined, 4]);
 });
 
-test('a primary is current only for a second after enough members answered', () => {
+test('the primary counts as current for one second after a quorum responded', () => {
   const until = (...members: readonly KnownMember[]): number => rolesOf(members, 0).currentUntil;
   const late = { answeredAt: 1500 };
   assert.equal(until(primary('a', 3, late), replica('b', 'a', 3), silent('c')), 2000);
@@ -74,7 +74,7 @@ const UNREADABLE: Readonly<Record<string, Partial<Status>>> = {
   'it is of another epoch': { epoch: { number: 2, serverUuid: 'uuid-a' } },
 };
 
-test('a replica is read only while it follows the primary closely', () => {
+test('a replica serves reads only while its replication from the primary is healthy', () => {
   const readable = (change: Partial<Status>): readonly string[] =>
     rolesOf([primary('a', 3), replica('b', 'a', 3, change), silent('c')], 0).replicas;
   assert.deepEqual(readable({}), ['b']);
@@ -82,7 +82,7 @@ test('a replica is read only while it follows the primary closely', () => {
     assert.deepEqual(readable(change), [], why);
 });
 
-test('without a primary all members that have its epoch row are read', () => {
+test('without a primary, all members with the latest epoch row serve reads', () => {
   const { channel: _none, ...fenced } = replica('b', 'a', 3).last as Status;
   const back = replica('a', 'a', 3, { channel: { sourceUuid: 'uuid-x', works: true } });
   const behind = replica('c', 'a', 2);

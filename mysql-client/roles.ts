@@ -1,25 +1,28 @@
 import type { Status } from './status.ts';
 
-/** Milliseconds for which a member's answer counts, for {@link Roles.currentUntil}. */
+/** How long a member's poll response stays valid for {@link Roles.currentUntil}. */
 const RESPONSE_MS = 1000;
-/** Milliseconds since a replica last heard from its source. Heartbeats come twice a second. */
+/**
+ * A replica serves reads only if it has received an event or heartbeat from its source within this
+ * time. Heartbeats are sent twice a second.
+ */
 const HEARD_MS = 2000;
 
-/** What is known of one member. */
+/** The last observed state of a member. */
 export interface KnownMember {
   readonly name: string;
-  /** Its last answer; absent after a failed attempt, so that only members that answer count. */
+  /** The last poll result. Absent after a failed poll, so that only reachable members count. */
   readonly last?: Status;
 }
 
-/** Which member is the primary, and which may be read, by name. */
+/** The names of the primary and of the members that may serve reads. */
 export interface Roles {
   /** The highest epoch ever seen. */
   readonly epoch: number;
   readonly primary?: string;
   /**
-   * Until then no newer primary can exist, since enough members have answered lately. Milliseconds
-   * of the clock of {@link Status.respondedAt}.
+   * The time until which no newer primary can exist, because a quorum responded recently. In
+   * milliseconds, on the clock of {@link Status.answeredAt}.
    */
   readonly currentUntil: number;
   /** Members that follow the primary. */
@@ -28,15 +31,15 @@ export interface Roles {
   readonly lastResort: readonly string[];
 }
 
-type CompletedRequest = KnownMember & { readonly last: Status };
+type RespondingMember = KnownMember & { readonly last: Status };
 
 /**
- * Concludes the roles.
+ * Derives the roles from the members' poll results.
  * @param known one entry for each member of the cluster
- * @param epoch the highest epoch seen before; the result's is never lower
+ * @param epoch the highest epoch seen so far. The returned epoch is never lower
  */
 export function rolesOf(known: readonly KnownMember[], epoch: number): Roles {
-  const responded = known.filter((one): one is CompletedRequest => one.last !== undefined);
+  const responded = known.filter((one): one is RespondingMember => one.last !== undefined);
   const highest = Math.max(epoch, ...responded.map(({ last }) => last.epoch.number));
   const primary = responded.find(({ last }) => isPrimary(last, highest));
   const times = responded.map(({ last }) => last.answeredAt).toSorted((a, b) => b - a);
@@ -55,8 +58,9 @@ export function rolesOf(known: readonly KnownMember[], epoch: number): Roles {
 }
 
 /**
- * So many members include at least one of those that acknowledged the last commit, and each new
- * primary's epoch is such a commit. A commit needs ⌊(N−1)/2⌋ replicas beside the primary.
+ * The number of members that always includes at least one that has the last acknowledged commit,
+ * and therefore the epoch row of any new primary. A commit needs ⌊(N−1)/2⌋ replicas in addition to
+ * the primary.
  */
 const quorum = (members: number): number => members - Math.floor((members - 1) / 2);
 
@@ -70,9 +74,10 @@ function follows({ channel, epoch, writable }: Status, primary: Status, highest:
 }
 
 /**
- * It has the last known primary's epoch row, whatever became of its channel since. Members are
- * closed to clients until they were compared, so one that answers may be read. The primary itself
- * is among them while it is the last member with data and takes no writes.
+ * Whether a read-only member has the epoch row of the last known primary, regardless of the state
+ * of its replication channel. Members stay offline until the operator has compared their data, so
+ * any member that responds is safe to read. This includes the primary itself, while it is the last
+ * member with data and accepts no writes.
  */
 const hasLastEpoch = ({ writable, epoch }: Status, highest: number): boolean =>
   !writable && epoch.number === highest;

@@ -2,7 +2,10 @@ import type { Pool } from './connections.ts';
 
 /* Divides a member's `max_connections` among the processes that use the same account. */
 
-/** For replication, administrators, other applications, and processes that have just started. */
+/**
+ * The share of connections reserved for replication, administrators, other applications, and
+ * processes that have just started.
+ */
 const RESERVED_FRACTION = 0.2;
 /** With one connection, a single slow statement would block all others. */
 const MIN_POOL_SIZE = 2;
@@ -16,7 +19,7 @@ SELECT @@max_connections AS maxConnections, COUNT(*) AS clients
 FROM performance_schema.processlist
 WHERE USER = SUBSTRING_INDEX(USER(), '@', 1) AND DB IS NULL`;
 
-/** The size of the read pool and of the write pool with which all clients fit into a member. */
+/** The size of each read pool and write pool that keeps all clients within a member's limit. */
 export function poolShare(maxConnections: number, clients: number): number {
   const each = (maxConnections * (1 - RESERVED_FRACTION)) / Math.max(1, clients);
   return Math.max(MIN_POOL_SIZE, Math.floor((each - 1) / 2));
@@ -34,12 +37,12 @@ export class ConnectionShare {
   #countedAt = -Infinity;
 
   /**
-   * Asks a member for this client's {@link poolShare}.
-   * @returns undefined when it does not tell
+   * Queries a member to compute this client's {@link poolShare}.
+   * @returns undefined when the query fails
    */
   async ask(probe: Pool, deadlineMs: number): Promise<number | undefined> {
     const row = await probe
-      // Caught inside, so that a refusal does not close the probe.
+      // Catch inside `lend`, so that an SQL error does not close the probe connection.
       .lend({ deadlineMs }, (session) => session.ask(CLIENTS).catch(() => undefined))
       .catch(() => undefined);
     if (row === undefined) return undefined;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkStatements } from './statements.ts';
 
-test('finds a refused statement behind comments of any kind', () => {
+test('detects a forbidden statement inside or after any kind of comment', () => {
   for (const sql of [
     '/*!99999 SELECT */ COMMIT',
     '/*!90000 SELECT */ COMMIT',
@@ -13,7 +13,7 @@ test('finds a refused statement behind comments of any kind', () => {
     assert.throws(() => checkStatements(sql, 'write'), /cannot run "COMMIT"/, sql);
 });
 
-test('accepts the harmless forms of refused statements', () => {
+test('accepts the harmless variants of forbidden statements', () => {
   for (const sql of [
     'rollback work to s',
     'CREATE /* a */ TEMPORARY TABLE t (a INT)',
@@ -24,6 +24,6 @@ test('accepts the harmless forms of refused statements', () => {
     assert.doesNotThrow(() => checkStatements(sql, 'write'), sql);
 });
 
-test('leaves strings out of its message', () => {
+test('omits string literals from the error message', () => {
   assert.throws(() => checkStatements("DO 1; set password='secret'", 'read'), /"set password=":/);
 });

@@ -3,9 +3,9 @@ import { DEFAULT_DIALECT, Tokenizer } from '../common/sql/tokenizer.ts';
 import { InvalidInput } from './errors.ts';
 
 /*
- * Refuses statements that would break the client's guarantees. This is no parser: it looks at how
- * each statement begins, and leaves syntax errors to MySQL. Writes that a read hides in a routine
- * or after WITH are refused by MySQL, since the sessions for reads are read-only.
+ * Refuses statements that would break the client's guarantees. This is not a parser: it checks how
+ * each statement begins, and leaves syntax errors to MySQL. If a read hides a write in a routine or
+ * after WITH, MySQL refuses it, because read sessions are read-only.
  */
 
 /** The tokens of a statement in upper case: all those of a SET, otherwise the first few. */
@@ -13,7 +13,10 @@ type Words = readonly string[];
 
 const HEAD_WORDS = 3;
 
-/** A quoted name keeps a backtick before it, since it is no keyword. Values are empty. */
+/**
+ * Normalizes the current token. A quoted identifier keeps a leading backtick, so that it cannot
+ * match a keyword. A literal becomes an empty string.
+ */
 function wordOf(tokens: Tokenizer): string {
   const { kind } = tokens;
   if (kind === 'identifier') return `\`${tokens.name().toUpperCase()}`;
@@ -148,7 +151,10 @@ const IN_WRITES: readonly Rule[] = [
   { pattern: startsWith('CHECK', 'CACHE'), reason: 'it commits implicitly. Use read()' },
 ];
 
-/** The server's version is unknown here. The first of these runs every versioned comment. */
+/**
+ * The server's version is unknown here, so several are checked. Version 999999 executes every
+ * versioned comment.
+ */
 const DIALECTS = [999_999, DEFAULT_DIALECT.version, 80_499].map((version) => ({
   ...DEFAULT_DIALECT,
   version,

@@ -1,31 +1,35 @@
 import type { Pool, Row } from './connections.ts';
 import type { DriverError } from './errors.ts';
 
-/** What a member says of itself. */
+/** The result of polling a member. */
 export interface Status {
-  /** When it said so, in milliseconds of this process's monotonic clock. */
+  /** When the member responded, in milliseconds on this process's monotonic clock. */
   readonly answeredAt: number;
   readonly serverUuid: string;
-  /** Where it has its epoch row. */
+  /** The table that holds the member's epoch row. */
   readonly epochTable: string;
   /** Neither read-only nor offline. */
   readonly writable: boolean;
-  /** Its epoch row. */
+  /** The member's epoch row: the epoch number and the UUID of that epoch's primary. */
   readonly epoch: { readonly number: number; readonly serverUuid: string };
-  /** Its replication channel; absent on a member that has none. */
+  /** The member's replication channel, if it has one. */
   readonly channel?: {
-    /** The member that it follows, or followed last. */
+    /** The UUID of the current or most recent replication source. */
     readonly sourceUuid: string;
     /** The receiver is connected, and the applier runs without an error. */
     readonly works: boolean;
-    /** Milliseconds since it last heard from its source, by its own clock; absent: never. */
+    /**
+     * Time since the last heartbeat or transaction from the source, on the member's own clock.
+     * Absent if there was none.
+     */
     readonly silentMs?: number;
   };
 }
 
 /**
- * The table in which the operator writes who is the primary since when: one row, with `id` 1. The
- * second one is that of version 0.1.0, which may be there until a newer operator promotes a member.
+ * The tables in which the operator records the current epoch and its primary, in one row with `id`
+ * 1. The second table is from version 0.1.0, and may remain until a newer operator promotes a
+ * member.
  */
 const EPOCH_TABLES = ['holdfast_operator.epoch', 'holdfast.epoch'] as const;
 
@@ -43,12 +47,12 @@ LEFT JOIN ${epochTable} e ON e.id = 1
 LEFT JOIN performance_schema.replication_connection_status c ON c.CHANNEL_NAME = ''
 LEFT JOIN performance_schema.replication_applier_status a ON a.CHANNEL_NAME = ''`;
 
-/** Unknown database or table, or no right to look. */
+/** Error numbers for an unknown database or table, or a missing privilege on it. */
 const MISSING = new Set([1044, 1049, 1142, 1146]);
 
 /**
- * Asks a member for its {@link Status}. An offline member refuses the connection.
- * @returns undefined when it has no epoch row, and so cannot be the primary
+ * Polls a member for its {@link Status}. An offline member refuses the connection.
+ * @returns undefined when the member has no epoch row, and so cannot be the primary
  * @throws the driver's error
  */
 export async function askStatus(probe: Pool, deadlineMs: number): Promise<Status | undefined> {
@@ -64,11 +68,17 @@ export async function askStatus(probe: Pool, deadlineMs: number): Promise<Status
   return undefined;
 }
 
-/** Its own first untagged interval, which precedes its tags. Parsing thousands of those is slow. */
+/**
+ * SQL for the first untagged interval of the member's own GTIDs. It omits the tags that follow,
+ * because parsing thousands of them is slow.
+ */
 const OWN_GTIDS = `COALESCE(CONCAT(@@server_uuid, REGEXP_SUBSTR(
   LEFT(SUBSTRING_INDEX(@@global.gtid_executed, @@server_uuid, -1), 50), '^:[0-9-]+')), '')`;
 
-/** The GTID of the member's next own transaction. On a replica, that is its epoch row. */
+/**
+ * SQL for the GTID of the member's next local transaction. On a replica, that transaction writes
+ * the epoch row during a promotion.
+ */
 const NEXT_GTID = `SUBSTRING_INDEX(
   GTID_SUBTRACT(CONCAT(@@server_uuid, ':1-${Number.MAX_SAFE_INTEGER}'), ${OWN_GTIDS}), '-', 5)`;
 

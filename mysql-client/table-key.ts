@@ -16,13 +16,16 @@ export interface TableKey {
   readonly primary: readonly string[];
   /** All columns of a table that has neither a primary key nor an AUTO_INCREMENT column. */
   readonly keyless: readonly Column[] | undefined;
-  /** What an insert returns by default. */
+  /** The default result of an insert into this table. */
   readonly returning: Returning;
 }
 
 export const quoted = (column: string): string => escapeId(column, true);
 
-/** The statements whose results {@link toTableKey} takes. @param table may have its database */
+/**
+ * Returns the SQL whose results {@link toTableKey} parses.
+ * @param table `table` or `database.table`
+ */
 export function describeTable(table: string): string {
   const [name, database] = table.split('.').toReversed();
   const schema = database === undefined ? 'DATABASE()' : escape(database);
@@ -58,13 +61,13 @@ export function toTableKey([columns = [], withoutPrimaryKey = []]: Results['sets
   return { generated, primary, keyless, returning };
 }
 
-/** Column names are case-insensitive. Undefined when the row leaves the value to MySQL. */
+/** Looks up a column case-insensitively. Returns undefined if the value is missing or null. */
 export function valueOf(row: Row, column: string): unknown {
   const name = Object.keys(row).find((key) => key.toLowerCase() === column.toLowerCase());
   return name === undefined ? undefined : (row[name] ?? undefined);
 }
 
-/** The column for which MySQL generates this row's value; undefined when the row has its own. */
+/** The AUTO_INCREMENT column if MySQL generates its value for this row, otherwise undefined. */
 export const generatedColumn = ({ generated }: TableKey, row: Row): string | undefined =>
   generated !== undefined && valueOf(row, generated) === undefined ? generated : undefined;
 

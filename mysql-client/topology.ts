@@ -16,7 +16,7 @@ export interface Primary {
   readonly epochTable: string;
   /** Read-only sessions. */
   readonly pool: MemberPool;
-  /** Connections for writes alone: writes that hang must not keep reads waiting. */
+  /** A separate pool for writes, so that hanging writes do not block reads. */
   readonly writes: Pick<Pool, 'use' | 'run'>;
 }
 
@@ -53,34 +53,34 @@ export interface Topology {
   onChange(listener: () => void): () => void;
 }
 
-/** Milliseconds for one read. After that nobody waits for it, and the server ends it, too. */
+/** Timeout for one read, enforced by both the client and the server. */
 export const READ_MS = 2000;
 
 export interface TopologyOptions {
   readonly targets: readonly Target[];
-  /** Connections to each member at most, for reads and for writes each. */
+  /** Maximum number of connections in each member's read pool, and in its write pool. */
   readonly poolSize: number;
   /** Shrinks the pools to this client's share of `max_connections`. */
   readonly shareConnections?: boolean;
   readonly log: Log;
-  /** Called when a new primary has followed another. */
+  /** Called when a new primary has replaced the previous one. */
   readonly onFailover?: () => void;
 }
 
 interface Watch extends KnownMember {
   readonly pool: Pool;
   readonly writes: Pool;
-  /** A connection of its own, so that a busy pool delays no question. */
+  /** A dedicated connection for polls, so that a busy pool does not delay them. */
   readonly probe: Pool;
   readonly latency: Latency;
   last?: Status;
-  /** Ends the pause before the next question. */
+  /** Cuts short the delay before the next poll. */
   wake: () => void;
-  /** Answers to questions from before this moment do not make it the primary again. */
+  /** When a statement last failed on this member. Polls that began earlier are discarded. */
   doubtedAt: number;
-  /** Why it gives no answer; empty: it does. */
+  /** The error message of the last poll, or empty if it succeeded. */
   problem: string;
-  /** At the last poll nothing listened on its port, or it alone was closed to clients. */
+  /** At the last poll, the port was closed, or this was the only member in offline mode. */
   isRefused: boolean;
   /** When the pools were last sized. */
   sharedAt: number;
@@ -89,7 +89,9 @@ interface Watch extends KnownMember {
 const now = (): number => performance.now();
 const hasOwnRow = ({ epoch, serverUuid }: Status): boolean => epoch.serverUuid === serverUuid;
 
-/** Asks each member in a loop of its own, so that a silent one delays no other. */
+/**
+ * Polls each member in a separate loop, so that an unresponsive member does not delay the others.
+ */
 export class WatchedTopology implements Topology {
   readonly #options: TopologyOptions;
   readonly #watches: readonly Watch[];
@@ -108,7 +110,7 @@ export class WatchedTopology implements Topology {
   /** The error of the last failed poll. */
   lastError: unknown;
 
-  /** Starts to watch at once. */
+  /** Starts polling immediately. */
   constructor(options: TopologyOptions) {
     this.#options = options;
     this.#watches = options.targets.map((target) => this.#watch(target));
@@ -124,7 +126,7 @@ export class WatchedTopology implements Topology {
     await Promise.all(this.#loops);
   }
 
-  /** For new connections. The open ones stay. */
+  /** Sets the password for new connections. Open connections are unaffected. */
   setPassword(password: string): void {
     for (const { pool, writes, probe } of this.#watches)
       for (const one of [pool, writes, probe]) one.setPassword(password);
@@ -159,7 +161,7 @@ export class WatchedTopology implements Topology {
 
   suspect(primary: Primary, symptom: 'slow' | 'failed'): void {
     const watch = this.#watches.find(({ name }) => name === primary.pool.member.name);
-    // Late news about a primary that another one has followed since.
+    // Ignore a late report about a primary that has already been replaced.
     if (watch === undefined || primary.epoch < this.#roles.epoch) return;
     if (symptom === 'failed') {
       watch.doubtedAt = now();
@@ -197,15 +199,15 @@ export class WatchedTopology implements Topology {
 
   async #loop(watch: Watch): Promise<void> {
     while (!this.#stopped) {
-      const askedAt = now();
+      const polledAt = now();
       const status = await this.#ask(watch);
-      // It failed a statement while it was asked: ask again at once.
-      if (askedAt < watch.doubtedAt) continue;
+      // A statement failed on this member during the poll, so poll again immediately.
+      if (polledAt < watch.doubtedAt) continue;
       if (status === undefined) delete watch.last;
       else watch.last = status;
       this.#conclude();
-      // The pause begins first, so that a wake-up during the count is not lost.
-      const backoffMs = watch.problem === '' ? 0 : (now() - askedAt) * PACE.backoff;
+      // Start the delay before counting clients, so that a wake-up during the count is not lost.
+      const backoffMs = watch.problem === '' ? 0 : (now() - polledAt) * PACE.backoff;
       const pause = this.#mayBePromoted(status)
         ? this.#waitForPromotion(watch, status)
         : this.#pause(watch, Math.min(backoffMs, PACE.answer));
@@ -228,7 +230,9 @@ export class WatchedTopology implements Topology {
     });
   }
 
-  /** Less often during a failover, when each poll counts. */
+  /**
+   * Whether to recount the clients. This is done less often during a failover, to prioritize polls.
+   */
   #isShareDue({ sharedAt }: Watch): boolean {
     const isCalm =
       this.#primary !== undefined && now() >= Math.max(this.#hurryUntil, this.#slowUntil);
@@ -247,17 +251,18 @@ export class WatchedTopology implements Topology {
   async #ask(watch: Watch): Promise<Status | undefined> {
     const { probe, name, problem } = watch;
     try {
-      const askedAt = now();
+      const polledAt = now();
       const status = await askStatus(probe, PACE.answer);
-      watch.latency.record(now() - askedAt);
+      watch.latency.record(now() - polledAt);
       watch.problem = '';
       watch.isRefused = false;
       // A late response must not extend the time for which the primary counts as current.
-      return status && { ...status, answeredAt: Math.min(now(), askedAt + PACE.answer) };
+      return status && { ...status, answeredAt: Math.min(now(), polledAt + PACE.answer) };
     } catch (error) {
       this.lastError = error;
       const { code } = error as { readonly code?: string };
-      // An old primary in a switchover. Each poll would cost a TLS handshake.
+      // Detects the old primary in a switchover. It is polled slowly, because each poll costs a TLS
+      // handshake.
       const isDemoted =
         code === 'ER_SERVER_OFFLINE_MODE' &&
         this.#watches.every((other) => other === watch || other.last !== undefined);
@@ -281,7 +286,8 @@ export class WatchedTopology implements Topology {
   }
 
   #pauseMs(watch: Watch): number {
-    // Members respond long before one of them is promoted, and each refused connection costs CPU.
+    // Poll slowly while members are down. They respond again long before one is promoted, and each
+    // refused connection costs CPU.
     const isDown =
       now() >= this.#hurryUntil && this.#watches.every(({ last }) => last === undefined);
     if (isDown || watch.isRefused) return PACE.calm;
@@ -292,7 +298,7 @@ export class WatchedTopology implements Topology {
     return now() - this.#readAt < PACE.reading ? PACE.calm : PACE.idle;
   }
 
-  /** What was known of a member no longer counts. Its next answer says how it is. */
+  /** Discards a member's last status, and polls all members immediately. */
   #lost(watch: Watch): void {
     delete watch.last;
     this.#conclude();
@@ -334,7 +340,8 @@ export class WatchedTopology implements Topology {
     this.#primary = { epoch, serverUuid, epochTable, pool, writes };
     log.info({ epoch, primary: name }, 'Found the primary');
     if (this.#lastEpoch !== undefined && epoch > this.#lastEpoch) {
-      // Only its replicas remain to be found, and the writes that have waited need the CPU.
+      // Poll less often now: only the replicas remain to be found, and the held writes need the
+      // CPU.
       [this.#hurryUntil, this.#slowUntil] = [0, now() + PACE.suspicion];
       onFailover?.();
     }

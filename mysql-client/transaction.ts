@@ -22,21 +22,21 @@ export interface Transaction {
   query<R extends object = Row>(sql: string, values?: readonly unknown[]): Promise<readonly R[]>;
 }
 
-/** The caller's own error, thrown while the transaction was well. */
+/** Wraps an error that the caller's callback threw while the transaction was still intact. */
 class Thrown extends Error {
   override name = 'Thrown';
 }
 
-/** Milliseconds for the whole transaction, the caller's own code included. */
+/** Timeout for the whole transaction, including the caller's callback. */
 const TRANSACTION_MS = 60_000;
 
-/** What a transaction does, and the key under which its result is kept. */
+/** A transaction's callback, and the idempotency key under which its result is stored. */
 export interface Work<T> {
   readonly work: (tx: Transaction) => Promise<T>;
   readonly claim: Claim;
 }
 
-/** Tries a transaction once. */
+/** Makes one attempt at a transaction. */
 export async function runTransaction<T>(
   writer: Writer,
   { work, claim }: Work<T>,
@@ -46,7 +46,8 @@ export async function runTransaction<T>(
   const execute = async (session: Session): Promise<Commit> => {
     const statements = new Statements(session, attempt.primary.pool.member);
     const isKnown = await statements.begin(claim);
-    // Under a known key `commitOnce` finds the first result. It must not keep this NULL.
+    // If the key is already stored, skip the callback. A NULL result makes `commitOnce` return the
+    // stored result, and must not itself be stored.
     const result = isKnown ? null : await statements.during(work);
     const { key, request } = claim;
     const sql = commitClaim(attempt.primary, isKnown ? { key, request } : claim, '?');
@@ -62,7 +63,7 @@ export async function runTransaction<T>(
   }
 }
 
-/** The statements of one transaction. The first one that breaks it is remembered. */
+/** Sends the statements of one transaction, and remembers the first error that aborts it. */
 class Statements {
   readonly #session: Session;
   readonly #member: Member;
@@ -75,7 +76,7 @@ class Statements {
     this.#member = member;
   }
 
-  /** @returns whether the key is known */
+  /** @returns whether the idempotency key is already stored */
   async begin({ key }: Claim): Promise<boolean> {
     const sql = `${BEGIN}; SELECT 1 FROM idempotency_key WHERE key_hash = ?`;
     const { sets } = await this.send(sql, [key]);
@@ -83,8 +84,8 @@ class Statements {
   }
 
   /**
-   * @returns what `work` returned, as JSON
-   * @throws what broke the transaction, or {@link Thrown}
+   * @returns the result of `work`, as JSON
+   * @throws the error that aborted the transaction, or {@link Thrown}
    */
   async during<T>(work: (tx: Transaction) => Promise<T>): Promise<string> {
     let isOpen = true;
@@ -100,7 +101,8 @@ class Statements {
     };
     try {
       const result = await work({ query });
-      // `work` may have caught the error of a broken transaction: the rest must not be committed.
+      // `work` may have swallowed an error that aborted the transaction. Do not commit in that
+      // case.
       if (this.#broken !== undefined) throw this.#broken;
       return toJson(result, "the transaction's result");
     } catch (error) {
@@ -110,7 +112,7 @@ class Statements {
     }
   }
 
-  /** One at a time: the driver would send a queued statement even after a deadlock. */
+  /** Serializes statements, because the driver would send a queued one even after a deadlock. */
   send(sql: string, values: readonly unknown[]): Promise<Results> {
     const results = this.#queue.then(() => this.#sendNow(sql, values));
     this.#queue = results.catch(() => undefined);
@@ -118,7 +120,7 @@ class Statements {
   }
 
   async #sendNow(sql: string, values: readonly unknown[]): Promise<Results> {
-    // MySQL has rolled it back: a further statement would be a transaction of its own.
+    // MySQL has rolled the transaction back, so a further statement would autocommit.
     if (this.#broken !== undefined) throw this.#broken;
     using deadline = statementDeadline(this.#member, STATEMENT_MS);
     try {

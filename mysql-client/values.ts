@@ -19,7 +19,7 @@ const EXPANDED = Symbol.for('sql-escaper.expand');
 export const isRawSql = (value: unknown): value is { readonly toSqlString: () => string } =>
   typeof (value as { readonly toSqlString?: unknown } | null)?.toSqlString === 'function';
 
-/** Objects that stand for one value: bytes, a time, or a class with a text form such as URL. */
+/** Whether an object is a single SQL value: bytes, a Date, or a class with a text form like URL. */
 function isScalar(value: object): boolean {
   if (value instanceof Uint8Array || isRawSql(value) || EXPANDED in value) return true;
   if (Array.isArray(value) || ArrayBuffer.isView(value) || value instanceof Error) return false;

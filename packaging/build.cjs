@@ -13,7 +13,9 @@ const TSC = path.join(ROOT, 'node_modules/typescript/bin/tsc');
 const TEST_CODE = /\.test\.ts$|\/(testing|snapshots)\//;
 /** Files that the programs read at run time. */
 const ASSET = /\.(sh|sql|lua|c|cjs|go|java|py|html|css|svg)$/;
-/** The dashboard's server strips the types of these itself, when it sends them to a browser. */
+/**
+ * Shipped as TypeScript, because the dashboard server strips the types when it serves these files.
+ */
 const BROWSER_CODE = /^dashboard\/(browser\/.*|world\/.*|protocol)\.ts$/;
 
 function assetsIn(directory) {
@@ -23,7 +25,7 @@ function assetsIn(directory) {
 }
 
 rmSync(LIB, { recursive: true, force: true });
-// `npm run check` checks the types. Standard output belongs to `npm pack`.
+// Skip type checking, which `npm run check` does. Log to stderr, because `npm pack` uses stdout.
 execFileSync(process.execPath, [TSC, '-p', 'tsconfig.build.json', '--noCheck'], {
   cwd: ROOT,
   stdio: ['ignore', process.stderr, process.stderr],

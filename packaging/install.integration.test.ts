@@ -16,7 +16,7 @@ after(() => user.remove());
 const GIT_URL = `git+file://${user.repository}`;
 
 let packing: Promise<string> | undefined;
-/** `npm pack` in a fresh clone, once. */
+/** Runs `npm pack` in a fresh clone on the first call, and returns the tarball's path. */
 const tarball = (): Promise<string> =>
   (packing ??= user
     .run(user.home, 'git clone -q repository packed && cd packed && npm pack --silent')
@@ -102,52 +102,66 @@ async function checkExports(cwd: string, env: Record<string, string>): Promise<v
   });
 }
 
-test('tarball, local: start, dashboard, synth and both exports', LONG, async (t) => {
-  const installed = await install('tarball-local', await tarball(), 'local');
-  const { cwd, holdfast } = installed;
-  await checkSynth(installed);
-  await checkStart(t, installed, (env) => checkExports(cwd, env));
+test(
+  'a local install from the tarball supports start, the dashboard, synth and both exports',
+  LONG,
+  async (t) => {
+    const installed = await install('tarball-local', await tarball(), 'local');
+    const { cwd, holdfast } = installed;
+    await checkSynth(installed);
+    await checkStart(t, installed, (env) => checkExports(cwd, env));
 
-  await t.test('leaves the node of the project alone', () => {
-    assert.equal(existsSync(join(cwd, 'node_modules/.bin/node')), false);
-  });
-  await t.test('ships no tests, and all that the Dockerfile copies', () => {
-    const files = { cwd: join(cwd, 'node_modules/holdfast') };
-    assert.deepEqual(globSync('!(node_modules)/**/*.test.*', files), []);
-    const copied = [...readFileSync(join(ROOT, 'Dockerfile'), 'utf8').matchAll(/^COPY (\w.*) /gm)];
-    const sources = copied.flatMap(([, names = '']) => names.split(' '));
-    assert.ok(sources.includes('operator'));
-    assert.deepEqual(
-      sources.filter((name) => globSync(name, files).length === 0),
-      [],
-    );
-  });
-  await t.test('refuses the commands that need a checkout', async () => {
-    for (const command of ['site', 'measure stack', 'bench --keep all']) {
-      await assert.rejects(user.run(cwd, `${holdfast} ${command}`), {
-        code: 2,
-        stderr: /needs a git checkout of holdfast/,
-      });
-    }
-  });
-});
+    await t.test('does not add a node binary to the project', () => {
+      assert.equal(existsSync(join(cwd, 'node_modules/.bin/node')), false);
+    });
+    await t.test('ships every file that the Dockerfile copies, and no tests', () => {
+      const files = { cwd: join(cwd, 'node_modules/holdfast') };
+      assert.deepEqual(globSync('!(node_modules)/**/*.test.*', files), []);
+      const copied = [
+        ...readFileSync(join(ROOT, 'Dockerfile'), 'utf8').matchAll(/^COPY (\w.*) /gm),
+      ];
+      const sources = copied.flatMap(([, names = '']) => names.split(' '));
+      assert.ok(sources.includes('operator'));
+      assert.deepEqual(
+        sources.filter((name) => globSync(name, files).length === 0),
+        [],
+      );
+    });
+    await t.test('refuses the commands that need a checkout', async () => {
+      for (const command of ['site', 'measure stack', 'bench --keep all']) {
+        await assert.rejects(user.run(cwd, `${holdfast} ${command}`), {
+          code: 2,
+          stderr: /needs a git checkout of holdfast/,
+        });
+      }
+    });
+  },
+);
 
 for (const scope of ['global', 'local'] as const)
-  slowTest(`git URL, ${scope}: start, dashboard and synth`, LONG, async (t) => {
-    const installed = await install(`git-${scope}`, GIT_URL, scope);
+  slowTest(
+    `a ${scope} install from a git URL supports start, the dashboard and synth`,
+    LONG,
+    async (t) => {
+      const installed = await install(`git-${scope}`, GIT_URL, scope);
+      await checkSynth(installed);
+      await checkStart(t, installed);
+    },
+  );
+
+slowTest(
+  'a global install from the tarball supports start, the dashboard, synth, drill and simulate',
+  LONG,
+  async (t) => {
+    const installed = await install('tarball-global', await tarball(), 'global');
+    const { cwd, holdfast } = installed;
     await checkSynth(installed);
     await checkStart(t, installed);
-  });
-
-slowTest('tarball, global: start, dashboard, synth, drill and simulate', LONG, async (t) => {
-  const installed = await install('tarball-global', await tarball(), 'global');
-  const { cwd, holdfast } = installed;
-  await checkSynth(installed);
-  await checkStart(t, installed);
-  await user.run(cwd, `${holdfast} drill mysql-primary-kill --no-time-limits >&2`);
-  assert.equal(globSync('drill-reports/*.jsonl', { cwd }).length, 1);
-  await user.run(cwd, `${holdfast} simulate --seeds 2 >&2`);
-});
+    await user.run(cwd, `${holdfast} drill mysql-primary-kill --no-time-limits >&2`);
+    assert.equal(globSync('drill-reports/*.jsonl', { cwd }).length, 1);
+    await user.run(cwd, `${holdfast} simulate --seeds 2 >&2`);
+  },
+);
 
 slowTest('a checkout starts after npm ci --omit=dev, without a build', LONG, async (t) => {
   const cwd = join(user.home, 'checkout');

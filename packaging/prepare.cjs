@@ -39,7 +39,8 @@ const isPacking = ['pack', 'publish'].includes(env.npm_command);
 const isOwnInstall = !isPacking && realpathSync(env.npm_config_local_prefix ?? ROOT) === ROOT;
 
 if (env._PACOTE_NO_PREPARE_ !== undefined) {
-  // The `npm install` in the temporary clone. npm runs this script again when it packs the clone.
+  // This is the `npm install` in the temporary clone of a git URL. npm runs this script again when
+  // it packs the clone.
   undoGlobalLink();
 } else if (!isOwnInstall) {
   if (!existsSync(path.join(ROOT, 'node_modules/typescript'))) installBuildTools();

@@ -7,7 +7,9 @@ import { CACHE_DIR, ROOT } from '../common/paths.ts';
 
 const NOBODY = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : undefined;
 
-/** What npm and the test runner add to the environment, and a user's shell does not have. */
+/**
+ * Environment variables that npm and the test runner add, and that a user's shell does not have.
+ */
 const NOT_INHERITED = /^(npm_|NODE_(TEST|COMPILE|OPTIONS)|INIT_CWD$|XDG_|HOLDFAST_|GIT_)/i;
 
 /** The npm settings that a machine needs to reach its registry. */
@@ -28,7 +30,7 @@ export class User {
     this.#env = {
       ...Object.fromEntries([...inherited, ...networkSettings()]),
       HOME: this.home,
-      // That of the tests may be writable by root only, and mysqld needs one.
+      // mysqld needs a temporary directory, and the test runner's may be writable only by root.
       TMPDIR: this.home,
       PATH: path.filter((directory) => !directory.includes('node_modules')).join(delimiter),
       XDG_CACHE_HOME: join(this.home, 'cache'),
@@ -37,7 +39,8 @@ export class User {
       npm_config_update_notifier: 'false',
     };
     this.#createRepository();
-    // Saves the download, which platform/local/programs/fetch.integration.test.ts covers.
+    // Copy cached programs to skip the download, which
+    // platform/local/programs/fetch.integration.test.ts covers.
     for (const product of ['mysql', 'redis', 'nginx']) {
       const from = join(CACHE_DIR, 'programs', product);
       const to = join(this.home, 'cache/holdfast/programs', product);

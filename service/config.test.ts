@@ -11,7 +11,7 @@ const SETTINGS = {
 };
 const SENTINELS = { REDIS_SENTINELS: '127.0.0.1:18030' };
 
-test('the tuning variables of 0.1.0 are validated, and named in one hint', () => {
+test('validates the tuning variables of 0.1.0, and lists them in one deprecation hint', () => {
   const env = { ...SETTINGS, ...SENTINELS, MYSQL_POOL_SIZE: '5', CACHE_TTL_S: '60' };
   const { poolSize, cacheTtlS, writeDeadlineMs } = readServiceConfig(env);
   assert.deepEqual([poolSize, cacheTtlS, writeDeadlineMs], [5, 60, 10_000]);
@@ -25,7 +25,7 @@ test('the tuning variables of 0.1.0 are validated, and named in one hint', () =>
   assert.match(deprecationHint({ COLD_START_MS: '0' }), /^COLD_START_MS is ignored/);
 });
 
-test('the cache layer says which servers must be named, beside all that is wrong', () => {
+test('CACHE determines which Redis addresses are required, and all errors are reported together', () => {
   for (const cache of [undefined, '', 'sentinel'])
     assert.equal(
       readServiceConfig({ ...SETTINGS, ...SENTINELS, CACHE: cache }).cacheLayer,

@@ -18,7 +18,9 @@ import { ALLOW_PLAINTEXT_SETTING } from '../config/plaintext.ts';
 import { ACCESS_SETTINGS } from './access/access.ts';
 import { TUNING_SETTINGS } from './compat.ts';
 
-/** `127.0.0.1:6379=10.0.0.5:7000,…`: where an address that the Sentinels name is reached. */
+/**
+ * Parses `127.0.0.1:6379=10.0.0.5:7000,…`, which maps addresses from Sentinel to reachable ones.
+ */
 const parseNat: Parse<Readonly<Record<string, Endpoint>>> = (list) =>
   Object.fromEntries(
     list.split(',').map((entry) => {
@@ -31,7 +33,7 @@ const parseNat: Parse<Readonly<Record<string, Endpoint>>> = (list) =>
 
 const NO_SERVERS: readonly Endpoint[] = [];
 
-/** At least as long as guessing it is hopeless. */
+/** Requires a secret that is too long to guess. */
 const secret: Parse<string> = (value) => {
   if (value.length < 16) throw new Error('expected at least 16 characters');
   return value;
@@ -127,15 +129,15 @@ const MIGRATION_SETTINGS = {
 
 /**
  * Reads the settings of migrate.ts.
- * @throws ConfigError that names every wrong one
+ * @throws ConfigError that lists every invalid setting
  */
 export const readMigrationConfig = (env: Variables): Config<typeof MIGRATION_SETTINGS> =>
   readConfig(MIGRATION_SETTINGS, env);
 
-/** The exit code for wrong settings. */
+/** The exit code for invalid settings. */
 export const WRONG_SETTINGS = 78;
 
-/** Reads the settings of this process. Wrong ones are told, and end it. */
+/** Reads settings from the environment. If any is invalid, prints the errors and exits. */
 export function orExit<T>(read: (env: Variables) => T): T {
   try {
     return read(environment());
@@ -150,11 +152,11 @@ export function orExit<T>(read: (env: Variables) => T): T {
 export type ServiceConfig = Config<typeof SETTINGS>;
 
 /**
- * Reads them all at once.
- * @throws ConfigError that names every wrong one
+ * Reads the service's settings.
+ * @throws ConfigError that lists every invalid setting
  */
 export function readServiceConfig(env: Variables): ServiceConfig {
-  // Each way to keep pages needs the addresses of other servers.
+  // The Redis topology determines which address list is required.
   const needed = ['double', 'sharded'].includes(env['CACHE'] ?? '') ? 'redisServers' : 'sentinels';
   const { fallback: _, ...addresses } = SETTINGS[needed];
   return readConfig({ ...SETTINGS, [needed]: addresses }, env);

@@ -22,7 +22,7 @@ export function collectEventLoopUtilization(registry: Registry): void {
   setInterval(() => {
     const { active, idle, utilization } = performance.eventLoopUtilization(previous);
     previous = performance.eventLoopUtilization();
-    // A blocked loop delays this timer, so the samples that it missed count too.
+    // A blocked event loop delays this timer, so record one sample for each interval that passed.
     for (let ms = SAMPLE_MS / 2; ms <= active + idle; ms += SAMPLE_MS)
       for (const metric of metrics) metric.observe(utilization);
   }, SAMPLE_MS).unref();

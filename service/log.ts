@@ -1,2 +1,2 @@
-/** @deprecated Release 0.2.0 had it here. Import it from `common/log.ts`. */
+/** @deprecated Kept for code written against 0.2.0. Import from `common/log.ts` instead. */
 export { createLog } from '../common/log.ts';

@@ -1,3 +1,14 @@
+/*
+ * The REST API server (Koa). It connects to each MySQL cluster, waits for the migrations, and serves
+ * the API and its metrics until SIGTERM or SIGINT.
+ *
+ * - http/: the request pipeline, which starts in app.ts
+ * - access/: bearer tokens and origin checks
+ * - resource/: validation, table schemas and OpenAPI, derived from a list of fields
+ * - property/: the reference resource, with its routes and SQL
+ * - cache/: the response cache in Redis, and the change feed that invalidates it
+ * - shards/: routing across several MySQL clusters
+ */
 import './v8-flags.ts';
 import { createServer } from 'node:http';
 import { createLog } from '../common/log.ts';
@@ -27,9 +38,9 @@ import { checkPlacements, homeOf, resourcesOn } from './shards/placement.ts';
 import { announcedShards } from './shards/routing-row.ts';
 
 const FAILURE = 1;
-/** Milliseconds between two looks at the schema. */
-const LOOK_MS = 200;
-/** A new process waits so long for the migrations, in milliseconds. Older ones serve meanwhile. */
+/** Interval for checking whether the migrations are applied. */
+const POLL_MS = 200;
+/** Maximum wait for the migrations at startup. Existing processes serve requests meanwhile. */
 const MIGRATIONS_MS = 30_000;
 
 const config = orExit(readServiceConfig);
@@ -93,7 +104,7 @@ let check: Promise<unknown> | undefined;
 if (shards.length === 1) check = requireOneShard().then(() => (check = undefined));
 
 const stopping = new AbortController();
-const parts = {
+const dependencies = {
   resources: all,
   db,
   cache: new Pages(shards[0]),
@@ -107,7 +118,9 @@ const parts = {
   startupCheck: () => check,
 };
 const isSharded = shards.length > 1 || all.some(({ resource }) => homeOf(resource) > 0);
-const api = createApiServer(isSharded ? createShardedApp(parts, shards) : createApp(parts));
+const api = createApiServer(
+  isSharded ? createShardedApp(dependencies, shards) : createApp(dependencies),
+);
 const scraped = createServer(metricsHandler(metrics.registry));
 for (const signal of ['SIGTERM', 'SIGINT'] as const) {
   process.on(signal, () => {
@@ -118,12 +131,12 @@ for (const signal of ['SIGTERM', 'SIGINT'] as const) {
   });
 }
 
-// Another process brings the schema up to date (migrate.ts). Until then this one would answer reads
-// with errors. Without a primary it serves at once: members may be there to be read.
+// Wait for migrate.ts, a separate process, because reads would fail on the old schema. Without a
+// primary, start serving immediately, since replicas may still be readable.
 const isOld = async (): Promise<boolean> => (await db.isMigrated(MIGRATIONS)) === false;
 while (performance.now() < MIGRATIONS_MS && (await isOld())) {
   log.debug('Waiting for the migrations');
-  await clock.sleep(LOOK_MS);
+  await clock.sleep(POLL_MS);
 }
 try {
   await listen(api, config.host, config.port);
@@ -134,10 +147,10 @@ try {
 }
 log.info({ port: config.port, metricsPort: config.metricsPort }, 'The service is listening');
 
-// Until the schema is up to date, writes wait, and pages may be old.
+// Until the schema is up to date, writes wait and responses may be stale.
 for (const shard of shards) void followWhenMigrated(shard);
 
 async function followWhenMigrated(shard: Shard): Promise<never> {
-  while ((await shard.db.isMigrated(MIGRATIONS)) !== true) await clock.sleep(LOOK_MS);
+  while ((await shard.db.isMigrated(MIGRATIONS)) !== true) await clock.sleep(POLL_MS);
   return shard.feed.follow();
 }

@@ -4,23 +4,23 @@ import type { ClientOptions, Topology } from '../mysql-client/index.ts';
 import type { Feed } from './cache/feed.ts';
 import { collectEventLoopUtilization } from './event-loop-metrics.ts';
 
-/** Counts what the cache does. */
+/** Counters for cache hits and fills. */
 export interface CacheMetrics {
   readonly hit: (where: 'memory' | 'store') => void;
   readonly filled: (source: string) => void;
 }
 
-/** How a request was answered. */
+/** The metric labels of a completed request. */
 export interface CompletedRequest {
   readonly method: string;
   readonly route: string;
   readonly status: number;
 }
 
-/** What the parts of the service tell the metrics. */
+/** The callbacks through which the service records metrics. */
 export interface ServiceMetrics {
   readonly registry: Registry;
-  /** For the MySQL client of a shard. */
+  /** Returns the event callbacks for a shard's MySQL client. */
   readonly eventsOf: (shard: number) => NonNullable<ClientOptions['events']>;
   readonly cache: CacheMetrics;
   readonly answered: (seconds: number, request: CompletedRequest) => void;
@@ -28,7 +28,7 @@ export interface ServiceMetrics {
 
 const SECONDS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
-/** The label `shard`, which exists only when there are several. */
+/** The `shard` label, which exists only when there are several shards. */
 const shardLabel = (
   shards: number,
 ): { readonly names: readonly string[]; readonly of: (shard: number) => Record<string, number> } =>
@@ -79,7 +79,7 @@ function clientEvents(registry: Registry, shards: number): ServiceMetrics['event
 export function createMetrics(shards = 1): ServiceMetrics {
   const registry = new Registry();
   const registers = [registry];
-  // Every 10 ms by default, which is most of what a process does at rest.
+  // The default sampling interval of 10 ms would account for most of an idle process's CPU use.
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 100 });
   collectEventLoopUtilization(registry);
   const counter = <L extends string>(name: string, help: string, ...labelNames: L[]): Counter<L> =>
@@ -110,7 +110,7 @@ export function createMetrics(shards = 1): ServiceMetrics {
   };
 }
 
-/** Adds whether reads use Redis. */
+/** Registers a gauge for whether reads currently use Redis. */
 export const watchRedis = (registry: Registry, isUsable: () => boolean): Gauge =>
   new Gauge({
     name: 'holdfast_cache_redis_usable',
@@ -121,7 +121,7 @@ export const watchRedis = (registry: Registry, isUsable: () => boolean): Gauge =
     },
   });
 
-/** Adds the current primary and replicas of each shard. */
+/** Registers gauges for each shard's primary epoch and number of readable replicas. */
 export function watchTopology(registry: Registry, shards: readonly Topology[]): void {
   const label = shardLabel(shards.length);
   const gauge = (name: string, help: string, read: (topology: Topology) => number): Gauge =>
@@ -146,7 +146,7 @@ export function watchTopology(registry: Registry, shards: readonly Topology[]): 
   );
 }
 
-/** Adds which tables of each shard bypass the cache at the moment of each scrape. */
+/** Registers a gauge for the tables of each shard that currently bypass the cache. */
 export function watchCoverage(
   registry: Registry,
   shards: readonly { readonly tables: readonly string[]; readonly feed: Pick<Feed, 'covers'> }[],
@@ -165,7 +165,7 @@ export function watchCoverage(
   });
 }
 
-/** Answers `GET /metrics`. */
+/** Serves `GET /metrics`. */
 export const metricsHandler =
   (registry: Registry): RequestListener =>
   (request, response) => {

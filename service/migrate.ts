@@ -1,7 +1,9 @@
 import { createLog } from '../common/log.ts';
 /**
- * A program: brings the schema up to date, and ends. Only it has the password of an account that
- * may change tables; an attacker in the service itself cannot drop one.
+ * The migration program: applies pending migrations (migrations.ts), restores missing change feed
+ * triggers (repair-triggers.ts), prepares the shard (shards/), and exits. It runs separately so
+ * that the service has no password with DDL privileges, and an attacker in the service cannot drop
+ * a table.
  */
 import { DATABASE, USERS } from '../common/names.ts';
 import { connect } from '../mysql-client/index.ts';
@@ -11,7 +13,7 @@ import { triggerRepairs } from './repair-triggers.ts';
 import { readShardNumber } from './shards/config.ts';
 import { NotThisShard, shardMigrations } from './shards/prepare.ts';
 
-// The program that has started this one is gone: nobody else would end it.
+// Exit when the parent process is gone, because nothing else would stop this one.
 process.once('disconnect', () => process.exit());
 process.channel?.unref();
 

@@ -4,7 +4,7 @@ import { FEED_TABLE } from './cache/feed-table.ts';
 import * as resources from './resources.ts';
 import { UPGRADE } from './upgrade.ts';
 
-/** All that the service needs in its database. */
+/** All of the service's migrations, in order. */
 export const MIGRATIONS: readonly Migration[] = [
   { name: 'feed-1', statements: [FEED_TABLE] },
   { name: 'feed-2', statements: [TRIGGERS_PROCEDURE] },

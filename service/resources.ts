@@ -1,2 +1,2 @@
-/** The resources of the API. Yours is one more line. */
+/** The resources of the API. To add your own, export its routes here. */
 export { routes as property } from './property/routes.ts';

@@ -24,10 +24,10 @@ const LIMIT = { timeout: 60_000 };
 const PATH = '/api/property';
 let web: TestWeb;
 
-/** As a process of version 0.1.0 hashes a request. */
+/** Hashes a request the way version 0.1.0 does. */
 const sha256 = (parts: readonly unknown[]): Buffer =>
   hash('sha256', JSON.stringify(parts), 'buffer');
-/** With every field: version 0.1.0 hashed those that were left out, too. */
+/** A body with every field set, because version 0.1.0 also hashed omitted fields. */
 const bodyOf = (address: string): object => ({
   address,
   suburb_name: 'Paddington',
@@ -46,7 +46,7 @@ const claimOf = (address: string): readonly Buffer[] => [
   sha256([Object.entries(values(address)), null]),
 ];
 
-/** What the procedures of version 0.1.0 answer. */
+/** Creates a property through the stored procedure of version 0.1.0, and returns its result. */
 async function oldPost(address: string): Promise<{
   readonly status: number;
   readonly id: number;
@@ -69,7 +69,7 @@ const count = (address: string): Promise<number> =>
 const stack = await startStack();
 after(stack.stop);
 const operator = await stack.connect(0, 'operator');
-// What a newer operator leaves at the old place (operator/mysql/epoch-row.ts).
+// Newer operators replace the old epoch table with this view (operator/mysql/epoch-row.ts).
 await operator.query(
   `CREATE SQL SECURITY INVOKER VIEW ${OLD_EPOCH_TABLE} AS SELECT * FROM ${EPOCH_TABLE}`,
 );
@@ -83,36 +83,32 @@ for (const statement of OLD.split(/;\n\n(?=CREATE|INSERT)/)) await owner.query(s
 owner.destroy();
 const old = await stack.connect(0, 'service');
 
-test(
-  'a data directory of version 0.1.0 is taken over while its processes go on writing',
-  LIMIT,
-  async () => {
-    const first = await oldPost('before');
-    assert.deepEqual([first.status, first.replay], [201, 0]);
-    web = await stack.startWeb('web-0');
-    await waitFor('the migrations', async () => {
-      const sql = "SELECT 1 FROM migration WHERE name = 'from-0.1.0'";
-      return (await old.query<RowDataPacket[]>(sql))[0].length === 1;
-    });
+test('upgrades the data of version 0.1.0 while its processes keep writing', LIMIT, async () => {
+  const first = await oldPost('before');
+  assert.deepEqual([first.status, first.replay], [201, 0]);
+  web = await stack.startWeb('web-0');
+  await waitFor('the migrations', async () => {
+    const sql = "SELECT 1 FROM migration WHERE name = 'from-0.1.0'";
+    return (await old.query<RowDataPacket[]>(sql))[0].length === 1;
+  });
 
-    const before = await post('before');
-    assert.deepEqual(
-      [before.status, before.headers['location'], before.headers.etag],
-      [201, `${PATH}/${first.id}`, `"${first.etag.toLowerCase()}"`],
-    );
+  const before = await post('before');
+  assert.deepEqual(
+    [before.status, before.headers['location'], before.headers.etag],
+    [201, `${PATH}/${first.id}`, `"${first.etag.toLowerCase()}"`],
+  );
 
-    const during = await oldPost('during');
-    assert.equal((await post('during')).headers['location'], `${PATH}/${during.id}`);
+  const during = await oldPost('during');
+  assert.equal((await post('during')).headers['location'], `${PATH}/${during.id}`);
 
-    const after = await post('after');
-    const replay = await oldPost('after');
-    assert.deepEqual(
-      [`${PATH}/${replay.id}`, `"${replay.etag.toLowerCase()}"`, replay.status, replay.replay],
-      [after.headers['location'], after.headers.etag, 201, 1],
-    );
-    for (const address of ['before', 'during', 'after']) assert.equal(await count(address), 1);
-  },
-);
+  const after = await post('after');
+  const replay = await oldPost('after');
+  assert.deepEqual(
+    [`${PATH}/${replay.id}`, `"${replay.etag.toLowerCase()}"`, replay.status, replay.replay],
+    [after.headers['location'], after.headers.etag, 201, 1],
+  );
+  for (const address of ['before', 'during', 'after']) assert.equal(await count(address), 1);
+});
 
 const NULLS =
   '["suburb_name",null],["property_type",null],["bedrooms",null],["bathrooms",null],' +
@@ -167,7 +163,7 @@ test('stores and replays the hash of 0.2.0, without null fields', LIMIT, async (
 });
 
 test('replays keys that were stored with their quotes, in both directions', LIMIT, async () => {
-  // Earlier releases kept these two apart, so each has its own result.
+  // Earlier releases treated 47 and "47" as different keys, so each has its own result.
   for (const key of ['"46"', '47', '"47"']) {
     const { id } = await oldPost(key);
     assert.equal((await post(key)).headers['location'], `${PATH}/${id}`, key);

@@ -2,18 +2,19 @@ import { KeyReused, type Migration } from '../mysql-client/index.ts';
 
 /**
  * The migration from version 0.1.0. Processes of 0.1.0 may still run during a rolling update. They
- * use procedures of their own, but the same table `idempotency_key`, so that a request is done once
- * whichever version it comes to. This file can go when updates from 0.1.0 are not supported any
- * more.
+ * use their own procedures but the same `idempotency_key` table, so a request is applied once
+ * whichever version handles it. Delete this file when upgrades from 0.1.0 are no longer supported.
  */
 
-/** What the old processes write has a result as well; what the new ones write has a status. */
+/**
+ * Adds defaults, so that rows from 0.1.0 get a `result`, and rows from newer versions a `status`.
+ */
 const RESULTS = `ALTER TABLE idempotency_key
   ADD COLUMN result JSON NOT NULL
     DEFAULT (JSON_OBJECT('status', status, 'id', property_id, 'etag', HEX(etag))),
   ALTER COLUMN status SET DEFAULT 0`;
 
-/** The old processes' answer to a repeated write, now read out of its result. */
+/** The replay procedure of 0.1.0, changed to read the `result` column. */
 const REPLAY = `CREATE PROCEDURE replay_write_v1(IN the_key BINARY(32), IN the_body BINARY(32))
 BEGIN
   DECLARE first_body BINARY(32);
@@ -35,8 +36,8 @@ BEGIN
 END`;
 
 /**
- * Their last step. They also want to know which Redis may hold pages of theirs; told that there is
- * none, they read past their cache.
+ * The procedure that 0.1.0 calls to commit a write. It also returns which Redis server may hold
+ * cached responses. Returning none makes 0.1.0 bypass its cache.
  */
 const FINISH = `CREATE PROCEDURE finish_write_v1(
   IN the_status SMALLINT UNSIGNED, IN the_id BIGINT UNSIGNED, IN the_etag BINARY(16),
@@ -67,10 +68,10 @@ const OLD_FIELDS = new Set([
 ]);
 
 /**
- * Does a write whose key may have been stored by 0.1.0, which also hashed its null fields.
- * @param write gets the fields that identify the request. Null ones are left out, so that a client
- *   can repeat its write across an update that adds an optional field
- * @throws KeyReused when the key's hash is of neither kind
+ * Executes a write whose key may have been stored by 0.1.0, which also hashed null fields.
+ * @param write receives the fields for the request fingerprint. Null fields are omitted, so that a
+ * client can retry across a deployment that adds an optional field
+ * @throws KeyReused when the stored fingerprint matches neither format
  */
 export async function withEitherHash<T>(
   values: object,
@@ -98,7 +99,8 @@ export const UPGRADE: readonly Migration[] = [
       'DROP PROCEDURE IF EXISTS finish_write_v1',
       FINISH,
       'DROP TABLE IF EXISTS cache_generation',
-      // Knows keys only by their old columns. Without it the old processes write one by one.
+      // This batch procedure reads only the old key columns. Without it, 0.1.0 writes rows one by
+      // one.
       'DROP PROCEDURE IF EXISTS create_properties_v1',
     ],
   },

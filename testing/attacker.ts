@@ -5,7 +5,7 @@ import { createConnection, type Connection } from 'mysql2/promise';
 import { parseEndpoints, parseMembers, type Endpoint } from '../common/mysql/members.ts';
 import { EPOCH_TABLE, OLD_EPOCH_TABLE, USERS } from '../common/names.ts';
 
-/** What somebody tries who has broken into a Koa process. Each must be refused. */
+/** Statements that an attacker in a compromised Koa process might try. Each must be refused. */
 const ON_MYSQL = [
   'DROP TABLE holdfast.property',
   'TRUNCATE holdfast.property',
@@ -20,7 +20,7 @@ const ON_MYSQL = [
   'SELECT authentication_string FROM mysql.user',
 ];
 
-/** Where the epoch row is, and where it was before. */
+/** Attempts to modify the epoch row, in both its current and its legacy table. */
 const EPOCH = [EPOCH_TABLE, OLD_EPOCH_TABLE].flatMap((table) => [
   `UPDATE ${table} SET epoch = 1000`,
   `DELETE FROM ${table}`,
@@ -49,7 +49,7 @@ const ON_SENTINELS = [
 
 type Environment = Readonly<Record<string, string>>;
 
-/** What a process was started with. */
+/** Reads the environment variables that a process was started with. */
 const environmentOf = (pid: number): Environment =>
   Object.fromEntries(
     readFileSync(`/proc/${pid}/environ`, 'utf8')
@@ -65,7 +65,7 @@ const passwordsIn = (stolen: Environment): readonly string[] =>
     .filter(([name]) => /PASSWORD|SECRET/.test(name))
     .map(([, one]) => one);
 
-/** Every account of MySQL that the stolen passwords open. */
+/** Returns a connection for each MySQL account that accepts one of the stolen passwords. */
 async function loginsTo(
   member: { readonly host: string; readonly port: number },
   stolen: Environment,
@@ -80,7 +80,7 @@ async function loginsTo(
   return (await Promise.all(tries)).filter((login) => login !== undefined);
 }
 
-/** Tries commands as the service, and as whoever needs no name. */
+/** Asserts that Redis refuses the commands, for both the service user and the default user. */
 async function attackRedis(
   servers: readonly Endpoint[],
   commands: readonly string[],
@@ -110,11 +110,11 @@ async function attackRedis(
 }
 
 /**
- * Tries everything that a thief in a Koa process could do with what it knows.
- * @param pid of the process
- * @param primary name of the member that takes writes
- * @param redisServers which the Sentinels name
- * @throws AssertionError when something succeeds
+ * Asserts that the credentials of a Koa process allow none of the forbidden operations.
+ * @param pid the Koa process
+ * @param primary the name of the primary member
+ * @param redisServers the Redis servers that the Sentinels report
+ * @throws AssertionError when an operation succeeds
  */
 export async function attackFrom(
   pid: number,

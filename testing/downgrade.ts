@@ -13,9 +13,13 @@ export interface Proxy extends Disposable {
 
 /** CLIENT_SSL, in the lower two bytes of the capabilities. */
 const SSL = 0x0800;
-/** The packet header and the protocol version. */
+/**
+ * The offset of the server version in the greeting, after the packet header and protocol version.
+ */
 const VERSION_AT = 5;
-/** The version's terminator, the connection ID, the first part of the nonce and a filler. */
+/**
+ * Bytes between the version and the capabilities: NUL, connection ID, start of the nonce, filler.
+ */
 const BEFORE_CAPABILITIES = 14;
 
 function clearTlsFlag(greeting: Buffer): void {
@@ -23,7 +27,7 @@ function clearTlsFlag(greeting: Buffer): void {
   greeting.writeUInt16LE(greeting.readUInt16LE(at) & ~SSL, at);
 }
 
-/** @param options.hidesTls whether the server's greeting then claims that it has no TLS */
+/** @param options.hidesTls removes the TLS capability from the server's greeting */
 export async function startProxy(port: number, { hidesTls = false }): Promise<Proxy> {
   const sockets = new Set<Socket>();
   let sent = 0;

@@ -7,22 +7,22 @@ import { argvOf, run } from '../common/system/run.ts';
 import { findPrograms } from '../platform/local/programs/programs.ts';
 import { runCli } from '../proof/harness/cli.ts';
 
-/** What a dump of version 0.1.0 has in it, and a look at the row that counts. */
+/** The epoch table as a dump from version 0.1.0 contains it, then a query of the real epoch row. */
 const OLD_EPOCH = `
   CREATE TABLE epoch (id INT, epoch INT, member VARCHAR(64), server_uuid CHAR(36), promoted_at INT);
   INSERT INTO epoch VALUES (1, 1000, 'mysql-2', UUID(), 0);
   SELECT epoch, member FROM ${EPOCH_TABLE};`;
 
 /**
- * Dumps the service's database with `mysqldump`, and imports it again, with an epoch row in it.
- * @param port of the primary, mysql-0 in its first epoch
- * @throws AssertionError when it is not that any more
+ * Dumps the service's database with `mysqldump`, appends a legacy epoch row, and imports the dump.
+ * @param port the port of the primary, which must be mysql-0 in epoch 1
+ * @throws AssertionError if the primary or the epoch has changed after the import
  */
 export async function importDump(dataDir: string, port: number): Promise<void> {
   const { mysql } = await findPrograms({ cacheDir: CACHE_DIR, report: () => undefined });
   const command = [...mysql.command.slice(0, -1), `${mysql.command.at(-1)}dump`];
   const file = join(dataDir, 'dump.sql');
-  // `holdfast mysql` leaves its settings there.
+  // This option file is written by `holdfast mysql`.
   const settings = join(dataDir, 'mysql-client.cnf');
   await run(
     argvOf({ ...mysql, command }, [

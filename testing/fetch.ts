@@ -1,8 +1,8 @@
+/** Downloads the server programs before the tests, so that no test has to wait for them. */
 import { CACHE_DIR } from '../common/paths.ts';
 import type { FetchOptions } from '../platform/local/programs/fetch.ts';
 import { findPrograms, findPrometheus, findRestic } from '../platform/local/programs/programs.ts';
 
-/** Fetches the servers before the tests, so that no test has to wait for them. */
 const options: FetchOptions = {
   cacheDir: CACHE_DIR,
   report: ({ text, doneBytes }) => {

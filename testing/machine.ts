@@ -16,17 +16,17 @@ createServer((near) => {
 }).listen(from, () => console.log('listening'));
 `;
 
-/** Addresses for tests of networks (RFC 2544). */
+/** Addresses from the range that RFC 2544 reserves for network tests. */
 const HERE = '198.18.250.1';
 const THERE = '198.18.250.2';
 
-/** Another machine, as far as the network can tell, which forwards to a server of this one. */
+/** A simulated remote machine that forwards connections to a local server. */
 export interface Machine {
   readonly host: string;
   readonly port: number;
-  /** Its power fails: packets to it vanish, and nobody is told. */
+  /** Simulates a power failure: packets to the machine are silently dropped. */
   readonly vanish: () => void;
-  /** Removes it. */
+  /** Removes the machine. */
   readonly end: () => void;
 }
 
@@ -42,7 +42,8 @@ export async function startMachine(target: number): Promise<Machine> {
   const end = (): void => {
     for (const child of [door, relay]) child.kill('SIGKILL');
     rmSync(socket, { force: true });
-    // Connections that were cut off keep the namespace for minutes, and with it the address here.
+    // Delete the link explicitly. Dead connections would keep the namespace, and so the local
+    // address, alive for minutes.
     spawn('ip', ['link', 'del', linkOf(relay.pid)], { stdio: 'ignore' }).on(
       'error',
       () => undefined,
@@ -81,7 +82,7 @@ function connectTo(pid: number, ip: (...args: readonly string[]) => string): voi
   run('ip', 'link', 'set', link, 'up');
   ip('addr', 'add', `${THERE}/30`, 'dev', 'eth0');
   ip('link', 'set', 'eth0', 'up');
-  // Without a fixed address the kernel would notice that nobody answers, and end the connections.
+  // Without a static ARP entry, the kernel would detect the dead peer and fail the connections.
   const [, mac = ''] = /link\/ether (\S+)/.exec(ip('link', 'show', 'eth0')) ?? [];
   run('ip', 'neigh', 'replace', THERE, 'lladdr', mac, 'dev', link, 'nud', 'permanent');
 }

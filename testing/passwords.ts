@@ -17,8 +17,8 @@ interface Running {
 }
 
 /**
- * Changes all passwords under load. Two commands start at once, and one is killed in the middle.
- * @throws AssertionError when a request fails, a new password does not open, or an old one does
+ * Changes all passwords under load. Two commands start concurrently, and one is killed midway.
+ * @throws AssertionError when a request fails, a new password is refused, or an old one is accepted
  */
 export async function changeUnderLoad({ dataDir, basePort, url }: Running): Promise<void> {
   const { secrets } = pathsIn(dataDir);
@@ -55,7 +55,7 @@ export async function assertRotated(
   assert.equal((await opened(basePort, readSecrets(secrets))).length, 15 + 6);
 }
 
-/** What some passwords open: accounts of members, and Redis servers with their Sentinels. */
+/** Lists the MySQL accounts, Redis servers and Sentinels that accept the given passwords. */
 async function opened(basePort: number, { mysql, redis }: Secrets): Promise<readonly string[]> {
   const ports = portsFrom(basePort);
   const members = [0, 1, 2].flatMap((index) =>
@@ -75,8 +75,8 @@ async function opened(basePort: number, { mysql, redis }: Secrets): Promise<read
     .flatMap((index) => [ports.redis(index), ports.sentinel(index)])
     .map(async (port) => {
       const request = { commands: ['ACL WHOAMI'], password: redis.password };
-      const asked = askRedis({ host: '127.0.0.1', port }, request);
-      return await asked.then(
+      const reply = askRedis({ host: '127.0.0.1', port }, request);
+      return await reply.then(
         () => `Redis on ${port}`,
         () => undefined,
       );

@@ -39,7 +39,7 @@ async function ask(server: TestRedis, name: string, ...args: readonly string[]):
   }
 }
 
-test('without the password nothing is answered', LIMIT, async () => {
+test('Redis refuses commands without authentication', LIMIT, async () => {
   const socket = createConnection({ host: '127.0.0.1', port: cluster.servers[0]?.port ?? 0 });
   socket.write('GET x\r\n');
   const [response] = await once(socket, 'data');
@@ -70,7 +70,7 @@ test('a killed Redis master comes back as a replica', LIMIT, async () => {
   assert.equal(role[2], second.port);
 });
 
-test('a killed Sentinel comes back with what it knew', LIMIT, async () => {
+test('a killed Sentinel still knows the master after a restart', LIMIT, async () => {
   const [, sentinel] = cluster.sentinels;
   assert.ok(sentinel);
   const before = await ask(sentinel, 'SENTINEL', 'GET-MASTER-ADDR-BY-NAME', REDIS_MASTER);

@@ -18,13 +18,13 @@ export type TestRedis = ReturnType<typeof createServer>;
 
 /** The Redis servers and Sentinels of a test. */
 export interface TestRedisCluster {
-  /** The first one is the master at the start. */
+  /** The Redis servers. The first is the initial master. */
   readonly servers: readonly TestRedis[];
   readonly sentinels: readonly TestRedis[];
   readonly passwords: RedisPasswords;
-  /** The server that most Sentinels call the master. */
+  /** Returns the server that most Sentinels report as the master. */
   readonly master: () => Promise<TestRedis>;
-  /** Ends all and deletes their directories; may be called twice. */
+  /** Stops all processes and deletes their directories. Safe to call twice. */
   readonly stop: () => Promise<void>;
 }
 
@@ -34,8 +34,8 @@ const PASSWORDS: RedisPasswords = {
 };
 
 /**
- * Starts a Redis master with its replicas, and as many Sentinels.
- * @param options.count of each
+ * Starts a Redis master, its replicas, and Sentinels.
+ * @param options.count the number of Redis servers, and also of Sentinels
  */
 export async function startRedis({
   count = 3,
@@ -90,13 +90,13 @@ function createServer(
     name,
     host,
     port,
-    /** Its pid, also of its process group; 0 while it does not run. */
+    /** The process ID, which is also the process group ID. 0 while the server is not running. */
     get pid() {
       return server.pid;
     },
-    /** Sends a signal; resolves when it has ended after SIGTERM and SIGKILL. */
+    /** Sends a signal. For SIGTERM and SIGKILL, resolves when the process has exited. */
     kill: (signal: TestSignal): Promise<void> => server.kill(signal),
-    /** Starts it as the supervisor does; resolves when it answers. */
+    /** Starts the server as the supervisor does, and resolves when it responds. */
     start: async (): Promise<void> => {
       server.spawn(await prepare(join(guardian.directory, name)), {});
       await waitFor(`${name} to serve`, async () =>

@@ -1,11 +1,11 @@
+/*
+ * The test runner. tiers.ts assigns files to suites, and reporter.ts formats the output.
+ * `run.ts SUITE` runs a suite. If TEST_FILES is set, it runs those files with the suite's options.
+ * `run.ts --skipped SUITE…` reports how many files of those suites were not run.
+ */
 import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { COMMANDS, serverTestOptions, suiteOf, testFiles, type Suite } from './tiers.ts';
-
-/*
- * `run.ts SUITE` runs a suite, or with its options the files in TEST_FILES.
- * `run.ts --skipped SUITE…` reports the files of suites that a command has left out.
- */
 
 function filesOf(suite: string): readonly string[] {
   const files = testFiles().filter((file) => suiteOf(file) === suite);

@@ -49,8 +49,8 @@ export async function startUntilReady(
 }
 
 /**
- * Kills every process of a stack without further shards. A teardown thus skips the seconds for
- * which a graceful stop drains connections.
+ * Kills every process of an unsharded stack. In a teardown, this saves the seconds that a graceful
+ * stop spends draining connections.
  */
 export async function killStack(dataDir: string): Promise<void> {
   const { record } = pathsIn(dataDir);
@@ -63,7 +63,7 @@ export async function killStack(dataDir: string): Promise<void> {
   await waitFor('its processes to exit', () => !processes.some(isAlive));
 }
 
-/** A session of root, with all its roles, on a member of a stack. */
+/** Opens a root session, with all roles active, on a member of a stack. */
 export async function connectAsRoot(
   dataDir: string,
   member: string,
@@ -83,7 +83,7 @@ export async function connectAsRoot(
 interface StackOptions {
   /** Default: a temporary directory. */
   readonly dataDir?: string;
-  /** For how many shards ports are reserved. Default: 1. */
+  /** The number of shards to reserve ports for. Default: 1. */
   readonly maxShards?: number;
   readonly env?: Readonly<Record<string, string>>;
 }
@@ -92,7 +92,7 @@ interface StackOptions {
 export class TestStack {
   readonly dataDir: string;
   readonly config: LocalConfig;
-  /** Of `holdfast start`. The other commands get only the data directory. */
+  /** The environment for `holdfast start`. Other commands get only the data directory. */
   readonly env: Record<string, string>;
   readonly url: string;
   readonly dashboardUrl: string;
@@ -107,7 +107,7 @@ export class TestStack {
     this.dashboardUrl = `http://127.0.0.1:${portsFrom(config.basePort).page}/`;
   }
 
-  /** Starts nothing yet. */
+  /** Picks the ports and the data directory, without starting the stack. */
   static async create({ dataDir, maxShards, env }: StackOptions = {}): Promise<TestStack> {
     const directory = dataDir ?? join(temporaryDirectory('holdfast-'), 'data');
     return new TestStack(directory, await freeConfig(maxShards), env);
@@ -117,7 +117,9 @@ export class TestStack {
     return (await TestStack.create()).start(...options);
   }
 
-  /** Also starts it again. Resolves when it has accepted a write and serves the dashboard. */
+  /**
+   * Starts or restarts the stack. Resolves when it has accepted a write and serves the dashboard.
+   */
   async start(...options: readonly string[]): Promise<this> {
     this.#cli = await startUntilReady(
       ['--data', this.dataDir, ...options],
@@ -127,12 +129,12 @@ export class TestStack {
     return this;
   }
 
-  /** The process of the last start. */
+  /** The most recent `holdfast start` process. */
   get supervisor(): RunningCli {
     return this.#cli ?? assert.fail('The stack has not been started');
   }
 
-  /** The members of a further shard. */
+  /** Returns a handle for the members of an additional shard. */
   shard(
     shard: number,
   ): Pick<TestStack, 'status' | 'primary' | 'signal' | 'query' | 'assertEverywhere'> {

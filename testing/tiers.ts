@@ -3,7 +3,7 @@ import { matchesGlob } from 'node:path';
 import { test, type TestContext, type TestOptions } from 'node:test';
 import { ROOT } from '../common/paths.ts';
 
-/** Each test file belongs to one suite, which this command runs. */
+/** The command that runs each test suite. Every test file belongs to exactly one suite. */
 export const COMMANDS = {
   unit: 'npm test',
   property: 'npm test',

@@ -5,7 +5,7 @@ import { type Client, type ClientOptions, type Migration, connect } from '../ind
 const SERVICE = { user: USERS.service, password: TEST_PASSWORDS.service, database };
 const MIGRATION = { user: USERS.migration, password: TEST_PASSWORDS.migration, database };
 
-/** A client of test members, with the service's account. */
+/** Connects to a test cluster with the service account. */
 export const clientOf = (members: ClientOptions['members'], more?: Partial<ClientOptions>) =>
   connect({ members, ...SERVICE, ...more });
 

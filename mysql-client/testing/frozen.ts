@@ -1,8 +1,8 @@
 import { connect } from '../index.ts';
 
 /**
- * A client that locks a row in a transaction, says so, and then waits for ever. A test freezes it.
- * Arguments: port, password.
+ * A client process for a test to freeze. It locks a row in a transaction, prints "locked", and
+ * waits forever. Arguments: port, password.
  */
 const [port = '', password = ''] = process.argv.slice(2);
 const account = { user: 'holdfast_service', password, database: 'holdfast' };

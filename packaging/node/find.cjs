@@ -28,8 +28,8 @@ function download(file) {
 }
 
 /**
- * The path of Node 24: that of a checkout's development dependencies, or one in the cache
- * directory, which is downloaded on first use.
+ * Returns the path of Node 24, from a checkout's development dependencies or else from the cache
+ * directory, where it is downloaded on first use.
  * @throws Error when there is no build for this platform, or the download fails
  */
 exports.findNode = function findNode(cacheDir) {

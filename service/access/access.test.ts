@@ -16,7 +16,9 @@ import { parseTokenFile } from './token-file.ts';
 const A = 'a'.repeat(32);
 const B = `${'b/+'.repeat(10)}==`;
 
-/** Responds with the idempotency key that a write would use. */
+/**
+ * Starts a server behind the access guard. It responds with the request's scoped idempotency key.
+ */
 async function serve(t: TestContext, given: Partial<Parameters<typeof createAccess>[0]>) {
   const defaults = {
     auth: 'none',
@@ -42,7 +44,7 @@ test('the token file accepts comments, quotes, several separators and a client w
   assert.equal(clients.get(B), 'shop');
 });
 
-test('invalid lines and shared tokens grant nothing, and are not quoted', () => {
+test('invalid lines and shared tokens grant no access, and warnings do not quote them', () => {
   const { clients, problems } = parseTokenFile(
     [A, 'x: short', `holdfast: ${A}`, `y: ${A}`, `z: ${A} ${B}`].join('\n'),
   );
@@ -54,7 +56,7 @@ test('invalid lines and shared tokens grant nothing, and are not quoted', () => 
   assert.doesNotMatch(problems.join(), /aaaa|short/);
 });
 
-test('with auth: writes, reads are open, and a removed token file refuses its tokens', async (t) => {
+test('with `auth: writes`, reads need no token, and deleting the token file revokes its tokens', async (t) => {
   const directory = temporaryDirectory('holdfast-tokens-');
   const tokensFile = join(directory, 'tokens');
   writeFileSync(tokensFile, `\uFEFFshop: ${A} \r\n`);
@@ -69,7 +71,7 @@ test('with auth: writes, reads are open, and a removed token file refuses its to
   assert.equal((await write(builtInToken('secret'))).status, 200);
 });
 
-test('an anonymous client has the idempotency keys of earlier releases', async (t) => {
+test('anonymous clients keep the idempotency key format of earlier releases', async (t) => {
   const send = await serve(t, {});
   assert.equal((await send('POST')).body, '["client","POST","/api/property","42"]');
 });

@@ -24,7 +24,7 @@ export const ACCESS_SETTINGS = {
   },
 } as const;
 
-/** Who may use the API. */
+/** The API's access control. */
 export interface Access {
   readonly mode: AuthMode;
   /** Throws a Problem for a request that is not allowed. */
@@ -39,7 +39,7 @@ type AccessConfig = Config<typeof ACCESS_SETTINGS> & {
   readonly cookieSecret: string;
 };
 
-/** With tokens, it follows their file from now on. */
+/** Creates the access guard. If tokens are required, it also starts to watch the token file. */
 export function createAccess(config: AccessConfig, log: Logger): Access {
   const { auth: mode, tokensFile: file, corsOrigins, host, cookieSecret } = config;
   if (mode === 'none') {

@@ -6,7 +6,9 @@ import type { Tokens } from './tokens.ts';
 /** nginx's rate limit reads the header in the same way (servers/nginx/access.ts). */
 const BEARER = /^bearer +(\S+)$/i;
 
-/** They return no data, and kubelet and load balancers have no token. */
+/**
+ * Health probes need no token: they expose no data, and the kubelet and load balancers have none.
+ */
 const PROBES = new Set(['/healthz', '/readyz', '/startupz']);
 
 export const isWrite = ({ method }: Context): boolean =>

@@ -3,7 +3,7 @@ import type { Middleware } from 'koa';
 import { Problem } from '../http/errors.ts';
 import { isWrite } from './authenticate.ts';
 
-/** No website can own these names. */
+/** Whether the host is localhost or an IP address, which an attacker's DNS cannot control. */
 function isLocalName(host: string): boolean {
   const name = URL.parse(`http://${host}`)?.hostname ?? '';
   return /(?:^|\.)localhost\.?$/.test(name) || isIP(name.replaceAll(/[[\]]/g, '')) !== 0;

@@ -1,10 +1,12 @@
 import { BUILT_IN_CLIENT } from '../../common/security/api-token.ts';
 
-/** What a token file contains. */
+/** A parsed token file. */
 export interface TokenFile {
   /** Client names by token. */
   readonly clients: ReadonlyMap<string, string>;
-  /** Why lines are ignored. They quote nothing from the file: any word may be a token. */
+  /**
+   * The reasons why lines were ignored. They never quote the file, since any word may be a token.
+   */
   readonly problems: readonly string[];
 }
 

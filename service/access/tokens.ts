@@ -21,15 +21,15 @@ export interface TokensParts {
 export class Tokens {
   readonly #parts: TokensParts;
   #known: readonly { readonly digest: Buffer; readonly client: string }[] = [];
-  /** The text that is in effect, or the error of reading it. */
+  /** The file content that is in effect, or the error from reading the file. */
   #applied: string | Error = '';
 
-  constructor(parts: TokensParts) {
-    this.#parts = parts;
+  constructor(options: TokensParts) {
+    this.#parts = options;
     this.#apply(this.#read());
   }
 
-  /** The client that has this token. The time depends on neither the match nor its position. */
+  /** Returns the client that owns a token. Runs in constant time, to prevent timing attacks. */
   clientOf(token: string): string | undefined {
     const given = digestOf(token);
     let found: string | undefined;
@@ -43,7 +43,8 @@ export class Tokens {
     let previous = this.#applied;
     while (await sleep(POLL_MS, true, { signal, ref: false }).catch(() => false)) {
       const current = this.#read();
-      // Two equal reads in a row: an editor truncates or removes the file before it writes it.
+      // Require two identical reads in a row, because editors truncate or remove the file before
+      // they write it.
       const isSettled = String(current) === String(previous);
       if (isSettled && String(current) !== String(this.#applied)) this.#apply(current);
       previous = current;

@@ -5,7 +5,7 @@ import { resource } from '../property/fields-and-order.ts';
 import { type Change, affects } from './changes.ts';
 import { KEYS, type Rows, applied, pageOf, someChange } from './testing/properties.ts';
 
-/** Properties and changes, one after the other, drawn from a list of numbers. */
+/** Generates a sequence of changes, with the rows before and after each, from random numbers. */
 function history(
   chances: readonly number[],
 ): readonly { readonly before: Rows; readonly change: Change; readonly after: Rows }[] {
@@ -23,7 +23,7 @@ function history(
 const chance = double({ min: 0, max: 1, maxExcluded: true, noNaN: true });
 const chances = array(chance, { minLength: 40, maxLength: 90 });
 
-test('a change that does not affect a page, as far as its extent goes, leaves it as it is', () => {
+test('if affects() is false for a change, the response stays the same', () => {
   const seen = { affected: 0, spared: 0, needless: 0 };
   check(
     property(chances, constantFrom(...KEYS), (drawn, key) => {
@@ -43,13 +43,13 @@ test('a change that does not affect a page, as far as its extent goes, leaves it
   assert.ok(seen.affected > 5000 && seen.spared > 20_000, JSON.stringify(seen));
 });
 
-test('several changes of which none affects a page leave it as it is together', () => {
+test('changes that individually do not affect a response do not affect it in combination', () => {
   check(
     property(chances, constantFrom(...KEYS), nat(29), (drawn, key, from) => {
       const steps = history(drawn).slice(from);
       const first = steps[0]?.before ?? new Map();
       const { shows, extent } = pageOf(key, first);
-      // Those that do affect it are left out, as if nobody knew of them yet.
+      // Skip the changes that do affect the response, as if the feed had not delivered them yet.
       const others = steps
         .filter(({ change }) => !affects(change, extent))
         .reduce((rows, { change }) => applied(rows, change), first);
@@ -59,7 +59,7 @@ test('several changes of which none affects a page leave it as it is together', 
   );
 });
 
-test('a time is a number that sorts as MySQL sorts', () => {
+test('orderOf maps timestamps to numbers that sort in the same order as in MySQL', () => {
   const texts = [
     null,
     '1000-01-01 00:00:00',

@@ -16,7 +16,7 @@ beforeEach(() => {
   changes.restart(at(10));
 });
 
-test('a page is up to date until a later change touches it', () => {
+test('a cached response is fresh until a later change affects it', () => {
   changes.learn([change(1)], at(12));
   assert.equal(changes.isUpToDate(pageOf(1, at(11))), false);
   assert.equal(changes.isUpToDate(pageOf(1, at(12))), true, 'it has the change');
@@ -25,7 +25,7 @@ test('a page is up to date until a later change touches it', () => {
   assert.equal(changes.isUpToDate(pageOf(2, at(11))), true, 'another table');
 });
 
-test('a page from before the first known change, or of another epoch, is out of date', () => {
+test('a cached response is stale if it predates the known changes or is from another epoch', () => {
   assert.equal(changes.isUpToDate(pageOf(1, at(9))), false);
   changes.restart(at(1, 2));
   assert.equal(changes.isUpToDate(pageOf(1, at(50))), false);
@@ -36,7 +36,7 @@ test('a page from before the first known change, or of another epoch, is out of 
   );
 });
 
-test('a page that is asked for again and again is up to date until it is touched', () => {
+test('a repeatedly checked response stays fresh until a change affects it', () => {
   const page = pageOf(1, at(11));
   for (let n = 12; n < 20; n += 1) {
     changes.learn([change(n)], at(n));
@@ -46,13 +46,13 @@ test('a page that is asked for again and again is up to date until it is touched
   assert.equal(changes.isUpToDate(page), false);
 });
 
-test('of very many changes the oldest are forgotten, with the pages before them', () => {
+test('evicts the oldest changes, which makes the responses that predate them stale', () => {
   for (let n = 11; n <= 100_010; n += 1) changes.learn([change(n)], at(n));
   assert.equal(changes.isUpToDate(pageOf(1, at(11))), false);
   assert.equal(changes.isUpToDate(pageOf(1, at(60_000))), true);
 });
 
-test('a page that is read often outlives forgotten changes, but not a new beginning', () => {
+test('a frequently read response survives the eviction of changes, but not restart()', () => {
   const often = pageOf(1, at(10));
   const once = pageOf(11, at(10));
   assert.equal(changes.isUpToDate(once), true);

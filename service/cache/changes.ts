@@ -1,42 +1,44 @@
 import { LOWEST, type Position, comparePositions } from '../../mysql-client/index.ts';
 
-/** Where a row stands in the list of its table: by `order`, then by id. */
+/** A row's position in its table's list, which is sorted by `order` and then by id. */
 export interface Place {
-  /** What the list is sorted by, as a whole number from 0. */
+  /** The list's sort key, as a non-negative integer. */
   readonly order: number;
   readonly id: number;
 }
 
-/** What became of one row in a transaction. */
+/** An insert, update or delete of one row. */
 export interface Change {
   readonly table: string;
   readonly id: number;
-  /** The row's `order` before; absent: it was created. */
+  /** The row's `order` before the change. Absent for an insert. */
   readonly from?: number;
-  /** The row's `order` after; absent: it was deleted. */
+  /** The row's `order` after the change. Absent for a delete. */
   readonly to?: number;
 }
 
-/** Which changes alter what the page shows. */
+/** The rows that a cached response depends on. A change to them invalidates the response. */
 export type Extent = { readonly table: string } &
-  /** Those of one row, whether it exists or not. */
+  /** A single row, whether or not it exists. */
   (
     | { readonly kind: 'row'; readonly id: number }
-    /** Those between two places, both included: a page after a cursor. */
+    /** A list page after a cursor: the rows from `first` to `last`, inclusive. */
     | { readonly kind: 'behind'; readonly first: Place; readonly last: Place }
-    /** The same, and those that change how many rows lie before: a page at an offset. */
+    /** A list page at an offset: the same range, plus the number of rows before it. */
     | { readonly kind: 'offset'; readonly first: Place; readonly last: Place }
   );
 
-/** Before and behind every row. */
+/** Sentinels that sort before and after every row. */
 export const START: Place = { order: -1, id: 0 };
 export const END: Place = { order: Number.MAX_SAFE_INTEGER, id: 0 };
 
-/** @returns negative when a row is before a place, 0 when it is there, positive when behind it */
+/**
+ * @returns negative if the row sorts before `place`, 0 if it is at `place`, positive if after it
+ */
 const compare = (order: number, id: number, place: Place): number =>
   order - place.order || id - place.id;
 
-/** Whether a change may alter what the page shows. */
+/** Whether a change may invalidate a cached response with this extent. */
 export function affects(change: Change, extent: Extent): boolean {
   if (change.table !== extent.table) return false;
   if (extent.kind === 'row') return change.id === extent.id;
@@ -50,8 +52,8 @@ const isWithin = (id: number, order: number | undefined, { first, last }: Range)
   order !== undefined && compare(order, id, first) >= 0 && compare(order, id, last) <= 0;
 
 /**
- * A row that is created or deleted before a page at an offset moves all rows behind it. One that
- * only moves from one place before the page to another does not.
+ * Whether a change affects an offset page. Inserting or deleting a row before the page shifts all
+ * later rows. Moving a row between two positions before the page does not.
  */
 function shifts({ id, from, to }: Change, { first, last }: Range): boolean {
   if (compare(Math.min(from ?? Infinity, to ?? Infinity), id, last) > 0) return false;
@@ -70,43 +72,43 @@ export const extentForQueries = (extent: Extent, queries: readonly string[]): Ex
     ? { ...extent, first: START }
     : extent;
 
-/** What a page rests on. It says whether the page is up to date. */
+/** The metadata that determines whether a cached response is still fresh. */
 export interface Basis {
   readonly extent: Extent;
-  /** The member that gave the rows had this write, and all before it. */
+  /** The member that returned the rows had applied all writes up to this position. */
   readonly position: Position;
 }
 
-/** A change that was committed at this position or earlier. */
+/** A change that was committed at or before the position `by`. */
 interface Learned {
   readonly change: Change;
   readonly by: Position;
 }
 
-/** The most changes that are remembered. A page that went unread for so many is recreated. */
+/** The number of changes to retain. A response that is not read for this many becomes stale. */
 const MOST = 50_000;
 
-/** The changes that this process has learned of. They say whether a page is stale. */
+/** The recent changes from the change feed. They determine whether a cached response is stale. */
 export class Changes {
   #learned: Learned[] = [];
-  /** How many were learned before the first of {@link #learned}. */
+  /** The number of changes that were evicted from the start of {@link #learned}. */
   #forgotten = 0;
-  /** Changes up to this position are not known, or were forgotten. */
+  /** Changes up to this position were never received, or were evicted. */
   #floor: Position = LOWEST;
-  /** With how many changes, of all ever learned, a page was compared. */
+  /** For each response, how many changes it has been checked against, including evicted ones. */
   #compared = new WeakMap<Basis, number>();
 
-  /** Starts over: changes up to this position are not known. */
+  /** Discards all changes. Responses from before `floor` become stale. */
   restart(floor: Position): void {
     this.#compared = new WeakMap();
     this.#learned = [];
     this.#floor = floor;
   }
 
-  /** @param by all were committed there or earlier; never before that of the last call */
+  /** @param by a position at or after the commits of all these changes. Must never decrease */
   learn(changes: readonly Change[], by: Position): void {
     for (const change of changes) this.#learned.push({ change, by });
-    // In large steps: each moves all that are left.
+    // Evict in large chunks, because each splice moves all remaining elements.
     if (this.#learned.length > MOST * 1.25) {
       const gone = this.#learned.splice(0, this.#learned.length - MOST);
       this.#forgotten += gone.length;
@@ -114,7 +116,7 @@ export class Changes {
     }
   }
 
-  /** False when a change since then may have altered what the page shows. */
+  /** False if a change since the response was read may have invalidated it. */
   isUpToDate(page: Basis): boolean {
     const isSo = this.#isUntouched(page, this.#compared.get(page) ?? -1);
     if (isSo) this.#compared.set(page, this.#forgotten + this.#learned.length);
@@ -122,12 +124,12 @@ export class Changes {
   }
 
   #isUntouched({ position, extent }: Basis, compared: number): boolean {
-    // Forgotten changes do not matter if the page was compared with them before.
+    // Evicted changes do not matter if the response was already checked against them.
     if (compared < this.#forgotten && this.#isBeforeFloor(position)) return false;
     const first = Math.max(0, compared - this.#forgotten);
     for (let index = this.#learned.length - 1; index >= first; index -= 1) {
       const { change, by } = this.#learned[index] as Learned;
-      // This one and all before it are in the page.
+      // The response already reflects this change and all earlier ones.
       if (comparePositions(by, position) <= 0) return true;
       if (affects(change, extent)) return false;
     }

@@ -1,6 +1,6 @@
 import { type Position, hasTagged, withTagged } from '../../mysql-client/index.ts';
 
-/** Two system variables of the primary, read in this order. */
+/** The primary's `gtid_owned` and `gtid_executed`, read in this order. */
 interface GtidState {
   /** Such as `uuid:17#45:18#46` and `uuid:tag:3#47`: each number is followed by its thread. */
   readonly owned: string;
@@ -9,7 +9,7 @@ interface GtidState {
 
 /**
  * The position that the primary will have once its commits in flight are complete.
- * @param position that of `executed`
+ * @param position the position that corresponds to `executed`
  */
 export function withCommitting(position: Position, { owned, executed }: GtidState): Position {
   let { n, tagged = 0 } = position;

@@ -1,7 +1,7 @@
 import type { Logger } from 'pino';
 import type { Row } from '../../mysql-client/index.ts';
 
-/** The feed's triggers of a table are named `TABLE_insert` and so on. */
+/** The names of a table's change feed triggers: `TABLE_insert` and so on. */
 export const triggerNames = (table: string): readonly string[] =>
   ['insert', 'first', 'update', 'delete'].map((suffix) => `${table}_${suffix}`);
 
@@ -42,7 +42,7 @@ interface State {
   readonly problem: keyof typeof PROBLEMS | undefined;
 }
 
-/** Knows the tables whose changes may be missing from the feed. They must not be cached. */
+/** Tracks the tables whose changes may be missing from the change feed. They must not be cached. */
 export class Coverage {
   readonly #log: Pick<Logger, 'info' | 'warn'>;
   readonly #states = new Map<string, State>();

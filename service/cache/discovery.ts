@@ -7,9 +7,11 @@ const POLL_MS = 1000;
 
 /** Where a list of addresses comes from. */
 export interface AddressSource {
-  /** Applies until the file has a valid list. */
+  /** The addresses to use until the file has a valid list. */
   readonly initial: readonly Endpoint[];
-  /** `HOST:PORT`, separated by commas or line breaks. Empty: there is no file. */
+  /**
+   * Path of a file with `HOST:PORT` entries, separated by commas or line breaks. Empty for none.
+   */
   readonly file: string;
 }
 
@@ -37,7 +39,7 @@ export function followAddresses(
     current = endpoints;
     return true;
   };
-  const complain = (error: unknown): void => {
+  const logFailure = (error: unknown): void => {
     const { code, message } = error as NodeJS.ErrnoException;
     if (code !== 'ENOENT' && message !== lastProblem)
       log.warn({ err: error, file }, 'Cannot read the Redis addresses; keeping the current ones');
@@ -47,14 +49,14 @@ export function followAddresses(
     try {
       if (take(await readFile(file, 'utf8'))) listener(current);
     } catch (error) {
-      complain(error);
+      logFailure(error);
     }
     setTimeout(() => void poll(), POLL_MS).unref();
   };
   try {
     take(readFileSync(file, 'utf8'));
   } catch (error) {
-    complain(error);
+    logFailure(error);
   }
   listener(current);
   void poll();

@@ -13,19 +13,19 @@ import { withCommitting } from './committing.ts';
 import { LIST_TRIGGERS } from './coverage.ts';
 import type { Gap } from './numbers.ts';
 
-/** A table whose changes are followed. It has a whole number `id`, which MySQL gives its rows. */
+/** A table that the change feed tracks. It must have an integer AUTO_INCREMENT column `id`. */
 export interface FollowedTable {
   readonly table: string;
   /**
-   * SQL for what the table's list is sorted by, as a whole number from 0, where `ROW.` stands for
-   * the row: `COALESCE(ROW.sold_time + 0, 0)`.
+   * SQL for the list's sort key, as a non-negative integer. `ROW.` is a placeholder for the row, as
+   * in `COALESCE(ROW.sold_time + 0, 0)`.
    */
   readonly order: string;
 }
 
 /**
- * The changes of all followed tables, apart from rows that were created with an id of MySQL's
- * choice.
+ * The change feed table. It records all changes to tracked tables, except inserts with a generated
+ * id.
  */
 export const FEED_TABLE = `CREATE TABLE IF NOT EXISTS ${TABLES.change} (
   number BIGINT UNSIGNED NOT NULL AUTO_INCREMENT PRIMARY KEY,
@@ -36,10 +36,9 @@ export const FEED_TABLE = `CREATE TABLE IF NOT EXISTS ${TABLES.change} (
 )`;
 
 /**
- * Triggers that write the changes of a table into the feed, in the transaction of the change, also
- * when that is made by hand. TRUNCATE fires none. A new row with an id of MySQL's choice needs no
- * entry: its id is the highest, by which it is found in the table itself. So adding many rows at
- * once stays as fast as without triggers.
+ * Triggers that record a table's changes in the feed, in the same transaction. They also capture
+ * manual SQL, except TRUNCATE. An insert with a generated id needs no entry, because polling the
+ * table for higher ids finds it. So bulk inserts stay as fast as without triggers.
  */
 export function feedTriggers({ table, order }: FollowedTable): readonly string[] {
   const before = order.replaceAll('ROW.', 'OLD.');
@@ -51,14 +50,14 @@ export function feedTriggers({ table, order }: FollowedTable): readonly string[]
   const deleted = insert(`OLD.id, ${before}, NULL`);
   const trigger = (name: string, when: string, action: string): readonly string[] => [
     `DROP TRIGGER IF EXISTS ${table}_${name}`,
-    // Without BEGIN and END, MySQL keeps the semicolon behind it, and no dump can be imported.
+    // Without BEGIN and END, MySQL stores the trailing semicolon, which breaks importing a dump.
     `CREATE TRIGGER ${table}_${name} ${when} ON \`${table}\` FOR EACH ROW BEGIN ${action} END`,
   ];
   return [
-    // Before an INSERT the id is 0 where MySQL is going to choose it.
+    // In a BEFORE INSERT trigger, NEW.id is 0 if MySQL will generate the id.
     trigger('insert', 'BEFORE INSERT', `IF NEW.id <> 0 THEN ${created} END IF;`),
     trigger('first', 'AFTER INSERT', `IF NEW.id = 1 THEN ${created} END IF;`),
-    // A row that gets another id counts as deleted and created.
+    // An update that changes the id counts as a delete and an insert.
     trigger(
       'update',
       'AFTER UPDATE',
@@ -71,16 +70,19 @@ export function feedTriggers({ table, order }: FollowedTable): readonly string[]
 /** After a TRUNCATE, ids start at 1 again. The trigger `first` reports that row. */
 export const isFirstRow = ({ id, from }: Change): boolean => id === 1 && from === undefined;
 
-/** Where changes are read, by numbers that grow but become visible out of order. */
+/**
+ * A table that is polled for changes by sequence number. The numbers increase, but can become
+ * visible out of order.
+ */
 export interface ChangeSource {
   readonly table: string;
-  /** The column with the number. */
+  /** The name of the sequence number column. */
   readonly number: string;
   /** SQL for the columns of {@link FEED_TABLE}. */
   readonly columns: string;
 }
 
-/** The feed itself, and new rows in each of the tables. */
+/** The sources to poll: the feed table, and each tracked table for its new rows. */
 export const changeSources = (tables: readonly FollowedTable[]): readonly ChangeSource[] => [
   { table: TABLES.change, number: 'number', columns: 'number, table_name, id, was, becomes' },
   ...tables.map(({ table, order }) => ({
@@ -91,65 +93,67 @@ export const changeSources = (tables: readonly FollowedTable[]): readonly Change
   })),
 ];
 
-/** A change with its number in the feed. */
+/** A change with its sequence number. */
 export type NumberedChange = Change & { readonly number: number };
 
-/** What there was when the feed was read. */
+/** The result of one poll of the change feed. */
 export interface FeedResult {
-  /** Of each source, ascending by number. */
+  /** The changes from each source, in ascending order of sequence number. */
   readonly changes: readonly (readonly NumberedChange[])[];
   /** The database's triggers, listed after {@link before}. */
   readonly triggers: readonly Row[];
-  /** The primary's position before they were read: no change up to it is missing. */
+  /** The primary's position before the changes were read. No change up to it is missing. */
   readonly before: Position;
-  /** Its position afterwards. */
+  /** The primary's position after the changes were read. */
   readonly after: Position;
   /**
-   * All changes were committed there or earlier. It may be later than {@link after}: others see a
-   * change a moment before the position tells of it.
+   * An upper bound for the commit positions of all these changes. It may exceed {@link after},
+   * because a change becomes visible just before it appears in `gtid_executed`.
    */
   readonly latest: Position;
 }
 
-/** What is asked of a source: all behind a number, and what has arrived in the gaps before it. */
+/**
+ * Selects a source's changes after sequence number `last`, and any that have filled earlier gaps.
+ */
 export interface FeedQuery {
   readonly source: ChangeSource;
   readonly last: number;
   readonly gaps: readonly Gap[];
-  /** The most changes to be read, newest first. */
+  /** Maximum number of changes to read, newest first. */
   readonly most: number;
 }
 
-/** Changes that are deleted at once. */
+/** Maximum number of changes deleted per purge. */
 const PURGED_AT_ONCE = 10_000;
-/** Changes that are kept in the table. */
+/** The number of recent changes that a purge keeps. */
 const KEPT = 100_000;
-/** Milliseconds for one look at the feed. */
+/** Timeout for one poll of the change feed. */
 const READ_MS = 400;
-/** Milliseconds that a replica has to say whom it follows. */
+/** Timeout for querying a replica's replication source. */
 const FOLLOWER_MS = 200;
-/** Milliseconds for deleting old changes. */
+/** Timeout for deleting old changes. */
 const PURGE_MS = 2000;
 
-/** Transactions that are being committed. They leave this list when they are in the position. */
+/** Lists the commits in flight. A GTID leaves this list when it enters `gtid_executed`. */
 const COMMITTING = 'SELECT @@global.gtid_owned AS owned';
 const POSITION = `SELECT @@server_uuid AS serverUuid, @@global.gtid_executed AS executed,
   @@global.read_only + @@global.offline_mode AS barred`;
 
 /**
- * Reads what is new.
- * @throws when the primary does not answer in time, or is none any more
+ * Reads new changes from the primary.
+ * @throws when the member times out or is no longer the primary
  */
 export async function readFeed(
   primary: Primary,
-  requests: readonly FeedQuery[],
+  queries: readonly FeedQuery[],
 ): Promise<FeedResult> {
-  const selects = requests.map(({ source: { table, number, columns }, gaps, most }) => {
+  const selects = queries.map(({ source: { table, number, columns }, gaps, most }) => {
     const where = [`${number} > ?`, ...gaps.map(() => `${number} BETWEEN ? AND ?`)].join(' OR ');
     return `SELECT ${columns} FROM \`${table}\` WHERE ${where}
       ORDER BY ${number} DESC LIMIT ${most}`;
   });
-  const values = requests.flatMap(({ last, gaps }) => [last, ...endsOf(gaps)]);
+  const values = queries.flatMap(({ last, gaps }) => [last, ...endsOf(gaps)]);
   const packet = [POSITION, ...selects, LIST_TRIGGERS, COMMITTING, POSITION].join('; ');
   const { sets } = await primary.pool.run(packet, values, { deadlineMs: READ_MS });
   const after = positionOf(primary, sets.at(-1)?.[0]);
@@ -183,12 +187,12 @@ const toChange = (row: Row): NumberedChange => ({
   ...(row['becomes'] === null ? {} : { to: Number(row['becomes']) }),
 });
 
-/** Shows what no trigger tells: that a table was emptied by TRUNCATE, or replaced. */
+/** Table metadata that reveals changes which fire no trigger: TRUNCATE, or replacing the table. */
 export interface TableState {
   readonly createdAt: string;
-  /** The number that its next row gets. */
+  /** The table's next AUTO_INCREMENT value. */
   readonly next: number;
-  /** A foreign key can change or delete its rows. */
+  /** Whether a foreign key can change or delete the table's rows. */
   readonly cascades: boolean;
 }
 
@@ -197,7 +201,7 @@ export async function readTables(
   primary: Primary,
   tables: readonly string[],
 ): Promise<ReadonlyMap<string, TableState>> {
-  // By default MySQL answers with values that are up to a day old.
+  // By default, MySQL returns cached table statistics that are up to a day old.
   const sql = `SET information_schema_stats_expiry = 0;
     SELECT table_name AS name, create_time AS createdAt, COALESCE(auto_increment, 1) AS next
     FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name IN (?);
@@ -214,23 +218,24 @@ export async function readTables(
   );
 }
 
-/** Gaps that are looked at in one question. MySQL needs up to 0.2 ms for each. */
+/** Maximum number of gaps checked per query. MySQL needs up to 0.2 ms for each. */
 const GAPS_AT_ONCE = 500;
 
 /**
- * Finds the gaps that may still be filled: an open transaction has written a row there. Only a
- * read of what is not committed shows it. Of very many gaps, the next call looks at the rest.
+ * Returns the gaps in the sequence that may still be filled, because an open transaction has
+ * written a row there. Only READ UNCOMMITTED shows such rows. Gaps beyond {@link GAPS_AT_ONCE}
+ * count as open until a later call checks them.
  */
 export async function openGaps(
   primary: Primary,
   { table, number }: ChangeSource,
   gaps: readonly Gap[],
 ): Promise<readonly Gap[]> {
-  const asked = gaps.slice(0, GAPS_AT_ONCE);
+  const checked = gaps.slice(0, GAPS_AT_ONCE);
   const row = `SELECT 1 FROM \`${table}\` WHERE ${number} BETWEEN ? AND ?`;
   const sql = `SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED;
-    ${asked.map(() => `SELECT EXISTS (${row}) AS is_open`).join(' UNION ALL ')}`;
-  const { sets } = await primary.pool.run(sql, endsOf(asked), { deadlineMs: READ_MS });
+    ${checked.map(() => `SELECT EXISTS (${row}) AS is_open`).join(' UNION ALL ')}`;
+  const { sets } = await primary.pool.run(sql, endsOf(checked), { deadlineMs: READ_MS });
   const isOpen = (index: number): boolean => Number(sets[0]?.[index]?.['is_open']) === 1;
   return gaps.filter((_, index) => index >= GAPS_AT_ONCE || isOpen(index));
 }
@@ -242,11 +247,11 @@ export async function purgeFeed(primary: Primary, last: number): Promise<void> {
   await primary.writes.run(sql, [Math.max(0, last - KEPT)], { deadlineMs: PURGE_MS });
 }
 
-/** `SERVICE_STATE` is OFF on a replica that was taken from its primary. */
+/** Queries the replication receiver. `SERVICE_STATE` is OFF on a replica that was detached. */
 const RECEIVER = `SELECT SERVICE_STATE AS state, SOURCE_UUID AS source
   FROM performance_schema.replication_connection_status WHERE CHANNEL_NAME = ''`;
 
-/** Asks all replicas, and counts those that receive from the primary now. */
+/** Counts the replicas that currently replicate from the primary, by querying each of them. */
 export async function followers(topology: Topology): Promise<number> {
   const primary = topology.primary();
   const responses = await Promise.allSettled(

@@ -24,72 +24,74 @@ import {
 } from './feed-table.ts';
 import { Numbers } from './numbers.ts';
 
-/** Milliseconds between two polls of the feed. */
+/** Poll interval of the change feed. */
 const POLL_MS = 200;
-/** The same while nobody reads. The next read polls the feed itself. */
+/** Poll interval while there are no reads. The next read triggers its own poll. */
 const IDLE_POLL_MS = 2000;
-/** Milliseconds without a read after which nobody reads. */
+/** The feed counts as idle after this long without a read. */
 const IDLE_MS = 5000;
 /**
- * Milliseconds after which what is known of the feed is too old to answer from. nginx may keep
- * the answer for another second, which makes the two that are promised.
+ * Maximum age of the last poll for serving cached responses. nginx may cache a response for another
+ * second, which adds up to the documented staleness bound of two seconds.
  */
 const FRESH_MS = 1000;
-/** Milliseconds that a read waits for its client's own write while no primary answers. */
+/** How long a read waits for its client's own write while no primary responds. */
 const CATCH_UP_MS = 300;
-/** Milliseconds between two tries meanwhile. */
+/** Delay between polls while a read waits for the feed to catch up. */
 const AGAIN_MS = 20;
-/** Milliseconds between two checks whether a table was emptied or replaced. */
+/** Interval for checking whether a table was truncated or replaced. */
 const TABLES_MS = 500;
-/** Milliseconds after which a gap is given up, unless an open transaction holds a number in it. */
+/** A gap in the sequence is abandoned after this long, unless an open transaction may fill it. */
 const GAP_MS = 5000;
-/** The most changes that are read at once. After more than that, the process begins anew. */
+/**
+ * Maximum number of changes per poll. If a poll reaches it, all cached responses are invalidated.
+ */
 const MOST_CHANGES = 10_000;
 /**
- * When a process begins, old changes do not matter. But among the last so many numbers there may be
- * some of transactions that are still open.
+ * How many recent sequence numbers are read at startup. Old changes do not matter then, but gaps
+ * among these numbers may belong to transactions that are still open.
  */
 const OPEN_AT_START = 1000;
-/** Old changes are deleted whenever so many new ones have come. */
+/** The number of new changes between two purges of the feed table. */
 const PURGE_EVERY = 5000;
 
-/** What a page must show to be an answer. */
+/** The consistency requirements of a read. */
 export interface MustShow {
-  /** The client's own last write: the page must show it. */
+  /** The client's last write, which the response must reflect (read-your-writes). */
   readonly seen?: Position;
-  /** The page must show every write that was acknowledged before. */
+  /** The response must reflect every write that was acknowledged before the request. */
   readonly newest?: boolean;
 }
 
 export interface FeedOptions {
   readonly tables: readonly FollowedTable[];
   readonly topology: Topology;
-  /** How many replicas acknowledge a write. */
+  /** The number of replicas that must acknowledge a commit. */
   readonly acknowledgments: number;
   readonly clock: Clock;
   readonly log: Pick<Logger, 'debug' | 'info' | 'warn'>;
 }
 
-/** Follows the feed of changes on the primary, and knows from it which pages are up to date. */
+/** Polls the change feed on the primary to determine which cached responses are still fresh. */
 export class Feed {
   readonly #options: FeedOptions;
   readonly #changes = new Changes();
   readonly #coverage: Coverage;
-  /** Where changes are read, the feed's own table first, and which of them have arrived. */
+  /** The polled tables, starting with the feed table, and the sequence numbers seen in each. */
   readonly #sources: readonly { readonly source: ChangeSource; readonly numbers: Numbers }[];
-  /** The poll in flight, and the one after it. */
+  /** The poll in flight. `#next` is the poll queued behind it. */
   #current: Promise<void> | undefined;
   #next: Promise<void> | undefined;
-  /** The primary that the last answer came from; undefined: the next poll begins anew. */
+  /** The primary of the last successful poll. If undefined, the next poll resets the feed. */
   #primary: Primary | undefined;
-  /** Every change up to it is known. */
+  /** Every change up to this position has been received. */
   #known: Position = LOWEST;
-  /** Where the primary was at the end of the last look. Changes behind `#known` may be missing. */
+  /** The primary's position at the end of the last poll. Changes after `#known` may be missing. */
   #position: Position = LOWEST;
   #latest: Position = LOWEST;
   #askedAt = -Infinity;
   #hasFailed = false;
-  /** When a read last asked what it must show. */
+  /** When a read last called {@link catchUp}. */
   #readAt = -Infinity;
   #purgedAt = 0;
   #tables: ReadonlyMap<string, TableState> = new Map();
@@ -103,8 +105,8 @@ export class Feed {
   }
 
   /**
-   * Follows the feed, whose table must be there, for as long as the process lives. Until then every
-   * page may be old.
+   * Polls the feed for the lifetime of the process. The feed table must exist. Before polling
+   * starts, any response may be stale.
    */
   async follow(): Promise<never> {
     const { topology, clock, log } = this.#options;
@@ -125,20 +127,20 @@ export class Feed {
     return isUnread && !this.#hasFailed && now - this.#askedAt < IDLE_POLL_MS;
   }
 
-  /** Where the primary was when it was last asked. Rows that are read as of then are up to date. */
+  /** The primary's position at the last poll. Rows read at or after this position are fresh. */
   get position(): Position {
     return this.#position;
   }
 
-  /** {@link position} plus the commits that were under way. It includes every known change. */
+  /** {@link position} plus the commits that were in flight. It includes every known change. */
   get latest(): Position {
     return this.#latest;
   }
 
-  /** True while every write is known that was acknowledged more than a second ago. */
+  /** Whether the feed has every write that was acknowledged more than a second ago. */
   isFresh(): boolean {
     const { topology, clock } = this.#options;
-    // What a deposed primary has said does not count once its successor is found.
+    // Polls of a deposed primary no longer count once its successor is found.
     const isSame = this.#primary !== undefined && this.#primary.epoch === topology.primary()?.epoch;
     return isSame && clock.now() - this.#askedAt <= FRESH_MS && topology.isCurrent();
   }
@@ -148,7 +150,7 @@ export class Feed {
     return write === undefined || comparePositions(this.#known, write) >= 0;
   }
 
-  /** False when a change may have altered what the page shows. */
+  /** False if a change may have invalidated the cached response. */
   isUpToDate(page: Basis): boolean {
     return this.covers(page.extent.table) && this.#changes.isUpToDate(page);
   }
@@ -159,15 +161,15 @@ export class Feed {
   }
 
   /**
-   * Makes sure that every change which the read must show is known, and asks the primary if needed.
-   * @returns false when no primary says so in time
+   * Ensures that the feed has every change that the read must reflect, polling if necessary.
+   * @returns false when no primary confirms this in time
    */
   async catchUp({ seen, newest }: MustShow): Promise<boolean> {
     const { clock, topology } = this.#options;
     this.#readAt = clock.now();
     const isDone = (): boolean => this.isFresh() && this.knows(seen);
     if (newest !== true && isDone()) return true;
-    // While no primary is sure, only clients wait that would miss a write of their own.
+    // While the primary is uncertain, only reads with a consistency requirement wait.
     const isLost = this.#hasFailed || !topology.isCurrent();
     if (isLost && newest !== true && seen === undefined) return false;
     const until = clock.now() + CATCH_UP_MS;
@@ -181,7 +183,9 @@ export class Feed {
     }
   }
 
-  /** Polls the feed. With a poll in flight, waits for its end first; all callers share the next. */
+  /**
+   * Polls the feed. Callers that arrive during a poll wait for it to end, and share the next one.
+   */
   #poll(): Promise<void> {
     if (this.#current === undefined) {
       this.#current = this.#ask().finally(() => {
@@ -198,8 +202,8 @@ export class Feed {
   }
 
   /**
-   * The same, and makes sure that this primary was the only one when the poll began: a promotion
-   * leaves the old primary too few replicas to acknowledge.
+   * Polls the feed, and verifies that no newer primary existed when the poll began. After a
+   * promotion, the old primary has too few replicas left to acknowledge commits.
    */
   async #pollForSure(): Promise<void> {
     const { topology, acknowledgments } = this.#options;
@@ -216,12 +220,12 @@ export class Feed {
     try {
       if (askedAt - this.#tablesReadAt >= TABLES_MS) await this.#checkTables(primary, askedAt);
       const isAnother = primary.epoch !== this.#primary?.epoch;
-      const requests = this.#sources.map(({ source, numbers: { last, gaps } }) =>
+      const queries = this.#sources.map(({ source, numbers: { last, gaps } }) =>
         isAnother
           ? { source, last: 0, gaps: [], most: OPEN_AT_START }
           : { source, last, gaps, most: MOST_CHANGES },
       );
-      const response = await readFeed(primary, requests);
+      const response = await readFeed(primary, queries);
       if (!isAnother && response.changes[0]?.some(isFirstRow)) {
         this.#primary = undefined;
         return await this.#ask();
@@ -236,7 +240,7 @@ export class Feed {
     this.#hasFailed = false;
   }
 
-  /** Begins anew after a TRUNCATE or the import of a dump: neither fires a trigger. */
+  /** Resets the feed after a TRUNCATE or a dump import, since neither fires a trigger. */
   async #checkTables(primary: Primary, now: number): Promise<void> {
     const tables = await readTables(
       primary,
@@ -256,7 +260,7 @@ export class Feed {
 
   #learn({ changes, triggers, before, after, latest }: FeedResult, isAnother: boolean): void {
     const now = this.#options.clock.now();
-    // A new primary may lack changes that nobody acknowledged, and give their numbers again.
+    // A new primary may lack unacknowledged changes, and reuse their sequence numbers.
     const isNew = isAnother || changes.some(({ length }) => length === MOST_CHANGES);
     const missed = this.#options.tables.filter(({ table }) =>
       this.#coverage.update(table, triggers, this.#tables.get(table)?.cascades ?? false),
@@ -273,7 +277,7 @@ export class Feed {
     this.#latest = latest;
   }
 
-  /** Gives up gaps that nothing will fill any more, and deletes old changes. */
+  /** Abandons gaps that can no longer be filled, and purges old changes. */
   async #tidy(): Promise<void> {
     const { clock } = this.#options;
     const primary = this.#primary;

@@ -3,14 +3,14 @@ import { test } from 'node:test';
 import type { Weakness } from './testing/mysql-model.ts';
 import { play } from './testing/world.ts';
 
-// The real Feed, Rows and Pages of three processes, over models of MySQL and Redis whose faults
-// are worse than real ones, in virtual time. The same seeds give the same worlds.
+// Simulates three processes with the real Feed, Reader and Pages in virtual time, against models of
+// MySQL and Redis with exaggerated faults. Each run (a "world") is determined by its seed.
 
 const LIMIT = { timeout: 120_000 };
-/** Each is twenty seconds long. */
+/** The number of simulation runs. Each lasts twenty virtual seconds. */
 const WORLDS = Number(process.env['WORLDS'] ?? 25);
 
-/** What must have happened often, or the check has checked nothing. */
+/** Events that must occur repeatedly, or the test would pass vacuously. */
 const WANTED = [
   'read: cache',
   'read: replica',
@@ -25,7 +25,7 @@ const WANTED = [
 ];
 
 test(
-  "a read shows its client's own writes, and others of more than a second ago",
+  "a read reflects its client's own writes, and all other writes older than one second",
   LIMIT,
   async () => {
     const counts: Record<string, number> = {};
@@ -40,7 +40,7 @@ test(
   },
 );
 
-/** Each with a world in which it showed when this was written: that one is tried first. */
+/** The bugs to inject, each with a seed that is known to expose it and is tried first. */
 const RULES: readonly (readonly [Weakness, number])[] = [
   ['gaps are forgotten', 2],
   ['position only after the changes', 11],
@@ -51,7 +51,7 @@ const RULES: readonly (readonly [Weakness, number])[] = [
 ];
 
 for (const [weakness, first] of RULES) {
-  test(`the check notices when a rule is broken: ${weakness}`, LIMIT, async () => {
+  test(`the freshness check detects an injected bug: ${weakness}`, LIMIT, async () => {
     for (let world = 0; world < WORLDS; world += 1) {
       if ((await play((first + world) % WORLDS, weakness)).wrong.length > 0) return;
     }

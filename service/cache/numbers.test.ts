@@ -5,7 +5,7 @@ import { Numbers } from './numbers.ts';
 const gapsOf = (numbers: Numbers): unknown =>
   numbers.gaps.map(({ from, to, since }) => `${from}-${to} at ${since}`);
 
-test('a number that is missing between others leaves a gap, which closes as they arrive', () => {
+test('skipped sequence numbers form a gap, which closes as they arrive', () => {
   const numbers = new Numbers();
   numbers.restart([], 0);
   numbers.arrived([1, 2, 6], 10);
@@ -16,7 +16,7 @@ test('a number that is missing between others leaves a gap, which closes as they
   assert.deepEqual(gapsOf(numbers), ['7-7 at 20']);
 });
 
-test('a gap that is given up is not asked for again', () => {
+test('giveUp() removes a gap, so that it is no longer polled', () => {
   const numbers = new Numbers();
   numbers.restart([], 0);
   numbers.arrived([2, 4], 10);
@@ -24,7 +24,7 @@ test('a gap that is given up is not asked for again', () => {
   assert.deepEqual(gapsOf(numbers), ['3-3 at 10']);
 });
 
-test('who begins anew expects nothing before the first number, and everything behind it', () => {
+test('restart() drops old gaps and tracks only gaps after its first number', () => {
   const numbers = new Numbers();
   numbers.arrived([2, 4], 10);
   numbers.restart([100, 102], 20);

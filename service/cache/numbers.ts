@@ -1,15 +1,14 @@
-/** Numbers from `from` to `to` that have not arrived. */
+/** An inclusive range of sequence numbers that have not arrived. */
 export interface Gap {
   readonly from: number;
   readonly to: number;
-  /** When it was noticed, in milliseconds. */
+  /** When the gap was detected, in milliseconds. */
   readonly since: number;
 }
 
 /**
- * Which rows of the table of changes have been read, by their numbers. A number is missing while
- * its transaction is under way, and for ever when that was rolled back. So the feed is asked for
- * gaps again, for a while.
+ * Tracks which sequence numbers of a change source have been read. A number is missing while its
+ * transaction is open, and forever after a rollback. So gaps are polled again for a limited time.
  */
 export class Numbers {
   #last = 0;
@@ -24,14 +23,14 @@ export class Numbers {
     return this.#gaps;
   }
 
-  /** Begins anew: of the numbers before the first of these nothing is expected any more. */
+  /** Resets the state. Sequence numbers below `numbers[0]` are no longer expected. */
   restart(numbers: readonly number[], now: number): void {
     this.#gaps = [];
     this.#last = (numbers[0] ?? 1) - 1;
     this.arrived(numbers, now);
   }
 
-  /** @param numbers ascending */
+  /** Records sequence numbers, which must be in ascending order. */
   arrived(numbers: readonly number[], now: number): void {
     for (const number of numbers) {
       if (number <= this.#last) this.#fill(number);
@@ -43,12 +42,12 @@ export class Numbers {
     }
   }
 
-  /** Gives up those gaps. */
+  /** Stops tracking the given gaps. */
   giveUp(gaps: readonly Gap[]): void {
     this.#gaps = this.#gaps.filter((gap) => !gaps.includes(gap));
   }
 
-  /** What is left of a gap on both sides of a number. */
+  /** Removes a number from its gap, which may split the gap in two. */
   #fill(number: number): void {
     this.#gaps = this.#gaps.flatMap((gap) => {
       if (number < gap.from || number > gap.to) return [gap];

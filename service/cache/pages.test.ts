@@ -28,7 +28,7 @@ const pagesIn = (store: PageStore): Pages =>
     metrics: { hit: () => undefined, filled: () => undefined },
   });
 
-test('a page is kept in the store, and takes the place of what is none', async () => {
+test('saves a response in the store, replacing a value that cannot be parsed', async () => {
   let stored: string | undefined = 'set by a person';
   const pages = pagesIn({
     get: () => Promise.resolve(stored),

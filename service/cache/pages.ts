@@ -14,13 +14,13 @@ import type { CacheMetrics } from '../metrics.ts';
 import { type Basis, type Extent, extentForQueries } from './changes.ts';
 import type { MustShow, Feed } from './feed.ts';
 
-/** Milliseconds between two tries while no member can be read. */
+/** Retry delay while no member is readable. */
 const AGAIN_MS = 50;
 
-/** Sends one SELECT somewhere, and gives its rows. */
+/** Runs one SELECT on a suitable member, and returns its rows. */
 export type Select = (sql: string, values: readonly unknown[]) => Promise<readonly Row[]>;
 
-/** The answer to a GET, as it was made of rows. The cache does not look into it. */
+/** A response to a GET, built from rows. Its body and headers are opaque to the cache. */
 export interface MadePage {
   /** JSON text; empty when there is no such row. */
   readonly body: string;
@@ -28,33 +28,33 @@ export interface MadePage {
   readonly extent: Extent;
 }
 
-/** Makes a page of rows. */
+/** Builds a response from the database on a cache miss. */
 export type Fill = (select: Select) => Promise<MadePage>;
 
-/** A page that a read is answered with. */
+/** The result of a read: the response, its source and its replication position. */
 export interface PageRead extends MadePage, Basis {
   readonly source: 'cache' | 'primary' | 'replica';
   /**
-   * `no-primary`: no primary is reached, or another may have followed it. So the page may lack
-   * writes that were acknowledged more than a second ago.
+   * `no-primary` means that the primary is unreachable or may have been replaced. The response may
+   * then lack writes that were acknowledged more than a second ago.
    */
   readonly freshness?: 'no-primary';
 }
 
-/** What a read asks for beside its page. */
+/** The consistency requirements and the abort signal of a read. */
 export interface ReadContext extends MustShow {
   /** Aborted at the request's deadline. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Keeps pages for all processes. It may lose them, refuse them, or give back old ones at any
- * time: a page says itself how old it is.
+ * A response store shared by all processes. It may lose entries, reject them or return old ones at
+ * any time, because each entry carries its own replication position.
  */
 export interface PageStore {
-  /** Resolves with undefined when there is none, or no answer in time. Never rejects. */
+  /** Resolves with undefined on a miss or a timeout. Never rejects. */
   get(key: string): Promise<string | undefined>;
-  /** Returns at once. */
+  /** Stores an entry with a TTL, without waiting for the result. */
   put(key: string, text: string, seconds: number): void;
 }
 
@@ -68,16 +68,16 @@ export interface PagesOptions {
   readonly metrics: CacheMetrics;
 }
 
-/** What the request path needs of {@link Pages}. */
+/** The methods of {@link Pages} that the HTTP layer uses. */
 export type PageCache = Pick<Pages, 'check' | 'read'>;
 
 /**
- * Finds pages in the store that all processes share, or makes them of rows. They lack no write
- * that was acknowledged more than a second ago, or say so.
+ * A read-through cache of responses ("pages") over the shared store. A response either reflects
+ * every write that was acknowledged more than a second ago, or is marked as possibly stale.
  */
 export class Pages {
   readonly #options: PagesOptions;
-  /** Searches that are in flight. */
+  /** Lookups in flight, by key. Concurrent reads share them. */
   readonly #searches = new Map<string, Promise<PageRead>>();
 
   constructor(options: PagesOptions) {
@@ -85,8 +85,8 @@ export class Pages {
   }
 
   /**
-   * Says whether a page that was read before may be shown again. `may be old`: yes, with a
-   * {@link PageRead.freshness}.
+   * Checks whether a response from the in-process cache may be served again. `may be old` allows
+   * that only with {@link PageRead.freshness} set.
    */
   async check(page: Basis, must: MustShow): Promise<'current' | 'may be old' | 'outdated'> {
     const { feed, metrics } = this.#options;
@@ -97,8 +97,8 @@ export class Pages {
   }
 
   /**
-   * Reads a page. However many ask for it, this process looks for it once.
-   * @param key names what the page shows: equal keys are equal pages
+   * Reads a response from the store or from MySQL. Concurrent reads of one key share a lookup.
+   * @param key the cache key. Equal keys must mean equal responses
    * @throws Unavailable when no member can be read before the signal is aborted
    */
   async read(key: string, fill: Fill, { signal, ...must }: ReadContext): Promise<PageRead> {
@@ -112,7 +112,7 @@ export class Pages {
         : this.#shared(`${key} with ${seen.epoch}:${seen.n}`, () => this.#ofAnyMember(seen, fill));
       try {
         const page = await unlessAborted(search, signal);
-        // A search that had begun before this read may lack what the read must show.
+        // A shared lookup that began before this read may lack writes that this read must reflect.
         const isEnough = comparePositions(page.position, needed) >= 0 || feed.isUpToDate(page);
         if (!isSure || isEnough) return page;
       } catch (error) {
@@ -124,7 +124,10 @@ export class Pages {
     throw new Unavailable('No member responded to the read in time. Retry it');
   }
 
-  /** Attempts without a member only build errors, which takes CPU from requests for other shards. */
+  /**
+   * Waits until a member is readable. Attempts without one only create errors, which takes CPU from
+   * requests for other shards.
+   */
   async #pause(signal: AbortSignal): Promise<void> {
     const { reader, clock } = this.#options;
     do await clock.sleep(AGAIN_MS, signal).catch(() => undefined);
@@ -139,7 +142,7 @@ export class Pages {
 
   async #find(key: string, fill: Fill): Promise<PageRead> {
     const { feed, reader, store, ttlS, metrics } = this.#options;
-    // Whatever else stands there, such as a value that was set manually, is no page.
+    // A value that cannot be parsed, such as one that was set manually, counts as a miss.
     const stored = await store
       .get(key)
       .then(readPage)
@@ -149,24 +152,23 @@ export class Pages {
       return stored;
     }
     const { position, latest } = feed;
-    const page = await makePage(fill, (request) => reader.upTo(position, request, latest));
+    const page = await makePage(fill, (query) => reader.upTo(position, query, latest));
     metrics.filled(page.source);
     store.put(key, writePage(page), ttlS);
     return page;
   }
 
-  /** While no primary is sure to be the only one. */
+  /**
+   * Reads from any member while the primary is uncertain, and marks the result as possibly stale.
+   */
   async #ofAnyMember(seen: Position, fill: Fill): Promise<PageRead> {
     const { reader } = this.#options;
-    const page = await makePage(fill, (request) => reader.anyhow(seen, request));
+    const page = await makePage(fill, (query) => reader.anyhow(seen, query));
     return { ...page, freshness: 'no-primary' };
   }
 }
 
-async function makePage(
-  fill: Fill,
-  find: (request: Question) => Promise<Found>,
-): Promise<PageRead> {
+async function makePage(fill: Fill, find: (query: Question) => Promise<Found>): Promise<PageRead> {
   const all: Found[] = [];
   const queries: string[] = [];
   const made = await fill(async (sql, values) => {
@@ -175,7 +177,7 @@ async function makePage(
     queries.push(sql);
     return found.rows;
   });
-  // The page is as old as the oldest of its rows.
+  // The response gets the position of its oldest query result.
   const [oldest] = all.toSorted((a, b) => comparePositions(a.position, b.position));
   if (oldest === undefined)
     throw new Error('A function that fills the cache must call select() at least once');
@@ -183,7 +185,7 @@ async function makePage(
   return { ...made, extent, position: oldest.position, source: oldest.source };
 }
 
-/** A line of JSON that says what the page rests on, then its body. */
+/** Serializes a response for the store: one line of JSON metadata, then the body. */
 export const writePage = ({ body, headers, extent, position }: PageRead): string =>
   `${JSON.stringify({ headers, extent, position })}\n${body}`;
 

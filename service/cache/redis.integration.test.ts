@@ -18,7 +18,7 @@ import { renderRedis, renderSentinel } from '../../servers/redis/settings.ts';
 import { readServiceConfig } from '../config.ts';
 import { createStore } from './redis.ts';
 
-// A master, its replica and a Sentinel that speak TLS only, as on Kubernetes.
+// Runs a master, its replica and a Sentinel that accept only TLS, as on Kubernetes.
 
 const LIMIT = { timeout: 60_000 };
 const PASSWORDS = { password: 'test-redis', servicePassword: 'test-redis-service' };
@@ -75,18 +75,22 @@ const keeps = (store: ReturnType<typeof createStore>, key: string): Promise<void
     return (await store.get(key)) === 'page';
   });
 
-test('the store reaches the master with TLS, and the master its replica', LIMIT, async () => {
-  await keeps(storeWith({ REDIS_SENTINELS: `localhost:${sentinel.port}` }), 'by-sentinel');
-  const client = ask(replica);
-  await waitFor(
-    'the replica to have it',
-    async () => (await client.keys('*by-sentinel')).length === 1,
-  );
-  client.disconnect();
-});
+test(
+  'the store writes to the master over TLS, and the master replicates over TLS',
+  LIMIT,
+  async () => {
+    await keeps(storeWith({ REDIS_SENTINELS: `localhost:${sentinel.port}` }), 'by-sentinel');
+    const client = ask(replica);
+    await waitFor(
+      'the replica to have it',
+      async () => (await client.keys('*by-sentinel')).length === 1,
+    );
+    client.disconnect();
+  },
+);
 
 for (const layer of ['double', 'sharded'])
-  test(`so does a store that is ${layer}`, LIMIT, async () => {
+  test(`the store connects over TLS with CACHE=${layer}`, LIMIT, async () => {
     const REDIS_SERVERS = `localhost:${master.port}`;
     await keeps(storeWith({ CACHE: layer, REDIS_SERVERS }), layer);
   });
@@ -112,25 +116,25 @@ test('the store works with 30 ms of latency, and gives up on a hung server', LIM
   proxy.close();
 });
 
-test('a server answers nothing without TLS', LIMIT, async () => {
+test('Redis and Sentinel do not respond to plaintext commands', LIMIT, async () => {
   for (const server of [master, sentinel]) {
     const socket = createConnection({ host: 'localhost', port: server.port });
     socket.write(`AUTH ${PASSWORDS.password}\r\nPING\r\n`);
-    const said: Buffer[] = [];
-    socket.on('data', (data: Buffer) => said.push(data)).on('error', () => undefined);
+    const received: Buffer[] = [];
+    socket.on('data', (data: Buffer) => received.push(data)).on('error', () => undefined);
     await new Promise((resolve) => socket.once('close', resolve));
-    assert.doesNotMatch(Buffer.concat(said).toString('latin1'), /OK|PONG/);
+    assert.doesNotMatch(Buffer.concat(received).toString('latin1'), /OK|PONG/);
   }
 });
 
-test('another certificate ends no connection', LIMIT, async () => {
+test('reloading the certificate keeps existing connections open', LIMIT, async () => {
   const client = ask(master);
   assert.equal(await client.ping(), 'PONG');
   renew('elsewhere');
   await client.config('SET', 'tls-cert-file', tls.certificate, 'tls-key-file', tls.key);
   assert.equal(await client.ping(), 'PONG');
   client.disconnect();
-  // A new connection is shown the renewed certificate. It has another host's name, and is refused.
+  // A new connection gets the renewed certificate, and rejects it for its wrong host name.
   const late = ask(master);
   const [error] = (await once(late, 'error')) as [Error];
   assert.match(error.message, /altnames/);

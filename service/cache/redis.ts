@@ -10,19 +10,19 @@ import type { PageStore } from './pages.ts';
 import { shardOf } from './shards.ts';
 
 /**
- * Before each key. The number is that of the pages' form: processes of another version find none
- * of theirs.
+ * The prefix of every Redis key. The number is the version of the entry format, so releases with
+ * different formats never read each other's entries.
  */
 const PREFIX = `${REDIS_KEYS}4:page:`;
-/** Milliseconds that a read gives Redis, plus twice the last round trip. */
+/** Base timeout of a Redis read. Twice the last round-trip time is added to it. */
 const RESPONSE_MS = 20;
-/** The upper limit of that wait. */
+/** Maximum timeout of a Redis read. */
 const MAX_RESPONSE_MS = 150;
-/** Milliseconds for which reads pass Redis by when it was late. */
+/** How long reads bypass Redis after a timeout or an error. */
 const PAUSE_MS = 200;
-/** Milliseconds after which a connection is given up on which an answer is due. */
+/** A connection is closed when it has waited this long for a reply. */
 const SILENT_MS = 1000;
-/** Milliseconds between two attempts to connect: this, and as much again by chance. */
+/** Minimum reconnect delay. Random jitter of up to the same amount is added. */
 const RECONNECT_MS = 100;
 
 type Server = Omit<RedisOptions, 'replyMapping'>;
@@ -33,15 +33,15 @@ export interface RedisStore extends PageStore {
 }
 
 /**
- * The store of pages that the settings ask for: one of three ways to run Redis. It follows the
- * addresses while it runs. A page carries its own position, so an old copy that resurfaces after
+ * Creates the response store for the configured Redis topology, and follows address changes at run
+ * time. Each entry carries its replication position, so an old copy that resurfaces after
  * resharding is recognized as stale like any other.
  */
 export function createStore(config: ServiceConfig, log: Logger): RedisStore {
   const { cacheLayer, redisNat, redisPassword: password, redisCa } = config;
   const tls = redisCa === '' ? undefined : { ca: redisCa };
   const encryption = tls && { tls, sentinelTLS: tls, enableTLSForSentinelMode: true };
-  // One master with replicas. When it fails, the Sentinels make one of these the master.
+  // One master with replicas. When it fails, the Sentinels promote a replica.
   const master = (sentinels: readonly Endpoint[]): Server => ({
     name: REDIS_MASTER,
     sentinels: [...sentinels],
@@ -79,7 +79,7 @@ export function createStore(config: ServiceConfig, log: Logger): RedisStore {
   };
 }
 
-/** Independent servers that each get every page. The first one that has a page gives it. */
+/** Writes every entry to all of several independent servers. A read takes the first hit. */
 function doubled(stores: readonly RedisStore[]): RedisStore {
   const found = async (store: PageStore, key: string): Promise<string> => {
     const text = await store.get(key);
@@ -96,8 +96,8 @@ function doubled(stores: readonly RedisStore[]): RedisStore {
 }
 
 /**
- * Independent servers that each get a share of the pages. A dead one costs its share until it is
- * back.
+ * Partitions the keys across independent servers. While a server is down, its keys are cache
+ * misses.
  */
 function sharded(stores: readonly RedisStore[]): RedisStore {
   const [first, second] = stores;
@@ -110,26 +110,26 @@ function sharded(stores: readonly RedisStore[]): RedisStore {
   };
 }
 
-/** Pages in one Redis, which may be dead, slow or hung without delaying a read for long. */
+/** A store on one Redis server. A dead, slow or hung server delays reads only briefly. */
 class RedisPages implements RedisStore {
   readonly #redis: Redis;
   #pausedUntil = 0;
   #roundTripMs = 0;
 
-  /** @param server its address, or the Sentinels that know it */
+  /** @param server the address of the server, or of the Sentinels that monitor it */
   constructor(server: Server, log: Pick<Logger, 'info'>) {
     const retry = (): number => RECONNECT_MS + randomInt(RECONNECT_MS);
     this.#redis = new Redis({
       ...server,
       keyPrefix: PREFIX,
-      // It also applies to the handshake, so reads have a shorter timeout of their own.
+      // This timeout also covers the handshake, so reads use their own, shorter one.
       commandTimeout: SILENT_MS,
       socketTimeout: SILENT_MS,
       connectTimeout: SILENT_MS,
       sentinelCommandTimeout: SILENT_MS / 2,
       retryStrategy: retry,
       sentinelRetryStrategy: retry,
-      // A master that became a replica: the Sentinels know the new one.
+      // READONLY means that the master was demoted. Reconnect to get the new one from Sentinel.
       reconnectOnError: ({ message }) => message.startsWith('READONLY'),
       maxRetriesPerRequest: 0,
       enableOfflineQueue: false,
@@ -137,16 +137,16 @@ class RedisPages implements RedisStore {
       enableAutoPipelining: true,
     });
     let isConnected: boolean | undefined;
-    const say = (is: boolean, details: object, text: string): void => {
+    const logChange = (is: boolean, details: object, text: string): void => {
       if (isConnected !== is) log.info(details, text);
       isConnected = is;
     };
     this.#redis.on('ready', () => {
-      say(true, {}, 'Redis is connected');
+      logChange(true, {}, 'Redis is connected');
       this.#timed(this.#redis.ping()).catch(() => undefined);
     });
     this.#redis.on('error', (error: Error) =>
-      say(false, { err: error }, 'Redis is unreachable; reading from MySQL instead'),
+      logChange(false, { err: error }, 'Redis is unreachable; reading from MySQL instead'),
     );
   }
 
@@ -174,7 +174,7 @@ class RedisPages implements RedisStore {
     this.#redis.disconnect();
   }
 
-  /** Late replies count too: they show that the network has become slower. */
+  /** Measures the round-trip time. Late replies count too, since they reveal a slower network. */
   async #timed<T>(command: Promise<T>): Promise<T> {
     const sentAt = performance.now();
     const reply = await command;
@@ -182,7 +182,7 @@ class RedisPages implements RedisStore {
     return reply;
   }
 
-  /** Without a connection each command would only cost an error. */
+  /** Whether Redis is connected. Otherwise commands are skipped, since they could only fail. */
   #isReady(): boolean {
     return this.#redis.status === 'ready';
   }

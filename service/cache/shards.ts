@@ -9,7 +9,7 @@ function mixed(value: number): number {
 
 /**
  * The shard of a key, by rendezvous hashing: adding or removing the last shard moves only that
- * shard's keys. MySQL's shards store idempotency keys by it, so its results must never change.
+ * shard's keys. It also assigns idempotency keys to MySQL shards, so its results must never change.
  * @returns 0 to `shards - 1`
  */
 export function shardOf(key: string, shards: number): number {

@@ -18,7 +18,7 @@ test('skips a request whose connection nginx closed in the listen queue', async 
   t.after(() => server.close());
   await listen(server, '127.0.0.1', 0);
   const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  // This process accepts nothing until the client has ended.
+  // execFileSync blocks the server, so it accepts the connection only after the client has exited.
   const get = `http.get('${origin}/abandoned', ${JSON.stringify({ headers })})`;
   execFileSync(process.execPath, ['-e', `${get}.on('finish', () => process.exit())`]);
   await fetch(`${origin}/awaited`, { headers });

@@ -17,7 +17,7 @@ export function skipAbandoned(handler: RequestListener): RequestListener {
     const handleIfOpen = (): void => {
       if (socket.readable) handler(request, response);
     };
-    // The end of the stream is read in the next iteration.
+    // Wait one event loop iteration, in which Node reads the EOF of a closed connection.
     setImmediate(() => setImmediate(handleIfOpen));
   };
 }

@@ -14,7 +14,7 @@ import { ask, listen } from '../testing/http.ts';
 import { createApp } from './app.ts';
 import { SeenCookie } from './headers.ts';
 
-// How requests for pages are answered, whatever the cache says; the cache's own tests are in
+// Tests how the HTTP layer handles reads, with a stubbed cache. The cache's own tests are in
 // service/cache.
 
 const LIMIT = { timeout: 20_000 };
@@ -31,7 +31,7 @@ const pageOf = (body: string, more: Partial<PageRead> = {}): PageRead => ({
   ...more,
 });
 
-/** Serves pages out of this cache. */
+/** Starts the app with the given cache stub. */
 async function serve(t: TestContext, cache: Partial<PageCache>) {
   const whole: PageCache = {
     read: () => Promise.reject(new Error('not expected')),
@@ -53,7 +53,7 @@ async function serve(t: TestContext, cache: Partial<PageCache>) {
   return { url, get: (headers = {}, path = LIST) => ask(url, path, { headers }) };
 }
 
-test('an answer is given again while its page is up to date', LIMIT, async (t) => {
+test('serves a response from memory while it is fresh', LIMIT, async (t) => {
   let reads = 0;
   let state = 'current' as Awaited<ReturnType<PageCache['check']>>;
   const { get } = await serve(t, {
@@ -77,7 +77,7 @@ test('an answer is given again while its page is up to date', LIMIT, async (t) =
 
 const KNOWN = { 'if-none-match': `W/"x", ${ETAG}`, 'x-edge-until': '@1765951200' };
 
-test('a client that has the page is told so, and nginx until when to keep it', LIMIT, async (t) => {
+test('a matching If-None-Match gets 304, with X-Accel-Expires for nginx', LIMIT, async (t) => {
   const { get } = await serve(t, {
     read: () => Promise.resolve(pageOf('[1]')),
     check: () => Promise.resolve('current'),
@@ -89,7 +89,7 @@ test('a client that has the page is told so, and nginx until when to keep it', L
   }
 });
 
-test('a page that may be old is sent in full, and nginx does not keep it', LIMIT, async (t) => {
+test('a possibly stale response is sent in full, without X-Accel-Expires', LIMIT, async (t) => {
   const { get } = await serve(t, {
     read: () => Promise.resolve(pageOf('[1]', { freshness: 'no-primary' })),
   });
@@ -98,7 +98,7 @@ test('a page that may be old is sent in full, and nginx does not keep it', LIMIT
   assert.equal(headers['x-accel-expires'], undefined);
 });
 
-test('where a row may only be missing yet, the 404 says so', LIMIT, async (t) => {
+test('a possibly stale 404 has the X-Freshness header', LIMIT, async (t) => {
   for (const freshness of ['no-primary', undefined] as const) {
     const page = pageOf('', { ...(freshness && { freshness }) });
     const { get } = await serve(t, { read: () => Promise.resolve(page) });
@@ -107,61 +107,74 @@ test('where a row may only be missing yet, the 404 says so', LIMIT, async (t) =>
   }
 });
 
-test("the cache hears of the client's last write, and of no-cache", LIMIT, async (t) => {
-  const asked: unknown[] = [];
-  const { get } = await serve(t, {
-    read: (_key, _fill, { seen, newest }) => {
-      asked.push([seen, newest]);
-      return Promise.resolve(pageOf('[1]'));
-    },
-  });
-  const cookie = new SeenCookie(SECRET).write(POSITION).split(';')[0] ?? '';
-  await get({ cookie });
-  for (const asks of ['no-cache', 'max-age=0, No-Cache']) await get({ 'cache-control': asks });
-  await get({ cookie: cookie.replace('1.7', '9.9') });
-  const newest = [undefined, true];
-  assert.deepEqual(asked, [[POSITION, false], newest, newest, [undefined, false]]);
-});
+test(
+  "passes the client's last write and Cache-Control: no-cache to the cache",
+  LIMIT,
+  async (t) => {
+    const calls: unknown[] = [];
+    const { get } = await serve(t, {
+      read: (_key, _fill, { seen, newest }) => {
+        calls.push([seen, newest]);
+        return Promise.resolve(pageOf('[1]'));
+      },
+    });
+    const cookie = new SeenCookie(SECRET).write(POSITION).split(';')[0] ?? '';
+    await get({ cookie });
+    for (const directive of ['no-cache', 'max-age=0, No-Cache'])
+      await get({ 'cache-control': directive });
+    await get({ cookie: cookie.replace('1.7', '9.9') });
+    const newest = [undefined, true];
+    assert.deepEqual(calls, [[POSITION, false], newest, newest, [undefined, false]]);
+  },
+);
 
-test('a process that reaches nobody hands a read on while there is time', LIMIT, async (t) => {
-  const responseTo = async (reason: Error, waited?: string): Promise<unknown> => {
-    const read = (): Promise<never> => Promise.reject(reason);
-    const { get } = await serve(t, { read });
-    const held = waited && { 'x-request-id': 'ab'.repeat(16), 'x-waited': waited };
-    const { status, headers } = await get({ ...held });
-    return [status, headers['x-accel-redirect']];
-  };
-  const nobody = new Unavailable('nobody');
-  assert.deepEqual(await responseTo(nobody, '0.004'), [503, '@again']);
-  assert.deepEqual(await responseTo(nobody, '6.000'), [503, '@again']);
-  assert.deepEqual(await responseTo(nobody, '6.001'), [503, undefined]);
-  assert.deepEqual(await responseTo(nobody), [503, undefined]);
-  assert.deepEqual(await responseTo(new TypeError('a defect'), '0.004'), [500, undefined]);
-});
+test(
+  'hands a read back to nginx when no member is reachable, for up to six seconds',
+  LIMIT,
+  async (t) => {
+    const responseTo = async (reason: Error, waited?: string): Promise<unknown> => {
+      const read = (): Promise<never> => Promise.reject(reason);
+      const { get } = await serve(t, { read });
+      const held = waited && { 'x-request-id': 'ab'.repeat(16), 'x-waited': waited };
+      const { status, headers } = await get({ ...held });
+      return [status, headers['x-accel-redirect']];
+    };
+    const unreachable = new Unavailable('nobody');
+    assert.deepEqual(await responseTo(unreachable, '0.004'), [503, '@again']);
+    assert.deepEqual(await responseTo(unreachable, '6.000'), [503, '@again']);
+    assert.deepEqual(await responseTo(unreachable, '6.001'), [503, undefined]);
+    assert.deepEqual(await responseTo(unreachable), [503, undefined]);
+    assert.deepEqual(await responseTo(new TypeError('a defect'), '0.004'), [500, undefined]);
+  },
+);
 
-test('of too many reads the last ones wait, unless their clients leave', LIMIT, async (t) => {
-  const served: string[] = [];
-  const holding = Promise.withResolvers<void>();
-  t.after(() => holding.resolve());
-  const { url, get } = await serve(t, {
-    read: async (key) => {
-      served.push(key);
-      await holding.promise;
-      return pageOf('[]');
-    },
-  });
-  const first = Array.from({ length: 120 }, (_, id) => get({}, `/api/property/${id + 1}`));
-  await waitFor('120 reads', () => served.length === 120);
-  const leaver = begin(`${url}/api/property/200`, { agent: false }).on('error', () => undefined);
-  await once(leaver, 'finish');
-  const stayer = get({}, '/api/property/300');
-  assert.equal((await get({}, '/healthz')).status, 200, 'health does not wait');
-  const post = await ask(url, '/api/property', { method: 'POST', body: {} });
-  assert.equal(post.status, 422, 'nor does a write');
-  leaver.destroy();
-  // The server must have heard that it left.
-  assert.equal((await get({}, '/healthz')).status, 200);
-  holding.resolve();
-  await Promise.all([...first, stayer]);
-  assert.deepEqual(served.slice(120), [rowKey(300)]);
-});
+test(
+  'queues reads beyond the concurrency limit, and skips those whose client disconnected',
+  LIMIT,
+  async (t) => {
+    const served: string[] = [];
+    const holding = Promise.withResolvers<void>();
+    t.after(() => holding.resolve());
+    const { url, get } = await serve(t, {
+      read: async (key) => {
+        served.push(key);
+        await holding.promise;
+        return pageOf('[]');
+      },
+    });
+    const first = Array.from({ length: 120 }, (_, id) => get({}, `/api/property/${id + 1}`));
+    await waitFor('120 reads', () => served.length === 120);
+    const leaver = begin(`${url}/api/property/200`, { agent: false }).on('error', () => undefined);
+    await once(leaver, 'finish');
+    const stayer = get({}, '/api/property/300');
+    assert.equal((await get({}, '/healthz')).status, 200, 'health does not wait');
+    const post = await ask(url, '/api/property', { method: 'POST', body: {} });
+    assert.equal(post.status, 422, 'nor does a write');
+    leaver.destroy();
+    // This round trip ensures that the server has noticed the disconnect.
+    assert.equal((await get({}, '/healthz')).status, 200);
+    holding.resolve();
+    await Promise.all([...first, stayer]);
+    assert.deepEqual(served.slice(120), [rowKey(300)]);
+  },
+);

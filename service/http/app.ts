@@ -18,19 +18,19 @@ import { type Read, createRead, responseCache } from './response-cache.ts';
 import { type Write, createWrite } from './waiting-writes.ts';
 
 /**
- * The most reads that are in flight at once; the others wait in a queue. More would share the
- * CPU, so that all of them come too late instead of some, and nginx would ask each again. The
- * connections to three members are as many (40 each).
+ * Maximum number of concurrent reads; further reads are queued. More would compete for the CPU, so
+ * that all of them time out instead of some, and nginx would retry each. The number equals the read
+ * connections to three members (40 each).
  */
 const READS_AT_ONCE = 120;
 
-/** A resource, and what adds its routes. */
+/** A resource, and the function that registers its routes. */
 export interface Routes {
   readonly resource: Resource;
   add(router: Router, api: Api): void;
 }
 
-/** What the routes of a resource work with. */
+/** The helpers that a resource's route handlers use. */
 export interface Api {
   readonly read: Read;
   readonly write: Write;
@@ -41,7 +41,7 @@ export interface AppParts {
   readonly resources: readonly Routes[];
   readonly db: Client;
   readonly cache: PageCache;
-  /** Characters of answers that this process keeps. */
+  /** Capacity of the in-process response cache, in characters. */
   readonly memorySize: number;
   /** Signs cookies and cursors. */
   readonly secret: string;
@@ -50,57 +50,59 @@ export interface AppParts {
   readonly log: Logger;
   readonly metrics: ServiceMetrics;
   readonly tuning: Tuning;
-  /** Default: anyone may do anything. */
+  /** Access control. Default: all requests are allowed. */
   readonly access?: Access;
-  /** Returns what writes must wait for, while it is pending. */
+  /**
+   * Returns the pending startup check that writes must wait for, or undefined once it has passed.
+   */
   readonly startupCheck?: () => Promise<unknown> | undefined;
-  /** Default: `holdfast_seen`. */
+  /** The read-your-writes cookie. Default: `holdfast_seen`. */
   readonly cookie?: Pick<SeenCookie, 'read' | 'write'>;
   /** Replaces the check of `/startupz`, and rejects with a Problem. */
   readonly startupProbe?: () => Promise<unknown>;
-  /** A step before the cache and the routes. */
+  /** Middleware that runs before the cache and the routes. */
   readonly admit?: Middleware;
 }
 
 declare module 'koa' {
-  /** `ctx.state`: what the steps of a request leave for each other. */
+  /** `ctx.state`: per-request data that the middleware shares. */
   interface DefaultState {
     requestId: string;
     /** The name of the client whose token was verified. */
     client?: string;
-    /** What a page must show to be this read's answer. */
+    /** The consistency requirements of this read. */
     mustShow: MustShow;
-    /** The page that a route answers with: the response cache sends it, and keeps it. */
+    /** The response that a route has produced. The cache middleware sends and stores it. */
     page?: PageRead;
-    /** The route that made an answer which is given again. */
+    /** On a cache hit, the route that originally produced the response. */
     keptRoute?: string;
   }
-  /** What the router adds to `ctx`. */
+  /** The properties that the router adds to `ctx`. */
   interface DefaultContext {
     _matchedRoute?: string;
-    /** The routes of this path, whatever their method. */
+    /** The routes that match this path, for any method. */
     matched?: readonly { readonly methods: readonly string[] }[];
     params: Readonly<Record<string, string>>;
   }
 }
 
-/** The way of every request, from the top to the bottom of this file. */
-export function createApp(parts: AppParts): RequestListener {
-  const { resources, cache, memorySize, secret, stopping, log, tuning } = parts;
-  const { access = OPEN_ACCESS, cookie = new SeenCookie(secret) } = parts;
+/** Builds the request pipeline. Its middleware is defined below, in order. */
+export function createApp(dependencies: AppParts): RequestListener {
+  const { resources, cache, memorySize, secret, stopping, log, tuning } = dependencies;
+  const { access = OPEN_ACCESS, cookie = new SeenCookie(secret) } = dependencies;
   const app = new Koa();
-  // Errors are answered and logged below; the framework's own way prints them.
+  // `withErrors` handles and logs errors, so disable Koa's own error output.
   app.silent = true;
-  app.use(logged(parts));
+  app.use(logged(dependencies));
   app.use(withErrors(log));
   app.use(access.guard);
-  if (parts.admit !== undefined) app.use(parts.admit);
+  if (dependencies.admit !== undefined) app.use(dependencies.admit);
   app.use(together);
   app.use(forReads(responseCache({ cache, cookie, memorySize })));
   app.use(forReads(inTurn(new Semaphore(READS_AT_ONCE))));
-  // Paths are taken as they are: no other case, no slash at the end.
+  // Match paths exactly: case-sensitive, and without a trailing slash.
   const router = new Router({ strict: true, sensitive: true });
-  const write = createWrite({ ...parts, cookie });
+  const write = createWrite({ ...dependencies, cookie });
   const api = {
     read: createRead(cache, tuning.readDeadlineMs),
     write,
@@ -113,14 +115,14 @@ export function createApp(parts: AppParts): RequestListener {
     access.mode,
   );
   addHealthRoutes(router, stopping);
-  addStartupRoute(router, parts);
+  addStartupRoute(router, dependencies);
   app.use(router.routes());
   app.use(noRoute);
   const handle = app.callback();
   return (request, response) => void handle(request, response);
 }
 
-/** Gives each request its id, and says how it went: in the metrics, and in a line of the log. */
+/** Assigns the request ID, and records the outcome in the metrics and the log. */
 function logged({ stopping, log, metrics, tuning }: AppParts): Middleware {
   return async (ctx, next) => {
     const startedAt = performance.now();
@@ -128,7 +130,7 @@ function logged({ stopping, log, metrics, tuning }: AppParts): Middleware {
     ctx.set(commonHeaders(requestId));
     ctx.state.requestId = requestId;
     await next();
-    // A process that stops ends each connection with its response, so that none is cut.
+    // During shutdown, close each connection after its response, so that no request is cut off.
     if (stopping.aborted) ctx.set('connection', 'close');
     const ms = performance.now() - startedAt;
     const { method, path, status, state } = ctx;
@@ -154,25 +156,25 @@ const withErrors =
     }
   };
 
-/** Requests that arrive together take each step together, which is faster. */
+/** Lets requests from one event loop iteration proceed as a group, which uses less CPU. */
 const together: Middleware = async (ctx, next) => {
   await endOfTurn();
   await unlessGone(ctx, next);
 };
 
-/** A client that has left while it waited gets no response; the status is for the metrics. */
+/** Skips a request whose client disconnected while it waited. The 408 is only for the metrics. */
 const unlessGone: Middleware = async (ctx, next) => {
   if (ctx.writable) await next();
   else ctx.status = 408;
 };
 
-/** A step for reads of the API only: writes and health checks skip it. */
+/** Applies middleware only to API reads. Writes and health checks skip it. */
 const forReads =
   (step: Middleware): Middleware =>
   (ctx, next) =>
     ['GET', 'HEAD'].includes(ctx.method) && ctx.path.startsWith('/api/') ? step(ctx, next) : next();
 
-/** Lets only so many requests in at once. */
+/** Limits the number of concurrent requests. */
 const inTurn =
   (places: Semaphore): Middleware =>
   async (ctx, next) => {
@@ -197,7 +199,7 @@ function addHealthRoutes(router: Router, stopping: AbortSignal): void {
     ctx.body = { status: 'alive' };
   });
   router.get('/readyz', (ctx) => {
-    // Without a primary it is ready all the same: reads go on, and writes wait.
+    // The process is ready even without a primary, because reads continue and writes wait.
     if (stopping.aborted) throw notNow('This process is shutting down');
     ctx.body = { status: 'ready' };
   });
@@ -207,7 +209,7 @@ function addHealthRoutes(router: Router, stopping: AbortSignal): void {
 export const startupQuery = ({ columns, name }: Resource): string =>
   `SELECT ${columns} FROM \`${name}\` LIMIT 1`;
 
-/** Succeeds from the first time that every table could be read. It needs no token. */
+/** Adds `/startupz`, which succeeds once every table has been read. It needs no token. */
 function addStartupRoute(router: Router, { db, resources, tuning, startupProbe }: AppParts): void {
   const readAll = (): Promise<unknown> => {
     const signal = AbortSignal.timeout(tuning.readDeadlineMs);
@@ -224,7 +226,7 @@ function addStartupRoute(router: Router, { db, resources, tuning, startupProbe }
   });
 }
 
-/** What no route answers: 404, or 405 with what is allowed; OPTIONS is always allowed. */
+/** Handles unmatched requests with 404, or 405 and an Allow header. OPTIONS is always allowed. */
 const noRoute: Middleware = (ctx) => {
   const methods = [...new Set(ctx.matched?.flatMap((route) => route.methods))];
   if (methods.length === 0) throw noSuchPath();

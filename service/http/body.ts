@@ -4,13 +4,13 @@ import { LIMITS } from '../../servers/nginx/limits.ts';
 import { Problem } from './errors.ts';
 import { decode, parseJson, refuseDuplicateFields } from './json.ts';
 
-/** The parser substitutes it for bytes that are not UTF-8. A client may also have sent it. */
+/** U+FFFD, which the parser substitutes for invalid UTF-8. A client may also send it literally. */
 const REPLACEMENT = '\uFFFD';
 
 /** The typings lack `onProtoPoisoning`. The validator refuses `__proto__` as an unknown field. */
 const OPTIONS: NonNullable<Parameters<typeof bodyParser>[0]> & { onProtoPoisoning: 'ignore' } = {
   enableTypes: ['json'],
-  // checkContentType() has decided already.
+  // checkContentType() has already accepted the content type.
   detectJSON: () => true,
   jsonLimit: `${LIMITS.body}b`,
   // `[]` and `7` are JSON: the validator responds with 422, not 400.

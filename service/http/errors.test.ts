@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Context } from 'koa';
 import { sendError } from './errors.ts';
 
-/** What a client is answered when MySQL refuses a write with this error number. */
+/** The HTTP response when MySQL refuses a write with this error number. */
 function responseTo(errno: number): { readonly status: number; readonly detail: string } {
   const ctx = { set: () => undefined, status: 0, body: '' };
   sendError(ctx as unknown as Context, Object.assign(new Error('Refused'), { errno }));
@@ -11,7 +11,7 @@ function responseTo(errno: number): { readonly status: number; readonly detail: 
   return { status: ctx.status, detail };
 }
 
-test('values that a rule of the table forbids are the fault of the client', () => {
+test('maps constraint violations to 409 or 422, and a missing table to 500', () => {
   const statuses = [1062, 1451, 1452, 3819, 1644].map((errno) => responseTo(errno).status);
   assert.deepEqual(statuses, [409, 409, 409, 422, 422]);
   assert.match(responseTo(1452).detail, /reference a row that does not exist/);

@@ -5,16 +5,16 @@ import { type ProblemCode, defaultCode } from './problem-codes.ts';
 
 /** An invalid body field or query parameter. */
 export interface FieldError {
-  /** The field's name; empty: the body as a whole. */
+  /** The field's name. Empty if the error concerns the whole body. */
   readonly field: string;
   readonly detail: string;
-  /** JSON pointer to it in the body, as a URI fragment (RFC 6901). */
+  /** JSON pointer to the field in the body, as a URI fragment (RFC 6901). */
   readonly pointer?: string;
 }
 
-/** What a problem document says beside its status. */
+/** The content of a problem response, apart from its status. */
 export interface ProblemDetails {
-  /** Default: the general code of the status. */
+  /** Default: the generic code for the HTTP status. */
   readonly code?: ProblemCode;
   readonly detail: string;
   readonly errors?: readonly FieldError[];
@@ -33,7 +33,7 @@ export class Problem extends Error {
     this.details = details;
   }
 
-  /** The document. */
+  /** Returns the problem document for the response body. */
   toJSON(): Record<string, unknown> {
     const { status } = this;
     const { code = defaultCode(status), detail, errors } = this.details;
@@ -71,7 +71,7 @@ export function invalid(status: 400 | 422, all: readonly FieldError[]): Problem 
   return new Problem(status, { code, detail: sentences.join('; '), errors });
 }
 
-/** For a path that matches no route. */
+/** The 404 for a path that matches no route. */
 export const noSuchPath = (): Problem =>
   new Problem(404, { detail: 'No resource exists at this path. See /api/openapi.json' });
 
@@ -91,7 +91,7 @@ export function sendError(ctx: Context, error: unknown): void {
   const problem = error instanceof Problem ? error : toProblem(error);
   ctx.set({ ...problem.details.headers });
   ctx.status = problem.status;
-  // The body last but one: setting it sets a type, too.
+  // Set the body before the content type, because Koa's body setter also sets a type.
   ctx.body = JSON.stringify(problem);
   ctx.set('content-type', PROBLEM_TYPE);
 }

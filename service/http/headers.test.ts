@@ -5,7 +5,7 @@ import { SeenCookie, isKnown, quoteEtag, readPreconditions } from './headers.ts'
 const HEX = 'AB'.repeat(16);
 const OURS = '"abababababababababababababababab"';
 
-test('an ETag is quoted, and If-None-Match may have it strong or weak', () => {
+test('quotes ETags, and If-None-Match matches both their strong and weak forms', () => {
   assert.equal(quoteEtag(HEX), OURS);
   for (const header of [OURS, `"x", W/${OURS}`, ' * '])
     assert.equal(isKnown(header, OURS), true, header);
@@ -18,7 +18,7 @@ const preconditions = (ifMatch?: string, ifNoneMatch?: string): unknown => {
   return [read.ifMatch, read.ifNoneMatch];
 };
 
-test('a weak ETag and a foreign one match nothing in If-Match, but are a precondition', () => {
+test('If-Match with a weak or unrecognized ETag is a precondition that matches nothing', () => {
   assert.deepEqual(preconditions(), [undefined, undefined]);
   assert.deepEqual(preconditions('*'), ['*', undefined]);
   assert.deepEqual(preconditions(`"a,b", ${OURS}`), [[HEX], undefined]);
@@ -41,7 +41,7 @@ const NONE = [
   'x"a"',
 ];
 
-test('a precondition that is none is 400, not one that fails or holds', () => {
+test('rejects a malformed If-Match or If-None-Match with 400', () => {
   const refusal = (name: string) => ({
     name: 'Problem',
     status: 400,
@@ -53,7 +53,7 @@ test('a precondition that is none is 400, not one that fails or holds', () => {
   }
 });
 
-test('the cookie of the last write comes back, a forged one does not', () => {
+test('the read-your-writes cookie round-trips, and a forged cookie is ignored', () => {
   const cookie = new SeenCookie('a secret for tests only');
   const other = new SeenCookie('another secret for tests');
   const position = { epoch: 3, serverUuid: '8e1fafa9-e689-11f1-9259-02fc00000001', n: 42 };

@@ -5,19 +5,23 @@ import { HTTP } from '../../common/names.ts';
 import type { Position } from '../../mysql-client/index.ts';
 import { Problem } from './errors.ts';
 
-/** The headers of every response of Koa. nginx's own errors have theirs in `servers/nginx/conf.ts`. */
+/**
+ * Headers on every Koa response. Those of nginx's own errors are set in `servers/nginx/conf.ts`.
+ */
 export const commonHeaders = (requestId: string): Readonly<Record<string, string>> => ({
   [HTTP.requestId]: requestId,
 });
 
-/** Of every page. Browsers may keep it, but ask whether it is still so; nginx has its own time. */
+/**
+ * Headers of cacheable responses. Browsers must revalidate; nginx gets a separate expiry header.
+ */
 export const PAGE_HEADERS = { 'cache-control': 'no-cache' };
 
-/** What nginx says of a request that it passes on. */
+/** The metadata that nginx adds to a proxied request. */
 export interface NginxRequest {
-  /** The same for all its attempts at this request. */
+  /** The request ID, which stays the same across nginx's retries. */
   readonly id: string;
-  /** Milliseconds for which it has held the request already. */
+  /** The time that the request has already spent in nginx. */
   readonly waitedMs: number;
 }
 
@@ -25,8 +29,8 @@ const NGINX_ID = /^[0-9a-f]{32}$/;
 const SECONDS = /^\d{1,6}(?:\.\d{1,6})?$/;
 
 /**
- * nginx sets both headers, over whatever its client sent. One alone comes from a client that went
- * around nginx.
+ * Reads nginx's two headers, which nginx always sets, overwriting any from the client. A request
+ * with only one of them has bypassed nginx.
  */
 export function readNginx(headers: IncomingHttpHeaders): NginxRequest | undefined {
   const { [HTTP.requestId]: id, [HTTP.waited]: waited } = headers;
@@ -36,7 +40,7 @@ export function readNginx(headers: IncomingHttpHeaders): NginxRequest | undefine
     : undefined;
 }
 
-/** The id that a request is answered and logged with: a new one where nginx gave it none. */
+/** The request ID for the response and the log: the one from nginx, or else a new one. */
 export const requestIdOf = (headers: IncomingHttpHeaders): string =>
   readNginx(headers)?.id ?? randomUUID();
 
@@ -73,7 +77,7 @@ export function requestKeys({ method, path, headers, state }: Context): {
     const detail = 'Idempotency-Key must be 1 to 255 printable ASCII characters';
     throw new Problem(400, { code: 'INVALID_HEADER', detail });
   }
-  // Quotes inside quotes belong to the key: its alias would collide with another key.
+  // If the unquoted key is itself quoted, it gets no alias, which would collide with another key.
   const hasAlias = key !== given && !QUOTED.test(key);
   return { once: name('client', given), ...(hasAlias && { alias: name('client', key) }) };
 }
@@ -85,8 +89,8 @@ export interface Preconditions {
 }
 
 /**
- * Reads them.
- * @throws Problem 400 for what is neither `*` nor a list of ETags
+ * Parses If-Match and If-None-Match.
+ * @throws Problem 400 for a value that is neither `*` nor a list of ETags
  */
 export const readPreconditions = (headers: IncomingHttpHeaders): Preconditions => ({
   // A weak ETag never matches here (RFC 9110, 13.1.1).
@@ -98,7 +102,9 @@ export const readPreconditions = (headers: IncomingHttpHeaders): Preconditions =
 const ETAG = /(?:W\/)?"[^"]*"/g;
 const OURS = /^"([0-9a-f]{32})"$/;
 
-/** A write whose condition is not understood must not be done as if it held. */
+/**
+ * Parses a precondition header. Rejects a malformed one, so that no write ignores its condition.
+ */
 function readEtags(name: string, header: string | undefined): '*' | readonly string[] | undefined {
   if (header === undefined) return undefined;
   if (header.trim() === '*') return '*';
@@ -112,7 +118,7 @@ function readEtags(name: string, header: string | undefined): '*' | readonly str
       code: 'INVALID_HEADER',
       detail: `${name} must be * or a comma-separated list of quoted ETags`,
     });
-  // Others cannot be ours, and match nothing.
+  // ETags in another format were not issued by this service, so they match nothing.
   return etags.flatMap((etag) => OURS.exec(etag)?.[1]?.toUpperCase() ?? []);
 }
 
@@ -120,28 +126,29 @@ function readEtags(name: string, header: string | undefined): '*' | readonly str
 export const quoteEtag = (hex: string): string => `"${hex.toLowerCase()}"`;
 
 /**
- * Whether the client has this page already (RFC 9110, 13.1.2).
- * @param ifNoneMatch the header; empty: there is none
+ * Whether If-None-Match matches the ETag, so the client already has the response (RFC 9110,
+ * 13.1.2).
+ * @param ifNoneMatch the header's value, or empty if it is absent
  */
 export const isKnown = (ifNoneMatch: string, etag: string): boolean =>
   ifNoneMatch.trim() === '*' ||
   (ifNoneMatch.match(ETAG) ?? []).some((known) => known.replace('W/', '') === etag);
 
-/** Seconds for which a client that has written gets past caches that may be older. */
+/** Cookie lifetime in seconds. For this long, a client bypasses caches that may lack its write. */
 const SEEN_S = 10;
 const SEEN = /^(\d{1,15})\.(\d{1,15})\.([0-9a-f-]{36})\.([\w-]{22})$/;
 
 /**
- * The cookie of a client that has just written: the position of its last write. It is signed,
- * so that no client makes the service wait for writes that never happened.
+ * The read-your-writes cookie, which holds the replication position of the client's last write. It
+ * is signed, so that no client can make the service wait for writes that never happened.
  */
 export class SeenCookie {
   readonly #key: string;
   readonly #name: string;
 
   /**
-   * @param secret the same in all processes of the service
-   * @param suffix of the cookie's name
+   * @param secret the signing key, which must be the same in all service processes
+   * @param suffix appended to the cookie's name
    */
   constructor(secret: string, suffix = '') {
     this.#key = `seen${suffix}:${secret}`;
@@ -155,7 +162,7 @@ export class SeenCookie {
     return `${value}; Path=/; Max-Age=${SEEN_S}; HttpOnly; SameSite=Lax${isHttps ? '; Secure' : ''}`;
   }
 
-  /** Reads a `Cookie` header; whatever is not ours counts as absent. */
+  /** Reads the position from a `Cookie` header. A malformed or forged cookie counts as absent. */
   read(header: string | undefined): Position | undefined {
     const name = `${this.#name}=`;
     const pairs = header?.split(';').map((pair) => pair.trim());

@@ -2,8 +2,8 @@ import { isUtf8 } from 'node:buffer';
 import { Problem, invalid, pointerTo } from './errors.ts';
 
 /**
- * Decodes a JSON body. The bytes decide before the declared charset does, because HTTP libraries
- * add a default charset to whatever they send.
+ * Decodes a JSON body. The detected encoding takes precedence over the declared charset, because
+ * HTTP libraries add a default charset to whatever they send.
  * @param isLatin1 the client declared ISO-8859-1 or Windows-1252
  * @throws Problem 400 for bytes that are invalid in the encoding
  */
@@ -87,7 +87,7 @@ export function refuseDuplicateFields(text: string): void {
   let depth = 0;
   for (const [token, string, colon] of text.matchAll(TOKENS)) {
     if (string === undefined) depth += token === '{' ? 1 : -1;
-    // The end of the first object: an array of objects is the validator's to refuse.
+    // Stop at the end of the first object. The validator refuses an array of objects.
     if (string === undefined && depth === 0) return;
     if (string === undefined || colon === undefined || depth > 1) continue;
     const field = JSON.parse(string) as string;

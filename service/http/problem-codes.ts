@@ -42,7 +42,7 @@ export const PROBLEM_KINDS: readonly ProblemKind[] = [
   ...Object.entries(SERVICE_CODES).map(([code, [status, meaning]]) => ({ code, status, meaning })),
 ].toSorted((a, b) => a.status - b.status);
 
-/** The code of a problem that names none. */
+/** The default error code for an HTTP status. */
 export const defaultCode = (status: number): string =>
   PROBLEM_KINDS.find((kind) => kind.status === status)?.code ??
   (status < 500 ? 'BAD_REQUEST' : 'INTERNAL_ERROR');

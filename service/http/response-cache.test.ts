@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NginxTtl, Recent } from './response-cache.ts';
 
-test('values are kept up to a size, those that were kept longest ago go first', () => {
+test('evicts the oldest entries when the size limit is exceeded', () => {
   const recent = new Recent<string>(1000, (text) => text.length);
   const kept = (...names: readonly string[]): readonly (string | undefined)[] =>
     names.map((name) => recent.get(name)?.slice(0, 1));
@@ -17,23 +17,23 @@ test('values are kept up to a size, those that were kept longest ago go first', 
 });
 
 const UNTIL = '@1765951200';
-const asked = (url: string, until?: string) => ({
+const requestFor = (url: string, until?: string) => ({
   url,
   headers: { host: 'edge', ...(until !== undefined && { 'x-edge-until': until }) },
 });
-const told = (ttl: NginxTtl, page: string, times: readonly number[]): number =>
-  times.filter((now) => ttl.until(asked(page, UNTIL), 200, now) === UNTIL).length;
+const countCacheable = (ttl: NginxTtl, page: string, times: readonly number[]): number =>
+  times.filter((now) => ttl.until(requestFor(page, UNTIL), 200, now) === UNTIL).length;
 const same = (count: number, now: number): readonly number[] =>
   Array.from({ length: count }, () => now);
 
-test('nginx keeps eight answers of a page in one moment, and eight more in the next', () => {
+test('lets nginx cache at most eight responses per URL in each 50 ms window', () => {
   const ttl = new NginxTtl();
-  assert.equal(told(ttl, '/a', same(1000, 100)), 8);
-  assert.equal(told(ttl, '/a', [149, 149.9]), 0);
-  assert.equal(told(ttl, '/b', [149, 149.9]), 2, 'another page');
-  assert.equal(told(ttl, '/a', same(1000, 150)), 8);
+  assert.equal(countCacheable(ttl, '/a', same(1000, 100)), 8);
+  assert.equal(countCacheable(ttl, '/a', [149, 149.9]), 0);
+  assert.equal(countCacheable(ttl, '/b', [149, 149.9]), 2, 'another page');
+  assert.equal(countCacheable(ttl, '/a', same(1000, 150)), 8);
   assert.equal(
-    told(
+    countCacheable(
       ttl,
       '/a',
       Array.from({ length: 100 }, (_, n) => 1000 + n * 10),
@@ -42,14 +42,14 @@ test('nginx keeps eight answers of a page in one moment, and eight more in the n
   );
 });
 
-test('an nginx that has the page is always told until when to keep it', () => {
+test('a 304 response always gives nginx a new expiry time', () => {
   const ttl = new NginxTtl();
-  told(ttl, '/a', same(9, 0));
+  countCacheable(ttl, '/a', same(9, 0));
   for (let turn = 0; turn < 9; turn += 1)
-    assert.equal(ttl.until(asked('/a', UNTIL), 304, 0), UNTIL);
+    assert.equal(ttl.until(requestFor('/a', UNTIL), 304, 0), UNTIL);
 });
 
 test('without a valid X-Edge-Until there is no X-Accel-Expires', () => {
   for (const until of [undefined, '', '1765951200', '@', '@1e9', `${UNTIL}, ${UNTIL}`])
-    assert.equal(new NginxTtl().until(asked('/a', until), 304, 0), undefined, until);
+    assert.equal(new NginxTtl().until(requestFor('/a', until), 304, 0), undefined, until);
 });

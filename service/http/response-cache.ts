@@ -7,30 +7,31 @@ import type { Fill, PageCache, PageRead } from '../cache/pages.ts';
 import { PAGE_HEADERS, type SeenCookie, isKnown, readNginx } from './headers.ts';
 
 /**
- * A process that can read nothing may be cut off: it gives the request back to nginx, which asks
- * the next one. Once nginx has held the request for so many milliseconds, the client gets the 503.
+ * A process that cannot read from any member may be partitioned, so it hands the request back to
+ * nginx, which tries the next process. Once the request has spent this long in nginx, the client
+ * gets the 503.
  */
 const HAND_ON_MS = 6000;
 
 export interface ResponseCacheParts {
   readonly cache: PageCache;
   readonly cookie: Pick<SeenCookie, 'read'>;
-  /** Characters of all answers together that this process keeps. */
+  /** Capacity of the in-process response cache, in characters. */
   readonly memorySize: number;
 }
 
-/** An answer as it is kept. */
-interface Kept {
+/** An entry of the in-process response cache. */
+interface CacheEntry {
   readonly page: PageRead;
   readonly route: string;
 }
 
 /**
- * Keeps the last answers, by URL, and gives them again while their pages are up to date. Other
- * requests go on to the routes.
+ * Caches recent responses in memory by URL, and serves them while they are fresh. Other requests
+ * continue to the routes.
  */
 export function responseCache({ cache, cookie, memorySize }: ResponseCacheParts): Middleware {
-  const responses = new Recent<Kept>(memorySize, ({ page }) => page.body.length);
+  const responses = new Recent<CacheEntry>(memorySize, ({ page }) => page.body.length);
   const nginxTtl = new NginxTtl();
   return async (ctx, next) => {
     const { url, headers } = ctx;
@@ -57,9 +58,9 @@ export function responseCache({ cache, cookie, memorySize }: ResponseCacheParts)
 }
 
 /**
- * Reads a page for a route, which answers with it by `ctx.state.page`.
- * @param key names what the page shows: equal keys are equal pages
- * @param fill makes the page of rows when the cache has none
+ * Reads a response through the cache. The route sends it by assigning it to `ctx.state.page`.
+ * @param key the cache key. Equal keys must mean equal responses
+ * @param fill builds the response from the database on a miss
  */
 export type Read = (ctx: Context, key: string, fill: Fill) => Promise<PageRead>;
 
@@ -79,8 +80,8 @@ export const createRead =
   };
 
 /**
- * Sets `X-Freshness`. A 404 has it as well: the row may be new, and missing only on the member that
- * was read.
+ * Marks a response as possibly stale with `X-Freshness`. This includes a 404, because a new row may
+ * be missing only on the member that was read.
  */
 function mayBeOld(ctx: Context, page: PageRead): PageRead {
   ctx.set(HTTP.freshness, 'no-primary');
@@ -89,7 +90,7 @@ function mayBeOld(ctx: Context, page: PageRead): PageRead {
 
 function send(ctx: Context, { headers, body, freshness }: PageRead, nginxTtl: NginxTtl): void {
   ctx.set({ ...PAGE_HEADERS, ...headers });
-  // To nginx a page that may be old is sent in full, and without a time: it must not keep it.
+  // nginx must not cache a possibly stale response, so send it in full and without an expiry time.
   const isSure = freshness === undefined;
   const status = isSure && isKnown(ctx.get('if-none-match'), headers.etag) ? 304 : 200;
   const until = isSure ? nginxTtl.until(ctx.req, status, performance.now()) : undefined;
@@ -100,10 +101,10 @@ function send(ctx: Context, { headers, body, freshness }: PageRead, nginxTtl: Ng
   ctx.body = body;
 }
 
-/** Characters that a name and its entry take beside their own. */
+/** The estimated overhead of each entry, in characters. */
 const ENTRY = 200;
 
-/** What was kept last, by name, as much of it as there is room for. */
+/** A size-limited map that evicts the least recently written entries. */
 export class Recent<V> {
   readonly #kept = new Map<string, V>();
   readonly #most: number;
@@ -111,8 +112,8 @@ export class Recent<V> {
   #characters = 0;
 
   /**
-   * @param most characters of all names and values together
-   * @param lengthOf characters of a value
+   * @param most the capacity for all names and values, in characters
+   * @param lengthOf returns a value's size in characters
    */
   constructor(most: number, lengthOf: (value: V) => number) {
     this.#most = most;
@@ -123,7 +124,7 @@ export class Recent<V> {
     return this.#kept.get(name);
   }
 
-  /** Keeps a value in the place of the one before; those that were kept longest ago make room. */
+  /** Stores or replaces a value, and evicts the oldest entries if the capacity is exceeded. */
   keep(name: string, value: V): void {
     this.#drop(name);
     this.#kept.set(name, value);
@@ -146,25 +147,25 @@ export class Recent<V> {
   }
 }
 
-/** How long a moment lasts, and how many answers of one page in it nginx may keep. */
+/** nginx may cache at most RESPONSES responses per URL in each window of MOMENT_MS. */
 const MOMENT_MS = 50;
 const RESPONSES = 8;
 const UNTIL = /^@\d{1,12}$/;
 
 /**
- * Says which answers nginx is told to keep. When its page has run out, all clients that ask in that
- * moment come through, thousands perhaps, and nginx would write each answer over the file of the
- * one before. A few are enough; more than one, since several nginx may ask, and all want the page.
+ * Limits which responses nginx may cache. When an entry expires in nginx, thousands of concurrent
+ * requests may pass through, and nginx would rewrite the cache file for each response. A few
+ * responses are enough. One is not, because several nginx instances each need their own copy.
  */
 export class NginxTtl {
   readonly #told = new Map<string, number>();
   #since = -Infinity;
 
   /**
-   * Until when the nginx that sent this request is to keep the answer. After a 304 it is always
-   * told: it writes no file then, and without a new time its page counts as expired (nginx 1.22).
-   * @param now milliseconds of a clock that never goes back
-   * @returns undefined: it is not to keep it, or the request did not come from nginx
+   * Returns the X-Accel-Expires value for a response. A 304 always gets one: nginx writes no file
+   * for it, and without a new time the entry counts as expired (nginx 1.22).
+   * @param now monotonic time in milliseconds
+   * @returns undefined if nginx must not cache the response, or the request did not come from nginx
    */
   until(
     { url, headers }: Pick<IncomingMessage, 'url' | 'headers'>,
@@ -181,9 +182,9 @@ export class NginxTtl {
       this.#told.clear();
       this.#since = now;
     }
-    const told = this.#told.get(page) ?? 0;
-    if (told >= RESPONSES) return false;
-    this.#told.set(page, told + 1);
+    const count = this.#told.get(page) ?? 0;
+    if (count >= RESPONSES) return false;
+    this.#told.set(page, count + 1);
     return true;
   }
 }

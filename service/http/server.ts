@@ -12,20 +12,20 @@ import { HTTP_PROBLEMS } from '../../servers/nginx/problems.ts';
 import { skipAbandoned } from './abandoned.ts';
 import { PROBLEM_TYPE, Problem } from './errors.ts';
 
-/** How the server ends, in milliseconds from the beginning of its end. */
+/** The phases of a graceful shutdown, in milliseconds from its start. */
 const STOP = {
-  /** New connections are taken until then, so that a readiness probe learns that it stops. */
+  /** New connections are accepted for this long, so that a readiness probe can see the shutdown. */
   acceptMs: 500,
   /**
-   * Idle connections are left open until then. nginx closes those that it does not use, and a
-   * request that comes on one in the same moment is not cut.
+   * Idle connections stay open for this long. That lets nginx close them itself, so the server does
+   * not close one just as a request arrives on it.
    */
   idleMs: 5000,
-  /** What is still in flight then is cut. */
+  /** After this long, all connections are closed, even with requests in flight. */
   cutMs: 9000,
 };
 
-/** All others must be encoded in a URL. At some of them Node's parser throws. */
+/** The characters allowed unencoded in a URL. Node's parser throws on some of the others. */
 const URL_CHARACTERS = /^[!"$-~]+$/;
 
 /** The problem that nginx would respond with. */
@@ -38,11 +38,11 @@ function respond(response: ServerResponse, problem: Problem): void {
   response.end(JSON.stringify(problem));
 }
 
-/** A server for the API. What Node would answer by itself is answered in the API's own form. */
+/** Creates the HTTP server. Errors that Node would handle itself also get a problem document. */
 export function createApiServer(handler: RequestListener): Server {
   const options = {
     maxHeaderSize: LIMITS.headers,
-    // Longer than any proxy in front keeps an idle connection: the one that sends closes it.
+    // Longer than any proxy's idle timeout, so that the proxy closes idle connections first.
     keepAliveTimeout: 75_000,
     headersTimeout: 15_000,
     requestTimeout: 30_000,
@@ -74,8 +74,8 @@ export function createApiServer(handler: RequestListener): Server {
 }
 
 /**
- * Begins to listen.
- * @throws Error that says what to do when the port is taken
+ * Starts listening.
+ * @throws Error with a remedy when the port is in use
  */
 export function listen(server: Server, host: string, port: number): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -88,12 +88,12 @@ export function listen(server: Server, host: string, port: number): Promise<void
 }
 
 /**
- * Resolves when the last connection has ended. The handler must say `Connection: close` from now
- * on.
+ * Shuts down gracefully, and resolves when the last connection has closed. From this call on, the
+ * handler must send `Connection: close`.
  */
 export async function stop(server: Server): Promise<void> {
   const ended = new Promise((resolve) => server.once('close', resolve));
-  // The HTTP server's own close() cuts idle connections at once.
+  // Bypass http.Server's close(), which would close idle connections immediately.
   setTimeout(() => NetServer.prototype.close.call(server), STOP.acceptMs);
   setTimeout(() => server.closeIdleConnections(), STOP.idleMs);
   setTimeout(() => server.closeAllConnections(), STOP.cutMs);
@@ -106,7 +106,7 @@ const CLIENT_ERRORS: Readonly<Record<string, keyof typeof HTTP_PROBLEMS>> = {
   HPE_CHUNK_EXTENSIONS_OVERFLOW: 413,
 };
 
-/** What is no HTTP never reaches the application. */
+/** Responds to malformed HTTP, which never reaches the application. */
 function sendClientError(error: Error & { code?: string }, socket: Duplex): void {
   const status = CLIENT_ERRORS[error.code ?? ''] ?? 400;
   if (error.code === 'ECONNRESET' || !socket.writable) socket.destroy();
@@ -125,6 +125,6 @@ function endWith(socket: Duplex, problem: Problem): void {
     .map(([name, value]) => `${name}: ${value}\r\n`)
     .join('');
   const status = `${problem.status} ${STATUS_CODES[problem.status]}`;
-  // Without waiting for the client to close it, too.
+  // Destroy the socket without waiting for the client to close its side.
   socket.end(`HTTP/1.1 ${status}\r\n${lines}\r\n${body}`, () => socket.destroy());
 }

@@ -17,8 +17,9 @@ interface Waiting {
 }
 
 /**
- * A process whose writes find no primary.
- * @returns sends a write that nginx has held for so many seconds already, or one of a client's own
+ * Starts a server whose writes never find a primary.
+ * @returns a function that sends a write, as if nginx had held it for `waited` seconds. Without
+ * `waited`, the write comes directly from a client
  */
 async function serve(
   t: TestContext,
@@ -50,30 +51,42 @@ async function serve(
   };
 }
 
-const told = ({ status, headers }: ApiResponse): unknown => [status, headers['x-accel-redirect']];
+const outcomeOf = ({ status, headers }: ApiResponse): unknown => [
+  status,
+  headers['x-accel-redirect'],
+];
 
-test('a waiting write goes back to nginx after a second, if there is time', LIMIT, async (t) => {
-  const post = await serve(t, new AbortController().signal);
-  const early = await post('0.000');
-  const late = await post('9.900');
-  const over = await post('12.000');
-  t.mock.timers.tick(999);
-  for (const { response } of [late, over]) assert.deepEqual(told(await response), [503, undefined]);
-  assert.equal(early.signal.aborted, false);
-  t.mock.timers.tick(1);
-  assert.deepEqual(told(await early.response), [503, '@again']);
-});
+test(
+  'hands a waiting write back to nginx after one second, unless its deadline is near',
+  LIMIT,
+  async (t) => {
+    const post = await serve(t, new AbortController().signal);
+    const early = await post('0.000');
+    const late = await post('9.900');
+    const over = await post('12.000');
+    t.mock.timers.tick(999);
+    for (const { response } of [late, over])
+      assert.deepEqual(outcomeOf(await response), [503, undefined]);
+    assert.equal(early.signal.aborted, false);
+    t.mock.timers.tick(1);
+    assert.deepEqual(outcomeOf(await early.response), [503, '@again']);
+  },
+);
 
-test("a stopping process hands back nginx's writes, but none that still come", LIMIT, async (t) => {
-  const stopping = new AbortController();
-  const post = await serve(t, stopping.signal);
-  const held = await post('0.000');
-  const own = await post();
-  stopping.abort();
-  assert.deepEqual(told(await held.response), [503, '@again']);
-  const late = await post('0.000');
-  t.mock.timers.tick(999);
-  assert.deepEqual([late.signal.aborted, own.signal.aborted], [false, false]);
-  t.mock.timers.runAll();
-  await Promise.all([late.response, own.response]);
-});
+test(
+  'at shutdown, hands waiting writes back to nginx immediately, but not those that arrive later',
+  LIMIT,
+  async (t) => {
+    const stopping = new AbortController();
+    const post = await serve(t, stopping.signal);
+    const held = await post('0.000');
+    const own = await post();
+    stopping.abort();
+    assert.deepEqual(outcomeOf(await held.response), [503, '@again']);
+    const late = await post('0.000');
+    t.mock.timers.tick(999);
+    assert.deepEqual([late.signal.aborted, own.signal.aborted], [false, false]);
+    t.mock.timers.runAll();
+    await Promise.all([late.response, own.response]);
+  },
+);

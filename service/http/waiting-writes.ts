@@ -11,22 +11,24 @@ import type { Tuning } from '../compat.ts';
 import { Problem, notNow } from './errors.ts';
 import { type SeenCookie, readNginx, requestKeys } from './headers.ts';
 
-/** With fewer milliseconds left, a waiting write is not handed back to nginx. */
+/**
+ * A waiting write is not handed back to nginx if less time than this remains until its deadline.
+ */
 const LAST_MS = 1500;
 
-/** For a call of the MySQL client: the request's key, and what ends the waiting. */
+/** Options for the MySQL client: the request's idempotency keys and its abort signal. */
 export interface WriteLimits {
   readonly once: string;
   readonly alias?: string;
-  /** Only for an insert into a sharded table. */
+  /** SQL that runs before an insert and may refuse it. Set only for a sharded table. */
   readonly guard?: string;
-  /** nginx has sent the request before. */
+  /** Whether this is a retry by nginx. */
   readonly isRetry?: boolean;
   readonly signal: AbortSignal;
 }
 
 /**
- * Does a request's write, once however often the request comes.
+ * Applies a request's write exactly once, even if the request is retried.
  * @throws Problem 422 when the key was used for another request, 503 when the outcome is unknown
  */
 export type Write = <T>(
@@ -53,8 +55,8 @@ export const createWrite =
     const isRetry = (nginx?.waitedMs ?? 0) > writeAgainMs / 2 && writeAgainMs > 0;
     const goesBack =
       nginx !== undefined && writeAgainMs > 0 && leftMs > Math.max(LAST_MS, writeAgainMs);
-    // When the process stops, writes that it holds for nginx go back at once. One that comes later
-    // does not: it might come to this process again and again.
+    // At shutdown, waiting writes are handed back to nginx immediately. Writes that arrive later
+    // are not, because nginx might keep sending them to this process.
     const stop = nginx !== undefined && !stopping.aborted ? stopping : undefined;
     const timeoutError = (): Error => new Error('No primary confirmed the write in time');
     using deadline = new Deadline(goesBack ? writeAgainMs : leftMs, timeoutError, stop);

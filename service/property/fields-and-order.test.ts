@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Problem } from '../http/errors.ts';
 import { resource } from './fields-and-order.ts';
 
-const responded = (id: number, body: unknown): unknown =>
+const responseFor = (id: number, body: unknown): unknown =>
   JSON.parse(resource.toJson({ id, ...resource.validate(body) }));
 
 const FULL = {
@@ -42,19 +42,19 @@ function wrongFields(body: unknown, id?: number): readonly string[] {
 }
 const wrong = (change: object): readonly string[] => wrongFields({ ...FULL, ...change });
 
-test('a whole property is answered as it was sent, its time in UTC', () => {
+test('returns a complete property as it was sent, with its time in UTC', () => {
   const expected = { id: 7, ...FULL, sold_time: '2016-05-07T00:00:00+00:00' };
-  assert.deepEqual(responded(7, FULL), expected);
+  assert.deepEqual(responseFor(7, FULL), expected);
   const text = resource.toJson({ id: 7, ...resource.validate(FULL) });
   assert.equal(text, JSON.stringify(expected), 'in the order of the list');
 });
 
-test('all but the address may be null or left out, and is null then', () => {
+test('every field except the address is optional and defaults to null', () => {
   for (const body of [{ address: 'x' }, { address: 'x', ...EMPTY }])
-    assert.deepEqual(responded(1, body), { id: 1, address: 'x', ...EMPTY });
+    assert.deepEqual(responseFor(1, body), { id: 1, address: 'x', ...EMPTY });
 });
 
-test('every wrong field is named at once, unknown ones too', () => {
+test('reports all invalid and unknown fields together', () => {
   const all = {
     address: '',
     suburb_name: 'x'.repeat(256),
@@ -76,26 +76,26 @@ test('every wrong field is named at once, unknown ones too', () => {
   });
 });
 
-test('names that every object has are unknown fields like any other', () => {
+test('treats names such as __proto__ and constructor as unknown fields', () => {
   const body = '{"address":"x","__proto__":{"price":1},"constructor":1,"toString":2}';
   assert.deepEqual(wrongFields(JSON.parse(body)), ['__proto__', 'constructor', 'toString']);
   const hidden = JSON.parse('{"__proto__":{"address":"x"}}') as unknown;
   assert.deepEqual(wrongFields(hidden), ['__proto__', 'address']);
 });
 
-test('lengths are counted in characters, as MySQL does, and half a character is no text', () => {
+test('counts lengths in characters, as MySQL does, and rejects lone surrogates', () => {
   assert.deepEqual(wrong({ address: '🏠'.repeat(255) }), []);
   assert.deepEqual(wrong({ address: '🏠'.repeat(256) }), ['address']);
   const halves = { address: '\uD83C', suburb_name: 'a\uDFE0b', link: 'https://example.com/\uD83C' };
   assert.deepEqual(wrong(halves), ['address', 'link', 'suburb_name']);
 });
 
-test('a price has two decimals at most and is kept exactly', () => {
+test('a price has at most two decimal places and is stored exactly', () => {
   for (const price of [0, 0.01, 0.1, 1e2, 1234.56, 8_388_608.07, 9_999_999_999_999.99])
     assert.deepEqual(wrong({ price }), [], String(price));
   for (const price of [-0.01, 0.001, 1.005, 10_000_000_000_000, 'one', NaN, Infinity, true])
     assert.deepEqual(wrong({ price }), ['price'], String(price));
-  const minusZero = responded(1, { address: 'x', price: -0 });
+  const minusZero = responseFor(1, { address: 'x', price: -0 });
   assert.deepEqual(minusZero, { id: 1, address: 'x', ...EMPTY, price: 0 });
 });
 
@@ -115,12 +115,12 @@ test('a link is an http or https URL', () => {
   for (const link of NO_LINKS) assert.deepEqual(wrong({ link }), ['link'], link);
 });
 
-test('what is no object is wrong as a whole', () => {
+test('rejects a body that is not an object', () => {
   for (const body of [null, [], 'x', 7, true])
     assert.deepEqual(wrongFields(body), [''], JSON.stringify(body));
 });
 
-test("PUT takes an id only when it is the path's, POST takes none", () => {
+test('PUT accepts an id only if it matches the path, and POST accepts none', () => {
   assert.deepEqual(wrongFields({ address: 'x' }, 7), []);
   assert.deepEqual(wrongFields({ id: 7, address: 'x' }, 7), []);
   assert.deepEqual(wrongFields({ id: 8, address: 'x' }, 7), ['id']);

@@ -2,9 +2,9 @@ import { type Values, amount, count, link, required, text, time } from '../resou
 import { defineResource } from '../resource/resource.ts';
 
 /**
- * What a property is. Validation, the API's description, the table's columns and the answers all
- * follow from this list: a new field is a new line. It must be optional, since rows that are there
- * already do not have it.
+ * Defines the property resource. Validation, the OpenAPI document, the table's columns and the
+ * responses are all derived from this list. To add a field, add a line. A new field must be
+ * optional, because existing rows do not have it.
  */
 export const resource = defineResource({
   name: 'property',
@@ -26,5 +26,5 @@ export const resource = defineResource({
   },
 });
 
-/** What is stored of one, without its id. */
+/** The stored column values of one row, without its id. */
 export type StoredValues = Values<typeof resource.fields>;

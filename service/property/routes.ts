@@ -63,7 +63,7 @@ function addWrites(router: Router, { write }: Api): void {
   });
 }
 
-/** Answers with what was written, which is what was asked for. */
+/** Sends the response to a write. The body is built from the request's values, not read back. */
 function respond(ctx: Context, { status, id, etag }: Outcome, values?: object): void {
   const what = `${name} ${id}`;
   if (status === 404) throw notFound(what);

@@ -14,21 +14,21 @@ const BY = `\`${sortedBy}\``;
 const ORDER = `ORDER BY ${BY}, id`;
 const INDEX = `${TABLE} FORCE INDEX (${name}_by_${sortedBy})`;
 /**
- * Before the names of pages. It changes with the fields: during an update, old and new processes
- * make other pages of the same rows.
+ * The prefix of cache keys. It changes with the fields, because during a rolling update old and new
+ * processes build different responses from the same rows.
  */
 const PAGES = resource.migration.name;
 
-/** Names a page of the list for the cache. */
+/** The cache key of a list page. */
 export const listKey = (page: PageRequest): string => {
   const from = 'after' in page ? `after:${page.after.sortedBy ?? ''}|${page.after.id}` : page.start;
   return `${PAGES}:list:${page.limit}:${from}`;
 };
 
-/** Names the page of one row for the cache. */
+/** The cache key of a single row. */
 export const rowKey = (id: number): string => `${PAGES}:id:${id}`;
 
-/** Makes a page of the list. Reads one row more than is shown, to know whether more follow. */
+/** Builds a list page. Reads one extra row to find out whether there is a next page. */
 export const fillList =
   (page: PageRequest, cursors: Cursors): Fill =>
   async (select) => {
@@ -40,7 +40,7 @@ export const fillList =
     const body = `[${shown.map(resource.toJson).join(',')}]`;
     const last = rows.length > page.limit ? shown.at(-1) : undefined;
     const link = last && linkBehind(last, page.limit, cursors);
-    // A client keeps the headers with the page: where the link changes, it is another page.
+    // The ETag covers the Link header too, because clients cache headers along with the body.
     const tag = quoteEtag(hash('sha256', `${link ?? ''} ${body}`).slice(0, 32));
     return { body, headers: { etag: tag, ...(link && { link }) }, extent: extentOf(page, rows) };
   };
@@ -53,11 +53,11 @@ export const cursorAt = ({ id, [sortedBy]: value }: Row): Cursor => ({
 const linkBehind = (row: Row, limit: number, cursors: Cursors): string =>
   `<${path}?limit=${limit}&after=${cursors.write(cursorAt(row))}>; rel="next"`;
 
-/** Makes the page of one row; an empty one when there is none. */
+/** Builds the response for one row. The body is empty if the row does not exist. */
 export const fillRow =
   (id: number): Fill =>
   async (select) => {
-    // No field can have that name.
+    // The alias '#' cannot collide with a field name.
     const sql = `SELECT ${columns}, ${etag} AS '#' FROM ${TABLE} WHERE id = ?`;
     const [row] = await select(sql, [id]);
     const { '#': tag, ...values } = row ?? {};
@@ -69,8 +69,8 @@ export const fillRow =
   };
 
 /**
- * Which changes make another page of the list.
- * @param rows with one more than are shown, where more follow
+ * Returns the range of rows whose changes invalidate a list page.
+ * @param rows the page's rows, plus one extra row if there is a next page
  */
 export function extentOf(page: PageRequest, rows: readonly Row[]): Extent {
   const placeOf = (row: Row | undefined): Place | undefined =>
@@ -82,7 +82,7 @@ export function extentOf(page: PageRequest, rows: readonly Row[]): Extent {
   return { table: name, kind: 'behind', first, last };
 }
 
-/** The rows that are skipped are read from the index alone. */
+/** Reads a page by offset. The subquery skips rows using only the index (a deferred join). */
 const fromOffset = (select: Select, start: number, count: number): Promise<readonly Row[]> =>
   select(
     `SELECT ${columns} FROM (SELECT id FROM ${INDEX} ${ORDER} LIMIT ? OFFSET ?) AS page
@@ -91,8 +91,9 @@ const fromOffset = (select: Select, start: number, count: number): Promise<reado
   );
 
 /**
- * Reads the other rows with the cursor's value, then those with higher values: two ranges of one
- * index, so that MySQL sorts nothing and reads no further than the page. NULL comes first.
+ * Reads the rows after a cursor: first those that tie with its sort key, then those with higher
+ * keys. Both are ranges of one index, so MySQL neither sorts nor reads beyond the page. NULL sorts
+ * first.
  */
 export function behind(
   select: Select,
@@ -110,16 +111,16 @@ export function behind(
   );
 }
 
-/** What became of a write. */
+/** The result of a write. */
 export interface Outcome {
   /** 201, 200, 204, 404 or 412. */
   readonly status: number;
   readonly id: number;
-  /** Of the row that was written, upper-case hexadecimal; null when none was. */
+  /** The written row's ETag in uppercase hexadecimal, or null if no row was written. */
   readonly etag: string | null;
 }
 
-/** Creations that come at the same time share a transaction. */
+/** Inserts a row. Concurrent inserts are batched into one transaction. */
 export const create = (
   db: Client,
   values: StoredValues,
@@ -133,7 +134,7 @@ export const create = (
     }),
   );
 
-/** What is changed, under which preconditions. */
+/** The row to change, and the request's preconditions. */
 export interface Change {
   readonly id: number;
   readonly preconditions: Preconditions;
@@ -145,7 +146,7 @@ export const replace = (
   { id, preconditions, values }: Change & { readonly values: StoredValues },
   limits: WriteLimits,
 ): Promise<Written<Outcome>> => {
-  const found = look(id, preconditions, 200);
+  const found = lockRow(id, preconditions, 200);
   return withEitherHash(values, (fields) =>
     db.write(
       `${found.sql};
@@ -162,7 +163,7 @@ export const remove = (
   { id, preconditions }: Change,
   limits: WriteLimits,
 ): Promise<Written<Outcome>> => {
-  const found = look(id, preconditions, 204);
+  const found = lockRow(id, preconditions, 204);
   return db.write(
     `${found.sql}; DELETE FROM ${TABLE} WHERE id = ? AND @status = 204`,
     [...found.values, id],
@@ -180,7 +181,7 @@ const outcome = (id: number): Readonly<Record<string, string>> => ({
  * Locks the row and sets `@status`: 404 without a row, 412 when a precondition does not hold, else
  * the given one. Preconditions count only for a row that exists (RFC 9110, 13.2.1).
  */
-function look(
+function lockRow(
   id: number,
   { ifMatch = '*', ifNoneMatch = [] }: Preconditions,
   status: number,

@@ -7,20 +7,20 @@ export interface Field<
   T extends string | number = string | number,
   Required extends boolean = boolean,
 > {
-  /** JSON Schema of the value, for the API's description. An optional field may be null as well. */
+  /** JSON Schema of the value, for the OpenAPI document. An optional field may also be null. */
   readonly schema: Json;
-  /** Whether a value may be sent. */
+  /** Whether an input value is valid. */
   readonly accepts: (value: unknown) => boolean;
-  /** What may be sent, for "bedrooms must be …". */
+  /** Describes valid values, to complete an error message such as "bedrooms must be …". */
   readonly expected: string;
-  /** Its column's type in MySQL. */
+  /** The MySQL column type. */
   readonly column: string;
-  /** False: it may be null or left out. */
+  /** If false, the field may be null or omitted. */
   readonly isRequired: Required;
   /**
-   * Converts a string as people type it into the form that {@link accepts} checks. With it, a blank
-   * string means null.
-   * @returns undefined when the string cannot be read
+   * Converts loosely formatted text into the form that {@link accepts} checks. For a field with
+   * this function, a blank string means null.
+   * @returns undefined when the text cannot be parsed
    */
   readonly fromText?: (text: string) => T | Unreadable | undefined;
   /** Valid value → stored value. */
@@ -31,7 +31,7 @@ export interface Field<
 
 type Optional<T extends string | number> = Field<T, false>;
 
-/** The field must be given, and not be empty. */
+/** Makes a field required and non-empty. */
 export const required = <T extends string | number>({
   schema,
   ...field
@@ -41,7 +41,7 @@ export const required = <T extends string | number>({
   isRequired: true,
 });
 
-/** Text of up to so many characters. Half a surrogate pair is refused: it has no UTF-8. */
+/** Text of up to `most` characters. Lone surrogates are refused, since UTF-8 cannot encode them. */
 export const text = (most: number, description: string): Optional<string> => ({
   schema: { type: 'string', maxLength: most, description },
   accepts: (value) => isText(value, most),
@@ -50,7 +50,7 @@ export const text = (most: number, description: string): Optional<string> => ({
   isRequired: false,
 });
 
-/** Characters are counted as MySQL does. */
+/** Counts the length in code points, as MySQL does. */
 const isText = (value: unknown, most: number): value is string =>
   typeof value === 'string' && value.isWellFormed() && Array.from(value).length <= most;
 
@@ -74,7 +74,7 @@ export const link = (description: string): Optional<string> => ({
 
 const MOST_COUNT = 4_294_967_295;
 
-/** An integer from 0. */
+/** A non-negative integer. */
 export const count = (description: string): Optional<number> => ({
   schema: { type: 'integer', minimum: 0, maximum: MOST_COUNT, description },
   accepts: (value) => Number.isInteger(value) && isWithin(value as number, MOST_COUNT),
@@ -103,7 +103,7 @@ export const amount = (description: string): Optional<number> => ({
 
 const isWithin = (value: number, most: number): boolean => value >= 0 && value <= most;
 
-/** −0 becomes 0: MySQL has only one. */
+/** Converts −0 to 0, because these MySQL types have no negative zero. */
 const withoutSign = (value: number): number => value + 0;
 
 /** A timestamp with a precision of one second. */
@@ -134,7 +134,7 @@ export const day = (description: string): Optional<string> => ({
   isRequired: false,
 });
 
-/** JavaScript takes the 30th of February for the 1st or 2nd of March. */
+/** Rejects dates such as February 30, which JavaScript would roll over into March. */
 function isInCalendar(day: string): boolean {
   const date = new Date(`${day}T00:00:00Z`);
   return !Number.isNaN(date.getTime()) && date.toISOString().startsWith(day);
@@ -148,9 +148,9 @@ const ISO = new RegExp(
 );
 
 /**
- * Reads an ISO 8601 time with offset into MySQL's DATETIME in UTC, cut to the second:
+ * Converts an ISO 8601 time with an offset to a MySQL DATETIME in UTC, truncated to seconds:
  * `2016-05-07T10:00:00+10:00` → `2016-05-07 00:00:00`.
- * @returns undefined when it is none, such as the 30th of February, or out of DATETIME's range
+ * @returns undefined for an invalid time, such as February 30, or one outside DATETIME's range
  */
 export function storedTime(text: string): string | undefined {
   const [, day = '', clock, offset] = ISO.exec(text) ?? [];
@@ -165,7 +165,7 @@ export const answeredTime = (stored: string): string => `${stored.replace(' ', '
 
 export type Fields = Readonly<Record<string, Field>>;
 
-/** What is stored of a resource, without its id: column name → value. */
+/** The stored values of one row, without its id: column name → value. */
 export type Values<F extends Fields = Fields> = {
   readonly [Name in keyof F]: F[Name] extends Field<infer T, infer Required>
     ? Required extends true

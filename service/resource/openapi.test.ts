@@ -20,14 +20,14 @@ const { openapi, paths, components } = openApiDocument([resource]) as unknown as
   readonly components: { readonly schemas: Readonly<Record<string, Schema>> };
 };
 
-test('every operation says what it answers', () => {
+test('every operation lists its response statuses', () => {
   assert.equal(openapi, '3.1.0');
-  const answers = Object.entries(paths).flatMap(([path, operations]) =>
+  const documented = Object.entries(paths).flatMap(([path, operations]) =>
     Object.entries(operations)
       .filter(([method]) => method !== 'parameters')
       .map(([method, { responses }]) => [`${method} ${path}`, Object.keys(responses).join(' ')]),
   );
-  assert.deepEqual(Object.fromEntries(answers), {
+  assert.deepEqual(Object.fromEntries(documented), {
     'get /api/property': '200 304 400 405 429 503 default',
     'post /api/property': '201 400 405 409 413 415 422 429 503 default',
     'get /api/property/{id}': '200 304 400 404 405 429 503 default',

@@ -99,13 +99,13 @@ const LINK = { Link: header('The next page, `rel="next"`; absent on the last one
 const SAME = { 304: { description: 'Not modified.' } };
 
 const ETAG = header('Entity tag of the representation.');
-const responded = (description: string, schema: Json, headers: Json = {}): Json => ({
+const jsonResponse = (description: string, schema: Json, headers: Json = {}): Json => ({
   description,
   content: json(schema),
   headers: { ETag: ETAG, ...headers },
 });
 
-/** The list of a resource, and what is added to it. */
+/** The operations on a resource's collection: list and create. */
 function listOf({ name, plural, sortedBy }: Resource): Json {
   const title = titleOf(name);
   const page = { type: 'array', items: ref(title), maxItems: 100 };
@@ -115,7 +115,7 @@ function listOf({ name, plural, sortedBy }: Resource): Json {
       summary: `List ${plural}, ordered by ${sortedBy} (nulls first), then by id.`,
       parameters: LIST_PARAMETERS,
       responses: {
-        200: responded('One page of the list.', page, { ...FRESHNESS, ...LINK }),
+        200: jsonResponse('One page of the list.', page, { ...FRESHNESS, ...LINK }),
         ...SAME,
         ...problems(400, 405, 503),
       },
@@ -126,7 +126,7 @@ function listOf({ name, plural, sortedBy }: Resource): Json {
       parameters: [IDEMPOTENCY_KEY],
       requestBody: body(`New${title}`),
       responses: {
-        201: responded(`The created ${name}.`, ref(title), {
+        201: jsonResponse(`The created ${name}.`, ref(title), {
           Location: header(`Path of the created ${name}.`),
         }),
         ...problems(400, 405, 409, 413, 415, 422, 503),
@@ -137,7 +137,7 @@ function listOf({ name, plural, sortedBy }: Resource): Json {
 
 const ID = { name: 'id', in: 'path', required: true, schema: { type: 'integer', minimum: 1 } };
 
-/** One of a resource. */
+/** The operations on a single item: get, replace and delete. */
 function oneOf({ name }: Resource): Json {
   const title = titleOf(name);
   return {
@@ -147,7 +147,7 @@ function oneOf({ name }: Resource): Json {
       summary: `Get one ${name}.`,
       parameters: [IF_NONE_MATCH],
       responses: {
-        200: responded(`The ${name}.`, ref(title), FRESHNESS),
+        200: jsonResponse(`The ${name}.`, ref(title), FRESHNESS),
         ...SAME,
         ...problems(400, 404, 405, 503),
       },
@@ -158,7 +158,7 @@ function oneOf({ name }: Resource): Json {
       parameters: [IDEMPOTENCY_KEY, IF_MATCH],
       requestBody: body(`Replaced${title}`),
       responses: {
-        200: responded(`The updated ${name}.`, ref(title)),
+        200: jsonResponse(`The updated ${name}.`, ref(title)),
         ...problems(400, 404, 405, 409, 412, 413, 415, 422, 503),
       },
     },
@@ -174,7 +174,7 @@ function oneOf({ name }: Resource): Json {
   };
 }
 
-const said = (status: string): Json =>
+const probeContent = (status: string): Json =>
   json({
     type: 'object',
     required: ['status'],
@@ -185,7 +185,7 @@ const ALIVE = {
   operationId: 'isAlive',
   summary: 'Liveness probe.',
   responses: {
-    200: { description: 'The process is alive.', content: said('alive') },
+    200: { description: 'The process is alive.', content: probeContent('alive') },
     ...problems(405),
   },
 };
@@ -193,7 +193,7 @@ const READY = {
   operationId: 'isReady',
   summary: 'Readiness probe. Succeeds without a primary too, because reads continue.',
   responses: {
-    200: { description: 'The process accepts traffic.', content: said('ready') },
+    200: { description: 'The process accepts traffic.', content: probeContent('ready') },
     ...problems(405, 503),
   },
 };
@@ -201,7 +201,7 @@ const STARTED = {
   operationId: 'isStarted',
   summary: 'Startup probe. Succeeds once the process has read from the database.',
   responses: {
-    200: { description: 'The process has started.', content: said('started') },
+    200: { description: 'The process has started.', content: probeContent('started') },
     ...problems(405, 503),
   },
 };
@@ -252,7 +252,7 @@ const AUTHENTICATION: Readonly<Record<AuthMode, string>> = {
 
 const SECURITY_SCHEMES = { bearer: { type: 'http', scheme: 'bearer' } };
 
-/** Adds the rate limit to the operations of a path, and the token to those that need one. */
+/** Adds the 429 response to a path's operations, and bearer authentication where it is required. */
 function guarded(path: Json, auth: AuthMode): Json {
   const guard = (method: string, operation: Json): Json => {
     const needsToken = auth === 'all' || (auth === 'writes' && method !== 'get');
@@ -271,7 +271,7 @@ function guarded(path: Json, auth: AuthMode): Json {
   );
 }
 
-/** The API's description, made of the fields of its resources. */
+/** Builds the OpenAPI document from the resource definitions. */
 export const openApiDocument = (resources: readonly Resource[], auth: AuthMode = 'none'): Json => ({
   openapi: '3.1.0',
   info: {

@@ -6,7 +6,7 @@ import { Cursors, readListQuery } from './parameters.ts';
 const cursors = new Cursors('a secret for tests only');
 const AFTER = { sortedBy: null, id: 7 };
 
-test('a cursor comes back as it was written, one that is not ours is none', () => {
+test('a cursor round-trips, and a forged cursor is rejected', () => {
   const largest = { sortedBy: '2016-05-07 00:00:00', id: 9_007_199_254_740_991 };
   for (const cursor of [AFTER, largest])
     assert.deepEqual(cursors.read(cursors.write(cursor)), cursor);
@@ -24,7 +24,7 @@ test('a cursor comes back as it was written, one that is not ours is none', () =
   for (const text of forged) assert.equal(cursors.read(text), undefined, text);
 });
 
-test('the query of a list has defaults and bounds', () => {
+test('parses start, limit and after, and applies their defaults', () => {
   assert.deepEqual(readListQuery('', cursors), { limit: 10, start: 0 });
   assert.deepEqual(readListQuery('start=20&limit=100', cursors), { limit: 100, start: 20 });
   assert.deepEqual(readListQuery('start=1+200&limit=%2B5.0', cursors), { limit: 5, start: 1200 });
@@ -32,7 +32,7 @@ test('the query of a list has defaults and bounds', () => {
   assert.deepEqual(readListQuery(query, cursors), { limit: 1, after: AFTER });
 });
 
-/** The parameters that a refusal names. */
+/** Returns the names of the parameters that a query string is rejected for. */
 function wrong(query: string): readonly string[] {
   try {
     readListQuery(query, cursors);
@@ -44,7 +44,7 @@ function wrong(query: string): readonly string[] {
   return [];
 }
 
-test('a bad query is 400 and names each parameter', () => {
+test('rejects an invalid query string with 400, and names each invalid parameter', () => {
   assert.deepEqual(wrong('start=abc&limit=0&colour=red'), ['colour', 'limit', 'start']);
   const starts = [
     '-1',

@@ -3,15 +3,15 @@ import type { Context, Middleware } from 'koa';
 import { type FieldError, invalid, notFound } from '../http/errors.ts';
 import { Unreadable, readNumber } from './typed-text.ts';
 
-/** Which part of a list: from an offset, or after a cursor. */
+/** The requested page of a list: from an offset, or after a cursor. */
 export type PageRequest = { readonly limit: number } & (
   | { readonly start: number }
   | { readonly after: Cursor }
 );
 
-/** A position in a list: after the row that it names. */
+/** A keyset pagination cursor, which identifies the last row of the previous page. */
 export interface Cursor {
-  /** What the list is sorted by, as it is stored. */
+  /** The stored value of the row's sort column. */
   readonly sortedBy: string | null;
   readonly id: number;
 }
@@ -21,8 +21,8 @@ const MOST = 100;
 const KNOWN = new Set(['start', 'limit', 'after']);
 
 /**
- * Reads the list's query.
- * @throws Problem 400 that names every wrong parameter
+ * Parses the query string of a list request.
+ * @throws Problem 400 that names every invalid parameter
  */
 export function readListQuery(querystring: string, cursors: Cursors): PageRequest {
   const parameters = new URLSearchParams(querystring);
@@ -55,8 +55,8 @@ export function readListQuery(querystring: string, cursors: Cursors): PageReques
 }
 
 /**
- * Refuses a query. Only lists have parameters: elsewhere one is a mistake.
- * @throws Problem 400 that names every one
+ * Rejects any query parameter. Only list requests accept parameters.
+ * @throws Problem 400 that names every parameter
  */
 export const noParameters: Middleware = (ctx, next) => {
   const names = [...new Set(new URLSearchParams(ctx.querystring).keys())];
@@ -70,8 +70,8 @@ export const noParameters: Middleware = (ctx, next) => {
 };
 
 /**
- * Reads the path's id.
- * @throws Problem 404 when there can be no such row: ids are whole numbers from 1
+ * Parses the id in the path.
+ * @throws Problem 404 unless it is a positive integer, since no such row can exist
  */
 export function idOf(ctx: Context, name: string): number {
   const text = String(ctx.params['id']);
@@ -84,13 +84,13 @@ const SIGNATURE_BYTES = 12;
 const PLACE = /^([^|]+)?\|([1-9]\d{0,15})$/;
 
 /**
- * Writes and reads cursors as text for a URL. They are signed, so that clients cannot make their
- * own, and rely on what is in them.
+ * Encodes and decodes cursors for URLs. Cursors are signed, so that clients cannot construct them
+ * and come to depend on their format.
  */
 export class Cursors {
   readonly #key: string;
 
-  /** @param secret the same in all processes of the service */
+  /** @param secret the signing key, which must be the same in all service processes */
   constructor(secret: string) {
     this.#key = `cursor:${secret}`;
   }
@@ -100,10 +100,10 @@ export class Cursors {
     return Buffer.concat([this.#sign(place), place]).toString('base64url');
   }
 
-  /** @returns undefined when it is none of ours */
+  /** @returns undefined if the cursor is malformed or has an invalid signature */
   read(text: string): Cursor | undefined {
     const bytes = Buffer.from(text, 'base64url');
-    // Decoding is lenient; one cursor shall have one text.
+    // Base64 decoding is lenient, so check that the text is the canonical encoding.
     if (bytes.length <= SIGNATURE_BYTES || bytes.toString('base64url') !== text) return undefined;
     const place = bytes.subarray(SIGNATURE_BYTES);
     if (!timingSafeEqual(bytes.subarray(0, SIGNATURE_BYTES), this.#sign(place))) return undefined;

@@ -6,17 +6,17 @@ import { type Resource, defineResource } from './resource.ts';
 const hotels = (name: string): Resource =>
   defineResource({ name, plural: 'hotels', sortedBy: 'stars', fields: { stars: count('Stars.') } });
 
-test('in a list that is sorted by a count, 0 comes behind those without one', () => {
+test('in a list sorted by a count, 0 sorts after NULL', () => {
   const { orderOf, followed } = hotels('hotel');
   assert.deepEqual([null, 0, 1, '5'].map(orderOf), [0, 1, 2, 6]);
   assert.equal(followed.order, 'COALESCE(ROW.`stars` + 1, 0)');
 });
 
-test('a name that MySQL would not take is refused', () => {
+test('rejects a resource name that is not a valid MySQL identifier', () => {
   assert.throws(() => hotels('grand-hotel'), /^Error: grand-hotel is not a valid MySQL identifier/);
 });
 
-test('a shard that is no whole number from 0 is refused', () => {
+test('rejects a shard number that is not a non-negative integer', () => {
   for (const shard of [-1, 1.5, Number.NaN])
     assert.throws(() => defineResource({ ...hotels('hotel'), shard }), /must be a whole number/);
 });

@@ -8,52 +8,52 @@ import { Unreadable, readNumber } from './typed-text.ts';
 type Json = Readonly<Record<string, unknown>>;
 
 export interface Definition<F extends Fields> {
-  /** Its table, and the end of its path: `property` is at `/api/property`. */
+  /** The name of the table and of the last path segment: `property` is at `/api/property`. */
   readonly name: string;
-  /** For people: `properties`. */
+  /** The plural of the name, for the OpenAPI document: `properties`. */
   readonly plural: string;
-  /** In the order in which they are answered. */
+  /** The fields, in the order in which they appear in responses. */
   readonly fields: F;
-  /** The field by which the list is sorted, before the id: a time, a day or a count. */
+  /** The list's sort field, of type time, day or count. Ties are sorted by id. */
   readonly sortedBy: string;
-  /** With several MySQL clusters, the one that has all its rows. Default: 0. */
+  /** In a sharded installation, the shard that stores all of the resource's rows. Default: 0. */
   readonly shard?: number;
 }
 
-/** All that follows from the list of a resource's fields. */
+/** A resource definition, plus the SQL, schemas and validation derived from it. */
 export interface Resource<F extends Fields = Fields> extends Definition<F> {
   readonly path: string;
   /** The columns that {@link toJson} needs, for SELECT. */
   readonly columns: string;
   /**
-   * SQL for a hash over all fields of a row, 32 upper-case hexadecimal digits. It changes with the
-   * row, also when that was changed manually.
+   * SQL for a row's ETag: a hash of all fields, as 32 uppercase hexadecimal digits. It also changes
+   * when the row is modified outside the API.
    */
   readonly etag: string;
-  /** JSON Schemas by name: of the answer, and of the bodies of POST and PUT. */
+  /** The JSON Schemas of the response and of the POST and PUT bodies, by name. */
   readonly schemas: Readonly<Record<string, Json>>;
-  /** Brings the table up to date. A field that is added to the list gets its column. */
+  /** Creates the table, or adds the columns of new fields to it. */
   readonly migration: Migration;
-  /** How the cache learns of changes. */
+  /** The table's change feed settings, for cache invalidation. */
   readonly followed: FollowedTable;
   /**
-   * What is stored for the body of a POST; of a PUT, when an id is given.
-   * @throws Problem 422 that names every wrong field
+   * Validates a POST body, or a PUT body if `id` is given, and returns the values to store.
+   * @throws Problem 422 that names every invalid field
    */
   validate(body: unknown, id?: number): Values<F>;
-  /** The JSON text that is answered for a row, or for stored values with their id. */
+  /** Serializes a row, or stored values plus their id, as the JSON of a response. */
   readonly toJson: (row: Row) => string;
   /**
-   * What the list is sorted by, as a number: `2016-05-07 00:00:00` → 20160507000000. Null comes
-   * first, as 0, and a count of 0 is 1.
+   * Converts a value of the sort field to a number: `2016-05-07 00:00:00` → 20160507000000. Null
+   * maps to 0 and sorts first, so a count of 0 maps to 1.
    */
   readonly orderOf: (sortedBy: string | number | null) => number;
 }
 
-/** Columns whose values have an order that is a whole number. */
+/** Column types whose sort order can be expressed as an integer. */
 const SORTABLE = /^(?:DATE|INT)/;
 
-/** @throws Error when the list cannot be sorted as it is asked for, or the shard is no number */
+/** @throws Error for an unsortable `sortedBy` field, an invalid name or an invalid shard number */
 export function defineResource<const F extends Fields>(
   definition: Definition<F> & { readonly sortedBy: keyof F },
 ): Resource<F> {
@@ -156,7 +156,10 @@ function normalize({ fromText }: Field, value: unknown): unknown {
   return value.trim() === '' ? null : (fromText(value) ?? value);
 }
 
-/** JSON tells NULL from ''. Text of a number or time is the same on every member. */
+/**
+ * Builds the SQL for a row's ETag. JSON distinguishes NULL from '', and the text form of a number
+ * or time is the same on every member.
+ */
 function etagOf(fields: Fields): string {
   const parts = Object.entries(fields).map(([field, { column }]) =>
     /^(?:VARCHAR|INT)/.test(column) ? quoted(field) : `CAST(${quoted(field)} AS CHAR)`,
@@ -164,7 +167,7 @@ function etagOf(fields: Fields): string {
   return `UPPER(LEFT(SHA2(CAST(JSON_ARRAY(${parts.join(', ')}) AS CHAR), 256), 32))`;
 }
 
-/** A count may be 0, and comes behind null then. */
+/** Counts are shifted by 1, so that a count of 0 sorts after NULL. */
 const orderShift = ({ fields, sortedBy }: Definition<Fields>): 0 | 1 =>
   fields[sortedBy]?.column.startsWith('INT') ? 1 : 0;
 
@@ -186,15 +189,15 @@ function migrationOf(definition: Definition<Fields>): Migration {
       id BIGINT UNSIGNED NOT NULL AUTO_INCREMENT PRIMARY KEY,
       ${[...columns, index].join(',\n      ')}
     ) DEFAULT CHARSET = utf8mb4 COLLATE = utf8mb4_0900_bin`,
-    // For a table that is older than this list: it lacks some, and the rest is skipped.
+    // Add any columns and index that an existing table lacks. Duplicate errors are ignored.
     ...[...columns.map((column) => `COLUMN ${column}`), index].map(
       (part) => `ALTER TABLE ${table} ADD ${part}`,
     ),
-    // In one packet and behind a lock: no change may slip through between two triggers.
+    // Replace the triggers in one packet under a table lock, so that no change is missed.
     `LOCK TABLES ${table} WRITE; ${feedTriggers(followedOf(definition)).join('; ')}; UNLOCK TABLES`,
   ];
   return { name: `${name}-${hash('sha256', JSON.stringify(statements)).slice(0, 12)}`, statements };
 }
 
-/** A table or a field may be called like a word of SQL. */
+/** Quotes an identifier, since a table or field name may be an SQL keyword. */
 const quoted = (name: string): string => `\`${name}\``;

@@ -45,7 +45,7 @@ test('refuses ambiguous and malformed numbers', () => {
   assertRefused('bedrooms', ['3.5', '4294967296'], /must be an integer/);
 });
 
-test('reads times as people type them, in UTC unless they have an offset', () => {
+test('parses common date and time formats, in UTC unless they have an offset', () => {
   const texts = [' 2016/5/17 ', '17-May-2016', 'May 17, 2016', '2016-05-17 10:00:00.123 +1000'];
   for (const text of texts) assert.equal(stored('sold_time', text), '2016-05-17 00:00:00', text);
 });
@@ -60,7 +60,7 @@ test('refuses ambiguous and impossible times', () => {
   assertRefused('sold_time', texts, /is not a valid date or time/);
 });
 
-test('a day field takes a typed date, but drops no time', () => {
+test('a day field accepts common date formats, but rejects a time of day', () => {
   const { fromText, accepts } = day('');
   assert.equal(fromText?.('7 May 2016'), '2016-05-07');
   assert.equal(accepts(fromText?.('2016-05-07 10:00')), false);

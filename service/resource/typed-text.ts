@@ -1,8 +1,8 @@
 import { parseTime } from '../../common/values/time.ts';
 
-/* Reads numbers and times as people type them. Text with two readings is never guessed. */
+/* Parses numbers and times in the formats that people type. Ambiguous text is rejected. */
 
-/** Why text cannot be read. */
+/** The reason why text cannot be parsed. */
 export class Unreadable {
   /** Completes a sentence that begins with the name of the field or parameter. */
   readonly detail: string;
@@ -12,7 +12,7 @@ export class Unreadable {
   }
 }
 
-/** No number is longer, so the patterns below need not look at more. */
+/** No valid number is longer than this. The limit bounds the input of the patterns below. */
 const MAX_LENGTH = 64;
 
 const AMBIGUOUS_NUMBER = /^([1-9]\d{0,2})[.,](\d{3})$/;
@@ -21,8 +21,8 @@ const GROUPED_NUMBER =
   /^(?<whole>[1-9]\d{0,2}(?<separator>[.,\s'’_])\d{3}(?:\k<separator>\d{3})*)(?:(?<point>[.,])(?<fraction>\d+))?$/;
 
 /**
- * Reads a number from 0 with a decimal point or comma, and with or without thousands separators.
- * @returns undefined when it is not such a number, or has more digits than a double keeps
+ * Parses a non-negative number with a decimal point or comma, and optional thousands separators.
+ * @returns undefined if the text is not such a number, or exceeds the precision of a double
  */
 export function readNumber(given: string): number | Unreadable | undefined {
   const text = given.trim().replace(/^\+/, '');

@@ -15,7 +15,7 @@ import { homeOf, isPlaced, placedByPath } from './placement.ts';
 import { AllCookies, cookieOf } from './positions.ts';
 import { checkShards } from './startup.ts';
 
-/** The connections to a MySQL cluster, and what caches its rows. */
+/** The client and the cache components of one MySQL cluster. */
 export interface Shard extends PagesOptions {
   readonly db: Client;
 }
@@ -24,22 +24,22 @@ const { path, name: table } = property.resource;
 const ROW = new RegExp(`^${path}/([^/]+)$`);
 
 /**
- * Each shard has an app of its own for its rows and for the resources that are placed on it, so no
- * queue or limit is shared with a shard that is down. One more app has the list and POST of `property`.
- * Shard 0 also has all other paths.
- * @param parts those of an installation with only shard 0
+ * Builds one Koa app per shard, for its rows and the resources placed on it, so that a shard that
+ * is down cannot fill another's queues. An additional app handles the list and POST of `property`,
+ * which span shards. The app of shard 0 also handles all other paths.
+ * @param dependencies the same as for an installation with only shard 0
  */
 export function createShardedApp(
-  parts: AppParts,
+  dependencies: AppParts,
   shards: readonly [Shard, ...Shard[]],
 ): RequestListener {
-  const { resources } = parts;
+  const { resources } = dependencies;
   const clients = shards.map(({ db }) => db);
-  const guard = new PlacementGuard(parts, clients);
+  const guard = new PlacementGuard(dependencies, clients);
   const admit = resources.some(({ resource }) => isPlaced(resource)) && { admit: guard.middleware };
-  // The shard of a resource is still being added.
-  if (shards.length === 1) return createApp({ ...parts, ...admit });
-  const common = { ...parts, memorySize: parts.memorySize / (shards.length + 1) };
+  // With one shard, this is reached only while the shard of a placed resource is still being added.
+  if (shards.length === 1) return createApp({ ...dependencies, ...admit });
+  const common = { ...dependencies, memorySize: dependencies.memorySize / (shards.length + 1) };
   const apps = shards.map((shard, index) =>
     createApp({
       ...common,
@@ -47,7 +47,7 @@ export function createShardedApp(
       db: shard.db,
       cache: new Pages(shard),
       startupProbe: () => checkShards(clients, resources, guard),
-      cookie: cookieOf(parts.secret, index),
+      cookie: cookieOf(dependencies.secret, index),
     }),
   );
   const map = new ShardMap(clients);
@@ -55,7 +55,7 @@ export function createShardedApp(
     ...common,
     resources: [acrossShards(map, new Creates(clients, map))],
     cache: new MergedPages({ ...shards[0], table, shards, map }),
-    cookie: new AllCookies(parts.secret, shards.length),
+    cookie: new AllCookies(dependencies.secret, shards.length),
   });
   const placedAt = placedByPath(resources);
   return (request, response) => {
@@ -66,15 +66,15 @@ export function createShardedApp(
   };
 }
 
-/** @returns -1 for the collection */
+/** @returns the shard that handles a path, or -1 for the collection, which spans all shards */
 function shardFor(pathname: string): number {
   if (pathname === path) return -1;
-  // The router decodes the id, too.
+  // Decode percent-encoded digits, as the router does.
   const id = Number(ROW.exec(pathname)?.[1]?.replaceAll(/%3(\d)/g, '$1'));
   return Number.isSafeInteger(id) && id > 0 ? shardOfId(id) : 0;
 }
 
-/** The routes for the collection, and for ids of no shard that this process knows. */
+/** The routes for the collection, and for ids whose shard this process does not know. */
 const acrossShards = (map: ShardMap, creates: Creates): Routes => ({
   resource: property.resource,
   add(router, api) {
@@ -82,7 +82,8 @@ const acrossShards = (map: ShardMap, creates: Creates): Routes => ({
       const request = readListQuery(ctx.querystring, api.cursors);
       ctx.state.page = await api.read(ctx, listKey(request), fillMergedList(request, api.cursors));
     });
-    // Such a row does not exist, unless its shard was added after this process started.
+    // A row on an unknown shard can exist only if that shard was added after this process started.
+    // `newest` reloads the shard map to check that.
     const read: Api['read'] = (ctx, key, fill) => {
       ctx.state.mustShow = { newest: true };
       return api.read(ctx, key, fill);

@@ -32,8 +32,8 @@ export interface ShardAccess extends ClientOptions {
 }
 
 /**
- * How an account reaches each shard. The variables of shard 0 have no suffix, and the
- * others end in `_1`, `_2` and so on.
+ * Reads an account's connection options for each shard. The variables of shard 0 have no suffix,
+ * and the others end in `_1`, `_2` and so on.
  * @throws ConfigError
  */
 export const readShards = (
@@ -53,7 +53,7 @@ export const readShards = (
       ca: {
         variable: `MYSQL_CA${suffix}`,
         parse: text,
-        // Without one of its own, a shard must not fall back to plaintext.
+        // A shard without its own CA uses that of shard 0, so it never falls back to plaintext.
         fallback: env['MYSQL_CA'] ?? '',
         meaning: `CA certificate (PEM) that verifies the members of shard ${shard}`,
       },

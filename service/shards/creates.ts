@@ -7,14 +7,17 @@ import { onShard } from './positions.ts';
 import { guardFor, isStaleMap } from './routing-row.ts';
 
 const RETRY_MS = 20;
-/** Older than every routing row. Its guard refuses all inserts, so only a known key succeeds. */
+/**
+ * A generation older than any routing row. Its guard refuses every insert, so only the replay of a
+ * stored key succeeds.
+ */
 const REPLAY_ONLY = -1;
 
 type Work<T> = (db: Client, limits: WriteLimits) => Promise<Written<T>>;
 
 /**
- * Routes a POST by its idempotency key. While the owner is down, the request waits and fails. It
- * must not go elsewhere, because the owner may have its key.
+ * Routes a POST to the shard that owns its idempotency key. While that shard is down, the request
+ * waits and then fails. It must not go to another shard, because the owner may have stored the key.
  */
 export class Creates {
   readonly #shards: readonly Client[];
@@ -28,11 +31,11 @@ export class Creates {
   }
 
   /**
-   * @param work an insert that passes its limits on to the client
-   * @throws what `work` throws; the reason of the limits' signal
+   * @param work an insert, which must pass `limits` on to the client
+   * @throws the error from `work`, or the reason of `limits.signal`
    */
   async run<T>(work: Work<T>, limits: WriteLimits): Promise<Written<T>> {
-    // A key with quotes has the same key without them as its alias.
+    // Route by the unquoted key, which is the alias if the client sent a quoted key.
     const key = limits.alias ?? limits.once;
     await this.#map.refresh();
     for (;;) {
@@ -47,7 +50,7 @@ export class Creates {
     }
   }
 
-  /** @returns the first result, if a previous owner has the key */
+  /** @returns the original result, if a shard that previously owned the key has stored it */
   async #replay<T>(
     moves: readonly Handover[],
     work: Work<T>,
@@ -71,7 +74,7 @@ export class Creates {
     }
   }
 
-  /** @returns undefined when the shard has refused the generation, or this process lacks it */
+  /** @returns undefined if the shard refused the generation, or is unknown to this process */
   async #on<T>(
     { shard, generation }: { readonly shard: number; readonly generation: number },
     work: Work<T>,

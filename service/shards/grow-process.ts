@@ -1,12 +1,14 @@
+/*
+ * The program for the last step of adding shards. It hands idempotency keys over to the new shards
+ * (grow.ts), prints one line per change, and exits.
+ */
 import { createLog } from '../../common/log.ts';
 import { connect } from '../../mysql-client/index.ts';
 import { orExit } from '../config.ts';
 import { readShards } from './config.ts';
 import { grow } from './grow.ts';
 
-/* A program: the last step of adding shards. It prints one line for each change, and ends. */
-
-// Nobody else would end it when the program that started it is gone.
+// Exit when the parent process is gone, because nothing else would stop this one.
 process.once('disconnect', () => process.exit());
 process.channel?.unref();
 

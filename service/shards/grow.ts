@@ -3,9 +3,9 @@ import { generationOf, handoversFor } from './map.ts';
 import { advance, type RoutingRow } from './routing-row.ts';
 
 /**
- * Whether a shard was replaced by an empty one: another shows a handover, but it lacks the
- * announcement that precedes that.
- * @param witness the other shard's row, which must be read first
+ * Detects a shard that was replaced by an empty cluster. Its routing row lacks the announcement
+ * that must precede a handover which another shard has recorded.
+ * @param witness the other shard's routing row, which must be read first
  */
 export const hasLostRows = (witness: RoutingRow, { shard, shards }: RoutingRow): boolean => {
   const newer = Math.max(witness.shard, shard);
@@ -13,8 +13,9 @@ export const hasLostRows = (witness: RoutingRow, { shard, shards }: RoutingRow):
 };
 
 /**
- * Gives every shard its keys. All must be prepared, and all web processes must know them. It waits
- * through failovers, and can be interrupted and repeated at any time.
+ * Announces all shards, and hands each its share of the idempotency keys. All shards must be
+ * prepared, and all web processes must know them. It waits through failovers, and can be
+ * interrupted and repeated at any time.
  */
 export async function grow(
   clients: readonly Client[],

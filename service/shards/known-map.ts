@@ -1,12 +1,15 @@
 import { type Client, Unavailable, systemClock } from '../../mysql-client/index.ts';
 import { type Routing, type RoutingRow, advance, readRouting } from './routing-row.ts';
 
-/** The map is read again after this. With nginx's second, lists stay within their two seconds. */
+/**
+ * Maximum age of the cached shard map. With one second of caching in nginx, lists stay within their
+ * staleness bound of two seconds.
+ */
 const FRESH_MS = 500;
 const RECONCILE_MS = 3000;
 const RETRY_MS = 100;
 
-/** What this process knows of the routing rows: the highest of them. */
+/** This process's view of the shard map: the highest values seen in any shard's routing row. */
 export class ShardMap {
   readonly #shards: readonly Client[];
   #known: Routing = { shards: 1, generation: 0 };
@@ -23,7 +26,7 @@ export class ShardMap {
     return this.#known.generation;
   }
 
-  /** Whether previous owners may still have idempotency keys. */
+  /** Whether shards may still store idempotency keys that they have handed over. */
   get hasMovedKeys(): boolean {
     return performance.now() < this.#lookupsEndAt;
   }
@@ -51,7 +54,7 @@ export class ShardMap {
     while (!(await isConfirmed())) await systemClock.sleep(RETRY_MS, signal);
   }
 
-  /** Reads the rows, unless that was done a moment ago. Never rejects. */
+  /** Reloads the routing rows if the cached map is older than {@link FRESH_MS}. Never rejects. */
   async refresh(): Promise<void> {
     if (performance.now() - this.#readAt < FRESH_MS) return;
     this.#reading ??= this.reload()
@@ -61,7 +64,7 @@ export class ShardMap {
   }
 
   /**
-   * Reads the rows, and waits for the first: each shard is announced in all of them.
+   * Reads all routing rows, but waits only for the first, since every row announces every shard.
    * @throws Unavailable when no primary responds
    */
   async reload(): Promise<void> {
@@ -72,7 +75,7 @@ export class ShardMap {
     this.#readAt = Math.max(this.#readAt, startedAt);
   }
 
-  /** Reads one shard's row. @throws when its primary does not respond */
+  /** Reads one shard's routing row. @throws when its primary does not respond */
   async read(shard: number): Promise<void> {
     const db = this.#shards[shard];
     const row = db && (await readRouting(db));
@@ -92,7 +95,10 @@ export class ShardMap {
     };
   }
 
-  /** Copies the highest row. This also repeats a handover that a restore or `--accept-loss` undid. */
+  /**
+   * Advances an outdated routing row to the highest known values. This also repeats a handover that
+   * a restore or `--accept-loss` undid.
+   */
   async #reconcile(shard: number, db: Client): Promise<void> {
     if (this.#reconciling.has(shard)) return;
     this.#reconciling.add(shard);

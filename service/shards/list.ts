@@ -5,13 +5,13 @@ import { resource } from '../property/fields-and-order.ts';
 import { behind, cursorAt, fillList } from '../property/sql.ts';
 import type { Cursor, Cursors, PageRequest } from '../resource/parameters.ts';
 
-/** Index entries that are read from each shard at once, to skip an offset. */
+/** The number of index entries read per query from each shard while skipping to an offset. */
 const CHUNK = 5000;
 const INDEX_COLUMNS = `id, \`${resource.sortedBy}\``;
-/** NULL comes first, and no id is 0. */
+/** A cursor before every row: NULL sorts first, and ids start at 1. */
 const BEFORE_ALL: Cursor = { sortedBy: null, id: 0 };
 
-/** Keeps the first rows of all shards, in the order of the list. */
+/** Merges the rows from all shards in list order, and keeps the first `count`. */
 const first =
   (count: number, selectOnAll: Select): Select =>
   async (sql, values) =>
@@ -40,7 +40,7 @@ async function skip(selectOnAll: Select, offset: number): Promise<Cursor | undef
   return cursor;
 }
 
-/** Makes a page of the list from all shards. A cursor page reads `limit + 1` rows on each. */
+/** Builds a list page from all shards. A cursor page reads `limit + 1` rows on each. */
 export const fillMergedList =
   (page: PageRequest, cursors: Cursors): Fill =>
   async (selectOnAll) => {
@@ -50,6 +50,6 @@ export const fillMergedList =
     const after = await skip(selectOnAll, page.start);
     if (after === undefined) return fillList(page, cursors)(() => Promise.resolve([]));
     const made = await fillList({ limit, after }, cursors)(select);
-    // Any earlier row that comes or goes moves the page.
+    // Inserting or deleting any earlier row shifts this page, so its extent begins at START.
     return { ...made, extent: { ...made.extent, first: START } };
   };

@@ -12,7 +12,7 @@ interface Batch {
   readonly rows: Promise<readonly Row[]>;
 }
 
-/** Queries a previous owner for idempotency keys. Lookups that arrive together share a query. */
+/** Looks up idempotency keys on a shard that used to own them. Concurrent lookups share a query. */
 export class KeyLookups {
   readonly #db: Client;
   #next: Batch | undefined;
@@ -22,9 +22,10 @@ export class KeyLookups {
   }
 
   /**
-   * Whether the shard has one of the keys. A replica can tell, so this works during a failover.
-   * @param generation of the handover after which the shard accepts these keys no more
-   * @returns undefined when no member that responded shows that handover
+   * Whether the shard has stored one of the keys. A replica suffices, so this works during a
+   * failover.
+   * @param generation the handover after which the shard no longer accepts these keys
+   * @returns undefined when no member that responded has applied that handover
    */
   async has(keys: readonly string[], generation: number): Promise<boolean | undefined> {
     const hashes = keys.map((key) => hash('sha256', key, 'buffer'));

@@ -6,14 +6,14 @@ import { MAX_SHARDS, generationOf, handoversFor, idRange, routeOf, shardOfId } f
 
 const KEYS = Array.from({ length: 6000 }, (_, index) => `key ${index}`);
 
-test('the owners of keys never change between releases', () => {
+test('the mapping from keys to shards is stable across releases', () => {
   assert.deepEqual(
     KEYS.slice(0, 12).map((key) => routeOf(key, generationOf(4)).owner),
     [3, 1, 1, 1, 1, 1, 0, 3, 3, 2, 2, 0],
   );
 });
 
-test('a handover moves keys only from its shard to the new one', () => {
+test('a handover moves keys only from its source shard to the new shard', () => {
   for (const { generation, from, to } of handoversFor(6)) {
     const moved = KEYS.map((key) => [
       routeOf(key, generation - 1).owner,
@@ -57,7 +57,7 @@ test('a shard needs its own variables, and does not fall back to plaintext', () 
   );
 });
 
-test('a shard has lost its rows if it lacks the announcement of a handover that another shows', () => {
+test("detects a wiped shard by a routing row that predates another shard's handover", () => {
   const row = (shard: number, shards: number, generation: number) => ({
     shard,
     shards,
@@ -71,7 +71,7 @@ test('a shard has lost its rows if it lacks the announcement of a handover that 
     [row(2, 3, 0), row(0, 2, 1), false],
     [row(0, 3, 2), row(2, 3, 0), false],
     [row(1, 3, 3), row(0, 2, 1), false],
-    // One of them is new.
+    // The second shard of each pair was replaced by an empty cluster.
     [row(0, 3, 2), row(2, 1, 0), true],
     [row(1, 2, 1), row(0, 1, 0), true],
   ] as const)

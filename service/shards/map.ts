@@ -1,28 +1,29 @@
 import { shardOf } from '../cache/shards.ts';
 
 /*
- * Which shard owns an id or an idempotency key. Adding shard T takes T handovers, in which the shards
- * 0 to T - 1 give it some of their keys. The generation counts the handovers of all additions, so it
- * identifies the whole map. Stored keys depend on these functions: they must never change.
+ * Maps ids and idempotency keys to shards. Adding shard T takes T handovers, in which each of the
+ * shards 0 to T - 1 gives it a share of its keys. The generation is the total number of handovers
+ * so far, so it identifies the whole map. Stored keys depend on these functions, so they must never
+ * change.
  */
 
-/** With this many ids each, 512 shards stay below 2^53. */
+/** The size of each shard's id range. With 512 shards, all ids stay below 2^53. */
 const IDS = 2 ** 44;
 
 export const MAX_SHARDS = 512;
 
 export const shardOfId = (id: number): number => Math.floor(id / IDS);
 
-/** Both ends are included. */
+/** The inclusive range of ids that belong to a shard. */
 export const idRange = (shard: number): { readonly first: number; readonly last: number } => ({
   first: shard * IDS + 1,
   last: (shard + 1) * IDS - 1,
 });
 
-/** The generation at which this many shards have all their keys. */
+/** The generation at which all handovers for the given number of shards are complete. */
 export const generationOf = (shards: number): number => (shards * (shards - 1)) / 2;
 
-/** A shard gives keys to a new one. */
+/** One step of adding a shard: `from` transfers ownership of some idempotency keys to `to`. */
 export interface Handover {
   readonly generation: number;
   readonly from: number;

@@ -28,14 +28,14 @@ export interface MergedPagesOptions extends Pick<PagesOptions, 'store' | 'ttlS' 
 }
 
 /**
- * Pages with rows of all shards. Each query runs on every shard, and gives all their rows. A page has
- * one position for each shard, and is stale when any of them has a change in its extent. If a shard
- * has no member that responds, the read fails: no page lacks a shard's rows.
+ * Caches responses that combine rows from all shards. Each query runs on every shard, and the rows
+ * are concatenated. A response has one position per shard, and is stale when any shard has a change
+ * in its extent. If a shard is unreachable, the read fails instead of omitting that shard's rows.
  */
 export class MergedPages implements PageCache {
   readonly #options: MergedPagesOptions;
   readonly #parts: readonly Pages[];
-  /** A feed remembers by their identity how far it has compared them. */
+  /** Keeps each response's per-shard `Basis` objects, because feeds memoize checks by identity. */
   readonly #bases = new WeakMap<Basis, readonly (Basis | undefined)[]>();
 
   constructor(options: MergedPagesOptions) {
@@ -76,7 +76,7 @@ export class MergedPages implements PageCache {
     return page;
   }
 
-  /** @returns for each shard, whether its primary has confirmed what the feed knows */
+  /** @returns for each shard, whether its primary has confirmed that the feed is up to date */
   async #catchUp(must: MustShow): Promise<readonly boolean[]> {
     const { shards, map } = this.#options;
     const mayNeedMore = must.newest === true || byShard(must.seen).length > shards.length;

@@ -13,8 +13,9 @@ const RETRY_MS = 50;
 const ER_NO_SUCH_TABLE = 1146;
 
 /**
- * Refuses a resource that has rows on another shard than its own, where it would seem to have lost
- * them. It keeps polling, because a process with the previous definition may still be writing.
+ * Refuses requests for a resource that has rows outside its configured shard, because those rows
+ * would appear to be lost. It keeps polling, because a process with the previous definition may
+ * still be writing.
  */
 export class PlacementGuard {
   readonly #shards: readonly Client[];
@@ -26,14 +27,17 @@ export class PlacementGuard {
 
   readonly middleware: Middleware;
 
-  constructor(parts: Pick<AppParts, 'resources' | 'log' | 'tuning'>, shards: readonly Client[]) {
+  constructor(
+    dependencies: Pick<AppParts, 'resources' | 'log' | 'tuning'>,
+    shards: readonly Client[],
+  ) {
     this.#shards = shards;
-    this.#log = parts.log;
-    this.#placed = parts.resources.map(({ resource }) => resource).filter(isPlaced);
-    const placedAt = placedByPath(parts.resources);
+    this.#log = dependencies.log;
+    this.#placed = dependencies.resources.map(({ resource }) => resource).filter(isPlaced);
+    const placedAt = placedByPath(dependencies.resources);
     this.middleware = async (ctx, next) => {
       const resource = placedAt(ctx.path);
-      if (resource !== undefined) await this.#admit(resource, parts.tuning.readDeadlineMs);
+      if (resource !== undefined) await this.#admit(resource, dependencies.tuning.readDeadlineMs);
       await next();
     };
     if (this.#placed.length > 0) for (const shard of shards.keys()) void this.#follow(shard);
@@ -107,11 +111,12 @@ export class PlacementGuard {
   #doubt(resource: Resource): string | undefined {
     const { name } = resource;
     const home = homeOf(resource);
-    // Until it is announced, a shard may have no backup.
+    // A shard may have no backup until it is announced, so do not use it before that.
     if (home >= Math.min(this.#announced, this.#shards.length))
       return `Resource ${name} is placed on shard ${home}, which is not in use yet. Retry the request`;
     const hasRows = this.#hasRows.get(resource) ?? [];
-    // Its rows were admitted by this check before, so no other shard needs to respond.
+    // Rows on the resource's own shard have passed this check before, so other shards need not
+    // respond.
     if (hasRows[home] === true) return undefined;
     const silent = this.#shards.findIndex((_, at) => at !== home && hasRows[at] === undefined);
     if (silent < 0) return undefined;

@@ -5,7 +5,7 @@ import { resource as property } from '../property/fields-and-order.ts';
 import type { Resource } from '../resource/resource.ts';
 import { MAX_SHARDS } from './map.ts';
 
-/* `property` has rows on all shards. Every other resource is placed on one. */
+/* The `property` resource spans all shards. Every other resource is placed on a single shard. */
 
 const WANTED = {
   variable: 'MYSQL_SHARDS_WANTED',
@@ -24,8 +24,8 @@ export const resourcesOn = (shard: number, all: readonly Routes[]): readonly Res
   all.map(({ resource }) => resource).filter((one) => !isPlaced(one) || homeOf(one) === shard);
 
 /**
- * @param shards how many this process knows
- * @throws ConfigError when a resource names a shard that it cannot have
+ * @param shards the number of shards that this process knows
+ * @throws ConfigError when a resource's `shard` does not exist or is not allowed
  */
 export function checkPlacements(all: readonly Routes[], shards: number, env: Variables): void {
   const count = Math.max(shards, readConfig({ wanted: WANTED }, env).wanted);
@@ -49,7 +49,8 @@ export function placedByPath(all: readonly Routes[]): (path: string) => Resource
   const layers = all
     .filter(({ resource }) => isPlaced(resource))
     .flatMap((routes) => {
-      // No handler of this router runs. A custom route need not begin with the resource's path.
+      // This router only matches paths, since a custom route need not begin with the resource's
+      // path. Its handlers never run.
       const router = new Router({ strict: true, sensitive: true });
       routes.add(router, {} as Api);
       return router.stack.map((layer) => ({ layer, resource: routes.resource }));

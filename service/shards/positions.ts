@@ -3,8 +3,8 @@ import { LOWEST, type Position } from '../../mysql-client/index.ts';
 import { SeenCookie } from '../http/headers.ts';
 
 /**
- * A position on each of several shards. The request path hands it from the cookie to the cache, and
- * from a write to the cookie, without looking into it.
+ * One replication position per shard. The HTTP layer passes it on as an opaque `Position`, from the
+ * cookie to the cache and from a write to the cookie.
  */
 interface Positions extends Position {
   readonly byShard?: readonly (Position | undefined)[];
@@ -22,13 +22,13 @@ export const byShard = (positions: Positions | undefined): readonly (Position | 
 export const onShard = (shard: number, position: Position): Positions =>
   combined([...Array.from({ length: shard }, () => undefined), position]);
 
-/** One cookie for each shard, so that simultaneous writes to two do not overwrite each other's. */
+/** Each shard has its own cookie, so that concurrent writes to two shards keep both positions. */
 export const cookieOf = (secret: string, shard: number): SeenCookie =>
   new SeenCookie(secret, shard === 0 ? '' : `_${shard}`);
 
 const NUMBERED = new RegExp(String.raw`${HTTP.seenCookie}_(\d{1,3})=`, 'g');
 
-/** The cookies of all shards as one. */
+/** Presents the read-your-writes cookies of all shards as a single cookie. */
 export class AllCookies {
   readonly #secret: string;
   readonly #shards: number;

@@ -12,12 +12,15 @@ const NEXT_ID = `SET information_schema_stats_expiry = 0;
   SELECT COALESCE(auto_increment, 1) AS next FROM information_schema.tables
   WHERE table_schema = DATABASE() AND table_name = '${TABLE}'`;
 
-/** The data of a cluster does not allow it to be that shard. */
+/** Thrown when a cluster's existing data conflicts with the shard number that it was given. */
 export class NotThisShard extends Error {
   override name = 'NotThisShard';
 }
 
-/** A row outside the range would be in lists, but never be found by its id. */
+/**
+ * Triggers that reject ids outside the shard's range. Such a row would appear in lists, but could
+ * never be found by its id.
+ */
 function rangeTriggers(shard: number): Readonly<Record<string, string>> {
   const { first, last } = idRange(shard);
   const refuse = (condition: string): string =>
@@ -26,7 +29,7 @@ function rangeTriggers(shard: number): Readonly<Record<string, string>> {
         'Shard ${shard} has the ids ${first} to ${last}. After TRUNCATE, restart holdfast';
     END IF; END`;
   return {
-    // After the insert, a given id would already have moved AUTO_INCREMENT out of the range.
+    // Check explicit ids before the insert, which would move AUTO_INCREMENT out of the range.
     [`${TABLE}_range_given`]: `BEFORE INSERT ${refuse('NEW.id <> 0 AND ')}`,
     [`${TABLE}_range_generated`]: `AFTER INSERT ${refuse('')}`,
     [`${TABLE}_range_update`]: `BEFORE UPDATE ${refuse('')}`,
@@ -73,6 +76,6 @@ export async function shardMigrations(
       .map(([name, body]) => `CREATE TRIGGER IF NOT EXISTS ${name} ${body}`),
   ];
   const range = { name: `${TABLE}-range-${new Date().toISOString()}`, statements };
-  // The routing row is last, since inserts wait for it.
+  // Create the routing row last, because it enables inserts on this shard.
   return [...(statements.length > 0 ? [range] : []), routingMigration(shard)];
 }

@@ -5,13 +5,13 @@ import {
   systemClock,
 } from '../../mysql-client/index.ts';
 
-/* Each shard has one routing row, which says how far the handovers have come. */
+/* Each shard has one routing row, which records the progress of the handovers (see map.ts). */
 
 /** The content of a routing row. Both numbers only grow. */
 export interface Routing {
-  /** How many shards were announced. A shard has no rows before that. */
+  /** The number of shards announced so far. A shard gets no rows before it is announced. */
   readonly shards: number;
-  /** See `map.ts`. */
+  /** The number of completed handovers. See `map.ts`. */
   readonly generation: number;
 }
 
@@ -20,7 +20,7 @@ const ER_NO_SUCH_TABLE = 1146;
 const QUERY_MS = 500;
 const RETRY_MS = 50;
 
-/** An hour longer than idempotency keys are kept. */
+/** How long after a handover keys are looked up on their old shard: key retention plus an hour. */
 const LOOKUP_HOURS = 25;
 
 export const routingMigration = (shard: number): Migration => ({
@@ -45,8 +45,9 @@ export const routingMigration = (shard: number): Migration => ({
 });
 
 /**
- * The guard of an insert that was routed by the map of this generation. Its lock makes a handover
- * wait for the insert's commit. A shard with an older row accepts: it has given nothing away since.
+ * SQL that refuses an insert if it was routed with an outdated shard map. Its lock makes a handover
+ * wait for the insert's commit. A shard whose routing row is older than `generation` accepts the
+ * insert, because it has not handed over any keys since.
  */
 export const guardFor = (shard: number, generation: number): string =>
   `CALL check_routing_v1(${shard}, ${generation})`;
@@ -57,12 +58,12 @@ export const isStaleMap = (error: unknown): boolean =>
 
 export interface RoutingRow extends Routing {
   readonly shard: number;
-  /** For how long previous owners may still have keys. */
+  /** How much longer shards may still store idempotency keys that they have handed over. */
   readonly lookupMs: number;
 }
 
 /**
- * Reads the row on the primary, which shows only commits that a replica has.
+ * Reads the routing row on the primary, which shows only commits that a replica has acknowledged.
  * @returns undefined when the cluster is not prepared as a shard
  * @throws when no primary responds
  */
@@ -89,8 +90,8 @@ export async function readRouting({ topology }: Client): Promise<RoutingRow | un
 }
 
 /**
- * How many shards the data announces. The number only grows, so any member can show that there are
- * several, but this waits for a primary to confirm that there is one.
+ * Returns the number of shards recorded in the database. The number only grows, so any member can
+ * prove that there are several, but only a primary can confirm that there is just one.
  */
 export async function announcedShards(db: Client): Promise<number> {
   for (;;) {
@@ -109,8 +110,8 @@ export async function announcedShards(db: Client): Promise<number> {
 }
 
 /**
- * Raises a shard's row. On the shard that gives keys away, this is the commit point of a handover.
- * All earlier handovers must be committed.
+ * Advances a shard's routing row. On the shard that gives up keys, this is the commit point of a
+ * handover. All earlier handovers must be committed.
  * @returns whether the row has changed
  */
 export async function advance(

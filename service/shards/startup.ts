@@ -4,7 +4,7 @@ import { notNow } from '../http/errors.ts';
 import type { PlacementGuard } from './placement-guard.ts';
 import { resourcesOn } from './placement.ts';
 
-/** For finding a shard's primary, and again for reading. The pods' probe waits three seconds. */
+/** Timeout for finding a shard's primary, and again for the query. The pod's probe allows 3 s. */
 const SHARD_MS = 1000;
 const ER_ACCESS_DENIED = 1045;
 /** ER_BAD_FIELD_ERROR and ER_NO_SUCH_TABLE. */
@@ -15,8 +15,8 @@ const ROUTING = 'SELECT shard, shards FROM shard_routing WHERE id = 1';
 const errnoOf = (error: unknown): number => (error as DriverError | undefined)?.errno ?? 0;
 
 /**
- * The check behind `/startupz`. A shard that is down does not fail it, so that processes for the other
- * shards can start. Evidence of wrong settings does, so that a rollout stops.
+ * Implements `/startupz`. A shard that is down does not fail the probe, so that processes can start
+ * and serve the other shards. Evidence of misconfiguration does fail it, which stops a rollout.
  * @throws Problem 503 with the reason
  */
 export async function checkShards(
@@ -46,7 +46,8 @@ export async function checkShards(
 }
 
 /**
- * Queries the primary, or without one any member. Only on the primary is a missing table an error.
+ * Queries the primary, or any member if there is no primary. A missing table is an error only on
+ * the primary.
  * @returns undefined when the shard is down
  */
 async function queryShard(

@@ -6,13 +6,13 @@ import { resource } from '../property/fields-and-order.ts';
 import { answeredTime, storedTime } from '../resource/field-types.ts';
 import { Cursors } from '../resource/parameters.ts';
 
-// The same cases every time; another seed has been tried many times over.
+// A fixed seed keeps the generated cases reproducible.
 fc.configureGlobal({ seed: 20_160_507 });
 
 const cursors = new Cursors('a secret for tests only');
 const id = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
 
-/** Only a problem document may come of wrong input. */
+/** Asserts that `run` either succeeds or throws a 4xx Problem. */
 function onlyProblems(run: () => unknown): void {
   try {
     run();
@@ -23,7 +23,7 @@ function onlyProblems(run: () => unknown): void {
   }
 }
 
-test('a price with two decimals stays as it was sent, also through DECIMAL', () => {
+test('a price with two decimal places survives a round trip through DECIMAL', () => {
   const cents = fc.bigInt({ min: 0n, max: 999_999_999_999_999n });
   fc.assert(
     fc.property(cents, (sum) => {
@@ -37,7 +37,7 @@ test('a price with two decimals stays as it was sent, also through DECIMAL', () 
   );
 });
 
-test('every time is the same moment when it is answered, cut to the second', () => {
+test('any timestamp is returned as the same instant, truncated to seconds', () => {
   const moment = fc.integer({ min: Date.UTC(1001, 0, 1), max: Date.UTC(9998, 11, 31) });
   const offset = fc.integer({ min: -1439, max: 1439 });
   const twoDigits = (value: number): string => String(value).padStart(2, '0');
@@ -53,7 +53,7 @@ test('every time is the same moment when it is answered, cut to the second', () 
   );
 });
 
-test('every cursor comes back, and none that was changed', () => {
+test('any cursor round-trips, and any modified cursor is rejected', () => {
   const min = new Date('1000-01-01T00:00:00Z');
   const max = new Date('9999-12-31T23:59:59Z');
   const date = fc.option(fc.date({ min, max, noInvalidDate: true }));
@@ -69,7 +69,7 @@ test('every cursor comes back, and none that was changed', () => {
   );
 });
 
-test('JSON is refused with a problem, or answered alike when its answer is sent back', () => {
+test('any JSON body is either rejected with a 4xx problem or round-trips unchanged', () => {
   const key = fc.constantFrom(...Object.keys(resource.fields), 'id', '__proto__', 'constructor');
   const value = fc.oneof(
     fc.jsonValue(),
@@ -82,9 +82,9 @@ test('JSON is refused with a problem, or answered alike when its answer is sent 
     fc.property(body, id, (sent, number) => {
       onlyProblems(() => resource.validate(sent));
       onlyProblems(() => {
-        const responded = resource.toJson({ id: number, ...resource.validate(sent, number) });
-        const again = resource.validate(JSON.parse(responded), number);
-        assert.equal(resource.toJson({ id: number, ...again }), responded);
+        const serialized = resource.toJson({ id: number, ...resource.validate(sent, number) });
+        const again = resource.validate(JSON.parse(serialized), number);
+        assert.equal(resource.toJson({ id: number, ...again }), serialized);
       });
     }),
   );

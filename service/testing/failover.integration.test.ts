@@ -15,7 +15,7 @@ import { post, stack, webs } from './shared-stack.ts';
 const LIMIT = { timeout: 90_000 };
 const [web] = webs;
 const URLS = webs.map(({ url }) => url);
-/** The primary first. */
+/** The members, with the current primary first. */
 let members = stack.mysql.members as readonly [TestMember, TestMember, TestMember];
 let epoch = 1;
 const open: Connection[] = [];
@@ -29,7 +29,7 @@ async function operator(member: TestMember, database = 'holdfast'): Promise<Conn
   return connection;
 }
 
-/** @param mayOpen settles when clients may get in */
+/** Promotes the next member. @param mayOpen delays opening it to clients until this settles */
 async function takeOver(mayOpen?: Promise<unknown>): Promise<void> {
   const [old, next, other] = members;
   epoch += 1;
@@ -37,7 +37,7 @@ async function takeOver(mayOpen?: Promise<unknown>): Promise<void> {
   members = [next, other, old];
 }
 
-/** The old primary may have what nobody else has: it begins anew, as a replica. */
+/** Wipes the old primary, which may have errant transactions, and adds it back as a replica. */
 async function replaceOld(): Promise<void> {
   const [primary, , old] = members;
   await old.kill('SIGKILL');
@@ -59,7 +59,7 @@ const count = async (address: string): Promise<number> =>
     address,
   ]);
 
-/** Each acknowledged address once, none twice. */
+/** Asserts that every acknowledged write is stored, and that no write is stored twice. */
 async function assertOnce(acknowledged: readonly string[]): Promise<void> {
   const sql = 'SELECT address, COUNT(*) AS n FROM property GROUP BY address';
   const [rows] = await (await operator(members[0])).query<RowDataPacket[]>(sql);
@@ -68,12 +68,14 @@ async function assertOnce(acknowledged: readonly string[]): Promise<void> {
   for (const [address, n] of times) if (address.startsWith('load ')) assert.equal(n, 1, address);
 }
 
-/** Nobody acknowledges for the primary any more. */
+/** Stops replication, so that no replica acknowledges the primary's commits. */
 async function cutReplicas(): Promise<void> {
   for (const member of members.slice(1)) await member.run('STOP REPLICA IO_THREAD');
 }
 
-/** Resolves when this session's commit waits, for its acknowledgment or behind one that does. */
+/**
+ * Resolves when this session's commit waits for a semi-sync ACK, or is queued behind such a commit.
+ */
 async function commitHangs({ threadId }: Connection): Promise<void> {
   const primary = await operator(members[0]);
   await waitFor('the commit to hang', async () => {
@@ -83,21 +85,21 @@ async function commitHangs({ threadId }: Connection): Promise<void> {
   });
 }
 
-test('nine seconds without a primary fail no request through nginx', LIMIT, async (t) => {
+test('no request through nginx fails during nine seconds without a primary', LIMIT, async (t) => {
   const end = startLoad([await stack.startEdge(webs)], { writers: 8, readers: 8 });
   await sleep(500);
   // Start the clock before the kill: writes wait at once, but mysqld may take a while to exit.
   const nineSeconds = sleep(9000);
   await Promise.all([members[0].kill('SIGKILL'), sleep(7000)]);
   await takeOver(nineSeconds);
-  // Also after a failure: the next tests need three members.
+  // Restore the old primary even if this test fails, because later tests need three members.
   t.after(replaceOld);
   await sleep(500);
   const { failures, acknowledged, olderReads } = await end();
   assert.deepEqual(failures, []);
   assert.ok(olderReads > 100, 'reads went on and said that they may be older');
   await assertOnce(acknowledged);
-  // On a busy machine a replica may still answer one read that the primary is too slow for.
+  // Retry, because on a busy machine a slow primary can still make one read fall back to a replica.
   const isFresh = async (): Promise<boolean> =>
     (await ask(web.url, API_PATH)).headers['x-freshness'] === undefined;
   await waitFor('reads that show everything again', isFresh);
@@ -106,7 +108,7 @@ test('nine seconds without a primary fail no request through nginx', LIMIT, asyn
   assert.match(metrics, /holdfast_primary_epoch 2/);
 });
 
-test('after kill -9 of the primary writes go on, each done once', LIMIT, async () => {
+test('writes continue after kill -9 of the primary, and each is applied once', LIMIT, async () => {
   const end = startLoad(URLS, { writers: 0, readers: 4 });
   const responses = new Map<string, ApiResponse>();
   const over = new AbortController();
@@ -131,8 +133,10 @@ test('after kill -9 of the primary writes go on, each done once', LIMIT, async (
     "SELECT address, id FROM property WHERE address REGEXP '^load [0-9]+ [0-9]+$'",
   );
   const found = rows.map(({ address, id }) => `${address} ${API_PATH}/${id}`);
-  const told = [...responses].map(([key, { headers }]) => `${key} ${String(headers['location'])}`);
-  assert.deepEqual(found.toSorted(), told.toSorted());
+  const reported = [...responses].map(
+    ([key, { headers }]) => `${key} ${String(headers['location'])}`,
+  );
+  assert.deepEqual(found.toSorted(), reported.toSorted());
   await Promise.all(
     [...responses]
       .slice(-200)
@@ -143,7 +147,7 @@ test('after kill -9 of the primary writes go on, each done once', LIMIT, async (
   await replaceOld();
 });
 
-test('a switchover that closes the primary to its clients fails no request', LIMIT, async () => {
+test('no request fails during a switchover that takes the primary offline', LIMIT, async () => {
   const end = startLoad(URLS, { writers: 8, readers: 4 });
   await sleep(500);
   const old = await operator(members[0]);
@@ -171,8 +175,8 @@ test('stale-role-reads: a frozen primary that was replaced is not used again', L
     );
   }
   await frozen.thaw();
-  // What lay in its sockets runs now, and waits for an acknowledgment that never comes. Without
-  // semi-synchronous replication it would be there to be seen.
+  // Statements buffered in the old primary's sockets now run, and wait forever for an ACK.
+  // Disabling semi-synchronous replication makes them visible.
   await sleep(500);
   const old = await operator(frozen);
   await old.query('SET GLOBAL rpl_semi_sync_source_enabled = OFF');
@@ -189,49 +193,61 @@ test('stale-role-reads: a frozen primary that was replaced is not used again', L
   await replaceOld();
 });
 
-test('replay-acks: a key on a primary that came back is no acknowledgment', LIMIT, async () => {
-  await cutReplicas();
-  assert.equal((await keyed('mine', almostOver())).status, 503);
-  const [primary, ...replicas] = members;
-  await primary.kill('SIGKILL');
-  await primary.start();
-  // The worst operator: it opens the primary again although nobody acknowledges for it.
-  const connection = await operator(primary);
-  await connection.query('SET GLOBAL rpl_semi_sync_source_enabled = ON');
-  for (const closed of ['super_read_only', 'read_only', 'offline_mode'])
-    await connection.query(`SET GLOBAL ${closed} = OFF`);
-  assert.equal(await count('mine'), 1, 'recovery has committed it');
-  const replay = await keyed('mine', almostOver());
-  assert.equal(replay.status, 503, replay.body);
-  for (const member of replicas) await follow(await operator(member), primary);
-  await waitFor('an acknowledgement', async () => (await keyed('mine')).status === 201);
-  assert.equal(await count('mine'), 1);
-});
+test(
+  "replay-acks: a key recovered by a restarted primary is not replayed without a replica's ACK",
+  LIMIT,
+  async () => {
+    await cutReplicas();
+    assert.equal((await keyed('mine', almostOver())).status, 503);
+    const [primary, ...replicas] = members;
+    await primary.kill('SIGKILL');
+    await primary.start();
+    // Simulate a faulty operator, which reopens the primary although no replica acknowledges it.
+    const connection = await operator(primary);
+    await connection.query('SET GLOBAL rpl_semi_sync_source_enabled = ON');
+    for (const closed of ['super_read_only', 'read_only', 'offline_mode'])
+      await connection.query(`SET GLOBAL ${closed} = OFF`);
+    assert.equal(await count('mine'), 1, 'recovery has committed it');
+    const replay = await keyed('mine', almostOver());
+    assert.equal(replay.status, 503, replay.body);
+    for (const member of replicas) await follow(await operator(member), primary);
+    await waitFor('an acknowledgement', async () => (await keyed('mine')).status === 201);
+    assert.equal(await count('mine'), 1);
+  },
+);
 
-test('no-op-acks, sigterm-ok: without acknowledgments no write is answered', LIMIT, async () => {
-  const path = String((await keyed('known')).headers['location']);
-  const put = (address: string, more = {}): Promise<ApiResponse> =>
-    ask(web.url, path, { method: 'PUT', body: { address }, headers: { ...almostOver(), ...more } });
-  await cutReplicas();
-  const responses = await Promise.all([
-    keyed('known', almostOver()),
-    put('known'),
-    put('x', { 'if-match': '"00000000000000000000000000000000"' }),
-    ask(web.url, `${API_PATH}/999999999`, { method: 'DELETE', headers: almostOver() }),
-  ]);
-  assert.deepEqual(statusesOf(responses), [503, 503, 503, 503]);
+test(
+  "no-op-acks, sigterm-ok: no write is confirmed without a replica's acknowledgment",
+  LIMIT,
+  async () => {
+    const path = String((await keyed('known')).headers['location']);
+    const put = (address: string, more = {}): Promise<ApiResponse> =>
+      ask(web.url, path, {
+        method: 'PUT',
+        body: { address },
+        headers: { ...almostOver(), ...more },
+      });
+    await cutReplicas();
+    const responses = await Promise.all([
+      keyed('known', almostOver()),
+      put('known'),
+      put('x', { 'if-match': '"00000000000000000000000000000000"' }),
+      ask(web.url, `${API_PATH}/999999999`, { method: 'DELETE', headers: almostOver() }),
+    ]);
+    assert.deepEqual(statusesOf(responses), [503, 503, 503, 503]);
 
-  const plain = await members[0].connect('migration', { port: 'normal', database: 'holdfast' });
-  open.push(plain);
-  const lie = plain.query("INSERT INTO property (address) VALUES ('plain')");
-  const hung = Promise.all(
-    Array.from({ length: 8 }, (_, index) => keyed(`stopped ${index}`, almostOver())),
-  );
-  await commitHangs(plain);
-  const stopped = members[0].kill('SIGTERM');
-  // What a stopped mysqld tells whoever believes it: the row is nowhere else.
-  const first = await Promise.race([lie, hung]);
-  assert.equal(first[0]?.constructor.name, 'ResultSetHeader', 'the writes must still wait then');
-  assert.deepEqual(new Set(statusesOf(await hung)), new Set([503]));
-  await stopped;
-});
+    const plain = await members[0].connect('migration', { port: 'normal', database: 'holdfast' });
+    open.push(plain);
+    const lie = plain.query("INSERT INTO property (address) VALUES ('plain')");
+    const hung = Promise.all(
+      Array.from({ length: 8 }, (_, index) => keyed(`stopped ${index}`, almostOver())),
+    );
+    await commitHangs(plain);
+    const stopped = members[0].kill('SIGTERM');
+    // On SIGTERM, mysqld reports success to a plain client, although no replica has the row.
+    const first = await Promise.race([lie, hung]);
+    assert.equal(first[0]?.constructor.name, 'ResultSetHeader', 'the writes must still wait then');
+    assert.deepEqual(new Set(statusesOf(await hung)), new Set([503]));
+    await stopped;
+  },
+);

@@ -10,18 +10,18 @@ import {
 import type { AddressInfo } from 'node:net';
 import type { TestContext } from 'node:test';
 
-/** What came back. */
+/** An HTTP response with its whole body. */
 export interface ApiResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: string;
-  /** Milliseconds. */
+  /** The request's duration in milliseconds. */
   readonly ms: number;
   /** The body read as JSON. */
   readonly json: () => unknown;
 }
 
-/** What a repetition has in common with the first answer. */
+/** The parts of a response that a replay must reproduce. */
 export const sameResponse = ({ status, body, headers }: ApiResponse): unknown => [
   status,
   body,
@@ -36,30 +36,30 @@ export const statusesOf = (responses: readonly ApiResponse[]): readonly number[]
 export const cookieOf = ({ headers }: ApiResponse): string =>
   String(headers['set-cookie']).replace(/;.*/, '');
 
-/** As nginx sends a request that it has held for long: a write has 1.5 seconds left. */
+/** The headers of a request that nginx has held for so long that a write has 1.5 seconds left. */
 export const almostOver = (): Readonly<Record<string, string>> => ({
   'x-request-id': randomUUID().replaceAll('-', ''),
   'x-waited': '8.500',
 });
 
-/** What is asked. */
+/** The options of a test request. */
 export interface Ask {
   readonly method?: string;
   /** An object is sent as JSON; text and bytes as they are. */
   readonly body?: object | string | Buffer;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Default: shared keep-alive connections. False: a connection of its own. */
+  /** Default: shared keep-alive connections. `false` opens a dedicated connection. */
   readonly agent?: Agent | false;
 }
 
 const shared = new Agent({ keepAlive: true, maxSockets: 256 });
 
-/** Closes the kept connections, as a client does that goes away. */
+/** Closes the shared keep-alive connections, like a client that disconnects. */
 export const hangUp = (): void => shared.destroy();
 
-/** One request, without retries; the path goes out as it is. */
-export function ask(url: string, path: string, question: Ask = {}): Promise<ApiResponse> {
-  const { method = 'GET', body, headers = {}, agent = shared } = question;
+/** Sends one request, without retries and without normalizing the path. */
+export function ask(url: string, path: string, init: Ask = {}): Promise<ApiResponse> {
+  const { method = 'GET', body, headers = {}, agent = shared } = init;
   const { hostname, port } = new URL(url);
   const isRaw = typeof body === 'string' || Buffer.isBuffer(body);
   const bytes = body === undefined ? undefined : Buffer.from(isRaw ? body : JSON.stringify(body));

@@ -2,32 +2,32 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ask } from './http.ts';
 
-/** What became of a load. */
+/** The results of a load run. */
 export interface LoadResult {
-  /** Addresses of properties whose POST was answered with 201. */
+  /** The `address` of each property whose POST returned 201. */
   readonly acknowledged: readonly string[];
-  /** Every answer that was none of the expected ones, and every broken connection. */
+  /** Every unexpected response and every connection error. */
   readonly failures: readonly string[];
   readonly reads: number;
-  /** Answers that said that they may be older. */
+  /** The number of responses that were marked as possibly stale. */
   readonly olderReads: number;
-  /** Milliseconds. */
+  /** Maximum write latency in milliseconds. */
   readonly slowestWrite: number;
 }
 
 export interface LoadSize {
-  /** They add properties with addresses of their own. */
+  /** The number of clients that create properties, each with a unique address. */
   readonly writers: number;
-  /** They read the list. */
+  /** The number of clients that read the list. */
   readonly readers: number;
-  /** Between an answer and the next question. Without a pause the load would fill all cores. */
+  /** Delay between a response and the next request. Without it, the load would saturate the CPU. */
   readonly pauseMs?: number;
 }
 
 /**
- * Clients that each wait for one answer before they ask anew, without retries.
- * @param urls asked in turn
- * @returns ends the load, waits for the last answers, and says how it went
+ * Starts closed-loop clients: each waits for a response before its next request, and never retries.
+ * @param urls used in round-robin order
+ * @returns a function that stops the load, waits for requests in flight, and returns the results
  */
 export function startLoad(
   urls: readonly string[],

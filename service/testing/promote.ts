@@ -13,12 +13,12 @@ import { waitFor } from '../../proof/harness/wait.ts';
 import { NO_TALLY } from '../../proof/simulation/environment/operators.ts';
 
 /**
- * Makes a member the primary with the operator's own steps, but no operator: fence, apply, epoch
- * row acknowledged, then clients.
- * @param to the member that is promoted. Since there is no election, it first fetches the commits
- *   that only a follower has received, and may have acknowledged
+ * Promotes a member using the operator's code, without running an operator: fence, apply the relay
+ * log, commit the epoch row, then open to clients.
+ * @param to the member to promote. Since there is no election, it first fetches any commits that
+ * only a follower has received, and may have acknowledged
  * @param followers the other members that still serve
- * @param mayOpen settles when clients may get in; at once when it is left out
+ * @param mayOpen delays opening to clients until it settles. Default: no delay
  */
 export async function promote(
   to: MemberAddress,
@@ -28,7 +28,8 @@ export async function promote(
 ): Promise<void> {
   const members = [to, ...followers];
   const { context } = assemble({
-    // The mark is set between the epoch row and the clients.
+    // markInitialized runs after the epoch row commits and before clients are let in, so it can
+    // delay that.
     platform: {
       ...platformOf(members),
       initialized: () => false,

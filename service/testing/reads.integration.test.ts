@@ -1,4 +1,4 @@
-// In this order: the first ones want a short list, and the last one takes another primary.
+// The order matters: the first scenarios need a short list, and the last one changes the primary.
 import './scenarios/api.ts';
 import './scenarios/cache.ts';
 import './scenarios/fuzz.ts';

@@ -20,7 +20,7 @@ async function startCluster(): Promise<TestMember> {
   return members[0] as TestMember;
 }
 
-/** Shards 1 and 2, and a cluster that is no shard. */
+/** Shards 1 and 2, and an unsharded cluster. */
 export const [second, third, single] = await Promise.all([
   startCluster(),
   startCluster(),
@@ -39,7 +39,7 @@ await Promise.all([
   stack.migrate(only(single)),
 ]);
 
-/** The variables of a process that knows this many shards. */
+/** The environment variables for a process with the given number of shards. */
 export const variablesOf = (shards: number): Record<string, string> => ({
   ...stack.environment,
   MYSQL_SHARDS: String(shards),
@@ -51,7 +51,7 @@ export const variablesOf = (shards: number): Record<string, string> => ({
 
 let webs = 0;
 
-/** Starts a process that knows this many shards, until the test ends. */
+/** Starts a web process with the given number of shards, and kills it when the test ends. */
 export async function startWeb(t: TestContext, shards: number, more = {}, source?: string) {
   const variables = { ...variablesOf(shards), LOG_LEVEL: 'info', ...more };
   const web = await stack.startWeb(`web-${(webs += 1)}`, variables, source);
@@ -59,7 +59,7 @@ export async function startWeb(t: TestContext, shards: number, more = {}, source
   return web;
 }
 
-/** Clients of the first shards, each with a primary. */
+/** Connects to the first `shards` shards, and waits until each client has found its primary. */
 export async function clientsOf(shards: number): Promise<readonly Client[] & AsyncDisposable> {
   const clients = readShards(variablesOf(shards)).map((options) => connect(options));
   const signal = AbortSignal.timeout(30_000);

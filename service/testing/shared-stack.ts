@@ -13,7 +13,7 @@ export const stack = await startStack();
 after(() => stack.stop());
 export const webs = await Promise.all([stack.startWeb('web-0'), stack.startWeb('web-1')]);
 
-/** Connections to the primary: one may change tables, the other sees what all sessions do. */
+/** Connections to the primary: `primary` has DDL privileges, and `operator` sees all sessions. */
 export const primary = await stack.connect(0, 'migration');
 export const operator = await stack.connect(0, 'operator');
 

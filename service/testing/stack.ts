@@ -19,7 +19,7 @@ import { startNginx } from '../../servers/nginx/testing.ts';
 import { startRedis } from '../../testing/redis.ts';
 import { ask } from './http.ts';
 
-/** A process of the service, as a test runs it. */
+/** A service process that a test has started. */
 export type TestWeb = Awaited<ReturnType<typeof startWeb>>;
 
 type Settings = Readonly<Record<string, string>>;
@@ -27,7 +27,7 @@ type Settings = Readonly<Record<string, string>>;
 /** The directory of the service. A test may run a changed copy as its `source`. */
 export const SOURCE = join(import.meta.dirname, '..');
 
-/** Starts the servers, replication open, the first member the primary. */
+/** Starts MySQL and Redis, with replication running and the first member as the primary. */
 export async function startStack() {
   const [mysql, redis] = await Promise.all([startMembers({ count: 3 }), startRedis()]);
   const guardian = startGuardian('web');
@@ -63,7 +63,7 @@ export async function startStack() {
       await migrated;
       return web;
     },
-    /** Starts nginx in front of them, without a cache of its own; resolves with its URL. */
+    /** Starts nginx in front of the web processes, with its cache disabled, and returns its URL. */
     startEdge: async (webs: readonly TestWeb[]) =>
       `http://127.0.0.1:${(await startNginx(webs, { cacheSeconds: 0 })).port}`,
     /** Connects to the service's database on a member's client port. */
@@ -93,11 +93,11 @@ async function startWeb(guardian: Guardian, name: string, settings: Settings, so
     url: `http://127.0.0.1:${port}`,
     metricsUrl,
     metrics: async () => (await ask(metricsUrl, '/metrics', { agent: false })).body,
-    /** Everything that it logged, at level debug. */
+    /** Returns the process's whole log. The default log level is debug. */
     log: () => readFileSync(logFile, 'utf8'),
-    /** SIGTERM and SIGKILL: resolves when it has ended. */
+    /** Sends a signal. For SIGTERM and SIGKILL, resolves when the process has exited. */
     kill: (signal: TestSignal) => server.kill(signal),
-    /** Its exit code, once it has ended; null when a signal ended it. */
+    /** Resolves with the exit code, or with null if a signal killed the process. */
     exitCode: async () => ((await server.ended) as readonly [number | null])[0],
   };
   await waitFor(`${name} to answer`, async () => {

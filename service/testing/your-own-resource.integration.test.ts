@@ -44,7 +44,7 @@ const post = (guest: string): Promise<ApiResponse> =>
   ask(url, '/api/booking', { method: 'POST', body: { date: '2027-05-07', guest } });
 
 test(
-  'a copied directory and one line are a resource that loses nothing when the primary dies',
+  'a resource added by following the guide loses no writes when the primary dies',
   LIMIT,
   async () => {
     shell(copy);

@@ -1,11 +1,14 @@
+/*
+ * The release check runs the slow tests, drills and upgrades, and prints a table with one row for
+ * each. rows.ts lists the rows, run-rows.ts runs them, and results.ts records their results.
+ * `.ci/run --full` provides the prerequisites and clusters.
+ */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { Command } from 'commander';
 import { readResults, record, tableOf } from './results.ts';
 import { ROWS, type Row } from './rows.ts';
 import { runRows } from './run-rows.ts';
-
-/* The rows of the release check. `.ci/run --full` provides their prerequisites and clusters. */
 
 const command = new Command('release-check')
   .description('Prints the table of results, and fails unless every selected row has passed.')
@@ -45,7 +48,7 @@ function isPending(row: Row): boolean {
 }
 
 function currentCommit(): string {
-  // The frameworks' row rewrites a page.
+  // Ignore docs/, because the `local/frameworks` row regenerates a page there.
   const isDirty = git('status', '--porcelain', '--untracked-files=no', '--', ':!docs') !== '';
   return git('rev-parse', '--short', 'HEAD') + (isDirty ? '-dirty' : '');
 }

@@ -21,7 +21,10 @@ export interface Row {
 const drills = (place: string, file: string, all: readonly { name: string }[]): readonly Row[] =>
   all.map(titleOf).map((name) => ({ name: `${place}/drill/${name}`, file, test: name }));
 
-/** Has a checkout of each release, named by its commit. The nodes have `holdfast:COMMIT`. */
+/**
+ * A directory with a checkout of each release, named by commit. The cluster's nodes have the
+ * matching images, `holdfast:COMMIT`.
+ */
 const RELEASES = process.env['HOLDFAST_RELEASES'];
 
 function upgradeFrom(version: string, commit: string, test = 'upgrade'): Row {
@@ -35,7 +38,7 @@ function upgradeFrom(version: string, commit: string, test = 'upgrade'): Row {
   };
 }
 
-/** The tests apply no time limits. These rows do, so they need an idle machine. */
+/** Drills that enforce their time bounds, unlike in the tests. They need an idle machine. */
 const TIMED: readonly Row[] = SCENARIOS.filter(
   ({ bounds }) =>
     bounds.medianWriteGapMs !== null ||
@@ -83,7 +86,7 @@ const NAMED: readonly Row[] = [
 
 const sourceOf = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
 
-/** Also looks into the modules that the file imports, which may declare its tests. */
+/** Whether a file uses `slowTest`, directly or in a module that it imports. */
 function hasSlowTests(file: string): boolean {
   const imports = sourceOf(file).matchAll(/^(?:import|\} from|await import)[^'\n]*'(\.\S+\.ts)'/gm);
   const modules = [file, ...imports.map(([, path = '']) => join(dirname(file), path))];

@@ -25,7 +25,7 @@ type Headers = Readonly<Record<string, string>>;
 export interface Reply {
   readonly status: number;
   readonly headers: Readonly<Record<string, unknown>>;
-  /** Of the certificate that the connection was made with. */
+  /** The serial number of the certificate that the server presented. */
   readonly serial: string;
 }
 
@@ -33,7 +33,7 @@ const BODY = '{"address":"1 Secure Street"}';
 const serialAt = (socket: unknown): string =>
   (socket as TLSSocket).getPeerCertificate().serialNumber;
 
-/** One request by HTTP/1.1; without an agent, after a full handshake. */
+/** Sends one HTTP/1.1 request. Without an agent, it performs a full TLS handshake. */
 export const overHttp1 = (
   url: string,
   method = 'GET',
@@ -59,7 +59,7 @@ export const overHttp1 = (
 export async function openHttp2(url: string): Promise<ClientHttp2Session> {
   const session = connect(url, TRUST);
   await once(session, 'connect');
-  // Each request reports the failure of its session.
+  // Ignore session errors here, because each request on the session reports them.
   return session.on('error', () => {});
 }
 
@@ -82,8 +82,9 @@ export async function overHttp2(
 }
 
 /**
- * Reads and writes without retries: on new connections, on keep-alive connections and by HTTP/2.
- * @returns ends the load
+ * Sends reads and writes without retries: on new connections, on keep-alive connections and over
+ * HTTP/2.
+ * @returns a function that stops the load
  */
 export async function startHttpsLoad(
   urls: readonly string[],

@@ -5,17 +5,17 @@ import { waitFor } from '../../../proof/harness/wait.ts';
 import { type ApiResponse, type Ask, ask, sameResponse } from '../../testing/http.ts';
 import { issue, overHttp1, serialOf, startHttpsLoad } from './https.ts';
 
-/* What both platforms must show, on an installation with HTTPS and `api.auth: all`. */
+/* Test scenarios for both platforms, on an installation with HTTPS and `api.auth: all`. */
 
 export interface SecuredStack {
   readonly httpUrls: readonly string[];
   readonly httpsUrls: readonly string[];
   readonly setCertificate: (certified: Certified) => Promise<void>;
-  /** Resolves once every Koa process has loaded a file with this many tokens. */
+  /** Replaces the token file, and resolves once every Koa process has loaded `count` tokens. */
   readonly setTokens: (text: string, count: number) => Promise<void>;
   /** The logs of all components. */
   readonly logs: () => Promise<string>;
-  /** How long a change may take to arrive, in milliseconds. */
+  /** Timeout for a configuration change to take effect, in milliseconds. */
   readonly patienceMs: number;
 }
 
@@ -86,7 +86,7 @@ export async function refuseBadTokens(stack: SecuredStack): Promise<void> {
   const refuses = async (credentials: Record<string, string>, code: string): Promise<void> => {
     for (const edge of stack.httpUrls)
       for (const [target, request] of requests) {
-        // Each refusal directly follows reads that filled every cache.
+        // Warm every cache with authorized reads just before each unauthorized request.
         for (let read = 0; read < 4; read += 1) {
           const headers = { ...bearer(OTHER), ...(read === 0 && { 'cache-control': 'no-cache' }) };
           assert.equal((await ask(edge, target, { headers })).status, 200);

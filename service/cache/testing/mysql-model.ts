@@ -11,49 +11,51 @@ import type { Change } from '../changes.ts';
 import { type Rows, TRIGGERS, applied, someChange } from './properties.ts';
 import { type VirtualTime, call } from './virtual-time.ts';
 
-/** A rule that the model's answers break, to show that the check would notice. */
+/** A bug that the model injects, to verify that the freshness check detects it. */
 export type Weakness =
   | 'none'
-  /** Nobody asks again for numbers that were missing. */
+  /** Missing sequence numbers are never polled again. */
   | 'gaps are forgotten'
-  /** The position is read after the changes only: writes in between count as known. */
+  /** The position is read only after the changes, so writes in between wrongly count as known. */
   | 'position only after the changes'
-  /** The position is read before the changes only: pages that lack them count as newer. */
+  /** The position is read only before the changes, so responses that lack them count as fresh. */
   | 'position only before the changes'
-  /** A change that others see a moment before the position tells of it counts as older. */
+  /** A change that is visible before it enters `gtid_executed` gets too early a position. */
   | 'commits under way are forgotten'
-  /** A replica that lags says that it has caught up. */
+  /** A lagging replica reports that it has caught up. */
   | 'replicas do not wait'
-  /** A process believes its primary though it reaches nobody else. */
+  /** A process trusts its primary although it cannot reach any other member. */
   | 'deposed primaries are believed';
 
-/** What all transactions up to one have made of the table. */
+/** The table's state after one transaction. */
 export interface State {
-  /** Its place in the history. */
+  /** The transaction's index in the history. */
   readonly index: number;
   readonly position: Position;
   readonly rows: Rows;
   /**
-   * When it was in the set of executed transactions, and its client was told. Others see its rows
-   * a moment before.
+   * When the transaction entered `gtid_executed` and was acknowledged to its client. Its rows
+   * become visible slightly earlier.
    */
   readonly executedAt: number;
 }
 
-/** Who was or is the primary of an epoch. */
+/** The primary of one epoch, current or deposed. */
 interface Term {
   readonly epoch: number;
-  /** The first transaction that it does not have; Infinity: it is the primary. */
+  /**
+   * The index of the first transaction that this primary lacks. Infinity for the current primary.
+   */
   until: number;
-  /** It can commit nothing any more: its followers have left. */
+  /** Whether this primary can no longer commit, because its replicas have disconnected. */
   isFenced: boolean;
 }
 
 interface FeedRow {
-  /** 0: a new row, which is found by its id. */
+  /** The sequence number in the feed table, or 0 for an insert, which is found by its id. */
   readonly number: number;
   readonly change: Change;
-  /** Place of its transaction in the history; undefined: that is still open. */
+  /** The transaction's index in the history, or undefined while the transaction is open. */
   index: number | undefined;
 }
 
@@ -63,8 +65,8 @@ const serverUuidOf = (epoch: number): string => `server-of-${epoch}`;
 const never = (): Promise<never> => new Promise(() => undefined);
 
 /**
- * One table with its feed: a primary, replicas that lag, and deposed primaries that go on
- * answering.
+ * Models one table and its change feed on a primary, on lagging replicas, and on deposed primaries
+ * that keep responding.
  */
 export class MysqlModel {
   readonly history: State[];
@@ -91,8 +93,9 @@ export class MysqlModel {
   }
 
   /**
-   * A transaction that changes one row. It takes its number at once, and commits later or never.
-   * @returns its state, as the client learns it; never settles when it was lost
+   * Starts a transaction that changes one row. It takes its sequence number immediately, and
+   * commits later or never.
+   * @returns the committed state, once acknowledged. Never settles if the transaction is lost
    */
   write(client: string): Promise<State> {
     const term = this.#terms.at(-1) as Term;
@@ -117,14 +120,14 @@ export class MysqlModel {
     return call(this.#time, { owner: client, act, timeoutMs: 60_000 });
   }
 
-  /** The followers leave the primary, and soon one of them is promoted. */
+  /** Fences the primary, and promotes a replica shortly afterward. */
   failover(): void {
     const old = this.#terms.at(-1) as Term;
     if (old.isFenced) return;
     old.isFenced = true;
     this.#time.after(20 + this.#time.random() * 300, () => {
       old.until = this.history.length;
-      // Numbers of what was never acknowledged are given again.
+      // The new primary reuses the sequence numbers of unacknowledged transactions.
       this.#feed = this.#feed.filter(({ index }) => index !== undefined);
       this.#lastNumber = Math.max(0, ...this.#feed.map(({ number }) => number));
       this.#lastId = Math.max(0, ...this.#feed.map(({ change: { id } }) => id));
@@ -134,7 +137,7 @@ export class MysqlModel {
     });
   }
 
-  /** The primary of an epoch, as a process reaches it. */
+  /** Returns a process's connection pool for the primary of an epoch. */
   primaryPool(process: string, epoch: number, isCut: () => boolean): MemberPool {
     const term = this.#terms.find((one) => one.epoch === epoch) as Term;
     const length = (): number => Math.min(term.until, this.history.length);
@@ -145,7 +148,7 @@ export class MysqlModel {
     return this.#pool(process, `replica ${index}`, isCut, () => this.#replicated[index] ?? 0);
   }
 
-  /** @param length how much of the history the member has now */
+  /** @param length returns the number of transactions that the member currently has */
   #pool(process: string, name: string, isCut: () => boolean, length: () => number): MemberPool {
     const run = (
       sql: string,
@@ -170,7 +173,7 @@ export class MysqlModel {
     return { member: { name, host: name, port: 1 }, run, lend: (_, work) => work(session) };
   }
 
-  /** Others commit between the statements of one packet. */
+  /** Lets other transactions commit between the statements of one packet. */
   #pause(): Promise<void> {
     return new Promise((resolve) => this.#time.after(this.#time.random() * 3, resolve));
   }
@@ -186,7 +189,7 @@ export class MysqlModel {
     return [[{ ...position, isLate }], [{ state: this.history[length() - 1] }]];
   }
 
-  /** One packet: the position, what is new in the feed and among the rows, the position again. */
+  /** Emulates a feed poll: the position, new feed entries and new rows, then the position again. */
   async #changes(sql: string, values: readonly number[], length: () => number): Promise<Row[][]> {
     const before = this.#position(length());
     const responses: Row[][] = [];
@@ -226,7 +229,7 @@ export class MysqlModel {
     );
   }
 
-  /** What the triggers have written: everything but new rows. */
+  /** The rows of the feed table: all committed changes except inserts. */
   #fed(length: number): (Row & { readonly number: number })[] {
     return this.#feed
       .filter(({ index, number }) => number > 0 && index !== undefined && index < length)
@@ -265,7 +268,7 @@ export class MysqlModel {
     );
   }
 
-  /** How much of what a member has is in its set of executed transactions. */
+  /** Counts how many of a member's first `length` transactions are already in `gtid_executed`. */
   #executed(length: number): number {
     const now = this.#time.now();
     return (
@@ -286,7 +289,7 @@ export class MysqlModel {
   }
 
   #push(position: Position, rows: Rows): State {
-    // Now and then the thread that says so waits for a core.
+    // Occasionally the thread that updates `gtid_executed` has to wait for a CPU.
     const lateMs = this.#time.random() * (this.#time.random() < 0.9 ? 1 : 50);
     const executedAt = Math.max(this.#last().executedAt, this.#time.now() + lateMs);
     const state = { index: this.history.length, position, rows, executedAt };
@@ -298,7 +301,7 @@ export class MysqlModel {
     return this.history.at(-1) as State;
   }
 
-  /** Of a row that no open transaction has locked. */
+  /** Returns a random change, or undefined if an open transaction has locked its row. */
   #someChange(): Change | undefined {
     this.#lastId += 1;
     const change = someChange(this.#last().rows, this.#lastId, this.#time.random);
@@ -308,14 +311,14 @@ export class MysqlModel {
     return isLocked ? undefined : change;
   }
 
-  /** Milliseconds from the change to its commit: now and then a person thinks before COMMIT. */
+  /** A random delay until COMMIT, in milliseconds. Rare long ones model interactive sessions. */
   #duration(): number {
     const chance = this.#time.random();
     if (chance < 0.8) return this.#time.random() * 5;
     return chance < 0.98 ? this.#time.random() * 200 : this.#time.random() * 15_000;
   }
 
-  /** A replica catches up mostly soon, now and then late. */
+  /** Lets a replica catch up repeatedly, usually with a short lag and sometimes with a long one. */
   #replicate(index: number): void {
     const lagMs = this.#time.random() < 0.8 ? 20 : 1000;
     this.#time.after(this.#time.random() * lagMs, () => {

@@ -5,21 +5,21 @@ import type { Change, Extent } from '../changes.ts';
 import { triggerNames } from '../coverage.ts';
 import type { Fill } from '../pages.ts';
 
-/** As MySQL lists them. */
+/** The change feed triggers, as `LIST_TRIGGERS` returns them. */
 export const TRIGGERS = triggerNames('property').map((name) => ({
   tableName: 'property',
   name,
   createdAt: '2027',
 }));
 
-/** Properties, as far as the order of the list goes: id → sold time. */
+/** A minimal model of the property table: id → sold time, the list's sort key. */
 export type Rows = ReadonlyMap<number, number>;
 
-/** So few times that many properties have the same. */
+/** The number of distinct sold times. It is small, so that many rows tie. */
 const TIMES = 6;
 const START = 20160500000000;
 
-/** What a change makes of the properties. */
+/** Returns the rows after a change. */
 export function applied(rows: Rows, { id, to }: Change): Rows {
   const after = new Map(rows);
   if (to === undefined) after.delete(id);
@@ -28,9 +28,9 @@ export function applied(rows: Rows, { id, to }: Change): Rows {
 }
 
 /**
- * A creation, most often, or something about one of the latest properties, which others may be
- * about too.
- * @param newId never used before, as MySQL's are within an epoch
+ * Returns a random insert, or an update or delete of one of the latest rows, so that changes often
+ * overlap.
+ * @param newId an unused id, since MySQL does not reuse ids within an epoch
  */
 export function someChange(rows: Rows, newId: number, random: () => number): Change {
   const table = 'property';
@@ -56,10 +56,10 @@ const PAGES: Readonly<Record<string, PageRequest>> = {
   behind: { after: { sortedBy: '2016-05-02 00:00:00', id: 4 }, limit: LIMIT },
   'behind the unsold': { after: { sortedBy: null, id: 9 }, limit: LIMIT },
 };
-/** Every page's key. */
+/** The cache keys of all simulated responses. */
 export const KEYS = [...Object.keys(PAGES), 'property 1', 'property 3', 'property 12'];
 
-/** One of the pages; the first one as often as all others. */
+/** Picks a random cache key. About half of the picks are the first list page. */
 export const someKey = (random: () => number): string =>
   random() < 0.5 ? 'first' : (KEYS[Math.floor(random() * KEYS.length)] ?? 'first');
 
@@ -68,7 +68,7 @@ const textOf = (time: number): string | null =>
 const timeOf = (text: string | null): number =>
   text === null ? 0 : Number(text.replaceAll(/\D/g, ''));
 
-/** The rows that MySQL would give, one more than the page shows. */
+/** The rows that MySQL would return, including one extra row beyond the page. */
 function rowsOf(request: PageRequest, rows: Rows): readonly Row[] {
   const list = [...rows].toSorted(([idA, a], [idB, b]) => a - b || idA - idB);
   const isBehind = ([id, time]: readonly [number, number]): boolean => {
@@ -83,7 +83,7 @@ function rowsOf(request: PageRequest, rows: Rows): readonly Row[] {
     .map(([id, time]) => ({ id, sold_time: textOf(time) }));
 }
 
-/** What a page shows of these properties, and what it rests on. */
+/** Computes the content and the extent of a response for the given rows. */
 export function pageOf(
   key: string,
   rows: Rows,
@@ -100,7 +100,7 @@ export function pageOf(
   };
 }
 
-/** Makes a page of a model's state, which is all that its `select` gives. */
+/** A `Fill` for the MySQL model, whose `select` returns the whole state instead of rows. */
 export const fillOf =
   (key: string): Fill =>
   async (select) => {

@@ -3,17 +3,19 @@ import type { Clock } from '../../../mysql-client/index.ts';
 
 interface Event {
   readonly at: number;
-  /** Process in which it happens; held back while that is frozen. */
+  /** The process in which the event runs. The event is deferred while that process is frozen. */
   readonly owner: string | undefined;
   readonly act: () => void;
 }
 
-/** Time that passes only from event to event, and processes that can be frozen and thawed. */
+/**
+ * A discrete-event scheduler with a virtual clock, and processes that can be frozen and resumed.
+ */
 export class VirtualTime {
   readonly random: () => number;
   /** Sorted by time. */
   readonly #events: Event[] = [];
-  /** What would have happened in each frozen process. */
+  /** The deferred events of each frozen process. */
   readonly #frozen = new Map<string | undefined, Event[]>();
   #now = 0;
 
@@ -25,10 +27,11 @@ export class VirtualTime {
     return this.#now;
   }
 
-  /** Lets something happen so many milliseconds from now, in a process or outside of all. */
+  /** Schedules an event `ms` milliseconds from now, optionally in the process `owner`. */
   after(ms: number, act: () => void, owner?: string): void {
     const event = { at: this.#now + Math.max(0, ms), owner, act };
-    // Many time-outs lie far ahead: a search from either end took a third of the whole test.
+    // Binary search: with many timeouts far ahead, a linear search takes a third of the test's
+    // time.
     let from = 0;
     let to = this.#events.length;
     while (from < to) {
@@ -39,7 +42,7 @@ export class VirtualTime {
     this.#events.splice(from, 0, event);
   }
 
-  /** A process's clock: goes on while the process is frozen, but nothing in it happens. */
+  /** A process's clock. It keeps advancing while the process is frozen, but no timer fires. */
   clockOf(owner: string): Clock {
     const sleep: Clock['sleep'] = (ms, signal) =>
       new Promise((resolve, reject) => {
@@ -59,7 +62,7 @@ export class VirtualTime {
     for (const { act } of held) this.after(0, act, owner);
   }
 
-  /** Runs all events up to a time; between two of them every promise settles that can. */
+  /** Runs all events up to a time, and drains the microtask queue after each. */
   async runUntil(time: number): Promise<void> {
     while ((this.#events[0]?.at ?? Infinity) <= time) {
       const event = this.#events.shift() as Event;
@@ -73,17 +76,20 @@ export class VirtualTime {
   }
 }
 
-/** A message that takes time there and back. */
+/** A simulated remote call, with network latency in both directions. */
 export interface Call<T> {
   /** The calling process. */
   readonly owner: string;
-  /** What happens at the other end. */
+  /** The handler on the remote side. */
   readonly act: () => Promise<T>;
   /** Milliseconds until the caller gives up; the message may still arrive later. */
   readonly timeoutMs: number;
 }
 
-/** Sends it. @throws what `act` throws, or an Error when no answer came in time */
+/**
+ * Makes a simulated remote call.
+ * @throws the error from `act`, or an Error on timeout
+ */
 export function call<T>(time: VirtualTime, { owner, act, timeoutMs }: Call<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     const respond = (settle: () => void): void => time.after(way(time), settle, owner);
@@ -99,7 +105,8 @@ export function call<T>(time: VirtualTime, { owner, act, timeoutMs }: Call<T>): 
 }
 
 /**
- * Mostly a millisecond, now and then up to half a second: a lost packet, a pause of either side.
+ * A random one-way latency: usually about a millisecond, and occasionally up to half a second to
+ * model packet loss or a stall.
  */
 function way(time: VirtualTime): number {
   const chance = time.random();

@@ -7,28 +7,28 @@ import { MysqlModel, REPLICAS, type State, type Weakness } from './mysql-model.t
 import { fillOf, pageOf, someKey } from './properties.ts';
 import { VirtualTime } from './virtual-time.ts';
 
-/** How a world ended. */
+/** The result of one simulation run. */
 export interface Ending {
-  /** Answers that no moment explains that they may show. */
+  /** Violations: responses that match none of the states that they were allowed to reflect. */
   readonly wrong: readonly string[];
-  /** How often things happened, by name. */
+  /** Event counts, by name. */
   readonly counts: Readonly<Record<string, number>>;
 }
 
 const PROCESSES = ['web-0', 'web-1', 'web-2'];
 const CLIENTS = ['ann', 'bob', 'eve', 'joe'];
 const LENGTH_MS = 20_000;
-/** Milliseconds that an answer may be behind, apart from nginx's own cache. */
+/** The allowed staleness of a response, excluding nginx's cache. */
 const ALLOWED_MS = 1000;
-/** Milliseconds between two looks of a process at the members, at most. */
-const LOOK_MS = 500;
-/** By turns nobody reads from one of the processes, long enough for its feed to be idle. */
+/** Maximum interval between a process's topology polls. */
+const POLL_MS = 500;
+/** The processes take turns receiving no reads for this long, so that their feeds become idle. */
 const QUIET_MS = 7000;
 const SILENT = pino({ level: 'silent' });
 
-/** What one process knows of the members. */
+/** One process's view of the cluster topology. */
 class TopologyModel implements Topology {
-  /** It reaches nobody but the primary that it knows. */
+  /** Whether the process is partitioned from every member except its last known primary. */
   isIsolated = false;
   readonly #name: string;
   readonly #mysql: MysqlModel;
@@ -84,7 +84,7 @@ class TopologyModel implements Topology {
       this.#lookedAt = this.#time.now();
       this.#found(this.#mysql.epoch);
     }
-    this.#time.after(this.#time.random() * LOOK_MS, () => this.#look(), this.#name);
+    this.#time.after(this.#time.random() * POLL_MS, () => this.#look(), this.#name);
   }
 
   #found(epoch: number | undefined): void {
@@ -99,7 +99,7 @@ class TopologyModel implements Topology {
   }
 }
 
-/** A store that answers late or not, loses pages, and gives back old ones. */
+/** A store that responds late or not at all, loses entries, and returns old ones. */
 class StoreModel implements PageStore {
   readonly #time: VirtualTime;
   #pages = new Map<string, string>();
@@ -123,25 +123,25 @@ class StoreModel implements PageStore {
     this.#time.after(ms, () => this.#pages.set(key, text));
   }
 
-  /** A replica takes over that has not heard of everything; or somebody empties it. */
+  /** Simulates a failover to a lagging Redis replica, or a flush. */
   failover(): void {
     this.#pages = this.#time.random() < 0.7 ? this.#backup : new Map();
     this.#backup = new Map(this.#pages);
   }
 }
 
-/** One process of the service, as far as its cache goes. */
+/** The cache components of one service process. */
 interface Web {
   readonly name: string;
   readonly topology: TopologyModel;
   readonly pages: Pages;
-  /** What it has answered last, by key. */
+  /** The in-process cache: the last response for each key. */
   readonly kept: Map<string, PageRead>;
 }
 
 /**
- * Plays the cache of three processes over models of MySQL and Redis in virtual time, while
- * clients write and read and things break at random. The same seed gives the same world.
+ * Simulates the caches of three processes against models of MySQL and Redis in virtual time, with
+ * concurrent clients and random faults. The run is deterministic for a given seed.
  */
 export async function play(seed: number, weakness: Weakness = 'none'): Promise<Ending> {
   const time = new VirtualTime(seed);
@@ -175,10 +175,7 @@ export async function play(seed: number, weakness: Weakness = 'none'): Promise<E
   return { wrong, counts };
 }
 
-/**
- * As the response cache does it: what was answered before is answered again while it is up to
- * date.
- */
+/** Mimics the in-process response cache, which serves a previous response while it is fresh. */
 async function responseOf(
   { pages, kept }: Web,
   key: string,
@@ -200,7 +197,7 @@ interface Scene {
   readonly count: (what: string) => void;
 }
 
-/** Something breaks every few seconds, and is mended after a while. */
+/** Injects a random, temporary fault every few seconds. */
 function breakThings(scene: Scene & { readonly store: StoreModel }): void {
   const { time, mysql, store, webs, count } = scene;
   time.after(500 + time.random() * 5000, () => {
@@ -229,7 +226,7 @@ function breakThings(scene: Scene & { readonly store: StoreModel }): void {
   });
 }
 
-/** Writes and reads by turns, through any process, and judges every answer. */
+/** A simulated client that writes, reads through random processes, and checks every response. */
 class Client {
   readonly #name: string;
   readonly #scene: Scene & { readonly wrong: string[] };
@@ -249,7 +246,7 @@ class Client {
     }
   }
 
-  /** Goes on meanwhile: a commit may take long, or never come. */
+  /** Starts a write without waiting for it, because the commit may be slow or never happen. */
   #write(): void {
     this.#scene.count('write');
     void this.#scene.mysql.write(this.#name).then((state) => {
@@ -260,29 +257,29 @@ class Client {
   async #read(): Promise<void> {
     const { time, webs, mysql, count } = this.#scene;
     const quiet = webs[Math.floor(time.now() / QUIET_MS) % webs.length];
-    const asked = webs.filter((one) => one !== quiet);
-    const web = asked[Math.floor(time.random() * asked.length)] as Web;
+    const active = webs.filter((one) => one !== quiet);
+    const web = active[Math.floor(time.random() * active.length)] as Web;
     const key = someKey(time.random);
     const newest = time.random() < 0.1;
-    const asks = time.random() < 0.5;
-    const own = asks ? this.#own : undefined;
+    const sendsCookie = time.random() < 0.5;
+    const own = sendsCookie ? this.#own : undefined;
     const over = new AbortController();
     time.after(1500, () => over.abort(new Error('too late')));
     const known = mysql.history.length;
-    const askedAt = time.now();
+    const startedAt = time.now();
     const context = { signal: over.signal, newest, ...(own && { seen: own.position }) };
     const read = await responseOf(web, key, context).catch(() => undefined);
     if (read === undefined) return count('no answer');
     count(read.freshness === undefined ? `read: ${read.source}` : 'read: may be old');
     if (read.freshness !== undefined) return undefined;
-    const due = newest ? askedAt : askedAt - ALLOWED_MS;
+    const due = newest ? startedAt : startedAt - ALLOWED_MS;
     const acknowledged = mysql.history.findLastIndex(({ executedAt }) => executedAt <= due);
     const first = Math.max(acknowledged, own?.index ?? 0, 0);
     const { shows, at } = JSON.parse(read.body) as { readonly shows: string; readonly at: number };
     if (mysql.history.slice(first).some(({ rows }) => pageOf(key, rows).shows === shows))
       return undefined;
     const wants = `${newest ? ', newest' : ''}${own === undefined ? '' : ', own'}`;
-    const when = `${web.name} at ${Math.round(askedAt)} ms`;
+    const when = `${web.name} at ${Math.round(startedAt)} ms`;
     this.#scene.wrong.push(
       `${this.#name} read ${key} of ${when}: as of ${at}, due ${first} of ${known}${wants}`,
     );

@@ -24,7 +24,9 @@ const [first, heir, follower] = stack.mysql.members;
 const signal = (): AbortSignal => AbortSignal.timeout(60_000);
 const quietly = (): void => undefined;
 
-/** A key whose owners, up to three shards, are these after shard 0. */
+/**
+ * Finds a key that moves from shard 0 through `owners` (such as "1,2") as shards 1 and 2 are added.
+ */
 function keyThrough(prefix: string, owners: string): string {
   for (let index = 0; ; index += 1) {
     const key = `${prefix} ${index}`;
@@ -55,7 +57,7 @@ async function generationOn(member: TestMember | undefined): Promise<number> {
   return await value(connection, 'SELECT generation FROM shard_routing');
 }
 
-/** Clients that run `hook` before they raise a routing row. */
+/** Wraps clients so that they run `hook` before they advance a routing row. */
 const beforeAdvance = (
   clients: readonly Client[],
   hook: (shard: number, generation: unknown) => Promise<void>,
@@ -202,7 +204,7 @@ test('a process with one shard refuses to run on sharded data', LIMIT, async () 
   }
 });
 
-test('a handover that a loss has undone is repeated', LIMIT, async () => {
+test('repeats a handover that was undone by data loss', LIMIT, async () => {
   const key = keyThrough('undone', '2');
   const id = await create(3, key);
   await using clients = await clientsOf(3);

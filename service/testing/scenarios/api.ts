@@ -11,7 +11,7 @@ const LIMIT = { timeout: 60_000 };
 const [web] = webs;
 
 let cookie = '';
-/** As a browser does: it keeps the cookie of its last write, and so sees that one. */
+/** Sends a request with the cookie of the last write, as a browser does, for read-your-writes. */
 async function call(
   method: string,
   path: string,
@@ -92,7 +92,7 @@ test('a property is added, read, replaced and deleted', LIMIT, async () => {
   assertProblem(await put(path, { address: 'x' }), 404);
 });
 
-test('a page that the client has is not sent again, and HEAD sends none', LIMIT, async () => {
+test('a matching If-None-Match gets 304, and HEAD returns no body', LIMIT, async () => {
   const { path, answer: response } = await create({ address: 'known' });
   const etag = String(response.headers.etag);
   const getUnless = (known: string, from = path): Promise<ApiResponse> =>
@@ -109,25 +109,25 @@ test('a page that the client has is not sent again, and HEAD sends none', LIMIT,
   assert.equal(same.headers.etag, etag, 'a write that changes nothing');
 });
 
-/** Answers that this process had in its memory. */
+/** The number of hits in the in-process cache. */
 const hits = (): Promise<number> => metric('holdfast_cache_hits_total{where="memory"}');
 
-test('a page has the same answer until a write changes it', LIMIT, async () => {
+test('serves identical responses from the cache until a write changes them', LIMIT, async () => {
   const { path } = await create({ address: '7 Same Street', sold_time: '1990-01-01T00:00:00Z' });
   await waitFor(
     'the cache to be on',
     async () => (await call('GET', path)).status === 200 && (await hits()) > 0,
   );
-  for (const asked of [path, `${PATH}?limit=2`, `${PATH}?limit=100&start=0`]) {
-    const first = await call('GET', asked);
+  for (const target of [path, `${PATH}?limit=2`, `${PATH}?limit=100&start=0`]) {
+    const first = await call('GET', target);
     const before = await hits();
-    const responses = [first, await call('GET', asked), await call('GET', asked)];
+    const responses = [first, await call('GET', target), await call('GET', target)];
     assert.equal((await hits()) - before, 2);
-    const told = responses.map(({ status, body, headers }) => {
+    const comparable = responses.map(({ status, body, headers }) => {
       const { date, 'x-request-id': _, ...rest } = headers;
       return [status, body, typeof date, rest];
     });
-    assert.deepEqual(told.slice(1), [told[0], told[0]]);
+    assert.deepEqual(comparable.slice(1), [comparable[0], comparable[0]]);
     assert.equal(new Set(responses.map(({ headers }) => headers['x-request-id'])).size, 3);
   }
   assert.equal((await put(path, { address: '8 Other Street' })).status, 200);
@@ -137,7 +137,7 @@ test('a page has the same answer until a write changes it', LIMIT, async () => {
   assertProblem(await call('GET', path), 404);
 });
 
-test('If-Match lets only the first of two editors through', LIMIT, async () => {
+test('If-Match prevents a lost update between two editors', LIMIT, async () => {
   const { path, answer: response } = await create({ address: 'edited' });
   const etag = String(response.headers.etag);
   const first = await put(path, { address: 'by the first' }, { 'if-match': etag });
@@ -182,26 +182,30 @@ test('prices and texts come back as they were sent', LIMIT, async () => {
 
 type Listed = { readonly id: number; readonly sold_time: string | null };
 
-test('links lead through the list, by sold_time, then id, the unsold first', LIMIT, async () => {
-  const days = ['2019-01-01T00:00:00Z', '2018-01-01T00:00:00Z', '2018-01-01T01:00:00+01:00'];
-  for (const sold_time of [null, ...days, null, days[1]])
-    await create({ address: 'listed', sold_time });
-  const all = (await call('GET', `${PATH}?limit=100`)).json() as readonly Listed[];
-  const walked: unknown[] = [];
-  const next = /^<(\/api\/property\?limit=2&after=[\w-]+)>; rel="next"$/;
-  for (let path: string | undefined = `${PATH}?limit=2`; path !== undefined;) {
-    const page: ApiResponse = await call('GET', path);
-    assert.equal(page.status, 200, page.body);
-    walked.push(...(page.json() as readonly unknown[]));
-    path = next.exec(String(page.headers['link'] ?? ''))?.[1];
-  }
-  assert.deepEqual(walked, all);
-  const textOf = ({ sold_time }: Listed): string => sold_time ?? '';
-  const sorted = all.toSorted((a, b) => textOf(a).localeCompare(textOf(b)) || a.id - b.id);
-  assert.deepEqual(all, sorted);
-  assert.deepEqual((await call('GET', `${PATH}?start=3&limit=4`)).json(), all.slice(3, 7));
-  assert.deepEqual((await call('GET', `${PATH}?start=1000000`)).json(), []);
-});
+test(
+  'Link headers page through the list, ordered by sold_time (nulls first) and id',
+  LIMIT,
+  async () => {
+    const days = ['2019-01-01T00:00:00Z', '2018-01-01T00:00:00Z', '2018-01-01T01:00:00+01:00'];
+    for (const sold_time of [null, ...days, null, days[1]])
+      await create({ address: 'listed', sold_time });
+    const all = (await call('GET', `${PATH}?limit=100`)).json() as readonly Listed[];
+    const walked: unknown[] = [];
+    const next = /^<(\/api\/property\?limit=2&after=[\w-]+)>; rel="next"$/;
+    for (let path: string | undefined = `${PATH}?limit=2`; path !== undefined;) {
+      const page: ApiResponse = await call('GET', path);
+      assert.equal(page.status, 200, page.body);
+      walked.push(...(page.json() as readonly unknown[]));
+      path = next.exec(String(page.headers['link'] ?? ''))?.[1];
+    }
+    assert.deepEqual(walked, all);
+    const textOf = ({ sold_time }: Listed): string => sold_time ?? '';
+    const sorted = all.toSorted((a, b) => textOf(a).localeCompare(textOf(b)) || a.id - b.id);
+    assert.deepEqual(all, sorted);
+    assert.deepEqual((await call('GET', `${PATH}?start=3&limit=4`)).json(), all.slice(3, 7));
+    assert.deepEqual((await call('GET', `${PATH}?start=1000000`)).json(), []);
+  },
+);
 
 const NO_JSON = [
   '',
@@ -219,7 +223,7 @@ const OTHER_TYPES = [
   'multipart/form-data; boundary=x',
 ];
 
-test('each way in which a body can be wrong has its status', LIMIT, async () => {
+test('rejects an invalid body with 400, 415 or 422, depending on the error', LIMIT, async () => {
   for (const body of NO_JSON) assertProblem(await post(body), 400);
   for (const type of OTHER_TYPES)
     assertProblem(await post({ address: 'x' }, { 'content-type': type }), 415);
@@ -233,14 +237,14 @@ test('each way in which a body can be wrong has its status', LIMIT, async () => 
   assertProblem(await put(`${PATH}/1`, { id: 2, address: 'x' }), 422, ['id']);
 });
 
-/** Sends text as it is, and gives all that comes back. */
+/** Sends raw text over a socket, and returns everything that the server sends back. */
 function send(...parts: readonly string[]): Promise<string> {
   const socket = connect(web.port, '127.0.0.1');
   for (const part of parts) socket.write(part);
   return text(socket);
 }
 
-test('a body in chunks is cut off at 100 kB as well', LIMIT, async () => {
+test('the 100 kB limit also applies to a chunked body', LIMIT, async () => {
   const head = [
     `POST ${PATH} HTTP/1.1`,
     'Host: x',
@@ -255,13 +259,13 @@ test('a body in chunks is cut off at 100 kB as well', LIMIT, async () => {
   assert.match(response, /application\/problem\+json/);
 });
 
-test('what is no HTTP is answered with a problem as well', LIMIT, async () => {
+test('malformed HTTP gets a 400 problem document', LIMIT, async () => {
   const response = await send('GARBAGE\r\n\r\n');
   assert.match(response, /^HTTP\/1\.1 400 Bad Request\r\n/);
   assert.match(response, /application\/problem\+json/);
 });
 
-test('a wrong method is told which ones are allowed', LIMIT, async () => {
+test('an unsupported method gets 405 with an Allow header', LIMIT, async () => {
   const patch = await call('PATCH', `${PATH}/1`);
   assertProblem(patch, 405);
   assert.equal(patch.headers.allow, 'DELETE, GET, HEAD, OPTIONS, PUT');
@@ -273,7 +277,7 @@ test('a wrong method is told which ones are allowed', LIMIT, async () => {
   assert.deepEqual([options.status, options.headers.allow], [204, 'GET, HEAD, OPTIONS, POST']);
 });
 
-test('a query where none is possible is refused by name, and nothing is done', LIMIT, async () => {
+test('rejects unexpected query parameters by name, and changes nothing', LIMIT, async () => {
   const { path } = await create({ address: 'without a query' });
   const added = await call('POST', `${PATH}?dry_run=1&x=2`, { body: { address: 'x' } });
   assertProblem(added, 400, ['dry_run', 'x']);
@@ -308,7 +312,7 @@ const NO_IDS = [
   '__proto__',
 ];
 
-test('where there is nothing the answer is 404', LIMIT, async () => {
+test('unknown paths and invalid ids get 404', LIMIT, async () => {
   for (const path of [...NOTHING, ...NO_IDS.map((id) => `${PATH}/${id}`)])
     assertProblem(await call('GET', path), 404);
 });
@@ -323,12 +327,16 @@ const METRICS = [
   'nodejs_eventloop_lag_seconds',
 ];
 
-test('it is alive and ready, and its metrics are on a port of their own', LIMIT, async () => {
-  for (const path of ['/healthz', '/readyz']) assert.equal((await call('GET', path)).status, 200);
-  const metrics = await web.metrics();
-  for (const name of METRICS) assert.ok(metrics.includes(name), name);
-  assert.equal((await fetch(web.metricsUrl.replace('/metrics', '/'))).status, 404);
-});
+test(
+  'serves the liveness and readiness probes, and metrics on a separate port',
+  LIMIT,
+  async () => {
+    for (const path of ['/healthz', '/readyz']) assert.equal((await call('GET', path)).status, 200);
+    const metrics = await web.metrics();
+    for (const name of METRICS) assert.ok(metrics.includes(name), name);
+    assert.equal((await fetch(web.metricsUrl.replace('/metrics', '/'))).status, 404);
+  },
+);
 
 test("the log has the request's id and no secret", LIMIT, async () => {
   const id = String((await call('GET', `${PATH}?limit=1`)).headers['x-request-id']);

@@ -21,7 +21,7 @@ const statuses = (responses: readonly ApiResponse[]): readonly number[] => [
   ...new Set(statusesOf(responses)),
 ];
 
-/** Transactions that this process has sent, and writes in them. */
+/** Reads from the metrics how many transactions and writes the first web process has sent. */
 const sent = async () => ({
   transactions: await metric('holdfast_writes_per_transaction_count'),
   writes: await metric('holdfast_writes_per_transaction_sum'),
@@ -63,28 +63,32 @@ const BODIES: readonly object[] = [
   { address: '{"a":[null,true]}', price: 1_234_567_890.1, bedrooms: null, link: null },
 ];
 
-test('many at once share transactions, each is there as if it had been alone', LIMIT, async () => {
-  const alone: ApiResponse[] = [];
-  for (const [index, body] of BODIES.entries()) alone.push(await send(body, `alone ${index}`));
-  const begun = await sent();
-  const responses = await Promise.all(
-    Array.from({ length: 100 }, (_, index) => send(BODIES[index % 5] ?? {}, `many ${index}`)),
-  );
-  const ended = await sent();
-  assert.deepEqual(statuses(responses), [201]);
-  const transactions = ended.transactions - begun.transactions;
-  assert.ok(transactions < 50, `${transactions} transactions`);
-  assert.equal(ended.writes - begun.writes, 100);
-  assert.equal(new Set(responses.map(({ headers }) => headers['location'])).size, 100);
-  for (const [index, { headers, body }] of responses.entries()) {
-    // A hash over the row.
-    assert.equal(headers.etag, alone[index % 5]?.headers.etag);
-    const read = await ask(webs[1].url, String(headers['location']));
-    assert.deepEqual([read.status, read.body, read.headers.etag], [200, body, headers.etag]);
-  }
-});
+test(
+  'concurrent POSTs share transactions, and store the same rows as individual POSTs',
+  LIMIT,
+  async () => {
+    const alone: ApiResponse[] = [];
+    for (const [index, body] of BODIES.entries()) alone.push(await send(body, `alone ${index}`));
+    const begun = await sent();
+    const responses = await Promise.all(
+      Array.from({ length: 100 }, (_, index) => send(BODIES[index % 5] ?? {}, `many ${index}`)),
+    );
+    const ended = await sent();
+    assert.deepEqual(statuses(responses), [201]);
+    const transactions = ended.transactions - begun.transactions;
+    assert.ok(transactions < 50, `${transactions} transactions`);
+    assert.equal(ended.writes - begun.writes, 100);
+    assert.equal(new Set(responses.map(({ headers }) => headers['location'])).size, 100);
+    for (const [index, { headers, body }] of responses.entries()) {
+      // The ETag is a hash of the stored row.
+      assert.equal(headers.etag, alone[index % 5]?.headers.etag);
+      const read = await ask(webs[1].url, String(headers['location']));
+      assert.deepEqual([read.status, read.body, read.headers.etag], [200, body, headers.etag]);
+    }
+  },
+);
 
-test('a key that comes several times, in one batch and in two, is done once', LIMIT, async () => {
+test('a key that is repeated within and across batches is applied once', LIMIT, async () => {
   const responses = await Promise.all(
     Array.from({ length: 80 }, (_, index) =>
       post('several', `several ${index % 10}`, webs[index % 20 < 10 ? 0 : 1]),
@@ -98,7 +102,7 @@ test('a key that comes several times, in one batch and in two, is done once', LI
   assert.equal(await count('several'), 10);
 });
 
-test('a repetition among new writes is answered as at first', LIMIT, async () => {
+test('a retry that is batched with new writes gets its original response', LIMIT, async () => {
   const first = await post('known', 'known');
   const begun = await sent();
   const fresh = crowd('fresh', 20);
@@ -117,12 +121,12 @@ test('a repetition among new writes is answered as at first', LIMIT, async () =>
   assert.equal((await count('either')) + (await count('or')), 1);
 });
 
-test('a key that becomes known in the middle of a batch is replayed', LIMIT, async () => {
+test('a key that is stored while its batch is running is replayed', LIMIT, async () => {
   using locker = await stack.connect(0, 'migration');
   const insertsWait = (expected: number): Promise<void> =>
     waitFor(`${expected} transactions to wait for the table`, async () => {
       const [rows] = await operator.query<RowDataPacket[]>('SHOW PROCESSLIST');
-      // The cache reads the table, too.
+      // Count only INSERTs, because the change feed's queries also wait for the table.
       const waiting = rows.filter(
         ({ State, Info }) =>
           State === 'Waiting for table metadata lock' && String(Info).startsWith('INSERT'),
@@ -147,19 +151,19 @@ test('a key that becomes known in the middle of a batch is replayed', LIMIT, asy
   assert.deepEqual([await count('neighbour'), await count('stolen')], [8, 0]);
 });
 
-test('a client that goes away from a batch leaves its neighbours as they are', LIMIT, async () => {
+test('a client that disconnects does not affect the other writes in its batch', LIMIT, async () => {
   await onReplicas('freeze');
   const first = crowd('hung', 1);
   const headers = { 'content-type': 'application/json' };
   const gone = request(`${webs[0].url}${PATH}`, { method: 'POST', headers });
   gone.on('error', () => undefined);
   gone.end(JSON.stringify({ address: 'gone' }));
-  const neighbours = crowd('beside', 10);
+  const neighbors = crowd('beside', 10);
   await sleep(400);
   gone.destroy();
   await sleep(100);
   await onReplicas('thaw');
-  assert.deepEqual(statuses(await Promise.all([...first, ...neighbours])), [201]);
+  assert.deepEqual(statuses(await Promise.all([...first, ...neighbors])), [201]);
   assert.equal(await count('beside'), 10);
   assert.ok((await count('gone')) <= 1);
 });

@@ -5,13 +5,13 @@ import { waitFor } from '../../../proof/harness/wait.ts';
 import { ask, cookieOf } from '../http.ts';
 import { post, primary, stack, webs, create, delayReplicas } from '../shared-stack.ts';
 
-// What a person can do with a MySQL client, and the API cannot.
+// Cache invalidation after changes that are possible only with direct SQL, not through the API.
 
 const LIMIT = { timeout: 60_000 };
-/** The promise, in milliseconds. */
+/** The documented staleness bound. */
 const SEEN_MS = 2000;
 
-/** Waits until all processes answer this address for a property, or 404. They keep that page. */
+/** Waits until all processes return this address (or 404) for a property, which also caches it. */
 const shown = (id: number, expected: string | 404): Promise<unknown> =>
   Promise.all(
     webs.map(({ url }) =>
@@ -27,7 +27,7 @@ const shown = (id: number, expected: string | 404): Promise<unknown> =>
     ),
   );
 
-test('a row that gets another id is gone under the old one', LIMIT, async () => {
+test("after a row's id is changed, the old id returns 404", LIMIT, async () => {
   const id = await create('moved');
   await shown(id, 'moved');
   await primary.query('UPDATE property SET id = id + 1 WHERE id = ?', [id]);
@@ -51,7 +51,7 @@ test('writes with tagged GTIDs invalidate the cache, also while replicas lag', L
   await update('g_1', 'another tag');
 });
 
-test('after TRUNCATE the old rows are gone, and new ones are seen', LIMIT, async () => {
+test('after TRUNCATE, the API serves new rows and no old ones', LIMIT, async () => {
   const id = await create('old');
   await shown(id, 'old');
   await primary.query('TRUNCATE property');
@@ -73,10 +73,10 @@ test('a client sees its own write right after a TRUNCATE', LIMIT, async () => {
   }
 });
 
-test('a table that takes the place of the old one is seen', LIMIT, async () => {
+test('replacing the table with RENAME TABLE invalidates the cache', LIMIT, async () => {
   const id = await create('original');
   await shown(id, 'original');
-  // MySQL notes the time of a table's creation in whole seconds.
+  // Wait a second, because MySQL records a table's creation time in whole seconds.
   await primary.query('DO SLEEP(1)');
   await primary.query('CREATE TABLE restored LIKE property');
   await primary.query("INSERT INTO restored (id, address) VALUES (?, 'restored')", [id]);

@@ -11,8 +11,8 @@ import { changeSources, openGaps, readFeed } from '../../cache/feed-table.ts';
 import { type ApiResponse, type Ask, ask, cookieOf } from '../http.ts';
 import { onReplicas, primary, stack, webs, metric, delayReplicas } from '../shared-stack.ts';
 
-// What a client sees of its own writes and of everybody else's, on real servers, through the API
-// of two processes.
+// Tests when a client sees its own and other clients' writes, using real servers and two API
+// processes.
 
 const LIMIT = { timeout: 120_000 };
 const ROWS = 60;
@@ -24,7 +24,7 @@ interface Row {
   readonly price: number | null;
 }
 
-/** Writes, and gives the cookie by which its client is known. */
+/** Sends a write, and returns the response with its read-your-writes cookie. */
 async function write(
   method: string,
   path: string,
@@ -37,7 +37,7 @@ async function write(
   return { ...response, cookie: cookieOf(response) };
 }
 
-/** All in the list's order, as MySQL has them. */
+/** Reads all rows directly from MySQL, in list order. */
 async function listed(): Promise<readonly Row[]> {
   const [rows] = await primary.query<RowDataPacket[]>(
     'SELECT id, price FROM property ORDER BY sold_time, id',
@@ -45,7 +45,7 @@ async function listed(): Promise<readonly Row[]> {
   return rows.map(({ id, price }) => ({ id: Number(id), price: price && Number(price) }));
 }
 
-/** A page with the path of the next one. */
+/** Fetches a list page, and returns its rows and the path of the next page. */
 async function page(
   from: string,
   path: string,
@@ -72,7 +72,7 @@ test('a client sees each of its writes on every page of every process', LIMIT, a
     const { rows, next } = await page(url, `${API_PATH}?start=${start}&limit=10`);
     cursors.push({ path: next, behind: rows.at(-1)?.id ?? 0 });
   }
-  // Those by whose place the cursors go stay where they are.
+  // Never modify the rows that the cursors point at.
   const fixed = new Set(cursors.map(({ behind }) => behind));
   const hits = await metric('holdfast_cache_hits_total', webs);
   const rounds = 150;
@@ -93,9 +93,9 @@ test('a client sees each of its writes on every page of every process', LIMIT, a
       })),
     ];
     for (const web of webs) {
-      for (const { path: asked, from } of pages) {
-        const { rows } = await page(web.url, asked, { cookie });
-        assert.deepEqual(rows, list.slice(from, from + 10), `round ${round}, ${asked}`);
+      for (const { path: target, from } of pages) {
+        const { rows } = await page(web.url, target, { cookie });
+        assert.deepEqual(rows, list.slice(from, from + 10), `round ${round}, ${target}`);
       }
     }
   }
@@ -103,37 +103,45 @@ test('a client sees each of its writes on every page of every process', LIMIT, a
   assert.ok(part > 0.5, `only ${(part * 100).toFixed(0)} % of the pages came from the cache`);
 });
 
-test('others see a write eventually, or at once if they ask for that', LIMIT, async () => {
-  const id = await create();
-  const path = `${API_PATH}/${id}`;
-  assert.equal(await priceOf(other, id), 1);
-  for (let price = 2; price < 12; price += 1) {
-    await write('PUT', path, { price });
-    const newest = await ask(other, path, { headers: { 'cache-control': 'no-cache' } });
-    const shown = [(newest.json() as Row).price, newest.headers['x-freshness']];
-    assert.deepEqual(shown, [price, undefined]);
-  }
-  await write('PUT', path, { price: 20 });
-  const isShown = async (): Promise<boolean> => (await priceOf(other, id)) === 20;
-  await waitFor('the other process to show it', isShown);
-});
-
-test('a manually changed row is seen after a late COMMIT', LIMIT, async () => {
-  const id = await create();
-  const person = await stack.connect(0, 'migration');
-  await person.query('START TRANSACTION');
-  await person.query('UPDATE property SET price = 77 WHERE id = ?', [id]);
-  const end = Date.now() + 7000;
-  while (Date.now() < end) {
-    await create();
+test(
+  'other clients see a write eventually, or immediately with Cache-Control: no-cache',
+  LIMIT,
+  async () => {
+    const id = await create();
+    const path = `${API_PATH}/${id}`;
     assert.equal(await priceOf(other, id), 1);
-    await sleep(100);
-  }
-  await person.query('COMMIT');
-  await person.end();
-  for (const one of [url, other])
-    await waitFor('the change to be seen', async () => (await priceOf(one, id)) === 77);
-});
+    for (let price = 2; price < 12; price += 1) {
+      await write('PUT', path, { price });
+      const newest = await ask(other, path, { headers: { 'cache-control': 'no-cache' } });
+      const shown = [(newest.json() as Row).price, newest.headers['x-freshness']];
+      assert.deepEqual(shown, [price, undefined]);
+    }
+    await write('PUT', path, { price: 20 });
+    const isShown = async (): Promise<boolean> => (await priceOf(other, id)) === 20;
+    await waitFor('the other process to show it', isShown);
+  },
+);
+
+test(
+  'a manual change becomes visible after its long-running transaction commits',
+  LIMIT,
+  async () => {
+    const id = await create();
+    const session = await stack.connect(0, 'migration');
+    await session.query('START TRANSACTION');
+    await session.query('UPDATE property SET price = 77 WHERE id = ?', [id]);
+    const end = Date.now() + 7000;
+    while (Date.now() < end) {
+      await create();
+      assert.equal(await priceOf(other, id), 1);
+      await sleep(100);
+    }
+    await session.query('COMMIT');
+    await session.end();
+    for (const one of [url, other])
+      await waitFor('the change to be seen', async () => (await priceOf(one, id)) === 77);
+  },
+);
 
 function openClient(t: TestContext): Client {
   const db = clientOf(stack.mysql.members);
@@ -141,7 +149,7 @@ function openClient(t: TestContext): Client {
   return db;
 }
 
-/** The primary, as the cache of a process reaches it. */
+/** Finds the primary through the MySQL client, as the change feed does. */
 const findPrimary = (t: TestContext): Promise<Primary> =>
   openClient(t).topology.waitForPrimary(AbortSignal.timeout(5000));
 
@@ -149,7 +157,7 @@ test('the feed reports transactions that are still being committed', LIMIT, asyn
   const found = await findPrimary(t);
   await onReplicas('freeze');
   t.after(() => onReplicas('thaw'));
-  // Nobody acknowledges it.
+  // This commit hangs, because the frozen replicas cannot acknowledge it.
   const written = write('POST', API_PATH);
   await waitFor('the commit', async () => {
     const { after, latest } = await readFeed(found, []);
@@ -171,7 +179,7 @@ test('polls at most 500 gaps per query', LIMIT, async (t) => {
     assert.equal((await openGaps(found, source, gaps)).length, 19_500);
 });
 
-test('replicas that lag: the page comes from the primary', LIMIT, async (t) => {
+test('reads fall back to the primary while the replicas lag', LIMIT, async (t) => {
   const path = `${API_PATH}/${await create()}`;
   const before = await metric('holdfast_cache_fills_total{source="primary"}', webs);
   await delayReplicas(t);
@@ -181,10 +189,10 @@ test('replicas that lag: the page comes from the primary', LIMIT, async (t) => {
   assert.ok((await metric('holdfast_cache_fills_total{source="primary"}', webs)) > before);
 });
 
-test('a replica is asked for its position only when it may be behind', LIMIT, async (t) => {
+test("queries a replica's position only when the replica may be behind", LIMIT, async (t) => {
   const client = openClient(t);
   const { position } = await client.insert('property', { address: 'early' });
-  // The rows of the last statement before this one: 1 for the position, 2 for this question.
+  // FOUND_ROWS() identifies the previous statement: 1 for the position query, 2 for this query.
   const sql = 'SELECT FOUND_ROWS() AS earlier UNION ALL SELECT 0';
   await waitFor('a read without the question', async () => {
     const { rows, source } = await client.reader.upTo(position, { sql, values: [] });
@@ -192,7 +200,7 @@ test('a replica is asked for its position only when it may be behind', LIMIT, as
   });
   await delayReplicas(t);
   await client.insert('property', { address: 'not applied' });
-  // Twice for each replica: an answer that was late must not count the next time.
+  // Read twice per replica, to verify that a failed position check is not cached as a success.
   for (let turn = 0; turn < 4; turn += 1) {
     const rows = await client.read("SELECT address FROM property WHERE address = 'not applied'");
     assert.deepEqual(rows, [{ address: 'not applied' }]);

@@ -10,10 +10,10 @@ import { promote } from '../promote.ts';
 import { post, primary, stack, webs } from '../shared-stack.ts';
 
 const LIMIT = { timeout: 120_000 };
-/** Milliseconds that an answer without a header may be behind. */
+/** The allowed staleness of a response without an X-Freshness header. */
 const ALLOWED_MS = 1000;
 
-/** Leads to a port of the loopback. Once it is cut nothing gets through, and nobody is told. */
+/** Starts a TCP proxy to a loopback port. After `cut()`, it silently drops all traffic. */
 async function openWire(target: number) {
   let isCut = false;
   const forward = (from: Socket, to: Socket): void => {
@@ -34,41 +34,47 @@ async function openWire(target: number) {
   };
 }
 
-test('a process that reaches only a deposed primary says that it may be old', LIMIT, async () => {
-  const { members } = stack.mysql;
-  const wires = await Promise.all(members.map(({ port }) => openWire(port)));
-  const MYSQL_MEMBERS = members
-    .map(({ name, host, adminPort }, index) => `${name}=${host}:${wires[index]?.port}/${adminPort}`)
-    .join();
-  const [web] = webs;
-  const cutOff = await stack.startWeb('cut-off', { MYSQL_MEMBERS });
-  await primary.query('DELETE FROM property');
-  await waitFor('both to be up to date', async () =>
-    (await Promise.all([web, cutOff].map(({ url }) => ask(url, API_PATH)))).every(
-      ({ body, headers }) => body === '[]' && headers['x-freshness'] === undefined,
-    ),
-  );
-  const [, next, other] = members;
-  assert.ok(next && other);
-  // It hears of neither of the others any more; the old primary knows nothing of its successor.
-  for (const wire of wires.slice(1)) wire.cut();
-  await promote(next, [other], 2);
-  const acknowledged: { readonly id: number; readonly at: number }[] = [];
-  let marked = 0;
-  const end = performance.now() + 4000;
-  while (performance.now() < end) {
-    const made = await post('x');
-    assert.equal(made.status, 201);
-    acknowledged.push({ id: (made.json() as { id: number }).id, at: performance.now() });
-    const askedAt = performance.now();
-    const read = await ask(cutOff.url, `${API_PATH}?limit=100`);
-    const shown = new Set((read.json() as { id: number }[]).map(({ id }) => id));
-    const missed = acknowledged
-      .slice(0, 100)
-      .find(({ id, at }) => at < askedAt - ALLOWED_MS && !shown.has(id));
-    if (read.headers['x-freshness'] !== undefined) marked += 1;
-    else assert.equal(missed, undefined, `asked at ${askedAt}`);
-    await sleep(20);
-  }
-  assert.ok(marked > 0, 'nothing was tested: it never answered from the deposed primary');
-});
+test(
+  'a process that reaches only a deposed primary marks its responses as possibly stale',
+  LIMIT,
+  async () => {
+    const { members } = stack.mysql;
+    const wires = await Promise.all(members.map(({ port }) => openWire(port)));
+    const MYSQL_MEMBERS = members
+      .map(
+        ({ name, host, adminPort }, index) => `${name}=${host}:${wires[index]?.port}/${adminPort}`,
+      )
+      .join();
+    const [web] = webs;
+    const cutOff = await stack.startWeb('cut-off', { MYSQL_MEMBERS });
+    await primary.query('DELETE FROM property');
+    await waitFor('both to be up to date', async () =>
+      (await Promise.all([web, cutOff].map(({ url }) => ask(url, API_PATH)))).every(
+        ({ body, headers }) => body === '[]' && headers['x-freshness'] === undefined,
+      ),
+    );
+    const [, next, other] = members;
+    assert.ok(next && other);
+    // Partition the process from both replicas. The old primary does not learn of its successor.
+    for (const wire of wires.slice(1)) wire.cut();
+    await promote(next, [other], 2);
+    const acknowledged: { readonly id: number; readonly at: number }[] = [];
+    let marked = 0;
+    const end = performance.now() + 4000;
+    while (performance.now() < end) {
+      const made = await post('x');
+      assert.equal(made.status, 201);
+      acknowledged.push({ id: (made.json() as { id: number }).id, at: performance.now() });
+      const sentAt = performance.now();
+      const read = await ask(cutOff.url, `${API_PATH}?limit=100`);
+      const shown = new Set((read.json() as { id: number }[]).map(({ id }) => id));
+      const missed = acknowledged
+        .slice(0, 100)
+        .find(({ id, at }) => at < sentAt - ALLOWED_MS && !shown.has(id));
+      if (read.headers['x-freshness'] !== undefined) marked += 1;
+      else assert.equal(missed, undefined, `asked at ${sentAt}`);
+      await sleep(20);
+    }
+    assert.ok(marked > 0, 'nothing was tested: it never answered from the deposed primary');
+  },
+);

@@ -18,40 +18,48 @@ const remove = (path: string, headers: Ask['headers'] = {}): Promise<ApiResponse
 const pathOf = ({ headers }: ApiResponse): string => String(headers['location']);
 const executed = (): Promise<string> => value<string>(primary, 'SELECT @@global.gtid_executed');
 
-test('another body under the same key is 422; other blanks are no other body', LIMIT, async () => {
-  const headers = { 'idempotency-key': 'key-2' };
-  const first = await post('mine', headers);
-  const other = await post('theirs', headers);
-  assert.deepEqual([other.status, other.headers['set-cookie']], [422, undefined]);
-  assert.equal(await count('theirs'), 0);
-  const body = '{ "price": null,\n "address": "mine" }';
-  const blanks = await ask(webs[0].url, PATH, { method: 'POST', body, headers });
-  assert.deepEqual(sameResponse(blanks), sameResponse(first));
-});
+test(
+  'reusing a key with a different body gets 422, but formatting differences are ignored',
+  LIMIT,
+  async () => {
+    const headers = { 'idempotency-key': 'key-2' };
+    const first = await post('mine', headers);
+    const other = await post('theirs', headers);
+    assert.deepEqual([other.status, other.headers['set-cookie']], [422, undefined]);
+    assert.equal(await count('theirs'), 0);
+    const body = '{ "price": null,\n "address": "mine" }';
+    const blanks = await ask(webs[0].url, PATH, { method: 'POST', body, headers });
+    assert.deepEqual(sameResponse(blanks), sameResponse(first));
+  },
+);
 
-test('a write may be repeated across an update that adds an optional field', LIMIT, async () => {
+test('a write can be retried across a deployment that adds an optional field', LIMIT, async () => {
   await post('updated', { 'idempotency-key': 'key-3' });
-  // What the write asked for names no field that it left out.
-  const asked = '[[["address","updated"]],null]';
+  // The request fingerprint excludes the fields that the request omitted.
+  const fingerprint = '[[["address","updated"]],null]';
   const keys = 'SELECT COUNT(*) FROM idempotency_key WHERE body_hash = UNHEX(SHA2(?, 256))';
-  assert.equal(await value<number>(primary, keys, [asked]), 1);
+  assert.equal(await value<number>(primary, keys, [fingerprint]), 1);
 });
 
-test('key-theft: keys that differ in case, kind, method or path are different', LIMIT, async () => {
-  const id = 'ab'.repeat(16);
-  const answers = [
-    await post('theft', { 'idempotency-key': id }),
-    await post('theft', { 'idempotency-key': id.toUpperCase() }),
-    await post('theft', { 'x-request-id': id, ...WAITED }),
-    // From a client that went around nginx: not taken for nginx's, however often it comes.
-    await post('theft', { 'x-request-id': id }),
-    await post('theft', { 'x-request-id': id }),
-  ];
-  assert.deepEqual(statusesOf(answers), [201, 201, 201, 201, 201]);
-  assert.equal(new Set(answers.map(pathOf)).size, 5);
-  const [path = ''] = answers.map(pathOf);
-  assert.equal((await put(path, 'theft', { 'idempotency-key': id })).status, 200);
-});
+test(
+  'key-theft: keys that differ in case, source, method or path are distinct',
+  LIMIT,
+  async () => {
+    const id = 'ab'.repeat(16);
+    const results = [
+      await post('theft', { 'idempotency-key': id }),
+      await post('theft', { 'idempotency-key': id.toUpperCase() }),
+      await post('theft', { 'x-request-id': id, ...WAITED }),
+      // Without X-Waited, the request did not come through nginx, so its ID is not used as a key.
+      await post('theft', { 'x-request-id': id }),
+      await post('theft', { 'x-request-id': id }),
+    ];
+    assert.deepEqual(statusesOf(results), [201, 201, 201, 201, 201]);
+    assert.equal(new Set(results.map(pathOf)).size, 5);
+    const [path = ''] = results.map(pathOf);
+    assert.equal((await put(path, 'theft', { 'idempotency-key': id })).status, 200);
+  },
+);
 
 test('a key is 1 to 255 printable characters', LIMIT, async () => {
   assert.equal((await post('key', { 'idempotency-key': 'k'.repeat(255) })).status, 201);
@@ -60,25 +68,29 @@ test('a key is 1 to 255 printable characters', LIMIT, async () => {
   assert.equal(await count('bad key'), 0);
 });
 
-test("nginx's id names a request, and a client's own key goes before it", LIMIT, async () => {
-  const nginx = { 'x-request-id': 'cd'.repeat(16), ...WAITED };
-  const first = await post('named', nginx);
-  const again = await post('named', { ...nginx, 'x-waited': '1.234' }, webs[1]);
-  assert.deepEqual(sameResponse(again), sameResponse(first));
-  assert.equal(await count('named'), 1);
-  await post('named', { ...nginx, 'idempotency-key': 'own' });
-  assert.equal(await count('named'), 2);
-});
+test(
+  "nginx's request ID is the idempotency key, unless the client sends its own",
+  LIMIT,
+  async () => {
+    const nginx = { 'x-request-id': 'cd'.repeat(16), ...WAITED };
+    const first = await post('named', nginx);
+    const again = await post('named', { ...nginx, 'x-waited': '1.234' }, webs[1]);
+    assert.deepEqual(sameResponse(again), sameResponse(first));
+    assert.equal(await count('named'), 1);
+    await post('named', { ...nginx, 'idempotency-key': 'own' });
+    assert.equal(await count('named'), 2);
+  },
+);
 
-test('404, 412 and 204 are answered again, whatever has become of the row', LIMIT, async () => {
+test('replays 404, 412 and 204 responses even after the row has changed', LIMIT, async () => {
   const path = pathOf(await post('short-lived'));
   const stale = (): Promise<ApiResponse> =>
     put(path, 'new', { 'idempotency-key': 'stale', ...STALE });
   const replace = (): Promise<ApiResponse> => put(path, 'new', { 'idempotency-key': 'put' });
   const drop = (key: string): Promise<ApiResponse> => remove(path, { 'idempotency-key': key });
   const all = async (): Promise<readonly unknown[]> => {
-    const answers = [await stale(), await replace(), await drop('delete'), await drop('late')];
-    return answers.map(sameResponse);
+    const results = [await stale(), await replace(), await drop('delete'), await drop('late')];
+    return results.map(sameResponse);
   };
   const first = await all();
   assert.deepEqual(
@@ -91,24 +103,28 @@ test('404, 412 and 204 are answered again, whatever has become of the row', LIMI
   assert.equal(await count('back again'), 1);
 });
 
-test('no-op-acks, replay-acks: every answer rests on a commit of its own', LIMIT, async () => {
-  const key = { 'idempotency-key': 'commits' };
-  const path = pathOf(await post('unchanged', key));
-  const writes: readonly (readonly [string, () => Promise<ApiResponse>, number])[] = [
-    ['a replay', () => post('unchanged', key), 201],
-    ['another body', () => post('changed', key), 422],
-    ['a PUT that changes nothing', () => put(path, 'unchanged'), 200],
-    ['412', () => put(path, 'x', STALE), 412],
-    ['404', () => remove(NONE), 404],
-  ];
-  for (const [what, write, status] of writes) {
-    const before = await executed();
-    assert.equal((await write()).status, status, what);
-    assert.notEqual(await executed(), before, what);
-  }
-});
+test(
+  'no-op-acks, replay-acks: every write response is backed by its own commit',
+  LIMIT,
+  async () => {
+    const key = { 'idempotency-key': 'commits' };
+    const path = pathOf(await post('unchanged', key));
+    const writes: readonly (readonly [string, () => Promise<ApiResponse>, number])[] = [
+      ['a replay', () => post('unchanged', key), 201],
+      ['another body', () => post('changed', key), 422],
+      ['a PUT that changes nothing', () => put(path, 'unchanged'), 200],
+      ['412', () => put(path, 'x', STALE), 412],
+      ['404', () => remove(NONE), 404],
+    ];
+    for (const [what, write, status] of writes) {
+      const before = await executed();
+      assert.equal((await write()).status, status, what);
+      assert.notEqual(await executed(), before, what);
+    }
+  },
+);
 
-test('a deleted key is a new one', LIMIT, async () => {
+test('a purged idempotency key is treated as new', LIMIT, async () => {
   await post('twice', { 'idempotency-key': 'purged' });
   await primary.query('DELETE FROM idempotency_key');
   await post('twice', { 'idempotency-key': 'purged' });

@@ -6,17 +6,17 @@ import { resource } from '../../property/fields-and-order.ts';
 import { ask } from '../http.ts';
 import { webs } from '../shared-stack.ts';
 
-// The same cases every time; another seed has been tried many times over.
+// A fixed seed keeps the generated cases reproducible.
 fc.configureGlobal({ seed: 20_160_507 });
 
 const LIMIT = { timeout: 120_000 };
 const [web] = webs;
 
-/** Milliseconds until a request is ended that may not be whole: the server waits for its rest. */
+/** Delay before the client closes a possibly incomplete request, which the server would wait on. */
 const PATIENCE_MS = 150;
 const CLOSED = ['ECONNRESET', 'EPIPE'];
 
-/** Sends bytes as they are; gives all that came back until the connection was closed. */
+/** Sends raw bytes, and returns everything received until the connection closes. */
 const send = (sent: Buffer, isWhole: boolean): Promise<string> =>
   new Promise((resolve, reject) => {
     const socket = connect(web.port, '127.0.0.1');
@@ -54,7 +54,7 @@ function toBytes({ method, target, headers, body }: Raw): Buffer {
   return Buffer.concat([head, body]);
 }
 
-/** A length of its own may promise more than there is. */
+/** Whether the request is certainly complete. Fuzzed length headers may announce more data. */
 const isWhole = ({ headers, body }: Raw): boolean =>
   headers.every(
     ([name, value]) =>
@@ -62,8 +62,8 @@ const isWhole = ({ headers, body }: Raw): boolean =>
   );
 
 /**
- * Whatever comes in gets an answer below 500, problems in their form. Only a request that ended
- * before it was whole may get none.
+ * Asserts that the status is below 500, and that errors are problem documents. Only an incomplete
+ * request may get no response.
  */
 function assertSane(received: string, raw: Raw): void {
   const response = received.replace(/^HTTP\/1\.1 100 Continue\r\n\r\n/, '');
@@ -77,7 +77,7 @@ function assertSane(received: string, raw: Raw): void {
 
 const byte = fc.integer({ min: 0, max: 255 }).map((code) => String.fromCodePoint(code));
 const bytes = fc.string({ unit: byte, maxLength: 40 });
-/** Without line ends, so that it stays where it was put. */
+/** Random bytes without line breaks, so that they stay within one header or request line. */
 const oneLine = bytes.map((text) => text.replaceAll(/[\r\n]/g, ''));
 const encoded = fc.constantFrom(
   '%00',
@@ -248,13 +248,13 @@ const raw = fc
     return { ...rest, headers: [...given, ...added] };
   });
 
-test('no request is answered with 5xx or in another form', LIMIT, async () => {
+test('fuzzed requests never get a 5xx, and every error is a problem document', LIMIT, async () => {
   const check = async (one: Raw): Promise<void> =>
     assertSane(await send(toBytes(one), isWhole(one)), one);
   await fc.assert(fc.asyncProperty(raw, check), { numRuns: 1500 });
 });
 
-test('no bytes on a connection are answered with 5xx or end the process', LIMIT, async () => {
+test('random bytes on a connection never cause a 5xx or a crash', LIMIT, async () => {
   const part = fc.oneof(
     bytes,
     fc.constantFrom(

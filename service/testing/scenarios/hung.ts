@@ -12,12 +12,12 @@ async function askReplicas(sql: string): Promise<void> {
   for (const replica of stack.mysql.members.slice(1)) await replica.run(sql);
 }
 
-test('a hung first attempt that commits after all is replayed, not repeated', LIMIT, async () => {
+test('a hung attempt that eventually commits is replayed, not applied twice', LIMIT, async () => {
   const key = { 'idempotency-key': 'hung' };
   await onReplicas('freeze');
   const pending = post('hung at first', key);
   await untilCommitHangs(operator);
-  // Longer than a statement may take: the second attempt waits for the first one's key.
+  // Wait past the statement timeout, so that a second attempt blocks on the first attempt's key.
   await sleep(3500);
   await onReplicas('thaw');
   const response = await pending;
@@ -26,33 +26,41 @@ test('a hung first attempt that commits after all is replayed, not repeated', LI
   assert.equal(await count('hung at first'), 1);
 });
 
-test('a write whose outcome is unknown is 503, and the same key finds out', LIMIT, async () => {
-  const key = { 'idempotency-key': 'unknown' };
-  await askReplicas('STOP REPLICA IO_THREAD');
-  const unknown = await post('unknown', { ...key, ...almostOver() });
-  assert.deepEqual([unknown.status, unknown.headers['retry-after']], [503, '1']);
-  assert.equal(unknown.headers['content-type'], 'application/problem+json');
-  await askReplicas('START REPLICA IO_THREAD');
-  assert.equal((await post('unknown', key, webs[1])).status, 201);
-  assert.equal(await count('unknown'), 1);
-});
+test(
+  'a write with an unknown outcome gets 503, and a retry with the same key resolves it',
+  LIMIT,
+  async () => {
+    const key = { 'idempotency-key': 'unknown' };
+    await askReplicas('STOP REPLICA IO_THREAD');
+    const unknown = await post('unknown', { ...key, ...almostOver() });
+    assert.deepEqual([unknown.status, unknown.headers['retry-after']], [503, '1']);
+    assert.equal(unknown.headers['content-type'], 'application/problem+json');
+    await askReplicas('START REPLICA IO_THREAD');
+    assert.equal((await post('unknown', key, webs[1])).status, 201);
+    assert.equal(await count('unknown'), 1);
+  },
+);
 
-test('frozen-in-transaction: another process finishes what a frozen one began', LIMIT, async () => {
-  const [frozen, other] = webs;
-  const background = startLoad([frozen.url], { writers: 8, readers: 0 });
-  const send = (index: number, web = frozen): Promise<ApiResponse> => {
-    const headers = { 'x-request-id': String(index).padStart(32, '0'), 'x-waited': '0.000' };
-    return post(`taken over ${index}`, headers, web);
-  };
-  for (let index = 0; index < 12; index += 1) {
-    const first = send(index);
-    await sleep(index % 6);
-    await frozen.kill('SIGSTOP');
-    const second = await send(index, other);
-    await frozen.kill('SIGCONT');
-    assert.equal(second.status, 201);
-    assert.equal((await first).body, second.body);
-    assert.equal(await count(`taken over ${index}`), 1);
-  }
-  assert.deepEqual((await background()).failures, []);
-});
+test(
+  'frozen-in-transaction: another process completes a write that a frozen process began',
+  LIMIT,
+  async () => {
+    const [frozen, other] = webs;
+    const background = startLoad([frozen.url], { writers: 8, readers: 0 });
+    const send = (index: number, web = frozen): Promise<ApiResponse> => {
+      const headers = { 'x-request-id': String(index).padStart(32, '0'), 'x-waited': '0.000' };
+      return post(`taken over ${index}`, headers, web);
+    };
+    for (let index = 0; index < 12; index += 1) {
+      const first = send(index);
+      await sleep(index % 6);
+      await frozen.kill('SIGSTOP');
+      const second = await send(index, other);
+      await frozen.kill('SIGCONT');
+      assert.equal(second.status, 201);
+      assert.equal((await first).body, second.body);
+      assert.equal(await count(`taken over ${index}`), 1);
+    }
+    assert.deepEqual((await background()).failures, []);
+  },
+);

@@ -11,7 +11,7 @@ import { primary, stack, webs, create, metric } from '../shared-stack.ts';
 const LIMIT = { timeout: 60_000 };
 const [web] = webs;
 
-/** The address in the first response that does not say it may be stale, or its status. */
+/** Polls until a response is not marked as possibly stale, and returns its address or status. */
 async function shown(
   id: number,
   headers = { 'cache-control': 'no-cache' } as {},

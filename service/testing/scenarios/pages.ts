@@ -13,7 +13,7 @@ const ROWS = 20_000;
 
 const seed = (...args: readonly string[]) => startCli(['seed', ...args], stack.environment);
 
-/** As the pool would: times and decimals are text. */
+/** Queries the primary. Like the client's pool, it returns times and decimals as text. */
 const select: Select = async (sql, values) => {
   const [rows] = await primary.query<RowDataPacket[]>({ sql, dateStrings: true }, [...values]);
   return rows;
@@ -38,35 +38,43 @@ async function touchedBy(request: PageRequest): Promise<number> {
 const HALF = ['--rows', String(ROWS / 2), '--seed', '1'];
 const NONSENSE = [['--rows', '0'], ['--rows', 'many'], [], ['--rows', '1', '--colour', 'red']];
 
-test('the seed adds its properties through the primary, and refuses nonsense', LIMIT, async () => {
-  await primary.query('DELETE FROM property');
-  const stdout = await stdoutOf(seed(...HALF));
-  assert.match(stdout, /^1,000 of 10,000 rows\n(?:.*\n)*10,000 rows added in \d+\.\d s\n$/);
-  await stdoutOf(seed(...HALF));
-  assert.equal(await value(primary, 'SELECT COUNT(*) FROM property'), ROWS);
-  assert.equal(await value(primary, 'SELECT COUNT(DISTINCT link) FROM property'), ROWS / 2);
-  for (const args of NONSENSE) assert.equal((await seed(...args).ended).code, 2);
-});
+test(
+  'holdfast seed inserts rows through the primary, and rejects invalid options',
+  LIMIT,
+  async () => {
+    await primary.query('DELETE FROM property');
+    const stdout = await stdoutOf(seed(...HALF));
+    assert.match(stdout, /^1,000 of 10,000 rows\n(?:.*\n)*10,000 rows added in \d+\.\d s\n$/);
+    await stdoutOf(seed(...HALF));
+    assert.equal(await value(primary, 'SELECT COUNT(*) FROM property'), ROWS);
+    assert.equal(await value(primary, 'SELECT COUNT(DISTINCT link) FROM property'), ROWS / 2);
+    for (const args of NONSENSE) assert.equal((await seed(...args).ended).code, 2);
+  },
+);
 
-test('cursors walk the whole list, also where many have the same time or none', LIMIT, async () => {
-  await primary.query("UPDATE property SET sold_time = '2012-01-01' WHERE id % 4 = 0");
-  const all = await select('SELECT id FROM property ORDER BY sold_time, id', []);
-  const walked: number[] = [];
-  for (let request: PageRequest | undefined = { limit: 100, start: 0 }; request !== undefined;) {
-    const { body, headers }: MadePage = await page(request);
-    walked.push(...(JSON.parse(body) as readonly { readonly id: number }[]).map(({ id }) => id));
-    const query = /\?(.*)>/.exec(headers.link ?? '')?.[1];
-    request = query === undefined ? undefined : readListQuery(query, cursors);
-  }
-  assert.deepEqual(
-    walked,
-    all.map(({ id }) => id),
-  );
-});
+test(
+  'cursors page through the whole list, even with many equal or null sort keys',
+  LIMIT,
+  async () => {
+    await primary.query("UPDATE property SET sold_time = '2012-01-01' WHERE id % 4 = 0");
+    const all = await select('SELECT id FROM property ORDER BY sold_time, id', []);
+    const walked: number[] = [];
+    for (let request: PageRequest | undefined = { limit: 100, start: 0 }; request !== undefined;) {
+      const { body, headers }: MadePage = await page(request);
+      walked.push(...(JSON.parse(body) as readonly { readonly id: number }[]).map(({ id }) => id));
+      const query = /\?(.*)>/.exec(headers.link ?? '')?.[1];
+      request = query === undefined ? undefined : readListQuery(query, cursors);
+    }
+    assert.deepEqual(
+      walked,
+      all.map(({ id }) => id),
+    );
+  },
+);
 
-test('the thousandth page by cursor costs what the first one does', LIMIT, async () => {
+test('a deep cursor page reads about as many rows as the first page', LIMIT, async () => {
   const first = await touchedBy({ limit: 10, start: 0 });
-  // Without a time, in the crowd of one moment, and near the end.
+  // Pick cursors among the null times, among many equal times, and near the end.
   const places = await select(
     `SELECT sold_time, id FROM (
       SELECT sold_time, id, ROW_NUMBER() OVER (ORDER BY sold_time, id) AS place FROM property

@@ -19,7 +19,7 @@ import {
 } from '../shards.ts';
 import { SOURCE, type TestWeb, runService } from '../stack.ts';
 
-// A resource with `shard` in its definition, in a copy of the service.
+// Tests a resource with `shard` in its definition, using a modified copy of the service.
 
 const LIMIT = { timeout: 120_000 };
 const PATH = '/api/booking';
@@ -33,7 +33,7 @@ cpSync(join(source, 'property'), join(source, 'booking'), { recursive: true });
 const line = "export { routes as booking } from './booking/routes.ts';\n";
 writeFileSync(join(source, 'resources.ts'), line, { flag: 'a' });
 
-/** The next process that starts has `booking` on this shard. */
+/** Places `booking` on the given shard, for processes that start after this call. */
 function place(shard?: number): void {
   const definition = readFileSync(join(SOURCE, 'property/fields-and-order.ts'), 'utf8');
   const head = `name: 'booking',${shard === undefined ? '' : ` shard: ${shard},`}`;
@@ -84,7 +84,7 @@ test('a resource is on shard 0 by default, and can move while it is empty', LIMI
   const created = await ask(url, PATH, { method: 'POST', body: { address: 'default' } });
   assert.deepEqual(await onEachShard('SELECT COUNT(*) FROM booking'), [1, 0, 0]);
   await ask(url, String(created.headers.location), { method: 'DELETE' });
-  // This page stays in Redis, with a position of shard 0.
+  // This leaves a cached response in Redis with a replication position from shard 0.
   const headers = { 'cache-control': 'no-cache' };
   assert.deepEqual(addresses(await ask(url, PATH, { headers })), []);
 });

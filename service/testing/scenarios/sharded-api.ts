@@ -84,7 +84,7 @@ test('seeded requests give the same rows on three shards as on one', LIMIT, asyn
       await both(row, below(3) === 0 ? { method: 'DELETE' } : { method: 'PUT', body });
       await both(row, {});
     }
-    // The same few pages, so that they are cached when the next write comes.
+    // Reuse a few list pages, so that they are already cached when the next write arrives.
     const [start = 0, limit = 7] =
       [
         [0, 7],
@@ -102,30 +102,34 @@ test('seeded requests give the same rows on three shards as on one', LIMIT, asyn
   assert.deepEqual(used, new Set([0, 1, 2]));
 });
 
-test('a shard that is down delays no other, and no list omits its rows', LIMIT, async (t) => {
-  const [patient, web] = await Promise.all([
-    startWeb(t, 3, { READ_DEADLINE_MS: '60000' }),
-    startWeb(t, 3),
-  ]);
-  const rows = await byCursor(browser([patient.url]), 100);
-  const row = `${API_PATH}/${rows.find(({ id }) => shardOfId(id) === 1)?.id}`;
-  await third.freeze();
-  t.after(third.thaw);
-  let ended = 0;
-  // More than READS_AT_ONCE, for rows that no cache has.
-  const stuck = Array.from({ length: 130 }, (_, index) =>
-    ask(patient.url, `${API_PATH}/${idRange(2).last - index}`).finally(() => (ended += 1)),
-  );
-  assert.equal((await ask(web.url, `${API_PATH}?limit=99`)).status, 503);
-  const put = await ask(patient.url, row, { method: 'PUT', body: { address: 'up' } });
-  const got = await ask(patient.url, row);
-  assert.deepEqual([put.status, got.status, ended], [200, 200, 0]);
-  await third.thaw();
-  assert.deepEqual([...new Set((await Promise.all(stuck)).map(({ status }) => status))], [404]);
-});
+test(
+  'a shard that is down does not delay other shards, and lists fail rather than omit its rows',
+  LIMIT,
+  async (t) => {
+    const [patient, web] = await Promise.all([
+      startWeb(t, 3, { READ_DEADLINE_MS: '60000' }),
+      startWeb(t, 3),
+    ]);
+    const rows = await byCursor(browser([patient.url]), 100);
+    const row = `${API_PATH}/${rows.find(({ id }) => shardOfId(id) === 1)?.id}`;
+    await third.freeze();
+    t.after(third.thaw);
+    let ended = 0;
+    // Send more than READS_AT_ONCE reads to the frozen shard, all for uncached rows.
+    const stuck = Array.from({ length: 130 }, (_, index) =>
+      ask(patient.url, `${API_PATH}/${idRange(2).last - index}`).finally(() => (ended += 1)),
+    );
+    assert.equal((await ask(web.url, `${API_PATH}?limit=99`)).status, 503);
+    const put = await ask(patient.url, row, { method: 'PUT', body: { address: 'up' } });
+    const got = await ask(patient.url, row);
+    assert.deepEqual([put.status, got.status, ended], [200, 200, 0]);
+    await third.thaw();
+    assert.deepEqual([...new Set((await Promise.all(stuck)).map(({ status }) => status))], [404]);
+  },
+);
 
 test(
-  'a shard refuses foreign ids, and a restart restores its range after TRUNCATE',
+  'a shard refuses ids outside its range, and a restart restores the range after TRUNCATE',
   LIMIT,
   async () => {
     using sql = await sqlOn(second);
@@ -160,7 +164,7 @@ const seeding = (rows: number): string =>
   SELECT n, '2020-01-01' + INTERVAL n SECOND FROM numbers`;
 
 slowTest(
-  'a cursor page reads as many rows of 1,000,000 as of 100,000',
+  'a cursor page reads the same number of rows from a table of 1,000,000 as of 100,000',
   { timeout: 600_000 },
   async (t) => {
     const connections = await Promise.all(primaries.map(sqlOn));

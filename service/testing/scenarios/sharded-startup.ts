@@ -15,7 +15,7 @@ const LIMIT = { timeout: 120_000 };
 const until = (what: string, holds: () => Promise<boolean>) => waitFor(what, holds, 60_000);
 
 for (const [down, members, up] of [
-  // Its first member was killed in an earlier scenario.
+  // The first member of shard 0 was killed in an earlier scenario.
   [0, stack.mysql.members.slice(1), 1],
   [2, [third], 0],
 ] as const) {
@@ -43,14 +43,14 @@ for (const [down, members, up] of [
 }
 
 const [port = 0] = await freePorts(1);
-const nobody = `mysql-0=127.0.0.1:${port}/${port}`;
+const unreachable = `mysql-0=127.0.0.1:${port}/${port}`;
 
 const MISCONFIGURED = [
   ['lacks an announced shard', 2, {}, /knows 2 of 3 shards/],
   [
     'reaches no shard',
     3,
-    { MYSQL_MEMBERS: nobody, MYSQL_MEMBERS_1: nobody, MYSQL_MEMBERS_2: nobody },
+    { MYSQL_MEMBERS: unreachable, MYSQL_MEMBERS_1: unreachable, MYSQL_MEMBERS_2: unreachable },
     /has not read from any shard/,
   ],
   ['has a wrong password', 3, { MYSQL_SERVICE_PASSWORD_2: 'old' }, /Shard 2 refuses the password/],
@@ -67,7 +67,7 @@ suite('the startup probe fails', { concurrency: true }, () => {
   for (const [what, shards, variables, reason] of MISCONFIGURED)
     test(`in a process that ${what}`, LIMIT, async (t) => {
       const { url } = await startWeb(t, shards, variables);
-      // The first success would be permanent, so the reason could not follow it.
+      // A successful probe stays successful, so seeing the error proves that it never succeeded.
       await until('the reason', async () => reason.test((await ask(url, '/startupz')).body));
       assert.equal((await ask(url, '/startupz')).status, 503);
     });

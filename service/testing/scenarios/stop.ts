@@ -20,46 +20,54 @@ async function readiness({ url }: TestWeb, agent: Agent): Promise<readonly unkno
   return [status, headers.connection];
 }
 
-test('SIGTERM under load fails no request through nginx, and ends the process', LIMIT, async () => {
-  const stopped = await stack.startWeb('stopped');
-  const other = await stack.startWeb('other');
-  await canWrite(stopped);
-  const end = startLoad([await stack.startEdge([stopped, other])], { writers: 4, readers: 8 });
-  await sleep(500);
+test(
+  'on SIGTERM under load, the process exits and no request through nginx fails',
+  LIMIT,
+  async () => {
+    const stopped = await stack.startWeb('stopped');
+    const other = await stack.startWeb('other');
+    await canWrite(stopped);
+    const end = startLoad([await stack.startEdge([stopped, other])], { writers: 4, readers: 8 });
+    await sleep(500);
 
-  const kept = new Agent({ keepAlive: true, maxSockets: 1 });
-  assert.deepEqual(await readiness(stopped, kept), [200, 'keep-alive']);
-  const ended = stopped.kill('SIGTERM');
-  await sleep(100);
-  assert.deepEqual(await readiness(stopped, kept), [503, 'close']);
-  await ended;
-  assert.equal(await stopped.exitCode(), 0);
-  await sleep(300);
-  const { failures, acknowledged, reads } = await end();
-  assert.deepEqual(failures, []);
-  assert.ok(acknowledged.length > 0 && reads > 0);
-  kept.destroy();
-  await other.kill('SIGKILL');
-});
+    const kept = new Agent({ keepAlive: true, maxSockets: 1 });
+    assert.deepEqual(await readiness(stopped, kept), [200, 'keep-alive']);
+    const ended = stopped.kill('SIGTERM');
+    await sleep(100);
+    assert.deepEqual(await readiness(stopped, kept), [503, 'close']);
+    await ended;
+    assert.equal(await stopped.exitCode(), 0);
+    await sleep(300);
+    const { failures, acknowledged, reads } = await end();
+    assert.deepEqual(failures, []);
+    assert.ok(acknowledged.length > 0 && reads > 0);
+    kept.destroy();
+    await other.kill('SIGKILL');
+  },
+);
 
-test("a stopping process finishes its clients' writes, and hands back nginx's", LIMIT, async () => {
-  const web = await stack.startWeb('stopping');
-  await canWrite(web);
-  await operator.query('SET GLOBAL read_only = ON');
-  const own = post('held', {}, web);
-  const ofNginx = post('back', { 'x-request-id': 'ef'.repeat(16), 'x-waited': '0.100' }, web);
-  await sleep(300);
-  const ended = web.kill('SIGTERM');
-  const { status, headers } = await ofNginx;
-  assert.deepEqual([status, headers['x-accel-redirect']], [503, '@again']);
-  assert.equal(headers.connection, 'close');
-  await sleep(1000);
-  await operator.query('SET GLOBAL read_only = OFF');
-  assert.equal((await own).status, 201);
-  hangUp();
-  await ended;
-  assert.equal(await web.exitCode(), 0);
-});
+test(
+  'a stopping process completes direct writes, and hands proxied writes back to nginx',
+  LIMIT,
+  async () => {
+    const web = await stack.startWeb('stopping');
+    await canWrite(web);
+    await operator.query('SET GLOBAL read_only = ON');
+    const own = post('held', {}, web);
+    const ofNginx = post('back', { 'x-request-id': 'ef'.repeat(16), 'x-waited': '0.100' }, web);
+    await sleep(300);
+    const ended = web.kill('SIGTERM');
+    const { status, headers } = await ofNginx;
+    assert.deepEqual([status, headers['x-accel-redirect']], [503, '@again']);
+    assert.equal(headers.connection, 'close');
+    await sleep(1000);
+    await operator.query('SET GLOBAL read_only = OFF');
+    assert.equal((await own).status, 201);
+    hangUp();
+    await ended;
+    assert.equal(await web.exitCode(), 0);
+  },
+);
 
 const WRONG = [
   'PORT',
@@ -70,7 +78,7 @@ const WRONG = [
   'REDIS_SENTINELS',
 ];
 
-test('wrong settings are all reported, and so is a port that is taken', LIMIT, async () => {
+test('reports all invalid settings, and a port that is in use', LIMIT, async () => {
   const env = { PORT: '0', LOG_LEVEL: 'loud', COOKIE_SECRET: 'hunter2' };
   const { code, stdout, stderr } = (await runService(env).catch((error) => error)) as Ended;
   assert.equal(code, 78);
@@ -79,6 +87,6 @@ test('wrong settings are all reported, and so is a port that is taken', LIMIT, a
 
   const { port } = webs[0];
   const second = runService({ ...stack.environment, PORT: String(port) });
-  const said = `Listening on 127\\.0\\.0\\.1:${port} failed; free the port or set another one`;
-  await assert.rejects(second, { code: 1, stdout: new RegExp(said) });
+  const message = `Listening on 127\\.0\\.0\\.1:${port} failed; free the port or set another one`;
+  await assert.rejects(second, { code: 1, stdout: new RegExp(message) });
 });
