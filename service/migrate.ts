@@ -1,10 +1,10 @@
-import { createLog } from '../common/log.ts';
 /**
  * The migration program: applies pending migrations (migrations.ts), restores missing change feed
  * triggers (repair-triggers.ts), prepares the shard (shards/), and exits. It runs separately so
  * that the service has no password with DDL privileges, and an attacker in the service cannot drop
  * a table.
  */
+import { createLog } from '../common/log.ts';
 import { DATABASE, USERS } from '../common/names.ts';
 import { connect } from '../mysql-client/index.ts';
 import { WRONG_SETTINGS, orExit, readMigrationConfig } from './config.ts';
