@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { startCli } from '../harness/cli.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
 
-/** Processes whose command line names a directory; unknown where there is no /proc. */
+/** Returns the command lines that contain `directory`. Returns none on systems without /proc. */
 function processesIn(directory: string): readonly string[] {
   const pids = existsSync('/proc') ? readdirSync('/proc').filter((name) => /^\d+$/.test(name)) : [];
   return pids.flatMap((pid) => {
@@ -18,12 +18,12 @@ function processesIn(directory: string): readonly string[] {
 }
 
 test(
-  'Ctrl-C ends everything that was started, and shows what was measured until then',
+  'Ctrl-C stops all started processes, and prints the results of the completed cases',
   {
     timeout: 150_000,
   },
   async (t) => {
-    // What is left behind is seen there.
+    // A separate TMPDIR makes leftover files and processes easy to find.
     const temporary = temporaryDirectory('bench-test-');
     const { child, ended } = startCli(
       ['bench', 'page-cached', 'page-redis', '--pairs', '1', '--seconds', '1'],
@@ -40,7 +40,7 @@ test(
     const limit = 'static response cached by nginx: [\\d,]+ +([\\d.]+) ';
     const row = new RegExp(`^page-cached +${figures} +${limit}`, 'm');
     const [, rate = '', ratio] = row.exec(stdout) ?? [];
-    // A tenth of its target: nginx answers from its cache at all.
+    // Require only a tenth of the target ratio, enough to show that nginx serves from its cache.
     assert.ok(Number(rate.replace(',', '')) > 100 && Number(ratio) > 0.09, stdout);
     assert.doesNotMatch(stdout, /page-redis/);
     assert.deepEqual([processesIn(temporary), readdirSync(temporary)], [[], []]);

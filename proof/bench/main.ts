@@ -1,3 +1,13 @@
+/*
+ * `holdfast bench` runs benchmark cases on temporary servers, and compares the results with
+ * baselines. rounds.ts alternates the runs, and results.ts formats them.
+ *
+ * - cases/: the benchmark definitions
+ * - servers/: the test bed, and the stacks that cases share
+ * - load/: the load generators (wrk, sysbench and mysql2)
+ * - peers/: the systems to compare with, such as Group Replication and HAProxy
+ * - capacity/, large/: resource measurements, and helpers for large databases
+ */
 import { EXIT, UsageError } from '../../common/terminal/command.ts';
 import { reasonOf } from '../../common/terminal/reports.ts';
 import { chosen, inColumns, list, say, untilInterrupted } from '../command.ts';
@@ -62,7 +72,7 @@ export interface BenchOptions extends Pick<BenchContext, 'pairs' | 'seconds' | '
   readonly production?: boolean;
 }
 
-/** `holdfast bench`: measures the cases that are named, or lists all. */
+/** `holdfast bench`: runs the named cases, or lists all cases if none is named. */
 export async function bench(options: BenchOptions, names: readonly string[]): Promise<number> {
   const { baseline, production = false } = options;
   if (production && options.keep)
@@ -75,7 +85,10 @@ export async function bench(options: BenchOptions, names: readonly string[]): Pr
   const all = baseline === undefined ? CASES : besideBaseline(baseline);
   const suites = suitesOf(all);
   if (names.length === 0) {
-    list([...all, ...[...suites].map(([name, parts]) => ({ name, says: parts.join(', ') }))]);
+    list([
+      ...all,
+      ...[...suites].map(([name, caseNames]) => ({ name, says: caseNames.join(', ') })),
+    ]);
     return EXIT.ok;
   }
   const named = chosen(
@@ -95,9 +108,10 @@ export async function bench(options: BenchOptions, names: readonly string[]): Pr
         await testBed.end();
         testBed = await TestBed.create(signal, say, production);
       }
-      const tell = (text: string): void => say(`${index + 1} of ${cases.length}, ${name}: ${text}`);
+      const progress = (text: string): void =>
+        say(`${index + 1} of ${cases.length}, ${name}: ${text}`);
       results.push(
-        await run({ ...options, testBed, signal, say: tell }).then(
+        await run({ ...options, testBed, signal, say: progress }).then(
           (rows) => {
             const broken = testBed.invalidBecause;
             return broken === undefined ? { name, says, rows } : { name, says, rows: [], broken };
@@ -110,7 +124,7 @@ export async function bench(options: BenchOptions, names: readonly string[]): Pr
       );
     }
   } finally {
-    // Also after Ctrl-C: earlier cases are complete.
+    // Report the completed cases even after Ctrl-C.
     if (results.length > 0) report(results, options);
     await testBed.end();
     if (circumstances !== undefined) keep(results, circumstances, options);
@@ -118,7 +132,10 @@ export async function bench(options: BenchOptions, names: readonly string[]): Pr
   return results.some(({ broken }) => broken !== undefined) ? EXIT.failed : EXIT.ok;
 }
 
-/** Skips the cases of `all` or a suite that refuse `--production`. @throws UsageError for a named one */
+/**
+ * Filters out the cases that do not support `--production`.
+ * @throws UsageError if such a case was named explicitly, not through `all` or a suite
+ */
 function forProduction(cases: readonly Case[], names: readonly string[]): readonly Case[] {
   for (const { name, notInProduction } of cases) {
     if (notInProduction === undefined) continue;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { figure, rowOf, rowsOf } from './results.ts';
 
-test('a row has the median, the range, and the median ratio to its limit', () => {
+test('a result row has the median, the range, and the median ratio to the baseline', () => {
   const limit = { what: 'hello', values: [100, 100, 100], target: ['≥', 0.9] } as const;
   assert.deepEqual(rowOf('page', 'requests/s', [90, 80, 10], limit), {
     what: 'page',
@@ -15,7 +15,7 @@ test('a row has the median, the range, and the median ratio to its limit', () =>
   });
 });
 
-test('figures have three digits that count', () => {
+test('formats numbers with at least three significant digits', () => {
   assert.deepEqual([91_234.5, 512, 62.04, 1.234, 0].map(figure), [
     '91,235',
     '512',
@@ -25,7 +25,7 @@ test('figures have three digits that count', () => {
   ]);
 });
 
-test('the rows of a case say what was measured, and whether targets are met', () => {
+test('the table rows of a case show the measurements, and whether each target is met', () => {
   const limit = { what: 'hello', values: [100_000, 100_000], target: ['≥', 0.9] } as const;
   const rows = [
     { ...rowOf('page', 'requests/s', [90_000, 92_469], limit), p99Ms: 1.234 },
@@ -48,7 +48,7 @@ test('the rows of a case say what was measured, and whether targets are met', ()
   assert.deepEqual(rowsOf(broken), [['case', 'failed: no disk.']]);
 });
 
-test('shows both ratios, and never rounds a missed goal to a met one', () => {
+test('shows both ratios, and never rounds a ratio so that a missed target appears met', () => {
   const limit = { what: 'static', values: [10_000, 9000, 20_000], target: ['≥', 0.85] } as const;
   const rows = [rowOf('GET', 'requests/s', [8498, 9700, 12_000], limit)];
   assert.deepEqual(rowsOf({ name: 'case', rows })[0]?.slice(3), [

@@ -12,10 +12,10 @@ export type Unit =
   | 'per 1,000'
   | 'count';
 
-/** What a ratio must be, such as `['≥', 0.9]`. */
+/** The target for the ratio of a result to its baseline, such as `['≥', 0.9]`. */
 export type RatioGoal = readonly ['≥' | '≤', number];
 
-/** One figure, with its limit beside it if it has one. */
+/** One measured result, with its baseline if it has one. */
 export interface Row {
   readonly what: string;
   /** The median of all runs. */
@@ -24,28 +24,28 @@ export interface Row {
   /** The lowest and the highest of all runs. */
   readonly range: readonly [number, number];
   readonly p99Ms?: number;
-  /** CPU time of all server processes for each operation, and the proxy's part of it. */
+  /** CPU time of all server processes per operation. `proxyCpuUs` is the proxy's share. */
   readonly cpuUs?: number;
   readonly proxyCpuUs?: number;
   /** How long the replicas needed after a run to apply its backlog. */
   readonly catchUpMs?: number;
-  /** Requests that failed in all runs. */
+  /** The total number of failed requests over all runs. */
   readonly failed?: number;
   readonly beside?: { readonly what: string; readonly value: number };
-  /** The median of the ratios of the pairs. */
+  /** The median, over all rounds, of the ratio of the result to the baseline. */
   readonly ratio?: number;
   readonly target?: RatioGoal;
 }
 
-/** A limit that was measured alternately with a figure. */
-interface Limit {
+/** A baseline, measured in runs that alternate with those of the result. */
+interface Baseline {
   readonly what: string;
   readonly values: readonly number[];
   readonly target?: RatioGoal;
 }
 
-/** The row of a figure that was measured several times. */
-export function rowOf(what: string, unit: Unit, values: readonly number[], limit?: Limit): Row {
+/** Summarizes the values of several runs as a result row. */
+export function rowOf(what: string, unit: Unit, values: readonly number[], limit?: Baseline): Row {
   const row = {
     what,
     unit,
@@ -61,17 +61,17 @@ export function rowOf(what: string, unit: Unit, values: readonly number[], limit
   };
 }
 
-/** What came of one case. */
+/** The result of one benchmark case. */
 export interface CaseResult {
   readonly name: string;
-  /** What the case compares. */
+  /** The case's one-line description. */
   readonly says?: string;
   readonly rows: readonly Row[];
-  /** Why it could not be measured. */
+  /** The reason why the case could not be measured. */
   readonly broken?: string;
 }
 
-/** A number with three digits that count. */
+/** Formats a number with two decimals below 10, one below 100, and otherwise none. */
 export function figure(value: number): string {
   const digits = Math.abs(value) >= 100 ? 0 : Math.abs(value) >= 10 ? 1 : 2;
   return value.toLocaleString('en', {
@@ -80,7 +80,7 @@ export function figure(value: number): string {
   });
 }
 
-/** Over the cells of {@link rowsOf}, after that of the case. */
+/** The column headings for {@link rowsOf}, except for the first column, which is the case name. */
 export const HEADS = [
   'result',
   'baseline',
@@ -89,7 +89,7 @@ export const HEADS = [
   'target for the median ratio to the baseline',
 ];
 
-/** The rows of a case in a table. Its name stands at the first. */
+/** Formats a case as table rows. Only the first row shows the case name. */
 export function rowsOf({ name, rows, broken }: CaseResult): readonly (readonly string[])[] {
   if (broken !== undefined) return [[name, `failed: ${broken}`]];
   return rows.map((row, index) => [index === 0 ? name : '', ...cellsOf(row)]);
@@ -121,7 +121,10 @@ function cellsOf(row: Row): readonly string[] {
   return [measured, baseline, (value / beside.value).toFixed(2), ...pairedRatioCells(row)];
 }
 
-/** The ratio gets as many digits as it takes not to contradict the verdict: 0.8498 misses 0.85. */
+/**
+ * Formats the ratio with enough digits to agree with the verdict. For example, 0.8498 misses a
+ * target of 0.85, so it is not rounded to 0.85.
+ */
 function pairedRatioCells({ ratio = NaN, target }: Row): readonly [ratio: string, goal: string] {
   if (target === undefined) return [ratio.toFixed(2), ''];
   const [sign, goal] = target;

@@ -9,7 +9,7 @@ const result = (perSecond: number, failed = 0): LoadResult => ({
   failed,
 });
 
-test('each subject is warmed up, and then loaded once in each round', async () => {
+test('warms up each subject, then runs it once per round, in alternating order', async () => {
   const loads: string[] = [];
   const subject = (what: string) => {
     const run = (seconds: number) => Promise.resolve(result(loads.push(`${what} ${seconds}`)));
@@ -27,7 +27,7 @@ test('each subject is warmed up, and then loaded once in each round', async () =
   );
 });
 
-test('a row has the figures of all turns, and the ratio to the limit', () => {
+test('a result row summarizes all runs, and has the ratio to the baseline', () => {
   const limit = {
     what: 'hello',
     results: [result(100), result(100), result(100)],

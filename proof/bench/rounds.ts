@@ -5,44 +5,50 @@ import { wrk } from './load/wrk.ts';
 import { rowOf, type Row, type RatioGoal } from './results.ts';
 import type { TestBed } from './servers/test-bed.ts';
 
-/** What a case works with. */
+/** The test bed and the options that every benchmark case receives. */
 export interface BenchContext {
   readonly testBed: TestBed;
-  /** Loads of each subject that count. */
+  /** The number of measured runs per subject, excluding the warm-up. */
   readonly pairs: number;
-  /** Of each load. */
+  /** The duration of each run. */
   readonly seconds: number;
-  /** Of data, for the cases "backup" and "large-database". */
+  /** The database size, for cases such as `backup` and `large-database`. */
   readonly gigabytes: number;
   readonly signal: AbortSignal;
-  /** Tells the user what is being done. */
+  /** Prints a progress message. */
   readonly say: (text: string) => void;
 }
 
-/** Something whose cost is measured, and its limit. */
+/** A benchmark case: one measurement, usually compared with a baseline. */
 export interface Case {
   readonly name: string;
-  /** A name that runs several cases. No servers of other cases run beside them. */
+  /**
+   * The suite name, which selects several cases at once. Servers of cases outside the suite are
+   * stopped before it runs.
+   */
   readonly suite?: string;
-  /** Why it refuses `--production`. Any other case must get its stacks from `startStack`. */
+  /**
+   * The reason why the case does not support `--production`. A case that does support it must start
+   * its stacks with `startStack`.
+   */
   readonly notInProduction?: string;
-  /** What is compared with what. */
+  /** A one-line description of the measurement and its baseline. */
   readonly says: string;
   readonly run: (context: BenchContext) => Promise<readonly Row[]>;
 }
 
-/** Something that is loaded alternately with others. */
+/** One side of a comparison. The runs of a case's subjects alternate. */
 export interface Subject {
   readonly what: string;
   readonly run: (seconds: number, signal: AbortSignal) => Promise<LoadResult>;
-  /** Another subject warms up the same servers. */
+  /** Skips the warm-up, because another subject warms up the same servers. */
   readonly isWarm?: boolean;
 }
 
-/** Enough to keep two cores busy. */
+/** The default number of clients, enough to keep two cores busy. */
 const CLIENTS = 64;
 
-/** Sends HTTP requests to a server, as many as it answers. */
+/** Returns a subject that sends HTTP requests as fast as the server responds. */
 export const http = (
   { testBed, clients = CLIENTS }: Pick<BenchContext, 'testBed'> & { readonly clients?: number },
   what: string,
@@ -54,9 +60,9 @@ export const http = (
 });
 
 /**
- * The first load of each subject does not count. V8 needs so many seconds to compile the
- * service: after two seconds pages from MySQL came at 0.77 of their later rate. Who asks for loads
- * of a second or two wants a quick look.
+ * Returns the duration of the unmeasured warm-up run. V8 needs about 8 seconds to optimize the
+ * service: after 2 seconds, uncached reads reach only 77% of their final throughput. Very short
+ * runs are meant as a quick check, so they get a shorter warm-up.
  */
 const warmUpFor = (seconds: number): number => Math.min(8, 2 * seconds);
 
@@ -82,7 +88,7 @@ export async function inRounds<S extends { readonly what: string }, R>(
   return all.map(({ results }) => results);
 }
 
-/** Warms the subjects up, and loads them {@link inRounds}. */
+/** Warms up the subjects, then measures them with {@link inRounds}. */
 export async function alternate<const C extends readonly Subject[]>(
   subjects: C,
   { pairs, seconds, signal, say }: Omit<BenchContext, 'testBed' | 'gigabytes'>,
@@ -98,7 +104,7 @@ export async function alternate<const C extends readonly Subject[]>(
 const rates = (results: readonly LoadResult[]): readonly number[] =>
   results.map(({ perSecond }) => perSecond);
 
-/** One subject's figures, with another one as its limit. */
+/** Builds the result row of one subject, optionally with another subject as the baseline. */
 export function loadRow(
   what: string,
   results: readonly LoadResult[],

@@ -36,7 +36,7 @@ export async function outputOf(context: Context, { argv, ...options }: Launch): 
   return (await run(argv, { ...options, signal })).stdout.trim();
 }
 
-/** A serving application. Each worker has one request in flight at most. */
+/** An application that runs in `serve` mode. Each worker has at most one request in flight. */
 export class Application implements AsyncDisposable {
   readonly #child: Child;
   readonly #waiting = new Map<string, (response: readonly string[]) => void>();
@@ -60,7 +60,11 @@ export class Application implements AsyncDisposable {
     return this.#open.size > 0;
   }
 
-  /** @returns the row's ID. @throws Error with the framework's message, or for a wrong value */
+  /**
+   * Sends one request to the application.
+   * @returns the row's ID
+   * @throws Error if the framework reports an error, or if the row has the wrong value
+   */
   async request(worker: string, verb: Verb, argument: string | number): Promise<number> {
     const { promise, resolve } = Promise.withResolvers<readonly string[]>();
     const timer = setTimeout(resolve, REQUEST_MS, ['error', `No response in ${REQUEST_MS} ms`]);

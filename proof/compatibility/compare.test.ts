@@ -12,6 +12,6 @@ for (const [holdfast, stock, expected] of [
   [null, 'id', 'fails'],
   [null, null, 'fails on stock MySQL'],
 ] as const)
-  test(`${JSON.stringify([holdfast, stock])}: ${expected}`, async () => {
+  test(`classifies the holdfast and stock outputs ${JSON.stringify([holdfast, stock])} as "${expected}"`, async () => {
     assert.equal(await compare(outcome(holdfast), outcome(stock), () => {}), expected);
   });

@@ -29,7 +29,10 @@ export async function mirror({ root, port }: Stock, database: Database): Promise
   };
 }
 
-/** @param note gets the errors, or the first line that differs */
+/**
+ * Compares a client's output on holdfast with its output on stock MySQL.
+ * @param note receives any errors, or the first line that differs
+ */
 export async function compare(
   onHoldfast: Promise<string>,
   onStock: Promise<string>,

@@ -46,7 +46,10 @@ export class Installation {
     };
   }
 
-  /** Resolves when the stack is healthy again. @param ready is awaited just before the fault */
+  /**
+   * Injects a fault, and waits until the stack is healthy again.
+   * @param ready awaited just before the fault
+   */
   async inject(fault: FaultKind, ready: () => Promise<void>): Promise<void> {
     const stack = this.#stack;
     const { signal } = this.#context;

@@ -5,12 +5,12 @@ import { run } from '../../common/system/run.ts';
 
 const MAIN = [process.execPath, programPath('proof/compatibility/main.ts')];
 
-test('skips a row without its toolchain, and says what to install', async () => {
+test('skips a client whose toolchain is missing, and prints what to install', async () => {
   await assert.rejects(run([...MAIN, 'rails'], { env: { PATH: '/nonexistent' } }), {
     output: /is unchanged: every row was skipped.*rails: skipped.*apt install ruby-activerecord/s,
   });
 });
 
-test('lists the rows for an unknown one', async () => {
+test('lists the valid client names when given an unknown name', async () => {
   await assert.rejects(run([...MAIN, 'cobol']), { output: /choices are rails, laravel/ });
 });

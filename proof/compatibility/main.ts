@@ -1,3 +1,12 @@
+/*
+ * `npm run compatibility` runs frameworks and tools through the gateway, compares them with a stock
+ * MySQL server, injects faults, and generates docs/reference/compatibility.md.
+ *
+ * - rows/: how to install and run each client, which is one row of the page's table
+ * - applications/: a small application for each framework
+ * - trial.ts, installation.ts: one client's test run, and the stack with its faults
+ * - page.ts: the generated page
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Argument, Command, InvalidArgumentError } from 'commander';
@@ -65,7 +74,7 @@ async function run(trials: readonly Trial[]): Promise<void> {
   const groups = [...Map.groupBy(trials, ({ row }) => JSON.stringify(row.settings)).values()];
   await using servers = new AsyncDisposableStack();
   const stock = servers.adopt(await Stock.start(), (one) => one.stop());
-  // Otherwise pt-online-schema-change needs SUPER there to create its triggers.
+  // Without this, pt-online-schema-change needs SUPER on the stock server to create its triggers.
   await stock.root.query('SET GLOBAL log_bin_trust_function_creators = ON');
   for (const [index, group] of groups.entries()) {
     const logs = join(options.out, `stack-${index + 1}`);

@@ -15,7 +15,8 @@ import { buildJava } from './java.ts';
 const FRAMEWORKS = ['Spring', 'jOOQ'];
 const DRIVER_OPTIONS = {
   'default options': '',
-  // Connector/J then sends no COMMIT or ROLLBACK if the status flags show no transaction.
+  // With these options, Connector/J skips COMMIT and ROLLBACK if the server's status flags show no
+  // open transaction.
   'local transaction state': '&useLocalSessionState=true&useLocalTransactionState=true',
 };
 const ALL = 'ok: 12356';
@@ -24,7 +25,7 @@ const NOTHING = /^error (1213|1305): $/;
 
 interface Worker {
   readonly framework: string;
-  /** The index of the statement before which it waits for the fault. */
+  /** The index of the statement before which the worker waits for the fault. */
   readonly point: number;
 }
 
@@ -34,7 +35,7 @@ interface Target {
   readonly options: string;
 }
 
-/** @returns for each worker, its statements, and its outcome with the steps that it has committed */
+/** @returns each worker's statements and result. The result includes the committed steps. */
 async function runWorkers<T extends Worker>(
   { launch, port, options }: Target,
   workers: readonly T[],
@@ -70,7 +71,7 @@ async function runWorkers<T extends Worker>(
   });
 }
 
-/** Two workers for each statement that the frameworks send to a stock server. */
+/** Plans two workers for each statement that the frameworks send to a stock server. */
 async function planWorkers(stock: Target) {
   const controls = await runWorkers(
     stock,
@@ -91,7 +92,7 @@ async function planWorkers(stock: Target) {
 }
 
 test(
-  'nested transactions commit all, or nothing with an exception',
+  'nested transactions either commit completely, or throw and commit nothing',
   { timeout: 900_000 },
   async (t) => {
     const [missing] = await missingToolchains([JDK, MAVEN]);
@@ -107,7 +108,8 @@ test(
 
     for (const [title, options] of Object.entries(DRIVER_OPTIONS)) {
       const workers = await planWorkers({ launch, options, port: stock.port });
-      // These rows change what their workers have read, so the replays differ.
+      // These rows change a result that their workers have already read, so the gateway's replay of
+      // those transactions gets a different result.
       const visits = workers.flatMap(({ isVisited }, id) => (isVisited ? [`(${id})`] : []));
       for (const [name, inject] of Object.entries(faults))
         await t.test(`${title}: a ${name} before each of ${visits.length} statements`, async () => {

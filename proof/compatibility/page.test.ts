@@ -11,7 +11,7 @@ const PASSED: Result = {
   totals: { writes: 9, lost: 0, duplicated: 0 },
 };
 
-test('shows no count for a fault that the client did not run through', () => {
+test('shows a dash instead of an error count for a fault that the client was not tested with', () => {
   assert.equal(
     tableOf([PASSED]).split('\n')[2],
     '| Knex | yes | same | 0 | – | – | – | 0 / 0 of 9 | `--for knex` | 3.3.0 |',

@@ -4,7 +4,7 @@ import { hasPassed, type Result } from './trial.ts';
 
 export type FaultCounts = Readonly<Record<FaultKind, number>>;
 
-/** The page needs at least so many. */
+/** The minimum fault counts of a run that rewrites the compatibility page. */
 export const FULL_RUN: FaultCounts = { kill: 5, switchover: 5, reload: 1, 'password change': 1 };
 
 const NOT_RUN = '–';

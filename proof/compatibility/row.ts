@@ -8,11 +8,11 @@ export type FaultKind = (typeof FAULTS)[number];
 
 export type Context = Pick<Stage, 'note' | 'signal'>;
 
-/** A row's own empty database, behind the gateway or on a stock server. */
+/** An empty database for one client under test, behind the gateway or on a stock server. */
 export interface Database extends Context {
-  /** Nobody has logged in with it yet. */
+  /** A new account that has never logged in. */
   readonly account: Account;
-  /** What `holdfast database url` prints for the row's driver. */
+  /** The output of `holdfast database url` for the client's driver. */
   readonly url: string;
   /** Runs a statement as root on the primary, without the gateway. */
   readonly asRoot: (sql: string) => Promise<RowDataPacket[]>;
@@ -25,17 +25,17 @@ export interface Totals {
   /** Acknowledged writes. */
   readonly writes: number;
   readonly lost: number;
-  /** Includes rows that nobody has committed. */
+  /** Duplicated writes, including rows that were never committed. */
   readonly duplicated: number;
 }
 
-/** A client that runs through the faults. Disposing it ends its processes. */
+/** A client that keeps working while faults are injected. Disposing it ends its processes. */
 export interface Workload extends AsyncDisposable {
-  /** The messages so far. New ones count toward the latest fault. */
+  /** The error messages so far. New errors are attributed to the latest fault. */
   readonly errors: readonly string[];
-  /** Called before each fault. @returns false if the client sits this one out */
+  /** Called before each fault. @returns false if the client is not tested with this fault */
   readonly prepare?: (fault: FaultKind) => Promise<boolean>;
-  /** A fault waits until this is true of all workloads. */
+  /** A fault is injected only when all workloads that define this function return true. */
   readonly hasOpenTransaction?: () => boolean;
   /** Called after each fault. Resolves when the client has made progress since the call. */
   readonly settle: () => Promise<void>;
@@ -45,30 +45,33 @@ export interface Workload extends AsyncDisposable {
 
 /** An installed framework or tool. */
 export interface Client {
-  /** As the installed programs report it, with the driver's. */
+  /** The versions of the client and its driver, as reported by the installed programs. */
   readonly version: string;
   /** Runs first, on holdfast and on a stock server. @returns text that must be equal on both */
   readonly compare?: (database: Database) => Promise<string>;
-  /** Runs on holdfast only. */
+  /** Starts the workload that runs during the faults. Called only for holdfast. */
   readonly start?: (database: Database, holdfast: Holdfast) => Promise<Workload>;
 }
 
-/** A row of the compatibility page. */
+/** A client under test. Each one is a row in the table of the compatibility page. */
 export interface Row {
-  /** Selects it on the command line, and names its database and account: `[a-z_]+`. */
+  /** The client's name on the command line, and the name of its database and account: `[a-z_]+`. */
   readonly id: string;
   readonly title: string;
-  /** For `holdfast database url --for`. Default: the plain URL. */
+  /** The argument of `holdfast database url --for`. If omitted, the plain URL is used. */
   readonly driver?: string;
-  /** For `holdfast database create --also`. */
+  /** The argument of `holdfast database create --also`. */
   readonly also?: string;
-  /** What a user needs besides the printed URL, in Markdown. */
+  /** Any setup that a user needs besides the printed URL, in Markdown. */
   readonly needs?: string;
-  /** Each title says how to install it. */
+  /** The required toolchains. The title of each includes installation instructions. */
   readonly toolchains: readonly Toolchain[];
-  /** Variables for `holdfast start`. Rows with equal settings share a stack. */
+  /** Environment variables for `holdfast start`. Clients with equal settings share a stack. */
   readonly settings?: Readonly<Record<string, string>>;
-  /** Replaces the account of `holdfast database create`. The stock server gets its grants. */
+  /**
+   * Creates an account to use instead of the one from `holdfast database create`. Its grants are
+   * copied to the stock server.
+   */
   readonly account?: (owner: Account, holdfast: Holdfast) => Promise<Account>;
   readonly install: (context: Context) => Promise<Client>;
 }

@@ -20,7 +20,10 @@ export async function connect({
   return Object.assign(sql, { [Symbol.dispose]: () => sql.destroy() });
 }
 
-/** All table definitions as the account sees them, and the rows of `tags`, whose keys have changed. */
+/**
+ * Returns all table definitions as the account sees them, and the rows of `tags`, the table whose
+ * primary key the migrations change.
+ */
 export async function schemaOf(account: Account): Promise<string> {
   using sql = await connect(account);
   const select = async (text: string, table?: unknown): Promise<unknown[][]> =>

@@ -9,12 +9,12 @@ export interface Result {
   readonly row: Pick<Row, 'title' | 'driver' | 'needs'>;
   readonly version: string;
   comparison?: Comparison;
-  /** Has only the faults that the client ran through. */
+  /** Error counts by fault. A fault that the client was not tested with has no entry. */
   readonly errors: Partial<Record<FaultKind | 'start', number>>;
   totals?: Totals;
 }
 
-/** One row's part in a run. */
+/** Takes one client through a compatibility run, and collects its result. */
 export class Trial implements AsyncDisposable {
   readonly row: Row;
   readonly result: Result;
@@ -90,7 +90,7 @@ export class Trial implements AsyncDisposable {
   }
 }
 
-/** Runs all clients at once, through one fault after the other. */
+/** Runs all clients concurrently, and injects the faults one at a time. */
 export async function runFaults(
   { note, signal }: Context,
   installation: Installation,
@@ -101,7 +101,7 @@ export async function runFaults(
   for (const trial of trials) await running.use(trial).start(installation);
   const ready = async (): Promise<void> => {
     const wait = { what: 'Waiting for open transactions', timeoutMs: 60_000, everyMs: 5, signal };
-    // A client that has failed may never open one again.
+    // Do not wait for a failed client, which may never open another transaction.
     await until(wait, () => trials.every((one) => one.isReady || !hasPassed(one.result)) || null);
   };
   for (const [index, fault] of faults.entries()) {

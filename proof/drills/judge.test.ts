@@ -22,7 +22,7 @@ const SEEN: Observation = {
   differences: [],
 };
 
-test('a run within all limits has no complaint', () => {
+test('a run within all limits has no violations', () => {
   assert.deepEqual(judge(BOUNDS, SEEN), {
     figures: {
       requests: 4,
@@ -49,7 +49,7 @@ test('a run within all limits has no complaint', () => {
   });
 });
 
-test('everything beyond a limit is a complaint', () => {
+test('reports a violation for each limit that is exceeded', () => {
   const seen: Observation = {
     ...SEEN,
     requests: requestsOf(...WRITES.slice(0, 2), failed(100, 3200)),
@@ -74,7 +74,7 @@ test('everything beyond a limit is a complaint', () => {
   ]);
 });
 
-test('a run without an acknowledged write shows nothing', () => {
+test('a run without an acknowledged write is invalid', () => {
   const { complaints } = judge(
     { ...BOUNDS, longestWriteGapMs: null },
     { ...SEEN, requests: requestsOf() },
@@ -82,7 +82,7 @@ test('a run without an acknowledged write shows nothing', () => {
   assert.deepEqual(complaints, ['No write was acknowledged, so this run is invalid.']);
 });
 
-test('a drill allows no failures, those on the broken nginx, or any', () => {
+test('a drill can allow no failed requests, only those on the broken nginx, or all', () => {
   const broken = { fromMs: 500, untilMs: 500, ports: new Set([5001]) };
   const onBroken = failed(500, 510, connection(5001, 100));
   const elsewhere = failed(500, 510, connection(5002, 100));
@@ -102,7 +102,7 @@ test('a drill allows no failures, those on the broken nginx, or any', () => {
   ]);
 });
 
-test('a median over its limit is a complaint', () => {
+test('reports a violation when a median exceeds its limit', () => {
   const runs = [100, 250, 260, 270, 120].map((longestWriteGapMs) => {
     const verdict = judge(BOUNDS, SEEN);
     const figures = { ...verdict.figures, longestWriteGapMs };
@@ -115,7 +115,7 @@ test('a median over its limit is a complaint', () => {
   assert.deepEqual(judgeMedians({ ...BOUNDS, medianWriteGapMs: 250 }, runs), []);
 });
 
-test('slack multiplies every time, and allows no other failures', () => {
+test('slack multiplies every timing limit, and leaves the allowed failures unchanged', () => {
   assert.deepEqual(slackened({ ...BOUNDS, slowestRequestMs: null }, 2), {
     failures: 'none',
     longestWriteGapMs: 600,
@@ -125,7 +125,7 @@ test('slack multiplies every time, and allows no other failures', () => {
   });
 });
 
-test("the limit on locked rows is a timing limit, but the clients' own checks always apply", () => {
+test("relaxing the timing limits relaxes the lock wait limit, but not the clients' own checks", () => {
   const bounds = { ...BOUNDS, lockedMs: 10_000 };
   const findings = [{ evidence: [], complaints: ['Counter 1 is wrong.'] }];
   const seen = { ...SEEN, damage: { ...SEEN.damage, lockedMs: 12_000 }, findings };
@@ -137,7 +137,7 @@ test("the limit on locked rows is a timing limit, but the clients' own checks al
     assert.deepEqual(judge(relaxed, seen).complaints, ['Counter 1 is wrong.']);
 });
 
-test('more aborted transactions than the limit fail a drill', () => {
+test('a drill fails if more transactions are aborted than its limit allows', () => {
   const complaintsFor = (aborts: number) =>
     judge(
       { ...BOUNDS, aborts: 20 },

@@ -10,38 +10,38 @@ import {
 } from '../load/requests.ts';
 import type { Bounds, Damage, Findings } from './scenario.ts';
 
-/** Everything that was seen in one run of a drill. */
+/** All observations from one run of a drill. */
 export interface Observation {
   readonly requests: Requests;
   readonly damage: Damage;
-  /** What the history of all requests shows, and the file that has it. */
+  /** The history checker's verdict on all requests. `file` is the path of the history. */
   readonly history: HistoryVerdict;
   readonly file: string;
-  /** Time until the stack was healthy; null: it was not in time. */
+  /** The time until the stack was healthy again, or null if the wait timed out. */
   readonly healMs: number | null;
-  /** What was still missing then. */
+  /** The health problems that remained when the wait timed out. */
   readonly unhealthy: readonly string[];
   /** How members differ from the primary at the end. */
   readonly differences: readonly string[];
-  /** Of clients that have checks of their own. */
+  /** The results of any additional checks that the clients ran. */
   readonly findings?: readonly Findings[];
 }
 
 /** The verdict on one run. */
 export interface Verdict extends Counts {
   readonly figures: Figures;
-  /** Answers that were compared with the writes before them. */
+  /** The number of reads that were checked against the preceding writes. */
   readonly comparedReads: number;
   readonly healMs: number | null;
   /** See {@link Damage.outageMs}. */
   readonly outageMs?: number;
-  /** What was done and seen, one sentence each. */
+  /** The actions and observations, one sentence each. */
   readonly evidence: readonly string[];
-  /** What is wrong, one sentence each; none: the run has passed. */
+  /** The violations, one sentence each. Empty if the run passed. */
   readonly complaints: readonly string[];
 }
 
-/** Compares what was seen with what the drill allows. */
+/** Checks the observations of a run against the drill's limits. */
 export function judge(bounds: Bounds, seen: Observation): Verdict {
   const { requests, damage, history, healMs, findings = [] } = seen;
   const broken = bounds.failures === 'on the broken nginx' ? damage.broken : undefined;
@@ -93,10 +93,10 @@ export function judge(bounds: Bounds, seen: Observation): Verdict {
   };
 }
 
-const over = (what: string, ms: number, timeoutMs: number | null): readonly string[] =>
-  timeoutMs === null || ms <= timeoutMs
+const over = (what: string, ms: number, maxMs: number | null): readonly string[] =>
+  maxMs === null || ms <= maxMs
     ? []
-    : [`${what} was ${Math.round(ms)} ms; the limit is ${timeoutMs} ms.`];
+    : [`${what} was ${Math.round(ms)} ms; the limit is ${maxMs} ms.`];
 
 const failureIn = ({ worker, action, startedMs, endedMs, failure }: TimedRequest): string =>
   `A request failed after ${Math.round(endedMs - startedMs)} ms (${action} by ${worker}): ` +
@@ -116,7 +116,7 @@ const firstOf = (texts: readonly string[]): readonly string[] =>
 export const limitsMedian = ({ medianWriteGapMs, medianOutageMs }: Bounds): boolean =>
   medianWriteGapMs !== null || medianOutageMs !== undefined;
 
-/** Compares the medians of several runs with what the drill allows. */
+/** Checks the medians of several runs against the drill's limits. */
 export function judgeMedians(
   { medianWriteGapMs, medianOutageMs }: Bounds,
   verdicts: readonly Verdict[],
@@ -130,7 +130,7 @@ export function judgeMedians(
   ];
 }
 
-/** The same bounds for a slower machine: all times are multiplied. */
+/** Relaxes the bounds for a slower machine: multiplies the timing and abort limits by `slack`. */
 export function slackened(bounds: Bounds, slack: number): Bounds {
   const times = (ms: number | null): number | null => (ms === null ? null : ms * slack);
   return {

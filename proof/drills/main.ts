@@ -1,3 +1,15 @@
+/*
+ * `holdfast drill` and `holdfast chaos` inject faults into a stack under load, and check that it
+ * recovers in time without losing or duplicating writes. scenarios.ts lists the local drills,
+ * stages.ts provides their stacks, run.ts runs one drill, and judge.ts checks its results.
+ *
+ * - faults/, chaos/: the local faults, and random sequences of faults
+ * - stack/: temporary stacks, health checks, and simulated disks and clocks
+ * - kubernetes/: the drills for Kubernetes
+ * - gateway/, fleet/, sysbench/: drills with SQL clients
+ * - production/: the conditions of `--production`
+ * - alerts/, rewind/, shards/, upgrade/: tests of these features under load
+ */
 import { join } from 'node:path';
 import { Problem } from '../../common/errors/problem.ts';
 import { makeOutDir } from '../../common/system/directories.ts';
@@ -26,7 +38,7 @@ import { OwnStages, runningStages, type Common, type Stages } from './stages.ts'
 const localScenarios = ({ durability }: DrillOptions): readonly Scenario[] =>
   durability === 'received' ? RECEIVED_SCENARIOS : SCENARIOS;
 
-/** `holdfast drill`: runs the drills that are named, or lists all. */
+/** `holdfast drill`: runs the named drills, or lists all drills if none is named. */
 export async function drill(options: DrillOptions, names: readonly string[]): Promise<number> {
   if (options.durability !== undefined && (options.target !== 'local' || options.here === true))
     throw new UsageError('A running installation has its own mysql.durability: omit --durability.');
@@ -52,15 +64,18 @@ export async function drill(options: DrillOptions, names: readonly string[]): Pr
   return passed ? EXIT.ok : EXIT.failed;
 }
 
-/** What came of all drills. */
+/** The combined result of all drills. */
 interface Results {
   readonly passed: boolean;
   readonly outcomes: readonly Outcome[];
-  /** What is wrong beside the single runs, one sentence each. */
+  /** Violations that belong to no single run, such as an exceeded median. One sentence each. */
   readonly complaints: readonly string[];
 }
 
-/** Runs drills one after the other, and tells how each went. @throws UsageError */
+/**
+ * Runs drills in sequence, and prints the result of each.
+ * @throws UsageError for an unknown drill or an invalid option
+ */
 export async function runDrills(options: DrillOptions, names: readonly string[]): Promise<Results> {
   if (options.target === 'kubernetes') {
     const scenarios = chosen(names, CLUSTER_SCENARIOS, 'drill');
@@ -79,7 +94,7 @@ export async function runDrills(options: DrillOptions, names: readonly string[])
   );
 }
 
-/** Shows on a page of its own what goes on, as long as it lasts. Ctrl-C ends all of it. */
+/** Serves a live dashboard while `run` is in progress. Ctrl-C aborts the run and closes it. */
 async function withDashboard<T>(outDir: string, run: (common: Common) => Promise<T>): Promise<T> {
   makeOutDir(outDir, Problem);
   const recording = new Recording();
@@ -107,7 +122,7 @@ async function runAll<S extends Ground>(
       complaints.push(...checkMedians(scenario.name, bounds, outcomes.slice(before)));
     }
   } catch (error) {
-    // Whatever it was, also Ctrl-C: the drills before it are complete.
+    // After any error, including Ctrl-C, still report the drills that completed.
     if (outcomes.length === 0) throw error;
     complaints.push((error as Error).message);
   } finally {
@@ -116,7 +131,7 @@ async function runAll<S extends Ground>(
   return { passed: outcomes.every(isPassed) && complaints.length === 0, outcomes, complaints };
 }
 
-/** Fewer runs have no meaningful median. */
+/** The minimum number of runs for a meaningful median. */
 const RUNS_FOR_MEDIAN = 5;
 
 function checkMedians(name: string, bounds: Bounds, runs: readonly Outcome[]): readonly string[] {
@@ -151,10 +166,10 @@ export async function runOne<S extends Ground>(
   }
 }
 
-/** Long enough for a new copy of a member's data. On Kubernetes its pod may be new, too. */
+/** The recovery timeout. It allows for a re-seed and, on Kubernetes, a pod replacement. */
 const HEAL_MS = { local: 90_000, kubernetes: 240_000 } as const;
 
-/** `holdfast chaos`: one random fault after the other. */
+/** `holdfast chaos`: injects random faults, one at a time. */
 export async function chaos(options: ChaosOptions): Promise<number> {
   const { minutes, seed, out: outDir, target } = options;
   const plan = { minutes, seed, outDir, healMs: HEAL_MS[target] };
@@ -163,9 +178,9 @@ export async function chaos(options: ChaosOptions): Promise<number> {
     return await withDashboard(outDir, (common) => chaosOn(new OwnStages(common), local, options));
   }
   const cluster = clusterIn(options, process.env);
-  const there = { ...plan, kinds: CLUSTER_KINDS, load: CLUSTER_LOAD };
+  const clusterPlan = { ...plan, kinds: CLUSTER_KINDS, load: CLUSTER_LOAD };
   return await withDashboard(outDir, (common) =>
-    chaosOn(clusterStages(cluster, common), there, options),
+    chaosOn(clusterStages(cluster, common), clusterPlan, options),
   );
 }
 

@@ -14,7 +14,7 @@ import type { DrillOptions } from './options.ts';
 import { figuresOf } from './results.ts';
 import { OwnStack } from './stack/own.ts';
 
-/** The name under which startup time and idle resource usage are measured. */
+/** The argument of `holdfast measure` that selects startup time and idle resource usage. */
 const STACK = 'stack';
 const REST_MS = 30_000;
 
@@ -50,10 +50,10 @@ async function measureStack(): Promise<Omit<StackFigures, keyof Circumstances>> 
     group === null ? [] : [{ name, kind, pid: group }],
   );
   const supervisor = { name: 'supervisor', kind: 'supervisor', pid };
-  const parts = await measureFootprint([...groups, supervisor], REST_MS);
+  const footprints = await measureFootprint([...groups, supervisor], REST_MS);
   return {
     startSeconds: readySeconds ?? NaN,
-    mebibytes: parts.reduce((sum, { pssBytes }) => sum + pssBytes, 0) / 2 ** 20,
-    cpu: parts.reduce((sum, { cpu }) => sum + cpu, 0),
+    mebibytes: footprints.reduce((sum, { pssBytes }) => sum + pssBytes, 0) / 2 ** 20,
+    cpu: footprints.reduce((sum, { cpu }) => sum + cpu, 0),
   };
 }

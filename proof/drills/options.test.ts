@@ -30,7 +30,7 @@ test('drills run in the order in which they are named', () => {
   });
 });
 
-test('a cluster has addresses, and commands for its nodes from the environment', () => {
+test("parses the cluster's URLs from --url, and its node commands from the environment", () => {
   const urls = ['http://127.0.0.1:8000', 'http://127.0.0.1:8001'];
   assert.deepEqual(clusterIn(OPTIONS, {}), { namespace: 'holdfast', urls, commands: {} });
   const { commands } = clusterIn(OPTIONS, {
@@ -45,7 +45,7 @@ test('a cluster has addresses, and commands for its nodes from the environment',
   );
 });
 
-test('no name stands for two drills, and every drill that a document names is there', () => {
+test('drill names are unique, and every drill mentioned in the documentation exists', () => {
   const names = [SCENARIOS, CLUSTER_SCENARIOS].map((all) => new Set(all.map(({ name }) => name)));
   assert.deepEqual(
     names.map(({ size }) => size),
@@ -64,7 +64,7 @@ test('no name stands for two drills, and every drill that a document names is th
   );
 });
 
-test('a wrong command line has an exit code of its own', async () => {
+test('an invalid command line exits with code 2', async () => {
   assert.deepEqual(await runCli(['drill', 'nosuch']), {
     code: 2,
     stdout: '',

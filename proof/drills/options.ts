@@ -5,27 +5,27 @@ import { COMMANDS, type CommandName } from './kubernetes/commands.ts';
 
 /** Options of all commands that run drills. */
 interface SharedOptions extends Where {
-  /** All time limits are multiplied by it. */
+  /** A multiplier for all timing limits. */
   readonly slack: number;
   /** Directory for reports and histories. */
   readonly out: string;
   /** Writes the results to standard output as JSON, and all else to standard error. */
   readonly json?: boolean;
-  /** Addresses of the nginx on Kubernetes, in the order of the names of their nodes. */
+  /** The comma-separated nginx URLs on Kubernetes, ordered by node name. */
   readonly url: string;
 }
 
 export interface DrillOptions extends SharedOptions {
   readonly runs: number;
-  /** `received` has its own list of drills. */
+  /** The stack's `mysql.durability`. The mode `received` has its own list of drills. */
   readonly durability?: Durability;
-  /** The clients' pauses are multiplied by it. */
+  /** A multiplier for the clients' pauses, which reduces the load. */
   readonly slowdown?: number;
   /** The duration of the `cpu-shortage` drills. */
   readonly minutes?: number;
-  /** False: durations are reported, but not checked. */
+  /** If false, durations are reported but not checked. */
   readonly timeLimits?: boolean;
-  /** Uses the stack that runs already. */
+  /** Uses the running local stack instead of starting a temporary one. */
   readonly here?: boolean;
   /** Emulates production conditions on a temporary stack. */
   readonly production?: boolean;
@@ -37,9 +37,10 @@ export interface ChaosOptions extends SharedOptions {
 }
 
 /**
- * The stack on Kubernetes that is meant.
- * @param env has the commands that do to a node what kubectl cannot, such as HOLDFAST_NODE_KILL
- * @throws UsageError
+ * Builds the options for drills on a Kubernetes installation.
+ * @param env supplies the commands for faults that kubectl cannot inject, such as
+ * HOLDFAST_NODE_KILL
+ * @throws UsageError if `url` is invalid
  */
 export function clusterIn(
   { namespace, url }: Pick<SharedOptions, 'namespace' | 'url'>,

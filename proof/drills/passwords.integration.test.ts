@@ -35,7 +35,7 @@ async function install(t: TestContext, checkout?: string) {
     paths,
     record,
     holdfast: (...args: string[]) => runCli([...args, '--data', dataDir]),
-    /** Starts the command, and kills it when it has printed a text. */
+    /** Starts `holdfast passwords change`, and kills it once it has printed `text`. */
     requestUntil: async (text: string, main?: string) => {
       const { child, output } = startCli(['passwords', 'change', '--data', dataDir], {}, main);
       await waitFor(text, async () => output().includes(text), STEP_MS);
@@ -63,32 +63,36 @@ slowTest('a rotation finishes when the supervisor is killed at each step', OPTIO
     await waitFor(step, async () => (await completed()).includes(step), STEP_MS);
     process.kill(requireRunning(own.dataDir).supervisor.pid, 'SIGKILL');
     await own.end();
-    // The worst moment: the step has taken effect, and is not recorded.
+    // Simulate the worst case: the step has taken effect, but is missing from the checkpoint.
     const checkpoint = { completed: (await completed()).filter((one) => one !== step) };
     writeJson(paths.operation, { ...(await record()), checkpoint });
     started = own.start(t.signal);
-    // The next kill may precede the health check of this start.
+    // Ignore a failed start, because the next kill may come before its health check passes.
     started.catch(() => undefined);
   }
   await started;
   await finished();
 });
 
-slowTest('a rotation excludes other changes, but not a repair', OPTIONS, async (t) => {
-  const { stack, holdfast, requestUntil, finished } = await install(t);
-  await holdfast('pause');
-  await requestUntil('waiting: the operator is paused');
-  const shown = /The passwords operation is in progress \(waiting: the operator is paused\)/;
-  assert.match((await holdfast('reload')).stderr, shown);
-  assert.match((await holdfast('upgrade-mysql', '--yes')).stderr, shown);
-  assert.match((await holdfast('status')).stdout, shown);
-  await waitFor('a reload', async () => (await holdfast('reload')).code === 0, STEP_MS, 5000);
-  await underLoad(t, { stack }, async () => {
-    await holdfast('resume');
-    for (const step of ['adding', 'restarting', 'updating web-0']) await requestUntil(step);
-    await finished();
-  });
-});
+slowTest(
+  'a password rotation blocks other maintenance operations, but not a repair',
+  OPTIONS,
+  async (t) => {
+    const { stack, holdfast, requestUntil, finished } = await install(t);
+    await holdfast('pause');
+    await requestUntil('waiting: the operator is paused');
+    const shown = /The passwords operation is in progress \(waiting: the operator is paused\)/;
+    assert.match((await holdfast('reload')).stderr, shown);
+    assert.match((await holdfast('upgrade-mysql', '--yes')).stderr, shown);
+    assert.match((await holdfast('status')).stdout, shown);
+    await waitFor('a reload', async () => (await holdfast('reload')).code === 0, STEP_MS, 5000);
+    await underLoad(t, { stack }, async () => {
+      await holdfast('resume');
+      for (const step of ['adding', 'restarting', 'updating web-0']) await requestUntil(step);
+      await finished();
+    });
+  },
+);
 
 slowTest('finishes a rotation that 0.3.0 has left half done', requiring('033fbba'), async (t) => {
   const checkout = await checkOut('033fbba');

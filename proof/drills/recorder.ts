@@ -10,18 +10,18 @@ import type { Verdict } from './judge.ts';
 
 const TRAFFIC_EVERY_MS = 100;
 
-/** What a recorder looks at. */
+/** Describes the drill run that a {@link Recorder} records. */
 interface Scene {
   readonly platformFor: (edgeBroken: (fault: EdgeFault) => void) => Platform;
   /** The drill's clock, in milliseconds. */
   readonly now: () => number;
-  /** Said above the picture. */
+  /** The caption above the dashboard's diagram. */
   readonly title: string;
   /** How many clients write. */
   readonly writers: number;
 }
 
-/** Records one run of a drill, as the dashboard shows a stack. */
+/** Records one run of a drill as dashboard events. */
 export class Recorder {
   readonly #recording: Recording;
   readonly #writers: number;
@@ -29,14 +29,14 @@ export class Recorder {
   readonly #stack: WatchedStack;
   readonly #timer: NodeJS.Timeout;
 
-  /** Begins at once, and ends with {@link stop}. */
+  /** Starts recording immediately, until {@link stop} is called. */
   constructor(recording: Recording, { platformFor, now, title, writers }: Scene) {
     [this.#recording, this.#writers, this.#traffic] = [recording, writers, new Traffic(now)];
     const platform = platformFor((fault) => this.#traffic.edgeBroken(fault));
-    this.#stack = new WatchedStack({ ...platform, faults: [], hint: title }, (news) =>
-      recording.add(news),
+    this.#stack = new WatchedStack({ ...platform, faults: [], hint: title }, (event) =>
+      recording.add(event),
     );
-    for (const news of this.#stack.news()) recording.add(news);
+    for (const event of this.#stack.news()) recording.add(event);
     this.#stack.watch();
     this.#timer = setInterval(() => this.#tellTraffic(), TRAFFIC_EVERY_MS);
   }
@@ -44,25 +44,25 @@ export class Recorder {
   /** To be called when a request has ended. */
   readonly onEnd = (request: TimedRequest): void => this.#traffic.ended(request);
 
-  /** Counts the writes that are under way. */
+  /** Wraps `notes` to count the writes in flight. */
   notesFor(notes: Notes): Notes {
     return this.#traffic.notesFor(notes);
   }
 
-  /** May be called again. */
+  /** Stops recording. Safe to call more than once. */
   stop(): void {
     this.#stack.rest();
     clearInterval(this.#timer);
   }
 
-  /** The last that there is to tell: what came of it. */
+  /** Records the run's verdict as the final event. */
   end({ lost, duplicated: twice, wrongReads }: Verdict, comparedRows: number): void {
     this.#tellVerdict({ lost, twice, wrongReads, comparedAt: Date.now(), comparedRows });
   }
 
   #tellTraffic(): void {
-    const news = this.#traffic.news();
-    if (news !== undefined) this.#recording.add(news);
+    const event = this.#traffic.news();
+    if (event !== undefined) this.#recording.add(event);
     this.#tellVerdict(NOTHING_FOUND);
   }
 

@@ -38,7 +38,7 @@ const LOSING: Outcome = {
 };
 const BROKEN: Outcome = { kind: 'broken', drill: 'koa-kill', run: 1, reason: 'web-0 did not end.' };
 
-test('several drills are a table, with the median and the worst of all runs', () => {
+test('formats several drills as a table, with the median and the worst value of their runs', () => {
   const other: Outcome = { ...PASSED, drill: 'koa-kill', run: 2 };
   assert.equal(
     table([PASSED, LOSING, BROKEN, other]).replaceAll(/ {2,}/g, '|'),
@@ -49,7 +49,7 @@ koa-kill|5123|0|2|0|114 ms (114 ms)|1.18 s (1.18 s)|12 ms (12 ms)|4.32 s (4.32 s
   );
 });
 
-test('a single drill is a list', () => {
+test('formats a single drill as a list', () => {
   assert.equal(
     table([PASSED]),
     `
@@ -67,7 +67,7 @@ passed                  1 of 1
   );
 });
 
-test('details say what was done, what was seen and what was wrong', () => {
+test('the details of a run list its evidence and its violations', () => {
   assert.equal(
     details(LOSING),
     `mysql-primary-kill, run 2: FAILED
@@ -77,6 +77,6 @@ test('details say what was done, what was seen and what was wrong', () => {
   assert.equal(details(BROKEN), 'koa-kill, run 1: FAILED\n  FAIL: web-0 did not end.');
 });
 
-test('only a judged run without complaints has passed', () => {
+test('a run passes only if it has a verdict without violations', () => {
   assert.deepEqual([PASSED, LOSING, BROKEN].map(isPassed), [true, false, false]);
 });

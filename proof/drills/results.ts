@@ -3,7 +3,7 @@ import { median } from '../../common/values/median.ts';
 import { inColumns } from '../command.ts';
 import type { Verdict } from './judge.ts';
 
-/** What came of one run: a verdict, or the reason why the drill could not take place. */
+/** The outcome of one run: a verdict, or the reason why the drill could not be completed. */
 export type Outcome = { readonly drill: string; readonly run: number } & (
   | { readonly kind: 'judged'; readonly verdict: Verdict }
   | { readonly kind: 'broken'; readonly reason: string }
@@ -15,11 +15,11 @@ export const isPassed = (outcome: Outcome): boolean =>
 export const verdictsOf = (outcomes: readonly Outcome[]): readonly Verdict[] =>
   outcomes.flatMap((outcome) => (outcome.kind === 'judged' ? [outcome.verdict] : []));
 
-/** What is wrong in a run, one sentence each. */
+/** Returns a run's violations, one sentence each. */
 export const complaintsIn = (outcome: Outcome): readonly string[] =>
   outcome.kind === 'broken' ? [outcome.reason] : outcome.verdict.complaints;
 
-/** What was done in a run, what was seen, and what was wrong. */
+/** Formats a run's result, evidence and violations for the terminal. */
 export function details(outcome: Outcome): string {
   const head = `${outcome.drill}, run ${outcome.run}: ${isPassed(outcome) ? 'passed' : 'FAILED'}`;
   const evidence = outcome.kind === 'judged' ? outcome.verdict.evidence : [];
@@ -49,30 +49,30 @@ export function sumsOf(verdicts: readonly Verdict[]) {
 
 export type Sums = ReturnType<typeof sumsOf>;
 
-/** The median of several runs, and the worst. Milliseconds. */
+/** The median and the maximum of a duration over several runs, in milliseconds. */
 type Time = readonly [median: number, worst: number];
 
-/** What all runs of a drill came to. */
+/** The aggregated results of all runs of a drill. */
 export interface DrillFigures {
   readonly drill: string;
   readonly runs: number;
-  /** Of all runs. */
+  /** The total number of requests over all runs. */
   readonly requests: number;
   readonly failed: number;
   /** Failed requests on connections that the broken nginx held. */
   readonly failedOnVictim: number;
-  /** Acknowledged writes that were lost or done twice, and wrong answers. */
+  /** The number of consistency violations: lost or duplicated writes, and wrong reads. */
   readonly wrong: number;
   readonly writeGap: Time;
   readonly slowestWrite: Time;
   readonly slowestRead: Time;
-  /** Null: at least one run did not come to full health in time. */
+  /** The recovery time, or null if any run timed out before the stack was healthy. */
   readonly heal: Time | null;
-  /** Runs that kept all bounds of the drill. */
+  /** The number of runs that stayed within all of the drill's bounds. */
   readonly passed: number;
 }
 
-/** The figures of each drill. Drills that never took place have none. */
+/** Aggregates the outcomes by drill. Drills without a completed run are omitted. */
 export const figuresOf = (outcomes: readonly Outcome[]): readonly DrillFigures[] =>
   [...Map.groupBy(outcomes, ({ drill }) => drill)].flatMap(([drill, runs]) => {
     const verdicts = verdictsOf(runs);
@@ -107,7 +107,7 @@ export function timeText(value: Time | null, runs: number): string {
   return runs === 1 ? middle : `${middle} (${worst})`;
 }
 
-/** Over the cells of {@link cellsOf}. */
+/** The column headings for {@link cellsOf}. */
 export const HEADS = [
   'drill',
   'requests',
@@ -130,7 +130,7 @@ export const cellsOf = (one: DrillFigures): readonly string[] => [
   `${one.passed} of ${one.runs}`,
 ];
 
-/** The figures of all drills as a table. A single drill is a list. */
+/** Formats the results of all drills as a table, or those of a single drill as a list. */
 export function table(outcomes: readonly Outcome[]): string {
   const rows = figuresOf(outcomes).map(cellsOf);
   const [only, second] = rows;

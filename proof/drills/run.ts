@@ -15,42 +15,46 @@ import type { Calm, Damage, Ground, Scenario } from './scenario.ts';
 import { differences, FLEET_DATABASE, primaryOf, withSql } from './stack/table.ts';
 import { Unhealthy } from './stack/under-test.ts';
 
-/** The stack must be healthy before the fault; it may just have come out of another drill. */
+/**
+ * Timeout for the stack to be healthy before the fault. It may be recovering from another drill.
+ */
 const HEALTHY_BEFORE_MS = 60_000;
 const CALM: Calm = { beforeMs: 3000, afterMs: 5000 };
-/** After its limit the drill has failed. Does the stack heal at all? */
-const PATIENCE_MS = 30_000;
+/** Extra wait after the recovery limit is exceeded, to report whether the stack recovers at all. */
+const GRACE_MS = 30_000;
 /** Without a recovery limit, a stack that is still unhealthy after this time counts as stuck. */
 const STUCK_MS = 600_000;
-/** Replicas may first have to apply a long backlog. */
+/** Timeout for all members to have equal data. Replicas may have a long backlog to apply. */
 const EQUAL_MS = 90_000;
 const CLEAN_UP_MS = 60_000;
 
-/** A marker for the rows of a new run. Every address begins with it. */
+/**
+ * Returns a unique marker for a run. The `address` column of all its rows starts with the marker.
+ */
 export const newMarker = (): string => `holdfast drill ${Date.now().toString(36)}`;
 
-/** Which run this is, and the file that gets its history. */
-interface Which {
+/** Identifies a run, and the file to which its history is written. */
+interface RunIdentity {
   readonly run: number;
   readonly marker: string;
   readonly file: string;
 }
 
-interface Done {
+interface RunResult {
   readonly outcome: Outcome;
-  /** What the load has left in the table. */
+  /** The rows of this run that are in the table at the end. */
   readonly rows: readonly StoredProperty[];
 }
 
-/** Runs a drill once, and writes down what came of it. */
+/** Runs a drill once. An error, other than an interruption, is returned as a `broken` outcome. */
 export async function runOnce<S extends Ground>(
   scenario: Scenario<S>,
   stage: S,
-  { run, marker, file }: Which,
-): Promise<Done> {
+  { run, marker, file }: RunIdentity,
+): Promise<RunResult> {
   const which = { drill: scenario.name, run };
   try {
-    const [verdict, rows] = await carriedOut(scenario, stage, marker, file);
+    const [verdict, rows] = await execute(scenario, stage, marker, file);
     return { outcome: { kind: 'judged', ...which, verdict }, rows };
   } catch (error) {
     stage.signal.throwIfAborted();
@@ -59,11 +63,11 @@ export async function runOnce<S extends Ground>(
 }
 
 /**
- * Load, fault, healing, checks.
- * @param file gets the history of all requests
- * @throws Error when the stack is not healthy beforehand, or when the fault did not happen
+ * Starts the load, injects the fault, waits for recovery, and checks the results.
+ * @param file the path to which the history of all requests is written
+ * @throws Error if the stack is not healthy beforehand, or if the fault had no effect
  */
-async function carriedOut<S extends Ground>(
+async function execute<S extends Ground>(
   scenario: Scenario<S>,
   stage: S,
   marker: string,
@@ -128,12 +132,12 @@ export async function removeRowsOf(
   { stack, own, signal, note }: Ground,
   marker: string,
 ): Promise<void> {
-  // A stack that is about to be deleted may keep them.
+  // Skip the cleanup on a temporary stack that is about to be deleted.
   if (own !== null && signal.aborted) return;
-  // An interrupted drill removes its rows, too: its own signal would end this.
-  const limit = AbortSignal.timeout(CLEAN_UP_MS);
+  // Do not use the drill's abort signal: an interrupted drill must also remove its rows.
+  const timeout = AbortSignal.timeout(CLEAN_UP_MS);
   try {
-    await withSql(stack, await primaryOf(stack, limit), async (sql) =>
+    await withSql(stack, await primaryOf(stack, timeout), async (sql) =>
       removeRows(sql, await markedRows(sql, marker)),
     );
   } catch (error) {
@@ -155,21 +159,21 @@ export async function removeFleetOf({ stack, own, note }: Ground): Promise<void>
   );
 }
 
-type Struck = Pick<Observation, 'requests' | 'damage' | 'healMs' | 'unhealthy'>;
+type FaultResult = Pick<Observation, 'requests' | 'damage' | 'healMs' | 'unhealthy'>;
 
-/** Everything that happens under load. The load always ends here. */
+/** Injects the fault under load, and waits for recovery. Always stops the load, even on error. */
 async function strike<S extends Ground>(
   scenario: Scenario<S>,
   stage: S,
   load: Pick<Load, 'stop'>,
-): Promise<Struck> {
+): Promise<FaultResult> {
   const { signal, now } = stage;
   const { beforeMs, afterMs } = scenario.calm ?? CALM;
   try {
     await sleep(beforeMs, undefined, { signal });
     const damage = await scenario.fault(stage);
     const { healMs } = scenario.bounds;
-    const health = await healed(stage, damage, healMs === null ? STUCK_MS : healMs + PATIENCE_MS);
+    const health = await healed(stage, damage, healMs === null ? STUCK_MS : healMs + GRACE_MS);
     await sleep(Math.max(0, damage.lastMs + afterMs - now()), undefined, { signal });
     return { requests: await load.stop(), damage, ...health };
   } finally {
@@ -177,12 +181,12 @@ async function strike<S extends Ground>(
   }
 }
 
-/** A stack that does not become healthy is a verdict, not an error. */
+/** Waits for recovery. A timeout is returned for the verdict instead of being thrown. */
 async function healed(
   { stack, now, signal }: Ground,
   { lastMs }: Damage,
   timeoutMs: number,
-): Promise<Pick<Struck, 'healMs' | 'unhealthy'>> {
+): Promise<Pick<FaultResult, 'healMs' | 'unhealthy'>> {
   try {
     await stack.waitForHealth(timeoutMs, signal);
     return { healMs: now() - lastMs, unhealthy: [] };

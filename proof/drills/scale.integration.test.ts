@@ -22,7 +22,7 @@ import { primaryOf } from './stack/table.ts';
 import { OwnStages, type Needs } from './stages.ts';
 import { underLoad } from './testing/under-load.ts';
 
-// `holdfast scale` on one machine, under the load of a drill, whose history is checked.
+// Tests `holdfast scale` on a local stack under a drill's load, and checks the request history.
 
 const LIMIT = { timeout: 400_000 };
 const { signal } = new AbortController();
@@ -69,7 +69,7 @@ async function scale(...counts: string[]): Promise<string> {
   return output;
 }
 
-/** What each Sentinel knows, as `replicas/other Sentinels/quorum`. */
+/** Returns each Sentinel's view of the master, as `replicas/other Sentinels/quorum`. */
 const sentinelViews = async () =>
   Promise.all(
     (await processes('sentinel')).map(async ({ port }) => {
@@ -83,7 +83,7 @@ const untilServes = (index: number) =>
   waitFor(
     `web-${index} to get API requests`,
     async () => {
-      // Concurrent, since nginx chooses the process with the fewest connections.
+      // Send concurrent requests, because nginx chooses the process with the fewest connections.
       const url = `${stage.stack.urls[0]}/api/property/999999999`;
       await Promise.all(Array.from({ length: 4 }, async () => (await fetch(url)).text()));
       const port = portsFrom(stage.stack.basePort).webMetrics(index);
@@ -122,7 +122,7 @@ async function outcome(): Promise<string | undefined> {
   return (await record())?.outcome?.kind;
 }
 
-test('web and edge grow and shrink under load', LIMIT, async (t) => {
+test('the web and edge tiers scale up and down under load', LIMIT, async (t) => {
   await use();
   await underLoad(t, stage, async () => {
     const output = await scale('web=3', 'edge=3');
@@ -135,7 +135,7 @@ test('web and edge grow and shrink under load', LIMIT, async (t) => {
   });
 });
 
-test('the supervisor serves POST /scale of 0.3.0', LIMIT, async () => {
+test('the supervisor still accepts the POST /scale request of release 0.3.0', LIMIT, async () => {
   await use();
   const steps: string[] = [];
   const post = (counts: object) =>
@@ -157,7 +157,7 @@ test('a database is created although its command is killed', LIMIT, async () => 
 slowTest('a database is created although the supervisor is killed', LIMIT, async () => {
   await use();
   {
-    // Holds the step at its first DDL statement.
+    // The backup lock blocks the operation at its first DDL statement.
     await using root = await stage.stack.root(await primaryOf(stage.stack, signal));
     await root.query('LOCK INSTANCE FOR BACKUP');
     await killOnceRecorded('database', 'create', 'blog');
@@ -195,7 +195,7 @@ slowTest('scaling finishes although the supervisor is killed at each step', LIMI
   }
 });
 
-slowTest('a port in use is refused, and nothing changes', LIMIT, async () => {
+slowTest('scaling fails without changes when a required port is in use', LIMIT, async () => {
   await use();
   const before = await pids();
   const port = portsFrom(stage.stack.basePort).web(3);
@@ -207,57 +207,65 @@ slowTest('a port in use is refused, and nothing changes', LIMIT, async () => {
   assert.deepEqual(await pids(), before);
 });
 
-slowTest('Redis 3 → 5 → 2 and Sentinels 3 → 5 → 3, then the master is killed', LIMIT, async (t) => {
-  await use();
-  await underLoad(t, stage, async () => {
-    await scale('redis=5', 'sentinel=5');
-    assert.deepEqual(await sentinelViews(), Array(5).fill('4/4/3'));
-    const ports = portsFrom(stage.stack.basePort);
-    await redis(ports.redis(4), 'CONFIG SET replica-priority 1');
-    await waitFor(
-      'redis-4 to be the master',
-      async () => {
-        if ((await master()) === 'redis-4') return true;
-        await redis(ports.sentinel(0), 'SENTINEL FAILOVER holdfast').catch(() => undefined);
-        await sleep(4000);
-        return false;
-      },
-      90_000,
-    );
-    assert.match(await scale('redis=2', 'sentinel=3'), /handing the Redis master over/);
-    assert.deepEqual(await sentinelViews(), ['1/2/2', '1/2/2', '1/2/2']);
+slowTest(
+  'Redis still fails over after scaling its servers 3 → 5 → 2 and its Sentinels 3 → 5 → 3',
+  LIMIT,
+  async (t) => {
+    await use();
+    await underLoad(t, stage, async () => {
+      await scale('redis=5', 'sentinel=5');
+      assert.deepEqual(await sentinelViews(), Array(5).fill('4/4/3'));
+      const ports = portsFrom(stage.stack.basePort);
+      await redis(ports.redis(4), 'CONFIG SET replica-priority 1');
+      await waitFor(
+        'redis-4 to be the master',
+        async () => {
+          if ((await master()) === 'redis-4') return true;
+          await redis(ports.sentinel(0), 'SENTINEL FAILOVER holdfast').catch(() => undefined);
+          await sleep(4000);
+          return false;
+        },
+        90_000,
+      );
+      assert.match(await scale('redis=2', 'sentinel=3'), /handing the Redis master over/);
+      assert.deepEqual(await sentinelViews(), ['1/2/2', '1/2/2', '1/2/2']);
 
-    const name = await master();
-    assert.ok(name !== undefined);
-    // Again after each restart, which would otherwise come before the Sentinels notice.
-    await waitFor(
-      `a failover from ${name}`,
-      async () => {
-        const victim = await stage.stack.process(name);
-        if (victim !== null) signalProcess(victim.pid, 'SIGKILL');
-        return ((await master()) ?? name) !== name;
-      },
-      60_000,
-    );
-  });
-});
+      const name = await master();
+      assert.ok(name !== undefined);
+      // Kill the master repeatedly, because it restarts before the Sentinels notice a single kill.
+      await waitFor(
+        `a failover from ${name}`,
+        async () => {
+          const victim = await stage.stack.process(name);
+          if (victim !== null) signalProcess(victim.pid, 'SIGKILL');
+          return ((await master()) ?? name) !== name;
+        },
+        60_000,
+      );
+    });
+  },
+);
 
-slowTest('a second command repairs Sentinels that an interrupted one left', LIMIT, async () => {
-  await use();
-  await scale('redis=3', 'sentinel=3');
-  await redis(portsFrom(stage.stack.basePort).sentinel(1), 'SENTINEL SET holdfast quorum 3');
-  assert.match(await scale('sentinel=3'), /^sentinel-1: quorum 2 of 3$/m);
-  assert.deepEqual(await sentinelViews(), ['2/2/2', '2/2/2', '2/2/2']);
-});
+slowTest(
+  'repeating a scale command repairs a Sentinel quorum that an interrupted command left wrong',
+  LIMIT,
+  async () => {
+    await use();
+    await scale('redis=3', 'sentinel=3');
+    await redis(portsFrom(stage.stack.basePort).sentinel(1), 'SENTINEL SET holdfast quorum 3');
+    assert.match(await scale('sentinel=3'), /^sentinel-1: quorum 2 of 3$/m);
+    assert.deepEqual(await sentinelViews(), ['2/2/2', '2/2/2', '2/2/2']);
+  },
+);
 
-/** Twenty clients would not exhaust the default. */
+/** Lowers `max_connections`, because twenty clients would not exhaust the default. */
 async function useFewConnections(): Promise<void> {
   await use();
   await using sql = await stage.stack.sql(await primaryOf(stage.stack, signal));
   await sql.query('SET GLOBAL max_connections = 300');
 }
 
-slowTest('20 web processes leave MySQL connections to spare', LIMIT, async (t) => {
+slowTest("20 web processes do not exhaust the primary's max_connections", LIMIT, async (t) => {
   await useFewConnections();
   await underLoad(t, stage, async () => {
     await scale('web=20');
@@ -300,55 +308,63 @@ test('twenty saturated clients share the connections of the primary', LIMIT, asy
   }
 });
 
-slowTest('counts survive a restart, until their setting changes', LIMIT, async (t) => {
-  await use();
-  await scale('web=3', 'edge=3', 'redis=4', 'sentinel=5');
-  await holdfast('passwords', 'change');
-  await restart();
-  assert.equal(await countsNow(), 'web=3 edge=3 redis=4 sentinel=5');
-  assert.deepEqual(await sentinelViews(), Array(5).fill('3/4/3'));
-  assert.match(await holdfast('config'), /^web\.replicas +3 +holdfast scale$/m);
+slowTest(
+  'scaled replica counts survive a restart, and last until their setting changes',
+  LIMIT,
+  async (t) => {
+    await use();
+    await scale('web=3', 'edge=3', 'redis=4', 'sentinel=5');
+    await holdfast('passwords', 'change');
+    await restart();
+    assert.equal(await countsNow(), 'web=3 edge=3 redis=4 sentinel=5');
+    assert.deepEqual(await sentinelViews(), Array(5).fill('3/4/3'));
+    assert.match(await holdfast('config'), /^web\.replicas +3 +holdfast scale$/m);
 
-  const mysql = (await processes('mysql')).map(({ pid }) => pid);
-  await underLoad(t, stage, async () => {
-    await holdfast('reload', '--set', 'web.replicas=4');
-    assert.equal(await countsNow(), 'web=4 edge=3 redis=4 sentinel=5');
-    // The setting has its old value again, but the count of `holdfast scale` is forgotten.
-    await holdfast('reload', '--set', 'web.replicas=2');
-    assert.equal(await countsNow(), 'web=2 edge=3 redis=4 sentinel=5');
-  });
-  assert.deepEqual(
-    (await processes('mysql')).map(({ pid }) => pid),
-    mysql,
-  );
-});
+    const mysql = (await processes('mysql')).map(({ pid }) => pid);
+    await underLoad(t, stage, async () => {
+      await holdfast('reload', '--set', 'web.replicas=4');
+      assert.equal(await countsNow(), 'web=4 edge=3 redis=4 sentinel=5');
+      // Restoring the setting's old value does not bring back the count from `holdfast scale`.
+      await holdfast('reload', '--set', 'web.replicas=2');
+      assert.equal(await countsNow(), 'web=2 edge=3 redis=4 sentinel=5');
+    });
+    assert.deepEqual(
+      (await processes('mysql')).map(({ pid }) => pid),
+      mysql,
+    );
+  },
+);
 
 for (const cache of ['double', 'sharded'] as const)
-  slowTest(`the ${cache} cache scales to 5 servers and to 2, with links`, LIMIT, async (t) => {
-    await use({ cache, needs: 'links' });
-    await underLoad(t, stage, async () => {
-      await scale('redis=5', 'web=3');
-      const port = portsFrom(stage.stack.basePort).redis(4);
-      await waitFor(
-        'redis-4 to get responses',
-        async () => Number(await redis(port, 'DBSIZE')) > 0,
-        30_000,
-      );
-      for (const [from, to] of [
-        ['web-0', 'redis-4'],
-        ['nginx', 'web-2'],
-      ] as const) {
-        const [link] = stage.own?.links?.between(from, to) ?? [];
+  slowTest(
+    `the ${cache} cache scales to 5 servers and to 2 on a stack with proxied network links`,
+    LIMIT,
+    async (t) => {
+      await use({ cache, needs: 'links' });
+      await underLoad(t, stage, async () => {
+        await scale('redis=5', 'web=3');
+        const port = portsFrom(stage.stack.basePort).redis(4);
         await waitFor(
-          `${from} to use its link to ${to}`,
-          async () => (link?.connections ?? 0) > 0,
+          'redis-4 to get responses',
+          async () => Number(await redis(port, 'DBSIZE')) > 0,
           30_000,
         );
-      }
-      await scale('redis=2');
-      // Keys return to servers that still have their old responses.
-      await sleep(2000);
-    });
-    assert.equal(await countsNow(), 'web=3 edge=2 redis=2');
-    assert.match((await run('scale', 'sentinel=5')).stderr, /This stack has no Sentinels/);
-  });
+        for (const [from, to] of [
+          ['web-0', 'redis-4'],
+          ['nginx', 'web-2'],
+        ] as const) {
+          const [link] = stage.own?.links?.between(from, to) ?? [];
+          await waitFor(
+            `${from} to use its link to ${to}`,
+            async () => (link?.connections ?? 0) > 0,
+            30_000,
+          );
+        }
+        await scale('redis=2');
+        // Keep the load running while keys map back to servers that still hold stale responses.
+        await sleep(2000);
+      });
+      assert.equal(await countsNow(), 'web=3 edge=2 redis=2');
+      assert.match((await run('scale', 'sentinel=5')).stderr, /This stack has no Sentinels/);
+    },
+  );

@@ -9,16 +9,16 @@ import type { OwnStack, StackKind } from './stack/own.ts';
 import type { Stack } from './stack/stack.ts';
 import type { StackUnderTest } from './stack/under-test.ts';
 
-/** What a fault works with, on any platform. */
+/** The context that a fault runs in, on any platform. */
 export interface Ground {
   readonly stack: StackUnderTest;
-  /** Null: the drill did not start the stack. */
+  /** The temporary stack that the drill started, or null if it uses an existing installation. */
   readonly own: OwnStack | null;
   /** The drill's clock, in milliseconds. The load uses it, too. */
   readonly now: () => number;
-  /** Aborted when the drill is to end. A fault then mends what it broke. */
+  /** Aborted when the drill is interrupted. A fault must then undo its damage. */
   readonly signal: AbortSignal;
-  /** Gets what the dashboard shows of the drill. */
+  /** Collects the events that the dashboard shows. */
   readonly recording: Recording;
   /** Prints a line for the user. */
   readonly note: (text: string) => void;
@@ -28,19 +28,19 @@ export interface Ground {
   readonly slowdown?: number | undefined;
 }
 
-/** The same on this machine. */
+/** The context that a fault runs in on a local stack. */
 export interface Stage extends Ground {
   readonly stack: Stack;
 }
 
-/** What a fault did. Times are milliseconds on the drill's clock. */
+/** The record of an injected fault. Times are milliseconds on the drill's clock. */
 export interface Damage {
-  /** What was done and what was seen of it, one sentence each. */
+  /** The fault's actions and observed effects, one sentence each. */
   readonly evidence: readonly string[];
   readonly firstMs: number;
-  /** From then on the stack can heal. */
+  /** The time of the fault's last action, from which the recovery time is measured. */
   readonly lastMs: number;
-  /** Absent: no nginx was broken. */
+  /** The nginx outage that the fault caused, if any. */
   readonly broken?: EdgeFault;
   /** The longest time without a response on new connections, if the fault measured it. */
   readonly outageMs?: number;
@@ -49,46 +49,50 @@ export interface Damage {
 }
 
 /**
- * Breaks something, waits until that is seen, and mends what does not mend itself.
- * @throws Error when the fault did not happen: the drill then shows nothing
+ * Injects a fault, waits for its expected effect, and undoes whatever the stack cannot repair
+ * itself.
+ * @throws Error if the fault had no effect, which makes the run invalid
  */
 export type Fault<S extends Ground = Stage> = (stage: S) => Promise<Damage>;
 
 /** Which requests may fail: none, those on connections of the nginx that was broken, or any. */
 export type AllowedFailures = 'none' | 'on the broken nginx' | 'any';
 
-/** What a drill allows. Times are in milliseconds; null: no limit. */
+/** The limits that a drill must stay within. Times are in milliseconds, and null means no limit. */
 export interface Bounds {
   readonly failures: AllowedFailures;
   readonly longestWriteGapMs: number | null;
-  /** For the median of several runs. */
+  /** The limit for the median of the longest write gaps of several runs. */
   readonly medianWriteGapMs: number | null;
-  /** For the median of {@link Damage.outageMs} in several runs. */
+  /** The limit for the median of {@link Damage.outageMs} over several runs. */
   readonly medianOutageMs?: number;
-  /** For {@link Findings.aborts}. A timing limit, since the gateway aborts replays that take too long. */
+  /**
+   * The limit for {@link Findings.aborts}. It counts as a timing limit, because the gateway aborts
+   * replays that take too long.
+   */
   readonly aborts?: number;
-  /** For {@link Damage.lockedMs}. */
+  /** The limit for {@link Damage.lockedMs}. */
   readonly lockedMs?: number;
   readonly slowestRequestMs: number | null;
-  /** From {@link Damage.lastMs} until the stack is healthy. */
+  /** The limit for the recovery time, from {@link Damage.lastMs} until the stack is healthy. */
   readonly healMs: number | null;
 }
 
-/** How long the load runs without a fault, in milliseconds. */
+/** How long the load runs before and after the fault, in milliseconds. */
 export interface Calm {
   readonly beforeMs: number;
   readonly afterMs: number;
 }
 
-/** Where clients report their requests. */
+/** The callbacks through which clients report their requests. */
 export interface Reports {
   readonly write: (entry: Entry) => void;
   readonly onEnd: (request: TimedRequest) => void;
 }
 
-/** What was seen, and what is wrong, one sentence each. */
+/** The observations and violations from a check, one sentence each. */
 export interface Findings {
-  /** Transactions that got error 1213. */
+  /** The number of transactions that were aborted with error 1213. */
   readonly aborts?: number;
   readonly evidence: readonly string[];
   readonly complaints: readonly string[];
@@ -100,18 +104,18 @@ export interface Inspection extends Findings {
 
 /** Running clients that have tables of their own. */
 export interface Clients {
-  /** Waits for the requests in flight. May be called again. */
+  /** Stops the clients, and waits for their requests in flight. Safe to call more than once. */
   readonly stop: () => Promise<Requests>;
-  /** Reads their final rows, and describes each client's result. */
+  /** Reads the clients' final rows, and describes each client's result. */
   readonly inspect: () => Promise<Inspection>;
 }
 
-/** A drill. */
+/** The definition of a drill: its fault, load and limits. */
 export interface Scenario<S extends Ground = Stage> {
   readonly name: string;
-  /** What it breaks, for the list of drills. */
+  /** A one-line description, shown in the list of drills. */
   readonly says: string;
-  /** `all` leaves it out: it is very long, or needs more than a default stack. */
+  /** Excludes the drill from `all`, because it is very long or needs more than a default stack. */
   readonly onlyByName?: boolean;
   /** Runs before the load begins. */
   readonly prepare?: (stage: S) => Promise<void>;
@@ -123,21 +127,21 @@ export interface Scenario<S extends Ground = Stage> {
   /** Default: `synced`. */
   readonly durability?: Durability;
   readonly load: LoadOptions;
-  /** Adapts the load to the stack, before it begins. */
+  /** Adjusts the load to the stack's capacity before the load starts. */
   readonly fitLoad?: (stage: S, load: LoadOptions) => Promise<LoadOptions>;
   /** Starts the clients that replace the HTTP load. */
   readonly clients?: (stage: S, reports: Reports) => Promise<Clients>;
-  /** Those clients are a `Fleet`, so `--production` adds no other. */
+  /** True if `clients` starts a `Fleet`, in which case `--production` does not add another. */
   readonly hasFleet?: boolean;
   /** Default: three seconds before the fault, five after it. */
   readonly calm?: Calm;
 }
 
-/** Its name among the drills of both durability modes. */
+/** Returns a drill name that is unique across both durability modes. */
 export const titleOf = ({ name, durability }: Pick<Scenario, 'name' | 'durability'>): string =>
   durability === 'received' ? `received/${name}` : name;
 
-/** A drill as the lists have it: with what differs from all others there. */
+/** A drill definition that may omit the defaults, which {@link scenariosOf} fills in. */
 export type Written<S extends Ground = Stage> = Omit<Scenario<S>, 'bounds' | 'load' | 'needs'> &
   Partial<Pick<Scenario<S>, 'needs' | 'load'>> & { readonly bounds?: Partial<Bounds> };
 
@@ -161,7 +165,9 @@ export const NOTHING_FAILS: Bounds = {
   healMs: 30_000,
 };
 
-/** Keeps what must hold on a machine of any speed. The stack must still recover. */
+/**
+ * Removes all timing limits, for a machine of any speed. The stack must still recover eventually.
+ */
 export const withoutTimeLimits = ({ failures }: Pick<Bounds, 'failures'>): Bounds => ({
   ...NOTHING_FAILS,
   failures,

@@ -172,7 +172,7 @@ const MEMBERS: readonly Written[] = [
   {
     name: 'replica-lagging',
     says: 'the primary is killed while both replicas have a minute of replication lag',
-    // The wait ends when a replica has applied everything, or when the old primary is back.
+    // Writes resume when a replica has applied its backlog, or when the old primary is back.
     fault: replicasBehind(60_000),
     bounds: { longestWriteGapMs: 9500, healMs: 60_000 },
   },
@@ -269,7 +269,7 @@ const MACHINES: readonly Written[] = [
   {
     name: 'disk-full',
     says: 'the disk of the primary is full',
-    // MySQL looks for free space once a minute. Then it has a backlog to apply.
+    // Recovery is slow: MySQL checks for free space once a minute, and then has a backlog to apply.
     fault: diskFull(15_000),
     bounds: { longestWriteGapMs: 5000, healMs: 240_000 },
     needs: 'disks',
@@ -341,7 +341,7 @@ const OTHERS: readonly Written[] = [
     fault: tenFaults,
     needs: 'its own stack',
     load: { ...DRILL_LOAD, writers: 2, readers: 2, contenders: 1, writePauseMs: 200 },
-    // Commits queue behind the large transaction, also on the replicas.
+    // Requests may fail, because commits queue behind the large transaction, on the replicas too.
     bounds: { failures: 'any', healMs: 120_000 },
   },
   {
@@ -353,7 +353,7 @@ const OTHERS: readonly Written[] = [
   {
     name: 'two-faults',
     says: 'two random faults at random times',
-    // Two faults may leave too few members for a while.
+    // Requests may fail, because two faults can leave too few members for a while.
     fault: twoAtRandom(LOCAL_KINDS),
     bounds: { failures: 'any', healMs: 120_000 },
     needs: 'links',
@@ -391,7 +391,7 @@ const OTHERS: readonly Written[] = [
   },
 ];
 
-/** All drills on this machine, in the order of the list. */
+/** All local drills, in the order in which `holdfast drill` lists them. */
 export const SCENARIOS = scenariosOf(
   [
     ...PROCESSES,

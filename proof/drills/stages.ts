@@ -5,30 +5,36 @@ import type { Ground, Scenario, Stage } from './scenario.ts';
 import { OwnStack } from './stack/own.ts';
 import { Stack } from './stack/stack.ts';
 
-/** What every stage has. */
+/** The parts of a drill's context that do not depend on the stack. */
 export type Common = Pick<Ground, 'now' | 'signal' | 'note' | 'recording'>;
 
-/** What a stack is asked for. */
+/** A drill's requirements for its stack. */
 export type Needs = Pick<Scenario, 'name' | 'needs' | 'cache' | 'durability'>;
 
-/** Stacks for drills, one after the other. */
+/** Provides the stack for each drill in a sequence. */
 export interface Stages<S extends Ground = Stage> {
-  /** A stack for the next drill. @throws Problem when the drill cannot take place there */
+  /**
+   * Returns the context, including the stack, for the next drill.
+   * @throws Problem if the stack does not meet the drill's requirements
+   */
   readonly stageFor: (needs: Needs) => Promise<S>;
-  /** Tells how the last drill went. */
+  /** Reports whether the last drill passed. */
   readonly went: (how: 'well' | 'badly') => void;
-  /** Stops every stack that was started here. It must be called. */
+  /** Stops every stack that this object started. The caller must always call it. */
   readonly end: () => Promise<void>;
 }
 
-/** A drill would report the rows of all shards but shard 0 as lost, and leave them behind. */
+/**
+ * The error for a sharded installation. A drill reads only shard 0, so it would report the rows on
+ * other shards as lost, and would not clean them up.
+ */
 export const refusalOfShards = (count: number, remedy: string): Problem =>
   new Problem(
     `Drills verify one MySQL cluster, and this installation has ${count} shards. ${remedy}`,
     { code: 'OPERATION_REFUSED' },
   );
 
-/** The stack that runs already. It is left running. */
+/** Runs drills on the local stack that is already running, and leaves it running. */
 export const runningStages = (dataDir: string, common: Common): Stages => ({
   stageFor: async ({ name, needs, cache, durability }) => {
     if (needs !== 'any stack' || cache !== undefined || durability !== undefined) {
@@ -45,9 +51,8 @@ export const runningStages = (dataDir: string, common: Common): Stages => ({
 });
 
 /**
- * Stacks that are started for the drills. One stack serves for all drills that need the same.
- * After a drill that went badly the next one gets a new stack, and the data of the old one is
- * kept.
+ * Starts temporary stacks for drills. Consecutive drills with the same requirements share a stack.
+ * After a failed drill, the stack's data is kept and the next drill gets a new stack.
  */
 export class OwnStages implements Stages {
   readonly #common: Common;
@@ -77,7 +82,7 @@ export class OwnStages implements Stages {
       note(`  | ${line}`),
     );
     note(`Starting a stack in ${this.#own.dataDir} …`);
-    // Until it runs.
+    // Treat the stack as failed until it has started, so that a failed start keeps its logs.
     this.#isGood = false;
     this.#stage = { ...this.#common, own: this.#own, stack: await this.#own.start(signal) };
     if (this.#own.latency !== null) await applyConditions(this.#stage, this.#own.latency);

@@ -1,11 +1,11 @@
 import { until } from '../../common/async/wait.ts';
 
-/** Detects a hang. How long a step may take is up to the drill's bounds. */
+/** This timeout only detects hangs. The drill's bounds limit how long a step may take. */
 const TIMEOUT_MS = 120_000;
 
 /**
  * Polls for the effect of a fault.
- * @param poll returns it; null, false or a rejection means not yet
+ * @param poll returns the result. Null, false or a rejection means that polling continues.
  * @throws TimeoutError after two minutes
  */
 export const waitUntil = <T>(

@@ -21,7 +21,7 @@ const render = (args) =>
   withRates(`<!-- measured ${args} -->\n| old |\n<!-- /measured -->\n`, { rates });
 const tableOf = (args) => render(args).match(/^\| (?!---).*/gm);
 
-test('a matrix has a column for each case, and shows a missed target', () => {
+test('the matrix layout has a column for each case, and shows a missed target', () => {
   assert.deepEqual(tableOf('matrix reads kill'), [
     '|  | `reads` | `kill` |',
     '| gateway | 150/s (300; 100) |  |',
@@ -30,19 +30,19 @@ test('a matrix has a column for each case, and shows a missed target', () => {
   ]);
 });
 
-test('a list omits empty columns, and names its origin', () => {
+test('the list layout omits empty columns, and shows the options, commit and hardware', () => {
   assert.deepEqual(tableOf('list kill'), ['| result |', '| proxy: 500 ms |']);
   assert.match(render('list kill'), /`--pairs 1` at abc1234 on 2 cores/);
 });
 
-test('costs have a line for each workload', () => {
+test('the costs layout has a line for each workload', () => {
   assert.deepEqual(tableOf('costs api'), [
     '| request | web CPU | redis CPU |',
     '| GET | 1,200 | 0 |',
   ]);
 });
 
-test('a block keeps no figure that is not recorded', () => {
+test('renders no table for a case without results, and rejects an unknown layout', () => {
   assert.equal(tableOf('list other'), null);
   assert.throws(() => render('pie kill'), /Unknown layout "pie"/);
 });

@@ -6,7 +6,7 @@ type Table = readonly (readonly string[])[];
 
 const distinct = (texts: readonly string[]): readonly string[] => [...new Set(texts)];
 
-/** A line for each row. Columns that are always empty are omitted. */
+/** A table layout with one line per result. Columns that are always empty are omitted. */
 function list(cases: readonly MeasuredCase[]): Table {
   const lines = cases
     .flatMap((one) => rowsOf({ ...one, rows: one.rows.filter(isPublished) }))
@@ -23,7 +23,7 @@ function list(cases: readonly MeasuredCase[]): Table {
 
 const isPublished = ({ what }: Row): boolean => !what.endsWith('load average');
 
-/** A line for each subject and a column for each case, followed by the targets. */
+/** A table layout with a line per subject and a column per case, followed by the targets. */
 function matrix(cases: readonly MeasuredCase[]): Table {
   const rows = cases.flatMap((one) => one.rows);
   const lines = (titleOf: (row: Row) => string, cellOf: (row: Row) => string): Table =>
@@ -57,7 +57,7 @@ const targetCell = (row: Row): string =>
     .slice(-2)
     .join(', ');
 
-/** A line for each workload, from rows that are named "WORKLOAD, COST". */
+/** A table layout with one line per workload, built from results named "WORKLOAD, COST". */
 function costs(cases: readonly MeasuredCase[]): Table {
   const cells = cases
     .flatMap(({ rows }) => rows)

@@ -31,7 +31,7 @@ const KOA: MeasuredDrill = {
   passed: 3,
 };
 
-test('the tables stand between their marks, and replace what was there', () => {
+test('the generated tables replace the text between the marker comments', () => {
   const before = 'before\n<!-- measured -->\nold\n<!-- /measured -->\nafter\n';
   const lines = withTables(before, { stack: STACK, drills: [KOA] }).split('\n');
   assert.deepEqual(
@@ -55,7 +55,7 @@ test('the tables stand between their marks, and replace what was there', () => {
   );
 });
 
-test('a drill that is measured again has one row on each target', () => {
+test('measuring a drill again replaces its result, separately for each platform', () => {
   const again = [
     { ...KOA, commit: 'def5678' },
     { ...KOA, target: 'kubernetes' },
@@ -67,7 +67,7 @@ test('a drill that is measured again has one row on each target', () => {
   );
 });
 
-test('the README gets the newest figure for each promise that was measured', () => {
+test("updates the README's figure for each guarantee whose drill was measured", () => {
   const other = '| It heals. | `npx holdfast drill all-kill` | not yet |\n';
   const readme = `| No request fails. | \`npx holdfast drill koa-kill\` | not yet |\n${other}`;
   const expected = `| No request fails. | \`npx holdfast drill koa-kill\` | 0 of 12,000 requests failed |\n${other}`;

@@ -8,7 +8,7 @@ const originOf = ({ date, commit, load }: Circumstances): string => `${date}, ${
 const hardwareLine = (machine: string): string =>
   `Hardware: ${machine}, shared with the load generator.\n`;
 
-/** The baseline comes first. */
+/** Sorts drills by name, with the `no-fault` baseline first. */
 const sortKey = ({ drill }: DrillFigures): string => (drill === 'no-fault' ? '' : drill);
 
 /** Regenerates the tables of docs/reference/measurements.md. */
@@ -43,7 +43,7 @@ export function withTables(document: string, { stack, drills }: AllFigures): str
   return withBlocks(document, () => [...idle, ...tables].join('\n'));
 }
 
-/** What the README reports for a guarantee, by the drill that checks it. */
+/** Formats the README's figure for each guarantee, keyed by the drill that checks it. */
 const PROMISES: Readonly<Record<string, (figures: DrillFigures) => string>> = {
   'mysql-primary-kill': ({ wrong, runs, slowestWrite: [median, worst] }) =>
     `${wrong} lost or duplicated; maximum write latency ${durationText(median)}` +

@@ -13,6 +13,6 @@ export function withBlocks(document: string, render: (args: readonly string[]) =
   );
 }
 
-/** The first row has the headings. */
+/** Formats a Markdown table. The first row has the headings. */
 export const markdown = ([heads = [], ...rows]: readonly (readonly string[])[]): string =>
   [heads, heads.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |\n`).join('');

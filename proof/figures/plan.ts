@@ -19,7 +19,7 @@ const measure = (runs: number, ...names: string[]): Step => ({
   options: `--runs ${runs}`,
 });
 
-/** Every published figure. */
+/** The commands that produce every figure in the documentation. */
 export const STEPS: readonly Step[] = [
   bench('--pairs 5 --seconds 3', ...PEER_CASES.map(({ name }) => name)),
   bench('--pairs 5 --seconds 2', 'failover-steps'),

@@ -13,7 +13,7 @@ export const FIGURES = join(ROOT, 'docs/reference/measurements.json');
 
 /** When, on which commit and on which hardware something was measured. */
 export interface Circumstances {
-  /** Such as `2026-12-17`. */
+  /** The date in ISO format, such as `2026-12-17`. */
   readonly date: string;
   readonly commit: string;
   readonly machine: string;
@@ -24,7 +24,7 @@ export interface Circumstances {
 export type MeasuredDrill = DrillFigures & Circumstances & { readonly target: string };
 
 export interface MeasuredCase extends CaseResult, Circumstances {
-  /** Such as `--pairs 5 --seconds 3`. */
+  /** The benchmark's command-line options, such as `--pairs 5 --seconds 3`. */
   readonly options: string;
 }
 
@@ -71,7 +71,7 @@ export function circumstancesNow(): Circumstances {
         'Use npx holdfast drill --json, or npx holdfast bench without --keep.',
     );
   }
-  // Earlier measurements have changed the documentation.
+  // Ignore changes to the documentation, which earlier measurements may have rewritten.
   const changes = git('diff', '--name-only', 'HEAD', '--', ':!docs', ':!*.md');
   return {
     date: new Date().toISOString().slice(0, 10),

@@ -8,7 +8,7 @@ const base = temporaryDirectory('holdfast-tls-');
 /** The PEM files for the servers of a test. */
 export const tls = { ca: `${base}/ca.crt`, certificate: `${base}/tls.crt`, key: `${base}/tls.key` };
 
-/** Writes a new certificate for this host into those files. */
+/** Issues a new certificate for the host `name`, and writes it to the {@link tls} files. */
 export function renew(name: string): void {
   const { certificate, key } = makeCertificate(authority, { names: [name], days: 1 });
   writeFileSync(tls.ca, authority.certificate);

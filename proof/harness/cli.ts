@@ -11,14 +11,14 @@ import { reserveBlocks } from './ports.ts';
 
 const MAIN = programPath('cli/main.ts');
 
-/** How a command of the CLI ended. */
+/** The exit code and output of a finished CLI command. */
 export interface Ended {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** A command of the CLI that runs. */
+/** A running CLI command. */
 export interface RunningCli {
   readonly child: ChildProcess;
   /** Its standard output so far. */
@@ -26,7 +26,7 @@ export interface RunningCli {
   readonly ended: Promise<Ended>;
 }
 
-/** The settings as environment variables. No backups, even where `.env` asks for them. */
+/** Returns the ports as environment variables, and disables backups even if `.env` enables them. */
 export const asEnvironment = ({ httpPort, basePort }: Topology): Record<string, string> => ({
   PORT: String(httpPort),
   HOLDFAST_BASE_PORT: String(basePort),
@@ -34,9 +34,9 @@ export const asEnvironment = ({ httpPort, basePort }: Topology): Record<string, 
 });
 
 /**
- * Starts a command of the CLI, in a process group of its own.
+ * Starts a CLI command in its own process group.
  * @param env added to this process's environment
- * @param main the CLI of another checkout
+ * @param main the CLI's entry point; set it to run another checkout
  */
 export function startCli(
   args: readonly string[],
@@ -55,7 +55,7 @@ export function startCli(
   return { child, output: () => texts.stdout, ended };
 }
 
-/** Runs a command of the CLI to its end. */
+/** Runs a CLI command to completion. */
 export const runCli = (
   args: readonly string[],
   env: Readonly<Record<string, string>> = {},
@@ -68,7 +68,7 @@ export async function stdoutOf({ child, ended }: RunningCli): Promise<string> {
   return stdout;
 }
 
-/** Settings with free ports for so many shards. */
+/** Returns a local configuration with enough free ports for `maxShards` shards. */
 export async function freeConfig(maxShards = 1): Promise<LocalConfig> {
   const basePort = await reserveBlocks(maxShards === 1 ? 1 : maxShards + 1);
   return loadLocalConfig({

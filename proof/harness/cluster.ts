@@ -15,27 +15,27 @@ import { temporaryDirectory } from './directory.ts';
 import { startMembers, testPrograms, type TestMember } from './servers.ts';
 
 /**
- * Members with something that starts each again when it ends, as the supervisor
- * does, and operators on demand.
+ * MySQL members that restart automatically when they exit, as under the supervisor. Tests start
+ * operators as needed.
  */
 export interface TestCluster {
   readonly members: readonly TestMember[];
   readonly passwords: Passwords;
   readonly mark: string;
-  /** An operator in this process. */
+  /** Starts an operator in this process. */
   readonly operate: (name?: string) => Operator;
-  /** What the platform tells of members from now on; the rest hear of nothing. */
+  /** The notices that the platform reports to operators, by member name. Default: no notice. */
   readonly notices: Map<string, MemberNotice>;
   readonly member: (name: string) => TestMember;
   /** Aborted when the cluster is stopped. */
   readonly over: AbortSignal;
-  /** Members named here stay down once they end. */
+  /** Members in this set are not restarted when they exit. */
   readonly down: Set<string>;
-  /** Ends everything; safe to call twice. */
+  /** Stops all operators and members. Safe to call more than once. */
   readonly stop: () => Promise<void>;
 }
 
-/** Starts closed, empty members, which are started again whenever they end. */
+/** Starts empty members that do not accept clients yet, and restarts them whenever they exit. */
 export async function startCluster(
   count = 3,
   settings: Partial<MemberSettings> = {},
@@ -87,7 +87,9 @@ async function keepUp(member: TestMember, down: Set<string>, over: AbortSignal):
   }
 }
 
-/** Name of the open primary as an operator sees it; undefined when there is none. */
+/**
+ * Returns the name of the serving primary as the operator sees it, or undefined if there is none.
+ */
 export const primaryOf = ({ loop }: Operator): string | undefined =>
   servingPrimary(loop.observe().members)?.name;
 
@@ -98,17 +100,17 @@ export const primaryOf = ({ loop }: Operator): string | undefined =>
 export const epochOf = ({ loop }: Operator): number | undefined =>
   highestRow(loop.observe().members)?.epoch;
 
-/** All that has happened to an operator, line by line. */
+/** Returns the operator's event log, one event per line. */
 export const textsOf = ({ context }: Operator): string =>
   context.journal.events.map(({ text }) => text).join('\n');
 
-/** For the message of a failed test. */
+/** Formats the operator's last decision and recent events for a test's failure message. */
 export function stateOf({ loop, context }: Operator): string {
   const events = context.journal.events.slice(-25).map(({ at, text }) => `${at} ${text}`);
   return [JSON.stringify(loop.decided), ...events].join('\n');
 }
 
-/** Waits until another member than the old one is the primary. @returns its name */
+/** Waits until a member other than `old` is the primary. @returns its name */
 export async function anotherPrimary(operator: Operator, old: string): Promise<string> {
   const why = (): string => stateOf(operator);
   const isThere = (): boolean => ![undefined, old].includes(primaryOf(operator));
@@ -116,13 +118,13 @@ export async function anotherPrimary(operator: Operator, old: string): Promise<s
   return primaryOf(operator) ?? '';
 }
 
-/** Kills a member, and keeps it down until {@link TestCluster.down} names it no more. */
+/** Kills a member, and keeps it down until it is removed from {@link TestCluster.down}. */
 export async function takeDown({ down }: TestCluster, member: TestMember): Promise<void> {
   down.add(member.name);
   await member.kill('SIGKILL');
 }
 
-/** Waits until the operator finds all well: one primary, all others following it. */
+/** Waits until the operator sees a healthy cluster: one primary, with all others replicating. */
 export async function waitUntilHealthy(operator: Operator, deadlineMs = 40_000): Promise<string> {
   await operator.context.watch.refresh();
   await eventually(
@@ -137,15 +139,15 @@ export async function waitUntilHealthy(operator: Operator, deadlineMs = 40_000):
   return primaryOf(operator) ?? '';
 }
 
-/** How long to wait, and what to say when it was in vain. */
+/** The timeout of {@link eventually}, and a function that adds details to its error message. */
 export interface Patience {
   readonly deadlineMs?: number;
   readonly why?: () => string;
 }
 
 /**
- * Waits until something holds.
- * @throws Error with what was waited for and what `why` says, after the deadline
+ * Polls until a condition holds.
+ * @throws Error on timeout, with `what` and the result of `why` in its message
  */
 export async function eventually(
   what: string,
@@ -159,16 +161,16 @@ export async function eventually(
   }
 }
 
-/** Leaves it its newest binlog only, as after the days for which they are kept. */
+/** Purges all but a member's newest binary logs, as if their retention period had passed. */
 export async function purgeBinlogs(member: TestMember): Promise<void> {
   await member.run('FLUSH BINARY LOGS');
   const binlogs = readdirSync(member.dataDir)
     .filter((name) => /^binlog\.\d+$/.test(name))
     .sort();
-  // mysqld goes by the time of the last change, and looks when it begins a new one.
+  // Backdate the files: mysqld expires logs by modification time, whenever it rotates the log.
   const expired = binlogs.slice(0, -1).map((name) => join(member.dataDir, name));
   for (const path of expired) utimesSync(path, 0, 0);
-  // It keeps a file that a dump thread has not left yet.
+  // Retry, because mysqld does not purge a file that a dump thread is still reading.
   await eventually(`${member.name} to purge its binary logs`, async () => {
     await member.run('FLUSH BINARY LOGS');
     return !expired.some((path) => existsSync(path));

@@ -31,7 +31,9 @@ export const SHOP = {
 
 export const gatewayOf = ({ threadId }: Connection): number => indexOf(threadId);
 
-/** Connects until the kernel picks this one of the gateways that share a port. */
+/**
+ * Reconnects until it reaches gateway `index`. The gateways share a port, so the kernel chooses.
+ */
 export async function connectThrough(index: number, connect: () => Promise<Connection>) {
   for (;;) {
     const connection = await connect();
@@ -62,7 +64,7 @@ export class GatewayBed {
     this.#metricsPorts = others;
   }
 
-  /** With the database and the account {@link SHOP}, and no gateway yet. */
+  /** Starts the cluster and creates the {@link SHOP} database and account. Starts no gateway. */
   static async start(settings: Partial<MemberSettings> = {}): Promise<GatewayBed> {
     const bed = new GatewayBed(await startCluster(3, settings), await freePorts(4));
     await bed.asRoot(`CREATE DATABASE shop; CREATE USER shop IDENTIFIED BY '${SHOP.password}';
@@ -106,7 +108,7 @@ export class GatewayBed {
     return (await fetch(`http://127.0.0.1:${this.#metricsPorts[index]}/metrics`)).text();
   }
 
-  /** How often each outcome of a recovery has occurred, in all gateways together. */
+  /** Counts session recoveries by outcome, summed over all gateways. */
   async recoveries(): Promise<Readonly<Record<string, number>>> {
     const counts: Record<string, number> = {};
     for (const index of this.gateways.keys()) {
@@ -117,7 +119,7 @@ export class GatewayBed {
     return counts;
   }
 
-  /** Through a gateway, unless the options name another port. */
+  /** Connects through a gateway, unless `options` specifies another port. */
   async connect(options: ConnectionOptions = {}): Promise<Connection> {
     const connection = await connectSql({
       ...SHOP,
@@ -134,7 +136,7 @@ export class GatewayBed {
     return connectThrough(index, () => this.connect());
   }
 
-  /** Waits until the cluster is healthy. */
+  /** Waits until the cluster is healthy, and returns its primary. */
   async primary(): Promise<TestMember> {
     return this.cluster.member(await waitUntilHealthy(this.operator, 90_000));
   }
@@ -153,7 +155,9 @@ export class GatewayBed {
     if (signal === 'SIGSTOP') await primary.thaw();
   }
 
-  /** Kills the primary while a replica has a commit that the client has not been told of. */
+  /**
+   * Kills the primary after it has sent a commit to a replica, but before the client gets its OK.
+   */
   async killDuringCommit(send: () => void): Promise<void> {
     const primary = await this.primary();
     const replicas = this.cluster.members.filter((one) => one !== primary);

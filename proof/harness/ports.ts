@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
 
-/** Blocks of a hundred, below the range in which systems choose ports for outgoing connections. */
+/** Ports are reserved in blocks of 100, below the operating system's ephemeral port range. */
 const FIRST = 20_000;
 const SIZE = 100;
 const BLOCKS = 120;
@@ -22,15 +22,15 @@ async function isFree(port: number): Promise<boolean> {
 }
 
 /**
- * Reserves a hundred ports in a row on loopback, of which all but the last can be used. This
- * process listens on the last one until it ends: else another test could take the port of a server
- * that is down for a moment, and its clients would talk to the wrong one.
+ * Reserves 100 consecutive loopback ports, of which all but the last can be used. This process
+ * listens on the last port as a lock until it exits. Otherwise another test could take the port of
+ * a server that is briefly down, and clients would connect to the wrong server.
  * @returns the first port
  */
 export const reservePorts = (): Promise<number> => reserveBlocks(1);
 
 /**
- * Like {@link reservePorts}, for several blocks in a row, as an installation with shards needs.
+ * Like {@link reservePorts}, but reserves consecutive blocks, which a sharded installation needs.
  * @returns the first port
  */
 export async function reserveBlocks(count: number): Promise<number> {
@@ -60,10 +60,10 @@ async function reserveBlock(first: number): Promise<Server | undefined> {
   return undefined;
 }
 
-/** Ports of the last block that nobody has got. */
+/** The ports of the most recently reserved block that have not been handed out yet. */
 let left: readonly number[] = [];
 
-/** Gives ports that are free and stay reserved for this process. None is given twice. */
+/** Returns free ports that stay reserved for this process. No port is returned twice. */
 export async function freePorts(count: number): Promise<readonly number[]> {
   if (left.length < count) {
     const first = await reservePorts();

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 
 for (const wait of ['server.ended', "server.kill('SIGTERM')"]) {
-  test(`a program that waits for nothing but ${wait} stays alive`, () => {
+  test(`awaiting ${wait} keeps the event loop alive`, () => {
     const program = `
       import { ServerProcess, startGuardian } from '${import.meta.resolve('./process.ts')}';
       const server = new ServerProcess(startGuardian('wait'), '/dev/null');

@@ -10,17 +10,22 @@ import { setTimeout as sleep } from 'node:timers/promises';
 export interface Guardian {
   /** A directory for the servers. */
   readonly directory: string;
-  /** True after {@link Guardian.end}. Nothing may be started any more: nobody would end it. */
+  /**
+   * True after {@link Guardian.end}. No server may start then, because it would never be killed.
+   */
   readonly over: () => boolean;
-  /** Adds a process group. */
+  /** Registers a process group to be killed at cleanup. */
   readonly watch: (pgid: number) => void;
-  /** Removes a process group that has ended. */
+  /** Unregisters a process group that has exited. */
   readonly forget: (pgid: number) => void;
   /** Kills everything that is left, and deletes the directory. */
   readonly end: () => Promise<void>;
 }
 
-/** Reads `+PGID` and `-PGID`. The pipe closes also when the test process is killed. */
+/**
+ * Reads lines of `+PGID` (register) and `-PGID` (unregister), and cleans up when stdin closes. That
+ * happens even if the test process is killed.
+ */
 const SCRIPT = `
 groups=' '
 while read -r line; do
@@ -35,8 +40,8 @@ for try in 1 2 3 4 5 6 7 8 9 10; do rm -rf "$1" 2>/dev/null; [ -e "$1" ] || brea
 `;
 
 /**
- * Starts a guardian, which is a shell of its own.
- * @param name part of the directory's name
+ * Starts a guardian as a separate shell process.
+ * @param name part of the temporary directory's name
  */
 export function startGuardian(name: string): Guardian {
   const directory = mkdtempSync(join(tmpdir(), `holdfast-${name}-`));
@@ -74,13 +79,13 @@ export class ServerProcess {
   #ended: Promise<unknown> = Promise.resolve();
   #last: TestSignal | undefined;
 
-  /** @param log path of the file that gets its output */
+  /** @param log the path of the file to which the server's output is appended */
   constructor(guardian: Guardian, log: string) {
     this.#guardian = guardian;
     this.#log = log;
   }
 
-  /** The pid, also of its group; 0 while it does not run. */
+  /** The PID, which is also the process group ID, or 0 if the server is not running. */
   get pid(): number {
     return this.running ? (this.#child?.pid ?? 0) : 0;
   }
@@ -90,14 +95,14 @@ export class ServerProcess {
     return child !== undefined && child.exitCode === null && child.signalCode === null;
   }
 
-  /** Settles when it has ended; at once while it does not run. */
+  /** Settles when the server exits, or immediately if it is not running. */
   get ended(): Promise<unknown> {
-    // Else the event loop may run empty, and node:test would call its `after` hooks too early.
+    // Keep the event loop alive. Otherwise node:test could run its `after` hooks too early.
     this.#child?.ref();
     return this.#ended;
   }
 
-  /** Starts it, and does not wait until it serves. */
+  /** Starts the server without waiting for it to be ready. */
   spawn(argv: readonly string[], env: Readonly<Record<string, string>>): void {
     const [program = '', ...args] = argv;
     if (this.running) throw new Error(`${program} runs already as pid ${this.pid}: end it first`);
@@ -117,8 +122,8 @@ export class ServerProcess {
   }
 
   /**
-   * Sends a signal to the process group. Resolves when it has ended after SIGTERM and SIGKILL, and
-   * when it stands still after SIGSTOP.
+   * Sends a signal to the process group. For SIGTERM and SIGKILL, waits until the server has
+   * exited. For SIGSTOP, waits until all its threads have stopped.
    */
   async kill(signal: TestSignal): Promise<void> {
     if (!this.running) return;
@@ -126,12 +131,14 @@ export class ServerProcess {
     this.#last = signal;
     if (signal === 'SIGKILL' || signal === 'SIGTERM') await this.ended;
     const isAwaited = (): boolean => this.#last === 'SIGSTOP' && this.running;
-    while (isAwaited() && !(await standsStill(this.pid))) await sleep(2);
+    while (isAwaited() && !(await isStopped(this.pid))) await sleep(2);
   }
 }
 
-/** Whether all threads have stopped, which takes time on a busy machine. Only Linux says it. */
-async function standsStill(pid: number): Promise<boolean> {
+/**
+ * Whether all threads have stopped, which takes time on a busy machine. Always true without /proc.
+ */
+async function isStopped(pid: number): Promise<boolean> {
   const threads = await readdir(`/proc/${pid}/task`).catch(() => []);
   const states = await Promise.all(
     threads.map(async (thread) => {

@@ -24,8 +24,9 @@ const ACKNOWLEDGERS = `SELECT VARIABLE_VALUE FROM performance_schema.global_stat
   WHERE VARIABLE_NAME = 'Rpl_semi_sync_source_clients'`;
 
 /**
- * Waits until a replica acknowledges what a member commits. MySQL never asks one for a commit that
- * was on its way when it connected: if nobody else wrote, that commit would hang.
+ * Waits until a semisynchronous replica is connected to the primary. MySQL never requests an
+ * acknowledgment for a commit that was in flight when the replica connected, so that commit would
+ * hang until the next write.
  */
 export const acknowledged = (primary: Connection): Promise<void> =>
   waitFor(
@@ -54,8 +55,8 @@ export async function value<T>(
 }
 
 /**
- * Makes a cluster without an operator: the first member is the primary of epoch 1, and the others
- * acknowledge its commits. May be called again after members were started again.
+ * Sets up replication without an operator: the first member is the primary of epoch 1, and the
+ * others acknowledge its commits. Can be called again after members have restarted.
  */
 export async function openReplication(members: readonly TestMember[]): Promise<void> {
   const connections = await Promise.all(members.map((member) => member.connect('operator')));

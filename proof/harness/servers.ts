@@ -21,24 +21,24 @@ import { ServerProcess, startGuardian, type Guardian, type TestSignal } from './
 import { connectSql, type SqlSession } from './sql.ts';
 import { waitFor } from './wait.ts';
 
-/** The real programs, fetched when they are missing. */
+/** Finds the real server binaries, and downloads any that are missing. */
 export const testPrograms = (): Promise<Programs> =>
   findPrograms({ cacheDir: CACHE_DIR, report: () => undefined });
 
 /** The members of a test. */
 export interface TestMembers {
   readonly members: readonly TestMember[];
-  /** By account, the same on every member. */
+  /** The password of each account. All members use the same passwords. */
   readonly passwords: Passwords;
-  /** Ends all and deletes their directories; may be called twice. */
+  /** Kills all members and deletes their directories. Safe to call more than once. */
   readonly stop: () => Promise<void>;
 }
 
 /**
- * Starts members without data, which let no clients in yet. They end with the test process; still
- * call `stop` in an after hook.
- * @param options.count N, normally 3
- * @param options.settings changes for all members
+ * Starts empty members that do not accept clients yet. They are killed when the test process exits,
+ * but tests should still call `stop` in an `after` hook.
+ * @param options.count the number of members, normally 3
+ * @param options.settings overrides for all members
  */
 export async function startMembers({
   count,
@@ -81,7 +81,7 @@ export class TestMember {
   readonly adminPort: number;
   readonly directory: MemberDirectory;
   readonly dataDir: string;
-  /** Without them it is never rewound. */
+  /** Access to the other members. If this is undefined, the member is never rewound. */
   peers: Peers | undefined;
   readonly #server: ServerProcess;
   readonly #log: string;
@@ -109,7 +109,7 @@ export class TestMember {
     };
   }
 
-  /** Its pid, also of its process group; 0 while it does not run. */
+  /** The PID, which is also the process group ID, or 0 if mysqld is not running. */
   get pid(): number {
     return this.#server.pid;
   }
@@ -119,18 +119,18 @@ export class TestMember {
     return this.#server.ended;
   }
 
-  /** What was done to its data before the last start; after a CLONE, before the last two. */
+  /** The events from preparing the data for the last start. After a CLONE, covers both starts. */
   get prepared(): { readonly events: readonly string[]; readonly reseeded: boolean } {
     const events = this.#events;
     return { events, reseeded: events.some((text) => text.includes('a new server_uuid')) };
   }
 
-  /** Sends a signal; resolves when mysqld has ended after SIGTERM and SIGKILL. */
+  /** Sends a signal. For SIGTERM and SIGKILL, waits until mysqld has exited. */
   readonly kill = (signal: TestSignal): Promise<void> => this.#server.kill(signal);
   readonly freeze = (): Promise<void> => this.kill('SIGSTOP');
   readonly thaw = (): Promise<void> => this.kill('SIGCONT');
 
-  /** Opens a connection, to the admin port unless given. The caller ends it. */
+  /** Opens a connection, by default to the admin port. The caller must close it. */
   readonly connect = async (
     account: Exclude<Account, 'root'>,
     {
@@ -166,7 +166,7 @@ export class TestMember {
       multipleStatements: true,
     });
 
-  /** Stops it as the supervisor does. */
+  /** Stops mysqld the same way as the supervisor. */
   readonly stop = async (): Promise<'ended' | 'killed'> => {
     const { pid, ended } = this.#server;
     if (pid === 0) return 'ended';
@@ -176,7 +176,7 @@ export class TestMember {
     return endGroup({ pid, ended, timeoutMs: 8000, ask });
   };
 
-  /** Starts it as the supervisor does; resolves when it answers. */
+  /** Starts mysqld the same way as the supervisor, and waits until it accepts logins. */
   readonly start = async (): Promise<void> => {
     const { name } = this;
     this.#events = [];

@@ -1,6 +1,6 @@
 import { createConnection, type Connection, type ConnectionOptions } from 'mysql2/promise';
 
-/** `using` destroys it. The driver's own `await using` would wait for a frozen server. */
+/** A connection that `using` destroys. The driver's `await using` would hang on a frozen server. */
 export type SqlSession = Connection & Disposable;
 
 /** If the server dies while the session is idle, the next statement gets the error. */

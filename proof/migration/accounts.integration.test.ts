@@ -57,7 +57,7 @@ async function assertOnlyTheApplierWrites(signal: AbortSignal): Promise<void> {
 
 for (const series of ['8.0', '8.4', '9.7'] as const)
   test(
-    `the accounts of MySQL ${series} log in through the gateway`,
+    `accounts migrated from MySQL ${series} can log in through the gateway`,
     { skip: skipWithout(series) },
     async (t) => {
       await using source = await startPlainServer({ series });

@@ -119,7 +119,7 @@ const OBSTACLES: readonly (readonly [string, RegExp])[] = [
 
 for (const series of ['8.0', '8.4', '9.7'] as const)
   test(
-    `reports every obstacle on ${series} at once, with the printed grants in a role`,
+    `reports all obstacles on MySQL ${series} at once, when the required privileges come from a role`,
     { skip: skipWithout(series) },
     async () => {
       await using source = await startPlainServer({ series });
@@ -148,7 +148,7 @@ for (const series of ['8.0', '8.4', '9.7'] as const)
   );
 
 test(
-  'reports startup options, and what only 8.0 accepts',
+  'reports incompatible startup options, and definitions that only MySQL 8.0 accepts',
   { skip: skipWithout('8.0') },
   async () => {
     const options = [
@@ -177,7 +177,7 @@ test(
   },
 );
 
-test('refuses a group in multi-primary mode', async () => {
+test('refuses a Group Replication source in multi-primary mode', async () => {
   await using source = await startPlainServer({
     options: [
       '--plugin-load-add=group_replication.so',
@@ -190,13 +190,13 @@ test('refuses a group in multi-primary mode', async () => {
   assert.match((await report(source.login)).text, /error: .*multi-primary/);
 });
 
-test('refuses a source without a binary log, and the cluster itself', async () => {
+test('refuses a source that has no binary log, or that is the cluster itself', async () => {
   await using source = await startPlainServer({ options: ['--skip-log-bin'] });
   assert.match((await report(source.login)).text, /error: The source has no binary log/);
   assert.match((await report({})).text, /error: The source is this cluster itself/);
 });
 
-test('refuses a wrong password, a closed port, a silent one and other protocols', async () => {
+test('reports a wrong password, a closed port, an unresponsive server and a server with another protocol', async () => {
   await assert.rejects(report({ password: 'wrong' }), /Access denied.*\nCheck the user name/);
   const [closed = 0] = await freePorts(1);
   await assert.rejects(report({ port: closed }), /ECONNREFUSED.*\nCheck the host/);
@@ -223,7 +223,7 @@ test('refuses a wrong password, a closed port, a silent one and other protocols'
   );
 });
 
-test("verifies the source's certificate, and its name unless MySQL has generated it", async () => {
+test("verifies the source's certificate, and also its host name unless MySQL generated the certificate", async () => {
   const file = (name: string): string => join(cluster.directory, 'data', name);
   const authority = makeAuthority();
   const ca = authority.certificate;

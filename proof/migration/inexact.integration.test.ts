@@ -9,7 +9,7 @@ import { contentOf } from '../../migrate/ddl/testing/content.ts';
 import { catchUp, followFromNow } from '../../migrate/ddl/testing/following.ts';
 import { type PlainServer, skipWithout, startPlainServer } from '../harness/stock-server.ts';
 
-/* Cases in which both sides would compare as equal, but behave differently. */
+/* Cases in which the source and its copy would compare as equal, but behave differently. */
 
 const cluster = await startPlainServer({ options: ['--server-id=2'] });
 after(() => cluster[Symbol.asyncDispose]());
@@ -59,15 +59,18 @@ async function findings(source: PlainServer, wayBack = false): Promise<string> {
 }
 
 async function definitions(t: TestContext, source: PlainServer): Promise<void> {
-  await t.test('the remedy for a rounded default also corrects the copy', async () => {
-    await using run = await migration(source, cluster, FLOAT_DEFAULT);
-    await run.copy();
-    const refusal = String(await run.differences().catch(String));
-    await source.sql(/ALTER TABLE .*\)/.exec(refusal)?.[0] ?? assert.fail(refusal));
-    assert.deepEqual(await run.differences(), []);
-    await cluster.sql('INSERT INTO shop.t VALUES ()');
-    assert.deepEqual(await cluster.sql('SELECT v * 1e0 AS v FROM shop.t'), [{ v: 1_234_567 }]);
-  });
+  await t.test(
+    'the suggested ALTER TABLE for a rounded FLOAT default also corrects the copy',
+    async () => {
+      await using run = await migration(source, cluster, FLOAT_DEFAULT);
+      await run.copy();
+      const refusal = String(await run.differences().catch(String));
+      await source.sql(/ALTER TABLE .*\)/.exec(refusal)?.[0] ?? assert.fail(refusal));
+      assert.deepEqual(await run.differences(), []);
+      await cluster.sql('INSERT INTO shop.t VALUES ()');
+      assert.deepEqual(await cluster.sql('SELECT v * 1e0 AS v FROM shop.t'), [{ v: 1_234_567 }]);
+    },
+  );
 
   await source.sql('CREATE DATABASE other');
   for (const [sql, message] of REFUSED)
@@ -89,7 +92,7 @@ async function stopwords(t: TestContext, source: PlainServer): Promise<void> {
     innodb_ft_server_stopword_table: "'shop/t'",
     innodb_ft_user_stopword_table: "'shop/t'",
   }))
-    await t.test(`refuses another ${name} only with a FULLTEXT index`, async (t) => {
+    await t.test(`refuses a different ${name} only if there is a FULLTEXT index`, async (t) => {
       t.after(() => source.sql(`SET GLOBAL ${name} = DEFAULT`));
       await using _ = await migration(source, cluster, `${seed}; SET GLOBAL ${name} = ${value}`);
       assert.doesNotMatch(await findings(source), /MATCH/);
@@ -136,7 +139,7 @@ async function definers(t: TestContext, source: PlainServer): Promise<void> {
     await catchUp(direction, run.signal);
   }
   for (const user of ['app', 'newcomer', 'stand_in', 'root@localhost'])
-    await t.test(`follows the definer ${user}`, () =>
+    await t.test(`replicates a view with the definer ${user}`, () =>
       apply(`CREATE OR REPLACE DEFINER = ${user} VIEW v AS SELECT 1`),
     );
   for (const sql of [
@@ -145,7 +148,7 @@ async function definers(t: TestContext, source: PlainServer): Promise<void> {
     "ALTER DEFINER = 'admin'@'%' EVENT e DO DO 2",
     String.raw`ALTER DEFINER = 'ad\min' EVENT e DO DO 3`,
   ])
-    await t.test(`stops before ${sql}`, async () => {
+    await t.test(`the follower stops instead of applying ${sql}`, async () => {
       using root = await cluster.connect();
       const before = await contentOf(root, 'shop');
       await assert.rejects(apply(sql), { name: 'Broken', message: /its definer/ });
@@ -153,7 +156,7 @@ async function definers(t: TestContext, source: PlainServer): Promise<void> {
     });
 }
 
-test('an XA transaction that was prepared before the copy is not lost unnoticed', async () => {
+test('verification detects an XA transaction that was prepared before the copy', async () => {
   await using source = await startPlainServer();
   await using run = await migration(source, cluster, 'CREATE TABLE t (id INT PRIMARY KEY)');
   await source.sql("XA START 'x'; INSERT INTO shop.t VALUES (1); XA END 'x'; XA PREPARE 'x'");
@@ -163,7 +166,7 @@ test('an XA transaction that was prepared before the copy is not lost unnoticed'
   assert.deepEqual(await run.differences(), ['rows of table `shop`.`t`']);
 });
 
-test('refuses an index on a time that JSON_VALUE returns', async () => {
+test('refuses an index on JSON_VALUE with RETURNING DATETIME', async () => {
   await using source = await startPlainServer();
   const index = (type: string) => `((JSON_VALUE(j, '$.at' RETURNING ${type})))`;
   await using _ = await migration(
@@ -189,7 +192,7 @@ test('verification refuses a new event that would begin to run at the cutover', 
   assert.deepEqual(await run.differences(), []);
 });
 
-test('refuses a way back without the Performance Schema', async () => {
+test("refuses --way-back if the source's Performance Schema is off", async () => {
   await using source = await startPlainServer({ options: ['--performance-schema=OFF'] });
   await using _ = await migration(source, cluster, 'CREATE TABLE t (id INT PRIMARY KEY)');
   assert.doesNotMatch(await findings(source), /Performance Schema/);
@@ -197,29 +200,36 @@ test('refuses a way back without the Performance Schema', async () => {
 });
 
 for (const series of ['8.0', '9.7'] as const)
-  test(`from ${series}`, { skip: skipWithout(series), timeout: 600_000 }, async (t) => {
-    await using source = await startPlainServer({
-      series,
-      options: ['--replica-skip-errors=1062', '--ngram-token-size=3'],
-    });
-    await definitions(t, source);
-    await stopwords(t, source);
-    await definers(t, source);
+  test(
+    `detects definitions and settings of MySQL ${series} that would behave differently after a migration`,
+    { skip: skipWithout(series), timeout: 600_000 },
+    async (t) => {
+      await using source = await startPlainServer({
+        series,
+        options: ['--replica-skip-errors=1062', '--ngram-token-size=3'],
+      });
+      await definitions(t, source);
+      await stopwords(t, source);
+      await definers(t, source);
 
-    await t.test('refuses a way back that skips errors', async () => {
-      assert.doesNotMatch(await findings(source), /skip_errors/);
-      assert.match(await findings(source, true), /replica_skip_errors/);
-      using pair = await link(cluster, source);
-      await source.sql('INSERT INTO app.t VALUES (1, 0)');
-      await assert.rejects(pair.apply('INSERT INTO t VALUES (1, 9)'), /replica_skip_errors/);
-    });
+      await t.test('refuses --way-back if the source has replica_skip_errors set', async () => {
+        assert.doesNotMatch(await findings(source), /skip_errors/);
+        assert.match(await findings(source, true), /replica_skip_errors/);
+        using pair = await link(cluster, source);
+        await source.sql('INSERT INTO app.t VALUES (1, 0)');
+        await assert.rejects(pair.apply('INSERT INTO t VALUES (1, 9)'), /replica_skip_errors/);
+      });
 
-    await t.test('applies nothing while the destination would truncate values', async (t) => {
-      t.after(() => cluster.sql('SET GLOBAL replica_type_conversions = DEFAULT'));
-      using pair = await link(source, cluster);
-      await cluster.sql(
-        "SET GLOBAL replica_type_conversions = 'ALL_LOSSY'; ALTER TABLE app.t MODIFY n TINYINT",
-      );
-      await assert.rejects(pair.apply('INSERT INTO t VALUES (1, 999)'), /replica_type_conversions/);
-    });
-  });
+      await t.test('applies nothing while the destination would truncate values', async (t) => {
+        t.after(() => cluster.sql('SET GLOBAL replica_type_conversions = DEFAULT'));
+        using pair = await link(source, cluster);
+        await cluster.sql(
+          "SET GLOBAL replica_type_conversions = 'ALL_LOSSY'; ALTER TABLE app.t MODIFY n TINYINT",
+        );
+        await assert.rejects(
+          pair.apply('INSERT INTO t VALUES (1, 999)'),
+          /replica_type_conversions/,
+        );
+      });
+    },
+  );

@@ -14,7 +14,9 @@ import { localDatabases } from '../../platform/local/databases/home.ts';
 import { startPlainServer } from '../harness/stock-server.ts';
 import { STACK_OPTIONS, startStack, TestBed } from './testing/test-bed.ts';
 
-/* The follower as a part of a local installation. The tests share one migration, in this order. */
+/*
+ * Tests the migration follower in a local stack. The tests share one migration and run in order.
+ */
 
 const [stack, source] = await Promise.all([startStack(), startPlainServer()]);
 after(source[Symbol.asyncDispose]);
@@ -31,7 +33,7 @@ async function assertFollows(): Promise<void> {
   await bed.untilEqual();
 }
 
-test('the status and the metrics show a migration, whose own objects stay internal', async (t) => {
+test('the status and metrics show a migration, and listings hide its internal database and account', async (t) => {
   await bed.grant();
   assert.equal(await metrics(), '');
   await assert.rejects(stack.processNamed('follower'));
@@ -47,7 +49,7 @@ test('the status and the metrics show a migration, whose own objects stay intern
   await assert.rejects(stack.logIn({ ...bed.loginAt('cluster'), user, password }), { errno: 1045 });
 });
 
-test('the same process follows after a reload, a password rotation and a switchover', async () => {
+test('the follower keeps replicating, without a restart, through a reload, a password rotation and a switchover', async () => {
   const { pid } = await stack.processNamed('follower');
   await stack.output('reload');
   await stack.output('passwords', 'change');
@@ -64,7 +66,7 @@ test('a frozen follower is reported, and a killed one is restarted', async () =>
   await assertFollows();
 });
 
-test('it resumes after a restart of the stack', async () => {
+test('the migration resumes after a restart of the stack', async () => {
   await stack.stop();
   await stack.start(...STACK_OPTIONS);
   await assertFollows();
@@ -75,17 +77,21 @@ test('a broken follower is reported with the remedy', async (t) => {
   await stack.until('the failure', ({ migration }) => typeof migration?.broken === 'string');
   assert.match(await stack.output('status'), /^Broken: .*npx holdfast migrate cancel/m);
   assert.match(await metrics(), /^broken 1$/m);
-  await t.test('in the dashboard', { skip: !findChromium() && NO_BROWSER }, async () => {
-    await using browser = await openBrowser();
-    const page = await openPage(browser);
-    await page.goto(stack.dashboardUrl);
-    await page.waitForSelector('#migration.broken:has-text("migrate cancel")');
-    const shots = process.env['HOLDFAST_SCREENSHOTS'];
-    if (shots !== undefined) await page.screenshot({ path: join(shots, 'migration.png') });
-  });
+  await t.test(
+    'the dashboard shows the broken follower and the remedy',
+    { skip: !findChromium() && NO_BROWSER },
+    async () => {
+      await using browser = await openBrowser();
+      const page = await openPage(browser);
+      await page.goto(stack.dashboardUrl);
+      await page.waitForSelector('#migration.broken:has-text("migrate cancel")');
+      const shots = process.env['HOLDFAST_SCREENSHOTS'];
+      if (shots !== undefined) await page.screenshot({ path: join(shots, 'migration.png') });
+    },
+  );
 });
 
-test('the process and the password are gone afterward', async () => {
+test("canceling the migration stops the follower and deletes the source's password", async () => {
   await bed.migrate('cancel', '--yes');
   assert.equal(await metrics(), '');
   await stack.until('the exit', ({ processes }) =>

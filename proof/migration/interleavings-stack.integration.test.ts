@@ -23,7 +23,7 @@ async function endOfCopy(): Promise<string> {
   return [...matches].at(-1)?.[1] ?? assert.fail();
 }
 
-test('the follower and a cutover find the new primary behind a frozen one', async (t) => {
+test('the follower and a cutover find the new primary while the old one is frozen', async (t) => {
   await using source = await startPlainServer();
   await using bed = await TestBed.create(stack, source, 'frozen');
   await bed.grant();
@@ -38,7 +38,7 @@ test('the follower and a cutover find the new primary behind a frozen one', asyn
 });
 
 test(
-  'a restored migration is paused, even with its login, and never drops data',
+  'a migration restored from a backup stays paused even if its login exists, and never drops data',
   { timeout: 400_000 },
   async (t) => {
     await using source = await startPlainServer();
@@ -60,7 +60,7 @@ test(
       t.after(restored.kill);
       const places = ['--data', restored.dataDir, '--of', stack.dataDir];
       await stdoutOf(startCli(['restore', ...places, ...target], BACKUPS));
-      // On Kubernetes, the Secret can outlast the volumes.
+      // Keep the stored login, because on Kubernetes its Secret can outlive the volumes.
       copyFileSync(pathsIn(stack.dataDir).migration, pathsIn(restored.dataDir).migration);
       await restored.start(...STACK_OPTIONS);
       const { migration } = await restored.until('a report', (status) => Boolean(status.migration));

@@ -5,7 +5,7 @@ import { connectSql } from '../harness/sql.ts';
 import { startPlainServer } from '../harness/stock-server.ts';
 import { waitFor } from '../harness/wait.ts';
 
-/* Writers that the source's own fence, or a locked account, does not stop. */
+/* Tests writes that could bypass the source's read-only fence or the locking of accounts. */
 
 const [servers, replica] = await Promise.all([
   startServers(),
@@ -34,7 +34,7 @@ async function assertReplicaIsFenced(name: string): Promise<string> {
   assert.match(await rig.request('check'), /warning: .*replicas: server_id 3\.\n.*--replicas/);
   await rig.follow();
 
-  // It is disconnected, and has only the fence of an aborted attempt.
+  // Disconnect the replica after it has received only the fence of an aborted cutover.
   const setFence = (value: number) =>
     source.sql(rig.databases.map((one) => `ALTER DATABASE ${one} READ ONLY = ${value}`).join(';'));
   await setFence(1);
@@ -65,7 +65,7 @@ async function assertWritesAreReported(name: string): Promise<void> {
   await using rig = await Rig.create(servers, name, true);
   const reported = async (step: 'verify' | 'finish') =>
     (await rig.step(step)).match(/^failed.*|(?<=changed )\S+ on the \w+|unreadable/g);
-  // A cutover's own ALTER EVENT is neither unverified DDL nor another session's write.
+  // The ALTER EVENT that a cutover runs must not count as unverified DDL or as a stray write.
   await rig.write('source', `CREATE EVENT ${name}_a.e ON SCHEDULE AT '2037-01-01' DO DO 1`);
   await rig.follow();
   await rig.write('source', `CREATE VIEW ${name}_b.v AS SELECT id FROM ${name}_b.t`);
@@ -85,10 +85,10 @@ async function assertWritesAreReported(name: string): Promise<void> {
   ]);
 }
 
-test('a cutover needs the fence on a replica that is disconnected, stale or filtered', async (t) =>
+test('a cutover fails if the fence has not reached a disconnected, lagging or filtered replica of the source', async (t) =>
   t.diagnostic(await assertReplicaIsFenced('behind')));
 
-test('a write on the side that follows is reported, even if it is overwritten', () =>
+test('a direct write to the destination is reported, even if replication overwrites it', () =>
   assertWritesAreReported('stray'));
 
 test('a cutover refuses a source that has become a replica', async (t) => {
@@ -101,13 +101,13 @@ test('a cutover refuses a source that has become a replica', async (t) => {
   assert.match(await rig.step('cutover', IGNORED), /^failed: .*would pass the fence/);
 });
 
-test("the source's address leads to an unfenced server long after the cutover", async () => {
+test('fences the source again if its address points to an unfenced server after the cutover', async () => {
   await using rig = await Rig.create(servers, 'later');
   await rig.follow();
   await replicate();
   await replica.sql('STOP REPLICA');
   assert.match(await rig.step('cutover', IGNORED), PROMOTED);
-  // Without a way back, the account cannot read holdfast_follow.
+  // Without --way-back, the migration's account cannot read holdfast_follow.
   await replica.sql('DELETE FROM later_b.t; REVOKE SELECT ON *.* FROM mover');
   try {
     rig.links.source.target = replica.port;
@@ -120,7 +120,7 @@ test("the source's address leads to an unfenced server long after the cutover", 
   }
 });
 
-test("the source's address is redirected to the cluster, which accepts the same login", async (t) => {
+test("the cluster stays writable when the source's address is redirected to it and the same login works", async (t) => {
   await using rig = await Rig.create(servers, 'moved', true);
   await rig.follow();
   assert.match(await rig.step('cutover', IGNORED), PROMOTED);
@@ -135,7 +135,7 @@ test("the source's address is redirected to the cluster, which accepts the same 
   assert.equal(await rig.writable(), 'cluster cluster');
 });
 
-test('a promoted replica loses the sessions of locked accounts', async () => {
+test('kills the sessions of locked accounts on a promoted replica of the source', async () => {
   await using rig = await Rig.create(servers, 'pooled', true);
   await rig.follow();
   await replicate();
@@ -151,7 +151,7 @@ test('a promoted replica loses the sessions of locked accounts', async () => {
   await waitFor('the disconnect', () => assert.rejects(write()).then(() => true), 30_000, 250);
 });
 
-test('stored objects of other databases and proxy users are refused', async (t) => {
+test('refuses proxy users, and stored objects in other databases that could write to migrated tables', async (t) => {
   await using rig = await Rig.create(servers, 'lent', true);
   const objects = `CREATE DATABASE other; USE other; CREATE TABLE t (id INT PRIMARY KEY);
     CREATE PROCEDURE direct() BEGIN DO 'it''s', '#'; DELETE FROM lent_a.t; END;
@@ -205,7 +205,7 @@ test('a view that writes, and a definer that exists only on the cluster, are ref
   );
 });
 
-test('going back ends a session that is inside a procedure of root', async () => {
+test('migrate back kills an application session that is inside a procedure defined by root', async () => {
   await using rig = await Rig.create(servers, 'called', true);
   await source.sql("CREATE PROCEDURE called_a.p() DO GET_LOCK('gate', 300)");
   await rig.follow();
@@ -228,7 +228,7 @@ test('going back ends a session that is inside a procedure of root', async () =>
   assert.equal(await rig.ids('cluster'), '1 2');
 });
 
-test('does not mistake a session inside a procedure of root for root', async () => {
+test("does not treat a session as root's because it is inside a procedure defined by root", async () => {
   await using rig = await Rig.create(servers, 'calling', true);
   await source.sql("CREATE PROCEDURE calling_a.p() DO GET_LOCK('gate', 300)");
   using gate = await source.connect();
@@ -246,7 +246,7 @@ test('does not mistake a session inside a procedure of root for root', async () 
   await call;
 });
 
-test('stored objects of the system schemas are refused too', async (t) => {
+test('refuses stored objects in the system schemas that write to migrated tables', async (t) => {
   await using rig = await Rig.create(servers, 'purged', true);
   const drop = 'DROP EVENT IF EXISTS mysql.nightly; DROP PROCEDURE IF EXISTS sys.tidy';
   for (const side of ['source', 'cluster'] as const) {
@@ -263,7 +263,7 @@ test('stored objects of the system schemas are refused too', async (t) => {
   assert.doesNotMatch(await rig.request('check'), /could write/);
 });
 
-test('replicas and writes are also checked without GTIDs', async (t) => {
+test('detects unfenced replicas and stray writes on a source without GTIDs', async (t) => {
   await replicate();
   for (const mode of ['ON_PERMISSIVE', 'OFF_PERMISSIVE', 'OFF'])
     for (const { sql } of [source, replica]) await sql(`SET GLOBAL gtid_mode = ${mode}`);

@@ -22,13 +22,13 @@ for (const [name, change, inFlight] of [
   ['dml', 'DELETE FROM dml_a.t', "BINLOG '"],
   ['ddl', 'TRUNCATE TABLE ddl_a.t', 'TRUNCATE'],
 ] as const) {
-  test(`a frozen follower wakes after the promotion: ${name}`, async (t) => {
+  test(`a frozen follower that resumes after the promotion changes nothing: ${name}`, async (t) => {
     await using rig = await Rig.create(servers, name);
     await rig.follow();
     const { databases } = rig;
     const destination = await applierOn(rig.cluster, databases, t.signal);
 
-    // One is frozen within a change, and holds the lock.
+    // The first follower freezes in the middle of a change, while it holds the lock.
     const frozen = rig.links.follower.hold(inFlight);
     await rig.write('source', change);
     const { release } = await frozen;
@@ -39,7 +39,8 @@ for (const [name, change, inFlight] of [
     await release();
     assert.equal(await rig.ids('cluster'), '2');
 
-    // Another has just read the phase `following`, and the old server is used for something else.
+    // A second follower has just read the phase `following`, while the source has been reused for
+    // other writes.
     await rig.killFollower();
     await source.sql(
       `ALTER DATABASE ${name}_a READ ONLY = 0; ${change}; INSERT INTO ${name}_a.t VALUES (3, 0)`,
@@ -67,7 +68,7 @@ test('DDL between the verification and the fence aborts the cutover', async () =
   assert.match(await rig.step('cutover'), PROMOTED);
 });
 
-test('the cutover times out while the promotion is a hung commit, and completes by itself', async () => {
+test('a cutover that times out on a hung promotion commit completes automatically later', async () => {
   await using rig = await Rig.create(servers, 'hung');
   await rig.follow();
   await rig.killReconciler();
@@ -93,7 +94,7 @@ test('the cutover times out while the promotion is a hung commit, and completes 
   );
 });
 
-test('the promotion of an aborted attempt arrives late', async () => {
+test('the delayed promotion of an aborted cutover has no effect', async () => {
   await using rig = await Rig.create(servers, 'delayed_decision');
   await rig.follow();
   const decision = rig.links.reconciler.hold(DECISION);
@@ -103,7 +104,7 @@ test('the promotion of an aborted attempt arrives late', async () => {
   assert.equal(await rig.writable(), 'source source');
 });
 
-test("an aborted attempt's fence reaches the follower late, and does not count for the next", async () => {
+test('the fence of an aborted cutover does not count for the next one when it reaches the follower late', async () => {
   await using rig = await Rig.create(servers, 'marker');
   await rig.follow();
   for (const id of [2, 3]) {
@@ -123,7 +124,7 @@ test("an aborted attempt's fence reaches the follower late, and does not count f
   assert.equal(await rig.writable(), 'cluster cluster');
 });
 
-test('the fence of a dead reconciler reaches the source after the abort', async () => {
+test("the source stays writable when a killed reconciler's fence statement arrives after the abort", async () => {
   await using rig = await Rig.create(servers, 'queued');
   await rig.follow();
   const fencing = rig.links.source.hold(LAST_FENCE);
@@ -137,7 +138,7 @@ test('the fence of a dead reconciler reaches the source after the abort', async 
   assert.equal(await rig.writable(), 'source source');
 });
 
-test('a frozen reconciler wakes and unfences after its successor has promoted', async () => {
+test("a frozen reconciler that resumes after its successor's cutover does not leave the source unfenced", async () => {
   await using rig = await Rig.create(servers, 'sleeper');
   await rig.follow();
   using reader = await rig.logIn('source');
@@ -154,7 +155,7 @@ test('a frozen reconciler wakes and unfences after its successor has promoted', 
   assert.equal(await rig.writable(), 'cluster cluster');
 });
 
-test('a new reconciler reopens the source while the cluster is down', async () => {
+test('a new reconciler makes the source writable again while the cluster is down', async () => {
   await using rig = await Rig.create(servers, 'down');
   await rig.follow();
   const fencing = rig.links.source.hold(LAST_FENCE);
@@ -169,7 +170,7 @@ test('a new reconciler reopens the source while the cluster is down', async () =
   assert.equal(await rig.writable(), 'source source');
 });
 
-test('a decided cutover completes without the source', async () => {
+test('a cutover completes if the source becomes unreachable after the decision', async () => {
   await using rig = await Rig.create(servers, 'decided', true);
   await rig.follow();
   const opening = rig.links.reconciler.hold(UNLOCK);
@@ -185,7 +186,7 @@ test('a decided cutover completes without the source', async () => {
   await waitFor('the way back', async () => (await rig.ids('source')) === '1 2', 60_000, 250);
 });
 
-test('an interrupted return is aborted before its decision, and completed after it', async () => {
+test('migrate back is aborted if interrupted before its decision, and completed if interrupted after it', async () => {
   await using rig = await Rig.create(servers, 'back', true);
   await rig.follow();
   assert.match(await rig.step('cutover'), PROMOTED);
@@ -206,7 +207,7 @@ test('an interrupted return is aborted before its decision, and completed after 
   assert.equal(await rig.ids('source'), '1 2');
 });
 
-test('a failover of the source loses the fence, before and after the decision', async () => {
+test('a source failover that loses the fence aborts an undecided cutover, and a decided one fences again', async () => {
   await using replica = await startPlainServer({ options: [NO_TLS, '--server-id=3'] });
   await using rig = await Rig.create(servers, 'failover');
   await replica.sql(`CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_SSL = 0,

@@ -31,7 +31,7 @@ interface Phase {
   readonly hold: Hold;
   /** The side that accepts writes afterward. */
   readonly side: Side;
-  /** The origin, if the kill may abort a cutover. */
+  /** The side that accepts writes if the kill aborts the cutover. Unset if no abort is allowed. */
   readonly orElse?: Side;
 }
 
@@ -57,7 +57,8 @@ async function killAt(bed: TestBed, hold: Hold, victim: string): Promise<Running
 
 /**
  * Waits until the migration has resumed without any further command.
- * @returns the open side, from the stored phase: the status can still show the one before a cutover
+ * @returns the writable side. It is read from the stored phase, because the status can still show
+ * the phase before a cutover.
  */
 async function untilResumed(): Promise<Side> {
   const { migration } = await stack.until('the migration to resume', (now) => {
@@ -73,13 +74,13 @@ async function untilResumed(): Promise<Side> {
 
 for (const victim of Object.keys(KILLS)) {
   test(
-    `a kill of the ${victim} in each phase loses and repeats nothing`,
+    `no write is lost or duplicated when the ${victim} is killed in each phase`,
     { timeout: 1_200_000 },
     async (t) => {
       await using bed = await TestBed.create(stack, source, `kill_${victim}`);
       await source.sql(`USE ${bed.database}; ${GATE}`);
       await bed.grant('--way-back');
-      // Its global privileges would let it write to the next test's database.
+      // Drop the account, whose global privileges would let it write to the next test's database.
       t.after(() => source.sql(`DROP USER move_${bed.database}`));
       await using writers = bed.startWriters();
       await writers.untilAccepted('source');
@@ -110,7 +111,7 @@ for (const victim of Object.keys(KILLS)) {
   );
 }
 
-test('Ctrl-C says that the migration continues, and repeating the command attaches', async () => {
+test('Ctrl-C reports that the migration continues, and repeating the command reattaches to it', async () => {
   await using bed = await TestBed.create(stack, source, 'interrupted');
   await source.sql(`USE ${bed.database}; ${GATE}`);
   await bed.grant();

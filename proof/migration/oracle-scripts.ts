@@ -1,6 +1,9 @@
 import { query, type Script } from '../oracle/script.ts';
 
-/* What the oracle's generator lacks: its columns are only INT, VARCHAR and DATETIME. */
+/*
+ * Fixed scripts for cases that the oracle's random generator does not cover. It only generates INT,
+ * VARCHAR and DATETIME columns.
+ */
 
 const BYTES = `x'${Buffer.from(Array.from({ length: 255 }, (_, at) => at + 1)).toString('hex')}'`;
 const shape = (text: string, srid = 0): string => `ST_GeomFromText('${text}', ${srid})`;
@@ -81,7 +84,7 @@ const KEYLESS = [
   "INSERT INTO t VALUES ('a'), ('A'), ('á'), ('a'), (NULL), (NULL)",
 ];
 
-/** Every statement of these succeeds. */
+/** Every statement in these scripts is expected to succeed on the source. */
 export const FIXED_SCRIPTS: readonly Script[] = Object.entries({
   'every type': everyType('INT AUTO_INCREMENT PRIMARY KEY'),
   'every type without a key': everyType('INT'),

@@ -30,7 +30,9 @@ const SEED = Number(process.env['SEED'] ?? 1);
 const ROUNDS = 4;
 const SCRIPTS_PER_ROUND = 20;
 
-/** Every other script must end with equal sides. */
+/**
+ * The scripts that must stop the migration, with the error. All others must end with equal data.
+ */
 const STOPS: Readonly<Record<string, RegExp>> = {
   'follow a new AUTO_INCREMENT key': /ALTER TABLE t.*number the rows.*its own order/,
   'copy a latin1 name in a trigger': /Cannot copy the trigger `oracle_0`.`tr`.*Change or drop it/,
@@ -52,7 +54,7 @@ const asOperator = clusterServer(async () => ({
   connect: (signal) => connect({ host: primary().host, port: primary().port, signal }),
 }));
 
-/** @returns the errors of its steps */
+/** Runs a script. @returns the errors of its steps */
 async function run(port: number, database: string, script: Script): Promise<readonly string[]> {
   // Like an application, the account creates its own stored programs.
   using owner = await connectSql({
@@ -72,7 +74,10 @@ async function run(port: number, database: string, script: Script): Promise<read
   return fields.filter(([kind]) => /error|closed/.test(kind)).map(([, text]) => text);
 }
 
-/** Compares a replica, which has applied the primary's log of the follower's changes, and the primary. */
+/**
+ * Asserts that both the primary and a replica match the source. The replica shows that the
+ * follower's changes reached the primary's binary log correctly.
+ */
 async function assertEqual(source: PlainServer, databases: readonly string[]): Promise<void> {
   using origin = await source.connect();
   using first = await primary().connectAsRoot();
@@ -90,7 +95,9 @@ async function assertEqual(source: PlainServer, databases: readonly string[]): P
   }
 }
 
-/** Follows scripts from their empty databases on, and then copies what they have left. */
+/**
+ * Migrates the scripts' databases twice: by replicating every change, then by copying the result.
+ */
 async function migrate(
   source: PlainServer,
   scripts: readonly Script[],
@@ -130,7 +137,7 @@ async function migrate(
     }
     await transfer();
     await assertEqual(source, databases);
-    // A false difference would prevent the cutover.
+    // Verification must also pass, because a false positive would prevent the cutover.
     assert.deepEqual(
       (await verify({ ...direction, destination: asOperator }, { signal, report() {} }))
         .differences,
@@ -153,7 +160,7 @@ function generated(round: number): readonly Script[] {
 }
 
 test(
-  "back to 8.0, through the gateway and past all of holdfast's own statements",
+  "replicates writes made through the gateway back to MySQL 8.0, skipping holdfast's internal statements",
   { skip: skipWithout('8.0'), timeout: 600_000 },
   async ({ signal }) => {
     await using source = await startPlainServer({ series: '8.0' });
@@ -173,28 +180,36 @@ test(
 );
 
 for (const series of ['8.0', '9.7'] as const)
-  test(`from ${series}`, { skip: skipWithout(series), timeout: 1_800_000 }, async (parent) => {
-    await using source = await startPlainServer({
-      series,
-      gtids: series === '9.7',
-      options: ['--log-bin-trust-function-creators'],
-    });
-    await source.sql(`CREATE USER oracle IDENTIFIED BY '${PASSWORD}'`);
-    for (const script of FIXED_SCRIPTS)
-      await parent.test(script.name, async ({ signal }) => {
-        assert.deepEqual(await migrate(source, [script], signal), []);
+  test(
+    `migrates fixed and generated scripts from MySQL ${series}`,
+    { skip: skipWithout(series), timeout: 1_800_000 },
+    async (parent) => {
+      await using source = await startPlainServer({
+        series,
+        gtids: series === '9.7',
+        options: ['--log-bin-trust-function-creators'],
       });
-    for (let round = 0; round < ROUNDS; round += 1)
-      await parent.test(`generated scripts, round ${round + 1}`, async (t) => {
-        const scripts = generated(series === '8.0' ? round : ROUNDS + round);
-        const errors = await migrate(source, scripts, t.signal);
-        const { length } = scripts.flatMap(({ steps }) => steps);
-        t.diagnostic(`${scripts.length} scripts, ${length} commands, ${errors.length} SQL errors`);
-        assert.ok(errors.length < length / 4, errors.join('\n'));
-      });
-  });
+      await source.sql(`CREATE USER oracle IDENTIFIED BY '${PASSWORD}'`);
+      for (const script of FIXED_SCRIPTS)
+        await parent.test(script.name, async ({ signal }) => {
+          assert.deepEqual(await migrate(source, [script], signal), []);
+        });
+      for (let round = 0; round < ROUNDS; round += 1)
+        await parent.test(`generated scripts, round ${round + 1}`, async (t) => {
+          const scripts = generated(series === '8.0' ? round : ROUNDS + round);
+          const errors = await migrate(source, scripts, t.signal);
+          const { length } = scripts.flatMap(({ steps }) => steps);
+          t.diagnostic(
+            `${scripts.length} scripts, ${length} commands, ${errors.length} SQL errors`,
+          );
+          assert.ok(errors.length < length / 4, errors.join('\n'));
+        });
+    },
+  );
 
-test('DDL is not repeated if the primary fails between it and the cursor', async ({ signal }) => {
+test('DDL is not repeated if the primary fails after the DDL but before the cursor is updated', async ({
+  signal,
+}) => {
   await using source = await startPlainServer();
   const databases = ['swap'];
   const direction = {

@@ -28,7 +28,7 @@ function fileWith(name: string, text: string): string {
 
 const WRONG_PASSWORD = ['--password-file', fileWith('wrong', `not ${bed.password}`)];
 
-/** Searches logs, records, binary logs and tablespaces alike. */
+/** Lists all files that contain the password, including logs, binary logs and tablespaces. */
 function filesWithPassword(): readonly string[] {
   const options = { input: bed.password, encoding: 'utf8' } as const;
   const { stdout } = spawnSync('grep', ['-rlFf', '-', stack.dataDir], options);
@@ -83,11 +83,11 @@ test('refuses a database that exists on any shard', async () => {
   }
 });
 
-test('refuses a cutover without a migration, and asks nothing', () =>
+test('refuses a cutover without prompting when there is no migration', () =>
   assertRefused(/no migration/i, 'cutover'));
 
 test(
-  'prompts for the password without an echo',
+  'prompts for the password without echoing it',
   { skip: process.platform !== 'linux' && 'needs Linux' },
   async () => {
     const words = [process.execPath, programPath('cli/main.ts'), '--data', stack.dataDir];
@@ -103,65 +103,77 @@ test(
   },
 );
 
-test('a running migration', { timeout: 600_000 }, async (t) => {
-  await bed.migrate('start');
+test(
+  'a running migration rejects unsafe steps and protects its password',
+  { timeout: 600_000 },
+  async (t) => {
+    await bed.migrate('start');
 
-  await t.test('keeps its login when a second one is refused', async () => {
-    const other = await TestBed.create(stack, source, 'blog');
-    await assertRefused(
-      /migration/,
-      'start',
-      other.url,
-      '--password-file',
-      fileWith('blog', other.password),
+    await t.test('keeps the stored login when a second migration is refused', async () => {
+      const other = await TestBed.create(stack, source, 'blog');
+      await assertRefused(
+        /migration/,
+        'start',
+        other.url,
+        '--password-file',
+        fileWith('blog', other.password),
+      );
+      await assertRefused(/Access denied/, 'start', bed.url, ...WRONG_PASSWORD);
+    });
+
+    await t.test(
+      'stores the password in only one file, and shows it in no command line or status',
+      async () => {
+        assert.deepEqual(filesWithPassword(), ['migration.json']);
+        const status = await stack.status();
+        const pids = status.processes.map(({ pid }) => pid).join();
+        const { stdout } = spawnSync('ps', ['-ww', '-o', 'args', '-p', pids], { encoding: 'utf8' });
+        assert.match(stdout, /follower/);
+        assert.ok(!(stdout + JSON.stringify(status)).includes(bed.password));
+      },
     );
-    await assertRefused(/Access denied/, 'start', bed.url, ...WRONG_PASSWORD);
-  });
 
-  await t.test('has the password in one file, and in no argument list or status', async () => {
-    assert.deepEqual(filesWithPassword(), ['migration.json']);
-    const status = await stack.status();
-    const pids = status.processes.map(({ pid }) => pid).join();
-    const { stdout } = spawnSync('ps', ['-ww', '-o', 'args', '-p', pids], { encoding: 'utf8' });
-    assert.match(stdout, /follower/);
-    assert.ok(!(stdout + JSON.stringify(status)).includes(bed.password));
-  });
+    await t.test('refuses migrate back and migrate finish before the cutover', async () => {
+      for (const step of ['back', 'finish']) await assertRefused(/^Cannot/, step, '--yes');
+    });
 
-  await t.test('can neither go back nor finish before the cutover', async () => {
-    for (const step of ['back', 'finish']) await assertRefused(/^Cannot/, step, '--yes');
-  });
+    await t.test('refuses a cutover while a replica in --replicas is unreachable', async () => {
+      const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+      await assertRefused(
+        /Cannot log in.*ECONNREFUSED.*add --ignore-other-replicas/s,
+        'cutover',
+        '--yes',
+        '--replicas',
+        address,
+      );
+    });
 
-  await t.test('is not cut over while a named replica is unreachable', async () => {
-    const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-    await assertRefused(
-      /Cannot log in.*ECONNREFUSED.*add --ignore-other-replicas/s,
-      'cutover',
-      '--yes',
-      '--replicas',
-      address,
+    await t.test(
+      'the follower stops when the source has purged binary logs that it needs',
+      async () => {
+        await source.sql('ALTER USER move_shop ACCOUNT LOCK');
+        await source.process.kill('SIGKILL');
+        await source.start();
+        await source.sql('UPDATE shop.counter SET n = 1; FLUSH BINARY LOGS');
+        const [log] = await source.sql<{ File: string }>('SHOW BINARY LOG STATUS');
+        await source.sql(
+          `PURGE BINARY LOGS TO '${log?.File}'; ALTER USER move_shop ACCOUNT UNLOCK`,
+        );
+        await stack.until('the follower to stop', ({ migration }) => Boolean(migration?.broken));
+        assert.match(await bed.migrate('status'), /purged/);
+        await assertRefused(/purged.*migrate cancel, and start again\.$/m, 'cutover', '--yes');
+      },
     );
-  });
 
-  await t.test('stops when the source has purged logs that it needs', async () => {
-    await source.sql('ALTER USER move_shop ACCOUNT LOCK');
-    await source.process.kill('SIGKILL');
-    await source.start();
-    await source.sql('UPDATE shop.counter SET n = 1; FLUSH BINARY LOGS');
-    const [log] = await source.sql<{ File: string }>('SHOW BINARY LOG STATUS');
-    await source.sql(`PURGE BINARY LOGS TO '${log?.File}'; ALTER USER move_shop ACCOUNT UNLOCK`);
-    await stack.until('the follower to stop', ({ migration }) => Boolean(migration?.broken));
-    assert.match(await bed.migrate('status'), /purged/);
-    await assertRefused(/purged.*migrate cancel, and start again\.$/m, 'cutover', '--yes');
-  });
-
-  await t.test('is canceled without a change to the source', async () => {
-    const [before] = await state();
-    await bed.migrate('cancel', '--yes');
-    const [now, objects, , logins] = await state();
-    assert.deepEqual([now, logins], [before, []]);
-    assert.doesNotMatch(objects.join(), /shop|follower/);
-  });
-});
+    await t.test('migrate cancel leaves the source unchanged', async () => {
+      const [before] = await state();
+      await bed.migrate('cancel', '--yes');
+      const [now, objects, , logins] = await state();
+      assert.deepEqual([now, logins], [before, []]);
+      assert.doesNotMatch(objects.join(), /shop|follower/);
+    });
+  },
+);
 
 test('after all refusals, migrates into another shard with verified TLS', async () => {
   await source.sql('ALTER USER move_shop REQUIRE SSL; UPDATE shop.counter SET n = 0');

@@ -21,16 +21,20 @@ for (const [series, gtids] of [
   ['8.4', false],
 ] as const)
   test(
-    `MySQL ${series} ${gtids ? 'with' : 'without'} GTIDs`,
+    `replicates from and to MySQL ${series} ${gtids ? 'with' : 'without'} GTIDs`,
     { skip: skipWithout(series) },
     async (t) => {
       await using source = await startPlainServer({ series, gtids });
-      await t.test('as the origin', (t) => rowCases(t, source, member));
-      await t.test('as the destination', (t) => rowCases(t, member, source));
+      await t.test('replicates row changes from the older server', (t) =>
+        rowCases(t, source, member),
+      );
+      await t.test('replicates row changes to the older server', (t) =>
+        rowCases(t, member, source),
+      );
     },
   );
 
-test('a source that is followed by file and offset', async (t) => {
+test('follows a source without GTIDs by binary log file and offset', async (t) => {
   await using source = await startPlainServer({ gtids: false });
   async function crash(damage: (data: string) => Promise<void>): Promise<void> {
     await source.process.kill('SIGKILL');
@@ -52,7 +56,7 @@ test('a source that is followed by file and offset', async (t) => {
     assert.equal(await pair.ids(), '1');
   });
 
-  await t.test('resumes after a crash and a shutdown', async () => {
+  await t.test('resumes after the source crashes or shuts down', async () => {
     using pair = await link(source, member);
     for (const [id, signal] of (['SIGKILL', 'SIGTERM'] as const).entries()) {
       const follower = pair.start();
@@ -66,7 +70,7 @@ test('a source that is followed by file and offset', async (t) => {
     assert.equal(await pair.ids(), '0,1,2');
   });
 
-  await t.test('stops when the tail of the log is lost', async () => {
+  await t.test('stops when the source has lost the tail of its binary log', async () => {
     using pair = await link(source, member);
     const { file, offset } = (await pair.position()) as FilePosition;
     await pair.apply(insert(1));
@@ -74,7 +78,7 @@ test('a source that is followed by file and offset', async (t) => {
     await assert.rejects(pair.apply(insert(2)), /Broken: .*position > file size/);
   });
 
-  await t.test('stops at another server UUID', async () => {
+  await t.test("stops when the source's server UUID has changed", async () => {
     using pair = await link(source, member);
     await crash((data) => rm(join(data, 'auto.cnf')));
     await source.sql(insert(1));
@@ -82,18 +86,21 @@ test('a source that is followed by file and offset', async (t) => {
     assert.equal(await pair.ids(), undefined);
   });
 
-  await t.test('stops at purged logs', async () => {
+  await t.test('stops when the required binary logs were purged', async () => {
     using pair = await link(source, member);
     await source.sql(`${insert(1)}; FLUSH BINARY LOGS`);
     const { file } = (await pair.position()) as FilePosition;
     await assert.rejects(pair.apply(`PURGE BINARY LOGS TO '${file}'`), /Broken: .*purged/);
   });
 
-  await t.test('stops at a reset log that has an event at the same offset', async () => {
-    using pair = await link(source, member, 'RESET BINARY LOGS AND GTIDS');
-    await pair.apply(insert(1));
-    // The times of files have whole seconds.
-    const reset = `DO SLEEP(1); RESET BINARY LOGS AND GTIDS; ${insert(2, 3)}`;
-    await assert.rejects(pair.apply(reset), /Broken: .*was reset/);
-  });
+  await t.test(
+    'stops when the binary log was reset, even if the new log has an event at the same offset',
+    async () => {
+      using pair = await link(source, member, 'RESET BINARY LOGS AND GTIDS');
+      await pair.apply(insert(1));
+      // Sleep first, because binary log timestamps have a resolution of one second.
+      const reset = `DO SLEEP(1); RESET BINARY LOGS AND GTIDS; ${insert(2, 3)}`;
+      await assert.rejects(pair.apply(reset), /Broken: .*was reset/);
+    },
+  );
 });

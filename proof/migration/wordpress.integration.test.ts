@@ -11,7 +11,7 @@ const skip = skipWithout('8.0') || (await findWordpress().then(() => false, Stri
 const stack = await startStack();
 
 test(
-  'WordPress on MySQL 8.0 moves in and back with every post',
+  'migrates WordPress from MySQL 8.0 and back without losing a post',
   { skip, timeout: 600_000 },
   async (t) => {
     await using source = await startPlainServer({ series: '8.0', gtids: false });
@@ -26,7 +26,8 @@ test(
     const author = (async () => {
       for (let n = 0; !stopped.signal.aborted; n++) {
         const title = `Grüße 🐬 ${n}`;
-        // Requests fail between a cutover and the redirection.
+        // Requests are expected to fail after a cutover, until WordPress is pointed at the new
+        // server.
         const id = await site.write(title).catch((error: unknown) => void (lastFailure = error));
         if (id !== undefined) posts.set(title, id);
         await sleep(200);

@@ -13,7 +13,7 @@ import { SHOP } from '../harness/gateway.ts';
 import { outcomeOf, Servers } from './servers.ts';
 
 const GO_DRIVER = 'github.com/go-sql-driver/mysql';
-/** They dial another address than the server's. */
+/** These tests are skipped because they connect to an address other than the server's. */
 const GO_SKIPPED = 'TestConnectorReturnsTimeout|TestUnixSocketAuthFail';
 const CONNECTOR_J = 'com.mysql:mysql-connector-j:9.4.0';
 const MAVEN_COPY = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy';
@@ -36,42 +36,47 @@ const install = (t: TestContext, ...commands: readonly (readonly string[])[]): P
 
 const resultsIn = (output: string): readonly string[] => output.match(/^--- \w+: \w+/gm) ?? [];
 
-test("go-sql-driver's tests", withGo, async (t) => {
-  const cwd = await install(
-    t,
-    ['go', 'mod', 'init', 'suite'],
-    ['go', 'get', `${GO_DRIVER}@v1.9.3`],
-    ['go', 'test', '-vet=off', '-c', '-o', 'suite', GO_DRIVER],
-  );
-  const outputs = await servers.run(async (port) => {
-    const env = {
-      MYSQL_TEST_PROT: 'tcp',
-      MYSQL_TEST_ADDR: `${SHOP.host}:${port}`,
-      MYSQL_TEST_USER: SHOP.user,
-      MYSQL_TEST_PASS: SHOP.password,
-      MYSQL_TEST_DBNAME: 'test',
-    };
-    const { output } = await outcomeOf(
-      [join(cwd, 'suite'), '-test.v', `-test.skip=${GO_SKIPPED}`],
-      { env, signal: t.signal },
+test(
+  "go-sql-driver's test suite has the same results through the gateway, except for TestTLS",
+  withGo,
+  async (t) => {
+    const cwd = await install(
+      t,
+      ['go', 'mod', 'init', 'suite'],
+      ['go', 'get', `${GO_DRIVER}@v1.9.3`],
+      ['go', 'test', '-vet=off', '-c', '-o', 'suite', GO_DRIVER],
     );
-    assert.match(output, /^(?:PASS|FAIL)$/m);
-    return output;
-  });
-  const stock = resultsIn(outputs.stock);
-  const gateway = resultsIn(outputs.gateway);
-  const others = stock.filter((line) => !line.includes('PASS:'));
-  t.diagnostic(
-    `${stock.length - others.length} pass on the stock server. Others: ${others.join(' ')}`,
-  );
-  assert.ok(stock.includes('--- PASS: TestCRUD'));
-  // It reads `Ssl_cipher`, which describes the connection to the member. These members have no TLS.
-  const expected = stock.map((line) => line.replace(/PASS(?=: TestTLS$)/, 'FAIL'));
-  assert.match(outputs.gateway, /no Cipher/);
-  assert.deepEqual(gateway.toSorted(), expected.toSorted());
-});
+    const outputs = await servers.run(async (port) => {
+      const env = {
+        MYSQL_TEST_PROT: 'tcp',
+        MYSQL_TEST_ADDR: `${SHOP.host}:${port}`,
+        MYSQL_TEST_USER: SHOP.user,
+        MYSQL_TEST_PASS: SHOP.password,
+        MYSQL_TEST_DBNAME: 'test',
+      };
+      const { output } = await outcomeOf(
+        [join(cwd, 'suite'), '-test.v', `-test.skip=${GO_SKIPPED}`],
+        { env, signal: t.signal },
+      );
+      assert.match(output, /^(?:PASS|FAIL)$/m);
+      return output;
+    });
+    const stock = resultsIn(outputs.stock);
+    const gateway = resultsIn(outputs.gateway);
+    const others = stock.filter((line) => !line.includes('PASS:'));
+    t.diagnostic(
+      `${stock.length - others.length} pass on the stock server. Others: ${others.join(' ')}`,
+    );
+    assert.ok(stock.includes('--- PASS: TestCRUD'));
+    // TestTLS fails because it reads `Ssl_cipher`, which describes the gateway's connection to the
+    // member, and these members have no TLS.
+    const expected = stock.map((line) => line.replace(/PASS(?=: TestTLS$)/, 'FAIL'));
+    assert.match(outputs.gateway, /no Cipher/);
+    assert.deepEqual(gateway.toSorted(), expected.toSorted());
+  },
+);
 
-test('200 MB through a cursor of Connector/J, in a heap of 96 MB', withJava, async (t) => {
+test('Connector/J streams 200 MB through a cursor with a 96 MB heap', withJava, async (t) => {
   const jars = await install(t, [
     'mvn',
     '--batch-mode',

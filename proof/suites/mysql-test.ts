@@ -5,16 +5,19 @@ import { SHOP } from '../harness/gateway.ts';
 import { testProgram, TESTS_DIR } from './package.ts';
 import { loginOptions, outcomeOf, type Outcome } from './servers.ts';
 
-/** A command of mysqltest, with its argument. It ends with its line or, without dashes, with a delimiter. */
+/**
+ * Matches the named mysqltest commands and captures the argument. A command ends at the end of the
+ * line or, if it has no leading dashes, at a delimiter.
+ */
 const command = (names: string): RegExp =>
   new RegExp(`^[ \\t]*(?:--[ \\t]*)?(?:${names})\\b[ \\t]*([^;|\\n]*).*$`, 'gim');
 
-/** These reach beyond the server. */
+/** Commands with effects beyond SQL, such as running programs or accessing files. */
 const OUTSIDE = command(
   'exec|execw|exec_in_background|system|perl|output|shutdown\\w*|send_shutdown|restart|chmod|mkdir|rmdir|force-\\w+|(?:write|append|remove|copy|move|cat|list|diff)_file\\w*',
 );
 
-/** The checks of prerequisites would skip the file. */
+/** Reads a file and inlines its includes, except prerequisite checks, which would skip the test. */
 const withIncludes = (file: string): string =>
   readFileSync(join(TESTS_DIR, file), 'latin1').replaceAll(command('source'), (_, path: string) =>
     /include\/(?:have_|not_|no_|force_|count_sessions|wait_until_count)/.test(path)
@@ -23,9 +26,10 @@ const withIncludes = (file: string): string =>
   );
 
 /**
- * A test file in which every connection has the application's account on this port. It prints each
- * error and continues, since that account may not do all that the file expects.
- * @throws Error if it would run a program or use a file
+ * Rewrites a test file so that every connection uses the application's account on `port`. The
+ * script prints each error and continues, because that account lacks some privileges that the file
+ * expects.
+ * @throws Error if the script would run a program or access a file
  */
 export function scriptOf(name: string, port: number): string {
   const script = withIncludes(`t/${name}.test`);

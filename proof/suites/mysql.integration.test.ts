@@ -8,11 +8,11 @@ import { testProgram } from './package.ts';
 import { loginOptions, outcomeOf, Servers } from './servers.ts';
 
 /*
- * MySQL's own tests, on a stock server and through the gateway. The two lists name tests that run with
- * an application's account, and that dial only the address that they are given.
+ * Runs MySQL's own tests on a stock server and through the gateway. The two .txt files list the
+ * tests that work with an application's account and only connect to the given address.
  */
 
-/** The reason, and where the gateway's output first differs. */
+/** The known differences by test: the reason, and a pattern for the first output that differs. */
 const DIFFERENCES: Readonly<Record<string, readonly [reason: string, sign: RegExp]>> = {
   ctype_binary: ['SOURCE_POS_WAIT() needs a channel name on a member', /Multiple channels exist/],
   get_diagnostics: [
@@ -34,7 +34,7 @@ const DIFFERENCES: Readonly<Record<string, readonly [reason: string, sign: RegEx
   ],
 };
 
-/** The session's status counters include the gateway's statements, and the ports differ. */
+/** Lines to ignore: session status counters include the gateway's statements, and ports differ. */
 const VOLATILE = /^(?:(?:Handler|Sort|Com)_\w+\t\d+$|connect )/;
 const LOST = /Lost connection|server has gone away/g;
 

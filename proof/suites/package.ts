@@ -24,7 +24,7 @@ const ROOT = join(CACHE_DIR, 'programs', PACKAGE);
 const TESTS = 'usr/lib/mysql-test';
 const PROGRAMS = ['mysqltest', 'mysql_client_test'] as const;
 
-/** Has the directories `t` and `include`. */
+/** The root of MySQL's test suite, which contains the directories `t` and `include`. */
 export const TESTS_DIR = join(ROOT, TESTS);
 
 async function unpack(partial: string): Promise<void> {

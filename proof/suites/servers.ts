@@ -4,7 +4,10 @@ import { GatewayBed, SHOP } from '../harness/gateway.ts';
 import { connectSql } from '../harness/sql.ts';
 import { Stock } from '../oracle/servers/stock.ts';
 
-/** The members' settings that change results, so that each difference is the gateway's. */
+/**
+ * Gives the stock server the member settings that affect results, so that any remaining difference
+ * is caused by the gateway.
+ */
 const AS_A_MEMBER = [
   '--gtid-mode=ON',
   '--enforce-gtid-consistency=ON',
@@ -18,7 +21,7 @@ const AS_A_MEMBER = [
   '--local-infile=ON',
 ];
 
-/** Those that the suites create. */
+/** The databases that the test suites create. */
 const DATABASES = [
   'test',
   'test1',
@@ -46,7 +49,7 @@ export const outcomeOf = (argv: readonly string[], options: RunOptions): Promise
     }),
   );
 
-/** For MySQL's own clients. */
+/** The connection options for MySQL's command-line test programs. */
 export const loginOptions = (port: number): readonly string[] => [
   '--no-defaults',
   `--host=${SHOP.host}`,
@@ -82,7 +85,7 @@ export class Servers {
     return new Servers(stock, bed);
   }
 
-  /** Runs a client on both at once, each with an empty database `test`. */
+  /** Runs a client against both servers concurrently, each with an empty database `test`. */
   async run<T>(client: (port: number) => Promise<T>): Promise<{ stock: T; gateway: T }> {
     const on = async (port: number): Promise<T> => {
       const connection = await connectSql({

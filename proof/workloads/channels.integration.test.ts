@@ -47,17 +47,25 @@ test('reports a primary whose default channel has an outside source', LIMIT, asy
   await healthy();
 });
 
-test('reports a second channel through a switchover, until its remedy has run', LIMIT, async () => {
-  const { old, remedy } = await switchOverWithChannel();
-  await asRoot(old, remedy);
-  await healthy();
-});
+test(
+  'keeps reporting an extra replication channel after a switchover, until the suggested SQL is run',
+  LIMIT,
+  async () => {
+    const { old, remedy } = await switchOverWithChannel();
+    await asRoot(old, remedy);
+    await healthy();
+  },
+);
 
-test('the re-seed of a replica on which a channel wrote names that channel', LIMIT, async () => {
-  const events = watchEvents();
-  await switchOverWithChannel();
-  await source.run('SET GLOBAL read_only = OFF', 'CREATE DATABASE fed');
-  await within(90_000, 'the re-seed', () => events().includes('was re-seeded'));
-  assert.match(events(), /which removes its replication channel 'feed'/);
-  await healthy();
-});
+test(
+  'when an extra channel writes to a replica, the re-seed event names that channel',
+  LIMIT,
+  async () => {
+    const events = watchEvents();
+    await switchOverWithChannel();
+    await source.run('SET GLOBAL read_only = OFF', 'CREATE DATABASE fed');
+    await within(90_000, 'the re-seed', () => events().includes('was re-seeded'));
+    assert.match(events(), /which removes its replication channel 'feed'/);
+    await healthy();
+  },
+);

@@ -72,7 +72,7 @@ test('appliers that fail on full disks resume without a re-seed', OPTIONS, async
   await primary().run('CREATE TABLE holdfast.large (id INT PRIMARY KEY, body LONGBLOB)');
   await sameEverywhere(cluster.members);
   for (const member of both) await fill(member, 3);
-  // Compressed, it fits into the relay logs.
+  // The compressed transaction fits into the relay logs, but there is no space to apply it.
   await primary().run("INSERT INTO holdfast.large VALUES (1, REPEAT('x', 8e6))");
   for (const { name } of both) {
     const text = `${name} is postponed: its replication applier stopped because its disk is full`;
@@ -94,21 +94,25 @@ test('an errant replica keeps its data until a clone fits on its disk', OPTIONS,
   assert.match(events(), /was re-seeded/);
 });
 
-test('the status names two full disks for 40 s, and writes resume afterward', OPTIONS, async () => {
-  const before = await identities();
-  const load = await runningLoad();
-  await Promise.all(both.map((member) => fill(member)));
-  const remedies = new RegExp(both.map(({ name }) => `volume of ${name}`).join('.*'));
-  await client.statusWhen('both disks', ({ decision }) => remedies.test(decision?.remedy ?? ''));
-  for (let second = 0; second < 40; second += 1) {
-    await sleep(1000);
-    assert.match((await client.status()).decision?.reason ?? '', /disk is full/);
-  }
-  await freeSpace();
-  await load.more(50, { deadlineMs: 120_000, why: () => stateOf(operator) });
-  await nothingLost(load);
-  assert.deepEqual(await identities(), before);
-});
+test(
+  'the status keeps reporting two full disks for 40 s, and writes resume once space is freed',
+  OPTIONS,
+  async () => {
+    const before = await identities();
+    const load = await runningLoad();
+    await Promise.all(both.map((member) => fill(member)));
+    const remedies = new RegExp(both.map(({ name }) => `volume of ${name}`).join('.*'));
+    await client.statusWhen('both disks', ({ decision }) => remedies.test(decision?.remedy ?? ''));
+    for (let second = 0; second < 40; second += 1) {
+      await sleep(1000);
+      assert.match((await client.status()).decision?.reason ?? '', /disk is full/);
+    }
+    await freeSpace();
+    await load.more(50, { deadlineMs: 120_000, why: () => stateOf(operator) });
+    await nothingLost(load);
+    assert.deepEqual(await identities(), before);
+  },
+);
 
 test('clients with long statements are disconnected on a full disk', OPTIONS, async (t) => {
   t.after(freeSpace);

@@ -68,13 +68,14 @@ test('switches over while a large transaction must be rolled back', async (bed) 
   assert.deepEqual(await bed.rows(primary, 'SELECT * FROM shop.bulk'), [[1, 'after']]);
 });
 
-// The lock of https://github.com/openark/orchestrator/issues/1312, on the recipient of a copy.
+// The lock from https://github.com/openark/orchestrator/issues/1312, but on a clone's recipient.
 test('re-seeds a replica on which a read transaction is open', async (bed) => {
   const [replica] = bed.replicas;
   await bed.run(bed.primary, 'CREATE TABLE shop.export (id INT PRIMARY KEY)');
   await bed.replicated();
-  // Without a preceding restart, which the operator needs only to save errant transactions.
-  // With the operator's account, since the same statements by root would put the member on hold.
+  // Keep the write out of the binary log, or the operator would restart the replica to save the
+  // errant transaction. Use the operator's account, because the same statements from root would put
+  // the member on hold.
   await writeInto(replica, 'SET sql_log_bin = 0', 'INSERT INTO shop.export VALUES (1)');
   await bed.hold(replica, 'BEGIN', 'SELECT * FROM holdfast.probe');
   await bed.reseeds(replica, () => bed.run(bed.primary, 'INSERT INTO shop.export VALUES (1)'));

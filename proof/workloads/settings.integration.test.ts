@@ -59,7 +59,7 @@ test('fails over when only a delayed replica has the last write', async (bed) =>
 });
 
 // https://github.com/openark/orchestrator/issues/518
-test('a primary restarts closed despite SET PERSIST', async (bed) => {
+test('a primary restarts read-only and in offline mode despite SET PERSIST', async (bed) => {
   const { primary } = bed;
   await bed.run(
     primary,
@@ -96,7 +96,7 @@ test("root cannot change or drop the cluster's accounts by accident", async (bed
 });
 
 // https://github.com/outbrain/orchestrator/pull/187
-test('root cannot by accident allow an outside replica, which might acknowledge', async (bed) => {
+test('root cannot accidentally grant replication to an external replica, which might acknowledge commits', async (bed) => {
   const root = await bed.hold(bed.primary, 'CREATE USER warehouse', 'SET ROLE NONE');
   const grant = 'GRANT REPLICATION SLAVE ON *.* TO warehouse';
   await assert.rejects(root.query(grant), { code: 'ER_ACCESS_DENIED_ERROR' });

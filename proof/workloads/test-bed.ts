@@ -49,7 +49,9 @@ export class TestBed {
     return bed;
   }
 
-  /** By the epoch row, which also names a primary that is slow to respond for a moment. */
+  /**
+   * The primary according to the epoch row, which is correct even if it is briefly unresponsive.
+   */
   get primary(): TestMember {
     return this.cluster.member(highestRow(this.operator.loop.observe().members)?.member ?? '');
   }
@@ -81,14 +83,16 @@ export class TestBed {
     return rows;
   }
 
-  /** Settles, and asserts the rows of a query on every member. */
+  /** Calls {@link settle}, and asserts that a query returns `expected` on every member. */
   async assertEverywhere(sql: string, expected: readonly unknown[]): Promise<void> {
     await this.settle();
     for (const member of this.cluster.members)
       assert.deepEqual(await this.rows(member, sql), expected, member.name);
   }
 
-  /** Waits until a writer that looks for the primary gets new writes acknowledged. */
+  /**
+   * Waits until a background writer, which finds the primary itself, gets more writes acknowledged.
+   */
   async acceptsWrites(): Promise<void> {
     this.#load ??= startLoad(this.cluster, 1);
     await this.#load.more(10, { deadlineMs: 40_000 });
@@ -142,7 +146,7 @@ export class TestBed {
     await this.healthy();
   }
 
-  /** What `holdfast switchover` requests. */
+  /** Sends the operator the same request as `holdfast switchover`. */
   async switchOver(to?: TestMember): Promise<void> {
     const { context, loop } = this.operator;
     await ordersOf(context, loop)[OPERATOR_API.switchover]?.({ to: to?.name });

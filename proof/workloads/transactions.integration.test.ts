@@ -38,7 +38,7 @@ test('a prepared XA transaction survives a re-seed', async (bed) => {
   await bed.assertEverywhere('SELECT * FROM shop.refund', [[1]]);
 });
 
-// The same report, with the transaction on the recipient of the copy.
+// The issue linked above, but with the prepared transaction on the clone's recipient.
 test('re-seeds an errant replica that holds a prepared XA transaction', async (bed) => {
   const [replica] = bed.replicas;
   await bed.run(
@@ -92,7 +92,7 @@ test('replicates an update whose row images exceed max_allowed_packet', async (b
 });
 
 // https://github.com/cybozu-go/moco/issues/731
-test('names the cause when the only follower needs purged binary logs, and recovers', async (bed) => {
+test('reports the cause when the only remaining replica needs purged binary logs, and recovers', async (bed) => {
   const { primary } = bed;
   const [current, lagging] = bed.replicas;
   await bed.withoutOperator(async () => {

@@ -5,9 +5,9 @@ import { rowOf, type Row } from '../results.ts';
 import { alternate, loadRow, type BenchContext } from '../rounds.ts';
 import type { Meter, Totals } from './meter.ts';
 
-/** InnoDB writes changed pages after the commit. */
+/** The wait after a load, because InnoDB flushes dirty pages some time after the commit. */
 const FLUSH_MS = 1000;
-/** After this, the service polls the change feed at its idle rate. */
+/** After this long without requests, the service polls the change feed at its idle rate. */
 const REST_MS = 5000;
 const IDLE_MS = 3000;
 
@@ -21,7 +21,7 @@ export interface Workload {
   readonly run: (seconds: number) => Promise<Load>;
 }
 
-/** What the totals have gained during some work, and in how many milliseconds. */
+/** The increase of the meter's totals during a task, and the task's duration in milliseconds. */
 interface Usage<T> {
   readonly used: Totals;
   readonly ms: number;
@@ -40,7 +40,10 @@ async function during<T>(meter: Meter, work: () => Promise<T>): Promise<Usage<T>
   return { used, ms, result };
 }
 
-/** Runs the workloads in turn. @returns each tier's usage per request, less its idle usage */
+/**
+ * Runs the workloads in turn.
+ * @returns each tier's usage per request, minus its idle usage
+ */
 export async function costRows(
   meter: Meter,
   workloads: readonly Workload[],
@@ -62,7 +65,7 @@ export async function costRows(
   }));
   await alternate(subjects, context);
 
-  // Not before the loads: a process that has just started uses more.
+  // Measure idle usage after the loads, because a newly started process uses more resources.
   await sleep(REST_MS, undefined, { signal });
   const idle: Usage<undefined>[] = [];
   for (let round = 0; round < pairs; round += 1)

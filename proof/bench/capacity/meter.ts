@@ -10,7 +10,7 @@ export type Totals = ReadonlyMap<string, number>;
 
 const RELAY_LOG = 'wait/io/file/sql/relaylog';
 
-/** A log's miscellaneous operations are its syncs, and a few more when it rotates. */
+/** Counts fsyncs. For a log file, `count_misc` is its syncs plus a few operations per rotation. */
 const FSYNCS = `SELECT SUM(count_misc) + (
     SELECT variable_value FROM performance_schema.global_status
     WHERE variable_name = 'Innodb_data_fsyncs'
@@ -26,7 +26,7 @@ interface Member extends ProcessView {
   readonly sql: Connection;
 }
 
-/** Reads what the tiers of an installation have used. Linux only. */
+/** Reads the CPU time and fsync counts of each tier of an installation. Linux only. */
 export class Meter {
   readonly #processes: readonly ProcessView[];
   /** The members of each shard. */
@@ -42,7 +42,7 @@ export class Meter {
     return new Meter(processes, await Promise.all(shards.map(membersOf)));
   }
 
-  /** `primary` and `replica` are means over those members; the other tiers are sums. */
+  /** Reads the totals: the mean per member for `primary` and `replica`, the sum for other tiers. */
   async read(): Promise<Totals> {
     const cpu = (all: readonly ProcessView[]): number =>
       sum(all.map(({ pid }) => cpuMsOf(pid ?? 0) * 1000));
@@ -60,7 +60,10 @@ export class Meter {
     return totals;
   }
 
-  /** Waits until the replicas have applied all writes. @throws Error when one does not */
+  /**
+   * Waits until the replicas have applied all writes.
+   * @throws Error if a replica does not catch up
+   */
   async untilApplied(): Promise<void> {
     for (const members of this.#shards) {
       const primary = members.find(({ role }) => role === 'primary');
@@ -86,7 +89,7 @@ async function membersOf(shard: Stack): Promise<readonly Member[]> {
         "UPDATE performance_schema.setup_instruments SET enabled = 'YES' WHERE name = ?",
         [RELAY_LOG],
       );
-      // Only files that are opened from now on are counted.
+      // Rotate the relay log, because the instrument only counts files opened after it is enabled.
       await sql.query('FLUSH LOCAL RELAY LOGS');
       return { ...member, sql };
     }),

@@ -14,9 +14,9 @@ import { rowOf, type Row } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
 import { startStack } from '../servers/own-stack.ts';
 
-/** Milliseconds for replicas to apply all that was added. */
+/** Timeout for the replicas to apply the inserted rows. */
 const APPLIED_MS = 120_000;
-/** Milliseconds without a copy, before and after one. */
+/** How long the load runs before and after the backup, to measure the baseline latency. */
 const QUIET_MS = 15_000;
 
 export const backup: Case = {
@@ -41,18 +41,18 @@ async function measured(
   stack: Stack,
 ): Promise<readonly Row[]> {
   const restored = `${own.dataDir}-restored`;
-  /** @returns seconds */
+  /** Runs a CLI command. @returns its duration in seconds */
   const holdfast = async (...args: readonly string[]): Promise<number> => {
     const startMs = performance.now();
     await run([process.execPath, programPath('cli/main.ts'), ...args], { signal, env: own.env });
     return (performance.now() - startMs) / 1000;
   };
-  const copy = (): Promise<number> => holdfast('backup', '--data', own.dataDir);
+  const takeBackup = (): Promise<number> => holdfast('backup', '--data', own.dataDir);
   try {
     say('first full backup');
-    const first = await copy();
+    const first = await takeBackup();
     say('second full backup');
-    const next = await copy();
+    const next = await takeBackup();
     say('restore');
     const restore = await holdfast('restore', '--data', restored, '--of', own.dataDir);
     say('full backup under load');
@@ -60,7 +60,7 @@ async function measured(
       limited('first full backup, verified', first, 60),
       limited('second full backup', next, 15),
       limited('restore, excluding startup', restore, 60),
-      await noticed(stack, copy, signal),
+      await latencyDuringBackup(stack, takeBackup, signal),
     ];
   } finally {
     rmSync(restored, { recursive: true, force: true });
@@ -70,10 +70,10 @@ async function measured(
 const limited = (what: string, seconds: number, limit: number): Row =>
   rowOf(what, 's', [seconds], { what: 'limit', values: [limit], target: ['≤', 1] });
 
-/** How long requests take while a copy is made, beside those before and after it. */
-async function noticed(
+/** Compares the p99 request latency during a full backup with the latency before and after. */
+async function latencyDuringBackup(
   { urls }: Stack,
-  copy: () => Promise<number>,
+  takeBackup: () => Promise<number>,
   signal: AbortSignal,
 ): Promise<Row> {
   const now = (): number => performance.now();
@@ -84,20 +84,20 @@ async function noticed(
   try {
     await sleep(QUIET_MS, undefined, { signal });
     const fromMs = now();
-    await copy();
+    await takeBackup();
     const toMs = now();
     await sleep(QUIET_MS, undefined, { signal });
     const { all } = await load.stop();
-    const isBeside = ({ startedMs }: TimedRequest): boolean =>
+    const isDuringBackup = ({ startedMs }: TimedRequest): boolean =>
       startedMs >= fromMs && startedMs <= toMs;
     const p99 = (requests: readonly TimedRequest[]): number =>
       percentile(
         requests.map(({ startedMs, endedMs }) => endedMs - startedMs),
         99,
       );
-    const without = p99(all.filter((request) => !isBeside(request)));
+    const without = p99(all.filter((request) => !isDuringBackup(request)));
     return {
-      ...rowOf('p99 latency during a backup', 'ms', [p99(all.filter(isBeside))], {
+      ...rowOf('p99 latency during a backup', 'ms', [p99(all.filter(isDuringBackup))], {
         what: 'without a backup',
         values: [without],
         target: ['≤', 1.2],
@@ -110,7 +110,7 @@ async function noticed(
 }
 
 const BATCH = 1000;
-/** Every text is as long as it may be. */
+/** The approximate size of a row in which every text column has its maximum length. */
 const ROW_BYTES = 255 * 3 + 100 + 50;
 
 /** Adds long rows through the primary. */

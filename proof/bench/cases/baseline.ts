@@ -12,7 +12,7 @@ import { PAGE, stack } from '../servers/stack.ts';
 import { killPrimary } from './failover.ts';
 import { POST } from './writes.ts';
 
-/** Sends the same requests to both stacks, past the cache of nginx. */
+/** Sends the same requests to both stacks, bypassing the nginx cache. */
 async function compare(
   context: BenchContext & { readonly clients?: number },
   baseline: string,
@@ -55,7 +55,7 @@ const inserts = (baseline: string): Case => ({
       { what: 'baseline', cluster: await holdfast(testBed, 'synced', baseline), hasJit: true },
     ];
     const runs = await measure(context, peers, { script: ['oltp_insert'], clients: 32 });
-    // Applies to release 0.3.0 as the baseline.
+    // This target assumes that the baseline is release 0.3.0.
     const target = ['≥', 1.5] as const;
     return [
       throughputRow(runs, 'inserts', 'baseline', target),
@@ -70,7 +70,7 @@ const primaryKill = (baseline: string): Case => ({
   says: 'write gap in the mysql-primary-kill drill, compared with the baseline checkout',
   run: async (context) => {
     const { testBed, pairs, say } = context;
-    // Both run from the first pair on, so that each has the other as an idle neighbor.
+    // Start both stacks first, so that every run shares the machine with one idle stack.
     await stack(testBed);
     await stack(testBed, baseline);
     const [own, other]: [Figures[], Figures[]] = [[], []];
@@ -97,8 +97,8 @@ const primaryKill = (baseline: string): Case => ({
 });
 
 /**
- * Cases that load a stack of this checkout and one of another checkout alternately.
- * @throws UsageError when the directory is no checkout with its dependencies installed
+ * Returns the cases that compare this checkout with a baseline checkout, in alternating runs.
+ * @throws UsageError if the directory is not a checkout with its dependencies installed
  */
 export function besideBaseline(baseline: string): readonly Case[] {
   for (const needed of ['cli/main.ts', 'node_modules']) {

@@ -14,7 +14,7 @@ const LIGHT_PAUSE_MS = 20;
 const TARGET_MS = 3000;
 const HEALTHY_MS = 600_000;
 
-/** Row 0 is the light writer's. */
+/** Each batch client updates its own range of rows. The light writer updates only row 0. */
 const SETUP = [
   'DROP TABLE IF EXISTS batch',
   'CREATE TABLE batch (id INT PRIMARY KEY, n INT NOT NULL, pad CHAR(100) NOT NULL)',

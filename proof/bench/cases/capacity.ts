@@ -21,7 +21,10 @@ const ALL_TIERS = [
   'replica fsyncs',
 ];
 
-/** No request is sent twice, up to about 1,500 a second for each of wrk's threads. */
+/**
+ * Distinct requests to generate per second of a run. This is enough to avoid repeats at up to about
+ * 1,500 requests per second per wrk thread.
+ */
 const DISTINCT_PER_SECOND = 12_000;
 
 const CHANGED_AT_ONCE = 3000;
@@ -29,7 +32,7 @@ const CHANGED_AT_ONCE = 3000;
 interface Load {
   readonly url: string;
   readonly clients: number;
-  /** Called for each run. */
+  /** Generates the requests. Called once per run. */
   readonly requests: (seconds: number) => readonly Asked[];
 }
 
@@ -47,11 +50,13 @@ const workload = (
 const posts = (context: BenchContext, url: string, clients: number): Workload =>
   workload(context, `POST by ${clients}`, { url, clients, requests: () => [POST] });
 
-/** Among the times of the seeded rows, and before that of a POST. */
+/**
+ * Returns a `sold_time` within the range of the seeded rows, and earlier than that of POSTed rows.
+ */
 const randomTime = (): string =>
   new Date(1000 * randomInt(Date.UTC(2007, 0) / 1000, Date.UTC(2016, 0) / 1000)).toISOString();
 
-/** New values for every seeded row. */
+/** Returns a PUT request with new values for every seeded row. */
 const updates = (): readonly Asked[] =>
   Array.from({ length: ROWS }, (_, index) => ({
     method: 'PUT',
@@ -73,7 +78,10 @@ function uncachedPages(context: BenchContext, running: Stack): Workload {
   });
 }
 
-/** Rows change by SQL, so web-1 only follows the change feed. Each row counts as a request. */
+/**
+ * Updates rows directly in MySQL, so that web-1's only work is to follow the change feed. Each
+ * changed row counts as one request.
+ */
 const feedEntries = ({ signal }: BenchContext, running: Stack): Workload => ({
   what: 'change feed entry',
   totals: ['web-1 CPU'],
@@ -84,7 +92,7 @@ const feedEntries = ({ signal }: BenchContext, running: Stack): Workload => ({
     const latencies: number[] = [];
     while (performance.now() < endsAt) {
       const startedAt = performance.now();
-      // Without readers, a process rarely polls the feed.
+      // Send a read, because a web process without readers rarely polls the change feed.
       await (await fetch(row, { signal })).arrayBuffer();
       await sql.query(
         `UPDATE ${DATABASE}.${TABLES.property} SET price = RAND() * 1e6 ORDER BY id LIMIT ${CHANGED_AT_ONCE}`,
@@ -96,7 +104,7 @@ const feedEntries = ({ signal }: BenchContext, running: Stack): Workload => ({
   },
 });
 
-/** What a row and an idempotency key take on disk, with their indexes. */
+/** Measures the disk space per property row and per idempotency key, including indexes. */
 async function sizeRows(running: Stack, signal: AbortSignal): Promise<readonly Row[]> {
   using sql = await running.root(await primaryOf(running, signal));
   const rows: Row[] = [];

@@ -12,7 +12,9 @@ import { startStack } from '../servers/own-stack.ts';
 const TABLE = 'failover_steps';
 const HEALTH_MS = 60_000;
 
-/** Each step, and what ends it: an event of the operator, or something that the client sees. */
+/**
+ * The steps of a failover. Each ends with an operator event or an event that the client observes.
+ */
 const STEPS: readonly (readonly [what: string, end: EventCode | 'closed' | 'resumed'])[] = [
   ["the kernel frees mysqld's memory and closes its sockets", 'closed'],
   ['the operator detects the crash', 'PRIMARY_CHANGE_STARTED'],

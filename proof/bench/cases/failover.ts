@@ -9,10 +9,10 @@ import { rowOf } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
 import { stack } from '../servers/stack.ts';
 
-/** How much clients write. */
+/** The intensity of the write load. */
 type Pressure = Pick<typeof DRILL_LOAD, 'writers' | 'writePauseMs'>;
 
-/** Some 300 writes a second. */
+/** About 300 writes per second. */
 const LOW: Pressure = { writers: 16, writePauseMs: 50 };
 const FULL: Pressure = { writers: 256, writePauseMs: 0 };
 
@@ -23,7 +23,10 @@ const writesAlone = (pressure: Pressure): LoadOptions => ({
   ...pressure,
 });
 
-/** The drill that kills the primary. @param checkout whose stack is used; default: this one */
+/**
+ * Runs the `mysql-primary-kill` drill once.
+ * @param checkout the checkout whose stack is used; defaults to this checkout
+ */
 export async function killPrimary(
   { testBed, signal, say }: BenchContext,
   load: LoadOptions,

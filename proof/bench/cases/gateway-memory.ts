@@ -12,7 +12,7 @@ const LOGINS_AT_ONCE = 8;
 /** 10,000 rows of 100 kB. */
 const GIGABYTE = `WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 100)
   SELECT CAST(REPEAT('x', 100000) AS BINARY) AS bytes FROM n a, n b`;
-/** After every 100 MB. */
+/** The slow client pauses this long after every 100 MB. */
 const PAUSE_MS = 1000;
 
 function peakOf(pid: number, what: string): Row {

@@ -12,7 +12,10 @@ const CLIENTS = 4;
 const [GATEWAY, HAPROXY, PIPE] = ['gateway', 'HAProxy', 'Node.js pipe'] as const;
 const [ROUTER, DIRECT] = ['MySQL Router', 'direct'] as const;
 
-/** All ways to one primary. The gateway runs between the two that its targets refer to. */
+/**
+ * Returns the routes to one primary: direct, and through each proxy. The gateway is measured
+ * between HAProxy and the pipe, because its targets are relative to those two.
+ */
 async function proxies(testBed: TestBed): Promise<readonly Peer[]> {
   const cluster = await holdfast(testBed);
   const { primary, endpoint } = await cluster.healthy();

@@ -19,9 +19,9 @@ import { type RatioGoal, type Row, type Unit, figure, rowOf } from '../results.t
 import type { BenchContext, Case } from '../rounds.ts';
 import { startStack } from '../servers/own-stack.ts';
 
-/** The baseline has so many times less data. */
+/** The ratio of the large database's size to the baseline's. */
 const SCALE = 10;
-/** Peak RSS may grow by this factor. */
+/** The maximum ratio of peak RSS with the large database to peak RSS with the baseline. */
 const FLAT = 1.25;
 /** At most 20 writes and 10 reads a second. */
 const LOAD: LoadOptions = {
@@ -34,17 +34,17 @@ const LOAD: LoadOptions = {
 };
 const NODE_PROCESSES = new Set(['operator', 'backup', 'web', 'gateway']);
 
-/** The uploads under the load alone are the baseline for those during an operation. */
+/** A phase with load but no operation. It gives the baseline for the binary log upload interval. */
 const LOAD_ONLY = 'load only';
 const LOAD_ONLY_MS = 20_000;
 
-/** The results for one size. */
+/** The results for one database size. */
 interface Figures {
   readonly operations: ReadonlyMap<string, Observed>;
   /** Peak RSS by process. */
   readonly megabytes: ReadonlyMap<string, number>;
   readonly failovers: number;
-  /** Of Node.js processes. A restart hides their peak RSS. */
+  /** The number of Node.js processes that restarted. A restart resets the peak RSS. */
   readonly restarts: number;
   readonly requests: number;
   readonly failed: number;
@@ -71,7 +71,7 @@ async function withStack(context: BenchContext, gigabytes: number): Promise<Figu
     say('starting a stack');
     await using started = await startStack(testBed, { repository });
     const { own, stack } = started;
-    // The first full backup starts by itself.
+    // Wait for the first full backup, which starts automatically.
     await backupIdle(stack, signal);
     const before = await stack.status();
     say('inserting the data');

@@ -19,7 +19,7 @@ import {
 } from '../servers/application.ts';
 
 const PASSWORD = 'migration';
-/** For loading the source, which is not measured. */
+/** These options speed up loading data into the source, which is not measured. */
 const SOURCE_OPTIONS = ['--innodb-doublewrite=OFF', '--innodb-redo-log-capacity=1G'];
 
 interface Setup extends BenchContext {
@@ -33,7 +33,7 @@ export const migration: Case = {
   says: 'holdfast migrate: the write pause of a cutover, and the copy of --gigabytes and of a tenth of that',
   run: async (context) => {
     const { gigabytes, signal } = context;
-    // Binary logs and relay logs are not purged meanwhile.
+    // Allow extra space, because binary logs and relay logs are not purged during the benchmark.
     requireSpace(1.25 * gigabytes);
     await using own = await OwnStack.create({ settings: { HOLDFAST_DATABASE_ONLY: 'true' } });
     await using source = await startPlainServer({ options: SOURCE_OPTIONS });
@@ -103,7 +103,10 @@ function startClient(login: Login): AsyncDisposable & { readonly times: readonly
   };
 }
 
-/** From the last write that the source acknowledges to the first through the gateway. */
+/**
+ * Measures each cutover's write pause: the time from the last write acknowledged by the source to
+ * the first write acknowledged through the gateway.
+ */
 async function writePauses(setup: Setup): Promise<Row> {
   const { source, stack, pairs, signal, say } = setup;
   const { gateway } = await stack.status();

@@ -3,9 +3,9 @@ import { http, alternate, loadRow, type Case } from '../rounds.ts';
 import { hello } from '../servers/nginx.ts';
 import { PAGE, stack } from '../servers/stack.ts';
 
-/* Pages that a cache has. */
+/* Benchmarks of GET requests that are served from a cache. */
 
-const ASKED = trafficOf([get(PAGE)]);
+const PAGE_TRAFFIC = trafficOf([get(PAGE)]);
 const HELLO = trafficOf([get('/')]);
 
 export const pageCached: Case = {
@@ -13,11 +13,11 @@ export const pageCached: Case = {
   says: 'GET from the nginx cache, compared with a cached static response of the same size',
   run: async (context) => {
     const { url, pageBytes } = await stack(context.testBed);
-    const least = await hello(context.testBed, pageBytes);
+    const baseline = await hello(context.testBed, pageBytes);
     const [page, cached] = await alternate(
       [
-        http(context, 'GET', url, ASKED),
-        http(context, 'cached static response', least.cached, HELLO),
+        http(context, 'GET', url, PAGE_TRAFFIC),
+        http(context, 'cached static response', baseline.cached, HELLO),
       ],
       context,
     );
@@ -35,11 +35,11 @@ export const pageRedis: Case = {
   says: 'GET from the service cache through nginx, compared with a static response from Koa',
   run: async (context) => {
     const { uncachedUrl, pageBytes } = await stack(context.testBed);
-    const least = await hello(context.testBed, pageBytes);
+    const baseline = await hello(context.testBed, pageBytes);
     const [page, plain] = await alternate(
       [
-        http(context, 'GET', uncachedUrl, ASKED),
-        http(context, 'static response', least.proxied, HELLO),
+        http(context, 'GET', uncachedUrl, PAGE_TRAFFIC),
+        http(context, 'static response', baseline.proxied, HELLO),
       ],
       context,
     );
@@ -66,7 +66,7 @@ export const connections = (cache: 'on' | 'off'): Case => ({
           { ...context, clients },
           `${clients} connections`,
           cache === 'on' ? url : uncachedUrl,
-          ASKED,
+          PAGE_TRAFFIC,
         ),
       ),
       context,

@@ -11,7 +11,10 @@ import { type Case, inRounds } from '../rounds.ts';
 import type { TestBed } from '../servers/test-bed.ts';
 import { PROXY_CASES } from './gateway.ts';
 
-/** Each behind its proxy. Group Replication runs between the two that are compared with it. */
+/**
+ * Starts the replicated clusters, each behind its proxy. Group Replication is measured between the
+ * two holdfast clusters, because both are compared with it.
+ */
 const replicatedPeers = async (testBed: TestBed): Promise<readonly [Peer, Peer, Peer]> => [
   { what: LABELS.synced, cluster: await holdfast(testBed), hasJit: true },
   { what: LABELS.group, cluster: await groupReplication(testBed) },
@@ -24,7 +27,10 @@ const withoutProxy = ({ what, cluster }: Peer): Peer => ({
   via: directTo,
 });
 
-/** @param target for `mysql.durability: received`: like the group, it waits for no second disk */
+/**
+ * @param target applies to `mysql.durability: received`, which, like Group Replication, does not
+ * wait for an fsync on a second member
+ */
 const throughput = (name: string, workload: Workload, target?: RatioGoal): Case => ({
   name,
   suite: 'peers',
@@ -68,14 +74,17 @@ const kill: Case = {
   },
 };
 
-/** For a case with few clients, which reaches its steady state at once. */
+/** Shortens the runs of a case that has few clients and so reaches its steady state immediately. */
 const shortened = (full: Case): Case => ({
   ...full,
   says: `${full.says}; runs last 2/3 of --seconds`,
   run: (context) => full.run({ ...context, seconds: Math.ceil((context.seconds * 2) / 3) }),
 });
 
-/** `holdfast bench peers`. The proxies run before the other clusters start, and the kills last. */
+/**
+ * The cases of `holdfast bench peers`. The proxy cases run first, before the other clusters start.
+ * The kill case runs last.
+ */
 export const PEER_CASES: readonly Case[] = [
   ...PROXY_CASES.map(shortened),
   shortened(throughput('peers-insert-1', { script: ['oltp_insert'], clients: 1 })),

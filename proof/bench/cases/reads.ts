@@ -6,13 +6,15 @@ import { get, trafficOf } from '../load/traffic.ts';
 import { http, alternate, loadRow, type Case } from '../rounds.ts';
 import { stack, withoutCaches } from '../servers/stack.ts';
 
-/* Reads that no cache has: MySQL makes each answer. */
+/* Benchmarks of uncached reads, where every request queries MySQL. */
 
 const LIMIT = 10;
-/** So many that two clients hardly ever ask for the same page: they would share one statement. */
+/** Enough pages that two clients rarely request the same one at once and share a single query. */
 const PAGES = 1000;
 
-/** Paths of pages by cursor, from an offset on. */
+/**
+ * Follows `Link` headers from row offset `start`, and returns the cursor paths of `count` pages.
+ */
 async function pagesFrom(
   url: string,
   start: number,
@@ -53,22 +55,22 @@ export const pageMysql: Case = {
   name: 'page-mysql',
   says: 'uncached GET, compared with the same SQL sent directly through mysql2',
   run: async (context) => {
-    const { stack: asked } = await stack(context.testBed);
+    const { stack: running } = await stack(context.testBed);
     const url = await withoutCaches(context.testBed);
     const paths = await pagesFrom(url, 0, PAGES, context.signal);
-    const cursors = new Cursors(asked.password('cookie'));
+    const cursors = new Cursors(running.password('cookie'));
     const sent = await Promise.all(paths.map((path) => statementOf(path, cursors)));
-    const [page, alone] = await alternate(
+    const [page, direct] = await alternate(
       [
         http(context, 'GET', url, trafficOf(paths.map(get))),
-        await statements('direct SQL', asked, { statements: sent, connections: 16 }),
+        await statements('direct SQL', running, { statements: sent, connections: 16 }),
       ],
       context,
     );
     return [
       loadRow('uncached GET', page, {
         what: 'direct SQL',
-        results: alone,
+        results: direct,
         target: ['≥', 0.6],
       }),
     ];

@@ -27,7 +27,9 @@ async function stackWith(context: BenchContext, bytes: number): Promise<Stack> {
   return stack;
 }
 
-/** Writes until the member fails. Without pauses, a kill often leaves commits to rewind. */
+/**
+ * Writes until the member fails. It never pauses, so that a kill often leaves commits to rewind.
+ */
 async function write(stack: Stack, member: string): Promise<never> {
   using session = await stack.root(member);
   for (;;) await session.query('INSERT INTO bulk.t0 (text) VALUES (UUID())');

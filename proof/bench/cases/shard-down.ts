@@ -18,10 +18,10 @@ const ROWS = 3000;
 const BURST = 50;
 const EVERY_MS = 6;
 const REQUEST_MS = 30_000;
-/** For the kernel to free the memory of killed members. */
+/** Time for the kernel to free the memory of the killed members. */
 const EXIT_MS = 1000;
 const HEAL_MS = 180_000;
-/** For the writes that have waited for the shard. */
+/** Time for the writes that were held during the shard's outage to finish. */
 const SETTLE_MS = 2000;
 
 function send(url: string, method: string, signal: AbortSignal): Promise<Response> {
@@ -42,14 +42,16 @@ async function createRows(url: string, signal: AbortSignal): Promise<readonly nu
 }
 
 interface Load extends LoadResult {
-  /** Of the shard that is to be down. */
+  /**
+   * Writes acknowledged by the shard that the benchmark takes down. Must be 0 during the outage.
+   */
   readonly acknowledgedWrites: number;
 }
 
 /**
- * Requests random rows of all shards, every fourth with a PUT. The rate is fixed: clients that wait
- * for the dead shard would otherwise lighten the load.
- * @returns the figures of the other shards' rows
+ * Requests random rows of all shards. Every fourth request is a PUT. The request rate is fixed,
+ * because clients that wait for the unavailable shard would otherwise reduce the load.
+ * @returns throughput, latency and failures of the requests to the other shards
  */
 async function load(url: string, ids: readonly number[], seconds: number): Promise<Load> {
   const over = new AbortController();
@@ -89,8 +91,9 @@ async function load(url: string, ids: readonly number[], seconds: number): Promi
 }
 
 /**
- * Signals all members of a shard. Those that the supervisor restarts are suspended before they
- * listen: on a machine of their own, their starts would take no CPU time from the other shards.
+ * Runs `work` while all members of a shard are killed or frozen. Members that the supervisor
+ * restarts are suspended before they listen, because on a separate machine their startup would not
+ * take CPU time from the other shards.
  */
 async function whileDown(
   shard: Stack,

@@ -20,10 +20,10 @@ export const PROPERTY = {
   link: 'https://example.com/property/bench',
 };
 
-/** It sorts behind the pages that are read. */
+/** The inserted row sorts after all pages that the benchmarks read. */
 export const POST: Asked = { method: 'POST', path: API_PATH, body: JSON.stringify(PROPERTY) };
 
-/** What the service sends to MySQL for it. Each time the key is another one. */
+/** Returns the SQL that the service sends for {@link POST}, with a random idempotency key. */
 function statementOfPost(): Statement {
   const claim = { key: Buffer.alloc(32), request: Buffer.alloc(32, 1) };
   const returning = { id: 'id', etag: resource.etag };
@@ -33,7 +33,7 @@ function statementOfPost(): Statement {
   return { sql: sql.replace(key, 'RANDOM_BYTES(32)'), values };
 }
 
-/** Connections for writes that two Koa processes have. */
+/** The total number of write connections of two Koa processes. */
 const WRITE_CONNECTIONS = 80;
 
 export const post = (clients: number): Case => ({
@@ -42,19 +42,19 @@ export const post = (clients: number): Case => ({
     `POST by ${clients === 1 ? '1 client' : `${clients} clients`}, ` +
     'compared with the same SQL sent directly through mysql2',
   run: async (context) => {
-    const { stack: asked, uncachedUrl } = await stack(context.testBed);
+    const { stack: running, uncachedUrl } = await stack(context.testBed);
     const connections = Math.max(1, Math.min(clients, WRITE_CONNECTIONS) / 2);
-    const [posts, alone] = await alternate(
+    const [posts, direct] = await alternate(
       [
         http({ ...context, clients }, 'POST', uncachedUrl, [POST]),
-        await statements('direct SQL', asked, {
+        await statements('direct SQL', running, {
           statements: [statementOfPost()],
           connections,
         }),
       ],
       context,
     );
-    return [loadRow('POST', posts, { what: 'direct SQL', results: alone })];
+    return [loadRow('POST', posts, { what: 'direct SQL', results: direct })];
   },
 });
 
@@ -63,7 +63,7 @@ const PAGES = Array.from(
   (_, index) => `${API_PATH}?start=${index * 10}&limit=10`,
 );
 
-/** Writes build up work, which shows only after a while. */
+/** The minimum run time. Writes build up background work, whose cost only shows after a while. */
 const LEAST_SECONDS = 20;
 
 export const mixed = (cache: 'on' | 'off'): Case => ({

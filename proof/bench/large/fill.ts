@@ -11,7 +11,7 @@ const TABLES = 4;
 /** Four rows fit into an InnoDB page of 16 KiB. */
 const ROW_BYTES = 4096;
 const BATCH_ROWS = 1000;
-/** The replicas catch up after so many batches, which keeps their relay logs small. */
+/** The number of batches between waits for the replicas. Waiting keeps their relay logs small. */
 const WAIT_EVERY = 8;
 
 /** 1,000 random bytes, which neither compress nor deduplicate, and 2,700 bytes of text that do. */
@@ -22,7 +22,7 @@ const insertInto = (table: number): string => `INSERT INTO bulk.t${table} (noise
 /** Saves page writes while the data is loaded, which is not measured. */
 const FOR_LOADING = { innodb_doublewrite: 'DETECT_ONLY', innodb_redo_log_capacity: 2 ** 30 };
 
-/** @returns a function that sets the previous values again */
+/** @returns a function that restores the previous settings */
 async function tuneForLoading(sql: Connection): Promise<() => Promise<void>> {
   const set = async (values: object): Promise<void> => {
     for (const pair of Object.entries(values)) await sql.query('SET GLOBAL ?? = ?', pair);
@@ -36,7 +36,7 @@ async function tuneForLoading(sql: Connection): Promise<() => Promise<void>> {
 /** Disk space for each byte of data: three members, one copy, binlogs and the repository. */
 const SPACE = { perByte: 6, bytes: 4e9 };
 
-/** @throws Problem when the temporary directory has no room for a stack with that much data */
+/** @throws Problem if the temporary directory has no room for a stack with `gigabytes` of data */
 export function requireSpace(gigabytes: number): void {
   const needed = gigabytes * 1e9 * SPACE.perByte + SPACE.bytes;
   if (freeBytes(tmpdir()) < needed) {
@@ -53,7 +53,7 @@ interface Context {
   readonly say: (text: string) => void;
 }
 
-/** Fills the database `bulk` until its tables have about so many bytes of pages. */
+/** Creates the database `bulk` and fills its tables to about `bytes` of InnoDB pages. */
 export async function insertBulk(
   primary: Connection,
   bytes: number,

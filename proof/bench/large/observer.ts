@@ -13,17 +13,17 @@ const STATUS_MS = 10_000;
 export const backupStatus = async ({ basePort }: Stack): Promise<BackupView> =>
   (await fetchJson(portsFrom(basePort).backup, '/status', STATUS_MS)) as BackupView;
 
-/** What was observed during one operation. */
+/** The measurements of one operation. */
 export interface Observed {
   readonly seconds: number;
   readonly cpuSeconds: number;
-  /** The longest time since the last upload. */
+  /** The longest interval between binary log uploads. */
   readonly gapSeconds: number;
   /** The median of the machine's one-minute load average. */
   readonly loadAverage: number;
 }
 
-/** Watches a stack during operations that follow each other. */
+/** Measures a stack during a sequence of operations. */
 export class Observer {
   /** Peak RSS of the short-lived processes, MB. */
   readonly peaks = new Map<string, number>();
@@ -40,7 +40,7 @@ export class Observer {
     const cpuBefore = cpuSeconds();
     const loads = [] as number[];
     const ended = operation().then(() => true);
-    // The loop below rethrows it.
+    // Avoid an unhandled rejection. The loop below rethrows the error.
     ended.catch(() => undefined);
     let gapSeconds = 0;
     do {
@@ -57,7 +57,10 @@ export class Observer {
     };
   }
 
-  /** Only an upload that advances the latest restorable time counts: a stalled stream is a gap. */
+  /**
+   * Only counts uploads that advance the latest restorable time, so a stalled stream shows as a
+   * gap.
+   */
   async #secondsSinceUpload(): Promise<number> {
     const until = (await backupStatus(this.#stack).catch(() => undefined))?.restorableUntil ?? '';
     const seconds = (performance.now() - this.#uploadedMs) / 1000;

@@ -11,23 +11,23 @@ import { primaryOf, withSql } from '../../drills/stack/table.ts';
 import { startCli } from '../../harness/cli.ts';
 import { backupStatus } from './observer.ts';
 
-/* What the benchmark `large-database` times. */
+/* The operations that the `large-database` benchmark times. */
 
-/** Only ends a benchmark that hangs. */
+/** A generous timeout, whose only purpose is to end a hung benchmark. */
 export const TIMEOUT_MS = 4 * 3600 * 1000;
 const EVERY_MS = 500;
 
 const eventually = (
   what: string,
   signal: AbortSignal,
-  look: () => Promise<boolean>,
+  poll: () => Promise<boolean>,
 ): Promise<true> =>
   until(
     { what, timeoutMs: TIMEOUT_MS, everyMs: EVERY_MS, signal },
-    async () => (await look()) || null,
+    async () => (await poll()) || null,
   );
 
-/** Waits until all that has been written so far can be restored. */
+/** Waits until every transaction committed so far can be restored from the backup. */
 export async function binlogsUploaded(stack: Stack, signal: AbortSignal): Promise<void> {
   const now = new Date().toISOString();
   using primary = await stack.root(await primaryOf(stack, signal));
@@ -38,7 +38,10 @@ export async function binlogsUploaded(stack: Stack, signal: AbortSignal): Promis
   });
 }
 
-/** As after three days. Otherwise an empty member could replay them instead of being cloned. */
+/**
+ * Purges the binary logs, as their expiry would after three days. Otherwise an empty member could
+ * replay them instead of being cloned.
+ */
 export async function purgeBinlogs(stack: Stack): Promise<void> {
   for (const name of stack.memberNames) {
     using sql = await stack.root(name);
@@ -48,13 +51,13 @@ export async function purgeBinlogs(stack: Stack): Promise<void> {
   }
 }
 
-/** Takes a replica's data away, and waits until it has been cloned and has caught up. */
+/** Deletes a replica's data, and waits until the replica has been cloned and has caught up. */
 export async function reseed(stack: Stack, signal: AbortSignal): Promise<void> {
   const primary = await primaryOf(stack, signal);
   const name = stack.memberNames.find((one) => one !== primary) ?? '';
   const { pid } = (await stack.process(name)) ?? {};
   if (pid === undefined) throw new Error(`${name} is not running.`);
-  // First, since the supervisor restarts mysqld sooner than gigabytes are deleted.
+  // Move the data away first: the supervisor restarts mysqld faster than gigabytes can be deleted.
   const lost = join(stack.dataDir, 'lost');
   renameSync(memberDirectory(join(stack.dataDir, name)).data, lost);
   signalProcess(pid, 'SIGKILL');

@@ -1,7 +1,7 @@
 import { readFileSync, readdirSync } from 'node:fs';
 import { commandLine } from '../../../common/system/processes.ts';
 
-/* The memory and CPU time of all that the benchmark has started. Linux only. */
+/* Measures the memory and CPU time of all processes that the benchmark has started. Linux only. */
 
 const TICKS_PER_SECOND = 100;
 
@@ -22,7 +22,7 @@ export function peakRss(pid: number): number | undefined {
 
 interface Descendant {
   readonly pid: number;
-  /** CPU time, with that of its children that have exited. */
+  /** CPU time in clock ticks, including child processes that have exited. */
   readonly ticks: number;
 }
 
@@ -44,7 +44,10 @@ function processTree(): readonly Descendant[] {
   return tree;
 }
 
-/** CPU time so far. Other load on the machine changes it much less than the elapsed time. */
+/**
+ * Returns the CPU time of the process tree. Unlike elapsed time, it is barely affected by other
+ * load on the machine.
+ */
 export const cpuSeconds = (): number =>
   processTree().reduce((sum, { ticks }) => sum + ticks, 0) / TICKS_PER_SECOND;
 
@@ -62,7 +65,7 @@ const TRANSIENT = {
   'the temporary mysqld': /private-mysqld/,
 };
 
-/** Raises the peak RSS of each kind of short-lived process, in MB, to that of the running ones. */
+/** Updates `peaks` (peak RSS in MB by kind of short-lived process) from the running processes. */
 export function noteTransientPeaks(peaks: Map<string, number>): void {
   for (const { pid } of processTree()) {
     const line = commandLine(pid);

@@ -1,8 +1,8 @@
-/** What came of one load. */
+/** The result of one load run. */
 export interface LoadResult {
-  /** Answers of any status. */
+  /** Responses per second, regardless of status. */
   readonly perSecond: number;
   readonly p99Ms: number;
-  /** Requests without an answer, or with another status than 2xx and 3xx. */
+  /** Requests that got no response, or a status other than 2xx or 3xx. */
   readonly failed: number;
 }

@@ -1,4 +1,7 @@
-/** A program: reads a {@link StatementOrder} as JSON, and prints a {@link LoadResult}. */
+/**
+ * A load generator process. It reads a {@link StatementOrder} as JSON from stdin, and prints a
+ * {@link LoadResult}.
+ */
 import { json } from 'node:stream/consumers';
 import { createConnection } from 'mysql2/promise';
 import { DATABASE } from '../../../common/names.ts';
@@ -6,11 +9,11 @@ import { percentile } from '../../../common/values/median.ts';
 import type { LoadResult } from './result.ts';
 import type { StatementOrder } from './statements.ts';
 
-const order = (await json(process.stdin)) as StatementOrder;
-const { host, port, user, password, statements, seconds } = order;
-// As the service opens its connections.
+const options = (await json(process.stdin)) as StatementOrder;
+const { host, port, user, password, statements, seconds } = options;
+// Use the same connection options as the service.
 const connections = await Promise.all(
-  Array.from({ length: order.connections }, () =>
+  Array.from({ length: options.connections }, () =>
     createConnection({
       host,
       port,

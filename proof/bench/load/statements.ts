@@ -7,15 +7,15 @@ import { primaryOf } from '../../drills/stack/table.ts';
 import type { Subject } from '../rounds.ts';
 import type { LoadResult } from './result.ts';
 
-/** Statements that mysql2 sends alone, without a service. */
+/** Describes a load of statements that mysql2 sends directly to MySQL, bypassing the service. */
 export interface StatementOrder {
   readonly host: string;
   readonly port: number;
   readonly user: string;
   readonly password: string;
-  /** Again and again from the first to the last. */
+  /** The statements are sent in order, in a loop. */
   readonly statements: readonly Statement[];
-  /** Of each process. */
+  /** Connections per load generator process. */
   readonly connections: number;
   readonly seconds: number;
 }
@@ -25,7 +25,7 @@ export interface Statement {
   readonly values: readonly unknown[];
 }
 
-/** As many as the stack has Koa processes. */
+/** The number of load generator processes. It matches the stack's number of Koa processes. */
 const PROCESSES = 2;
 const PROGRAM = programPath('proof/bench/load/statements-process.ts');
 
@@ -33,13 +33,13 @@ const PROGRAM = programPath('proof/bench/load/statements-process.ts');
 export async function statements(
   what: string,
   stack: Stack,
-  order: Pick<StatementOrder, 'statements' | 'connections'>,
+  options: Pick<StatementOrder, 'statements' | 'connections'>,
 ): Promise<Subject> {
   const name = await primaryOf(stack, AbortSignal.timeout(20_000));
   const { host, port } = membersFrom(stack.basePort)[stack.memberNames.indexOf(name)] ?? {};
   const access = { host, port, user: USERS.service, password: stack.password(USERS.service) };
   const oneProcess = async (seconds: number, signal: AbortSignal): Promise<LoadResult> => {
-    const input = JSON.stringify({ ...access, ...order, seconds });
+    const input = JSON.stringify({ ...access, ...options, seconds });
     return JSON.parse(
       (await run([process.execPath, PROGRAM], { signal, input })).stdout,
     ) as LoadResult;

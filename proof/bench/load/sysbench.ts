@@ -49,7 +49,7 @@ export async function resetTable(testBed: TestBed, login: Login): Promise<void> 
     await sysbench(testBed, login, ['oltp_read_write', command]);
 }
 
-/** @throws RunError at any SQL error but a deadlock or a lock wait timeout, which are retried */
+/** @throws RunError on any SQL error except deadlocks and lock wait timeouts, which are retried */
 export async function runWorkload(
   testBed: TestBed,
   login: Login,

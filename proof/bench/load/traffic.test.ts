@@ -15,17 +15,17 @@ const MIX = {
 
 const countOf = (found: readonly unknown[]): number => found.length;
 
-test('a mix has its share of writes, and the same seed gives the same requests', () => {
+test('mixed traffic has the configured share of writes, and is reproducible from its seed', () => {
   const traffic = mixed(MIX);
   const writes = countOf(traffic.filter(({ method }) => method === 'POST'));
   assert.ok(writes > 850 && writes < 1150, String(writes));
-  const second = countOf(traffic.filter((asked) => asked === WRITES[1]));
+  const second = countOf(traffic.filter((request) => request === WRITES[1]));
   assert.ok(second > 380 && second < 620, String(second));
   assert.deepEqual(mixed(MIX), traffic);
   assert.notDeepEqual(mixed({ ...MIX, seed: 4 }), traffic);
 });
 
-test('the second page is asked for half as often as the first, the third a third as often', () => {
+test('the second page is requested half as often as the first, and the third a third as often', () => {
   const traffic = mixed({ ...MIX, writes: [], count: 33_000 });
   const counts = MIX.pages.map((page) => countOf(traffic.filter(({ path }) => path === page)));
   for (const [index, expected] of [18_000, 9000, 6000].entries()) {
@@ -33,6 +33,6 @@ test('the second page is asked for half as often as the first, the third a third
   }
 });
 
-test('a load of nothing is refused', () => {
+test('rejects an empty list of requests', () => {
   assert.throws(() => trafficOf([]), /at least one request/);
 });

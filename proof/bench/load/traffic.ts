@@ -3,36 +3,36 @@ import { randomFrom } from '../../../common/values/random.ts';
 /** One request of a load. */
 export interface Asked {
   readonly method: 'GET' | 'POST' | 'PUT';
-  /** With the query. */
+  /** The URL path, including the query string. */
   readonly path: string;
   /** JSON on one line. */
   readonly body?: string;
 }
 
-/** The requests of a load, again and again from the first to the last. */
+/** The requests of a load. They are sent in order, in a loop. */
 export type Traffic = readonly [Asked, ...Asked[]];
 
 export const get = (path: string): Asked => ({ method: 'GET', path });
 
-/** @throws RangeError when there are none */
+/** @throws RangeError if the list is empty */
 export function trafficOf([first, ...rest]: readonly Asked[]): Traffic {
   if (first === undefined) throw new RangeError('A load needs at least one request.');
   return [first, ...rest];
 }
 
-/** Reads and writes. */
+/** Describes a mix of reads and writes. */
 interface Mix {
   readonly pages: readonly string[];
   readonly writes: readonly Asked[];
-  /** Of all requests, 0 to 1. */
+  /** The fraction of requests that are writes, from 0 to 1. */
   readonly writeShare: number;
   readonly count: number;
   readonly seed: number;
 }
 
 /**
- * Random requests. The first page is the most popular; the n-th is asked for 1/n as often, as is
- * usual for web pages (Zipf's law; Breslau et al., 1999).
+ * Generates random requests. The n-th page is requested 1/n as often as the first, as is usual for
+ * web pages (Zipf's law; Breslau et al., 1999).
  */
 export function mixed({ pages, writes, writeShare, count, seed }: Mix): Traffic {
   const random = randomFrom(seed);

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const WARM_UP_MS = 1000;
-/** Writes continue for so long after the first OK, so that a second stall would be seen. */
+/** How long writes continue after they have resumed, to detect a second stall. */
 const AFTER_MS = 1000;
 const TIMEOUT_MS = 120_000;
 
@@ -9,16 +9,16 @@ const TIMEOUT_MS = 120_000;
 export const wallClock = (): number => performance.timeOrigin + performance.now();
 
 export interface WriteGap {
-  /** By {@link wallClock}. */
+  /** The time of the kill, from {@link wallClock}. */
   readonly killedAt: number;
-  /** The OK that ended the longest pause after the kill. */
+  /** The time of the acknowledgment that ended the longest pause after the kill. */
   readonly resumedAt: number;
 }
 
 /**
- * Kills a process while one client writes without a pause.
- * @param write resolves at the next OK. If the client has to reconnect and retry, it does so in here
- * @throws as `write`
+ * Kills a process while one client writes continuously.
+ * @param write resolves when a write is acknowledged, after reconnecting and retrying if necessary
+ * @throws any error of `write`
  */
 export async function writeThroughKill(
   pid: number,

@@ -44,8 +44,8 @@ test('wrk sends every request, and counts those that failed', LIMIT, async (t) =
     server.closeAllConnections();
   });
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const order = { url, traffic: TRAFFIC, clients: 4, seconds: 1 };
-  const result = await wrk({ wrk: program, directory: () => directory }, order, t.signal);
+  const options = { url, traffic: TRAFFIC, clients: 4, seconds: 1 };
+  const result = await wrk({ wrk: program, directory: () => directory }, options, t.signal);
   const post = 'POST /rows {"a":"b c"} application/json';
   assert.deepEqual([...seen.keys()].sort(), ['GET /missing  ', 'GET /page?start=0  ', post]);
   const counts = [...seen.values()];

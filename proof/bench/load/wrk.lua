@@ -1,11 +1,12 @@
--- Arguments: a file with one request per line, METHOD TAB PATH TAB BODY. Ends with one line of JSON.
+-- A wrk script. Its argument is a file with one request per line: METHOD TAB PATH TAB BODY.
+-- It prints the result as one line of JSON.
 local threads = 0
 function setup(thread)
   thread:set("number", threads)
   threads = threads + 1
 end
 
--- One request is made once: calling Lua for each one costs the generator much of its speed.
+-- With only one request, let wrk build it once: a Lua call per request would slow wrk down a lot.
 local function single(file)
   local method, path, body = io.lines(file)():match("^(%u+)\t([^\t]*)\t(.*)$")
   wrk.method, wrk.path = method, path
@@ -27,7 +28,7 @@ function init(args)
       requests[last] = wrk.format(method, path, { ["Content-Type"] = "application/json" }, body)
     end
   end
-  -- Threads begin at different places.
+  -- Each thread starts at a different offset in the list.
   at = math.floor(last * number / 8)
   if last == 1 then single(args[1]) end
 end

@@ -5,7 +5,7 @@ import type { TestBed } from '../servers/test-bed.ts';
 import type { LoadResult } from './result.ts';
 import type { Asked, Traffic } from './traffic.ts';
 
-/** Longer than the service holds a write. */
+/** The request timeout. It exceeds the longest time that the service holds a write. */
 const TIMEOUT_S = 15;
 
 export interface LoadOrder {
@@ -18,7 +18,7 @@ export interface LoadOrder {
 
 type Printed = Readonly<Record<'requests' | 'microseconds' | 'failed' | 'p99', number>>;
 
-/** Runs wrk: each client asks again as soon as it is answered. */
+/** Runs wrk. Each client sends its next request as soon as it gets a response. */
 export async function wrk(
   { wrk: program, directory }: Pick<TestBed, 'wrk' | 'directory'>,
   { url, traffic, clients, seconds }: LoadOrder,

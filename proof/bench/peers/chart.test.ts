@@ -22,6 +22,6 @@ test('draws bars to scale, and leaves out direct connections', () => {
   );
 });
 
-test('refuses results that lack a case', () => {
+test('throws when the results of a case are missing', () => {
   assert.throws(() => peersChart(results.slice(0, 3)), /needs the results of peers-read-write/);
 });

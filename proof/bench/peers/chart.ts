@@ -19,7 +19,7 @@ const SERIES = [
   { what: LABELS.stock, label: LABELS.stock, color: '#8c959f' },
 ] as const;
 
-/** In pixels. */
+/** The layout dimensions below are in pixels. */
 const LEFT = 200;
 const TOP = 54;
 const PANEL = 165;

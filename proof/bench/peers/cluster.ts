@@ -1,6 +1,6 @@
 import type { SqlSession } from '../../harness/sql.ts';
 
-/** What clients connect to. */
+/** The proxy or server that clients connect to. */
 export interface Endpoint {
   readonly port: number;
   /** The proxy's processes; none for a direct connection. */
@@ -10,7 +10,7 @@ export interface Endpoint {
 export interface PeerMember {
   readonly port: number;
   readonly pid: number;
-  /** The caller ends the session. */
+  /** Opens an administrator session, which the caller must close. */
   readonly root: () => Promise<SqlSession>;
 }
 
@@ -18,7 +18,7 @@ export interface PeerMember {
 export interface Topology {
   readonly primary: PeerMember;
   readonly replicas: readonly PeerMember[];
-  /** Where its applications connect. */
+  /** The endpoint that applications connect to. */
   readonly endpoint: Endpoint;
   /** All processes except the endpoint's. */
   readonly pids: readonly number[];
@@ -27,9 +27,9 @@ export interface Topology {
 /** A MySQL installation that has the application's account and database. */
 export interface Cluster {
   readonly password: string;
-  /** Waits until all members serve, including one that was killed. */
+  /** Waits until all members are healthy, including any member that was killed. */
   readonly healthy: () => Promise<Topology>;
-  /** Stops its background work until the next call of `healthy`. */
+  /** Suspends the cluster's background processes until the next call of `healthy`. */
   readonly suspend?: () => Promise<void>;
 }
 

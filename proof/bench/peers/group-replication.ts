@@ -83,7 +83,7 @@ async function join(member: PeerMember, isFirst: boolean): Promise<void> {
   await root.query('SET GLOBAL group_replication_bootstrap_group = OFF');
 }
 
-/** @returns the primary */
+/** Waits until all members of the group are ONLINE. @returns the primary */
 const untilOnline = (members: readonly PeerMember[], signal: AbortSignal): Promise<PeerMember> =>
   until(
     { what: 'Waiting for all members of the group', timeoutMs: ONLINE_MS, signal },

@@ -20,8 +20,8 @@ interface Holdfast extends Cluster {
 }
 
 /**
- * An installation without the web tier, and otherwise with default settings.
- * @param checkout whose code runs
+ * Starts an installation without the web tier, and otherwise with default settings.
+ * @param checkout the directory of the holdfast checkout to run
  */
 export const holdfast = (
   testBed: TestBed,

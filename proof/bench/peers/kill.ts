@@ -9,7 +9,10 @@ import type { Cluster } from './cluster.ts';
 
 const RETRY = { what: 'An insert', timeoutMs: 120_000, everyMs: 10 };
 
-/** holdfast restarts a member at once only if it ran for ten seconds. That costs the failover CPU. */
+/**
+ * The primary's minimum uptime before the kill. holdfast restarts a member immediately only if it
+ * ran for ten seconds, and that restart competes with the failover for CPU.
+ */
 const UPTIME_SECONDS = 12;
 
 /** Inserts rows. After any error it reconnects and inserts another one. */
@@ -49,9 +52,9 @@ async function rowsOf(login: Login, sql: string): Promise<readonly RowDataPacket
 }
 
 /**
- * Kills the primary while one client writes, and waits until the cluster is whole again.
+ * Kills the primary while one client writes, and waits until all members are healthy again.
  * @returns milliseconds from the kill until writes resumed
- * @throws Error when an acknowledged write is missing afterward
+ * @throws Error if an acknowledged write is missing afterward
  */
 export async function writeGap(
   { healthy, password }: Cluster,

@@ -1,4 +1,4 @@
-/** The names of the rows of `holdfast bench peers`, by which the chart finds them. */
+/** The labels of the result rows of `holdfast bench peers`. The chart looks up rows by label. */
 export const LABELS = {
   stock: 'one stock server',
   group: 'Group Replication + Router',

@@ -34,7 +34,10 @@ export async function startHaproxy(testBed: TestBed, target: Login): Promise<End
   return { port, pids: [pid] };
 }
 
-/** Starts Node.js TCP pipes that share a port, as the gateways do. Only Linux allows several. */
+/**
+ * Starts Node.js TCP pipes that share a port, as the gateways do. Port sharing requires Linux, so
+ * other systems get a single pipe.
+ */
 export async function startPipes(
   testBed: TestBed,
   target: Login,

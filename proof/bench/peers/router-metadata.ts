@@ -12,7 +12,7 @@ import { ADMIN } from './stock.ts';
 export type Ports = Readonly<Record<'sql' | 'x', number>>;
 
 export interface Group {
-  /** A UUID. */
+  /** The value of `group_replication_group_name`, a UUID. */
   readonly name: string;
   readonly ports: readonly Ports[];
 }
@@ -42,7 +42,8 @@ const metadataOf = ({ name, ports }: Group): readonly string[] => [
 ];
 
 /**
- * Sets up Router's metadata cache. The group notifies it of an election, so no poll delays a failover.
+ * Sets up Router's metadata cache. The group notifies Router of elections, so the polling interval
+ * does not delay a failover.
  * @param root a session on the primary
  */
 export async function metadataRoute(

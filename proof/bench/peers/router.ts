@@ -11,11 +11,14 @@ import type { Endpoint } from './cluster.ts';
 /** Parts of Router's configuration file. */
 export interface Route {
   readonly destinations: string;
-  /** Further options of `[DEFAULT]`, then further sections. */
+  /** Additional options for the `[DEFAULT]` section, optionally followed by more sections. */
   readonly options?: string;
 }
 
-/** Starts MySQL Router, without TLS like all other subjects. @param password the application's */
+/**
+ * Starts MySQL Router. TLS is off, as for all other benchmark subjects.
+ * @param password the password of the application's account
+ */
 export async function startRouter(
   testBed: TestBed,
   password: string,
@@ -25,7 +28,7 @@ export async function startRouter(
   const [port = 0] = await freePorts(1);
   const directory = testBed.directory(`router-${port}`);
   const file = join(directory, 'mysqlrouter.conf');
-  // An unpacked Router would look for its plugins in /usr.
+  // A Router that was unpacked instead of installed would still search /usr for its plugins.
   const plugins = join(router.command.at(-1) ?? '', '../../lib/mysqlrouter/plugin');
   writeFileSync(
     file,

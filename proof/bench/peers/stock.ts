@@ -28,7 +28,7 @@ GRANT ALL ON *.* TO ${ADMIN.user} WITH GRANT OPTION;
 const TUNING =
   /^(loose_)?(innodb_|performance_schema|table_|temptable_|key_buffer|thread_cache|max_connections|replica_parallel)/;
 
-/** holdfast's sizes and InnoDB tuning, so that neither explains a difference. */
+/** Extracts holdfast's buffer sizes and InnoDB options, so that all servers are tuned alike. */
 const tuningIn = (optionFile: string): string =>
   readFileSync(optionFile, 'utf8')
     .split('\n')

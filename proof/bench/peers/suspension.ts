@@ -15,7 +15,10 @@ export class Suspension {
     return this.#groups.length > 0;
   }
 
-  /** @param groups process groups; the supervisor's first, or it would replace the others */
+  /**
+   * @param groups process group IDs. The supervisor's must come first, or the supervisor would
+   * replace the suspended processes.
+   */
   begin(groups: readonly number[]): void {
     this.#groups = groups;
     for (const group of groups) signalGroup(group, 'SIGSTOP');

@@ -12,16 +12,16 @@ import type { Cluster, Endpoint, Topology } from './cluster.ts';
 export interface Peer {
   readonly what: string;
   readonly cluster: Cluster;
-  /** Default: the cluster's own endpoint. */
+  /** Selects the endpoint to connect to. Defaults to the cluster's own endpoint. */
   readonly via?: (topology: Topology) => Endpoint;
   /** The proxy runs on Node.js, and needs a longer warm-up until V8 has compiled it. */
   readonly hasJit?: boolean;
 }
 
 interface Run extends SysbenchResult {
-  /** From the end of the load until all replicas had applied it. */
+  /** The time from the end of the load until all replicas had applied its writes. */
   readonly catchUpMs: number;
-  /** For each operation, including the catch-up. */
+  /** CPU time per operation in microseconds, including the replicas' catch-up. */
   readonly cpuUs: number;
   readonly proxyCpuUs: number;
 }
@@ -54,7 +54,7 @@ export async function measure(
   return new Map(peers.map(({ what }, index) => [what, runs[index] ?? []]));
 }
 
-/** @returns reads the microseconds of CPU time that the processes have used since this call */
+/** @returns a function that reads the processes' CPU time since this call, in microseconds */
 function cpuMeter(pids: readonly number[]): () => number {
   const read = (): number => pids.reduce((sum, pid) => sum + cpuMsOf(pid), 0) * 1000;
   const before = read();
@@ -93,10 +93,12 @@ const valuesOf = (runs: Runs, what: string, of: (run: Run) => number): readonly 
 
 const rate = ({ perSecond }: Run): number => perSecond;
 
-/** A shorter wait is the time that the check itself takes. */
+/** Shorter catch-up times are not reported, because the check itself can take that long. */
 const BACKLOG_MS = 50;
 
-/** A peer's throughput and its costs, beside another peer's throughput. */
+/**
+ * Builds the result row for a peer's throughput and CPU cost, with peer `beside` as the baseline.
+ */
 export function throughputRow(runs: Runs, what: string, beside?: string, target?: RatioGoal): Row {
   const medianOf = (key: keyof Run): number => median(valuesOf(runs, what, (run) => run[key]));
   const limit =
@@ -114,7 +116,10 @@ export function throughputRow(runs: Runs, what: string, beside?: string, target?
 const appliedRate = ({ operations, perSecond, catchUpMs }: Run): number =>
   operations / (operations / perSecond + catchUpMs / 1000);
 
-/** The same comparison with the catch-up counted as part of each run, so a backlog gains nothing. */
+/**
+ * Like {@link throughputRow}, but counts the replicas' catch-up as part of each run, so that a peer
+ * gains nothing from replication lag.
+ */
 export const appliedRow = (runs: Runs, what: string, beside: string, target: RatioGoal): Row =>
   rowOf(`${what}, including catch-up`, 'transactions/s', valuesOf(runs, what, appliedRate), {
     what: beside,

@@ -11,7 +11,9 @@ import { connectSql, type SqlSession } from '../../harness/sql.ts';
 import { stack } from './stack.ts';
 import type { TestBed } from './test-bed.ts';
 
-/* Another application's database in the shared stack, and the ways to reach it. */
+/*
+ * A database and account for benchmarks that use SQL instead of the API, and connection helpers.
+ */
 
 /** The name of both the account and its database. */
 export const APPLICATION = 'bench';
@@ -61,7 +63,7 @@ export const application = (testBed: TestBed): Promise<Application> =>
     return { password, gatewayPort: gateway.port };
   });
 
-/** Starts another gateway with a port of its own, so that it gets all connections. */
+/** Starts an extra gateway on its own port, so that a single process handles all connections. */
 export async function startLoneGateway(
   testBed: TestBed,
   index = 63,

@@ -1,4 +1,6 @@
-/** A program: Koa that answers everything with the same body. Arguments: port, bytes. */
+/**
+ * A Koa server that returns the same body for every request. Arguments: port, body size in bytes.
+ */
 import Koa from 'koa';
 
 const [port, bytes] = process.argv.slice(2).map(Number);

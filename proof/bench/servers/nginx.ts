@@ -13,7 +13,10 @@ import {
 import { freePorts } from '../../harness/ports.ts';
 import type { TestBed } from './test-bed.ts';
 
-/** Starts nginx as in the stack, but without a cache, before Koa processes. @returns its URL */
+/**
+ * Starts nginx in front of the given Koa ports, configured as in the stack but without a cache.
+ * @returns its URL
+ */
 export async function startUncachedNginx(
   testBed: TestBed,
   name: string,
@@ -40,15 +43,18 @@ export async function startUncachedNginx(
   return `http://127.0.0.1:${httpPort}`;
 }
 
-/** The least that can answer, at each URL of a plain nginx: the limit of what the stack can do. */
+/** The URLs of a minimal nginx and Koa setup, whose throughput is the upper bound for the stack. */
 export interface Hello {
-  /** A page of Koa "hello", cached for a second. */
+  /** Serves Koa's static response from the nginx cache, which keeps it for a second. */
   readonly cached: string;
-  /** Koa "hello". */
+  /** Proxies every request to Koa. */
   readonly proxied: string;
 }
 
-/** As many Koa processes as in the stack, behind a plain nginx. @param bytes of each answer */
+/**
+ * Starts as many static Koa servers as the stack has web processes, behind a plain nginx.
+ * @param bytes the size of each response body
+ */
 export const hello = (testBed: TestBed, bytes: number): Promise<Hello> =>
   testBed.part('hello', async () => {
     const helloPorts = await freePorts(COUNTS.web);
@@ -73,7 +79,7 @@ export const hello = (testBed: TestBed, bytes: number): Promise<Hello> =>
 
 interface PlainSettings {
   readonly directory: string;
-  /** Ports. */
+  /** `cached` and `proxied` are the ports that nginx listens on. */
   readonly cached: number;
   readonly proxied: number;
   readonly helloPorts: readonly number[];

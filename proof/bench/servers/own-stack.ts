@@ -12,17 +12,17 @@ interface StartedStack extends AsyncDisposable {
 }
 
 /**
- * Starts a stack, under production conditions if the test bed has them.
- * @param checkout whose code runs; default: this one
+ * Starts a stack, under production conditions if `--production` is set.
+ * @param checkout the directory of the holdfast checkout to run; defaults to this checkout
  */
 export async function startStack(
   testBed: TestBed,
-  wishes: Wishes = {},
+  options: Wishes = {},
   checkout?: string,
 ): Promise<StartedStack> {
   const { signal, say: note, production } = testBed;
   await using starting = new AsyncDisposableStack();
-  const own = starting.use(await OwnStack.create({ ...wishes, production }));
+  const own = starting.use(await OwnStack.create({ ...options, production }));
   const stack = await own.start(signal, checkout);
   if (own.latency !== null) {
     const stage = { stack, own, signal, note, now: () => performance.now() };
@@ -32,7 +32,8 @@ export async function startStack(
       if (failure !== null && isInUse)
         testBed.invalidBecause ??= `A connection of --production failed: ${failure}`;
     };
-    // Cases count commits, and wait for the replicas to have all of them.
+    // The background clients only read, because cases count commits and wait until the replicas
+    // have applied all of them.
     const plan = { host: await onThisMachine(stack), pooled: CONNECTIONS, isReading: true };
     starting.use(await Fleet.start(stage, { write: () => undefined, onEnd }, plan));
     starting.defer(() => void (isInUse = false));

@@ -15,30 +15,41 @@ export const ROWS = 20_000;
 /** The first page of the list. */
 export const PAGE = `${API_PATH}?start=0&limit=10`;
 
-/** A stack as `npm start` makes it, with rows in it. */
+/** A stack like that of `npm start`, seeded with rows. */
 interface BenchStack {
   readonly stack: Stack;
-  /** Its nginx, which keeps pages for a second. */
+  /** The URL of the stack's nginx, which caches responses for a second. */
   readonly url: string;
-  /** Other nginx before the same Koa processes, without a cache. */
+  /** The URL of a separate nginx without a cache, in front of the same Koa processes. */
   readonly uncachedUrl: string;
-  /** Length of {@link PAGE}. */
+  /** The size of the response body for {@link PAGE}. */
   readonly pageBytes: number;
-  /** Adds rows until there are so many. */
+  /** Seeds more rows, up to a total of `rows`. */
   readonly grow: (rows: number) => Promise<void>;
 }
 
-/** The stack that all cases share. @param checkout whose code runs; default: this one */
+/**
+ * Returns the stack that all cases share, and starts it on first use.
+ * @param checkout the directory of the holdfast checkout to run; defaults to this checkout
+ */
 export const stack = (testBed: TestBed, checkout: string = ROOT): Promise<BenchStack> =>
   testBed.part(`stack of ${checkout}`, async () => {
     const { signal } = testBed;
     testBed.say(`starting a stack from ${checkout}`);
     const { own, stack: started } = testBed.use(await startStack(testBed, {}, checkout));
-    let there = 0;
+    let seeded = 0;
     const grow = async (wanted: number): Promise<void> => {
-      const more = Math.max(0, wanted - there);
+      const more = Math.max(0, wanted - seeded);
       testBed.say(`adding ${more} rows`);
-      const args = ['seed', '--rows', String(more), '--seed', String(there), '--data', own.dataDir];
+      const args = [
+        'seed',
+        '--rows',
+        String(more),
+        '--seed',
+        String(seeded),
+        '--data',
+        own.dataDir,
+      ];
       if (more > 0)
         await run(
           [
@@ -48,7 +59,7 @@ export const stack = (testBed: TestBed, checkout: string = ROOT): Promise<BenchS
           ],
           { signal },
         );
-      there += more;
+      seeded += more;
     };
     await grow(ROWS);
     const webPorts = numbered('web').map(({ index }) => portsFrom(started.basePort).web(index));
@@ -64,20 +75,20 @@ export const stack = (testBed: TestBed, checkout: string = ROOT): Promise<BenchS
   });
 
 /**
- * Starts more Koa processes for the same MySQL members. They have no cache: they keep no page in
- * memory, and reach no Redis.
+ * Starts more Koa processes for the same MySQL members, with the in-memory cache disabled and Redis
+ * unreachable.
  * @returns the URL of an nginx in front of them, which has no cache either
  */
 export const withoutCaches = (testBed: TestBed): Promise<string> =>
   testBed.part('no caches', async () => {
-    const { stack: asked } = await stack(testBed);
-    const [nobody, ...metricsPorts] = await freePorts(1 + numbered('web').length);
+    const { stack: running } = await stack(testBed);
+    const [unusedPort, ...metricsPorts] = await freePorts(1 + numbered('web').length);
     const webPorts = await freePorts(metricsPorts.length);
     const env = {
-      MYSQL_MEMBERS: membersText(membersFrom(asked.basePort)),
-      MYSQL_SERVICE_PASSWORD: asked.password(USERS.service),
-      COOKIE_SECRET: asked.password('cookie'),
-      REDIS_SENTINELS: `127.0.0.1:${nobody}`,
+      MYSQL_MEMBERS: membersText(membersFrom(running.basePort)),
+      MYSQL_SERVICE_PASSWORD: running.password(USERS.service),
+      COOKIE_SECRET: running.password('cookie'),
+      REDIS_SENTINELS: `127.0.0.1:${unusedPort}`,
       REDIS_PASSWORD: 'nobody',
       CACHE_MEMORY_MB: '0',
     };

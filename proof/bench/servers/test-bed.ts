@@ -22,22 +22,22 @@ interface Found {
 }
 
 /**
- * Programs, directories, and everything that was started for a measurement. All of it ends with {@link
+ * Owns the servers and temporary directories of a benchmark. They are cleaned up by {@link
  * TestBed.end}, and also if this process is killed.
  */
 export class TestBed implements Found {
   readonly nginx: Program;
   readonly wrk: Program;
   readonly signal: AbortSignal;
-  /** Tells the user what is being done. */
+  /** Prints a progress message. */
   readonly say: (text: string) => void;
   /** Whether its stacks run under production conditions. */
   readonly production: boolean;
-  /** Set when those conditions no longer hold. */
+  /** The reason why results are invalid, set if the production conditions stop holding. */
   invalidBecause: string | undefined;
   readonly #guardian: Guardian = startGuardian('bench');
   readonly #servers = new AsyncDisposableStack();
-  /** Without it this process would end while it waits for a server. */
+  /** Keeps the event loop alive, so that this process does not exit while it waits for a server. */
   readonly #alive = setInterval(() => undefined, 60_000);
   readonly #parts = new Map<string, Promise<unknown>>();
 
@@ -54,7 +54,10 @@ export class TestBed implements Found {
     this.say = say;
   }
 
-  /** Finds the programs, or fetches them. @throws Problem that says what to install */
+  /**
+   * Finds or downloads nginx and wrk.
+   * @throws Problem with installation instructions if a program is missing
+   */
   static async create(
     signal: AbortSignal,
     say: (text: string) => void,
@@ -75,14 +78,14 @@ export class TestBed implements Found {
     return finder(fetchOptions(this.signal, this.say));
   }
 
-  /** Servers that several cases use. They are started when they are first needed. */
+  /** Starts servers on first use, and caches them under `name` so that cases can share them. */
   part<T>(name: string, make: () => Promise<T>): Promise<T> {
     const part = (this.#parts.get(name) as Promise<T> | undefined) ?? make();
     this.#parts.set(name, part);
     return part;
   }
 
-  /** A temporary directory. */
+  /** Creates a temporary directory, and returns its path. */
   readonly directory = (name: string): string => {
     const directory = join(this.#guardian.directory, name);
     mkdirSync(directory, { recursive: true });
@@ -91,8 +94,8 @@ export class TestBed implements Found {
 
   /**
    * Starts a server, and waits until it responds.
-   * @param probe a URL, or a function that rejects until then
-   * @returns its pid
+   * @param probe a URL to poll, or a function that rejects until the server is ready
+   * @returns the server's PID
    */
   async start(
     name: string,
@@ -116,7 +119,7 @@ export class TestBed implements Found {
     return server.pid;
   }
 
-  /** Stops a server at the end, before those that were added earlier. */
+  /** Registers a server for `end`, which stops servers in reverse order of registration. */
   use<T extends AsyncDisposable>(server: T): T {
     return this.#servers.use(server);
   }

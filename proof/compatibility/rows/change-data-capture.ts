@@ -23,7 +23,7 @@ const CATCH_UP_MS = 120_000;
 const source = (name: string): string =>
   programPath(`proof/compatibility/applications/cdc/${name}`);
 
-/** A consumer that prints each row's token, and writers for its table. */
+/** Runs writers that insert tokens, and a CDC consumer that prints each token it receives. */
 class Capture implements Workload {
   readonly errors: string[] = [];
   readonly #database: Database;
@@ -78,7 +78,8 @@ class Capture implements Workload {
   async #write(): Promise<void> {
     const pool = createPool({ uri: this.#database.account.url, allowPublicKeyRetrieval: true });
     while (this.#isWriting) {
-      // Without tags, a commit in doubt closes its connection. The table shows what has committed.
+      // Without GTID tags, the gateway closes the connection when a commit's outcome is unknown.
+      // Ignore the error: the table shows which rows were committed.
       await pool
         .query('INSERT INTO entry VALUES (?), (?)', [randomUUID(), randomUUID()])
         .catch(() => undefined);

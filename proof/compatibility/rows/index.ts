@@ -5,7 +5,7 @@ import { MYDUMPER } from './mydumper.ts';
 import { MYSQL_CLIENT } from './mysql-client.ts';
 import { ONLINE_SCHEMA_CHANGE } from './online-schema-change.ts';
 
-/** In the order of the page. */
+/** All clients under test, in the order in which the compatibility page lists them. */
 export const ROWS: readonly Row[] = [
   ...APPLICATIONS,
   MYSQL_CLIENT,

@@ -7,12 +7,18 @@ import { connect, schemaOf } from '../schema.ts';
 import { createOrders, ORDERS, ordersIn, versionIn } from './tools.ts';
 
 const PROGRAM = 'pt-online-schema-change';
-/** Version 3.2 uses `SHOW SLAVE HOSTS`, and copies in one chunk if `EXPLAIN` returns a tree. */
+/**
+ * Workarounds for version 3.2 of the tool, which uses `SHOW SLAVE HOSTS`, and copies the table in a
+ * single chunk if `EXPLAIN` returns the tree format.
+ */
 const FOR_NEW_MYSQL = ['--recursion-method=none', '--set-vars=explain_format=TRADITIONAL'];
 /** The copy takes 20 seconds at least, so that it outlasts a switchover. */
 const THROTTLE = [`--chunk-size=${ORDERS / 200}`, '--sleep=0.1'];
 
-/** @throws Error unless the column exists afterwards, and the tool's triggers do not */
+/**
+ * Adds a column with pt-online-schema-change.
+ * @throws Error if the column is missing afterward, or if the tool left triggers behind
+ */
 async function addColumn(
   database: Database,
   name: string,
@@ -35,7 +41,7 @@ async function addColumn(
     throw new Error(`${PROGRAM} has left triggers behind`);
 }
 
-/** Copies the table through the first switchover, while a client increments its rows. */
+/** Copies the table during the first switchover, while a client increments its rows. */
 class SchemaChange implements Workload {
   readonly errors: string[] = [];
   readonly #database: Database;
@@ -56,7 +62,8 @@ class SchemaChange implements Workload {
     this.#running = Promise.all([this.#change().catch(record), this.#write().catch(record)]);
     const { asRoot, account, signal } = this.#database;
     await until({ what: 'The start of the copy', timeoutMs: 60_000, signal }, async () => {
-      // The client's increments reach the copy too, but begin at the other end.
+      // Check row 1: the client's updates also add rows to the new table, but from the highest ID
+      // down.
       const [row] = await asRoot(`SELECT id FROM ${account.database}._orders_new WHERE id = 1`);
       return row ?? null;
     }).catch(record);

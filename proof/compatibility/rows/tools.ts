@@ -24,7 +24,9 @@ export async function administrator({ database }: Account, holdfast: Holdfast): 
   return { ...(JSON.parse(json) as Account), database };
 }
 
-/** As root, so that the tool is the first to log in with the account. */
+/**
+ * Creates the table as root, so that the tool under test is the first to log in with the account.
+ */
 export async function createOrders({ asRoot, account: { database } }: Database): Promise<void> {
   await asRoot(`CREATE TABLE ${database}.orders (id INT PRIMARY KEY, note TEXT, value INT)`);
   const rows = Array.from({ length: ORDERS }, (_, index) => `(${index + 1}, 'größe ${index}', 0)`);

@@ -20,9 +20,11 @@ import { OwnStack } from '../stack/own.ts';
 import { underLoad } from '../testing/under-load.ts';
 import { CAUSES, type Cause } from './testing/causes.ts';
 
-/** A minute of the shortened rules lasts two seconds. */
+/** Divides the durations in the shortened alert rules, so that a minute becomes two seconds. */
 const SPEEDUP = 30;
-/** Longer than the longest `for`, so that a false alarm has time to fire. */
+/**
+ * Exceeds the longest `for` clause of the shortened rules, so that a false alarm has time to fire.
+ */
 const NO_FAULT_MS = 65_000;
 const WAIT = { timeoutMs: 150_000, everyMs: 500 };
 const NAMESPACE = 'drill';
@@ -31,7 +33,10 @@ const BACKUP_ALERTS = ['HoldfastBackupFailing', 'HoldfastBackupOverdue'];
 const settingsOf = (values: object) =>
   resolveSettings([{ source: 'test', values }], 'local').settings;
 
-/** The rules with a label `durations`, so that one Prometheus can evaluate both kinds. */
+/**
+ * Labels the rules with `durations`, so that one Prometheus can evaluate both the shipped and the
+ * shortened rules.
+ */
 const groupsOf = (durations: 'shipped' | 'shortened', speedup: number): RuleFile['groups'] =>
   ruleFile(settingsOf({ backup: { repository: '/backups' } }), NAMESPACE, speedup).groups.map(
     ({ rules }) => ({
@@ -41,7 +46,7 @@ const groupsOf = (durations: 'shipped' | 'shortened', speedup: number): RuleFile
   );
 const RULES = { groups: [...groupsOf('shipped', 1), ...groupsOf('shortened', SPEEDUP)] };
 
-test('every alert has a cause among the drills', () => {
+test('every alert is triggered by at least one fault in these drills', () => {
   const shipped = RULES.groups.flatMap(({ rules }) => rules.map(({ alert }) => alert));
   assert.deepEqual(
     new Set([...BACKUP_ALERTS, ...CAUSES.flatMap(({ fires }) => fires)]),
@@ -50,8 +55,8 @@ test('every alert has a cause among the drills', () => {
 });
 
 /**
- * The alerts that the clients confirm. On a busy machine any drill can stall for seconds, which the
- * shortened rules take for minutes.
+ * Returns the alerts that the clients' own errors and latency justify. On a busy machine any drill
+ * can stall for seconds, which the shortened rules treat as minutes.
  */
 const confirmedBy = ({ failed, slowestWriteMs }: Figures): readonly string[] => [
   ...(failed > 0 ? ['HoldfastApiErrors'] : []),
@@ -95,14 +100,14 @@ async function expectAlerts(
 }
 
 slowTest(
-  'a real Prometheus that scrapes the stack',
+  'alerts and dashboard queries work in a real Prometheus that scrapes the stack',
   { timeout: 1_500_000, skip: process.platform !== 'linux' && 'network partitions need Linux' },
   async (t) => {
     await using cleanup = new AsyncDisposableStack();
     const directory = temporaryDirectory('holdfast-alerts-');
     const disk = join(directory, 'disk');
     const repository = join(disk, 'backups');
-    // A file in place of its parent makes the repository unwritable, even for root.
+    // A file in place of the parent directory makes the repository unwritable, even for root.
     writeFileSync(disk, '');
     const own = cleanup.use(await OwnStack.create({ needs: 'links', repository }));
     const { signal } = t;
@@ -110,7 +115,8 @@ slowTest(
     const load = slowed(DRILL_LOAD, 4);
     const settings = settingsOf({ local: { basePort: stack.basePort }, backup: { repository } });
     await using prometheus = await startPrometheus(localScrapeConfig(settings, NAMESPACE), RULES);
-    // Prometheus evaluates rules for some seconds before it has targets, so all seem absent.
+    // Prometheus evaluates rules for a few seconds before its first scrape, so at first every
+    // target appears to be absent.
     await until({ what: 'The first scrape of all targets', ...WAIT }, async () => {
       assert.deepEqual(await prometheus.query('ALERTS{alertname!~"HoldfastBackup.+"}'), []);
       return true;
@@ -123,8 +129,8 @@ slowTest(
       sub.diagnostic(result);
     });
 
-    await t.test('is silent during no-fault', async (sub) => {
-      // Without the figures, so that no alert is excused.
+    await t.test('fires no alert under load when there is no fault', async (sub) => {
+      // Do not return the load's statistics, which `confirmedBy` could use to allow an alert.
       const inject = async () => {
         await underLoad(sub, { stack, load }, () => sleep(NO_FAULT_MS));
       };

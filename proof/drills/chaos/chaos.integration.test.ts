@@ -23,20 +23,23 @@ const LOAD = {
 };
 const OPERATOR = operatorView({ members: [{ name: 'mysql-0', role: 'primary' }] });
 
-interface Asked {
+interface Query {
   readonly sql: string;
   readonly values: readonly string[];
 }
 
-/** Answers the few statements that a drill sends to a member, from the service's memory. */
+/** A fake connection that serves the drill's few queries from the in-memory service's data. */
 function sessionOn(service: MemoryService): Connection {
-  const rows = ({ sql, values: [pattern = ''] }: Asked): readonly object[] => {
+  const rows = ({ sql, values: [pattern = ''] }: Query): readonly object[] => {
     if (sql.includes('gtid_executed')) return [{ value: 'u:1-9' }];
     if (!sql.startsWith('SELECT id, address')) return [];
     return service.properties.filter(({ address }) => address.startsWith(pattern.slice(0, -1)));
   };
-  const query = (asked: Asked | string) =>
-    Promise.resolve([rows(typeof asked === 'string' ? { sql: asked, values: [] } : asked), []]);
+  const query = (statement: Query | string) =>
+    Promise.resolve([
+      rows(typeof statement === 'string' ? { sql: statement, values: [] } : statement),
+      [],
+    ]);
   return { query, destroy: () => undefined } as unknown as Connection;
 }
 
@@ -71,7 +74,7 @@ const stackOf = (service: MemoryService): StackUnderTest => ({
   waitForHealth: () => Promise.resolve(),
 });
 
-test('chaos finds rows that a later fault took away', LIMIT, async () => {
+test('chaos detects that a later fault deleted rows of an earlier round', LIMIT, async () => {
   const service = await MemoryService.start();
   const outDir = temporaryDirectory('holdfast-chaos-');
   const said: string[] = [];
@@ -90,8 +93,8 @@ test('chaos finds rows that a later fault took away', LIMIT, async () => {
     failures: 'none',
     fault: () => {
       struck += 1;
-      // A row of the first round: its checks are over, and only the last look at all rows finds
-      // it.
+      // Delete a row of the first round. That round has already been verified, so only the final
+      // check of all rows can detect the loss.
       if (struck === 2) service.forget(service.properties[0]?.id ?? 0);
       if (struck === 3) return Promise.reject(new Error('There is nothing left to break.'));
       return Promise.resolve({
@@ -117,7 +120,7 @@ test('chaos finds rows that a later fault took away', LIMIT, async () => {
       changed,
       /^After the verification of round 1, nothing, 1 of its rows were changed or deleted, and 0 were added: /,
     );
-    // The rounds went well in their own checks: nothing is kept of them.
+    // The rounds passed their own checks, so no history files are kept.
     assert.deepEqual(readdirSync(outDir), []);
   } finally {
     await service.stop();

@@ -15,35 +15,35 @@ export interface ChaosPlan<S extends Ground> {
   readonly minutes: number;
   readonly kinds: readonly Kind<S>[];
   readonly load: LoadOptions;
-  /** Default: two seconds before each fault, three after it. */
+  /** How long the load runs around each fault. Default: two seconds before, three after. */
   readonly calm?: Calm;
-  /** Directory for the histories of rounds that went wrong. */
+  /** The directory for the histories of failed rounds. */
   readonly outDir: string;
-  /** Time limit for the stack to be healthy after a fault. */
+  /** Timeout for the stack to become healthy after a fault. */
   readonly healMs: number;
 }
 
 const CALM: Calm = { beforeMs: 2000, afterMs: 3000 };
 
-/** What came of all rounds. */
+/** The result of a chaos run. */
 interface Chaos {
   readonly rounds: readonly Outcome[];
-  /** What was wrong in a round, and rows that have changed after theirs; one sentence each. */
+  /** All violations, one sentence each: those found within a round, followed by `changedRows`. */
   readonly complaints: readonly string[];
-  /** The complaints about rows that changed after their round. */
+  /** The violations for rows that changed after their round had ended. */
   readonly changedRows: readonly string[];
 }
 
-/** The rows that a round has left. Nobody changes them any more. */
-interface Left {
+/** The rows of a finished round. No client writes to them afterward. */
+interface FinishedRound {
   readonly name: string;
   readonly marker: string;
   readonly rows: ReadonlySet<string>;
 }
 
 /**
- * Breaks one thing after the other until the time is up or a fault does not happen. Each round is
- * checked at its end, and the rows of all rounds once more at the very end.
+ * Injects one fault per round, until the time is up or a fault cannot be injected. Each round is
+ * verified when it ends, and the rows of all rounds are verified again after the last round.
  */
 export async function runChaos<S extends Ground>(
   { seed, minutes, kinds, load, calm = CALM, outDir, healMs }: ChaosPlan<S>,
@@ -51,7 +51,7 @@ export async function runChaos<S extends Ground>(
 ): Promise<Chaos> {
   const untilMs = stage.now() + minutes * 60_000;
   const rounds: Outcome[] = [];
-  const [markers, left]: [string[], Left[]] = [[], []];
+  const [markers, finished]: [string[], FinishedRound[]] = [[], []];
   try {
     for (const { number: run, name: says, pauseMs, failures, fault } of schedule(seed, kinds)) {
       await sleep(pauseMs, undefined, { signal: stage.signal });
@@ -68,18 +68,18 @@ export async function runChaos<S extends Ground>(
       rounds.push(outcome);
       stage.note(isPassed(outcome) ? `${name}: passed` : details(outcome));
       if (outcome.kind === 'broken') break;
-      left.push({ name, marker, rows: new Set(rows.map(textOf)) });
-      // What was written down of it would only fill the disk.
+      finished.push({ name, marker, rows: new Set(rows.map(textOf)) });
+      // Delete the history of a passed round to save disk space.
       if (isPassed(outcome)) rmSync(file);
       if (stage.now() >= untilMs) break;
     }
     const complaints = rounds.flatMap((round) =>
       complaintsIn(round).map((text) => `${round.drill}: ${text}`),
     );
-    const changedRows = await changedSince(stage, left);
+    const changedRows = await changedSince(stage, finished);
     return { rounds, complaints: [...complaints, ...changedRows], changedRows };
   } finally {
-    // A stack of the drill's own is deleted with all its rows.
+    // Only an existing stack needs cleanup. A temporary stack is deleted with all its rows.
     for (const marker of stage.own === null ? markers : []) await removeRowsOf(stage, marker);
   }
 }
@@ -89,11 +89,11 @@ const textOf = ({ id, address, land_size: value }: StoredProperty): string =>
 
 async function changedSince(
   { stack, signal }: Ground,
-  left: readonly Left[],
+  finished: readonly FinishedRound[],
 ): Promise<readonly string[]> {
   const primary = await primaryOf(stack, signal);
   const changes: string[] = [];
-  for (const { name, marker, rows } of left) {
+  for (const { name, marker, rows } of finished) {
     const found = await withSql(stack, primary, (sql) => markedRows(sql, marker));
     const now = new Set(found.map(textOf));
     const missing = [...rows].filter((row) => !now.has(row));

@@ -9,7 +9,7 @@ const turns = (seed: number, count: number) =>
     .map(({ number, name, pauseMs, failures }) => ({ number, name, pauseMs, failures }))
     .toArray();
 
-test('the same seed gives the same faults, and another seed others', () => {
+test('the same seed gives the same faults, and a different seed gives different faults', () => {
   assert.deepEqual(turns(7, 50), turns(7, 50));
   assert.notDeepEqual(turns(7, 50), turns(8, 50));
   assert.deepEqual(
@@ -18,7 +18,7 @@ test('the same seed gives the same faults, and another seed others', () => {
   );
 });
 
-test('every process is hit sooner or later, and only a broken nginx may cost requests', () => {
+test('the schedule eventually targets every process, and only nginx faults allow failed requests', () => {
   const all = turns(1, 2000);
   for (const name of [
     'mysql-0',
@@ -42,7 +42,7 @@ test('every process is hit sooner or later, and only a broken nginx may cost req
   assert.ok(all.every(({ pauseMs }) => pauseMs >= 100 && pauseMs <= 3000));
 });
 
-test('short times are as likely as long ones', () => {
+test('random durations are uniform on a logarithmic scale', () => {
   const random = new Random(3);
   const times = Array.from({ length: 3000 }, () => between(random, 100, 10_000));
   assert.ok(times.every((ms) => ms >= 100 && ms <= 10_000));

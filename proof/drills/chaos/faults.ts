@@ -17,7 +17,7 @@ export interface Chosen<S extends Ground = Stage> {
 /** A kind of fault. Chooses the victim and the times at random. */
 export type Kind<S extends Ground = Stage> = (random: Random) => Chosen<S>;
 
-/** Whole milliseconds between two times. Short times are as likely as long ones. */
+/** Returns a random duration in whole milliseconds, uniform on a logarithmic scale. */
 export const between = (random: Random, fromMs: number, toMs: number): number =>
   Math.round(random.spread(fromMs, toMs));
 
@@ -75,7 +75,9 @@ const always =
   (name: string, fault: Fault): Kind =>
   () => ({ name, fault, failures: 'none' });
 
-/** Every kind of fault on this machine. The first two are twice as likely as the others. */
+/**
+ * The faults for a local stack. `kill` and `pause` are listed twice to double their probability.
+ */
 export const LOCAL_KINDS: readonly Kind[] = [
   kill,
   kill,
@@ -89,14 +91,14 @@ export const LOCAL_KINDS: readonly Kind[] = [
   always('write directly to a replica', diverged),
 ];
 
-/** A pause in which all is well, and then a fault. */
+/** One round of the schedule: a pause without faults, followed by a fault. */
 export interface Turn<S extends Ground> extends Chosen<S> {
-  /** From 1. */
+  /** The round number, starting at 1. */
   readonly number: number;
   readonly pauseMs: number;
 }
 
-/** Faults without end. The same seed and kinds give the same ones. */
+/** Generates an endless sequence of faults, which is reproducible from `seed` and `kinds`. */
 export function* schedule<S extends Ground>(
   seed: number,
   kinds: readonly Kind<S>[],
@@ -117,7 +119,7 @@ export const twoAtRandom =
     const second = random.pick(kinds)(random);
     const laterMs = between(random, 50, 6000);
     stage.note(`Seed ${seed}: ${first.name}, and ${laterMs} ms later ${second.name}.`);
-    // Both end, whatever happens: each mends what it broke.
+    // Always wait for both faults, because each one must undo its own damage.
     const damages = await Promise.all([attempt(stage, first, 0), attempt(stage, second, laterMs)]);
     stage.signal.throwIfAborted();
     return {
@@ -127,7 +129,9 @@ export const twoAtRandom =
     };
   };
 
-/** The other fault may have taken away what this one was to hit. */
+/**
+ * Injects a fault, and records any error as evidence: the other fault may have removed its target.
+ */
 async function attempt<S extends Ground>(
   stage: S,
   { name, fault }: Chosen<S>,

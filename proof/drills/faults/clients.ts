@@ -5,13 +5,15 @@ import type { Fault, Ground } from '../scenario.ts';
 import { primaryOf, valueOn } from '../stack/table.ts';
 import { inSteps } from './steps.ts';
 
-/* Clients that ask too much. */
+/* Faults caused by clients: a long transaction and a connection storm. */
 
 const LONG_ROWS = 20_000;
 const LONG_ADDRESS = 'holdfast drill long transaction';
 const ENDED_MS = 10_000;
 
-/** A switchover while a transaction with many rows is open. It must end, and leave nothing. */
+/**
+ * Runs a switchover while a large transaction is open. The transaction must be fully rolled back.
+ */
 export const longTransaction =
   <S extends Ground>(switchover: Fault<S>): Fault<S> =>
   async (stage) => {
@@ -29,7 +31,8 @@ export const longTransaction =
         () => true,
       );
       const damage = await switchover(stage);
-      // Through kubectl the end of the session arrives later than the operator's answer.
+      // Wait for the session to close: through kubectl, that arrives later than the operator's
+      // response.
       const hasEnded = await Promise.race([ended, sleep(ENDED_MS, false, { signal, ref: false })]);
       if (!hasEnded) {
         throw new Error(
@@ -53,7 +56,7 @@ export const longTransaction =
 const PAUSE_MS = 3000;
 const RESPONSE_MS = 60_000;
 
-/** Many clients connect at once. Each asks for a page, waits, and asks for another one. */
+/** Many clients connect at once. Each requests a page, waits, and requests another. */
 export const storm = (clients: number): Fault<Ground> =>
   inSteps(async ({ stack }, steps) => {
     steps.did(`${clients} clients connect at once.`);
@@ -70,21 +73,24 @@ export const storm = (clients: number): Fault<Ground> =>
     steps.did('Every client got a response to both of its requests.');
   });
 
-/** Asks for pages of its own, so that no cache answers for all. @returns what came of both */
+/**
+ * Requests two pages at a per-client offset, so that one cached response cannot serve all clients.
+ * @returns the status or the error of both requests
+ */
 async function visit(url: string, index: number): Promise<string> {
   let connections = 0;
   const clock = { now: () => performance.now(), nextConnection: () => (connections += 1) };
   const client = new Client([url], RESPONSE_MS, clock);
-  const ask = async (start: number): Promise<string> => {
+  const requestPage = async (start: number): Promise<string> => {
     const response = await client.ask({
       method: 'GET',
       path: `${API_PATH}?start=${start}&limit=1`,
     });
     return response.kind === 'whole' ? String(response.status) : response.reason;
   };
-  const first = await ask(index);
+  const first = await requestPage(index);
   await sleep(PAUSE_MS);
-  const second = await ask(index + 1);
+  const second = await requestPage(index + 1);
   client.close();
   return connections > 1 ? 'the connection was closed' : `${first}, ${second}`;
 }

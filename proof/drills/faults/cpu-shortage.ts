@@ -11,14 +11,14 @@ const DEFAULT_MINUTES = 10;
 /** Factors for the clients' pauses, from the lightest load to the full one. */
 const SLOWDOWNS = [16, 8, 4, 2, 1] as const;
 const TRIAL_MS = 8000;
-/** A load is served if nine in ten requests take less than this. */
+/** The stack counts as keeping up with a load if 90% of the requests take less than this. */
 const SERVED_MS = 300;
 
-/** What differs between the platforms. */
+/** The platform-specific operations of the CPU shortage drills. */
 export interface CpuShortage<S extends Ground> {
   /** Takes two thirds of the CPU away until the result is disposed. */
   readonly throttle: (stage: S) => Disposable | Promise<AsyncDisposable>;
-  /** By process or pod, a text that changes when it restarts. */
+  /** Maps each process or pod to a value that changes when it restarts. */
   readonly starts: (stage: S) => Promise<ReadonlyMap<string, string>>;
   /** Sends SIGKILL to a member's mysqld. */
   readonly kill: (stage: S, member: string) => Promise<void>;
@@ -35,7 +35,9 @@ async function isServed(stage: Ground, options: LoadOptions, marker: string): Pr
   return slow.length < all.length / 10 && all.every(({ failure }) => failure === null);
 }
 
-/** Doubles the load for as long as the throttled stack serves it. The lightest one is the minimum. */
+/**
+ * Doubles the load for as long as the throttled stack keeps up. Falls back to the lightest load.
+ */
 const servableLoad =
   <S extends Ground>({ throttle }: CpuShortage<S>) =>
   async (stage: S, full: LoadOptions): Promise<LoadOptions> => {
@@ -88,7 +90,10 @@ const shortage = <S extends Ground>(platform: CpuShortage<S>, kills: 0 | 1): Fau
     steps.saw(seen);
   });
 
-/** The drills of a platform in which nothing may fail, fail over or restart for lack of CPU. */
+/**
+ * Returns a platform's CPU shortage drills. The shortage must cause no failed request, failover or
+ * restart.
+ */
 export const cpuShortageDrills = <S extends Ground>(
   platform: CpuShortage<S>,
 ): readonly Written<S>[] =>

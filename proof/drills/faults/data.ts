@@ -12,12 +12,12 @@ import { gone, kill, suspendSupervisor } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';
 import { named, primary, replica, replicaNames, restarted, type Victim } from './victims.ts';
 
-/* Members that lose their data, or have other data than the primary. */
+/* Faults in which members lose their data or diverge from the primary. */
 
 export const serverUuid = ({ stack }: Ground, name: string): Promise<string> =>
   valueOn(stack, name, '@@server_uuid');
 
-/** Waits until a member's data is a new copy. Then it has another UUID than before. */
+/** Waits until a member has been re-seeded, which gives it a new server UUID. */
 export async function reseeded(stage: Ground, name: string, before: string): Promise<string> {
   const { signal } = stage;
   return await waitUntil({ signal, everyMs: 250 }, `The re-seed of ${name}`, async () => {
@@ -35,8 +35,9 @@ export const wiped: Fault = inSteps(async (stage, steps) => {
 });
 
 /**
- * Both replicas lose their data at once, and the primary's binlogs do not reach back to the
- * beginning: only a copy of the primary helps. @param thenKill is killed during that copy
+ * Both replicas lose their data at once. The primary's oldest binary logs are purged, so the
+ * replicas can only recover by cloning it.
+ * @param thenKill the member to kill during the clone
  */
 export const replicasWiped = (thenKill: 'nobody' | 'the primary'): Fault =>
   inSteps(async (stage, steps) => {
@@ -100,14 +101,14 @@ async function copying({ stack, signal }: Stage, name: string): Promise<string> 
   );
 }
 
-/** Somebody writes into a replica. */
+/** A client writes directly to a replica, which must then be re-seeded. */
 export const diverged: Fault = inSteps(async (stage, steps) => {
   const victim = await replica(stage);
   const before = await serverUuid(stage, victim.name);
   await withSql(stage.stack, victim.name, async (sql) => {
     steps.did(`A row was written directly to the replica ${victim.name}.`);
     await sql.query('SET GLOBAL super_read_only = OFF');
-    // It sorts last, so that no page of the load shows it.
+    // The row sorts last, so that it appears on no page that the load reads.
     await sql.query(
       `INSERT INTO ${DATABASE}.${TABLES.property} (address, sold_time) ` +
         "VALUES ('holdfast drill diverged', '2037-01-01')",

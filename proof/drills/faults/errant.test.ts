@@ -4,7 +4,7 @@ import { gtidsIn } from './errant.ts';
 
 const GTID = '3e11fa47-71ca-11e1-9e33-c80aa9429562:7';
 
-test('GTIDs are found in the output of mysqlbinlog, and not in its comments', () => {
+test('extracts GTIDs from mysqlbinlog output, and ignores its comments', () => {
   const text = `# at 157
 SET @@SESSION.GTID_NEXT= '${GTID}'/*!*/;
 BEGIN

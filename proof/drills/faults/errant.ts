@@ -23,13 +23,13 @@ import { suspend, killPrimary } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';
 import { named, primary, primaryMoved, replicaNames, type Victim } from './victims.ts';
 
-/** The old primary goes on when another one has served for this time. */
+/** How long the new primary serves before the frozen old primary is resumed. */
 const SERVES_MS = 5000;
 
 /**
- * The primary gets transactions that no replica has, and loses its place. Its replicas stop
- * receiving, so its commits hang; then it is killed or frozen. It must be rewound, and
- * `mysqlbinlog` must find these transactions in the binlogs that were saved.
+ * Leaves errant transactions on the primary, and forces a failover. The replicas' receivers are
+ * stopped so that commits block, and the primary is then killed or frozen. It must be rewound, and
+ * `mysqlbinlog` must find the errant transactions in its saved binary logs.
  */
 export const errant = (how: 'killed' | 'frozen'): Fault =>
   inSteps(async (stage, steps) => {
@@ -61,7 +61,10 @@ async function rewound(stage: Stage, name: string, before: string): Promise<stri
   throw new Error(`${name} was re-seeded, not rewound. The operator's events say why.`);
 }
 
-/** Stops the replicas' receivers until a commit hangs. The operator would repair them. */
+/**
+ * Stops the replicas' receivers, and waits until a commit blocks. The operator is frozen meanwhile,
+ * because it would restart the receivers.
+ */
 async function hang(stage: Stage, victim: Victim, steps: Steps): Promise<void> {
   const { stack } = stage;
   const operator = await named('operator')(stage);
@@ -75,7 +78,7 @@ async function hang(stage: Stage, victim: Victim, steps: Steps): Promise<void> {
   steps.saw(await withSql(stack, victim.name, (sql) => commitsBlocked(stage, sql)));
 }
 
-/** Waits until a commit on the session's member lacks its acknowledgment. */
+/** Waits until a commit on the session's member is waiting for a semisynchronous acknowledgment. */
 export const commitsBlocked = ({ signal }: Stage, sql: Connection): Promise<string> =>
   waitUntil({ signal, everyMs: 5 }, 'A blocked commit', async () => {
     const status = "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_source_wait_sessions'";
@@ -106,7 +109,7 @@ async function savedErrants({ stack, signal }: Stage, name: string): Promise<Gti
   const onPrimary = async (): Promise<string> =>
     await valueOn(stack, await primaryOf(stack, signal), '@@global.gtid_executed');
   const { mysqlbinlog } = await findMysql({ cacheDir: CACHE_DIR, report: () => undefined, signal });
-  // With its tags, the set can be too long for an argument.
+  // Omit tagged GTIDs, which can make the set too long for a command-line argument.
   const untagged = [...parseGtidSet(await onPrimary())].filter(([key]) => !key.includes(':'));
   const argv = argvOf(mysqlbinlog, [
     '--no-defaults',
@@ -118,7 +121,7 @@ async function savedErrants({ stack, signal }: Stage, name: string): Promise<Gti
   const saved: string[] = [];
   const onLine = (line: string): void => void saved.push(...gtidsIn(line));
   await run(argv, { env: mysqlbinlog.env, signal, onLine });
-  // The primary may have received some of them since it was asked.
+  // Query the primary again, because it may have received some of these transactions meanwhile.
   return subtract(parseGtidSet(saved.join(',')), parseGtidSet(await onPrimary()));
 }
 

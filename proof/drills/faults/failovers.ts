@@ -16,7 +16,7 @@ import { kill, killPrimary, suspend, end } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';
 import { named, primary, primaryMoved, replicaNames, restarted, type Victim } from './victims.ts';
 
-/* Failovers that something disturbs. */
+/* Failovers that are complicated by a second fault. */
 
 const SECOND_KILL_MS = 2000;
 
@@ -35,7 +35,7 @@ export const killedTwice: Fault = inSteps(async (stage, steps) => {
   for (const victim of [first, second]) steps.saw(await restarted(stage, victim));
 });
 
-/** The primary is killed, and the operator is hit as soon as it has fenced the first member. */
+/** Kills the primary, then calls `hit` on the operator as soon as the first member is fenced. */
 const operatorHit = (hit: (stage: Stage, operator: Victim, steps: Steps) => Promise<void>): Fault =>
   inSteps(async (stage, steps) => {
     const { stack, signal } = stage;
@@ -113,7 +113,10 @@ export const epochOf = (stage: Ground): Promise<number> =>
     async () => (await stage.stack.operator(stage.signal))?.epoch ?? null,
   );
 
-/** Ends the primary. It may win the election: it can be back before a replica has caught up. */
+/**
+ * Signals the primary, and waits for any promotion. The old primary may be elected again, because
+ * it can restart before a replica has caught up.
+ */
 export const primaryGets =
   (signal: 'SIGKILL' | 'SIGTERM'): Fault =>
   async (stage) => {
@@ -151,7 +154,7 @@ async function startOperator({ stack, signal }: Stage): Promise<ChildProcess> {
   }
 }
 
-/** Keeps members from applying what they receive, by a lock on their table, until disposed. */
+/** Blocks the members' appliers with a table lock until the result is disposed. */
 export async function stopApplying(
   { stack }: Stage,
   names: readonly string[],
@@ -169,7 +172,9 @@ export async function stopApplying(
   };
 }
 
-/** The primary is killed when both replicas are far behind in applying what they have received. */
+/**
+ * Kills the primary while both replicas have a large backlog of received, unapplied transactions.
+ */
 export const replicasBehind = (forMs: number): Fault =>
   inSteps(async (stage, steps) => {
     const { signal } = stage;
@@ -198,7 +203,10 @@ export function promotedAfter({ stack, signal }: Stage, epoch: number): Promise<
   });
 }
 
-/** @throws Error when one of them has applied everything */
+/**
+ * Describes the backlogs of the named replicas.
+ * @throws Error if a replica has no backlog
+ */
 export async function backlogsOf(
   stage: Stage,
   names: readonly string[],
@@ -208,7 +216,10 @@ export async function backlogsOf(
   return `${names.join(' and ')} have not applied ${missing.join(' and ')} transactions.`;
 }
 
-/** How many transactions a member lacks. @throws Error when it lacks none */
+/**
+ * Counts the transactions of `source` that a member has not applied.
+ * @throws Error if there are none
+ */
 export async function backlogOf({ stack }: Stage, name: string, source: string): Promise<number> {
   const [all, applied] = await Promise.all(
     [source, name].map(async (member) =>

@@ -7,7 +7,7 @@ import { backlogOf } from './failovers.ts';
 import { inSteps, type Steps } from './steps.ts';
 import { primary, primaryMoved, replica } from './victims.ts';
 
-/* A replica that has not received what the primary committed. */
+/* Faults in which a replica has not received all of the primary's transactions. */
 
 interface Backlog {
   readonly replica: string;
@@ -35,10 +35,10 @@ export async function buildBacklog(
   return paused.move();
 }
 
-/** The old primary stays frozen so long after the promotion, so that it cannot acknowledge. */
+/** How long the old primary stays frozen after the promotion, unable to acknowledge commits. */
 const STAYS_FROZEN_MS = 5000;
 
-/** The primary freezes. The next one needs an acknowledgment from a replica with a backlog. */
+/** Freezes the primary, so that the new primary needs acknowledgments from a lagging replica. */
 export const frozenWithBacklog = (forMs: number): Fault =>
   inSteps(async (stage, steps) => {
     const victim = await primary(stage);

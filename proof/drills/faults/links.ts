@@ -8,19 +8,19 @@ import { backlogOf } from './failovers.ts';
 import { inSteps } from './steps.ts';
 import { primary, primaryStayed, replica, type Proof } from './victims.ts';
 
-/** The links from one process to servers whose names begin so. */
+/** Returns the network links from a process to the servers whose names start with `to`. */
 function linksBetween({ own }: Stage, from: Traveller, to: string): readonly LinkHandle[] {
   const links = own?.links?.between(from, to) ?? [];
   if (links.length === 0) throw new Error(`The stack has no link from ${from} to ${to}.`);
   return links;
 }
 
-/** A part of the network that fails. */
+/** Describes a network partition. */
 export interface Cut {
   readonly from: Traveller;
-  /** What the names of the servers begin with, or `primary`. */
+  /** One or more prefixes of server names, or `primary` for the current primary. */
   readonly to: string | readonly string[];
-  /** Default: `both`. */
+  /** The direction in which packets are dropped. Default: `both`. */
   readonly way?: Side;
   readonly forMs: number;
 }
@@ -31,7 +31,9 @@ const WAYS: Readonly<Record<Side, string>> = {
   to: 'incoming packets are dropped',
 };
 
-/** Cuts processes off from each other. Meanwhile the proofs must be seen. */
+/**
+ * Partitions processes from each other. The checks in `meanwhile` must pass during the partition.
+ */
 export const cutOff = (
   { from, to, way = 'both', forMs }: Cut,
   meanwhile: readonly Proof[] = [],
@@ -41,7 +43,8 @@ export const cutOff = (
     const names = [to].flat().map((name) => (name === 'primary' ? victim.name : name));
     const links = names.flatMap((name) => linksBetween(stage, from, name));
     const held = links.reduce((sum, { connections }) => sum + connections, 0);
-    // Replicas have connections to the primary only, and any member may be cut off.
+    // Replicas only connect to the primary, so the link to an arbitrary member may have no
+    // connections.
     const mayBeIdle = from === 'replicas' && to !== 'primary';
     if (held === 0 && !mayBeIdle) {
       throw new Error(
@@ -61,11 +64,11 @@ export const cutOff = (
     }
   });
 
-/** One of the two Koa processes reaches no Redis and no Sentinel. */
+/** Partitions one of the two Koa processes from all Redis and Sentinel servers. */
 export const redisSplit = (forMs: number): Fault =>
   cutOff({ from: 'web-0', to: ['redis', 'sentinel'], forMs });
 
-/** A replica connects again and again; each new connection is cut after this time. */
+/** The interval at which new connections are cut, because the replica keeps reconnecting. */
 const CUT_AGAIN_MS = 100;
 
 /** One replica and the primary cannot reach each other. The other replica can. */

@@ -8,7 +8,7 @@ import { killPrimary } from './processes.ts';
 import { inSteps } from './steps.ts';
 import { primary, primaryMoved, primaryStayed, replica } from './victims.ts';
 
-/* Disks and clocks that fail. Each member has its own here. */
+/* Disk and clock faults. In these drills, each member has its own disk or clock. */
 
 export function disksOf({ own }: Stage): Disks {
   if (own === null || own.disks === null)
@@ -22,7 +22,9 @@ function clocksOf({ own }: Stage): Clocks {
   return own.clocks;
 }
 
-/** Writes to the primary's disk hang. It still answers, and its replicas hear its heartbeats. */
+/**
+ * Writes to the primary's disk hang. The primary still responds to queries and sends heartbeats.
+ */
 export const diskHung = (forMs: number): Fault =>
   inSteps(async (stage, steps) => {
     const disks = disksOf(stage);
@@ -61,10 +63,10 @@ export const diskFull = (forMs: number): Fault =>
   });
 
 const HOUR_S = 3600;
-/** So that heartbeats and the operator's looks meet the wrong clock. */
+/** Time for heartbeats and operator polls to run with the skewed clock before the kill. */
 const BEFORE_KILL_MS = 5000;
 
-/** The primary's clock is an hour ahead, and then right again. */
+/** Sets the primary's clock an hour ahead, and later resets it. */
 export const clockAhead = (forMs: number): Fault =>
   inSteps(async (stage, steps) => {
     const clocks = clocksOf(stage);
@@ -98,7 +100,7 @@ export const clockBehind: Fault = inSteps(async (stage, steps) => {
   }
 });
 
-/** @throws Error when the member's clock is not wrong by so much, give or take ten seconds */
+/** @throws Error unless the member's clock offset is within ten seconds of `seconds` */
 async function checkClock({ stack }: Stage, name: string, seconds: number): Promise<void> {
   const ahead = Number(await valueOn(stack, name, 'UNIX_TIMESTAMP()')) - Date.now() / 1000;
   if (Math.abs(ahead - seconds) <= 10) return;

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../../common/async/wait.ts';
 import { API_PATH } from '../../../common/names.ts';
 
-/** The resolution of the measurement. */
+/** The probe interval, which is also the resolution of the measurement. */
 const EVERY_MS = 25;
 const REQUEST_MS = 2000;
 const FIRST_RESPONSE_MS = 30_000;

@@ -8,7 +8,7 @@ import { gone, kill } from './processes.ts';
 import { inSteps } from './steps.ts';
 import { named, type Victim } from './victims.ts';
 
-/** Everything is killed at once, the supervisor too. Then the stack is started again. */
+/** Kills all processes at once, including the supervisor, and then starts the stack again. */
 export const everything: Fault = inSteps(async ({ stack, own, signal }, steps) => {
   if (own === null) throw new Error('This drill kills a whole stack: omit --here.');
   const { pid: supervisor, processes } = await stack.status();
@@ -48,7 +48,10 @@ export const oneByOne: Fault = inSteps(async (stage, steps) => {
   }
 });
 
-/** Freezes a member that is being started again. @throws Error when it answers already */
+/**
+ * Freezes a restarting member before it accepts connections.
+ * @throws Error if the member is already listening
+ */
 export async function heldBack({ stack, signal }: Stage, old: Victim): Promise<Victim> {
   const { pid, port } = await waitUntil(
     { signal, everyMs: 5 },

@@ -21,9 +21,9 @@ import {
   type Victim,
 } from './victims.ts';
 
-/* Power failures: a member's disk loses what was not synced. */
+/* Simulated power failures, in which a member's disk loses all writes that were not synced. */
 
-/** Looked up beforehand, so that the power can be cut without delay. */
+/** The stack's processes, looked up in advance so that the power can be cut without delay. */
 interface Processes {
   readonly old: Victim;
   readonly replicas: readonly [Victim, Victim];
@@ -39,7 +39,7 @@ async function processesOf(stage: Stage): Promise<Processes> {
   };
 }
 
-/** The power of all members fails in one moment, and the disk of the primary is lost. */
+/** Cuts the power of all members at once, and replaces the primary's disk with an empty one. */
 async function cutPower(
   stage: Stage,
   { old, replicas, supervisor }: Processes,
@@ -60,7 +60,10 @@ async function cutPower(
   steps.saw(await primaryMoved(stage, old));
 }
 
-/** So long the replicas only receive: what they acknowledge is in their relay logs alone. */
+/**
+ * How long the appliers are blocked, so that the replicas hold acknowledged writes only in their
+ * relay logs.
+ */
 const ONLY_RECEIVE_MS = 3000;
 
 export const powerCut: Fault = inSteps(async (stage, steps) => {
@@ -91,7 +94,10 @@ export const powerCutOf = (choose: Choose, proofs: readonly Proof[]): Fault =>
     for (const proof of proofs) steps.saw(await proof(stage, victim));
   });
 
-/** With `mysql.durability: received`, only the primary keeps the last writes, and it returns last. */
+/**
+ * Cuts the power of all members, and restarts the primary last. With `mysql.durability: received`,
+ * only the primary still has the latest writes, so the operator must refuse to fail over.
+ */
 export const powerCutPrimaryLast: Fault = inSteps(async (stage, steps) => {
   const { old, replicas } = await processesOf(stage);
   const names = replicas.map(({ name }) => name);
@@ -113,7 +119,7 @@ export const powerCutPrimaryLast: Fault = inSteps(async (stage, steps) => {
 
 const BACKLOG_MS = 10_000;
 
-/** What a member has, applied or in its relay log, and how it receives. */
+/** A member's transactions (applied or in its relay log), and the settings of its receiver. */
 interface Reception {
   readonly has: GtidSet;
   readonly syncRelayLog: number;
@@ -146,7 +152,9 @@ async function addBallast(sql: Connection): Promise<void> {
   await sql.query(`DROP TABLE ${table}`);
 }
 
-/** A replica that is catching up. Until this is disposed, it applies nothing that it receives. */
+/**
+ * A replica that is receiving its backlog. Its applier is blocked until this object is disposed.
+ */
 interface CatchUp extends Disposable {
   readonly name: string;
   readonly backlog: GtidSet;
@@ -172,9 +180,9 @@ async function beginCatchUp(
 }
 
 /**
- * Waits for a moment of the catch-up.
- * @param isTime gets the share of the backlog that has arrived, 0 to 1
- * @returns that share
+ * Waits until the catch-up reaches a chosen point.
+ * @param isTime called with the fraction of the backlog received so far, from 0 to 1
+ * @returns the fraction at which `isTime` returned true
  */
 function untilReceived(
   { stack, signal }: Stage,
@@ -197,7 +205,10 @@ function untilReceived(
   );
 }
 
-/** The lagging replica comes back with a torn relay log, and the next primary needs it. */
+/**
+ * Cuts the power while a replica is catching up. The replica restarts with a torn relay log, and
+ * the new primary depends on that replica.
+ */
 export const powerCutDuringCatchUp: Fault = inSteps(async (stage, steps) => {
   const processes = await processesOf(stage);
   using catchUp = await beginCatchUp(stage, processes, steps);
@@ -209,12 +220,12 @@ export const powerCutDuringCatchUp: Fault = inSteps(async (stage, steps) => {
   await cutPower(stage, processes, steps);
 });
 
-/** Commits that only the replica that caught up acknowledges. */
+/** The number of commits that the caught-up replica must acknowledge alone before the power cut. */
 const SOLE_ACKNOWLEDGMENTS = 50;
 
 /**
- * The last writes are in one relay log only, after the backlog. They are lost unless the backlog
- * was synced before the replica acknowledged them.
+ * Cuts the power just after a catch-up, when the latest writes are in a single relay log, following
+ * the backlog. They are lost unless the replica synced the backlog before it acknowledged them.
  */
 export const powerCutAfterCatchUp: Fault = inSteps(async (stage, steps) => {
   const processes = await processesOf(stage);

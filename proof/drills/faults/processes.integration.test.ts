@@ -20,7 +20,7 @@ const STAGE: Stage = {
   recording: new Recording(),
 };
 
-/** A process with a child, in a group of its own. */
+/** Starts a process that has a child, in a new process group. */
 async function startVictim(t: TestContext) {
   const script = 'sleep 60 & echo ready; wait';
   const child = spawn('sh', ['-c', script], {
@@ -37,11 +37,11 @@ async function startVictim(t: TestContext) {
 
 const never = () => Promise.reject(new Error('It did not happen.'));
 
-/** Without the times at their beginnings. */
+/** Strips the leading timestamp from each line of evidence. */
 const texts = (evidence: readonly string[]): readonly string[] =>
   evidence.map((text) => text.replace(/^\d+ ms: /, ''));
 
-test('a killed process is gone, and what was seen is told in its order', LIMIT, async (t) => {
+test('end() kills the process, and records the evidence in order', LIMIT, async (t) => {
   const { victim, choose } = await startVictim(t);
   const proof = () => Promise.resolve('Another one runs.');
   const { evidence, firstMs, lastMs } = await end(choose, 'SIGKILL', [proof])(STAGE);
@@ -54,16 +54,16 @@ test('a killed process is gone, and what was seen is told in its order', LIMIT, 
   assert.equal(firstMs, lastMs);
 });
 
-test('a fault without its proof is an error', LIMIT, async (t) => {
+test('a fault rejects when its expected effect is not observed', LIMIT, async (t) => {
   const { choose } = await startVictim(t);
   await assert.rejects(end(choose, 'SIGKILL', [never])(STAGE), /did not happen/);
 });
 
-test('a frozen process stands still for the time given, and then goes on', LIMIT, async (t) => {
+test('freeze() stops the process for the given time, and then resumes it', LIMIT, async (t) => {
   const { victim, choose } = await startVictim(t);
-  const look = () => Promise.resolve(`It is ${stateOf(victim.pid)}.`);
-  const fault = freeze(choose, { forMs: 300, meanwhile: [look] });
-  // Timers fire in order, however late.
+  const describeState = () => Promise.resolve(`It is ${stateOf(victim.pid)}.`);
+  const fault = freeze(choose, { forMs: 300, meanwhile: [describeState] });
+  // Timers fire in order even on a slow machine, so this one fires before the freeze ends.
   const midway = sleep(150, 'still frozen');
   const ended = fault({ ...STAGE, now: () => 0 });
   assert.equal(await Promise.race([midway, ended]), 'still frozen');
@@ -75,30 +75,34 @@ test('a frozen process stands still for the time given, and then goes on', LIMIT
   while (stateOf(victim.pid) !== 'runs') await sleep(5);
 });
 
-test('a frozen process goes on also when the drill breaks off', LIMIT, async (t) => {
+test('freeze() resumes the process even when the drill throws', LIMIT, async (t) => {
   const { victim, choose } = await startVictim(t);
   await assert.rejects(freeze(choose, { meanwhile: [never] })(STAGE), /did not happen/);
   while (stateOf(victim.pid) !== 'runs') await sleep(5);
 });
 
-test('the connections of a frozen process break when somebody ends it', LIMIT, async (t) => {
-  const { victim, child, choose } = await startVictim(t);
-  let clock = 0;
-  const ending = async () => {
-    await sleep(50);
-    clock = 1;
-    process.kill(-victim.pid, 'SIGKILL');
-    await once(child, 'exit');
-    // The fault's own timer is shorter, so it fires first.
-    await sleep(50);
-    clock = 2;
-    return 'The supervisor ended it.';
-  };
-  const stage = { ...STAGE, now: () => clock };
-  const damage = await freeze(choose, { meanwhile: [ending] })(stage);
-  assert.deepEqual(texts(damage.evidence).slice(1), [
-    'The supervisor ended it.',
-    'The supervisor terminated the frozen process.',
-  ]);
-  assert.equal(damage.broken?.untilMs, 1);
-});
+test(
+  'freeze() ends the window for connection failures when the frozen process is killed',
+  LIMIT,
+  async (t) => {
+    const { victim, child, choose } = await startVictim(t);
+    let clock = 0;
+    const ending = async () => {
+      await sleep(50);
+      clock = 1;
+      process.kill(-victim.pid, 'SIGKILL');
+      await once(child, 'exit');
+      // The fault polls the process every 20 ms, so it notices the exit before the clock advances.
+      await sleep(50);
+      clock = 2;
+      return 'The supervisor ended it.';
+    };
+    const stage = { ...STAGE, now: () => clock };
+    const damage = await freeze(choose, { meanwhile: [ending] })(stage);
+    assert.deepEqual(texts(damage.evidence).slice(1), [
+      'The supervisor ended it.',
+      'The supervisor terminated the frozen process.',
+    ]);
+    assert.equal(damage.broken?.untilMs, 1);
+  },
+);

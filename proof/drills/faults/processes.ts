@@ -52,7 +52,10 @@ export async function gone(victim: Victim, signal: AbortSignal): Promise<void> {
   await waitUntil({ signal, everyMs: 5 }, `The exit of ${titleOf(victim)}`, () => !isAlive(victim));
 }
 
-/** Ends a process past its supervisor. @param proofs what must be seen afterwards */
+/**
+ * Terminates a process with a signal, bypassing its supervisor.
+ * @param proofs checks that must pass after the process has exited
+ */
 export const end = (
   choose: Choose,
   signal: 'SIGKILL' | 'SIGTERM',
@@ -71,7 +74,7 @@ export const end = (
     return broken;
   });
 
-/** Ends several processes at once. */
+/** Kills several processes at once, and waits for their restarts. */
 export const killAll = (...names: readonly string[]): Fault =>
   inSteps(async (stage, steps) => {
     const victims = await Promise.all(names.map((name) => named(name)(stage)));
@@ -80,13 +83,13 @@ export const killAll = (...names: readonly string[]): Fault =>
   });
 
 interface Freeze {
-  /** At least so long, in milliseconds. */
+  /** The minimum duration of the freeze, in milliseconds. */
   readonly forMs?: number;
-  /** What must be seen before the process goes on. */
+  /** Checks that must pass before the process is resumed. */
   readonly meanwhile?: readonly Proof[];
 }
 
-/** Stops a process with SIGSTOP, and lets it go on if it still exists. */
+/** Stops a process with SIGSTOP, and later resumes it if it still exists. */
 export const freeze = (choose: Choose, { forMs = 0, meanwhile = [] }: Freeze): Fault =>
   inSteps(async (stage, steps) => {
     const victim = await choose(stage);
@@ -111,14 +114,14 @@ export const freeze = (choose: Choose, { forMs = 0, meanwhile = [] }: Freeze): F
     return { fromMs, untilMs: goneMs ?? stage.now(), ports };
   });
 
-/** On a busy machine processes do not stop at once. */
+/** Waits until SIGSTOP has stopped the whole process group, which takes time on a busy machine. */
 export async function frozen(victim: Victim, signal: AbortSignal): Promise<void> {
   await waitUntil({ signal, everyMs: 5 }, `The freeze of ${titleOf(victim)}`, () =>
     groupMembers(victim.pid).every(({ pid }) => stateOf(pid) !== 'runs'),
   );
 }
 
-/** A person makes another member the primary. */
+/** Runs `holdfast switchover`, as an administrator would. */
 export const switchover: Fault = inSteps(async (stage, steps) => {
   const old = await primary(stage);
   const main = programPath('cli/main.ts');

@@ -2,17 +2,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { EdgeFault } from '../../../dashboard/server/proof.ts';
 import type { Damage, Fault, Ground, Stage } from '../scenario.ts';
 
-type Told = Pick<Ground, 'now' | 'signal' | 'recording'>;
+type StepsContext = Pick<Ground, 'now' | 'signal' | 'recording'>;
 
-/** Collects what a fault does and what is seen of it. */
+/** Records a fault's actions and observed effects as timestamped evidence. */
 export class Steps {
-  readonly #stage: Told;
+  readonly #stage: StepsContext;
   readonly #evidence: string[] = [];
-  /** When something was done to the stack for the first time, and for the last. */
+  /** The times of the fault's first and last actions. */
   #firstMs: number | undefined;
   #lastMs: number | undefined;
 
-  constructor(stage: Told) {
+  constructor(stage: StepsContext) {
     this.#stage = stage;
   }
 
@@ -21,7 +21,9 @@ export class Steps {
     return this.#firstMs ?? this.#stage.now();
   }
 
-  /** Call it just before something is done to the stack. The dashboard shows it, too. */
+  /**
+   * Records an action, and shows it on the dashboard. Call this just before performing the action.
+   */
   did(text: string): void {
     this.#lastMs = this.#stage.now();
     this.#firstMs ??= this.#lastMs;
@@ -33,7 +35,7 @@ export class Steps {
     this.#evidence.push(`${Math.round(this.#stage.now() - this.startedMs)} ms: ${text}`);
   }
 
-  /** Waits until the fault has lasted for so many milliseconds. */
+  /** Waits until `ms` milliseconds have passed since the fault began. */
   async lasted(ms: number): Promise<void> {
     const { now, signal } = this.#stage;
     await sleep(Math.max(0, this.startedMs + ms - now()), undefined, { signal });
@@ -46,7 +48,10 @@ export class Steps {
   }
 }
 
-/** A fault that is told in steps. @param act returns the nginx that it has broken, if any */
+/**
+ * Builds a fault from a function that records its {@link Steps}.
+ * @param act returns the nginx outage that it caused, if any
+ */
 export const inSteps =
   <S extends Ground = Stage>(
     act: (stage: S, steps: Steps) => Promise<EdgeFault | undefined | void>,

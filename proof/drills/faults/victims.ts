@@ -4,14 +4,14 @@ import type { Stage } from '../scenario.ts';
 import { primaryMovedFrom, primaryOf } from '../stack/table.ts';
 import { waitUntil } from '../wait.ts';
 
-/** A process that a fault hits. It leads a process group. */
+/** The target process of a fault. It is the leader of its process group. */
 export interface Victim extends Identity {
   readonly name: string;
 }
 
 export type Choose = (stage: Stage) => Promise<Victim>;
 
-/** A process by its name. */
+/** Selects the running process with the given name. */
 export const named =
   (name: string): Choose =>
   async ({ stack }) => {
@@ -40,7 +40,10 @@ export const replica: Choose = async (stage) =>
 export const redisMaster: Choose = async (stage) =>
   await named((await mastersOf(stage))[0] ?? 'redis')(stage);
 
-/** After a failover the old master may call itself one for a moment, too. */
+/**
+ * Returns the Redis servers that report the master role. After a failover, that can briefly include
+ * the old master.
+ */
 async function mastersOf({ stack }: Stage): Promise<readonly string[]> {
   const { processes } = await stack.status();
   return processes
@@ -48,10 +51,10 @@ async function mastersOf({ stack }: Stage): Promise<readonly string[]> {
     .map(({ name }) => name);
 }
 
-/** Waits for what shows that a fault happened. @returns it, as a sentence */
+/** Waits for an expected effect of a fault. @returns a sentence that describes the effect */
 export type Proof = (stage: Stage, victim: Victim) => Promise<string>;
 
-/** The supervisor has started the process again. */
+/** Waits until the supervisor has restarted the process. */
 export const restarted: Proof = async ({ stack, signal }, { name, pid, born }) =>
   await waitUntil({ signal }, `The restart of ${name}`, async () => {
     const found = await stack.process(name);
@@ -62,7 +65,7 @@ export const restarted: Proof = async ({ stack, signal }, { name, pid, born }) =
 
 export const primaryMoved: Proof = (stage, { name }) => primaryMovedFrom(stage, name);
 
-/** A failover would have begun by then. */
+/** Long enough that an unwanted failover would have begun. */
 const STAYS_MS = 8000;
 
 export const primaryStayed: Proof = async ({ stack, signal }, { name }) => {

@@ -42,7 +42,7 @@ slowTest(
     const home = temporaryDirectory('holdfast-vip-');
     const dataDir = join(home, 'data');
     const cacheDir = join(home, 'cache');
-    // A copy: by default, the cache is in root's home directory, which other users cannot enter.
+    // Copy the cache: by default it is in root's home directory, which other users cannot read.
     mkdirSync(cacheDir);
     for (const product of ['mysql', 'redis', 'nginx', 'keepalived', 'nftables', 'iproute2']) {
       const from = join(CACHE_DIR, 'programs', product);
@@ -111,20 +111,24 @@ slowTest(
       assert.match(await cli('status'), /virtual IP 198\.51\.100\.200: held by nginx-0/);
     });
 
-    await t.test('no process is root, and the host has no new interface', async () => {
-      for (const name of ['relay', 'nginx-0', 'keepalived-0'])
-        assert.notEqual(statSync(`/proc/${await pidOf(name)}`).uid, 0, name);
-      assert.equal(networkInterfaces()['front'], undefined);
-    });
+    await t.test(
+      'no process runs as root, and the host gets no new network interface',
+      async () => {
+        for (const name of ['relay', 'nginx-0', 'keepalived-0'])
+          assert.notEqual(statSync(`/proc/${await pidOf(name)}`).uid, 0, name);
+        assert.equal(networkInterfaces()['front'], undefined);
+      },
+    );
 
     await t.test(
-      'a paused master is kept, and preempts without resetting a connection',
+      'a paused master is not restarted, and takes the address back without resetting a connection',
       async () => {
         const pids = [await pidOf('keepalived-0'), await pidOf('nginx-0')];
         for (const pid of pids) signalGroup(pid, 'SIGSTOP');
         assert.equal((await states('unknown', 'master')).holder, 'nginx-1');
         await visitors.replace(4);
-        // Longer than the supervisor tolerates a frozen process that is not paused.
+        // Wait longer than the supervisor would tolerate a hung process, to show that it allows a
+        // pause.
         await sleep(3500);
         assert.deepEqual(pids.map(stateOf), ['stopped', 'stopped']);
         const { events } = await stack.status();
@@ -157,21 +161,24 @@ slowTest(
       visitors.verdict();
     });
 
-    await t.test('the new master answers ARP although its only peer is gone', async () => {
-      await cli('reload', '--set', 'edge.virtualIp.priorities=200,150');
-      await states('master', 'backup');
-      // Only the user who owns the namespaces has privileges in them.
-      const cut = `(await import(process.argv[1])).setCut(process.argv[2], 0, true)`;
-      assert.ok(succeeds(process.execPath, '-e', cut, CUT, dataDir));
-      await states('master', 'master');
-      const { ip } = await findVrrpPrograms({ ...fetching, cacheDir });
-      const { enterHub } = JSON.parse(readFileSync(relayFileIn(dataDir), 'utf8'));
-      const enterNode = ['nsenter', `--target=${await pidOf('keepalived-1')}`, '--user', '--net'];
-      for (const enter of [[...enterNode, '--preserve-credentials'], enterHub]) {
-        assert.ok(succeeds(...enter, ...argvOf(ip, ['neighbor', 'flush', 'dev', 'front'])));
-        await sleep(1000);
-      }
-      assert.equal((await fetch(`${stack.urls[0]}/api/property`)).status, 200);
-    });
+    await t.test(
+      'the new master responds to ARP requests although its only peer is unreachable',
+      async () => {
+        await cli('reload', '--set', 'edge.virtualIp.priorities=200,150');
+        await states('master', 'backup');
+        // Only the user who owns the namespaces has privileges in them.
+        const cut = `(await import(process.argv[1])).setCut(process.argv[2], 0, true)`;
+        assert.ok(succeeds(process.execPath, '-e', cut, CUT, dataDir));
+        await states('master', 'master');
+        const { ip } = await findVrrpPrograms({ ...fetching, cacheDir });
+        const { enterHub } = JSON.parse(readFileSync(relayFileIn(dataDir), 'utf8'));
+        const enterNode = ['nsenter', `--target=${await pidOf('keepalived-1')}`, '--user', '--net'];
+        for (const enter of [[...enterNode, '--preserve-credentials'], enterHub]) {
+          assert.ok(succeeds(...enter, ...argvOf(ip, ['neighbor', 'flush', 'dev', 'front'])));
+          await sleep(1000);
+        }
+        assert.equal((await fetch(`${stack.urls[0]}/api/property`)).status, 200);
+      },
+    );
   },
 );

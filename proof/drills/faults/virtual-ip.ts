@@ -14,10 +14,13 @@ import { Visitors } from './visitors.ts';
 
 /* Faults of the nginx that holds the virtual IP. With the default priorities, that is nginx-0. */
 
-/** Longer than a new master relays to a silent peer, so that its connections are reset. */
+/**
+ * Exceeds the time for which a new master relays packets to an unresponsive peer, so that the
+ * peer's connections are reset.
+ */
 const FAULT_MS = 4000;
 
-/** Waits until nginx-0 holds the address alone. */
+/** Waits until nginx-0 is the only holder of the virtual IP. */
 async function masterHolds({ stack, signal }: Stage): Promise<void> {
   await waitUntil({ signal }, 'The return of the virtual IP to nginx-0', async () => {
     const [first, ...others] = (await stack.status()).virtualIp?.nodes ?? [];
@@ -25,7 +28,10 @@ async function masterHolds({ stack, signal }: Stage): Promise<void> {
   });
 }
 
-/** @returns waits until nginx-1 holds the address; it needs no supervisor */
+/**
+ * @returns a function that waits until nginx-1 holds the virtual IP. It works even while the
+ * supervisor is frozen.
+ */
 async function takeoverIn(stage: Stage): Promise<() => Promise<unknown>> {
   const { pid } = await named('keepalived-1')(stage);
   const port = portsFrom(stage.stack.basePort).keepalived(1);
@@ -46,10 +52,10 @@ interface Master {
 }
 
 interface Break {
-  /** Until the takeover, new connections are refused, so a request may fail without having one. */
+  /** New connections are refused until the takeover, so a request may fail before it connects. */
   readonly refuses?: true;
   readonly inject: (master: Master, steps: Steps) => void | Promise<void>;
-  /** Called in any case. */
+  /** Undoes the fault. Called even if the injection or the takeover fails. */
   readonly repair: (master: Master, steps: Steps) => void | Promise<void>;
 }
 
@@ -91,7 +97,7 @@ const failover =
 const killed: Break = {
   refuses: true,
   inject: ({ nginx, supervisorPid }, steps) => {
-    // It would restart nginx before keepalived notices.
+    // Freeze the supervisor, which would otherwise restart nginx before keepalived notices.
     signalProcess(supervisorPid, 'SIGSTOP');
     kill(nginx, steps);
   },
@@ -125,7 +131,10 @@ const cutOff: Break = {
 
 const VISITORS = 4;
 const VISIT_MS = 300;
-/** More often, the supervisor's exponential backoff would dominate the drill. */
+/**
+ * keepalived is restarted only in every fifth round. With more restarts, the supervisor's
+ * exponential backoff would dominate the drill.
+ */
 const RESTART_EVERY = 5;
 
 /**

@@ -6,8 +6,8 @@ const PAUSE_MS = 20;
 const RESPONSE_MS = 20_000;
 
 /**
- * Keep-alive readers whose connections are opened at a chosen moment, and therefore on the nginx
- * that holds the virtual IP then.
+ * Keep-alive HTTP clients that connect when `replace` is called. A drill uses them to open
+ * connections to the nginx that currently holds the virtual IP.
  */
 export class Visitors {
   readonly #urls: readonly string[];

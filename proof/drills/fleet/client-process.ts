@@ -8,14 +8,14 @@ import { createConnection, type Connection, type ConnectionOptions } from 'mysql
 
 export type Command = { readonly connection: number } & (
   | { readonly login: ConnectionOptions }
-  /** With values, it is a prepared statement. */
+  /** Runs as a prepared statement if `values` is not empty. */
   | { readonly sql: string; readonly values: (string | number)[] }
 );
 
 type Request = Command & { readonly id: number };
 
 export type Response = { readonly id: number } &
-  /** The connection's ID, the first value of a result or else 0, or the ID of an inserted row. */
+  /** `value` is the connection ID, a result set's first value (0 if empty), or the insert ID. */
   (
     | { readonly value: number }
     | { readonly error: string; readonly errno: number; readonly isClosed: boolean }
@@ -28,7 +28,7 @@ async function execute(command: Command): Promise<number> {
   if ('login' in command) {
     connection?.destroy();
     const opened = await createConnection({ ...command.login, rowsAsArray: true });
-    // The next statement reports it.
+    // Ignore connection errors here, because the next statement reports them.
     opened.on('error', () => undefined);
     connections.set(command.connection, opened);
     return opened.threadId;

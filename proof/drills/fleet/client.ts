@@ -30,7 +30,7 @@ export class FleetClient {
     this.#send = shared.journal.senderFor(name, (error) => this.#excuse(error));
   }
 
-  /** True after any error except an abort. */
+  /** True after any error other than an expected transaction abort (error 1213). */
   get hasEnded(): boolean {
     return this.#hasEnded;
   }
@@ -50,7 +50,10 @@ export class FleetClient {
     });
   }
 
-  /** Reads the row that it inserted last. @param joined another table to open */
+  /**
+   * Reads the last row that this client inserted.
+   * @param joined a table to join, so that the server has to open it too
+   */
   async read(joined: string): Promise<void> {
     const { id, row } = this.#last;
     const sql = `SELECT COUNT(*) FROM entry LEFT JOIN ${joined} USING (id) WHERE id = ? AND entry.name = ?`;
@@ -83,7 +86,8 @@ export class FleetClient {
     const row = this.#newRow();
     this.#isInTransaction = true;
     const begun = this.#lockAndInsert(counter, row);
-    // Only the second half is a request, so that the client's own pause does not count as latency.
+    // Record only the second half of the transaction as a request, so that the client's own pause
+    // does not count as latency.
     await Promise.allSettled([begun]);
     return async () => {
       const hasCommitted = await this.#record([{ action: 'create', row, value: 1 }], async () => {

@@ -5,15 +5,15 @@ import { Child, type Launch } from '../gateway/child.ts';
 import { REQUEST_MS } from '../gateway/journal.ts';
 import type { Command, Response } from './client-process.ts';
 
-/** The machine or pod of the clients. */
+/** The machine or pod on which the SQL clients run. */
 export interface Host extends AsyncDisposable {
-  /** Starts client-process.ts there. */
+  /** The command that starts client-process.ts on this host. */
   readonly launch: Launch;
-  /** The address that all gateways share, as seen from there. */
+  /** The address that all gateways share, as seen from this host. */
   readonly address: { readonly host: string; readonly port: number };
 }
 
-/** What the driver reported. A timeout is a plain Error. */
+/** An error that the driver reported. Timeouts are thrown as a plain Error instead. */
 export class SqlError extends Error {
   readonly errno: number;
   readonly isClosed: boolean;
@@ -26,15 +26,17 @@ export class SqlError extends Error {
 }
 
 export interface FleetConnection {
-  /** The index of its gateway. */
+  /** The index of the gateway that accepted the connection. */
   readonly gateway: number;
-  /** @returns the first value of the result or else 0, or the ID of the inserted row */
+  /**
+   * @returns the first value of the result set (0 if it is empty), or the ID of the inserted row
+   */
   readonly run: (sql: string, ...values: (string | number)[]) => Promise<number>;
 }
 
 const LOGINS_TO_FIND_GATEWAY = 100;
 
-/** TLS connections to the gateways. Another process holds them, and disposing ends it. */
+/** TLS connections to the gateways, held by a child process that is killed on disposal. */
 export class Connections implements AsyncDisposable {
   readonly #child: Child;
   readonly #login: ConnectionOptions;
@@ -43,7 +45,8 @@ export class Connections implements AsyncDisposable {
   #exit: Error | undefined;
 
   constructor({ launch, address }: Host, account: ConnectionOptions) {
-    // The account is temporary, and a user's own certificate need not name this address.
+    // Skip certificate verification: a user-supplied certificate may not cover this address, and
+    // the account is temporary.
     const ssl = { rejectUnauthorized: false };
     this.#login = { ...address, ...account, ssl, connectTimeout: 60_000 };
     this.#child = new Child(launch);
@@ -59,7 +62,7 @@ export class Connections implements AsyncDisposable {
     });
   }
 
-  /** @param wanted the index of a gateway; default: any */
+  /** @param wanted the index of the gateway to connect to; defaults to any gateway */
   async open(wanted?: number): Promise<FleetConnection> {
     const connection = (this.#count += 1);
     for (let attempt = 0; attempt < LOGINS_TO_FIND_GATEWAY; attempt += 1) {

@@ -12,7 +12,7 @@ export const FLEET_USER = 'drill_fleet';
 const ENTRY = `${FLEET_DATABASE}.entry`;
 const COUNTER = `${FLEET_DATABASE}.counter`;
 const COUNTERS = 256;
-/** For the API, the operator, and the gateways' own sessions. */
+/** Connections reserved for the API, the operator, and the gateways' own sessions. */
 const OTHER_CONNECTIONS = 200;
 
 /** Runs statements without the gateway. @returns the last result */
@@ -33,7 +33,7 @@ export async function dropFleetDatabase(where: Where): Promise<void> {
   );
 }
 
-/** @throws Problem when the members do not accept so many clients */
+/** @throws Problem if the primary's `max_connections` is too low for this number of clients */
 export async function checkCapacity(where: Where, connections: number): Promise<void> {
   const [row] = await onPrimary(where, 'SELECT @@max_connections AS allowed');
   const allowed = Number(row?.['allowed']);
@@ -67,7 +67,7 @@ export async function createFleetDatabase(
   return { user: FLEET_USER, password, database: FLEET_DATABASE };
 }
 
-/** What the primary sees of the fleet, as a sentence. */
+/** Describes how many fleet sessions the primary has, and how many of them hold row locks. */
 export async function describeSessions(where: Where): Promise<string> {
   const [row] = await onPrimary(
     where,
@@ -88,7 +88,7 @@ export const readEntries = async (where: Where): Promise<readonly Shown[]> =>
 export interface Counter {
   readonly id: number;
   readonly value: number;
-  /** A transaction increments a counter, and adds one entry for it. */
+  /** The number of `entry` rows for this counter. Each transaction that increments it adds one. */
   readonly entries: number;
 }
 

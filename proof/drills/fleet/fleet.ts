@@ -10,24 +10,24 @@ import { Connections, type Host } from './connections.ts';
 import { checkCapacity, createFleetDatabase, readCounters, readEntries } from './database.ts';
 import { Tally } from './tally.ts';
 
-/** The pools of fifty application servers. */
+/** Models the connection pools of fifty application servers. */
 export const CONNECTIONS = 1000;
-/** One of the pooled connections is used so often. */
+/** The pooled connections take turns: one of them is used per interval of this length. */
 const TURN_MS = 40;
 const TRANSACTION_MS = 10_000;
-/** For the first and the last use of all connections. */
+/** How many connections are opened at a time at startup, and checked at a time at the end. */
 const CONCURRENCY = 8;
 
 type Context = Omit<Ground, 'recording'>;
 
 interface Plan {
-  /** The fleet disposes it. */
+  /** The host that the clients run on. The fleet takes ownership and disposes it. */
   readonly host: Host;
-  /** Connections that are mostly idle. In turn, they insert a row and read it. */
+  /** The number of mostly idle connections. They take turns inserting a row and reading it back. */
   readonly pooled: number;
-  /** The pooled connections write only their first row. */
+  /** If true, each pooled connection inserts one row and afterward only reads. */
   readonly isReading?: boolean;
-  /** Connections that are in one transaction after another. */
+  /** The number of connections that run long transactions back to back. */
   readonly inTransaction?: number;
 }
 
@@ -58,7 +58,7 @@ export class Fleet implements Clients, AsyncDisposable {
     resources.use(addAbortListener(stage.signal, () => void connections[Symbol.asyncDispose]()));
   }
 
-  /** Resolves when all connections are in use. It must be stopped or disposed. */
+  /** Resolves when all connections are in use. The caller must stop or dispose the fleet. */
   static async start(stage: Context, reports: Reports, plan: Plan): Promise<Fleet> {
     await using resources = new AsyncDisposableStack();
     resources.use(plan.host);
@@ -76,7 +76,10 @@ export class Fleet implements Clients, AsyncDisposable {
     }
   }
 
-  /** Adds a connection. @param gateway its index; default: any */
+  /**
+   * Adds a connection.
+   * @param gateway the index of the gateway to connect to; defaults to any gateway
+   */
   async connect(name: string, gateway?: number): Promise<FleetClient> {
     const client = new FleetClient(name, await this.#connections.open(gateway), {
       journal: this.#journal,
@@ -170,7 +173,7 @@ export class Fleet implements Clients, AsyncDisposable {
     const endedMs = this.#stage.now();
     this.#stopping.abort();
     await Promise.all(this.#loops);
-    // Most connections have been idle since the fault.
+    // Use every connection once more, because most have been idle since the fault.
     await this.#times(this.#clients.length, 'Checking connections', async (index) =>
       this.#clients[index]?.insert(),
     );

@@ -16,10 +16,10 @@ const HEAL_MS = 120_000;
 const IN_TRANSACTION = 200;
 const LOCKED_ROWS = 8;
 const INCREMENTERS = 3;
-/** Longer than the rows may stay locked. */
+/** How long the gateway stays unresponsive. It exceeds the time that its rows may stay locked. */
 const SILENT_MS = 15_000;
 
-/** What differs between the platforms. */
+/** The platform-specific operations of the fleet drills. */
 export interface FleetPlatform<S extends Ground> {
   readonly host: (stage: S) => Promise<Host>;
   readonly killPrimary: Fault<S>;
@@ -28,7 +28,10 @@ export interface FleetPlatform<S extends Ground> {
   readonly silence: (stage: S, steps: Steps, meanwhile: () => Promise<void>) => Promise<void>;
 }
 
-/** Also counts the promotions, to the end: the recovery of the sessions can cause another. */
+/**
+ * Adds a check that exactly `count` failovers happened. It runs at the end of the drill, because
+ * recovering the sessions can cause another failover.
+ */
 const expectingFailovers = (
   stage: Ground,
   fleet: Fleet,
@@ -46,7 +49,7 @@ const expectingFailovers = (
   },
 });
 
-/** The dashboard shows the number of writers. */
+/** Options common to the fleet drills. `writers` is set so that the dashboard can show it. */
 const shared = (writers: number): Pick<Written, 'hasFleet' | 'onlyByName' | 'load'> => ({
   hasFleet: true,
   onlyByName: true,
@@ -94,7 +97,7 @@ async function loseGateway<S extends Ground>(
   let inFlight: readonly Promise<boolean>[] = [];
   fleet.expectLossOf(LOST);
   await silence(stage, steps, async () => {
-    // Half of the holders continue during the silence, and the others after it.
+    // Half of the lock holders try to commit while the gateway is unresponsive, the rest afterward.
     inFlight = commits.splice(LOCKED_ROWS / 2).map((commit) => commit());
     const results = await Promise.all(
       waiters.map(async (client, counter) =>

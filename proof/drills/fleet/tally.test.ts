@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Tally } from './tally.ts';
 
-test('a counter must equal the number of its transactions', () => {
+test('reports a counter whose value differs from the number of transactions that incremented it', () => {
   const counters = [1, 2, 3].map((id) => ({ id, value: id, entries: 2 }));
   assert.deepEqual(
     new Tally().violationsIn(counters).map((text) => text.split(':')[0]),
@@ -10,7 +10,7 @@ test('a counter must equal the number of its transactions', () => {
   );
 });
 
-test('the shared counter has every acknowledged increment, and may have the unknown ones', () => {
+test('the shared counter must include every acknowledged increment, and may include those with an unknown outcome', () => {
   const tally = new Tally();
   Object.assign(tally.increments, { acknowledged: 5, unknown: 2 });
   assert.deepEqual(

@@ -3,15 +3,15 @@ import type { Counter } from './database.ts';
 /** The counter that autocommit statements increment. Transactions use the others. */
 export const SHARED_COUNTER = 0;
 
-/** What the clients of a fleet have seen, beside their history. */
+/** Statistics that the fleet's clients collect in addition to their history. */
 export class Tally {
   commits = 0;
-  /** Error 1213. */
+  /** Transactions that were aborted with error 1213. */
   aborts = 0;
   /** Sessions that a lost gateway has closed. */
   closed = 0;
   slowestStatementMs = 0;
-  /** Of the shared counter. */
+  /** Increments of the shared counter, by outcome. */
   readonly increments = { acknowledged: 0, unknown: 0 };
 
   /** Finds partial transactions, lost updates and repeated statements. */

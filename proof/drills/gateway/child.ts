@@ -10,10 +10,10 @@ export interface Launch {
 
 const KEPT_CHARACTERS = 4000;
 
-/** A program in a process group of its own, which disposing kills. */
+/** A child process in its own process group. Disposing it kills the group. */
 export class Child implements AsyncDisposable {
   readonly process: ChildProcessWithoutNullStreams;
-  /** Resolves when it has exited, or could not be started. */
+  /** Resolves when the process has exited, or has failed to start. */
   readonly ended: Promise<void>;
   #errors = '';
   #hasEnded = false;

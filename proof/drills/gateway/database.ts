@@ -41,7 +41,7 @@ export async function createDatabase(stage: Stage): Promise<Account> {
   return JSON.parse(stdout) as Account;
 }
 
-/** How the drill's own client programs get the account. */
+/** Returns the environment variables that pass the account to the drill's client programs. */
 export const variablesOf = (account: Account): Readonly<Record<string, string>> => ({
   DB_HOST: account.host,
   DB_PORT: String(account.port),

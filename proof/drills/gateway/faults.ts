@@ -22,13 +22,18 @@ import type { Fault, Stage } from '../scenario.ts';
 import { withSql } from '../stack/table.ts';
 
 const HEAL_MS = 120_000;
-/** Between a recovery and the next fault. */
+/** The pause between a recovery and the next fault. */
 const CALM_MS = 500;
-/** For the other clients to reach their commits. The operator needs longer to suspect the primary. */
+/**
+ * Time for the other clients to reach their commits, but too short for the operator to suspect the
+ * primary.
+ */
 const MORE_COMMITS_MS = 200;
 const PARTITION_MS = 10_000;
 
-/** Holds the packets between some processes and a member, until it is disposed. */
+/**
+ * Holds back the packets between the given processes and a member, until the result is disposed.
+ */
 function cut({ own }: Stage, from: readonly Traveller[], { name }: Victim, way: Side): Disposable {
   const links = from.flatMap((one) => own?.links?.between(one, name) ?? []);
   if (!links.some(({ connections }) => connections > 0))
@@ -45,7 +50,10 @@ async function commitsWaiting(stage: Stage, sql: Connection): Promise<string> {
   return await sleep(MORE_COMMITS_MS, await commitsBlocked(stage, sql), { signal: stage.signal });
 }
 
-/** The replicas have commits that no client knows of. Repeating them would apply them twice. */
+/**
+ * Kills the primary while the replicas have commits that were not acknowledged to any client.
+ * Retrying those commits would apply them twice.
+ */
 const killedDuringCommits: Fault = inSteps(async (stage, steps) => {
   const victim = await primary(stage);
   const epoch = await epochOf(stage);
@@ -59,7 +67,10 @@ const killedDuringCommits: Fault = inSteps(async (stage, steps) => {
   steps.saw(await restarted(stage, victim));
 });
 
-/** While it shuts down, MySQL reports commits as successful that no replica has received. */
+/**
+ * Sends SIGTERM to the primary while commits wait for a replica. During shutdown, MySQL reports
+ * such commits as successful although no replica has received them.
+ */
 const terminatedDuringCommits: Fault = inSteps(async (stage, steps) => {
   const victim = await primary(stage);
   const epoch = await epochOf(stage);
@@ -74,7 +85,7 @@ const terminatedDuringCommits: Fault = inSteps(async (stage, steps) => {
   steps.saw(await restarted(stage, victim));
 });
 
-/** The gateways still reach the old primary, and nobody can demote it. */
+/** Partitions the primary so that the gateways can reach it but the operator cannot demote it. */
 const partitioned: Fault = inSteps(async (stage, steps) => {
   const victim = await primary(stage);
   using _partition = cut(stage, ['replicas', 'operator'], victim, 'both');
@@ -136,7 +147,7 @@ export const LOCAL_FLEET: FleetPlatform<Stage> = {
   killPrimary: primaryGets('SIGKILL'),
   silence: async (stage, steps, meanwhile) => {
     const victim = await named(`gateway-${LOST}`)(stage);
-    // It would kill the frozen gateway, and the kernel would then close the sockets.
+    // Freeze the supervisor too. It would kill the frozen gateway, which would close its sockets.
     using _supervisor = suspendSupervisor((await stage.stack.status()).pid);
     steps.did(`${victim.name} and its supervisor were frozen.`);
     using _gateway = suspend(victim);

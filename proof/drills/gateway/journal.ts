@@ -7,16 +7,17 @@ import type { Clients, Reports, Stage } from '../scenario.ts';
 import { onPrimary } from './database.ts';
 import { describeRecoveries } from './recoveries.ts';
 
-/** Longer than the gateway holds a statement. */
+/** The request timeout. It exceeds the longest time that the gateway holds a statement. */
 export const REQUEST_MS = 120_000;
 
 export type Operation = Pick<Invocation, 'action' | 'row' | 'value' | 'id' | 'newest'>;
 type Result = Pick<End, 'id' | 'rows'>;
 
 /**
- * Sends one request, and records its operations: a transaction has several.
- * @param send resolves to the results of the operations, in their order
- * @returns the same. @throws what `send` throws
+ * Sends one request, and records its operations. A transaction has several operations.
+ * @param send resolves to one result per operation, in order
+ * @returns the results of `send`
+ * @throws any error of `send`
  */
 export type Send = (
   operations: readonly [Operation, ...Operation[]],
@@ -24,15 +25,15 @@ export type Send = (
 ) => Promise<readonly Result[]>;
 
 export interface Client {
-  /** The names of its rows are this, a space and a number. */
+  /** The client's name. Its rows are named `NAME 1`, `NAME 2`, and so on. */
   readonly name: string;
-  /** Called until the drill ends, or until it throws: nothing is retried. */
+  /** Runs one round of requests. Called repeatedly until the drill ends or a round throws. */
   readonly round: (send: Send, row: () => string) => Promise<void>;
 }
 
 interface Workload {
   readonly clients: readonly Client[];
-  /** A query for the `id`, `name` and `value` of all their rows. */
+  /** A query for the `id`, `name` and `value` of all rows that the clients wrote. */
   readonly finalRows: string;
   /** Disposed when the clients have stopped. */
   readonly resources: AsyncDisposable;
@@ -51,7 +52,10 @@ export class Journal {
     this.#reports = reports;
   }
 
-  /** @param excuse the outcome of an error that the drill allows. Only the history records those. */
+  /**
+   * @param excuse maps an error that the drill allows to its outcome. Such errors are recorded in
+   * the history, but do not count as failed requests.
+   */
   senderFor(process: string, excuse?: (error: unknown) => 'fail' | 'unknown' | undefined): Send {
     return async (operations, send) => {
       const startedMs = this.#now();
@@ -95,7 +99,7 @@ export class Journal {
     return countsOf(wrong.map(({ kind }) => kind));
   }
 
-  /** The same as a sentence, with the client's writes and errors. */
+  /** Formats the result of `check` as a sentence, with the client's write and error counts. */
   describe(client: string, finalRows: readonly Shown[]): string {
     const { lost, duplicated, wrongReads } = this.check(client, finalRows);
     const requests = this.requests.filter(({ worker }) => worker === client);

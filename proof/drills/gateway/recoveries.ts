@@ -3,7 +3,7 @@ import type { Stage } from '../scenario.ts';
 
 const SAMPLE = /^holdfast_gateway_recoveries_total\{outcome="(\w+)"\} (\d+)$/gm;
 
-/** What the gateways did with the sessions that lost their primary, as a sentence. */
+/** Summarizes, from the gateways' metrics, the outcomes of session recovery after failovers. */
 export async function describeRecoveries({
   stack,
   signal,

@@ -8,7 +8,10 @@ import { installDrivers } from './drivers/install.ts';
 import { startDrivers } from './drivers/workload.ts';
 import { EVERY_FAULT, FIVE_KILLS, inSequence, LOCAL_FLEET, type NamedFault } from './faults.ts';
 
-/** They require toolchains, so `all` leaves them out. The dashboard shows the number of writers. */
+/**
+ * Options common to these drills. They require extra toolchains, so `drill all` skips them.
+ * `writers` is set so that the dashboard can show it.
+ */
 const shared = (writers: number): Partial<Written> => ({
   onlyByName: true,
   needs: 'links',
@@ -37,7 +40,7 @@ function untilFailure(
   };
 }
 
-/** Drills whose clients know nothing of holdfast, and connect to the gateway. */
+/** Drills in which ordinary MySQL clients, with no holdfast-specific code, use the gateway. */
 export const GATEWAY: readonly Written[] = [
   ...fleetDrills(LOCAL_FLEET),
   {

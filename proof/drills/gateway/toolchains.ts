@@ -7,7 +7,7 @@ import { run } from '../../../common/system/run.ts';
 import { reasonOf } from '../../../common/terminal/reports.ts';
 import type { Stage } from '../scenario.ts';
 
-/** What a drill requires, and a command that succeeds if it is installed. */
+/** The title of a required toolchain, and a command that succeeds if it is installed. */
 export type Toolchain = readonly [title: string, check: readonly string[]];
 
 export const PYTHON: Toolchain = [
@@ -22,7 +22,7 @@ export const JDK: Toolchain = [
 ];
 export const MAVEN: Toolchain = ['Maven (mvn)', ['mvn', '--version']];
 
-/** @returns the titles of those that are not installed */
+/** @returns the titles of the toolchains that are not installed */
 export async function missingToolchains(
   toolchains: readonly Toolchain[],
 ): Promise<readonly string[]> {
@@ -31,7 +31,7 @@ export async function missingToolchains(
   return missing;
 }
 
-/** @throws Problem that names all that are missing */
+/** @throws Problem that lists all missing toolchains */
 export async function requireToolchains(toolchains: readonly Toolchain[]): Promise<void> {
   const missing = await missingToolchains(toolchains);
   if (missing.length === 0) return;
@@ -43,9 +43,9 @@ export async function requireToolchains(toolchains: readonly Toolchain[]): Promi
 
 interface Installation {
   readonly title: string;
-  /** They run in an empty directory, which is renamed afterwards. */
+  /** The commands run in an empty directory, which is then moved into the cache. */
   readonly commands: readonly (readonly string[])[];
-  /** What else the result depends on. */
+  /** Additional input for the cache key, such as source code or a version. */
   readonly inputs?: string;
 }
 
@@ -66,7 +66,7 @@ export async function installed(
   const cwd = mkdtempSync(`${directory}-`);
   try {
     for (const command of commands) await run(command, { cwd, signal });
-    // Another drill may have been faster.
+    // A concurrent drill may have finished the same installation first.
     if (!existsSync(directory)) renameSync(cwd, directory);
     return directory;
   } catch (cause) {

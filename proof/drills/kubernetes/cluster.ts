@@ -27,19 +27,19 @@ import { Kubectl } from './kubectl.ts';
 
 export interface ClusterOptions {
   readonly namespace: string;
-  /** Addresses of the nginx, in the order of the names of their nodes. */
+  /** The URL of each nginx instance, ordered by node name. */
   readonly urls: readonly string[];
   readonly commands: Commands;
 }
 
-/** Where a fault on Kubernetes happens. */
+/** The context in which a fault runs on Kubernetes. */
 export interface ClusterStage extends Ground {
   readonly stack: Cluster;
 }
 
 export type ClusterFault = Fault<ClusterStage>;
 
-/** The installed stack, for all drills. It is left as it was found. */
+/** Runs all drills against the existing installation, which is not removed afterward. */
 export function clusterStages(options: ClusterOptions, common: Common): Stages<ClusterStage> {
   let found: Cluster | undefined;
   return {
@@ -57,7 +57,7 @@ export function clusterStages(options: ClusterOptions, common: Common): Stages<C
 
 const HEALTH_EVERY_MS = 500;
 
-/** A stack on Kubernetes as a drill sees it. */
+/** Gives a drill access to an installation on Kubernetes. */
 export class Cluster extends InstalledStack implements StackUnderTest {
   readonly urls: readonly string[];
   readonly memberNames: readonly string[] = podNames('mysql');
@@ -72,7 +72,10 @@ export class Cluster extends InstalledStack implements StackUnderTest {
     this.commands = commands;
   }
 
-  /** It must be closed. @throws Problem when no stack is installed in the namespace */
+  /**
+   * Connects to the installation. The caller must close the result.
+   * @throws Problem if no stack is installed in the namespace
+   */
   static async find(options: ClusterOptions, signal: AbortSignal): Promise<Cluster> {
     const kube = new Kube(options.namespace);
     const cluster = new Cluster(options, await findStack(kube, signal));

@@ -5,12 +5,12 @@ import { test } from 'node:test';
 import { temporaryDirectory } from '../../harness/directory.ts';
 import { commandLine, demand, runCommand } from './commands.ts';
 
-test('{node} stands for the name of the node', () => {
+test('replaces {node} in a command with the name of the node', () => {
   const commands = { 'node-kill': 'n={node}; off "${n#node}" {node}' };
   assert.equal(commandLine(commands, 'node-kill', 'node2'), 'n=node2; off "${n#node}" node2');
 });
 
-test('a missing command is named before anything is broken', () => {
+test('the error for a missing command names its environment variable', () => {
   assert.throws(
     () => demand({ 'node-kill': 'off {node}' }, 'node-kill', 'node-start'),
     /This drill needs HOLDFAST_NODE_START='COMMAND \{node\}' in its environment/,
@@ -18,7 +18,7 @@ test('a missing command is named before anything is broken', () => {
   assert.throws(() => demand({}, 'api-stop'), /This drill needs HOLDFAST_API_STOP='COMMAND' in/);
 });
 
-test('a command runs in a shell, and its failure has its own words', async () => {
+test('runs a command in a shell, and includes its stderr in the error when it fails', async () => {
   const directory = temporaryDirectory('holdfast-commands-');
   const commands = {
     'node-cut': `printf '%s' "{node}" >${directory}/cut`,

@@ -1,7 +1,10 @@
 import { Problem } from '../../../common/errors/problem.ts';
 import { runProgram } from './kubectl.ts';
 
-/** What kubectl cannot do to a machine: the user names a command for it in the environment. */
+/**
+ * Faults that kubectl cannot inject, and the environment variable in which the user supplies a
+ * shell command for each.
+ */
 export const COMMANDS = {
   'node-kill': 'HOLDFAST_NODE_KILL',
   'node-start': 'HOLDFAST_NODE_START',
@@ -17,13 +20,16 @@ export const COMMANDS = {
 
 export type CommandName = keyof typeof COMMANDS;
 
-/** The commands that were named. */
+/** The command templates that the user has supplied. */
 export type Commands = Partial<Readonly<Record<CommandName, string>>>;
 
 /** A node may need a while to start. */
 const TIMEOUT_MS = 120_000;
 
-/** The line for the shell. @throws Problem when there is no such command */
+/**
+ * Returns the shell command with `{node}` filled in.
+ * @throws Problem if the user has not supplied the command
+ */
 export function commandLine(commands: Commands, name: CommandName, node: string): string {
   const template = commands[name];
   if (template !== undefined) return template.replaceAll('{node}', node);
@@ -33,12 +39,15 @@ export function commandLine(commands: Commands, name: CommandName, node: string)
   );
 }
 
-/** Checks that all commands are there, before anything is broken. @throws Problem */
+/**
+ * Checks that the user has supplied these commands. Call it before injecting a fault.
+ * @throws Problem if one is missing
+ */
 export function demand(commands: Commands, ...names: readonly CommandName[]): void {
   for (const name of names) commandLine(commands, name, '');
 }
 
 export async function runCommand(commands: Commands, name: CommandName, node = ''): Promise<void> {
-  // Without the drill's signal: an interrupted drill must still undo its fault.
+  // Do not pass the drill's abort signal: an interrupted drill must still undo its fault.
   await runProgram(['sh', '-c', commandLine(commands, name, node)], { timeoutMs: TIMEOUT_MS });
 }

@@ -20,7 +20,7 @@ export const THROTTLED_NODES: CpuShortage<ClusterStage> = {
   starts: async (stage) => {
     const starts = new Map<string, string>();
     for (const pod of await stage.stack.pods(stage.signal)) {
-      // mysqld restarts inside its container.
+      // Include the PID, because mysqld can restart without a restart of its container.
       const pids =
         componentOf(pod) === 'mysql' ? await pidsOf(stage, pod, role('mysql-replica')) : '';
       starts.set(pod.metadata.name, `${startsOf(pod)} ${pids}`);

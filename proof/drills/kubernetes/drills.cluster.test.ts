@@ -21,10 +21,11 @@ import { Installation, URLS } from './testing/installation.ts';
 import { asRoot } from './testing/tls.ts';
 
 /**
- * Commands and two drills, on a stack that is installed for them in a namespace of its
- * own. Settings: HOLDFAST_IMAGE (default holdfast:dev), HOLDFAST_URLS (addresses of the edges,
- * default those of kind-config.yaml) and the commands for nodes and the API server: drills whose
- * commands are not given are skipped.
+ * Tests CLI commands and two drills on a new installation in its own namespace.
+ *
+ * Environment: HOLDFAST_IMAGE (default: holdfast:dev), HOLDFAST_URLS (the edge addresses; default:
+ * those in kind-config.yaml), and the fault commands for nodes and the API server. A drill is
+ * skipped if its commands are not set.
  */
 
 type Shown = Extract<News, { kind: 'verdict' }>;
@@ -39,52 +40,60 @@ const { holdfast } = installation;
 before(() => installation.prepare(), SETUP);
 after(() => installation.remove(), SETUP);
 
-test('one kubectl apply is enough, and no container restarts', SETUP, async (t) => {
-  const startMs = performance.now();
-  await installation.apply();
-  for (const url of URLS) {
-    await installation.firstWrite(url);
-    t.diagnostic(
-      `first 201 of ${url} ${Math.round(performance.now() - startMs)} ms after apply began`,
-    );
-  }
-  await installation.ready();
-  t.diagnostic(`all pods ready ${Math.round(performance.now() - startMs)} ms after apply began`);
-  assert.deepEqual(await installation.restarts(), []);
-});
+test(
+  'a single kubectl apply installs a working stack, without container restarts',
+  SETUP,
+  async (t) => {
+    const startMs = performance.now();
+    await installation.apply();
+    for (const url of URLS) {
+      await installation.firstWrite(url);
+      t.diagnostic(
+        `first 201 of ${url} ${Math.round(performance.now() - startMs)} ms after apply began`,
+      );
+    }
+    await installation.ready();
+    t.diagnostic(`all pods ready ${Math.round(performance.now() - startMs)} ms after apply began`);
+    assert.deepEqual(await installation.restarts(), []);
+  },
+);
 
 test('an application in another namespace logs in through the gateway', DRILL, async (t) => {
   const application = await Application.start(t, installation);
   assert.deepEqual(await application.query('SELECT CURRENT_USER(), @@read_only'), [['shop@%', 0]]);
 });
 
-test('holdfast operates it', DRILL, async () => {
-  const operator = async (): Promise<OperatorView | null> => {
-    const status: unknown = JSON.parse(await holdfast('status', '--json'));
-    return (status as { readonly operator: OperatorView | null }).operator;
-  };
-  const to = (await operator())?.primary === 'mysql-1' ? 'mysql-2' : 'mysql-1';
-  // A member that is still joining or catching up cannot take over.
-  const isHealthy = async (): Promise<boolean> => {
-    const view = await operator();
-    return view !== null && problemsOfMembers(view, podNames('mysql')).length === 0;
-  };
-  await waitFor('healthy members', isHealthy, 120_000, 1000);
-  await holdfast('switchover', to);
-  assert.equal(await holdfast('mysql', '-N', '-e', 'SELECT @@hostname'), `${to}\n`);
-  await holdfast('pause');
-  try {
-    assert.equal((await operator())?.paused, true);
-  } finally {
-    // The drills that follow need it.
-    await holdfast('resume');
-  }
-  assert.equal((await operator())?.paused, false);
-  assert.ok((await holdfast('logs', to)).startsWith(`[pod/${to}/mysql] `));
-});
+test(
+  'the status, switchover, mysql, pause, resume and logs commands work on Kubernetes',
+  DRILL,
+  async () => {
+    const operator = async (): Promise<OperatorView | null> => {
+      const status: unknown = JSON.parse(await holdfast('status', '--json'));
+      return (status as { readonly operator: OperatorView | null }).operator;
+    };
+    const to = (await operator())?.primary === 'mysql-1' ? 'mysql-2' : 'mysql-1';
+    // A member that is still joining or catching up cannot take over.
+    const isHealthy = async (): Promise<boolean> => {
+      const view = await operator();
+      return view !== null && problemsOfMembers(view, podNames('mysql')).length === 0;
+    };
+    await waitFor('healthy members', isHealthy, 120_000, 1000);
+    await holdfast('switchover', to);
+    assert.equal(await holdfast('mysql', '-N', '-e', 'SELECT @@hostname'), `${to}\n`);
+    await holdfast('pause');
+    try {
+      assert.equal((await operator())?.paused, true);
+    } finally {
+      // The later drills need an operator that is not paused.
+      await holdfast('resume');
+    }
+    assert.equal((await operator())?.paused, false);
+    assert.ok((await holdfast('logs', to)).startsWith(`[pod/${to}/mysql] `));
+  },
+);
 
 slowTest(
-  'the dashboard shows it, and kills its primary with the rights of this kubectl',
+  "the dashboard shows the installation, and kills its primary with the user's kubectl permissions",
   DRILL,
   async (t) => {
     const { child, output, ended } = installation.start('page');
@@ -139,17 +148,17 @@ const MADE_AT = `SELECT value FROM performance_schema.tls_channel_status
   WHERE channel = 'mysql_main' AND property = 'Ssl_server_not_before'`;
 
 slowTest(
-  'MySQL is reached with TLS only, and new certificates fail no request',
+  'all MySQL connections use TLS, and no request fails when the certificates are rotated',
   DRILL,
   async (t) => {
     const forwards = new Forwards(installation);
     t.after(() => forwards.close());
-    const ask = (sql: string): Promise<readonly string[]> =>
+    const queryAll = (sql: string): Promise<readonly string[]> =>
       Promise.all(
         podNames('mysql').map(async (pod) => (await asRoot(installation, pod, sql)).trim()),
       );
     const inUse = async (): Promise<readonly string[]> => [
-      ...(await ask(MADE_AT)),
+      ...(await queryAll(MADE_AT)),
       ...(await Promise.all(
         (['redis', 'sentinel'] as const).flatMap((server) =>
           podNames(server).map((pod) => servedCertificate(forwards, { pod, port: PORTS[server] })),
@@ -158,8 +167,8 @@ slowTest(
     ];
     const end = startLoad(URLS, { writers: 2, readers: 2 });
     try {
-      assert.deepEqual(await ask(PLAIN), ['', '', '']);
-      assert.deepEqual((await ask(SOURCE)).toSorted(), ['', 'YES\tYES', 'YES\tYES']);
+      assert.deepEqual(await queryAll(PLAIN), ['', '', '']);
+      assert.deepEqual((await queryAll(SOURCE)).toSorted(), ['', 'YES\tYES', 'YES\tYES']);
       const before = await inUse();
       const keys = Object.values(CERTIFIED).map(({ certificate }) => certificate);
       const removed = Object.fromEntries(keys.map((key) => [key, null]));
@@ -169,7 +178,7 @@ slowTest(
         return keys.every((key) => key in data);
       };
       await waitFor('other certificates', areIssued, 60_000, 500);
-      // Lets kubelet look at the pods' Secrets at once, not within a minute.
+      // Annotating the pods makes kubelet refresh their Secrets now, instead of within a minute.
       const servers = '--selector=app.kubernetes.io/component in (mysql,redis,sentinel)';
       await installation.run(['annotate', 'pods', servers, `holdfast/test=${Date.now()}`]);
       await waitFor(
@@ -178,9 +187,9 @@ slowTest(
         180_000,
         1000,
       );
-      // Closes all clients of the primary, which come back.
+      // A switchover disconnects all clients of the primary, which forces them to reconnect.
       await holdfast('switchover');
-      assert.deepEqual(await ask(PLAIN), ['', '', '']);
+      assert.deepEqual(await queryAll(PLAIN), ['', '', '']);
     } finally {
       const { failures, acknowledged } = await end();
       assert.deepEqual(failures, []);
@@ -189,7 +198,7 @@ slowTest(
   },
 );
 
-/** What the operator, the CLI and `kubectl scale` write. */
+/** The objects and fields that the operator, the CLI and `kubectl scale` modify. */
 const WRITTEN = [
   [
     'secret/holdfast-passwords',
@@ -210,53 +219,61 @@ const WRITTEN = [
 
 const PRUNE = ['--prune', '--selector=app.kubernetes.io/name=holdfast'];
 
-test('no kind of apply undoes what the operator or the CLI wrote', SETUP, async () => {
-  const written = (): Promise<readonly string[]> =>
-    Promise.all(
-      WRITTEN.map((row) =>
-        installation.run([
-          'get',
-          ...row.slice(0, -1),
-          '-o',
-          `jsonpath={range .items[*]}${row.at(-1)}{end}`,
-        ]),
-      ),
-    );
-  const operators = '--selector=app.kubernetes.io/component=operator';
-  await holdfast('pause');
-  try {
-    await installation.run(['scale', 'deployment/operator', '--replicas=0']);
-    await waitFor(
-      'the end of the operators',
-      async () => (await installation.run(['get', 'pods', operators, '-o', 'name'])) === '',
-      90_000,
-      500,
-    );
-    // No setting allows it.
-    installation.edit('40-operator.yaml', /^ {2}replicas: \d+$/m, '  replicas: 0');
-    const before = await written();
-    assert.match(before[1] ?? '', /"holdfast\/paused":"yes"/);
-    for (const options of [
-      [],
-      PRUNE,
-      ['--server-side'],
-      ['--server-side', '--force-conflicts'],
-      [],
-    ]) {
-      assert.doesNotMatch(await installation.apply(...options), /pruned/);
-      assert.deepEqual(await written(), before, `kubectl apply ${options.join(' ')}`);
-      assert.deepEqual(await installation.exposing(), []);
+test(
+  'no variant of kubectl apply reverts changes made by the operator or the CLI',
+  SETUP,
+  async () => {
+    const written = (): Promise<readonly string[]> =>
+      Promise.all(
+        WRITTEN.map((row) =>
+          installation.run([
+            'get',
+            ...row.slice(0, -1),
+            '-o',
+            `jsonpath={range .items[*]}${row.at(-1)}{end}`,
+          ]),
+        ),
+      );
+    const operators = '--selector=app.kubernetes.io/component=operator';
+    await holdfast('pause');
+    try {
+      await installation.run(['scale', 'deployment/operator', '--replicas=0']);
+      await waitFor(
+        'the end of the operators',
+        async () => (await installation.run(['get', 'pods', operators, '-o', 'name'])) === '',
+        90_000,
+        500,
+      );
+      // Edit the manifest, because the settings do not allow zero operators.
+      installation.edit('40-operator.yaml', /^ {2}replicas: \d+$/m, '  replicas: 0');
+      const before = await written();
+      assert.match(before[1] ?? '', /"holdfast\/paused":"yes"/);
+      for (const options of [
+        [],
+        PRUNE,
+        ['--server-side'],
+        ['--server-side', '--force-conflicts'],
+        [],
+      ]) {
+        assert.doesNotMatch(await installation.apply(...options), /pruned/);
+        assert.deepEqual(await written(), before, `kubectl apply ${options.join(' ')}`);
+        assert.deepEqual(await installation.exposing(), []);
+      }
+      assert.equal(await installation.run(['get', 'pods', operators, '-o', 'name']), '');
+    } finally {
+      // The drills that follow need the operators.
+      await installation.change();
+      await installation.rolledOut('deployment/operator');
+      await waitFor(
+        'the operators to resume',
+        async () => (await holdfast('resume')) !== '',
+        60_000,
+      );
     }
-    assert.equal(await installation.run(['get', 'pods', operators, '-o', 'name']), '');
-  } finally {
-    // The drills that follow need the operators.
-    await installation.change();
-    await installation.rolledOut('deployment/operator');
-    await waitFor('the operators to resume', async () => (await holdfast('resume')) !== '', 60_000);
-  }
-});
+  },
+);
 
-// The release check has a row for each drill.
+// The full tier skips this sample, because the release check runs every drill separately.
 const SAMPLE =
   process.env['HOLDFAST_TIER'] === 'full' ? [] : ['pod-delete-mysql-primary', 'node-kill'];
 
@@ -265,7 +282,7 @@ for (const name of SAMPLE)
     drill(t, name),
   );
 
-slowTest('pods follow a member whose Service is recreated', DRILL, async () => {
+slowTest("pods update /etc/hosts when a member's Service is recreated", DRILL, async () => {
   await installation.run(['delete', 'service', 'mysql-1']);
   await installation.apply();
   const address = (await installation.get('services', 'mysql-1')).spec.clusterIP;

@@ -38,7 +38,7 @@ for (const { name } of CLUSTER_SCENARIOS.filter((one) => one.name !== 'zone-kill
     reusable = undefined;
     if (!fits) await reinstall(hasVirtualIp);
     if (name === 'scale-edge') await addEdgeNode(t);
-    // Requests must be in flight whenever the address moves.
+    // Use the full load, so that requests are in flight whenever the virtual IP moves.
     const load = name === 'virtual-ip-saturated' ? {} : { slowdown: 1 };
     await drill(t, name, hasVirtualIp ? { url: VIRTUAL_IP.url, ...load } : {});
     reusable = { hasVirtualIp };

@@ -24,7 +24,10 @@ async function gatewayPod({ stack, signal }: ClusterStage, index: number): Promi
   return pod;
 }
 
-/** On the node of a gateway, which already has the image with Node.js and mysql2. */
+/**
+ * Returns the manifests for the client pod. It runs on a gateway's node, which already has the
+ * image with Node.js and mysql2.
+ */
 function objectsBeside({ spec }: Pod, namespace: string): readonly object[] {
   const gateway = spec.containers.find(({ name }) => name === 'gateway');
   const container = {
@@ -36,7 +39,7 @@ function objectsBeside({ spec }: Pod, namespace: string): readonly object[] {
   };
   return [
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } },
-    // A pod is refused until its account exists.
+    // Kubernetes rejects a pod whose ServiceAccount does not exist yet.
     { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: NAME } },
     {
       apiVersion: 'v1',
@@ -62,7 +65,7 @@ async function inPod(stage: ClusterStage): Promise<Host> {
   const namespace = `holdfast-drill-${randomBytes(3).toString('hex')}`;
   const items = objectsBeside(await gatewayPod(stage, SURVIVOR), namespace);
   const kubectl = new Kubectl(namespace, stack.kube.api);
-  // Without the drill's signal: an interrupted drill must also clean up.
+  // Do not pass the drill's abort signal: an interrupted drill must also clean up.
   const remove = async (): Promise<void> => {
     await kubectl
       .run(['delete', 'namespace', namespace, '--wait=false', '--ignore-not-found'])
@@ -80,7 +83,8 @@ async function inPod(stage: ClusterStage): Promise<Host> {
     await remove();
     throw error;
   }
-  // The image has no drills. Its working directory has node_modules.
+  // Pass the source inline, because the image does not include the drills. Imports resolve from
+  // node_modules in its working directory.
   const program = [
     'node',
     '--input-type=module-typescript',
@@ -106,7 +110,7 @@ export const CLUSTER_FLEET: FleetPlatform<ClusterStage> = {
       throw new Problem(
         `This drill requires gateways on different nodes, but both run on ${lost}. Delete one pod to reschedule it.`,
       );
-    // A failover would release the locks by itself.
+    // Move the primary off that node: a failover would release the locks and invalidate the drill.
     await primaryTo(stage, (node) => node !== lost);
   },
   silence: async (stage, steps, meanwhile) => {

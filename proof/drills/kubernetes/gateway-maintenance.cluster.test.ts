@@ -12,25 +12,32 @@ async function containers() {
   return (await installation.run(['get', 'pods', 'gateway-0', 'gateway-1', '-o', ids])).split(' ');
 }
 
-slowTest('maintenance of the gateways fails no statement', { timeout: 900_000 }, async (t) => {
-  await installation.install(t);
-  await installation.ready();
-  const application = await Application.start(t, installation);
-  const first = await containers();
+slowTest(
+  'no statement fails during maintenance of the gateways',
+  { timeout: 900_000 },
+  async (t) => {
+    await installation.install(t);
+    await installation.ready();
+    const application = await Application.start(t, installation);
+    const first = await containers();
 
-  await t.test('passwords change restarts no gateway and closes no connection', async (step) => {
-    const failures = await application.writeDuring(step, async () => {
-      await installation.holdfast('passwords', 'change');
-      // It makes the gateways log in again, now that the old password is refused.
-      await installation.run(['delete', 'pod', await installation.primary()], STEP);
+    await t.test('passwords change restarts no gateway and closes no connection', async (step) => {
+      const failures = await application.writeDuring(step, async () => {
+        await installation.holdfast('passwords', 'change');
+        // Force the gateways to log in again, now that the old password is rejected.
+        await installation.run(['delete', 'pod', await installation.primary()], STEP);
+      });
+      assert.deepEqual(failures, []);
+      assert.deepEqual(await containers(), first);
     });
-    assert.deepEqual(failures, []);
-    assert.deepEqual(await containers(), first);
-  });
 
-  await t.test('a pool that never validates sees no error in a rolling restart', async (step) => {
-    const restart = () => installation.restart('statefulset/gateway');
-    assert.deepEqual(await application.writeDuring(step, restart, 'recycle'), []);
-    assert.equal(new Set([...first, ...(await containers())]).size, 4);
-  });
-});
+    await t.test(
+      'a pool that never validates its connections sees no error during a rolling restart',
+      async (step) => {
+        const restart = () => installation.restart('statefulset/gateway');
+        assert.deepEqual(await application.writeDuring(step, restart, 'recycle'), []);
+        assert.equal(new Set([...first, ...(await containers())]).size, 4);
+      },
+    );
+  },
+);

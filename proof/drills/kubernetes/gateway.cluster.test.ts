@@ -12,7 +12,7 @@ import { asRoot } from './testing/tls.ts';
 
 const NAMESPACE = 'holdfast-gateway';
 const STEP = { timeoutMs: 300_000 };
-/** The application's connections never end by themselves. */
+/** A grace period would not help, because the application never closes its connections. */
 const SETTINGS = ['databaseOnly=true', 'gateway.graceSeconds=0'];
 const installation = new Installation(NAMESPACE, SETTINGS);
 const { holdfast } = installation;
@@ -20,18 +20,22 @@ const { holdfast } = installation;
 const nodeOf = (pod: string) =>
   installation.run(['get', 'pod', pod, '-o', 'jsonpath={.spec.nodeName}']);
 
-/** @returns the node, which has the indexes of these gateways */
+/**
+ * Moves the primary to a node whose gateways satisfy `fits`.
+ * @returns the node, and the indexes of the gateways on it
+ */
 async function movePrimary(fits: (gateways: readonly number[]) => boolean) {
   const nodes = await Promise.all(['gateway-0', 'gateway-1'].map(nodeOf));
   for (const to of podNames('mysql')) {
     const node = await nodeOf(to);
     const gateways = [0, 1].filter((index) => nodes[index] === node);
     if (!fits(gateways)) continue;
-    const order = { path: OPERATOR_API.switchover, body: { to }, ...STEP };
+    const command = { path: OPERATOR_API.switchover, body: { to }, ...STEP };
     const isPrimary = async () => {
       if ((await installation.primary()) === to) return true;
-      // Refused while a member catches up. A timeout has the last refusal as its cause.
-      await kubernetesStack(NAMESPACE).tellOperator(order);
+      // The operator rejects this while a member catches up. If the retries time out, the last
+      // rejection is the error's cause.
+      await kubernetesStack(NAMESPACE).tellOperator(command);
       return false;
     };
     await waitFor(`${to} to be the primary`, isPrimary, STEP.timeoutMs, 1000);
@@ -41,7 +45,7 @@ async function movePrimary(fits: (gateways: readonly number[]) => boolean) {
 }
 
 async function drain(node: string) {
-  // The application's own pod stays.
+  // Evict only holdfast's pods, so that the application keeps running.
   const options = ['--delete-emptydir-data', '--pod-selector=app.kubernetes.io/name=holdfast'];
   try {
     await installation.run(['drain', node, '--ignore-daemonsets', ...options], STEP);
@@ -51,7 +55,10 @@ async function drain(node: string) {
   await installation.rolledOut('statefulset/mysql', 'statefulset/gateway');
 }
 
-/** The gateways that closed a single connection. Each must have done so between two transactions. */
+/**
+ * Returns the gateways that closed an unpooled (`single`) connection, and asserts that they did so
+ * only between transactions.
+ */
 function closedBy(failures: readonly Failure[]) {
   const singles = failures.filter(({ client }) => client === 'single');
   assert.deepEqual(
@@ -111,9 +118,12 @@ slowTest('an application uses the gateway', { timeout: 1_200_000 }, async (t) =>
   await t.test('gateways wait until the members are upgraded', installAndUpgrade);
   const application = await Application.start(t, installation);
 
-  await t.test('TLS on both sides, REQUIRE SSL, and the read port', () => logins(application));
+  await t.test(
+    'logins work with TLS on both sides of the gateway, with REQUIRE SSL, and on the read port',
+    () => logins(application),
+  );
 
-  await t.test('status and logs show it', async () => {
+  await t.test('the status and logs commands include the gateways', async () => {
     assert.match(await holdfast('status'), /gateway-1 .*proxy/);
     assert.match(await holdfast('logs', 'gateway-1'), /The gateway is listening/);
   });
@@ -127,7 +137,7 @@ slowTest('an application uses the gateway', { timeout: 1_200_000 }, async (t) =>
     assert.equal(await epoch(), before);
   });
 
-  await t.test("deleting the primary's pod fails nothing", async (step) => {
+  await t.test("no statement fails when the primary's pod is deleted", async (step) => {
     const failures = await application.writeDuring(step, async () => {
       await installation.run(['delete', 'pod', await installation.primary()], STEP);
       await installation.rolledOut('statefulset/mysql');
@@ -136,14 +146,17 @@ slowTest('an application uses the gateway', { timeout: 1_200_000 }, async (t) =>
   });
 
   await t.test('a drained gateway closes its connections between transactions', async (step) => {
-    const { node, gateways } = await movePrimary((there) => there.length === 1);
+    const { node, gateways } = await movePrimary((indexes) => indexes.length === 1);
     assert.deepEqual(closedBy(await application.writeDuring(step, () => drain(node))), gateways);
   });
 
-  await t.test('gateway.clients limits who connects', () => restriction(application));
+  await t.test('gateway.clients restricts which pods can connect', () => restriction(application));
 
-  await t.test("draining the primary's node fails nothing if it has no gateway", async (step) => {
-    const { node } = await movePrimary((gateways) => gateways.length === 0);
-    assert.deepEqual(await application.writeDuring(step, () => drain(node)), []);
-  });
+  await t.test(
+    "no statement fails when the primary's node is drained, if it runs no gateway",
+    async (step) => {
+      const { node } = await movePrimary((gateways) => gateways.length === 0);
+      assert.deepEqual(await application.writeDuring(step, () => drain(node)), []);
+    },
+  );
 });

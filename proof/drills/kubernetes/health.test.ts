@@ -59,7 +59,7 @@ test('a healthy stack has no problems', () => {
   assert.deepEqual(found({}), []);
 });
 
-test('every node must be ready and take pods', () => {
+test('every node must be ready and schedulable', () => {
   const lost = node('node2', { status: { conditions: [{ type: 'Ready', status: 'Unknown' }] } });
   const drained = node('node3', { spec: { unschedulable: true } });
   assert.deepEqual(found({ nodes: [node('node1'), lost, drained] }), [
@@ -83,7 +83,7 @@ test('every workload must have all its pods', () => {
   ]);
 });
 
-test('no pod may be ending, not ready or withdrawn, unless it is over', () => {
+test('reports pods that are terminating, not ready or withdrawn, and ignores terminated pods', () => {
   const waiting = { reason: 'CrashLoopBackOff' };
   const containerStatuses = [{ name: 'web', ready: false, restartCount: 3, state: { waiting } }];
   const pods = [
@@ -99,7 +99,7 @@ test('no pod may be ending, not ready or withdrawn, unless it is over', () => {
   ]);
 });
 
-test('an operator must act, and be content with every member', () => {
+test('reports a missing operator leader, and members that are fenced or missing', () => {
   assert.deepEqual(found({}, null), ['no operator holds the leader lease']);
   const members = [
     { name: 'mysql-0', role: 'fenced' },

@@ -14,9 +14,9 @@ import { problemsOfMembers } from '../stack/health.ts';
 const OPTIONAL = new Set<string>([WORKLOADS.backup, WORKLOADS.gateway, WORKLOADS.maintenance]);
 
 /**
- * Why a stack on Kubernetes is not healthy, a few words each. In a healthy one every node takes
- * pods, every workload has all its pods, no pod is ending, and the members are as the operator
- * wants them.
+ * Lists the health problems of a stack on Kubernetes, a few words each. In a healthy stack every
+ * node is schedulable, every workload has all its pods, no pod is terminating, and the operator
+ * reports all members as healthy.
  */
 export const problemsOfCluster = (
   { nodes, pods, workloads }: Snapshot,

@@ -10,15 +10,18 @@ interface RunOptions {
   readonly input?: string;
 }
 
-/** The client, and kubectl for drills and tests that do what a user does, such as `kubectl drain`. */
+/** Extends the API client with the kubectl program, for user actions such as `kubectl drain`. */
 export class Kubectl extends Kube {
-  /** @param args what follows `kubectl -n NAMESPACE` */
+  /** @param args the arguments after `kubectl -n NAMESPACE` */
   run(args: readonly string[], options?: RunOptions): Promise<string> {
     return runProgram(['kubectl', '-n', this.namespace, ...args], options);
   }
 }
 
-/** @returns the standard output @throws Problem with what the program printed */
+/**
+ * @returns the program's standard output
+ * @throws Problem with the program's output if it fails
+ */
 export async function runProgram(
   argv: readonly string[],
   { signal, timeoutMs = 30_000, input = '' }: RunOptions = {},

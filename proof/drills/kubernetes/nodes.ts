@@ -9,7 +9,7 @@ import { allRestarted, nodeLost, primaryMoved } from './proofs.ts';
 import { leaderOf } from './roles.ts';
 import { orderSwitchover } from './whole.ts';
 
-/** What can happen to a node, with the commands that inject and undo it. */
+/** The node faults, each with the commands that inject and undo it. */
 export const NODE_FAULTS = {
   kill: { fail: 'node-kill', restore: 'node-start', says: 'loses power' },
   cut: { fail: 'node-cut', restore: 'node-heal', says: 'is disconnected from the network' },
@@ -19,8 +19,9 @@ export const NODE_FAULTS = {
 export type NodeFault = (typeof NODE_FAULTS)[keyof typeof NODE_FAULTS];
 
 /**
- * Nodes fail together.
- * @param forMs default: until the primary has moved, and Kubernetes has noticed their loss
+ * Injects a fault into several nodes at once.
+ * @param forMs the fault's duration. By default it lasts until the primary has failed over and
+ * Kubernetes reports the nodes as not ready.
  */
 export const nodesFail = (
   { fail, restore, says }: NodeFault,
@@ -37,7 +38,7 @@ export const nodesFail = (
     );
     const onAll = async (command: CommandName): Promise<void> => {
       const runs = nodes.map((node) => runCommand(stack.commands, command, node));
-      // No node is restored while its fault is still being injected.
+      // Wait for all commands before throwing, so that no node is restored during its injection.
       await Promise.allSettled(runs);
       await Promise.all(runs);
     };
@@ -54,7 +55,7 @@ export const nodesFail = (
     }
     steps.did(`Restored: ${nodes.join(', ')}.`);
     const untilMs = stage.now();
-    // After the other faults, everything on the nodes continues.
+    // Only a power loss restarts the pods. They keep running after a partition or a pause.
     if (fail === 'node-kill') steps.saw(await allRestarted(stage, hit));
     const addresses = new Set(nodes.flatMap((node) => Array.from(stack.addressesOf(node))));
     return { fromMs: steps.startedMs, untilMs, ports: null, addresses };
@@ -75,13 +76,13 @@ export const nodeOf = ({ metadata, spec }: Pod): string => {
   return spec.nodeName;
 };
 
-/** Brings the primary to the node of the acting operator. */
+/** Moves the primary to the node of the active operator. */
 export const primaryBesideLeader = async (stage: ClusterStage): Promise<void> => {
   const leader = await leaderOf(stage);
   await primaryTo(stage, (node) => node === leader.pod.spec.nodeName);
 };
 
-/** Brings the primary to a node that has an nginx, and not the acting operator. */
+/** Moves the primary to a node that runs an nginx but not the active operator. */
 export const primaryBesideNginx = async (stage: ClusterStage): Promise<void> => {
   const leader = await leaderOf(stage);
   await primaryTo(stage, (node) => node !== leader.pod.spec.nodeName && stage.stack.hasNginx(node));
@@ -89,7 +90,7 @@ export const primaryBesideNginx = async (stage: ClusterStage): Promise<void> => 
 
 const MOVE_MS = 60_000;
 
-/** Brings the primary to a node that fits. */
+/** Moves the primary to a node that satisfies `fits`, with a switchover if necessary. */
 export async function primaryTo(
   stage: ClusterStage,
   fits: (node: string) => boolean,

@@ -20,7 +20,7 @@ const LOGINS = [
   ['redis', 'redis', '. /etc/holdfast/access.sh; redis_cli AUTH "$1"'],
 ] as const;
 
-/** No request may fail. Afterward the stored passwords work, and the earlier ones do not. */
+/** Runs `rotate` under load, and asserts that no request fails and only the new passwords work. */
 async function assertRotates(rotate: () => Promise<void>): Promise<void> {
   const secrets = secretStore(kube);
   const before = await secrets.read();
@@ -41,32 +41,40 @@ async function assertRotates(rotate: () => Promise<void>): Promise<void> {
   await assertOnlyTls(kube);
 }
 
-slowTest('passwords change under load', { timeout: 1_800_000 }, async (t) => {
-  await kube.install(t);
+slowTest(
+  'passwords are rotated under load without a failed request',
+  { timeout: 1_800_000 },
+  async (t) => {
+    await kube.install(t);
 
-  await t.test('with the command killed, and the reconciler at each step', (step) =>
-    assertRotates(async () => {
-      await requestAndLeave(kube, 'passwords', 'change');
-      await killReconcilerAtEachStep(step, kube);
-    }),
-  );
+    await t.test(
+      'rotation completes when the CLI is killed, and the reconciler is killed at each step',
+      (step) =>
+        assertRotates(async () => {
+          await requestAndLeave(kube, 'passwords', 'change');
+          await killReconcilerAtEachStep(step, kube);
+        }),
+    );
 
-  await t.test('with two commands at once, and a frozen reconciler that resumes late', () =>
-    assertRotates(async () => {
-      await kube.patch('deployments', 'maintenance/scale', { spec: { replicas: 2 } });
-      const freeze = async (): Promise<string> => {
-        await untilRecorded(kube, ({ step }) => step?.startsWith('adding') === true);
-        const pod = await activeReconciler(kube);
-        await signalReconciler(kube, pod, 'STOP');
-        assert.match(await holdfast('status'), /The passwords operation is in progress/);
-        return pod;
-      };
-      const change = (): Promise<string> => holdfast('passwords', 'change');
-      const [first, second, frozen] = await Promise.all([change(), change(), freeze()]);
-      assert.equal((first + second).match(/following the same operation/g)?.length, 1);
-      await signalReconciler(kube, frozen, 'CONT');
-      assert.doesNotMatch(await holdfast('status'), /passwords operation/);
-      assert.notEqual(await activeReconciler(kube), frozen);
-    }),
-  );
-});
+    await t.test(
+      'rotation completes with two concurrent commands and a frozen reconciler that resumes late',
+      () =>
+        assertRotates(async () => {
+          await kube.patch('deployments', 'maintenance/scale', { spec: { replicas: 2 } });
+          const freeze = async (): Promise<string> => {
+            await untilRecorded(kube, ({ step }) => step?.startsWith('adding') === true);
+            const pod = await activeReconciler(kube);
+            await signalReconciler(kube, pod, 'STOP');
+            assert.match(await holdfast('status'), /The passwords operation is in progress/);
+            return pod;
+          };
+          const change = (): Promise<string> => holdfast('passwords', 'change');
+          const [first, second, frozen] = await Promise.all([change(), change(), freeze()]);
+          assert.equal((first + second).match(/following the same operation/g)?.length, 1);
+          await signalReconciler(kube, frozen, 'CONT');
+          assert.doesNotMatch(await holdfast('status'), /passwords operation/);
+          assert.notEqual(await activeReconciler(kube), frozen);
+        }),
+    );
+  },
+);

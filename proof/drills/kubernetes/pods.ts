@@ -23,7 +23,7 @@ export const DELETION = {
 /** After a forced deletion, kubelet gives the preStop hook one second, and the process two more. */
 const FORCED_MS = 3000;
 
-/** Deletes the pod that has a role. */
+/** Deletes the pod that currently has the given role. */
 export const podDelete = (role: Role, how: keyof typeof DELETION): ClusterFault =>
   inSteps(async (stage, steps) => {
     const { stack, signal } = stage;
@@ -39,11 +39,11 @@ export const podDelete = (role: Role, how: keyof typeof DELETION): ClusterFault 
     return brokenWith(victim, stage, steps);
   });
 
-/** Less than the 30 s for which many clusters cache DNS responses. */
+/** The deletions are 15 s apart, less than the 30 s for which many clusters cache DNS responses. */
 const DELETIONS = 5;
 const BETWEEN_DELETIONS_MS = 15_000;
 
-/** Deletes the pod of whichever member is the primary, again and again. */
+/** Repeatedly deletes the pod of the current primary. */
 export const primaryDeletedRepeatedly: ClusterFault = inSteps(async (stage, steps) => {
   const { stack, signal, now } = stage;
   let dueMs = now();
@@ -60,7 +60,7 @@ export const primaryDeletedRepeatedly: ClusterFault = inSteps(async (stage, step
   }
 });
 
-/** Sends SIGKILL to the server that has a role, inside its container. */
+/** Sends SIGKILL to the server with the given role, inside its container. */
 export const containerKill = (role: Role): ClusterFault =>
   inSteps(async (stage, steps) => {
     const victim = await role.choose(stage);
@@ -70,7 +70,7 @@ export const containerKill = (role: Role): ClusterFault =>
     await signalServer(stage.stack.kube, name, role, 'KILL');
     steps.saw(await roleMoved(stage, role, victim));
     if (componentOf(victim) === 'mysql') {
-      // The container goes on, and starts mysqld again.
+      // The container keeps running, and restarts mysqld itself.
       steps.saw(
         `mysqld of ${name} was restarted with pid ${await pidsOf(stage, victim, role, before)}.`,
       );
@@ -91,7 +91,7 @@ async function roleMoved(stage: ClusterStage, { name }: Role, victim: Pod): Prom
   }
 }
 
-/** Until another pod of nginx has its place, its connections may fail. */
+/** If the victim is an nginx pod, allows its connections to fail until it has been replaced. */
 function brokenWith(
   victim: Pod,
   { stack, now }: ClusterStage,

@@ -10,15 +10,20 @@ import { primaryMovedFrom } from '../stack/table.ts';
 import type { ClusterStage } from './cluster.ts';
 import { redisMaster } from './roles.ts';
 
-/* What shows that a fault happened. Each function waits for it, and returns it as a sentence. */
+/* Each function waits for an expected effect of a fault, and describes it for the evidence. */
 
-/** Longer than any limit of a drill: what comes too late is for the verdict. */
+/**
+ * Exceeds every drill's limits, so that a slow recovery fails the verdict instead of timing out.
+ */
 const WAIT = { timeoutMs: 120_000, everyMs: 200 } as const;
 
 export const primaryMoved = (stage: ClusterStage, name: string): Promise<string> =>
   primaryMovedFrom(stage, name, WAIT.everyMs);
 
-/** It may be the old one, if that was back before the Sentinels noticed. */
+/**
+ * Waits for a Redis master with replicas. That may be the old master, if it restarted before the
+ * Sentinels noticed.
+ */
 export const redisMasterFollowed = async (stage: ClusterStage): Promise<string> =>
   await until(
     { ...WAIT, what: 'A Redis master with replicas', signal: stage.signal },
@@ -33,7 +38,7 @@ export const leaderMoved = async ({ stack, signal }: ClusterStage, old: Pod): Pr
       : `${pod.name} is the active operator.`;
   });
 
-/** A pod is gone, and its component has as many ready pods as before. */
+/** Waits until a pod is gone and its component has as many ready pods as before. */
 export async function podReplaced(
   { stack, signal }: ClusterStage,
   old: Pod,
@@ -54,8 +59,8 @@ export async function podReplaced(
 }
 
 /**
- * mysqld responds in the pod that replaces a member's old one. Unlike readiness, that does not
- * depend on whether the operator and the other members have found the new pod.
+ * Waits until mysqld responds in a member's replacement pod. Unlike readiness, this does not depend
+ * on whether the operator and the other members have found the new pod.
  */
 export async function memberRestarted({ stack, signal }: ClusterStage, old: Pod): Promise<void> {
   const { name, uid } = old.metadata;
@@ -81,14 +86,14 @@ export async function containerRestarted(
   });
 }
 
-/** Kubernetes has noticed that a node is gone. */
+/** Waits until Kubernetes no longer reports the node as ready. */
 export const nodeLost = async ({ stack, signal }: ClusterStage, name: string): Promise<string> =>
   await until({ ...WAIT, what: `The loss of ${name}`, signal }, async () => {
     const node = (await stack.nodes(signal)).find((one) => one.metadata.name === name);
     return node !== undefined && has(node, 'Ready') ? null : `${name} is not ready.`;
   });
 
-/** Each of these pods is another one, or its containers were started again. */
+/** Waits until each of the given pods has been replaced, or its containers have restarted. */
 export async function allRestarted(
   { stack, signal }: ClusterStage,
   before: readonly Pod[],

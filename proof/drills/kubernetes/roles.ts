@@ -6,15 +6,15 @@ import { primaryOf } from '../stack/table.ts';
 import { waitUntil } from '../wait.ts';
 import type { ClusterStage } from './cluster.ts';
 
-/** A part of the stack that a fault can hit. */
+/** A component of the stack that a fault can target. */
 export interface Role extends Server {
-  /** As in the names of drills, such as `mysql-primary`. */
+  /** The name used in drill names, such as `mysql-primary`. */
   readonly name: string;
   /** The pod that has the role now. */
   readonly choose: (stage: ClusterStage) => Promise<Pod>;
 }
 
-/** The pod of which the name is found. */
+/** Selects the pod whose name `nameOf` returns. */
 const podOf =
   (nameOf: (stage: ClusterStage) => Promise<string | undefined>): Role['choose'] =>
   async (stage) =>
@@ -30,7 +30,7 @@ const firstOf =
 
 const primary = ({ stack, signal }: ClusterStage): Promise<string> => primaryOf(stack, signal);
 
-/** The first of these that has not the name. */
+/** Returns the first of `names` that differs from `name`. */
 const other = (names: readonly string[], name: string): string | undefined =>
   names.find((one) => one !== name);
 
@@ -56,7 +56,9 @@ export const ROLES: readonly Role[] = [
   },
 ];
 
-/** For a cache without Sentinels, whose servers are all alike. */
+/**
+ * Selects any Redis server, for a cache without Sentinels, where all servers have the same role.
+ */
 export const ANY_REDIS: Role = {
   name: 'redis',
   ...SERVERS.redis,
@@ -69,14 +71,14 @@ export function role(name: string): Role {
   return found;
 }
 
-/** The operator that acts. */
+/** Waits for the active operator, which holds the leader lease. */
 export const leaderOf = ({ stack, signal }: ClusterStage) =>
   until({ what: 'The election of an operator', timeoutMs: 20_000, everyMs: 200, signal }, () =>
     stack.leader(signal),
   );
 
 // The password comes through standard input: other users can read command lines.
-const ASK_ROLE = `read -r REDISCLI_AUTH; export REDISCLI_AUTH; exec ${REDIS_CLI} info replication`;
+const QUERY_ROLE = `read -r REDISCLI_AUTH; export REDISCLI_AUTH; exec ${REDIS_CLI} info replication`;
 
 /**
  * The Redis master that has replicas. An old master that has just come back has none.
@@ -87,7 +89,7 @@ export async function redisMaster({ stack, signal }: ClusterStage): Promise<stri
   const responses = await Promise.all(
     podsOf(await stack.pods(signal), WORKLOADS.redis).map(async ({ metadata: { name: pod } }) => {
       const text = await stack.kubectl
-        .exec({ pod, container: 'redis' }, ASK_ROLE, options)
+        .exec({ pod, container: 'redis' }, QUERY_ROLE, options)
         .catch(() => '');
       return /^role:master\s/m.test(text) && /^connected_slaves:[1-9]/m.test(text) ? [pod] : [];
     }),
@@ -102,8 +104,8 @@ export async function redisMaster({ stack, signal }: ClusterStage): Promise<stri
 }
 
 /**
- * The server's processes, by their numbers in the container.
- * @param other waits for other ones than these: then the server was started again
+ * Returns the server's PIDs inside its container.
+ * @param other previous PIDs. Waits until the PIDs differ, which means that the server restarted.
  */
 export async function pidsOf(
   { stack, signal }: ClusterStage,

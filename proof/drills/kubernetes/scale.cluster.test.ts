@@ -26,50 +26,60 @@ async function untilEnded(): Promise<string> {
   return progress.map(({ text }) => text).join('\n');
 }
 
-slowTest('commands and settings scale with the same guards', { timeout: 1_800_000 }, async (t) => {
-  await kube.install(t);
-  const stack = await Cluster.find({ namespace: NAMESPACE, urls: URLS, commands: {} }, t.signal);
-  t.after(() => stack.close());
+slowTest(
+  'the same safety checks apply to scaling by command and by settings',
+  { timeout: 1_800_000 },
+  async (t) => {
+    await kube.install(t);
+    const stack = await Cluster.find({ namespace: NAMESPACE, urls: URLS, commands: {} }, t.signal);
+    t.after(() => stack.close());
 
-  await t.test('a deleted declared Secret is recreated', async () => {
-    const exists = async () => (await kube.find('secrets', 'database-shop')) !== undefined;
-    await waitFor('the Secret', exists, 120_000, 500);
-    await kube.delete('secrets', 'database-shop');
-    await waitFor('the new Secret', exists, 120_000, 500);
-    assert.match((await cli('database', 'url', 'shop').ended).stdout, /^mysql:\/\/shop:/);
-  });
-
-  await t.test('neither the command nor the reconciler has to survive', async (sub) => {
-    await underLoad(sub, { stack, load: slowed(CLUSTER_LOAD, 5) }, async () => {
-      await requestAndLeave(kube, 'scale', 'web=2');
-      await killReconcilerAtEachStep(sub, kube);
-      assert.match(await untilEnded(), /removing web-/);
-      // One setting at a time, because an apply is not atomic.
-      await apply('redis.replicas=2');
-      await killReconcilerAtEachStep(sub, kube);
-      await apply('redis.replicas=2', 'redis.sentinels=3');
-      await killReconcilerAtEachStep(sub, kube);
-      assert.match(await untilEnded(), /sentinel: setting the count to 4[^]*count to 3/);
+    await t.test('the Secret of a declared database is recreated after it is deleted', async () => {
+      const exists = async () => (await kube.find('secrets', 'database-shop')) !== undefined;
+      await waitFor('the Secret', exists, 120_000, 500);
+      await kube.delete('secrets', 'database-shop');
+      await waitFor('the new Secret', exists, 120_000, 500);
+      assert.match((await cli('database', 'url', 'shop').ended).stdout, /^mysql:\/\/shop:/);
     });
-    assert.deepEqual(await currentCounts(kube), { web: 2, edge: 2, redis: 2, sentinel: 3 });
-  });
 
-  await t.test('counts that do not fit the nodes are refused', async () => {
-    assert.match((await cli('scale', 'edge=3').ended).stderr, /kubectl label node [a-z]\S* /);
-    await apply('redis.replicas=2', 'redis.sentinels=4');
-    await untilEnded();
-    await apply('redis.replicas=2', 'redis.sentinels=4', 'edge.replicas=3');
-    await untilEnded();
-    const { stdout } = await cli('status', '--json').ended;
-    assert.match(stdout, /edge=3 needs 3 schedulable nodes.*sentinel=4 is not highly available/);
-    assert.deepEqual(await currentCounts(kube), { web: 2, edge: 2, redis: 2, sentinel: 3 });
-  });
+    await t.test(
+      'scaling completes although the CLI and the reconciler are killed',
+      async (sub) => {
+        await underLoad(sub, { stack, load: slowed(CLUSTER_LOAD, 5) }, async () => {
+          await requestAndLeave(kube, 'scale', 'web=2');
+          await killReconcilerAtEachStep(sub, kube);
+          assert.match(await untilEnded(), /removing web-/);
+          // One setting at a time, because an apply is not atomic.
+          await apply('redis.replicas=2');
+          await killReconcilerAtEachStep(sub, kube);
+          await apply('redis.replicas=2', 'redis.sentinels=3');
+          await killReconcilerAtEachStep(sub, kube);
+          assert.match(await untilEnded(), /sentinel: setting the count to 4[^]*count to 3/);
+        });
+        assert.deepEqual(await currentCounts(kube), { web: 2, edge: 2, redis: 2, sentinel: 3 });
+      },
+    );
 
-  await t.test('a count that cannot be scheduled is restored', async () => {
-    const template = { spec: { nodeSelector: { 'example.org/pool': 'none' } } };
-    const updateStrategy = { type: 'OnDelete', rollingUpdate: null };
-    await kube.patch('statefulSets', 'redis', { spec: { template, updateStrategy } });
-    assert.match((await cli('scale', 'redis=3').ended).stderr, /redis-2 cannot be scheduled/);
-    assert.equal((await currentCounts(kube)).redis, 2);
-  });
-});
+    await t.test('rejects replica counts that do not suit the available nodes', async () => {
+      assert.match((await cli('scale', 'edge=3').ended).stderr, /kubectl label node [a-z]\S* /);
+      await apply('redis.replicas=2', 'redis.sentinels=4');
+      await untilEnded();
+      await apply('redis.replicas=2', 'redis.sentinels=4', 'edge.replicas=3');
+      await untilEnded();
+      const { stdout } = await cli('status', '--json').ended;
+      assert.match(stdout, /edge=3 needs 3 schedulable nodes.*sentinel=4 is not highly available/);
+      assert.deepEqual(await currentCounts(kube), { web: 2, edge: 2, redis: 2, sentinel: 3 });
+    });
+
+    await t.test(
+      'restores the previous replica count when a new pod cannot be scheduled',
+      async () => {
+        const template = { spec: { nodeSelector: { 'example.org/pool': 'none' } } };
+        const updateStrategy = { type: 'OnDelete', rollingUpdate: null };
+        await kube.patch('statefulSets', 'redis', { spec: { template, updateStrategy } });
+        assert.match((await cli('scale', 'redis=3').ended).stderr, /redis-2 cannot be scheduled/);
+        assert.equal((await currentCounts(kube)).redis, 2);
+      },
+    );
+  },
+);

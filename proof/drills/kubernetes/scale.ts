@@ -9,11 +9,11 @@ import { inSteps, type Steps } from '../faults/steps.ts';
 import type { ClusterFault, ClusterStage } from './cluster.ts';
 import { redisMaster } from './roles.ts';
 
-/* `holdfast scale` under load. */
+/* Drills that run `holdfast scale` under load. */
 
 const FAILOVER_MS = 60_000;
 
-/** Runs a drill, and then restores the counts. */
+/** Runs a drill, and then restores the original replica counts. */
 const restoring = (act: (stage: ClusterStage, steps: Steps) => Promise<void>): ClusterFault =>
   inSteps(async (stage, steps) => {
     const { kubectl } = stage.stack;
@@ -50,7 +50,7 @@ async function scaleThrough(
   }
 }
 
-/** What each Sentinel reports of the master, by field. */
+/** Returns the fields of each Sentinel's reply to `SENTINEL MASTER`. */
 async function sentinelViews({
   stack,
   signal,
@@ -85,7 +85,10 @@ async function checkSentinels(stage: ClusterStage, steps: Steps): Promise<void> 
   if (sentinel > 0) steps.saw(`Each Sentinel has ${expected}.`);
 }
 
-/** Kills the master. It is frozen first, or its container might be back before Sentinel notices. */
+/**
+ * Kills the Redis master. It is frozen until the failover, because its container could otherwise
+ * restart before Sentinel notices.
+ */
 async function killMaster(stage: ClusterStage, steps: Steps): Promise<void> {
   const { stack, signal } = stage;
   const pod = await redisMaster(stage);
@@ -116,7 +119,7 @@ export const scaleWebTier = restoring((stage, steps) =>
 
 export const scaleEdge = restoring((stage, steps) => scaleThrough(stage, steps, ['edge', 3, 2]));
 
-/** With independent servers, it only scales those. */
+/** Scales Redis. If the cache has Sentinels, also scales those and then kills the master. */
 export const scaleRedis = restoring(async (stage, steps) => {
   await scaleThrough(stage, steps, ['redis', 5, 2]);
   if ((await currentCounts(stage.stack.kubectl)).sentinel === 0) return;

@@ -30,7 +30,7 @@ import {
 } from './whole.ts';
 import { primaryInZoneOfLeader, zoneFails } from './zones.ts';
 
-/** Pods come back within a minute or two. */
+/** The recovery limit allows up to two minutes for pods to restart. */
 const BOUNDS: Bounds = { ...NOTHING_FAILS, healMs: 120_000 };
 
 function boundsOf({ name }: Role, medianWriteGapMs: number): Partial<Bounds> {
@@ -177,7 +177,7 @@ const WHOLE: readonly Written<ClusterStage>[] = [
   },
 ];
 
-/** All drills on Kubernetes, in the order of the list. */
+/** All drills on Kubernetes, in the order in which `holdfast drill` lists them. */
 export const CLUSTER_SCENARIOS = scenariosOf(
   [...PODS, ...NODES, ...WHOLE, ...fleetDrills(CLUSTER_FLEET), ...VIRTUAL_IP_DRILLS],
   {

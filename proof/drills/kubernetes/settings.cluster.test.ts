@@ -8,7 +8,7 @@ const installation = new Installation('holdfast-settings');
 const QUERY = `. /etc/holdfast/mysql-client.sh; query "SELECT CONCAT_WS(' ', @@max_connections, @@init_connect)"`;
 
 slowTest(
-  'mysql.config changes under load, and a typo stops at one member',
+  'mysql.config can change under load, and a misspelled option halts the rollout at the first member',
   { timeout: 1_200_000 },
   async (t) => {
     await installation.install(t);

@@ -35,7 +35,7 @@ const allowance = (): Promise<string> =>
 
 const { holdfast } = installation;
 
-/** Connects to the gateway in one of its pods. It prints the result or the error code. */
+/** A client script that runs inside a gateway pod. It prints `admitted` or the error code. */
 const CLIENT = `const ssl = process.argv[1] === 'tls' && { ssl: { ca: process.env.MYSQL_CA } };
   const { user, password } = JSON.parse(fs.readFileSync(0, 'utf8'));
   require('mysql2/promise').createConnection({ user, password, allowPublicKeyRetrieval: true, ...ssl })
@@ -52,7 +52,10 @@ async function atGateway(database: string, transport: 'tls' | 'plaintext'): Prom
 const allowanceBecomes = (value: string): Promise<void> =>
   waitFor(`allow-plaintext: ${value}`, async () => (await allowance()) === value, 600_000, 2000);
 
-/** An upgrade from 0.1.0 leaves this state if a replica restarts with a backlog. */
+/**
+ * Makes a replica replicate without TLS, as it does after an upgrade from 0.1.0 if it restarted
+ * with a backlog.
+ */
 async function leaveInPlaintext(replica: string): Promise<void> {
   const primary = await installation.primary();
   await asRoot(installation, primary, 'SET ROLE ALL; ALTER USER holdfast_replication REQUIRE NONE');
@@ -60,7 +63,7 @@ async function leaveInPlaintext(replica: string): Promise<void> {
     CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0, SOURCE_SSL_VERIFY_SERVER_CERT = 0 FOR CHANNEL '';
     START REPLICA IO_THREAD FOR CHANNEL ''`;
   const isPlaintext = async (): Promise<boolean> => {
-    // The operator may be faster in restarting the stopped receiver.
+    // This is retried, because the operator may restart the stopped receiver before it is changed.
     await asRoot(installation, replica, plaintext);
     return (await inPlaintext(installation, primary)).includes('Binlog Dump');
   };
@@ -69,7 +72,7 @@ async function leaveInPlaintext(replica: string): Promise<void> {
   await installation.run(['patch', 'configmap', 'holdfast-state', '-p', patch]);
 }
 
-slowTest('a new installation requires TLS, also after a failover', LIMIT, async (t) => {
+slowTest('a new installation requires TLS, both before and after a failover', LIMIT, async (t) => {
   await installation.prepare(t);
   await installation.change('databases={shop: {requireTls: true}, blog: }');
   await installation.serving();

@@ -16,7 +16,7 @@ const installation = new Installation('holdfast-upgrade-gateway', [
 const WORKLOADS = ['deployment/operator', 'statefulset/mysql', 'statefulset/gateway'];
 
 slowTest(
-  'an upgrade fails no statement of a pool that recycles its connections',
+  'a pool that recycles its connections sees no failed statement during an upgrade',
   { skip, timeout: 1_200_000 },
   async (t) => {
     await installation.prepare(t);

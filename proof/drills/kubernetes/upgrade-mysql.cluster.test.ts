@@ -35,7 +35,7 @@ async function install(t: TestContext, settings: readonly string[]) {
 }
 
 slowTest(
-  'upgrades MySQL under load without a failed request, and an earlier backup restores',
+  'upgrades MySQL under load without a failed request, and can restore an earlier backup',
   OPTIONS,
   async (t) => {
     const repository = startS3Pod(STORE, IMAGE);
@@ -65,7 +65,7 @@ slowTest('rolls the upgrade of MySQL back under load', OPTIONS, async (t) => {
 });
 
 slowTest(
-  'holds an applied image of another series, and upgrades with the reconciler killed at each step',
+  'does not roll out an applied image of another MySQL series, and upgrades although the reconciler is killed at each step',
   OPTIONS,
   async (t) => {
     const backups = `backup.repository=${startS3Pod(STORE, IMAGE)}`;

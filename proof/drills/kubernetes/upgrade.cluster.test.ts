@@ -36,7 +36,7 @@ const WORKLOADS = [
   'statefulset/gateway',
 ];
 
-/** Each member has each acknowledged write of the load exactly once, and no other. */
+/** Asserts that every member has each acknowledged write exactly once, and no other load writes. */
 async function assertStored(acknowledged: readonly string[]): Promise<void> {
   const expected = acknowledged.toSorted();
   const query = "SELECT address FROM holdfast.property WHERE address LIKE 'load %'";
@@ -53,14 +53,15 @@ async function assertStored(acknowledged: readonly string[]): Promise<void> {
 const passwords = async (): Promise<Secrets> => (await secretStore(installation).read()).value;
 
 /**
- * Release 0.2.0 exposes the passwords in an annotation when it changes them. The command of a later
- * release is killed halfway, which leaves the rotation to the reconciler.
+ * Rotates the passwords with the previous release's CLI. Release 0.2.0 exposes them in an
+ * annotation. With a later release, the command is killed halfway, so that the reconciler must
+ * finish the rotation.
  * @returns the new passwords
  */
 async function rotateWithPrevious(): Promise<Secrets> {
   const args = [...installation.where, 'passwords', 'change'];
   const { child, output, ended } = startCli(args, {}, join(previous, 'cli/main.ts'));
-  // The gateway came with 0.3.0. The version in package.json does not identify these releases.
+  // Detect 0.2.0 by its lack of a gateway, because package.json does not identify these releases.
   if (!existsSync(join(previous, 'gateway'))) {
     const { code, stderr } = await ended;
     assert.equal(code, 0, stderr);

@@ -13,7 +13,7 @@ import { Installation } from './testing/installation.ts';
 const installation = new Installation(NAMESPACE, ONE_PROJECT);
 
 slowTest(
-  'pods with arbitrary user ids: the stack starts and fails over',
+  'the stack starts and fails over when its pods run with arbitrary user IDs',
   { timeout: 1_200_000 },
   async (t) => {
     const missing = whyNoAssignedIds();

@@ -61,14 +61,19 @@ async function prepare(stage: ClusterStage): Promise<void> {
   await settled(stage);
 }
 
-/** A failover of MySQL would be measured as part of the takeover. */
+/**
+ * Moves the MySQL primary off the master's node, so that no failover adds to the measured outage.
+ */
 async function prepareNodeFault(stage: ClusterStage): Promise<void> {
   await prepare(stage);
   const master = await settled(stage);
   await primaryTo(stage, (node) => node !== master.node);
 }
 
-/** kubelet doubles the delay before each restart of a container, up to five minutes. */
+/**
+ * Replaces the master's pod if it has restarted twice, because kubelet doubles the delay before
+ * each container restart, up to five minutes.
+ */
 async function prepareKill(stage: ClusterStage): Promise<void> {
   const { stack, signal } = stage;
   await prepare(stage);
@@ -83,7 +88,10 @@ async function prepareKill(stage: ClusterStage): Promise<void> {
 /** An idle client notices a broken connection only with its next request. */
 const IDLE_MS = 1000;
 
-/** Call it after the takeover: connections that are opened later must not fail. */
+/**
+ * Allows failures on connections opened so far. Call it after the takeover, so that later
+ * connections must succeed.
+ */
 const brokenUntilNow = ({ stack, now }: ClusterStage, steps: Steps): EdgeFault => ({
   fromMs: steps.startedMs,
   untilMs: now() + IDLE_MS,
@@ -97,14 +105,14 @@ const nginxKilled: ClusterFault = inSteps(async (stage, steps) => {
   steps.did(`kill -9 of nginx in ${master.name}, which holds the address`);
   await signalServer(stage.stack.kube, master.name, SERVERS.edge, 'KILL');
   steps.saw(await takenOver(stage, master));
-  // Without `addresses`, connections that the dead nginx's node refuses count as its own.
+  // Omit `addresses`, so that connections refused by the dead nginx's node are allowed failures.
   const untilMs = stage.now() + IDLE_MS - NOTICED_MS;
   steps.saw(await containerRestarted(stage, pod, SERVERS.edge.container));
   steps.saw(await takenBack(stage));
   return { fromMs: steps.startedMs, untilMs, ports: null };
 });
 
-/** How long the master stays away after the takeover. */
+/** How long the old master stays down after the takeover. */
 const AWAY_MS = 4000;
 
 /** The master fails until another node has taken over, and then returns. */
@@ -144,7 +152,7 @@ const nginxFrozen = masterAway('its nginx is frozen', (stage, master, step) =>
 );
 
 const PREEMPTIONS = 20;
-/** Each node accepts connections for so long before the address moves again. */
+/** How long each node accepts connections before the address moves again. */
 const HOLD_MS = 500;
 
 const preemptions: ClusterFault = inSteps(async (stage, steps) => {
@@ -205,7 +213,7 @@ const saturated: ClusterFault = inSteps(async (stage, steps) => {
   steps.saw(`The address moved ${moves.length} times.`);
 });
 
-/** Also measures for how long new connections get no response. */
+/** Wraps a fault to measure the longest time in which new connections get no response. */
 const measured =
   (fault: ClusterFault): ClusterFault =>
   async (stage) => {
@@ -216,7 +224,10 @@ const measured =
 
 const takeover = { failures: 'on the broken nginx', medianOutageMs: 500 } as const;
 
-/** On saturated CPUs, the outage would measure the latency of the service instead of the takeover. */
+/**
+ * A reduced load. With saturated CPUs, the measured outage would reflect the service's latency
+ * instead of the takeover.
+ */
 const LIGHT_LOAD = { ...CLUSTER_LOAD, writers: 2, readers: 4, contenders: 2 };
 
 const DRILLS: readonly Written<ClusterStage>[] = [
@@ -257,7 +268,7 @@ const DRILLS: readonly Written<ClusterStage>[] = [
   },
 ];
 
-/** For an installation with `edge.virtualIp.enabled`. */
+/** These drills require an installation with `edge.virtualIp.enabled`. */
 export const VIRTUAL_IP_DRILLS: readonly Written<ClusterStage>[] = DRILLS.map((drill) => ({
   prepare,
   onlyByName: true,

@@ -16,7 +16,7 @@ import { leaderOf, pidsOf, role } from './roles.ts';
 
 /* Faults and maintenance that concern more than one pod. */
 
-/** For a drain, a rollout or a change of scale, and for the stack to be healthy afterwards. */
+/** Timeout for a drain, a rollout or a scaling step, and for the stack to be healthy afterward. */
 const STEP_MS = 300_000;
 
 export const drainEachNode: ClusterFault = inSteps(async (stage, steps) => {
@@ -70,7 +70,7 @@ export const rolloutEachWorkload: ClusterFault = inSteps(async (stage, steps) =>
   }
 });
 
-/** Six Koa processes, then two, then as many as before. */
+/** Scales the web Deployment to six pods, then to two, then back to the original count. */
 export const scaleWeb: ClusterFault = inSteps(async (stage, steps) => {
   const { stack, signal } = stage;
   const before = podsOf(await stack.pods(signal), WORKLOADS.web).length;
@@ -85,8 +85,8 @@ export const scaleWeb: ClusterFault = inSteps(async (stage, steps) => {
       await stack.kubectl.run(command(to), { signal });
       const wait = { what: `Scaling to ${to} web pods`, timeoutMs: STEP_MS, everyMs: 250, signal };
       await until(wait, async () => {
-        const there = await stack.pods(signal, WORKLOADS.web);
-        return there.length === to && there.every((pod) => has(pod, 'Ready')) ? true : null;
+        const webPods = await stack.pods(signal, WORKLOADS.web);
+        return webPods.length === to && webPods.every((pod) => has(pod, 'Ready')) ? true : null;
       });
       steps.saw(`${to} web pods are ready.`);
     }
@@ -106,7 +106,7 @@ export const allPods: ClusterFault = inSteps(async (stage, steps) => {
   steps.saw(await allRestarted(stage, hit));
 });
 
-/** The primary and the acting operator are deleted by force, with one command. */
+/** Force-deletes the pods of the primary and the active operator with one command. */
 export const operatorAndPrimary: ClusterFault = inSteps(async (stage, steps) => {
   const { stack, signal } = stage;
   const primary = await role('mysql-primary').choose(stage);
@@ -120,11 +120,14 @@ export const operatorAndPrimary: ClusterFault = inSteps(async (stage, steps) => 
   steps.saw(await allRestarted(stage, [primary, leader]));
 });
 
-/** The primary dies so long after the API server, which comes back so long after that. */
+/**
+ * The primary is killed `BEFORE_KILL_S` seconds after the API server stops. The API server restarts
+ * `AFTER_KILL_S` seconds after the kill.
+ */
 const BEFORE_KILL_S = 5;
 const AFTER_KILL_S = 10;
 
-/** The API server is away when mysqld of the primary is killed. */
+/** Kills the primary's mysqld while the Kubernetes API server is down. */
 export const apiAway: ClusterFault = inSteps(async (stage, steps) => {
   const { stack, signal } = stage;
   demand(stack.commands, 'api-stop', 'api-start');
@@ -140,11 +143,11 @@ export const apiAway: ClusterFault = inSteps(async (stage, steps) => {
   try {
     await runCommand(stack.commands, 'api-stop');
     const limit = AbortSignal.any([signal, AbortSignal.timeout(2000)]);
-    const responses = await stack.pods(limit).then(
+    const isResponding = await stack.pods(limit).then(
       () => true,
       () => false,
     );
-    if (responses)
+    if (isResponding)
       throw new Error('The API server still responds. Check the command in HOLDFAST_API_STOP.');
     steps.saw('The API server is not responding.');
     await sleep((BEFORE_KILL_S + AFTER_KILL_S) * 1000, undefined, { signal });
@@ -166,8 +169,8 @@ export const apiAway: ClusterFault = inSteps(async (stage, steps) => {
 const DATA = '/var/lib/mysql/data';
 
 /**
- * Both replicas lose their data at once, and the primary's binlogs do not reach back to the
- * beginning: only a copy of the primary helps.
+ * Both replicas lose their data at once. The primary's oldest binary logs are purged, so the
+ * replicas can only recover by cloning it.
  */
 export const replicasWiped: ClusterFault = inSteps(async (stage, steps) => {
   const { stack, signal } = stage;
@@ -188,11 +191,15 @@ export const replicasWiped: ClusterFault = inSteps(async (stage, steps) => {
 
 const SWITCHOVER_MS = 45_000;
 
-/** Asks the acting operator for another primary; default: the best. @returns its answer */
+/**
+ * Requests a switchover from the active operator.
+ * @param to the new primary; by default the operator chooses the best candidate
+ * @returns the operator's response
+ */
 export async function orderSwitchover({ stack }: ClusterStage, to?: string): Promise<string> {
   const body = to === undefined ? {} : { to };
-  const order = { path: OPERATOR_API.switchover, body, timeoutMs: SWITCHOVER_MS };
-  return (await kubernetesStack(stack.kubectl.namespace).tellOperator(order)).text;
+  const request = { path: OPERATOR_API.switchover, body, timeoutMs: SWITCHOVER_MS };
+  return (await kubernetesStack(stack.kubectl.namespace).tellOperator(request)).text;
 }
 
 export const switchover: ClusterFault = inSteps(async (stage, steps) => {

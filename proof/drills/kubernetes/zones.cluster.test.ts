@@ -32,7 +32,7 @@ slowTest(
     await installation.install(t);
 
     const pods = await installation.list('pods');
-    // Redis only prefers separate zones.
+    // Redis is not checked, because separate zones are only a scheduling preference for it.
     const expected = { mysql: 3, sentinel: 3, web: 3, operator: 2, gateway: 2, edge: 2 };
     const zoneCounts = Object.keys(expected).map((workload) => [
       workload,

@@ -18,7 +18,7 @@ export const zonesOf = (nodes: readonly Node[]): ReadonlyMap<string, string> =>
 interface Layout {
   readonly zones: ReadonlyMap<string, string>;
   readonly zoneOf: (pod: Pod) => string | undefined;
-  /** Where the members are, as a sentence. */
+  /** A sentence that names each member's zone. */
   readonly members: string;
 }
 
@@ -37,7 +37,7 @@ async function layoutOf({ stack, signal }: ClusterStage): Promise<Layout> {
   return { zones, zoneOf, members };
 }
 
-/** Brings the primary to the zone of the active operator, so that both are lost together. */
+/** Moves the primary to the zone of the active operator, so that both are lost together. */
 export async function primaryInZoneOfLeader(stage: ClusterStage): Promise<void> {
   demand(stage.stack.commands, 'node-kill', 'node-start');
   const { zones, zoneOf } = await layoutOf(stage);
@@ -45,7 +45,7 @@ export async function primaryInZoneOfLeader(stage: ClusterStage): Promise<void> 
   await primaryTo(stage, (node) => zones.get(node) === zone);
 }
 
-/** All nodes in the primary's zone lose power until Kubernetes has noticed it. */
+/** All nodes in the primary's zone lose power until Kubernetes reports them as not ready. */
 export const zoneFails: ClusterFault = nodesFail(NODE_FAULTS.kill, async (stage, primary) => {
   const { zones, zoneOf, members } = await layoutOf(stage);
   stage.note(members);

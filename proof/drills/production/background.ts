@@ -10,7 +10,7 @@ import { Stack } from '../stack/stack.ts';
 
 interface Background extends AsyncDisposable {
   readonly stop: () => Promise<unknown>;
-  /** @param file gets its history */
+  /** @param file the path to which the background clients' history is written */
   readonly check: (
     bounds: Bounds,
     file: string,
@@ -18,8 +18,8 @@ interface Background extends AsyncDisposable {
 }
 
 /**
- * The idle connections of `--production`, beside a drill's own load. They have a separate history,
- * so that their writes do not hide a gap in the drill's.
+ * Starts the mostly idle connections that `--production` adds to a drill's load. They have a
+ * separate history, so that their writes cannot hide a write gap in the drill's history.
  * @returns undefined without `--production`
  */
 export async function startBackground(stage: Ground): Promise<Background | undefined> {

@@ -6,7 +6,7 @@ import { primaryOf, withSql } from '../stack/table.ts';
 import type { Latency } from './latency.ts';
 import { createLargeSchema } from './schema.ts';
 
-/** For reports. */
+/** The description of `--production` that reports print. */
 export const CONDITIONS =
   'Production conditions: 1,000 connections with TLS, 2,000 tables, 2 ms more for a sync, and 1 ms more for a round trip between members.';
 
@@ -25,7 +25,9 @@ export function checkPrerequisites(): void {
     );
 }
 
-/** Gives a new stack its schema, and then its latency, which would only prolong the setup. */
+/**
+ * Creates the large schema on a new stack. Latency is enabled last, so that the setup stays fast.
+ */
 export async function applyConditions(
   stage: Pick<Stage, 'stack' | 'signal' | 'note'>,
   latency: Latency,

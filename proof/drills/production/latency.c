@@ -1,5 +1,5 @@
 /*
- * Gives the processes that preload it the latency of a network disk, and mysqld that of a network.
+ * A preloaded library that adds latency to syncs, and to mysqld's outgoing connections.
  * The file LATENCY_FILE holds two 32-bit integers in the machine's byte order: the microseconds to
  * add to a sync, and to a round trip. They may change while the process runs.
  */
@@ -63,7 +63,7 @@ int connect(int socket, const struct sockaddr *address, socklen_t length)
   return syscall(SYS_connect, socket, address, length);
 }
 
-/* The delay counts from the arrival. A fixed delay for each call would also limit the bandwidth. */
+/* Count the delay from the data's arrival. A fixed delay per call would also limit bandwidth. */
 ssize_t recv(int socket, void *buffer, size_t length, int flags)
 {
   if (!is_mysqld) return recvfrom(socket, buffer, length, flags, NULL, NULL);
@@ -76,7 +76,7 @@ ssize_t recv(int socket, void *buffer, size_t length, int flags)
 
   struct timespec arrival, now;
   memcpy(&arrival, CMSG_DATA(header), sizeof arrival);
-  /* The clock drills replace the C library's function. */
+  /* Use the system call, because the clock drills override the C library's clock_gettime. */
   syscall(SYS_clock_gettime, CLOCK_REALTIME, &now);
   int64_t age_us = (now.tv_sec - arrival.tv_sec) * 1000000 + (now.tv_nsec - arrival.tv_nsec) / 1000;
   delay(latency->round_trip_us - (age_us > 0 ? age_us : 0));

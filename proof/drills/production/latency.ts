@@ -4,11 +4,11 @@ import { Problem } from '../../../common/errors/problem.ts';
 import { run } from '../../../common/system/run.ts';
 import { reasonOf } from '../../../common/terminal/reports.ts';
 
-/** Slower syncs and round trips, through a library that the stack preloads. Initially off. */
+/** Adds latency to fsyncs and network round trips with a preloaded library. Initially adds none. */
 export class Latency {
-  /** For LD_PRELOAD. */
+  /** The path of the compiled library, for LD_PRELOAD. */
   readonly library: string;
-  /** For LATENCY_FILE. */
+  /** The path of the file that holds the delays, for LATENCY_FILE. */
   readonly file: string;
 
   private constructor(directory: string) {
@@ -36,7 +36,10 @@ export class Latency {
     writeFileSync(this.file, Int32Array.of(syncMs * 1000, roundTripMs * 1000), { flag: 'r+' });
   }
 
-  /** The dynamic linker only warns of a library that it cannot preload. */
+  /**
+   * Checks that a process has loaded the library. The dynamic linker only warns if preloading
+   * fails.
+   */
   appliesTo(pid: number): boolean {
     return readFileSync(`/proc/${pid}/maps`, 'utf8').includes(`${this.file}\n`);
   }

@@ -34,7 +34,7 @@ int main(int count, char **args) {
 }`;
 
 test(
-  "the library delays syncs, and the round trips of mysqld's own connections",
+  "the latency library delays fsyncs, and round trips on mysqld's outgoing connections",
   { skip },
   async () => {
     const directory = temporaryDirectory('holdfast-latency-');

@@ -4,12 +4,12 @@ import type { Ground } from '../scenario.ts';
 
 export const LARGE_SCHEMA = 'holdfast_tables';
 export const TABLES = 2000;
-/** One table in so many has a function, a trigger and a procedure. */
+/** Every 20th table gets a stored function, a trigger and a procedure. */
 const PROGRAMS_EVERY = 20;
 
 export const tableAt = (index: number): string => `${LARGE_SCHEMA}.table${index % TABLES}`;
 
-/** A trigger that calls a stored function, and leaves a trimmed `name` as it is. */
+/** Creates a trigger that trims `name` with a stored function, so trimmed names are unchanged. */
 export const triggerOn = (table: string): readonly string[] => [
   `CREATE FUNCTION ${table}_trim (name VARCHAR(40)) RETURNS VARCHAR(40) DETERMINISTIC
   RETURN TRIM(name)`,

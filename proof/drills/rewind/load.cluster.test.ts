@@ -25,7 +25,7 @@ const queryOn =
   async (sql, member) =>
     (await asRoot(installation, member, sql)).trim().split('\n');
 
-test('no failure of the primary needs a clone', OPTIONS, async (t) => {
+test('a failed primary always rejoins without being cloned', OPTIONS, async (t) => {
   t.after(() => removeNamespace(STORE));
   const authority = makeAuthority();
   const repository = startS3Pod(STORE, IMAGE, authority);

@@ -59,12 +59,12 @@ async function install(t: TestContext, series: string, path: string): Promise<Ta
   };
 }
 
-test('MySQL 9.7: no failure of the primary needs a clone', LIMIT, async (t) =>
+test('MySQL 9.7: a failed primary always rejoins without being cloned', LIMIT, async (t) =>
   faultsUnderLoad(t, await install(t, '9.7', PATH), '20,5,5'),
 );
 
 test(
-  'MySQL 8.4: no failure of the primary needs a clone',
+  'MySQL 8.4: a failed primary always rejoins without being cloned',
   { ...LIMIT, skip: OLD === '' && 'needs the setting MYSQL_84_DIR' },
   async (t) =>
     faultsUnderLoad(t, await install(t, '8.4', join(OLD, 'bin') + delimiter + PATH), '2,2,2'),

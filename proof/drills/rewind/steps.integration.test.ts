@@ -23,7 +23,7 @@ import { outside, run as simulate } from '../../simulation/run.ts';
 import { REWINDS } from '../../simulation/scenarios/rewind.ts';
 import { Disks } from '../stack/disks.ts';
 
-/* Rewinds that are interrupted or wrong. Put MySQL 8.4 first on the PATH to test that series. */
+/* Tests interrupted and incorrect rewinds. Put MySQL 8.4 first on the PATH to test that series. */
 
 const LIMIT = { timeout: 150_000 };
 const missing = Disks.missingPrerequisite();
@@ -56,7 +56,7 @@ const acknowledged: string[] = [];
 let oldUuid = '';
 let hung = '';
 
-// The victim is the primary, and no operator runs.
+// Each test starts with the victim as the primary, and with the operator stopped.
 beforeEach(async () => {
   if ((await waitUntilHealthy(operator)) !== victim.name)
     operator.loop.requestSwitchover(victim.name);
@@ -83,7 +83,7 @@ function runScript(commands: string): ReturnType<typeof runOnFiles> {
   return runOnFiles(victim.directory, `${rewindDefinitions(peers)}\n${commands}`, { env });
 }
 
-/** Starts what is down, and checks all data. @returns what became of the victim */
+/** Restarts all stopped members, and verifies their data. @returns how the victim recovered */
 async function heal(): Promise<'unchanged' | 'rewound' | 're-seeded'> {
   cluster.down.clear();
   await waitUntilHealthy(operator, 100_000);
@@ -100,7 +100,7 @@ async function heal(): Promise<'unchanged' | 'rewound' | 're-seeded'> {
   return isSameLineage(now, oldUuid) ? 'rewound' : 're-seeded';
 }
 
-/** The operator must have done to real servers what it does to the model in this scenario. */
+/** Asserts that the operator took the same steps on real servers as in the simulated scenario. */
 async function assertAsModeled(scenario: string): Promise<void> {
   const { schedule } = REWINDS.find(({ name }) => name === scenario) ?? assert.fail(scenario);
   const modeled: string[] = [];
@@ -114,75 +114,87 @@ async function assertAsModeled(scenario: string): Promise<void> {
   assert.deepEqual(steps(operator.context.journal.events.map(({ code }) => code)), steps(modeled));
 }
 
-/** What the script has written when it calls `sync`. */
+/** The steps of the rewind script. Each one ends with a call of `sync`. */
 const STEPS = ['saving the tail', 'writing the UUID', 'replacing auto.cnf', 'the truncation'];
 
 for (const [index, step] of STEPS.entries()) {
   for (const fault of ['a kill', 'a power cut']) {
-    test(`${fault} after ${step}`, fault === 'a kill' ? LIMIT : WITH_DISK, async () => {
-      await hang();
-      await crashAndFailOver();
-      await assert.rejects(
-        runScript(`syncs=0
+    test(
+      `a member recovers when its rewind is interrupted by ${fault} after ${step}`,
+      fault === 'a kill' ? LIMIT : WITH_DISK,
+      async () => {
+        await hang();
+        await crashAndFailOver();
+        await assert.rejects(
+          runScript(`syncs=0
           sync() {
             [ $syncs -lt ${index} ] || { say interrupted; kill -KILL $$; }
             syncs=$((syncs + 1)); command sync "$@"
           }
           rewind ${victim.name}`),
-        /interrupted/,
-      );
-      if (fault === 'a power cut') await cutPower();
-      assert.equal(await heal(), 'rewound');
-    });
+          /interrupted/,
+        );
+        if (fault === 'a power cut') await cutPower();
+        assert.equal(await heal(), 'rewound');
+      },
+    );
   }
 }
 
-test('power cuts before the rewind, after it, and during the next start', WITH_DISK, async () => {
-  await hang();
-  await crashAndFailOver();
-  await cutPower();
-  await runScript(`rewind ${victim.name}`);
-  await cutPower();
-  const index = join(victim.dataDir, 'binlog.index');
-  const { size } = statSync(index);
-  cluster.down.clear();
-  await within(
-    60_000,
-    'a new binary log',
-    () => (statSync(index, { throwIfNoEntry: false })?.size ?? 0) > size,
-  );
-  await takeDown(cluster, victim);
-  await cutPower();
-  assert.equal(await heal(), 'rewound');
-  await assertAsModeled('rewound-after-crash');
-});
-
-test('a long tail that fills a new log, with a large transaction and DDL', LIMIT, async () => {
-  await victim.run(
-    'CREATE TABLE holdfast.large (id SERIAL PRIMARY KEY, bytes BLOB)',
-    'CREATE TABLE holdfast.emptied (id INT PRIMARY KEY) SELECT 1 AS id',
-    'CREATE TABLE holdfast.dropped (id INT PRIMARY KEY) SELECT 1 AS id',
-    'FLUSH BINARY LOGS',
-  );
-  await hang(
-    `INSERT INTO holdfast.large (bytes) SELECT RANDOM_BYTES(1000)
-      FROM information_schema.collations a, information_schema.character_sets b LIMIT 3000`,
-    ...Array.from({ length: 70 }, () => insert(hung)),
-    'TRUNCATE holdfast.emptied',
-    'DROP TABLE holdfast.dropped',
-    'CREATE TABLE holdfast.created (id INT PRIMARY KEY)',
-  );
-  await crashAndFailOver();
-  assert.equal(await heal(), 'rewound');
-  const counts = ['large', 'emptied', 'dropped'].map(
-    (name) => `(SELECT COUNT(*) FROM holdfast.${name})`,
-  );
-  assert.deepEqual(await valueOnEach([victim], `SELECT CONCAT(${counts.join()})`), ['011']);
-  assert.equal(existsSync(join(victim.dataDir, 'holdfast/created.ibd')), false);
-});
+test(
+  'a member recovers from power cuts before the rewind, after it, and during the next start',
+  WITH_DISK,
+  async () => {
+    await hang();
+    await crashAndFailOver();
+    await cutPower();
+    await runScript(`rewind ${victim.name}`);
+    await cutPower();
+    const index = join(victim.dataDir, 'binlog.index');
+    const { size } = statSync(index);
+    cluster.down.clear();
+    await within(
+      60_000,
+      'a new binary log',
+      () => (statSync(index, { throwIfNoEntry: false })?.size ?? 0) > size,
+    );
+    await takeDown(cluster, victim);
+    await cutPower();
+    assert.equal(await heal(), 'rewound');
+    await assertAsModeled('rewound-after-crash');
+  },
+);
 
 test(
-  'an XA transaction is not cut, since its ID may have been committed before',
+  'rewinds a long tail that fills a new binary log and includes a large transaction and DDL',
+  LIMIT,
+  async () => {
+    await victim.run(
+      'CREATE TABLE holdfast.large (id SERIAL PRIMARY KEY, bytes BLOB)',
+      'CREATE TABLE holdfast.emptied (id INT PRIMARY KEY) SELECT 1 AS id',
+      'CREATE TABLE holdfast.dropped (id INT PRIMARY KEY) SELECT 1 AS id',
+      'FLUSH BINARY LOGS',
+    );
+    await hang(
+      `INSERT INTO holdfast.large (bytes) SELECT RANDOM_BYTES(1000)
+      FROM information_schema.collations a, information_schema.character_sets b LIMIT 3000`,
+      ...Array.from({ length: 70 }, () => insert(hung)),
+      'TRUNCATE holdfast.emptied',
+      'DROP TABLE holdfast.dropped',
+      'CREATE TABLE holdfast.created (id INT PRIMARY KEY)',
+    );
+    await crashAndFailOver();
+    assert.equal(await heal(), 'rewound');
+    const counts = ['large', 'emptied', 'dropped'].map(
+      (name) => `(SELECT COUNT(*) FROM holdfast.${name})`,
+    );
+    assert.deepEqual(await valueOnEach([victim], `SELECT CONCAT(${counts.join()})`), ['011']);
+    assert.equal(existsSync(join(victim.dataDir, 'holdfast/created.ibd')), false);
+  },
+);
+
+test(
+  're-seeds instead of rewinding an XA transaction, whose XID may have been committed before',
   LIMIT,
   async () => {
     const xa = (sql: string) => ["XA START 'x'", sql, "XA END 'x'", "XA COMMIT 'x' ONE PHASE"];
@@ -194,13 +206,17 @@ test(
   },
 );
 
-test('DISCARD TABLESPACE is not cut, even after a long comment', LIMIT, async () => {
-  await victim.run('CREATE TABLE holdfast.discarded (id INT PRIMARY KEY)');
-  await hang(`ALTER /* ${'x'.repeat(2000)} */ TABLE holdfast.discarded DISCARD TABLESPACE`);
-  await crashAndFailOver();
-  assert.equal(await heal(), 're-seeded');
-  await victim.run('SELECT * FROM holdfast.discarded');
-});
+test(
+  're-seeds instead of rewinding DISCARD TABLESPACE, even if a long comment precedes it',
+  LIMIT,
+  async () => {
+    await victim.run('CREATE TABLE holdfast.discarded (id INT PRIMARY KEY)');
+    await hang(`ALTER /* ${'x'.repeat(2000)} */ TABLE holdfast.discarded DISCARD TABLESPACE`);
+    await crashAndFailOver();
+    assert.equal(await heal(), 're-seeded');
+    await victim.run('SELECT * FROM holdfast.discarded');
+  },
+);
 
 test('a frozen primary is killed and rewound', LIMIT, async () => {
   await hang();
@@ -212,7 +228,7 @@ test('a frozen primary is killed and rewound', LIMIT, async () => {
   await assertAsModeled('rewound-after-freeze');
 });
 
-test('nothing is cut after a full outage', LIMIT, async () => {
+test('does not truncate the binary log after an outage of all members', LIMIT, async () => {
   await hang();
   await Promise.all(cluster.members.map((member) => takeDown(cluster, member)));
   replaceOperator();
@@ -223,46 +239,50 @@ test('nothing is cut after a full outage', LIMIT, async () => {
   assert.equal((await rowsOn(victim)).get(hung), 1);
 });
 
-test('no order is awaited while both replicas are fenced with a long lag', LIMIT, async () => {
-  using first = await others[0].connect('operator');
-  using second = await others[1].connect('operator');
-  for (const session of [first, second]) await session.query('LOCK TABLES holdfast.probe READ');
-  await insertOn(victim, 'backlog');
-  acknowledged.push('backlog');
-  const [executed] = await valueOnEach([victim], 'SELECT @@gtid_executed');
-  const hasReceived = `SELECT GTID_SUBSET('${String(executed)}', CONCAT(@@gtid_executed, ',', received_transaction_set))
+test(
+  'a member starts without waiting for a rewind command when both replicas are fenced and lag far behind',
+  LIMIT,
+  async () => {
+    using first = await others[0].connect('operator');
+    using second = await others[1].connect('operator');
+    for (const session of [first, second]) await session.query('LOCK TABLES holdfast.probe READ');
+    await insertOn(victim, 'backlog');
+    acknowledged.push('backlog');
+    const [executed] = await valueOnEach([victim], 'SELECT @@gtid_executed');
+    const hasReceived = `SELECT GTID_SUBSET('${String(executed)}', CONCAT(@@gtid_executed, ',', received_transaction_set))
     FROM performance_schema.replication_connection_status WHERE channel_name = ''`;
-  await within(
-    60_000,
-    'the backlog',
-    async () => String(await valueOnEach(others, hasReceived)) === '1,1',
-  );
-  await hang();
-  await takeDown(cluster, victim);
+    await within(
+      60_000,
+      'the backlog',
+      async () => String(await valueOnEach(others, hasReceived)) === '1,1',
+    );
+    await hang();
+    await takeDown(cluster, victim);
 
-  // The script's clock stands still, so that no timeout ends the wait.
-  const waits = async (setting = ''): Promise<boolean> => {
-    const { events } = await runScript(`${setting}
+    // Freeze the script's clock, so that no timeout ends the wait.
+    const waits = async (setting = ''): Promise<boolean> => {
+      const { events } = await runScript(`${setting}
       date() { echo 0; }
       sleep() { say waits; exit 0; }
       rewind ${victim.name}`);
-    return events.includes('waits');
-  };
-  await within(30_000, 'a start without a wait', async () => !(await waits()));
-  assert.ok(await waits('order_wait_s=3600'), 'a lag shorter than the wait');
-  await others[0].run("START REPLICA IO_THREAD FOR CHANNEL ''");
-  assert.ok(await waits(), 'a replica that is not fenced');
-  await others[0].run("STOP REPLICA IO_THREAD FOR CHANNEL ''");
-  await first.query('UNLOCK TABLES');
-  await within(30_000, 'a wait once a replica has caught up', () => waits());
+      return events.includes('waits');
+    };
+    await within(30_000, 'a start without a wait', async () => !(await waits()));
+    assert.ok(await waits('order_wait_s=3600'), 'a lag shorter than the wait');
+    await others[0].run("START REPLICA IO_THREAD FOR CHANNEL ''");
+    assert.ok(await waits(), 'a replica that is not fenced');
+    await others[0].run("STOP REPLICA IO_THREAD FOR CHANNEL ''");
+    await first.query('UNLOCK TABLES');
+    await within(30_000, 'a wait once a replica has caught up', () => waits());
 
-  await second.query('UNLOCK TABLES');
-  replaceOperator();
-  await anotherPrimary(operator, victim.name);
-  assert.equal(await heal(), 'rewound');
-});
+    await second.query('UNLOCK TABLES');
+    replaceOperator();
+    await anotherPrimary(operator, victim.name);
+    assert.equal(await heal(), 'rewound');
+  },
+);
 
-test('nothing is cut from a log that was closed', LIMIT, async () => {
+test('re-seeds instead of truncating a binary log that was closed cleanly', LIMIT, async () => {
   await hang();
   cluster.down.add(victim.name);
   await victim.kill('SIGTERM');
@@ -272,14 +292,14 @@ test('nothing is cut from a log that was closed', LIMIT, async () => {
   await assertAsModeled('stopped-with-hung-commits');
 });
 
-test('nothing is cut once a start has begun', LIMIT, async () => {
+test('re-seeds instead of truncating the binary log once startup has begun', LIMIT, async () => {
   await hang();
   await crashAndFailOver();
   await runScript('prepare_start /dev/null');
   assert.equal(await heal(), 're-seeded');
 });
 
-test('a wrong cut of a committed transaction ends in a re-seed', LIMIT, async () => {
+test('a rewind that wrongly removes a committed transaction ends in a re-seed', LIMIT, async () => {
   const outcomes = await hang();
   await victim.run('SET GLOBAL rpl_semi_sync_source_enabled = OFF');
   await outcomes();
@@ -289,11 +309,15 @@ test('a wrong cut of a committed transaction ends in a re-seed', LIMIT, async ()
   await assertAsModeled('wrong-cut');
 });
 
-test('a wrong cut in the middle of an acknowledged transaction loses nothing', LIMIT, async () => {
-  await hang();
-  await crashAndFailOver();
-  await runScript(`binlog=$(last_binlog) old_uuid=$(server_uuid)
+test(
+  'a wrong truncation in the middle of an acknowledged transaction loses no data',
+  LIMIT,
+  async () => {
+    await hang();
+    await crashAndFailOver();
+    await runScript(`binlog=$(last_binlog) old_uuid=$(server_uuid)
     offset=$(last_transactions 2 | head -n 1)
     cut_at $((offset + $(number_at $((offset + 9)) 4)))`);
-  assert.equal(await heal(), 'rewound');
-});
+    assert.equal(await heal(), 'rewound');
+  },
+);

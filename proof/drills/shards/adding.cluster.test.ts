@@ -14,33 +14,37 @@ async function untilPrinted({ output, child, ended }: RunningCli, line: RegExp) 
   if (!line.test(output())) assert.fail(JSON.stringify(await ended));
 }
 
-slowTest('shards are added under load, whatever is killed meanwhile', LIMIT, async (t) => {
-  // With backups, three shards saturate two cores, and writes time out.
-  const live = new ShardedInstallation('shards-test');
-  const { clients } = live;
-  await live.install(t);
-  await live.healthy();
-  clients.start(1);
+slowTest(
+  'adding shards under load completes although processes are killed meanwhile',
+  LIMIT,
+  async (t) => {
+    // Run without backups. With them, three shards saturate two cores, and writes time out.
+    const live = new ShardedInstallation('shards-test');
+    const { clients } = live;
+    await live.install(t);
+    await live.healthy();
+    clients.start(1);
 
-  const killed = live.start('scale', 'shards=2');
-  await untilPrinted(killed, /waiting for/);
-  killed.child.kill('SIGKILL');
-  const again = live.start('scale', 'shards=2');
-  await untilPrinted(again, /waiting for the rollout/);
-  await live.run(['delete', 'pods', '-l', `${LABELS.component}=operator`, '--wait=false']);
-  await killReconcilerAtEachStep(t, live);
-  assert.equal((await again.ended).code, 0, JSON.stringify(await again.ended));
-  await live.change('mysql.shards=2', 'databases={blog: {shard: 1}}');
-  await live.untilHealthy(2);
+    const killed = live.start('scale', 'shards=2');
+    await untilPrinted(killed, /waiting for/);
+    killed.child.kill('SIGKILL');
+    const again = live.start('scale', 'shards=2');
+    await untilPrinted(again, /waiting for the rollout/);
+    await live.run(['delete', 'pods', '-l', `${LABELS.component}=operator`, '--wait=false']);
+    await killReconcilerAtEachStep(t, live);
+    assert.equal((await again.ended).code, 0, JSON.stringify(await again.ended));
+    await live.change('mysql.shards=2', 'databases={blog: {shard: 1}}');
+    await live.untilHealthy(2);
 
-  const scaling = live.start('scale', 'shards=3');
-  await untilPrinted(scaling, /waiting for the rollout/);
-  await live.killPrimary(1);
-  assert.equal((await scaling.ended).code, 0, JSON.stringify(await scaling.ended));
-  assert.match(scaling.output(), /shards=3\n[^]*mysql:\n +shards: 3/);
-  await live.verify(3);
-  t.diagnostic(`${clients.requests} requests, ${clients.ids.size} rows`);
+    const scaling = live.start('scale', 'shards=3');
+    await untilPrinted(scaling, /waiting for the rollout/);
+    await live.killPrimary(1);
+    assert.equal((await scaling.ended).code, 0, JSON.stringify(await scaling.ended));
+    assert.match(scaling.output(), /shards=3\n[^]*mysql:\n +shards: 3/);
+    await live.verify(3);
+    t.diagnostic(`${clients.requests} requests, ${clients.ids.size} rows`);
 
-  const refused = await live.start('scale', 'shards=2').ended;
-  assert.match(refused.stderr, /has 3 shards\. Rows are never moved/);
-});
+    const refused = await live.start('scale', 'shards=2').ended;
+    assert.match(refused.stderr, /has 3 shards\. Rows are never moved/);
+  },
+);

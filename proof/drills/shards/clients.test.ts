@@ -6,10 +6,10 @@ import { test } from 'node:test';
 import { until } from '../../../common/async/wait.ts';
 import { RepeatingClients, type StoredRow } from './clients.ts';
 
-test('the verdict names a lost row, and a duplicate behind a failed request', async (t) => {
+test('the verdict reports a lost row, and a duplicate from retrying a failed request', async (t) => {
   const rows: StoredRow[] = [];
   const ids = new Map<string, number>();
-  // Stores the first row, but fails the request and forgets its key.
+  // This fake server stores the first row, but fails the request and forgets its idempotency key.
   const server = createServer((request, response) => {
     const address = String(request.headers['idempotency-key']);
     const id = ids.get(address) ?? rows.push({ id: rows.length + 1, address });

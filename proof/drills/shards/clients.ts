@@ -10,14 +10,14 @@ export interface StoredRow {
   readonly address: string;
 }
 
-/** The lists have keys. In a correct run, the last two are empty. */
+/** The result of `verify`. In a correct run, `lost` and `duplicated` are empty. */
 export interface Verdict {
   readonly requests: number;
   readonly rows: number;
   readonly failed: number;
-  /** Acknowledged, but not stored with that id. */
+  /** The keys of rows that were acknowledged, but are not stored with the acknowledged ID. */
   readonly lost: readonly string[];
-  /** Stored more than once, or acknowledged with two ids. */
+  /** The keys of rows that are stored more than once, or were acknowledged with two IDs. */
   readonly duplicated: readonly string[];
 }
 
@@ -26,19 +26,19 @@ export interface Verdict {
  * need only URLs, so they work on every platform.
  */
 export class RepeatingClients {
-  /** The id of each acknowledged row, by its address, which is also its key. */
+  /** The ID of each acknowledged row, by its idempotency key, which is also the row's `address`. */
   readonly ids = new Map<string, number>();
-  /** Every request that failed, and every repetition that returned another row. */
+  /** Every request that failed, and every repeated request that returned a different row. */
   readonly failures: string[] = [];
   requests = 0;
   readonly #origins: readonly string[];
-  /** Also those of failed requests, whose outcome is unknown. */
+  /** All idempotency keys sent, including those of failed requests, whose outcome is unknown. */
   readonly #keys: string[] = [];
   readonly #withTwoIds = new Set<string>();
   #running: readonly Promise<void>[] = [];
   #isStopped = false;
 
-  /** @param origins of nginx; requests go to each in turn */
+  /** @param origins the nginx URLs, which receive requests in turn */
   constructor(...origins: readonly string[]) {
     this.#origins = origins;
   }
@@ -54,8 +54,9 @@ export class RepeatingClients {
   }
 
   /**
-   * Stops, repeats the keys that were never acknowledged, and compares all with the stored rows.
-   * @param read returns all rows; default: the API's list. Rows of other clients are ignored.
+   * Stops the clients, retries the keys that were never acknowledged, and compares all writes with
+   * the stored rows. Rows of other clients are ignored.
+   * @param read returns all rows; by default they are listed through the API
    */
   async verify(read: () => Promise<readonly StoredRow[]> = () => this.#listed()): Promise<Verdict> {
     await this.stop();
@@ -72,7 +73,7 @@ export class RepeatingClients {
   }
 
   async #listed(): Promise<readonly StoredRow[]> {
-    // A list may be two seconds old.
+    // Wait for cached list responses, which can be two seconds stale, to expire.
     await sleep(2500);
     const rows: StoredRow[] = [];
     let path: string | undefined = `${API_PATH}?limit=100`;

@@ -52,7 +52,10 @@ async function install(t: TestContext, shards: number): Promise<Installation> {
   return { t, stack, clients, scale, undo };
 }
 
-/** Waits until the shard can lose its primary, and the web processes are back from earlier faults. */
+/**
+ * Waits until the shard can tolerate losing its primary, and the web processes have recovered from
+ * earlier faults. Returns the processes to signal.
+ */
 const victimsOf = (stack: Stack, step: Step, web: string) =>
   eventually(`The recovery before "${step.name}"`, async () => {
     const shard = await shardOf(stack, step.shard);
@@ -79,7 +82,7 @@ async function untilDuring(
   });
 }
 
-/** Adds a shard. A web process, the command and a primary get the fault during every step. */
+/** Adds a shard. During every step, sends `fault` to a web process, the command and a primary. */
 async function addShard(installation: Installation, added: number, fault: Fault): Promise<void> {
   const { t, stack, clients, scale, undo } = installation;
   const steps = stepsOf(stack, (await stack.status()).pid, added);
@@ -108,7 +111,7 @@ async function addShard(installation: Installation, added: number, fault: Fault)
     const next = await holdOf(steps[index + 1]);
 
     const struck = [await strike(web.pid), await strike(command.child.pid)];
-    // The primary is last, because it may have the lock that holds the step.
+    // Signal the primary last, because the lock that blocks the step may be held on it.
     await untilDuring(stack, added, step, hold);
     struck.push(await strike(primary.pid));
     hold.release();
@@ -132,7 +135,7 @@ async function addShard(installation: Installation, added: number, fault: Fault)
   );
 }
 
-/** Past the service, from each shard's primary. */
+/** Reads the rows directly from each shard's primary, bypassing the service. */
 async function storedRows(
   { stack, t }: Installation,
   count: number,

@@ -90,7 +90,7 @@ slowTest(
     await checkTables();
     assert.match(await holdfast('status'), /^shard 2 {2}healthy; primary mysql-\d/m);
 
-    // The setting is still 1.
+    // A restart must keep all three shards, although `mysql.shards` is still 1.
     await holdfast('stop');
     assert.deepEqual(leftoversOn(data), []);
     const supervisor = await start();
@@ -108,7 +108,7 @@ slowTest(
 );
 
 slowTest(
-  'a start completes an interrupted addition, and reload and passwords cover all shards',
+  'a restart finishes adding an interrupted shard, and reload and password rotation cover all shards',
   { timeout: 900_000 },
   async (t) => {
     const { data, clients, holdfast, spawn } = await installation(t);
@@ -155,37 +155,41 @@ slowTest(
   },
 );
 
-slowTest('a lost shard is replaced only as the guide says', { timeout: 900_000 }, async (t) => {
-  const { data, origin, run, holdfast, spawn } = await installation(t);
-  const start = (...args: string[]) => untilPrinted(spawn('start', ...args), /Dashboard: /);
-  let onShard0 = 0;
-  const write = async () => {
-    const clients = new RepeatingClients(origin);
-    const own = () => [...clients.ids.values()].filter((id) => id < IDS_PER_SHARD).length;
-    t.after(() => clients.stop());
-    clients.start(2);
-    await eventually('Writes to both shards', () => own() > 0 && own() < clients.ids.size);
-    await clients.stop();
-    assert.deepEqual(clients.failures, []);
-    onShard0 += own();
-  };
-  await start('--set', 'mysql.shards=2');
-  await write();
-  const lowered = await run('reload', '--set', 'mysql.shards=1');
-  assert.match(lowered.stderr, /mysql\.shards is 1, but all 2 stay/);
-  await holdfast('database', 'create', 'blog', '--shard', '1');
-  assert.match((await run('database', 'url', 'blog', '--shard', '0')).stderr, /is on shard 1/);
-  await holdfast('stop');
-  rmSync(shardDirectory(data, 1), { recursive: true });
-  assert.match((await run('start')).stderr, /has had data, and is missing/);
+slowTest(
+  'a lost shard is replaced only through the documented procedure',
+  { timeout: 900_000 },
+  async (t) => {
+    const { data, origin, run, holdfast, spawn } = await installation(t);
+    const start = (...args: string[]) => untilPrinted(spawn('start', ...args), /Dashboard: /);
+    let onShard0 = 0;
+    const write = async () => {
+      const clients = new RepeatingClients(origin);
+      const own = () => [...clients.ids.values()].filter((id) => id < IDS_PER_SHARD).length;
+      t.after(() => clients.stop());
+      clients.start(2);
+      await eventually('Writes to both shards', () => own() > 0 && own() < clients.ids.size);
+      await clients.stop();
+      assert.deepEqual(clients.failures, []);
+      onShard0 += own();
+    };
+    await start('--set', 'mysql.shards=2');
+    await write();
+    const lowered = await run('reload', '--set', 'mysql.shards=1');
+    assert.match(lowered.stderr, /mysql\.shards is 1, but all 2 stay/);
+    await holdfast('database', 'create', 'blog', '--shard', '1');
+    assert.match((await run('database', 'url', 'blog', '--shard', '0')).stderr, /is on shard 1/);
+    await holdfast('stop');
+    rmSync(shardDirectory(data, 1), { recursive: true });
+    assert.match((await run('start')).stderr, /has had data, and is missing/);
 
-  rmSync(`${shardDirectory(data, 1)}.joined`);
-  await start('--set', 'databaseOnly=true', '--set', 'mysql.shards=2');
-  await holdfast('stop');
-  await start();
-  await write();
-  assert.equal(
-    await holdfast('mysql', '-NBe', 'SELECT COUNT(*) FROM holdfast.property'),
-    `${onShard0}\n`,
-  );
-});
+    rmSync(`${shardDirectory(data, 1)}.joined`);
+    await start('--set', 'databaseOnly=true', '--set', 'mysql.shards=2');
+    await holdfast('stop');
+    await start();
+    await write();
+    assert.equal(
+      await holdfast('mysql', '-NBe', 'SELECT COUNT(*) FROM holdfast.property'),
+      `${onShard0}\n`,
+    );
+  },
+);

@@ -11,7 +11,7 @@ import { Kubectl } from '../kubernetes/kubectl.ts';
 import { IMAGE } from '../kubernetes/testing/installation.ts';
 import { ShardedInstallation, readStatus } from './testing/on-kubernetes.ts';
 
-/* One scenario, in which each test continues the one before. */
+/* These tests share one installation, and each depends on the state that the previous one left. */
 
 const LIMIT = { timeout: 1_800_000 };
 const SLOW = { timeoutMs: 600_000 };
@@ -64,15 +64,19 @@ slowTest('the gateway routes each account to its shard', LIMIT, async () => {
   assert.match(await query('shop', 'SELECT @@report_host'), /mysql\.shards-two\.svc/);
 });
 
-slowTest('the primaries of two shards are killed at once', LIMIT, async () => {
-  clients.start(1);
-  await live.verify(2);
-  clients.start(1);
-  await Promise.all([0, 1].map((shard) => live.killPrimary(shard)));
-  const rows = await live.verify(2);
-  moment = { until: new Date().toISOString(), rows };
-  await live.untilHealthy(2);
-});
+slowTest(
+  'no request fails when the primaries of two shards are killed at once',
+  LIMIT,
+  async () => {
+    clients.start(1);
+    await live.verify(2);
+    clients.start(1);
+    await Promise.all([0, 1].map((shard) => live.killPrimary(shard)));
+    const rows = await live.verify(2);
+    moment = { until: new Date().toISOString(), rows };
+    await live.untilHealthy(2);
+  },
+);
 
 slowTest('commands reach each shard, and passwords change under load', LIMIT, async (t) => {
   assert.match(await live.holdfast('status'), /^shard 1 +healthy; primary mysql-\d/m);
@@ -105,11 +109,15 @@ slowTest('new pods serve shard 1 while shard 0 is down', LIMIT, async () => {
   assert.equal(await readStatus('?limit=3'), 503);
 });
 
-slowTest('a restore fills the shards that existed, and adds the others', LIMIT, async (t) => {
-  await live.remove();
-  const source = [`restore.repository=${repository}`, `restore.until=${moment.until}`];
-  const restored = new ShardedInstallation('shards-two-restored', 'mysql.shards=3', ...source);
-  await restored.install(t);
-  await restored.untilHealthy(3);
-  assert.deepEqual(await restored.rows(3), moment.rows);
-});
+slowTest(
+  'a restore recovers the shards in the backup, and creates any additional ones',
+  LIMIT,
+  async (t) => {
+    await live.remove();
+    const source = [`restore.repository=${repository}`, `restore.until=${moment.until}`];
+    const restored = new ShardedInstallation('shards-two-restored', 'mysql.shards=3', ...source);
+    await restored.install(t);
+    await restored.untilHealthy(3);
+    assert.deepEqual(await restored.rows(3), moment.rows);
+  },
+);

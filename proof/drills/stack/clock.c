@@ -1,7 +1,8 @@
 /*
- * Moves the wall clock of the process that preloads it, by as many seconds as a file says; other clocks are left alone. The file
- * is `clock-offset` in the folder in which the process was started; without one nothing is changed. It holds one 64-bit integer in the
- * machine's byte order and is read anew each time, so that the clock can jump while the process runs.
+ * A preloaded library that shifts the wall clock. Other clocks are unaffected. The offset in
+ * seconds is a 64-bit integer in native byte order, in the file `clock-offset` in the process's
+ * initial working directory. Without that file, the offset is 0. It is read on every call, so the
+ * clock can jump while the process runs.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -25,7 +26,7 @@ static clock_fn real_clock;
 __attribute__((constructor)) static void begin(void)
 {
   real_clock = (clock_fn)dlsym(RTLD_NEXT, "clock_gettime");
-  /* Where there are two versions, the one without a name is of before 2003. */
+  /* If glibc has two versions of this symbol, plain dlsym returns the one from before 2003. */
   real_wait = (wait_fn)dlvsym(RTLD_NEXT, "pthread_cond_timedwait", "GLIBC_2.3.2");
   if (real_wait == NULL) real_wait = (wait_fn)dlsym(RTLD_NEXT, "pthread_cond_timedwait");
   int file = open("clock-offset", O_RDONLY | O_CLOEXEC);
@@ -60,7 +61,10 @@ time_t time(time_t *at)
   return now.tv_sec;
 }
 
-/* A wait until a time that was reckoned with the moved clock; times of the monotonic clock are smaller than any date since 2001. */
+/*
+ * Converts a deadline from the shifted clock back to real time. Deadlines on the monotonic clock
+ * stay unchanged. They are recognized by being smaller than any Unix time since 2001.
+ */
 int pthread_cond_timedwait(pthread_cond_t *restrict condition, pthread_mutex_t *restrict mutex, const struct timespec *restrict until)
 {
   struct timespec real = *until;

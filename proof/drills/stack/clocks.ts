@@ -5,13 +5,13 @@ import { Problem } from '../../../common/errors/problem.ts';
 import { run } from '../../../common/system/run.ts';
 
 /**
- * A wall clock for each member, which a drill can set while the member runs. The members preload a
- * small library that reads how wrong their clock is from a file. Waits that are in flight take as
- * long as before.
+ * A wall clock for each member, which a drill can shift while the member runs. The members preload
+ * a small library that reads their clock offset from a file. A shift does not change the duration
+ * of waits that are in progress.
  */
 export class Clocks {
   readonly #dataDir: string;
-  /** The processes of the stack preload it. */
+  /** The path of the compiled library, for LD_PRELOAD. */
   readonly library: string;
 
   private constructor(dataDir: string, library: string) {
@@ -19,15 +19,15 @@ export class Clocks {
     this.library = library;
   }
 
-  /** What this machine lacks to shift clocks, if anything. */
+  /** Returns a missing prerequisite for shifting clocks on this machine, if any. */
   static missingPrerequisite(): string | undefined {
     if (process.platform !== 'linux') return 'Linux';
     return spawnSync('cc', ['--version']).error ? 'a C compiler (cc) on PATH' : undefined;
   }
 
   /**
-   * @param dataDir of a stack that has never run
-   * @throws Problem when this machine cannot do it
+   * @param dataDir the data directory of a stack that has never run
+   * @throws Problem if a prerequisite is missing
    */
   static async open(dataDir: string, names: readonly string[]): Promise<Clocks> {
     const missing = Clocks.missingPrerequisite();

@@ -5,13 +5,13 @@ import { groupMembers } from '../../../common/system/processes.ts';
 import { pathsIn } from '../../../platform/local/stack/layout.ts';
 import { runningRecord } from '../../../platform/local/supervisor/record.ts';
 
-/** The kernel's default. */
+/** The kernel's default period for CPU quotas. */
 const PERIOD_US = 100_000;
 const V1 = { root: '/sys/fs/cgroup/cpu', quota: 'cpu.cfs_quota_us', line: /[:,]cpu(?:,.*)?:(.*)/ };
 const V2 = { root: '/sys/fs/cgroup', quota: 'cpu.max', line: /^0::(.*)/m };
 const { root, quota, line } = existsSync(join(V1.root, V1.quota)) ? V1 : V2;
 
-/** What this machine lacks for {@link limitCpu}. */
+/** Returns a missing prerequisite for {@link limitCpu} on this machine, if any. */
 export function missingForQuota(): string | undefined {
   const missing = 'root on Linux, and a writable cgroup with the CPU controller';
   try {
@@ -36,8 +36,8 @@ const pidsIn = (group: string): readonly number[] =>
   readFileSync(join(group, 'cgroup.procs'), 'utf8').split('\n').filter(Boolean).map(Number);
 
 /**
- * Makes a running stack, with all processes that it starts later, share so many CPUs until the
- * result is disposed.
+ * Limits a running stack, including processes that it starts later, to a total of `cpus` CPUs until
+ * the result is disposed.
  */
 export function limitCpu(dataDir: string, cpus: number): Disposable {
   const missing = missingForQuota();
@@ -46,7 +46,7 @@ export function limitCpu(dataDir: string, cpus: number): Disposable {
     throw new Problem(`This drill requires ${missing ?? 'a running stack'}.`);
   const { supervisor, processes } = record;
   const path = line.exec(readFileSync(`/proc/${supervisor.pid}/cgroup`, 'utf8'))?.[1] ?? '';
-  // In a container, the mount can begin at the container's own cgroup.
+  // In a container, the mount's root can be the container's own cgroup, so the path may not exist.
   const original = existsSync(join(root, path)) ? join(root, path) : root;
   const group = mkdtempSync(join(root, 'holdfast-'));
   using cleanup = new DisposableStack();

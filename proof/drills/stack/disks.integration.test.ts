@@ -21,7 +21,7 @@ async function twoDisks(t: TestContext): Promise<{ disks: Disks; directory: stri
   return { disks, directory };
 }
 
-test('a full disk takes nothing until there is space again', LIMIT, async (t) => {
+test('writes to a full disk fail until space is freed', LIMIT, async (t) => {
   const { disks, directory } = await twoDisks(t);
   assert.ok((await disks.fill('mysql-0')) > 1024 * MEGABYTE.length);
   assert.throws(() => writeFileSync(join(directory, 'mysql-0', 'file'), MEGABYTE), {
@@ -32,7 +32,7 @@ test('a full disk takes nothing until there is space again', LIMIT, async (t) =>
   writeFileSync(join(directory, 'mysql-0', 'file'), MEGABYTE);
 });
 
-test('a frozen disk can be read, and writes wait until it goes on', LIMIT, async (t) => {
+test('a frozen disk serves reads, and blocks writes until it is thawed', LIMIT, async (t) => {
   const { disks, directory } = await twoDisks(t);
   const path = join(directory, 'mysql-0', 'file');
   writeFileSync(path, 'before');
@@ -50,7 +50,7 @@ test('a frozen disk can be read, and writes wait until it goes on', LIMIT, async
   assert.equal(readFileSync(path, 'utf8'), 'before and after');
 });
 
-test('after a power cut only what was synced is there', LIMIT, async (t) => {
+test('only synced data survives a power cut', LIMIT, async (t) => {
   const { disks, directory } = await twoDisks(t);
   const file = await open(join(directory, 'mysql-0', 'file'), 'a');
   await file.write('synced');
@@ -62,18 +62,22 @@ test('after a power cut only what was synced is there', LIMIT, async (t) => {
   assert.equal(readFileSync(join(directory, 'mysql-0', 'file'), 'utf8'), 'synced');
 });
 
-test('injects no fault into the file system below a disk that is not mounted', LIMIT, async (t) => {
-  const { directory } = await twoDisks(t);
-  // Inside another disk, so that a missing check could harm only that one.
-  const disks = await Disks.open(join(directory, 'mysql-0'), ['inner']);
-  try {
-    await disks.powerOff();
-    await assert.rejects(disks.powerOff(), /inner is not mounted/);
-    await assert.rejects(disks.fill('inner'), /inner is not mounted/);
-    await assert.rejects(disks.freeze('inner'), /inner is not mounted/);
-    await disks.replace('inner');
-    await disks.powerOff();
-  } finally {
-    disks.close();
-  }
-});
+test(
+  'refuses a fault on an unmounted disk, which would hit the underlying file system',
+  LIMIT,
+  async (t) => {
+    const { directory } = await twoDisks(t);
+    // Nest the disk inside another test disk, so that a broken check cannot harm the host.
+    const disks = await Disks.open(join(directory, 'mysql-0'), ['inner']);
+    try {
+      await disks.powerOff();
+      await assert.rejects(disks.powerOff(), /inner is not mounted/);
+      await assert.rejects(disks.fill('inner'), /inner is not mounted/);
+      await assert.rejects(disks.freeze('inner'), /inner is not mounted/);
+      await disks.replace('inner');
+      await disks.powerOff();
+    } finally {
+      disks.close();
+    }
+  },
+);

@@ -6,21 +6,22 @@ import { Problem } from '../../../common/errors/problem.ts';
 import { run as runProgram } from '../../../common/system/run.ts';
 
 const COMMAND_MS = 20_000;
-/** A disk grows as it is written to. A member needs some 300 MB. */
+/** The size of a disk image, which is a sparse file. A member needs about 300 MB. */
 const SIZE = '1500M';
 const MOST_FILLERS = 64;
 const PROGRAMS = ['mkfs.ext4', 'mount', 'fsfreeze', 'fallocate', 'perl'];
 const CAP_SYS_ADMIN = 1n << 21n;
 
 /**
- * Shuts the file systems of these directories down in one moment. What was not synced is lost.
- * The ioctl is EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH (Linux, fs/ext4/ext4.h).
+ * A Perl script that shuts down the file systems of the given directories at once, discarding
+ * unsynced writes. The ioctl is EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH (Linux,
+ * fs/ext4/ext4.h).
  */
 const SHUT_DOWN =
   'my $flags = pack("L", 2);' +
   ' my @disks = map { sysopen(my $disk, $_, 0) || die "$_: $!"; $disk } @ARGV;' +
   ' for (@disks) { ioctl($_, 0x8004587D, $flags) || die "$!" }';
-/** Waits while a program still has something open there. */
+/** Retries the unmount until no process has a file open on the disk. */
 const UNMOUNT = 'until umount "$1" 2>/dev/null; do sleep 0.1; done';
 
 interface Disk {
@@ -30,8 +31,8 @@ interface Disk {
 }
 
 /**
- * A disk for each member, which a drill can fill or freeze: a file system in a file, mounted on
- * the member's directory. Only root on Linux can do that.
+ * A disk for each member, which a drill can fill or freeze. Each disk is a file system image,
+ * mounted on the member's directory. Requires root on Linux.
  */
 export class Disks {
   readonly #disks: readonly Disk[];
@@ -40,7 +41,7 @@ export class Disks {
     this.#disks = disks;
   }
 
-  /** What this machine lacks to mount disks, if anything. */
+  /** Returns a missing prerequisite for mounting disks on this machine, if any. */
   static missingPrerequisite(): string | undefined {
     if (process.platform !== 'linux' || process.getuid?.() !== 0) return 'root on Linux';
     const [, effective = '0'] =
@@ -52,9 +53,9 @@ export class Disks {
   }
 
   /**
-   * Makes and mounts them. They must be closed.
-   * @param dataDir of a stack that has never run
-   * @throws Problem when this machine cannot do it
+   * Creates and mounts the disks. The caller must close them.
+   * @param dataDir the data directory of a stack that has never run
+   * @throws Problem if a prerequisite is missing or a disk cannot be created
    */
   static async open(dataDir: string, names: readonly string[]): Promise<Disks> {
     const missing = Disks.missingPrerequisite();
@@ -85,14 +86,14 @@ export class Disks {
     await this.powerOn(name);
   }
 
-  /** From now on writes hang. Reads go on. */
+  /** Blocks all writes to a disk until {@link thaw}. Reads still work. */
   async freeze(name: string): Promise<void> {
     const disk = this.#mounted(name);
     disk.isFrozen = true;
     await run('fsfreeze', '--freeze', disk.directory);
   }
 
-  /** Lets writes go on. May be called again. */
+  /** Unblocks writes. Safe to call more than once. */
   thaw(name: string): void {
     const disk = this.#named(name);
     if (disk.isFrozen)
@@ -100,11 +101,11 @@ export class Disks {
     disk.isFrozen = false;
   }
 
-  /** Leaves no free space. @returns the bytes that were free */
+  /** Fills a disk completely. @returns the number of bytes that were free */
   async fill(name: string): Promise<number> {
     const { directory } = this.#mounted(name);
     const { bavail, bsize } = await statfs(directory);
-    // The member writes meanwhile, so a large file may not fit: smaller and smaller ones follow.
+    // The member is still writing, so a large file may not fit. Retry with ever smaller files.
     for (let bytes = bavail * bsize, at = 0; bytes >= bsize && at < MOST_FILLERS; at += 1) {
       await run('fallocate', '--length', String(Math.floor(bytes)), fillerIn(directory, at)).catch(
         () => undefined,
@@ -115,15 +116,15 @@ export class Disks {
     return bavail * bsize;
   }
 
-  /** Gives the space back. May be called again. */
+  /** Frees the space that {@link fill} took. Safe to call more than once. */
   empty(name: string): void {
     const { directory } = this.#named(name);
     for (let at = 0; at < MOST_FILLERS; at += 1) rmSync(fillerIn(directory, at), { force: true });
   }
 
   /**
-   * Cuts the power of disks in one moment. What was written but not synced is lost. End the
-   * processes on them first. The directories are empty until {@link powerOn}.
+   * Simulates a simultaneous power loss of the disks, which discards unsynced writes. Kill the
+   * processes that use them first. The directories are empty until {@link powerOn}.
    */
   async powerOff(names = this.#disks.map(({ name }) => name)): Promise<void> {
     const directories = names.map((name) => this.#mounted(name).directory);
@@ -132,13 +133,13 @@ export class Disks {
       await run('timeout', '10', 'sh', '-c', UNMOUNT, 'sh', directory);
   }
 
-  /** Brings a disk back with what was synced. */
+  /** Mounts a disk again, with the data that had been synced. */
   async powerOn(name: string): Promise<void> {
     const { directory } = this.#named(name);
     await run('mount', '-o', 'loop', `${directory}.disk`, directory);
   }
 
-  /** Lets everything go on, and removes the disks. May be called again. */
+  /** Thaws and unmounts all disks. Safe to call more than once. */
   close(): void {
     for (const { name, directory } of this.#disks) {
       this.thaw(name);
@@ -146,7 +147,7 @@ export class Disks {
     }
   }
 
-  /** On a plain directory, a fault would hit the file system of this machine. */
+  /** Returns a disk only if it is mounted. Otherwise a fault would hit the host's file system. */
   #mounted(name: string): Disk {
     const disk = this.#named(name);
     if (statSync(disk.directory).dev !== statSync(dirname(disk.directory)).dev) return disk;

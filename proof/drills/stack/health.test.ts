@@ -48,7 +48,7 @@ test('a healthy stack has no problems', () => {
   assert.deepEqual(problemsOf(HEALTHY), []);
 });
 
-test('a healthy stack has had a first write, and has an operator and a primary', () => {
+test('a stack is unhealthy before its first write, or without an operator or a primary', () => {
   assert.deepEqual(problemsOf({ ...HEALTHY, readySeconds: null }), ['the stack is still starting']);
   assert.deepEqual(problemsOf({ ...HEALTHY, operator: null }), ['the operator is not responding']);
   assert.deepEqual(problemsOf({ ...HEALTHY, operator: { ...OPERATOR, primary: null } }), [
@@ -56,7 +56,7 @@ test('a healthy stack has had a first write, and has an operator and a primary',
   ]);
 });
 
-test('every process must run and answer', () => {
+test('reports processes that are not running or not responding', () => {
   const processes = [
     ...PROCESSES.slice(0, 2),
     process('web-0', 'web', { health: 'silent' }),
@@ -68,7 +68,7 @@ test('every process must run and answer', () => {
   ]);
 });
 
-test('every member must have its role and the same transactions', () => {
+test('reports members that are missing, lag, have errant transactions or have the wrong role', () => {
   const found = (...members: MemberView[]) =>
     problemsOf({ ...HEALTHY, operator: { ...OPERATOR, members } });
   assert.deepEqual(found(PRIMARY), ["the operator's status does not list mysql-1"]);

@@ -2,8 +2,9 @@ import type { MemberView, OperatorView } from '../../../operator/view.ts';
 import type { StackStatus } from '../../../platform/status/view.ts';
 
 /**
- * Why a stack is not healthy, a few words each. In a healthy one every process runs and answers,
- * one member is the primary, and the others have all its transactions and none of their own.
+ * Lists the health problems of a stack, a few words each. In a healthy stack every process runs and
+ * responds, one member is the primary, and the replicas are caught up and have no errant
+ * transactions.
  */
 export function problemsOf({ readySeconds, processes, operator }: StackStatus): readonly string[] {
   const members = processes.filter(({ kind }) => kind === 'mysql').map(({ name }) => name);
@@ -18,7 +19,7 @@ export function problemsOf({ readySeconds, processes, operator }: StackStatus): 
   ];
 }
 
-/** The same for the MySQL members alone. @param names of all members */
+/** Lists the health problems of the MySQL members. @param names the names of all members */
 export function problemsOfMembers(
   operator: OperatorView,
   names: readonly string[],
@@ -37,7 +38,7 @@ function problemOf(
 ): string | undefined {
   if (role !== expected) return `${name} is ${role}`;
   if (errant !== '') return `${name} has errant transactions: ${errant}`;
-  // Under load a replica always lacks the last transactions.
+  // Tolerate a second of lag, because under load a replica never has the very latest transactions.
   const seconds = Math.max(lagSeconds ?? 0, heardSeconds ?? 0);
   return expected === 'replica' && seconds > 1 ? `${name} is ${seconds} s behind` : undefined;
 }

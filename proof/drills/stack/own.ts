@@ -17,54 +17,56 @@ import { Clocks } from './clocks.ts';
 import { Disks } from './disks.ts';
 import { Stack } from './stack.ts';
 
-/** Programs may have to be fetched first. */
+/** The startup timeout. It allows for downloading the server binaries first. */
 const START_MS = 180_000;
 const STOP_MS = 45_000;
 
 /**
- * What a drill requires of its stack. `its own stack`: the supervisor is killed, too. `links`:
- * connections that can be cut. `disks`, `clocks`: one for each MySQL member.
+ * The kind of stack that a drill requires:
+ * - `its own stack`: a temporary stack, for example because the drill kills the supervisor
+ * - `links`: proxied connections that the drill can cut
+ * - `disks`, `clocks`: a separate disk or clock for each MySQL member
  */
 export type StackKind = 'any stack' | 'its own stack' | 'links' | 'disks' | 'clocks' | 'virtual IP';
 
-/** What a stack is made for. */
+/** The options for creating a temporary stack. */
 export interface Wishes {
   readonly needs?: StackKind;
   readonly cache?: CacheLayer;
-  /** Where it makes backups; default: none. */
+  /** The backup repository. By default, backups are off. */
   readonly repository?: string;
-  /** Default: 1. */
+  /** The initial number of shards. Default: 1. */
   readonly shards?: number;
-  /** For how many shards ports are reserved. Default: `shards`. */
+  /** The number of shards to reserve ports for. Default: `shards`. */
   readonly maxShards?: number;
   /** Preloads the library that `applyConditions` needs. */
   readonly production?: boolean;
-  /** Environment variables that override its settings. */
+  /** Environment variables that override the stack's settings. */
   readonly settings?: Readonly<Record<string, string>>;
 }
 
-interface Parts {
+interface FaultInjectors {
   readonly links: Links | null;
   readonly disks: Disks | null;
   readonly clocks: Clocks | null;
   readonly latency: Latency | null;
 }
 
-/** A stack that a drill starts for itself, with its own directory and ports. It must be ended. */
-export class OwnStack implements Parts {
+/** A temporary stack with its own directory and ports. The caller must end or dispose it. */
+export class OwnStack implements FaultInjectors {
   readonly dataDir: string;
   readonly links: Links | null;
   readonly disks: Disks | null;
   readonly clocks: Clocks | null;
   readonly latency: Latency | null;
-  /** Its settings. */
+  /** The stack's settings, as environment variables. */
   readonly env: Readonly<Record<string, string>>;
   readonly #say: (line: string) => void;
   #running: RunningCli | undefined;
 
   private constructor(
     dataDir: string,
-    { links, disks, clocks, latency }: Parts,
+    { links, disks, clocks, latency }: FaultInjectors,
     env: Readonly<Record<string, string>>,
     say: (line: string) => void,
   ) {
@@ -81,7 +83,7 @@ export class OwnStack implements Parts {
     return this.latency !== null;
   }
 
-  /** Nothing runs yet. @param say gets each line that the stack prints */
+  /** Prepares a stack without starting it. @param say receives each line of the stack's output */
   static async create(
     {
       needs,
@@ -99,7 +101,7 @@ export class OwnStack implements Parts {
     const linkPort = needs === 'links' ? await reservePorts() : undefined;
     const [httpPort] = await freePorts(1);
     const members = numbered('mysql').map(({ name }) => name);
-    // The stack makes a data directory only where nothing is.
+    // Initialize the data directory before adding files: the stack only initializes an empty one.
     if (needs === 'disks' || needs === 'clocks' || production) openDataDirectory(dataDir);
     const latency = production ? await Latency.build(dataDir) : null;
     const clocks = needs === 'clocks' ? await Clocks.open(dataDir, members) : null;
@@ -110,7 +112,7 @@ export class OwnStack implements Parts {
       PORT: String(httpPort),
       HOLDFAST_BASE_PORT: String(basePort),
       CACHE: cache ?? 'sentinel',
-      // Whatever `.env` says.
+      // Always set these, to override any values in `.env`.
       BACKUP_REPOSITORY: repository,
       HOLDFAST_DATABASE_ONLY: 'false',
       HOLDFAST_MYSQL_SHARDS: String(shards),
@@ -124,12 +126,12 @@ export class OwnStack implements Parts {
   }
 
   /**
-   * Also starts it again.
-   * @param checkout whose code runs; default: this one
-   * @throws Error when it is not healthy in time
+   * Starts or restarts the stack.
+   * @param checkout the directory of the holdfast checkout to run; defaults to this checkout
+   * @throws Error if the stack does not become healthy in time
    */
   async start(signal: AbortSignal, checkout: string = ROOT): Promise<Stack> {
-    // A process group of its own: Ctrl-C ends the drill, and the drill ends the stack.
+    // The stack has its own process group, so Ctrl-C reaches only the drill, which then stops it.
     const running = startCli(
       ['start', '--data', this.dataDir],
       this.env,
@@ -160,9 +162,9 @@ export class OwnStack implements Parts {
     }
   }
 
-  /** May be called again. */
+  /** Stops the stack, and keeps its data. Safe to call more than once. */
   async end(): Promise<void> {
-    // A process that waits for its disk cannot even be killed.
+    // Thaw the disks first, because a process that is blocked on a frozen disk cannot be killed.
     for (const { name } of numbered('mysql')) this.disks?.thaw(name);
     const running = this.#running;
     this.#running = undefined;
@@ -177,7 +179,7 @@ export class OwnStack implements Parts {
     await this.links?.close();
   }
 
-  /** Deletes its data. */
+  /** Deletes the stack's data directory. */
   remove(): void {
     rmSync(this.dataDir, { recursive: true, force: true });
   }

@@ -19,10 +19,10 @@ import { openSession } from '../../sql.ts';
 import { problemsOf } from './health.ts';
 import { untilHealthy, type StackUnderTest } from './under-test.ts';
 
-/** Well above the timeouts with which the supervisor polls its processes for a status. */
+/** The request timeout. It far exceeds the supervisor's own timeouts for polling its processes. */
 const RESPONSE_MS = 20_000;
 
-/** A running stack on this machine, as a drill sees it from outside. */
+/** Gives a drill access to a running local stack. */
 export class Stack implements StackUnderTest {
   readonly dataDir: string;
   readonly basePort: number;
@@ -48,7 +48,7 @@ export class Stack implements StackUnderTest {
     return new Stack(dataDir, record.statusPort, await statusAt(record.statusPort));
   }
 
-  /** What its supervisor says. @throws Error when it does not respond */
+  /** Fetches the status from the supervisor. @throws Error if the supervisor does not respond */
   status(): Promise<StackStatus> {
     return statusAt(this.#statusPort);
   }
@@ -57,7 +57,7 @@ export class Stack implements StackUnderTest {
     return (await this.status()).operator;
   }
 
-  /** A process of the stack; null while it does not run. */
+  /** Returns the named process, or null if it is not running. */
   async process(name: string): Promise<(ProcessView & { readonly pid: number }) | null> {
     const found = (await this.status()).processes.find((one) => one.name === name);
     return found === undefined || found.pid === null ? null : { ...found, pid: found.pid };
@@ -90,7 +90,7 @@ export class Stack implements StackUnderTest {
     return openSession(portOf(this.memberNames.indexOf(name)), this.password(user), user);
   }
 
-  /** A session of root on a member, with all its roles. The caller ends it. */
+  /** Opens a root session on a member, with all roles active. The caller must close it. */
   async root(name: string): Promise<SqlSession> {
     const sql = await connectSql({
       socketPath: memberDirectory(join(this.dataDir, name)).socket,

@@ -13,7 +13,7 @@ export const GATEWAY_DATABASE = 'drill';
 export const FLEET_DATABASE = 'holdfast_fleet';
 const COMPARED = [DATABASE, OPERATOR_DATABASE, SYSBENCH_DATABASE, GATEWAY_DATABASE, FLEET_DATABASE];
 
-/** A failover may be under way. */
+/** Timeout for finding the primary. It allows for a failover in progress. */
 const PRIMARY_MS = 20_000;
 
 /** The name of the current primary. @throws Error when there is none for 20 seconds */
@@ -22,7 +22,7 @@ export async function primaryOf(stack: StackUnderTest, signal: AbortSignal): Pro
   return await until(wait, async () => (await stack.operator(signal))?.primary ?? null);
 }
 
-/** Waits until another member is the primary. @returns that, as a sentence */
+/** Waits until another member is the primary. @returns a sentence that names the new primary */
 export const primaryMovedFrom = (
   { stack, signal }: Pick<Ground, 'stack' | 'signal'>,
   name: string,
@@ -34,7 +34,7 @@ export const primaryMovedFrom = (
     return `${operator.primary} is the primary, epoch ${operator.epoch ?? '?'}.`;
   });
 
-/** Uses one session on a member. */
+/** Runs `use` with a new session on a member, and then closes the session. */
 export async function withSql<T>(
   stack: StackUnderTest,
   name: string,
@@ -48,7 +48,7 @@ export async function withSql<T>(
   }
 }
 
-/** One value of one member, as text. @param expression such as `@@server_uuid` */
+/** Evaluates an SQL expression such as `@@server_uuid` on a member, as text without whitespace. */
 export const valueOn = (stack: StackUnderTest, name: string, expression: string): Promise<string> =>
   withSql(stack, name, (sql) => valueIn(sql, expression));
 
@@ -57,16 +57,16 @@ async function valueIn(sql: Connection, expression: string): Promise<string> {
   return String(row?.['value']).replaceAll(/\s/g, '');
 }
 
-/** What a member holds. */
+/** A summary of a member's data, for comparing members. */
 export interface Contents {
   readonly name: string;
-  /** GTID set of all its transactions. */
+  /** The member's `gtid_executed`. */
   readonly executed: string;
-  /** By table. */
+  /** The `CHECKSUM TABLE` results, by table name. */
   readonly checksums: Readonly<Record<string, string>>;
 }
 
-/** How members differ from the first one. */
+/** Describes how each member's data differs from that of the first member. */
 export function differencesOf([first, ...others]: readonly Contents[]): readonly string[] {
   if (first === undefined) return [];
   return others.flatMap(({ name, executed, checksums }) => {
@@ -82,7 +82,7 @@ export function differencesOf([first, ...others]: readonly Contents[]): readonly
   });
 }
 
-/** Waits until all members are equal. @returns the last differences */
+/** Waits until all members have equal data. @returns the differences that remain at the timeout */
 export async function differences(
   stack: StackUnderTest,
   timeoutMs: number,

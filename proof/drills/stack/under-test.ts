@@ -4,17 +4,23 @@ import type { Platform } from '../../../dashboard/server/platform.ts';
 import type { EdgeFault } from '../../../dashboard/server/proof.ts';
 import type { OperatorView } from '../../../operator/view.ts';
 
-/** What a drill needs of a stack, on any platform. */
+/** The interface through which a drill accesses a stack, on any platform. */
 export interface StackUnderTest {
-  /** The addresses of all nginx. */
+  /** The URLs of all nginx instances. */
   readonly urls: readonly string[];
   /** All MySQL members. */
   readonly memberNames: readonly string[];
-  /** What the acting operator says; null while none answers. */
+  /** Returns the active operator's status, or null if no operator responds. */
   operator(signal: AbortSignal): Promise<OperatorView | null>;
-  /** How the dashboard sees it. @param edgeBroken called when an nginx is broken */
+  /**
+   * Returns the dashboard's adapter for this stack.
+   * @param edgeBroken called when an nginx instance fails
+   */
   platformFor(edgeBroken: (fault: EdgeFault) => void): Platform;
-  /** A session on a member. The caller ends it. @param user default: the operator's account */
+  /**
+   * Opens a session on a member. The caller must close it.
+   * @param user defaults to the operator's account
+   */
   sql(name: string, user?: string): Promise<Connection>;
   /** @throws Unhealthy when the stack is not healthy in time */
   waitForHealth(timeoutMs: number, signal: AbortSignal): Promise<void>;
@@ -22,7 +28,7 @@ export interface StackUnderTest {
 
 export class Unhealthy extends Error {
   override name = 'Unhealthy';
-  /** What is missing, a few words each. */
+  /** The remaining health problems, a few words each. */
   readonly missing: readonly string[];
 
   constructor(missing: readonly string[], timeoutMs: number, options: ErrorOptions) {
@@ -32,15 +38,15 @@ export class Unhealthy extends Error {
 }
 
 interface HealthWait {
-  /** @returns what is missing; nothing: the stack is healthy */
+  /** @returns the current health problems, or an empty list if the stack is healthy */
   readonly look: () => Promise<readonly string[]>;
-  /** What is missing if `look` rejects. */
+  /** The problem to report if `look` rejects. */
   readonly silent: string;
   readonly timeoutMs: number;
   readonly everyMs: number;
 }
 
-/** @throws Unhealthy when something is still missing at the end */
+/** Polls until the stack is healthy. @throws Unhealthy if problems remain at the timeout */
 export async function untilHealthy(
   { look, silent, timeoutMs, everyMs }: HealthWait,
   signal: AbortSignal,

@@ -12,10 +12,10 @@ import type { Stage } from '../scenario.ts';
 import { primaryOf, SYSBENCH_DATABASE } from '../stack/table.ts';
 import { waitUntil } from '../wait.ts';
 
-/* Someone else's application: its own database and account, and no holdfast client. */
+/* A third-party application with its own database and account, and without holdfast's client. */
 
 const USER = 'sysbench';
-/** sysbench takes it on the command line. The account exists only on the drill's own stack. */
+/** This password is visible on sysbench's command line, but only works on the temporary stack. */
 const PASSWORD = randomUUID();
 /** Transactions per second. A fixed rate leaves the replicas CPU time to catch up. */
 const RATE = 40;
@@ -31,9 +31,9 @@ async function sysbench(
   args: readonly string[],
   options: RunOptions,
 ): Promise<void> {
-  let said = '';
+  let lastMessage = '';
   const report = ({ text }: FetchProgress): void => {
-    if (text !== said) stage.note((said = text));
+    if (text !== lastMessage) stage.note((lastMessage = text));
   };
   const program = await findSysbench({ cacheDir: CACHE_DIR, report, signal: stage.signal });
   await run(
@@ -141,10 +141,10 @@ export class Client implements AsyncDisposable {
     }
   }
 
-  /** Waits for new successes. @throws Error with the client's last error when there are none */
+  /** Waits until `count` grows. @throws Error with the client's last error if it does not */
   async progresses(): Promise<void> {
     const { signal } = this.#stage;
-    // The first report may be of work from before this call.
+    // Wait for two increases, because the first may report work from before this call.
     for (let report = 0; report < 2; report += 1) {
       const before = this.count;
       await waitUntil({ signal }, `Progress of ${this.#what}`, () => {
@@ -166,20 +166,20 @@ const RUN = ['--threads=4', `--rate=${RATE}`, '--time=0', '--report-interval=1',
 const commitsIn = (line: string): number =>
   Math.round(Number(/ tps: ([\d.]+)/.exec(line)?.[1] ?? 0));
 
-/** sysbench `oltp_read_write`. It counts commits. */
+/** Starts sysbench `oltp_read_write`. The client's `count` is the number of commits. */
 export const startOltp = (stage: Stage): Client =>
   new Client(stage, 'sysbench', (member, signal, committed) =>
     sysbench(stage, member, RUN, { signal, onLine: (line) => committed(commitsIn(line)) }),
   );
 
-/** Each succeeds whether or not the one before it was committed. */
+/** Each statement succeeds whether or not the previous one was committed. */
 const ONLINE_DDL = [
   'ALTER TABLE sbtest1 DROP INDEX k_1, ADD INDEX k_1 (k, pad), ALGORITHM = INPLACE, LOCK = NONE',
   'ALTER TABLE sbtest2 FORCE, ALGORITHM = INPLACE, LOCK = NONE',
   'ALTER TABLE sbtest1 DROP INDEX k_1, ADD INDEX k_1 (k), ALGORITHM = INPLACE, LOCK = NONE',
 ];
 
-/** Rebuilds indexes and tables that sysbench is using. It counts statements. */
+/** Rebuilds indexes and tables that sysbench is using. The client counts the DDL statements. */
 export const startOnlineDdl = (stage: Stage): Client =>
   new Client(stage, 'online DDL', (member, signal, altered) =>
     withSession(stage, member, signal, async (sql) => {

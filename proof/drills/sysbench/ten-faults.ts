@@ -11,9 +11,12 @@ import { startOltp, startOnlineDdl, withSession } from './application.ts';
 export { install as prepareSysbench } from './application.ts';
 
 const HEAL_MS = 180_000;
-/** Of 1,000 random bytes each, which binary log compression cannot shrink. */
+/** Each row has 1,000 random bytes, which binary log compression cannot shrink. */
 const LARGE_ROWS = 200_000;
-/** A failover that the commit provoked would show by then. The replicas are still applying it. */
+/**
+ * Long enough to detect a failover caused by the commit, but short enough that the replicas are
+ * still applying the transaction.
+ */
 const AFTER_COMMIT_MS = 1000;
 
 /** Commits 200 MB in one transaction. That alone must cause no failover. */
@@ -61,13 +64,13 @@ const primaryFrozen: Fault = async (stage) => {
   return await freeze(primary, { meanwhile: [() => promotedAfter(stage, epoch)] })(stage);
 };
 
-/** Without the old binary logs, the replica needs a CLONE while the DDL goes on. */
+/** Purges the binary logs and wipes a replica, which must then be cloned while DDL is running. */
 const reseed: Fault = async (stage) => {
   await purgeBinlogs(stage, await primaryOf(stage.stack, stage.signal));
   return await wiped(stage);
 };
 
-/** Each with the number of promotions that it justifies. */
+/** The faults, each with the number of promotions that it is expected to cause. */
 const FAULTS: readonly (readonly [name: string, fault: Fault, promotions: 0 | 1])[] = [
   ['kill -9 of the primary', primaryGets('SIGKILL'), 1],
   ['kill -9 of a replica', end(replica, 'SIGKILL', [restarted]), 0],
@@ -82,8 +85,8 @@ const FAULTS: readonly (readonly [name: string, fault: Fault, promotions: 0 | 1]
 ];
 
 /**
- * Ten faults, one after the other, under sysbench and online DDL.
- * @throws Error when a client does not recover, or after a promotion that no fault justifies
+ * Injects ten faults in sequence while sysbench and online DDL are running.
+ * @throws Error if a client does not recover, or after an unexpected promotion
  */
 export const tenFaults: Fault = inSteps(async (stage, steps) => {
   await using oltp = startOltp(stage);

@@ -20,8 +20,9 @@ interface Setup {
 }
 
 /**
- * Acts under the load of a drill. No write may be lost or duplicated, no response may be stale, and
- * by default no request may fail. Afterward, the stack must be healthy and its members equal.
+ * Runs `act` under a drill's load. No write may be lost or duplicated, no response may be stale,
+ * and by default no request may fail. Afterward, the stack must be healthy and its members must
+ * have equal data.
  */
 export async function underLoad(
   t: TestContext,

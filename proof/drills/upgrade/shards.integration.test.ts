@@ -8,36 +8,40 @@ import { eventually, installation, untilPrinted } from '../shards/testing/on-thi
 const OLD = process.env['MYSQL_84_DIR'] ?? '';
 const OPTIONS = { skip: OLD === '' && 'needs the setting MYSQL_84_DIR', timeout: 1_500_000 };
 
-slowTest('shards are upgraded in turn, and a new one has the new series', OPTIONS, async (t) => {
-  const { clients, holdfast, spawn } = await installation(t);
-  const seriesOf = (...shards: number[]) =>
-    Promise.all(
-      shards.map(async (shard) =>
-        (await holdfast('--shard', `${shard}`, 'mysql', '-NBe', 'SELECT @@version')).slice(0, 3),
-      ),
+slowTest(
+  'upgrades the shards one at a time, and a shard added later runs the new MySQL series',
+  OPTIONS,
+  async (t) => {
+    const { clients, holdfast, spawn } = await installation(t);
+    const seriesOf = (...shards: number[]) =>
+      Promise.all(
+        shards.map(async (shard) =>
+          (await holdfast('--shard', `${shard}`, 'mysql', '-NBe', 'SELECT @@version')).slice(0, 3),
+        ),
+      );
+    const path = process.env['PATH'] ?? '';
+    process.env['PATH'] = join(OLD, 'bin') + delimiter + path;
+    const supervisor = spawn('start', '--set', 'mysql.shards=2');
+    process.env['PATH'] = path;
+    await untilPrinted(supervisor, /Dashboard: /);
+    clients.start(2);
+
+    await holdfast('--shard', '1', 'upgrade-mysql', '--yes');
+    assert.deepEqual(await seriesOf(0, 1), ['8.4', '9.7']);
+    await holdfast('--shard', '0', 'upgrade-mysql', '--yes');
+    // The supervisor still has 8.4 on its PATH.
+    await holdfast('scale', 'shards=3');
+    assert.deepEqual(await seriesOf(0, 1, 2), ['9.7', '9.7', '9.7']);
+    assert.match(await holdfast('--shard', '2', 'status'), /^shard 2 {2}database only/);
+    await eventually('A write to shard 2', () =>
+      [...clients.ids.values()].map(shardOfId).includes(2),
     );
-  const path = process.env['PATH'] ?? '';
-  process.env['PATH'] = join(OLD, 'bin') + delimiter + path;
-  const supervisor = spawn('start', '--set', 'mysql.shards=2');
-  process.env['PATH'] = path;
-  await untilPrinted(supervisor, /Dashboard: /);
-  clients.start(2);
+    await clients.stop();
 
-  await holdfast('--shard', '1', 'upgrade-mysql', '--yes');
-  assert.deepEqual(await seriesOf(0, 1), ['8.4', '9.7']);
-  await holdfast('--shard', '0', 'upgrade-mysql', '--yes');
-  // The supervisor still has 8.4 on its PATH.
-  await holdfast('scale', 'shards=3');
-  assert.deepEqual(await seriesOf(0, 1, 2), ['9.7', '9.7', '9.7']);
-  assert.match(await holdfast('--shard', '2', 'status'), /^shard 2 {2}database only/);
-  await eventually('A write to shard 2', () =>
-    [...clients.ids.values()].map(shardOfId).includes(2),
-  );
-  await clients.stop();
-
-  await holdfast('stop');
-  await untilPrinted(spawn('start'), /Dashboard: /);
-  const { lost, duplicated, requests } = await clients.verify();
-  assert.deepEqual([clients.failures, lost, duplicated], [[], [], []]);
-  t.diagnostic(`${requests} requests`);
-});
+    await holdfast('stop');
+    await untilPrinted(spawn('start'), /Dashboard: /);
+    const { lost, duplicated, requests } = await clients.verify();
+    assert.deepEqual([clients.failures, lost, duplicated], [[], [], []]);
+    t.diagnostic(`${requests} requests`);
+  },
+);

@@ -14,33 +14,38 @@ import { primaryOf, valueOn } from '../stack/table.ts';
 import { untilHealthy, type StackUnderTest } from '../stack/under-test.ts';
 import { underLoad } from '../testing/under-load.ts';
 
-/* What the tests of `holdfast upgrade-mysql` share between this machine and Kubernetes. */
+/* Helpers shared by the local and Kubernetes tests of `holdfast upgrade-mysql`. */
 
 const STEP_MS = 420_000;
 const LOAD = slowed(CLUSTER_LOAD, 5);
 
-/** The rows that {@link UpgradeTest.upgradeUnderLoad} leaves: `3`. */
+/**
+ * Selects the IDs in `shop.child`. After {@link UpgradeTest.upgradeUnderLoad}, the result is `3`.
+ */
 export const CHILDREN = '(SELECT GROUP_CONCAT(id) FROM shop.child)';
 
 /** An installation of MySQL 8.4. */
 export interface Installed {
   readonly stack: StackUnderTest;
-  /** The options of the CLI that name it. */
+  /** The CLI options that select this installation. */
   readonly where: readonly string[];
-  /** Its health check fails in the middle of an upgrade, since some pods are not up to date. */
+  /**
+   * True if the upgrade is a partitioned StatefulSet rollout. The usual health check then fails
+   * during the upgrade, because some pods are not up to date.
+   */
   readonly hasPartition?: boolean;
   /** Kills a member's mysqld with SIGKILL. */
   readonly kill: (member: string) => Promise<void>;
 }
 
 interface Command {
-  /** Waits for a line of its output. */
+  /** Waits until the command prints a matching line. */
   readonly printed: (line: RegExp) => Promise<void>;
-  /** Kills the command alone. */
+  /** Kills only the command. The operation continues in the reconciler. */
   readonly kill: () => void;
-  /** Also ends the operation after its current step, so that a test can examine that state. */
+  /** Kills the command and ends the operation after its current step, so a test can inspect it. */
   readonly interrupt: () => Promise<void>;
-  /** @returns its output */
+  /** Waits for the command, and asserts that it succeeded. @returns its output */
   readonly succeeded: () => Promise<string>;
 }
 
@@ -72,7 +77,7 @@ export class UpgradeTest {
   start(...options: readonly string[]): Command {
     const args = [...this.#installed.where, 'upgrade-mysql', '--yes', ...options];
     const { child, output, ended } = startCli(args);
-    // With its kubectl processes.
+    // Kill the whole process group, including the command's kubectl processes.
     const kill = (): void => {
       if (child.pid !== undefined) signalGroup(child.pid, 'SIGKILL');
     };
@@ -130,7 +135,10 @@ export class UpgradeTest {
     );
   }
 
-  /** Kills a member, and waits until there is a primary of a later epoch. */
+  /**
+   * Kills the primary, and waits for a primary of a later epoch.
+   * @param name kills this member instead, and waits for a primary of any epoch
+   */
   async killPrimary(name?: string): Promise<void> {
     const { stack, kill } = this.#installed;
     const { signal } = this.#t;
@@ -147,8 +155,8 @@ export class UpgradeTest {
   }
 
   /**
-   * Acts under the load of a drill. No write may be lost or duplicated, no response may be stale,
-   * and afterwards the members that replicate must be equal.
+   * Runs `act` under a drill's load. No write may be lost or duplicated, no response may be stale,
+   * and afterward all members that replicate must have equal data.
    */
   async underLoad(
     name: string,
@@ -164,9 +172,11 @@ export class UpgradeTest {
   }
 
   /**
-   * The whole upgrade of an installation with backups, without a fault. A downgrade is then refused.
+   * Upgrades an installation that has backups, without faults, and checks that a downgrade is
+   * refused.
    * @param old the value of `--to` for MySQL 8.4
-   * @returns a time that only a full backup of 8.4 can restore, with binary logs of both series
+   * @returns a point in time whose recovery needs a full backup of 8.4 and binary logs of both
+   * series
    */
   async upgradeUnderLoad(old: string): Promise<string> {
     const { stack } = this.#installed;
@@ -221,8 +231,8 @@ export class UpgradeTest {
   }
 
   /**
-   * The whole upgrade, with the primary killed at each step, and the command after each. No
-   * request may fail where both replicas are up.
+   * Runs the whole upgrade, killing the primary and interrupting the command at each step. No
+   * request may fail in the steps in which both replicas are up.
    */
   async killAtEachStep(): Promise<void> {
     await this.underLoad('after the checks', 'none', async () => {
@@ -270,10 +280,13 @@ export class UpgradeTest {
   }
 }
 
-/** The same stack, in which an 8.4 member beside a 9.7 primary must be closed instead of equal. */
+/**
+ * Wraps a stack for checks during an upgrade. An 8.4 member does not replicate from a 9.7 primary,
+ * so it must be closed or fenced, and its data is not compared.
+ */
 function withoutDetached({ stack, hasPartition }: Installed): StackUnderTest {
   let { memberNames } = stack;
-  const look = async (signal: AbortSignal): Promise<readonly string[]> => {
+  const findProblems = async (signal: AbortSignal): Promise<readonly string[]> => {
     const { members = [], primary } = (await stack.operator(signal)) ?? {};
     const isNew = ({ version }: MemberView): boolean => version?.startsWith('9.7') === true;
     const hasNewPrimary = members.some((member) => member.name === primary && isNew(member));
@@ -298,7 +311,7 @@ function withoutDetached({ stack, hasPartition }: Installed): StackUnderTest {
     sql: (name, user) => stack.sql(name, user),
     waitForHealth: (timeoutMs, signal) =>
       untilHealthy(
-        { look: () => look(signal), silent: 'see the status', timeoutMs, everyMs: 500 },
+        { look: () => findProblems(signal), silent: 'see the status', timeoutMs, everyMs: 500 },
         signal,
       ),
   };

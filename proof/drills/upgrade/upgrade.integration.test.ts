@@ -55,7 +55,7 @@ const events = async (stack: Stack): Promise<string> =>
   ((await stack.operator())?.events ?? []).map(({ text }) => text).join('\n');
 
 slowTest(
-  'upgrades under load without a failed request, and an earlier backup restores',
+  'upgrades under load without a failed request, and can restore an earlier backup',
   OPTIONS,
   async (t) => {
     const repository = temporaryDirectory('holdfast-repository-');
@@ -73,20 +73,20 @@ slowTest(
     assert.match(await valueOn(copy, 'mysql-1', '@@version'), /^9\.7/);
     await restored.end();
 
-    // 8.4 is still first on PATH.
+    // The upgraded stack must restart on 9.7, although 8.4 is still first on PATH.
     assert.match(await valueOn(await startOld(own, t.signal), 'mysql-0', '@@version'), /^9\.7/);
   },
 );
 
 slowTest(
-  'loses nothing and finishes when the primary is killed at each step',
+  'the upgrade finishes without data loss when the primary is killed at each step',
   OPTIONS,
   async (t) => {
     await (await install(t)).test.killAtEachStep();
   },
 );
 
-slowTest('finishes when the supervisor is killed at each step', OPTIONS, async (t) => {
+slowTest('the upgrade finishes when the supervisor is killed at each step', OPTIONS, async (t) => {
   const { own, test } = await install(t);
   const record = async () => (await recordFile(own.dataDir).read()).value;
   const logged = async (step: string) =>
@@ -112,51 +112,55 @@ slowTest('finishes when the supervisor is killed at each step', OPTIONS, async (
     'mysql-0: res',
   ]) {
     await killAt(step);
-    // Without the record, this is an upgrade that 0.3.0 has left half done.
+    // Delete the operation record, to simulate an upgrade that release 0.3.0 left unfinished.
     if (step === 'mysql-0: res') rmSync(pathsIn(own.dataDir).operation);
-    // The next kill may precede the health check of this start.
+    // Ignore a failed start, because the next kill may come before its health check passes.
     own.start(t.signal).catch(() => undefined);
   }
   await waitFor('the end', isDone, HEALTH_MS);
   assert.match(await test.holdfast('upgrade-mysql', '--check'), /already run/);
 });
 
-slowTest('refuses what 9.7 cannot run, and a mere change of PATH', OPTIONS, async (t) => {
-  const { own, test } = await install(t);
-  await test.holdfast('reload', '--set', 'mysql.config.mysql_native_password=ON');
-  await test.sql(`CREATE USER legacy IDENTIFIED WITH mysql_native_password BY 'secret';
+slowTest(
+  'refuses options and objects that are incompatible with 9.7, and an upgrade by changing PATH alone',
+  OPTIONS,
+  async (t) => {
+    const { own, test } = await install(t);
+    await test.holdfast('reload', '--set', 'mysql.config.mysql_native_password=ON');
+    await test.sql(`CREATE USER legacy IDENTIFIED WITH mysql_native_password BY 'secret';
     CREATE DATABASE shop; USE shop; CREATE PROCEDURE count_books() SELECT COUNT(*) FROM library;
     CREATE TABLE page (id INT PRIMARY KEY, url TEXT, hash CHAR(32) AS (MD5(CONCAT('x', url))),
       library INT, note VARCHAR(50) DEFAULT (CONCAT('md5(', 'library')))`);
-  const { code, stderr } = await test.run('upgrade-mysql', '--yes');
-  assert.equal(code, 1);
-  const problems = stderr.split('\n').filter((line) => line.startsWith('  '));
-  assert.equal(problems.length, 4, stderr);
-  assert.match(stderr, /mysql\.config is rejected by MySQL 9\.7.*mysql_native_password/);
-  assert.match(stderr, /account 'legacy'@'%' uses mysql_native_password/);
-  assert.match(stderr, /routine shop\.count_books uses the reserved word LIBRARY/);
-  assert.match(stderr, /column shop\.page\.hash calls MD5\(\)/);
-  assert.match(
-    (await test.run('upgrade-mysql', '--to', own.dataDir)).stderr,
-    /not an installation of MySQL/,
-  );
-  await test.holdfast('pause');
-  assert.match(
-    (await test.run('upgrade-mysql', '--check')).stderr,
-    /not healthy: the operator is paused/,
-  );
-  await test.holdfast('resume');
-  await own.end();
-  await assert.rejects(own.start(t.signal), /holds data of MySQL 8\.4/);
-  await startOld(own, t.signal);
-  assert.deepEqual(await test.series(), ['8.4', '8.4', '8.4']);
-});
+    const { code, stderr } = await test.run('upgrade-mysql', '--yes');
+    assert.equal(code, 1);
+    const problems = stderr.split('\n').filter((line) => line.startsWith('  '));
+    assert.equal(problems.length, 4, stderr);
+    assert.match(stderr, /mysql\.config is rejected by MySQL 9\.7.*mysql_native_password/);
+    assert.match(stderr, /account 'legacy'@'%' uses mysql_native_password/);
+    assert.match(stderr, /routine shop\.count_books uses the reserved word LIBRARY/);
+    assert.match(stderr, /column shop\.page\.hash calls MD5\(\)/);
+    assert.match(
+      (await test.run('upgrade-mysql', '--to', own.dataDir)).stderr,
+      /not an installation of MySQL/,
+    );
+    await test.holdfast('pause');
+    assert.match(
+      (await test.run('upgrade-mysql', '--check')).stderr,
+      /not healthy: the operator is paused/,
+    );
+    await test.holdfast('resume');
+    await own.end();
+    await assert.rejects(own.start(t.signal), /holds data of MySQL 8\.4/);
+    await startOld(own, t.signal);
+    assert.deepEqual(await test.series(), ['8.4', '8.4', '8.4']);
+  },
+);
 
 slowTest('rolls back under load after a restart of the stack', OPTIONS, async (t) => {
   const { own, test } = await install(t);
   assert.match(await test.start('--replicas-only').succeeded(), /Both replicas run MySQL 9\.7/);
   await own.end();
-  // With 9.7 on PATH.
+  // Restart the stack, this time with 9.7 on PATH.
   await own.start(t.signal);
   assert.equal(await test.primary(), 'mysql-0');
   await test.rollBackUnderLoad();
@@ -217,7 +221,7 @@ slowTest('fails over and re-seeds while the members have different series', OPTI
   );
   await healthy();
 
-  // The old primary comes back with a commit that nobody has acknowledged.
+  // The old primary returns with a commit that no replica has acknowledged.
   await using root = await stack.root('mysql-0');
   await stack.order(OPERATOR_API.pause);
   await Promise.all(['mysql-1', 'mysql-2'].map(stopReceiver));
@@ -240,7 +244,7 @@ slowTest('fails over and re-seeds while the members have different series', OPTI
 });
 
 slowTest(
-  'an older member acknowledges while no other can, and ends up equal',
+  'an 8.4 member acknowledges commits while the 9.7 replica is frozen, and ends up with equal data',
   OPTIONS,
   async (t) => {
     const { stack, test, signal } = await install(t);

@@ -6,10 +6,10 @@ import type { SqlSession } from '../../harness/sql.ts';
 import type { TestBed } from './test-bed.ts';
 import type { Side } from './writers.ts';
 
-/** Runs a command, and resolves when locks hold the migration at one point. */
+/** Starts a command, and resolves when locks have blocked the migration at a specific point. */
 export type Hold = (bed: TestBed, locks: DisposableStack) => Promise<RunningCli>;
 
-/** A table that only the holds use. */
+/** Creates a table whose only purpose is to let tests block the migration. */
 export const GATE = `CREATE TABLE gate (id INT PRIMARY KEY); INSERT INTO gate VALUES (1), (2)`;
 
 /** The command that moves writes to a side. */
@@ -21,7 +21,7 @@ const waiting = (statement: string, state = 'Waiting for %lock'): string =>
 const hasRows = async (session: SqlSession, sql: string): Promise<boolean> =>
   ((await session.query(sql))[0] as unknown[]).length > 0;
 
-/** @returns false if the command ends first */
+/** Polls until a query returns rows. @returns false if the command exits first */
 async function sees(session: SqlSession, sql: string, command?: RunningCli): Promise<boolean> {
   const deadline = performance.now() + 120_000;
   while (!(await hasRows(session, sql))) {
@@ -37,7 +37,9 @@ async function heldAt(session: SqlSession, sql: string, command: RunningCli): Pr
   return assert.fail(`The command was not held: ${JSON.stringify(await command.ended)}`);
 }
 
-/** Lets the copy take one step at a time, until a table has its rows. `root` keeps the lock. */
+/**
+ * Advances the copy one step at a time until `table` has rows. `root` then still holds the lock.
+ */
 export async function holdCopy(
   root: SqlSession,
   table: string,
@@ -57,7 +59,7 @@ export const copying: Hold = async (bed, locks) =>
     bed.command('start'),
   );
 
-/** The follower has applied half of a writer's transaction, and the command watches the lag. */
+/** Blocks the follower in the middle of a transaction, while `migrate start` waits for the lag. */
 export const following =
   (destination: Side): Hold =>
   async (bed, locks) => {
@@ -77,7 +79,7 @@ export const verifying: Hold = async (bed, locks) => {
   return heldAt(root, waiting('%gate%'), bed.command('verify'));
 };
 
-/** The origin is read-only, and the follower cannot apply the rest. */
+/** Blocks a cutover after the origin is read-only, but before the follower has caught up. */
 export const fenced =
   (destination: Side): Hold =>
   async (bed, locks) => {
@@ -86,7 +88,7 @@ export const fenced =
     const isFenced = `SELECT 1 FROM information_schema.schemata_extensions
       WHERE schema_name = '${bed.database}' AND options LIKE '%READ ONLY=1%'`;
     await origin.query('USE mysql');
-    // A reader delays the fence by at most a second, which a busy machine can miss.
+    // Retry, because a reader delays the fence for at most a second, which a busy machine can miss.
     for (;;) {
       await origin.query('BEGIN');
       await origin.query(`TABLE ${bed.database}.gate`);
@@ -99,12 +101,12 @@ export const fenced =
     }
   };
 
-/** The cutover is decided, and the destination's accounts cannot be unlocked. */
+/** Blocks a cutover after its decision, when it tries to unlock the destination's accounts. */
 export const decided =
   (destination: Side): Hold =>
   async (bed, locks) => {
     const root = locks.use(await bed.root(destination));
-    // A follower that is still starting would wait for this lock too.
+    // Make sure that the follower is running, because the lock would also block its startup.
     await bed.migrate('verify');
     await root.query('LOCK TABLES mysql.user READ');
     return heldAt(root, waiting('%ACCOUNT UNLOCK%'), bed.command(STEP_TO[destination], '--yes'));

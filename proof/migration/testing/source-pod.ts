@@ -9,7 +9,7 @@ import { authority } from '../../harness/certificate.ts';
 import { waitFor } from '../../harness/wait.ts';
 
 const name = 'source';
-/** No policy in the manifests allows it. */
+/** A port that no NetworkPolicy in the manifests allows. */
 const port = 3310;
 
 const MYSQLD = `mysqld --no-defaults --datadir=/data/mysql --secure-file-priv=NULL \

@@ -15,13 +15,13 @@ export const STACK_OPTIONS = set('databaseOnly=true');
 export async function startStack(shards = 1): Promise<TestStack> {
   const stack = await TestStack.create({ maxShards: shards });
   await stack.start(...STACK_OPTIONS, ...set(`mysql.shards=${shards}`));
-  // An error at the top level skips the hooks.
+  // Also stop the stack on exit, because an error at the top level skips the `after` hooks.
   process.once('exit', () => stack.supervisor.child.kill());
   after(shards === 1 ? stack.kill : stack.stop);
   return stack;
 }
 
-/** The statements that `holdfast migrate check` has printed. */
+/** Extracts the GRANT statements from the output of `holdfast migrate check`. */
 export const grantsIn = (output: string): string =>
   (output.match(/^\s*GRANT .*?(?=;?$)/gm) ?? assert.fail(output)).join(';');
 
@@ -29,9 +29,9 @@ export const grantsIn = (output: string): string =>
 export class TestBed implements AsyncDisposable {
   readonly stack: TestStack;
   readonly source: PlainServer;
-  /** Also the name of the application's account. */
+  /** The name of both the database and the application's account. */
   readonly database: string;
-  /** Of the migration's account. */
+  /** The password of the migration's account on the source. */
   readonly password = randomUUID();
   #options: readonly string[] = [];
 
@@ -55,14 +55,19 @@ export class TestBed implements AsyncDisposable {
     return `mysql://move_${this.database}@127.0.0.1:${this.source.port}/${this.database}`;
   }
 
-  /** Grants only what the check prints. @param options are also those of `start` */
+  /**
+   * Grants exactly the privileges that `migrate check` prints.
+   * @param options passed to `check` now, and to `start` later
+   */
   async grant(...options: readonly string[]): Promise<void> {
     this.#options = options;
     const { stdout, stderr } = await this.command('check', this.url, ...options).ended;
     await this.source.sql(grantsIn(stdout + stderr));
   }
 
-  /** Starts `holdfast migrate …`. `start` alone gets the source and the options. */
+  /**
+   * Starts `holdfast migrate …`. A bare `start` gets the source's URL and the options of `grant`.
+   */
   command(...args: readonly string[]): RunningCli {
     const rest = args.join() === 'start' ? [this.url, ...this.#options] : [];
     return startCli(['--data', this.stack.dataDir, 'migrate', ...args, ...rest], {
@@ -75,7 +80,7 @@ export class TestBed implements AsyncDisposable {
     return stdoutOf(this.command(...args));
   }
 
-  /** The application's login. On the cluster, it leads through the gateway. */
+  /** The application's connection options for a side. For the cluster, they use the gateway. */
   readonly loginAt = (side: Side) => ({
     host: '127.0.0.1',
     port: side === 'source' ? this.source.port : this.stack.config.basePort + 6,
@@ -96,7 +101,7 @@ export class TestBed implements AsyncDisposable {
     return session;
   }
 
-  /** Waits until both sides have the same definitions and rows. Nothing may be writing. */
+  /** Waits until both sides have the same definitions and rows. Stop all writers first. */
   async untilEqual(): Promise<void> {
     const read = async (side: Side): Promise<readonly string[]> => {
       using root = await this.root(side);

@@ -71,7 +71,7 @@ export class Writers implements AsyncDisposable {
     return this.stop();
   }
 
-  /** Keeps its connection after a rejected write, as a pool does. */
+  /** Writes to one side in a loop. Like a pool, it keeps its connection after a rejected write. */
   async #run(side: Side, login: ConnectionOptions): Promise<void> {
     let session: SqlSession | undefined;
     while (!this.#isStopped) {

@@ -26,7 +26,7 @@ class ChangeKeys1700000000000 {
   }
 }
 
-/** @param {string} options JSON */
+/** @param {string} options the `DataSource` options, as JSON */
 module.exports = async (options) => {
   const source = await new DataSource({
     ...JSON.parse(options),

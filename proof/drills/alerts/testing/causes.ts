@@ -12,25 +12,30 @@ import { SCENARIOS } from '../../scenarios.ts';
 import { withSql } from '../../stack/table.ts';
 import { copyBlocked, statementLogged } from './migration.ts';
 
-/** Waits until the expected alerts have fired. @returns that, as a sentence */
+/** Waits until the expected alerts have fired. @returns a sentence for the drill's evidence */
 type Fired = () => Promise<string>;
 
 /** A fault, and the alerts that it must cause. Any other alert is a false alarm. */
 export interface Cause {
   readonly name: string;
   readonly fires: readonly string[];
-  /** Alerts that are true too, if the fault lasts long enough or ends in a certain order. */
+  /**
+   * Alerts that may legitimately fire too, depending on the fault's duration and recovery order.
+   */
   readonly mayFire?: readonly string[];
   /**
-   * A fault of seconds would count as minutes with the shortened rules, so the shipped ones judge it.
-   * Such causes come first, since a shipped alert outlasts its drill.
+   * Checks the fault against the shipped rules, because the shortened rules would treat a fault of
+   * seconds as minutes. List these causes first, since a shipped alert outlasts its drill.
    */
   readonly isBrief?: true;
-  /** The stack heals most faults too quickly for an alert, so they are held until it fires. */
+  /**
+   * Builds the fault. Most faults are kept in place until `fired` resolves, because the stack would
+   * otherwise recover before an alert fires.
+   */
   readonly fault: (fired: Fired) => Fault;
 }
 
-/** The fault of a drill, as it is. */
+/** Returns the unmodified fault of the named drill. */
 function faultOf(drill: string): Fault {
   const found = SCENARIOS.find(({ name }) => name === drill);
   if (found === undefined) throw new Error(`There is no drill ${drill}.`);
@@ -63,7 +68,7 @@ const tableLocked = (fired: Fired): Fault =>
     });
   });
 
-/** The first row is from an earlier drill, so the load does not wait for it. */
+/** Locks the table's first row. That row is from an earlier drill, so the load is not blocked. */
 const rowLocked = (fired: Fired): Fault =>
   inSteps(async (stage, steps) => {
     const { name } = await primary(stage);
@@ -157,7 +162,8 @@ export const CAUSES: readonly Cause[] = [
   {
     name: 'a table lock blocks writes',
     fires: ['HoldfastWritesUnavailable'],
-    // A blocked write returns to nginx with 503 every second, before any client sees an error.
+    // The service returns 503 to nginx every second for a blocked write, so the error alert can
+    // fire before any client sees an error.
     mayFire: ['HoldfastApiErrors'],
     fault: tableLocked,
   },
@@ -187,7 +193,8 @@ export const CAUSES: readonly Cause[] = [
       'HoldfastMemberDown',
       'HoldfastApiErrors',
     ],
-    // The backup process may have streamed from one of the two. The frozen supervisor is a scrape target.
+    // The backup process may have been streaming from a killed member. The frozen supervisor is a
+    // scrape target, so it may be reported as down.
     mayFire: ['HoldfastFailover', 'HoldfastBackupFailing', 'HoldfastInstanceDown'],
     fault: keptDown(primary, replica),
   },

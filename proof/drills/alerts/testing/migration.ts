@@ -34,7 +34,7 @@ export const copyBlocked = (fired: () => Promise<string>): Fault =>
     using root = await stage.stack.root((await primary(stage)).name);
     const command = await holdCopy(root, 'shop.item', migration.start);
     steps.did('A session took the lock that the copy needs.');
-    // The follower ends an idle session that holds its lock.
+    // Keep the session active, because the follower kills an idle session that holds its lock.
     const pings = setInterval(() => void root.ping().catch(() => undefined), 1000);
     steps.saw(await fired().finally(() => clearInterval(pings)));
     await root.end();

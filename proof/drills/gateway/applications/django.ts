@@ -14,7 +14,11 @@ import { Browser, VISITORS, visitorsOf } from './visitors.ts';
 
 const EXAMPLE = join(ROOT, IS_CHECKOUT ? '.' : '..', 'examples/django');
 
-/** Installs the example's requirements. @returns Python's variables. @throws Problem */
+/**
+ * Installs the example's requirements.
+ * @returns the environment variables for `python3`
+ * @throws Problem if Python is missing or the installation fails
+ */
 export async function installDjango(stage: Stage): Promise<Readonly<Record<string, string>>> {
   await requireToolchains([PYTHON]);
   const requirements = readFileSync(join(EXAMPLE, 'requirements.txt'), 'utf8');

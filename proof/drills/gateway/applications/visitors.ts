@@ -27,8 +27,9 @@ export class Browser {
   }
 
   /**
-   * @param form is sent by POST
-   * @returns the body. @throws Error when the status is not the expected one
+   * @param form the fields to POST; without it, the request is a GET
+   * @returns the response body
+   * @throws Error if the status is not `expected`
    */
   async request(path: string, expected: number, form?: Record<string, string>): Promise<string> {
     const cookie = [...this.#cookies].map((pair) => pair.join('=')).join('; ');
@@ -55,7 +56,7 @@ export class Browser {
 export interface Site {
   /** Creates a row with this text. @returns its ID, if the response has it */
   readonly write: (text: string) => Promise<number | undefined>;
-  /** A page that must contain the text. */
+  /** Fetches a page that must contain the text. */
   readonly read: (text: string) => Promise<string>;
 }
 

@@ -14,8 +14,9 @@ import { requireToolchains } from '../toolchains.ts';
 import { Browser, VISITORS, visitorsOf, type Site } from './visitors.ts';
 
 /**
- * It sends no request to other hosts, and does not update itself. Without `$locale`, a request that
- * is disconnected while it reads the locale retries forever, because the error page reads it again.
+ * A wp-config.php that disables outbound requests and automatic updates. Without `$locale`, a
+ * request that is disconnected while it reads the locale retries forever, because the error page
+ * reads the locale again.
  */
 const CONFIG = `<?php
 define('DB_HOST', file_get_contents(__DIR__ . '/db-host'));
@@ -76,7 +77,7 @@ export async function serveWordpress(
 ): Promise<Wordpress> {
   const cwd = mkdtempSync(join(tmpdir(), 'holdfast-wordpress-'));
   resources.defer(() => rmSync(cwd, { recursive: true, force: true }));
-  // These may be links into a real site, and wp-content may hold its plugins.
+  // Skip these paths: they may be symlinks into a real site, and wp-content may hold its plugins.
   const filter = (path: string): boolean => !/\/(wp-config\.php|\.htaccess|wp-content)$/.test(path);
   cpSync(await findWordpress(), cwd, { recursive: true, filter });
   writeFileSync(join(cwd, 'wp-config.php'), CONFIG);
@@ -87,7 +88,7 @@ export async function serveWordpress(
   const address = `${LOOPBACK}:${(await freePorts(1))[0]}`;
   const settings = ['sendmail_path=true', 'opcache.enable_cli=1', 'max_execution_time=0'];
   const argv = ['php', ...settings.flatMap((one) => ['-d', one]), '-S', address];
-  // The installer sends a request to its own site.
+  // Add a spare worker, because the installer sends a request to its own site.
   const env = { ...variablesOf(account), PHP_CLI_SERVER_WORKERS: String(VISITORS + 1) };
   const browser = new Browser(`http://${address}`, resources.use(new Child({ argv, env, cwd })));
   await browser.waitForServer({ signal }, '/wp-admin/install.php');

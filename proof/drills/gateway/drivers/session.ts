@@ -24,7 +24,9 @@ export interface Driver {
 
 export const asFields = (command: Command): string => command.join('\t');
 
-/** For the mysql CLI, which prints only result sets in batch mode. */
+/**
+ * Encodes a command for the mysql CLI. It adds a SELECT, since batch mode prints only result sets.
+ */
 export function asSql([verb, sql = verb, ...parameters]: Command): string {
   const statement = format(sql, parameters);
   if (verb === 'select') return `${statement};`;

@@ -6,12 +6,12 @@ import { runClients, type Client, type Send } from '../journal.ts';
 import { installDrivers } from './install.ts';
 import { DriverSession } from './session.ts';
 
-/** Before each request, and twice inside each transaction, so that faults find some open. */
+/** The pause before each request, and twice in each transaction so that faults hit open ones. */
 const PAUSE_MS = 25;
 /** Each client has a table. The history checker needs IDs that are unique across them. */
 const IDS_PER_TABLE = 100_000_000;
 
-/** One client's statements. Updates are increments, so repeating one leaves a value nobody wrote. */
+/** One client's statements. Updates are increments, so a duplicated update leaves a wrong value. */
 function statementsOf(session: DriverSession, table: string) {
   return {
     insert: (row: string): Promise<number> =>
@@ -21,7 +21,7 @@ function statementsOf(session: DriverSession, table: string) {
       const count = await session.execute('update', sql, id);
       if (count !== 1) throw new Error(`The update of ID ${id} reported ${count} affected rows`);
     },
-    /** 0: there is no such row. */
+    /** Reads a row's value. Returns 0 if the row does not exist. */
     valueOf: (id: number, row: string): Promise<number> => {
       const sql = `SELECT COALESCE(MAX(value), 0) FROM ${table} WHERE id = ? AND name = ?`;
       return session.execute('select', sql, id, row);

@@ -1,4 +1,6 @@
-/* With `NODE_OPTIONS=--import=THIS_FILE`, a stack's gateways are the mutant. */
+/*
+ * Preload this file with `NODE_OPTIONS=--import=…` to disable commit resolution in the gateways.
+ */
 
 if (process.argv[1]?.endsWith('/gateway/main.ts') === true)
   await import('../../../../gateway/testing/without-resolution.ts');

@@ -12,7 +12,7 @@ import { createConnection, createPool, type Connection } from 'mysql2/promise';
 
 export interface Failure {
   readonly client: 'single' | 'pool';
-  /** The index of a single connection's gateway. */
+  /** The index of the connection's gateway. Set only for `single` clients. */
   readonly gateway?: number;
   readonly row: string;
   /** The statement that failed. */
@@ -32,7 +32,7 @@ const stopping = new AbortController();
 const PAUSE_MS = 100;
 let count = 0;
 
-/** A connection ID is 2³⁰, plus 2²⁴ for each index, plus a counter. */
+/** The gateway builds connection IDs as 2³⁰ + gateway index × 2²⁴ + counter. */
 const gatewayOf = ({ threadId }: Connection): number => (threadId - 2 ** 30) >> 24;
 
 /** @returns whether all statements succeeded */
@@ -58,7 +58,7 @@ const INSERT = 'INSERT INTO written (name) VALUES (?)';
 
 async function connect(): Promise<Connection> {
   const connection = await createConnection(options);
-  // The next statement reports it.
+  // Ignore connection errors here, because the next statement reports them.
   connection.on('error', () => undefined);
   return connection;
 }
@@ -71,7 +71,9 @@ async function connectTo(gateway: number): Promise<Connection> {
   }
 }
 
-/** Is almost always inside a transaction. Reconnects after a failure. */
+/**
+ * Writes on one connection, which is almost always in a transaction. Reconnects after a failure.
+ */
 async function writeAlone(first: Connection): Promise<void> {
   let connection = first;
   while (!stopping.signal.aborted) {
@@ -82,7 +84,7 @@ async function writeAlone(first: Connection): Promise<void> {
   connection.destroy();
 }
 
-/** One connection of a pool that checks only the age at a checkout. */
+/** Emulates a connection in a pool that checks its age at checkout, but never validates it. */
 async function writeRecycling(first: Connection, slot: number): Promise<void> {
   const lifetimeMs = 20_000 - slot * 1500;
   let connection = first;

@@ -12,13 +12,13 @@ import { type Installation, IMAGE } from './installation.ts';
 import { asRoot } from './tls.ts';
 
 const PROGRAM = 'application-process.ts';
-/** Below the image's node_modules. */
+/** Mounted under /holdfast, so that the program can import from the image's node_modules. */
 const DIRECTORY = '/holdfast/application';
 const LIMIT = { timeoutMs: 120_000 };
 
 const objectsIn = (namespace: string): readonly object[] => [
   { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } },
-  // A pod is refused until its account exists.
+  // Kubernetes rejects a pod whose ServiceAccount does not exist yet.
   { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'shop' } },
   {
     apiVersion: 'v1',
@@ -61,7 +61,7 @@ export class Application {
     this.kubectl = new Kubectl(`${stack.namespace}-shop-${randomBytes(2).toString('hex')}`);
   }
 
-  /** Once for each installation. The pod ends with the test. */
+  /** Starts the pod, which is deleted when the test ends. Call this only once per installation. */
   static async start(t: TestContext, stack: Installation): Promise<Application> {
     const application = new Application(stack);
     const { kubectl } = application;
@@ -79,7 +79,10 @@ export class Application {
     return application;
   }
 
-  /** @param options mysql2's @returns the rows as arrays, or the error code */
+  /**
+   * @param options mysql2 connection options
+   * @returns the rows as arrays, or the error code
+   */
   async query(sql: string, options: object = {}): Promise<unknown> {
     return JSON.parse(await this.kubectl.run(this.#command('query', options, sql), LIMIT));
   }

@@ -4,12 +4,12 @@ import { startCli } from '../../../harness/cli.ts';
 import { COMMANDS, type CommandName } from '../commands.ts';
 import { URLS } from './installation.ts';
 
-/** Of the stack on which the tests run their drills. */
+/** The namespace of the installation on which the tests run their drills. */
 export const NAMESPACE = 'holdfast-test';
 
 /**
- * Two slow cores serve about 45 requests a second beside the cluster. At the full load of 100,
- * requests queue until they time out, even without a fault.
+ * Reduces the load. A machine with two slow cores that also hosts the cluster serves about 45
+ * requests per second. At the full 100, requests queue until they time out, even without a fault.
  */
 const SLOWDOWN = 5;
 
@@ -35,7 +35,7 @@ const REQUIRED_COMMANDS: readonly (readonly [drills: RegExp, ...CommandName[]])[
   [/^api-away/, 'api-stop', 'api-start'],
 ];
 
-/** Why a drill must be skipped, if the environment lacks a command for it. */
+/** Returns a skip reason if the environment lacks a command that the drill needs, or else false. */
 export function missingCommands(name: string): string | false {
   const missing = REQUIRED_COMMANDS.flatMap(([drills, ...all]) => (drills.test(name) ? all : []))
     .map((command) => COMMANDS[command])

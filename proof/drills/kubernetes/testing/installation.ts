@@ -23,7 +23,7 @@ import { Kubectl, runProgram } from '../kubectl.ts';
 
 const STEP_MS = 300_000;
 
-/** Every node must have it. */
+/** The holdfast image under test. It must be available on every node. */
 export const IMAGE = process.env['HOLDFAST_IMAGE'] ?? 'holdfast:dev';
 /** The addresses of the edges. By default those of kind-config.yaml. */
 export const URLS: readonly string[] = (
@@ -41,13 +41,13 @@ interface Stored {
 
 /** A test's installation in a namespace of its own, and the client for that namespace. */
 export class Installation extends Kubectl {
-  /** The options of the CLI that select it. */
+  /** The CLI options that select this installation. */
   readonly where = ['--target', 'kubernetes', '--namespace', this.namespace];
   readonly #settings: readonly string[];
   readonly #objects: readonly object[];
-  /** Empty unless it is prepared. */
+  /** The directory of the generated manifests. Empty until {@link prepare} is called. */
   #manifests = '';
-  /** Ends the commands and waits of a test that has failed. */
+  /** Aborted by `remove`, to cancel the pending commands and waits of a failed test. */
   #removed = new AbortController();
 
   /**
@@ -65,8 +65,8 @@ export class Installation extends Kubectl {
   }
 
   /**
-   * Generates the manifests, and waits until an earlier installation has left the namespace.
-   * @param t the test after which it is removed
+   * Generates the manifests, and waits until the namespaces of any earlier installation are gone.
+   * @param t if given, the installation is removed after this test
    */
   async prepare(t?: TestContext): Promise<void> {
     const { items } = await this.call<List<V1Service>>({ verb: 'get', path: '/api/v1/services' });
@@ -85,7 +85,10 @@ export class Installation extends Kubectl {
     );
   }
 
-  /** Installs it, and waits until it serves. @param t as for {@link prepare} */
+  /**
+   * Installs holdfast, and waits until it serves requests.
+   * @param t see {@link prepare}
+   */
   async install(t?: TestContext): Promise<void> {
     await this.prepare(t);
     await this.apply();
@@ -93,9 +96,9 @@ export class Installation extends Kubectl {
   }
 
   /**
-   * Rewrites the manifests.
-   * @param settings override those of the constructor
-   * @param root the checkout whose manifests they are
+   * Regenerates the manifests.
+   * @param settings override the settings passed to the constructor
+   * @param root the holdfast checkout that generates the manifests
    */
   async synth(settings: readonly string[] = [], root = ROOT): Promise<void> {
     const options = [...this.#settings, ...settings].flatMap((setting) => ['--set', setting]);
@@ -113,7 +116,7 @@ export class Installation extends Kubectl {
 
   /** `kubectl apply`. @returns its output */
   async apply(...options: readonly string[]): Promise<string> {
-    // Without --namespace: shards and the virtual IP have their own.
+    // Omit --namespace, because shards and the virtual IP have their own namespaces.
     const output = await this.#runProgram('kubectl', 'apply', '-f', this.#manifests, ...options);
     if (this.#objects.length > 0)
       kubectl(['-n', this.namespace, 'apply', '-f', '-'], this.#objects);
@@ -141,7 +144,9 @@ export class Installation extends Kubectl {
   /** Runs statements through `holdfast mysql`. */
   readonly query = (sql: string): Promise<string> => this.holdfast('mysql', '-N', '-e', sql);
 
-  /** Polls a condition. After a timeout it prints pods, events and logs, which the removal deletes. */
+  /**
+   * Polls a condition. On timeout, prints pods, events and logs before the cleanup deletes them.
+   */
   async until(
     what: string,
     holds: () => Promise<boolean>,
@@ -168,7 +173,7 @@ export class Installation extends Kubectl {
       const status = await kubernetesStack(this.namespace).status();
       return holds(status) || assert.fail(JSON.stringify(status));
     };
-    // Each poll starts several programs in the pods.
+    // Poll infrequently, because each poll starts several programs in the pods.
     return this.until(what, poll, 3000, 2 * STEP_MS);
   }
 
@@ -239,7 +244,7 @@ export class Installation extends Kubectl {
     );
   }
 
-  /** The objects that have a value of any Secret in an annotation, as KIND/NAME. */
+  /** Lists, as KIND/NAME, the objects whose annotations leak the value of a Secret. */
   async exposing(): Promise<readonly string[]> {
     const kinds = 'all,secrets,configmaps,leases,persistentvolumeclaims,controllerrevisions';
     const { items } = JSON.parse(await this.run(['get', kinds, '-o', 'json'])) as List<Stored>;
@@ -255,7 +260,10 @@ export class Installation extends Kubectl {
       .map(({ kind, metadata }) => `${kind}/${metadata.name}`);
   }
 
-  /** Deletes it with its data. Only keepalived ends gracefully, because it cleans up its node. */
+  /**
+   * Deletes the installation and its data. Only keepalived is shut down gracefully, because it must
+   * clean up its node.
+   */
   async remove(): Promise<void> {
     const manifests = this.#manifests;
     if (manifests === '') return;

@@ -41,15 +41,19 @@ export async function requestAndLeave(
   assert.equal(code, null, stderr);
 }
 
-/** Kills the process, or deletes the pod where kubelet would delay another restart. */
+/**
+ * Kills the reconciler process. After a first restart, deletes the pod instead, to avoid kubelet's
+ * restart backoff.
+ */
 async function endReconciler(kube: Kube): Promise<true> {
   const { holderIdentity: name = '', renewTime = 0 } = await leaseOf(kube);
   const container = async () => (await kube.find('pods', name))?.status.containerStatuses?.[0];
   const { restartCount: before, state } = (await container()) ?? {};
-  // A process that is still starting does no work, and would leave the Lease to expire.
+  // Only kill a process that has renewed the Lease. One that is still starting has done no work,
+  // and its successor would have to wait for the Lease to expire.
   const startedAt = new Date(state?.running?.startedAt ?? NaN);
   assert.ok(new Date(renewTime) > startedAt, `No running process of ${name} has the Lease.`);
-  // The exec may end with its container.
+  // Ignore errors, because killing the container can also end the exec session.
   if (before === 0) await signalReconciler(kube, name, 'KILL').catch(() => undefined);
   else await kube.delete('pods', name);
   const wait = { what: `The end of ${name}`, timeoutMs: 120_000, everyMs: 250 };
@@ -61,7 +65,9 @@ export const killReconciler = (kube: Kube): Promise<true> =>
     endReconciler(kube),
   );
 
-/** Ends the reconciler at each step of the current operation, which must succeed. */
+/**
+ * Kills the reconciler at each step of the current operation, and asserts that it still succeeds.
+ */
 export async function killReconcilerAtEachStep(t: TestContext, kube: Kube): Promise<void> {
   const steps = new Set<string | null>();
   for (;;) {

@@ -1,7 +1,7 @@
 import { Problem } from '../../../../common/errors/problem.ts';
 import { runProgram } from '../kubectl.ts';
 
-/** Says what a person lacks to run the tests on a cluster, before any of them runs. */
+/** Checks that kubectl can reach a cluster, so that the cluster tests fail early with a remedy. */
 async function preflight(): Promise<void> {
   const options = { timeoutMs: 15_000 };
   const context = await runProgram(['kubectl', 'config', 'current-context'], options).catch(

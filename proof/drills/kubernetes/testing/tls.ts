@@ -24,11 +24,14 @@ SELECT 'channel', host FROM performance_schema.replication_connection_configurat
 export const asRoot = (kubectl: Kubectl, pod: string, input: string): Promise<string> =>
   kubectl.exec({ pod, container: 'mysql' }, AS_ROOT, { input, ...TIMEOUT });
 
-/** The sessions of holdfast's accounts and the replication channel, if they are not encrypted. */
+/** Lists unencrypted sessions of holdfast's accounts, and replication without verified TLS. */
 export const inPlaintext = (kubectl: Kubectl, pod: string): Promise<string> =>
   asRoot(kubectl, pod, IN_PLAINTEXT);
 
-/** On every member of a healthy cluster, holdfast's accounts neither accept nor use plaintext. */
+/**
+ * Asserts that holdfast's accounts neither accept nor use plaintext on any member. The cluster must
+ * be healthy.
+ */
 export async function assertOnlyTls(kubectl: Kubectl): Promise<void> {
   const args = Object.values(USERS);
   for (const pod of podNames('mysql')) {

@@ -15,7 +15,7 @@ type Query = (sql: string, member: string) => Promise<readonly string[]>;
 export interface Target {
   readonly query: Query;
   readonly operator: () => Promise<StatusView['operator']>;
-  /** A port of this machine that leads to a gateway. */
+  /** Returns a local port through which a gateway can be reached. */
   readonly gatewayPort: () => Promise<number>;
   readonly signal: (member: string, signal: 'KILL' | 'STOP' | 'CONT') => Promise<void>;
   /** @returns a function that ends the partition */
@@ -31,10 +31,15 @@ const KINDS = ['kill', 'freeze', 'partition'] as const;
 type Kind = (typeof KINDS)[number];
 const WAIT_MS = 300_000;
 const POLL_MS = 250;
-/** A supervisor delays the restart of a member that fails again at once. */
+/**
+ * The pause between faults. The supervisor delays restarting a member that fails again too soon.
+ */
 const BETWEEN_FAULTS_MS = 3000;
 
-/** @param counts `KILLS,FREEZES,PARTITIONS` @returns the kinds in turn */
+/**
+ * @param counts `KILLS,FREEZES,PARTITIONS`
+ * @returns the faults to inject, with the three kinds interleaved
+ */
 function faultsOf(counts: string): readonly Kind[] {
   assert.match(counts, /^\d+,\d+,\d+$/, 'REWIND_FAULTS must be KILLS,FREEZES,PARTITIONS');
   const numbers = counts.split(',').map(Number);
@@ -43,7 +48,7 @@ function faultsOf(counts: string): readonly Kind[] {
   ).flat();
 }
 
-/** @returns the primary */
+/** Waits until the cluster is healthy. @returns the primary's name */
 async function healthy({ operator }: Target): Promise<string> {
   let primary = '';
   const isHealthy = async (): Promise<boolean> => {

@@ -30,7 +30,7 @@ const changeSchema = (n: number): readonly string[] => [
 
 /** Sixteen clients that write without a pause, and one that runs DDL. All reconnect after an error. */
 export class Writers {
-  /** Values of `written.n`. */
+  /** The `written.n` value of each acknowledged write. */
   readonly acknowledged: number[] = [];
   schemaChanges = 0;
   readonly #connect: () => Promise<SqlSession>;

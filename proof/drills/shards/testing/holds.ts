@@ -5,14 +5,17 @@ import { commandLine, parentOf, signalProcess } from '../../../../common/system/
 import type { Stack } from '../../stack/stack.ts';
 import { primaryOf } from '../../stack/table.ts';
 
-/** Keeps a step from ending, from outside the product. */
+/** Blocks a step of an operation from the outside, with a lock or a signal. */
 export interface Hold {
-  /** Whether something of the step waits for this hold now. */
+  /** Whether the step is currently blocked by this hold. */
   readonly isBlocking: () => Promise<boolean>;
   readonly release: () => void;
 }
 
-/** Takes a lock on a shard's primary. @param waiter part of the statement that is to wait for it */
+/**
+ * Takes a lock on a shard's primary.
+ * @param waiter a substring of the statement that the lock should block
+ */
 async function lock(shard: Stack, statement: string, waiter: string): Promise<Hold> {
   const sql = await shard.root(await primaryOf(shard, AbortSignal.timeout(60_000)));
   await sql.query('BEGIN');
@@ -28,7 +31,7 @@ async function lock(shard: Stack, statement: string, waiter: string): Promise<Ho
 export const lockMigrations = (shard: Stack): Promise<Hold> =>
   lock(shard, "SELECT GET_LOCK('holdfast.migrations', 60)", 'GET_LOCK');
 
-/** A shared lock, so that POSTs go on until the update arrives. */
+/** Takes a shared lock, so that POSTs continue until the UPDATE of the routing row arrives. */
 export const lockRoutingRow = (shard: Stack): Promise<Hold> =>
   lock(shard, `SELECT id FROM ${DATABASE}.shard_routing FOR SHARE`, 'UPDATE shard_routing');
 
@@ -37,20 +40,20 @@ function descendsFrom(ancestor: number, pid: number): boolean {
   return parent === ancestor || (parent > 1 && descendsFrom(ancestor, parent));
 }
 
-/** The processes of a supervisor whose command line has all these parts. */
-export const processesOf = (supervisor: number, parts: readonly string[]): readonly number[] =>
+/** Returns the supervisor's descendants whose command line contains all the given substrings. */
+export const processesOf = (supervisor: number, substrings: readonly string[]): readonly number[] =>
   readdirSync('/proc')
     .map(Number)
     .filter(Number.isInteger)
     .filter((pid) => {
       const line = commandLine(pid);
-      return parts.every((part) => line.includes(part)) && descendsFrom(supervisor, pid);
+      return substrings.every((part) => line.includes(part)) && descendsFrom(supervisor, pid);
     });
 
 /** Suspends the processes that `find` returns, as soon as they appear. */
 export function suspend(find: () => readonly number[]): Hold {
   const suspended = new Set<number>();
-  const looking = setInterval(() => {
+  const polling = setInterval(() => {
     for (const pid of find()) {
       signalProcess(pid, 'SIGSTOP');
       suspended.add(pid);
@@ -59,7 +62,7 @@ export function suspend(find: () => readonly number[]): Hold {
   return {
     isBlocking: () => Promise.resolve(find().some((pid) => suspended.has(pid))),
     release: () => {
-      clearInterval(looking);
+      clearInterval(polling);
       for (const pid of suspended) signalProcess(pid, 'SIGCONT');
       suspended.clear();
     },

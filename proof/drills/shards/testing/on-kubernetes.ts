@@ -7,7 +7,7 @@ import { shardOfId } from '../../../../service/shards/map.ts';
 import { Installation, URLS } from '../../kubernetes/testing/installation.ts';
 import { RepeatingClients } from '../clients.ts';
 
-/** The test cluster's nodes share two cores. */
+/** Settings for a small installation, because the test cluster's nodes share two cores. */
 const SMALL = [
   'mysql.resources.cpu=300m',
   'operator.replicas=1',
@@ -17,14 +17,14 @@ const SMALL = [
 ];
 const [ORIGIN = ''] = URLS;
 
-/** The HTTP status of a read. @param path what follows the path of the API */
+/** Returns the HTTP status of a GET request. @param path appended to the API's base path */
 export async function readStatus(path: string): Promise<number> {
   const response = await fetch(ORIGIN + API_PATH + path, { signal: AbortSignal.timeout(60_000) });
   await response.arrayBuffer();
   return response.status;
 }
 
-/** An installation with shards, and its only writers. */
+/** A sharded installation. Only `clients` may write rows to it. */
 export class ShardedInstallation extends Installation {
   readonly clients = new RepeatingClients(ORIGIN);
 
@@ -32,7 +32,7 @@ export class ShardedInstallation extends Installation {
     super(namespace, [...SMALL, ...settings], [backupSecret()]);
   }
 
-  /** Writes no row. */
+  /** Checks with a read instead of a write, so that the tables contain only the clients' rows. */
   override async serving(): Promise<void> {
     await this.rolledOut('deployment/web', 'deployment/edge');
     await this.until('A first list', async () => (await readStatus('')) === 200);
@@ -65,8 +65,9 @@ export class ShardedInstallation extends Installation {
   }
 
   /**
-   * Stops the clients once all shards have taken more of their writes, and compares the tables.
-   * @returns as {@link rows}
+   * Waits until the clients have written to every shard, stops them, and asserts that the tables
+   * contain exactly the acknowledged rows.
+   * @returns the result of {@link rows}
    */
   async verify(count: number): Promise<readonly string[]> {
     const { clients } = this;

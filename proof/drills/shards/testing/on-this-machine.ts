@@ -35,7 +35,7 @@ export interface Installation {
   readonly spawn: (...args: string[]) => RunningCli;
 }
 
-/** Nothing is started yet. Whatever runs is stopped when the test ends. */
+/** Prepares an installation without starting it. It is stopped and deleted when the test ends. */
 export async function installation(t: TestContext): Promise<Installation> {
   const data = temporaryDirectory('holdfast-shards-');
   const config = await freeConfig(3);

@@ -12,23 +12,26 @@ import { lockMigrations, lockRoutingRow, processesOf, suspend, type Hold } from 
 /** A step of adding a shard. */
 export interface Step {
   readonly name: string;
-  /** The supervisor's last report while the step lasts. */
+  /** The progress message that {@link lastReport} returns during the step. */
   readonly report: string;
-  /** The shard whose primary the step needs most. */
+  /** The shard whose primary the step depends on most, and which therefore gets the fault. */
   readonly shard: number;
-  /** Called while the step before is still held. */
+  /** Sets up the hold that blocks this step. Called while the previous step is still blocked. */
   readonly hold: () => Promise<Hold>;
   /** The web process that the step restarts. */
   readonly restarting?: string;
 }
 
-export const eventually = <T>(what: string, look: () => Promise<T | null> | T | null): Promise<T> =>
-  until({ what, timeoutMs: 180_000, everyMs: 200 }, look);
+export const eventually = <T>(what: string, poll: () => Promise<T | null> | T | null): Promise<T> =>
+  until({ what, timeoutMs: 180_000, everyMs: 200 }, poll);
 
 export const shardOf = ({ dataDir }: Stack, shard: number): Promise<Stack> =>
   Stack.find(shardDirectory(dataDir, shard));
 
-/** The reconciler's last report of a step. It migrates earlier shards while a new one starts. */
+/**
+ * Returns the reconciler's latest progress message for a step. Ignores schema migrations of earlier
+ * shards, which run while the new shard starts.
+ */
 export function lastReport({ dataDir }: Stack, added: number): string {
   const { operation: path } = pathsIn(dataDir);
   if (!existsSync(path)) return '';
@@ -52,7 +55,7 @@ async function untilAnnounced(shard: Stack, count: number): Promise<void> {
   );
 }
 
-/** The migration is suspended until the shard has a primary to take the lock on. */
+/** Blocks a schema migration: first with SIGSTOP, then with a lock once the shard has a primary. */
 function holdMigration(stack: Stack, shard: number, migration: () => readonly number[]): Hold {
   const suspended = suspend(migration);
   let locked: Hold | undefined;
@@ -80,13 +83,13 @@ function variablesOf(pid: number): readonly string[] {
   }
 }
 
-/** The steps up to the announcement. */
+/** The steps that precede the announcement of the new shard count. */
 function preparation(stack: Stack, supervisor: number, added: number): readonly Step[] {
-  const find = (...parts: string[]): readonly number[] => processesOf(supervisor, parts);
+  const find = (...substrings: string[]): readonly number[] => processesOf(supervisor, substrings);
   const directory = shardDirectory(stack.dataDir, added);
   const migrating = `migrating the schema of shard ${added}`;
   const migration = () => (lastReport(stack, added) === migrating ? find('service/migrate.') : []);
-  // Not the one that drains, nor web-1.
+  // Match only the restarted web-0, not the old process that is draining, and not web-1.
   const newWeb = (): readonly number[] =>
     find('service/main.').filter((pid) => variablesOf(pid).includes(`MYSQL_SHARDS=${added + 1}`));
   return [
